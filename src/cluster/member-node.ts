@@ -31,6 +31,7 @@ import { DeathWatches, type DeathWatchHandle, type WatchOptions } from './death-
 import type { DetectionReport } from './detection/report.js'
 import type { AuthorityFacts } from './diagnostics/authority-facts.js'
 import { CertificateMonitor } from './diagnostics/certificate-monitor.js'
+import { assignCounters } from './diagnostics/counter-sums.js'
 import { DEFAULT_DOWNING_ADVICE, warnOfDefaultDowning } from './diagnostics/default-downing.js'
 import { type ClusterExplanation, explanationOf } from './diagnostics/explanation.js'
 import { type Health, HealthWatch } from './diagnostics/health.js'
@@ -397,7 +398,7 @@ export class MemberNode extends NodeEvents implements Membership {
 
   counters(): Readonly<Record<string, number>> {
     const { joinMs } = this.#incarnation
-    return { ...this.#supervisor.counters(), ...this.#hub.counters(), joinMs }
+    return assignCounters(this.#supervisor.counters(), this.#hub.counters(), { joinMs })
   }
 
   /** Returns the interface through which services use this node. */

@@ -3,6 +3,7 @@
  */
 
 import type { AuthorityFacts } from '../cluster/diagnostics/authority-facts.js'
+import { assignCounters } from '../cluster/diagnostics/counter-sums.js'
 import type { ClusterExplanation } from '../cluster/diagnostics/explanation.js'
 import type { Gauges } from '../cluster/diagnostics/os-resources.js'
 import type { Ownership, OwnershipOptions } from '../cluster/diagnostics/ownership.js'
@@ -20,6 +21,7 @@ import type { ResolvedOptions } from '../cluster/options/member-options.js'
 import type { UniqueAddress } from '../core/model/address.js'
 import { callable, oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
+import { contextNeutral } from '../platform/async-context.js'
 import { createServices, type ServiceDisk, type Services } from '../services/assembly/services.js'
 import type { Directory } from '../services/directory/directory.js'
 import type { KnownNode } from '../services/directory/known-node.js'
@@ -241,7 +243,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.snapshots = this.#services.snapshots
     const { directory, units, locks } = this.#services
     this.#waits = new Waits({ runtime, directory, units, locks }, () => this.#services.diskFault)
-    this.directory.onChange(() => this.changed())
+    this.directory.onChange(contextNeutral(() => this.changed()))
     const isDurable = storage !== undefined
     this.#registry = new NodeRegistry(runtime, this.directory, { cluster, nodeSecret, isDurable })
     const { messageBytesMax } = options.messaging
@@ -422,7 +424,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       ...this.#sessions.allCounters(),
       ...this.#lazyServices.counters(),
     }
-    return { ...super.counters(), ...own }
+    return assignCounters(super.counters(), own)
   }
 
   override explain(): ClusterExplanation {

@@ -32,3 +32,15 @@ export function bindContext<Args extends unknown[], T>(task: (...args: Args) => 
   const resource = new AsyncResource(TYPE)
   return (...args) => resource.runInAsyncScope(task, undefined, ...args)
 }
+
+const CONTEXT_NEUTRAL = new WeakSet<object>()
+
+/** Marks a listener that cannot change the context, so that frequent calls need no context of their own. */
+export function contextNeutral<T extends object>(listener: T): T {
+  CONTEXT_NEUTRAL.add(listener)
+  return listener
+}
+
+export function isContextNeutral(listener: object): boolean {
+  return CONTEXT_NEUTRAL.has(listener)
+}

@@ -18,6 +18,7 @@ import type { ShellClock } from '../../time/clock.js'
 import { Deferred } from '../../time/deferred.js'
 import type { Transport, TransportCounters, TransportEvent } from '../../transport/transport.js'
 import { DetectionController } from '../detection/controller.js'
+import { assignCounters } from '../diagnostics/counter-sums.js'
 import type { HeartbeatRecorder } from '../diagnostics/heartbeat-recorder.js'
 import type { Closed, ShellEvent } from '../events/events.js'
 import { withOwnTopic } from '../events/handler-failure.js'
@@ -266,13 +267,10 @@ export class Incarnation {
     const transport = this.#finalCounters ?? this.transport.counters()
     // Renamed, because the application's message counters have the same names.
     const { messagesIn: gossipIn = 0, messagesOut: gossipOut = 0 } = transport
-    return {
-      ...transport,
-      ...this.endpoints.allCounters(),
-      ...this.#driver?.counters(),
+    return assignCounters({}, transport, this.endpoints.allCounters(), this.#driver?.counters(), {
       gossipIn,
       gossipOut,
-    }
+    })
   }
 
   /** How long it took to become a member; 0 before that. */

@@ -5,7 +5,9 @@
  * Detection uses missing acknowledgements, because heartbeats come only from monitored members. A lane
  * resumes over its new socket, so messages in flight are neither lost nor duplicated.
  */
+
 import type { Uid } from '../../core/model/address.js'
+import { memberByUid } from '../../core/model/member-index.js'
 import type { Member } from '../../core/model/model.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { RelayMonitor } from '../../transport/data/data-plane-ports.js'
@@ -112,7 +114,8 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
   }
 
   private member(uid: Uid): Member | undefined {
-    return this.ports.members().find((member) => member.uid === uid && member.status !== 'down')
+    const member = memberByUid(this.ports.members(), uid)
+    return member?.status === 'down' ? undefined : member
   }
 
   private routeOf(link: PeerLink): Route {

@@ -1,4 +1,5 @@
 /** Assembles the services that do exclusive work. Live nodes and the simulator both use it. */
+
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
@@ -29,7 +30,9 @@ import { DiskWatchdog, watchedStorage } from '../storage/disk-watchdog.js'
 import type { OnFault } from '../storage/faults.js'
 import type { Storage } from '../storage/storage.js'
 import { recordFailures } from '../units/delivery/failures.js'
+import { UNIT_PREFIX } from '../units/delivery/locate.js'
 import { marginsOf } from '../units/lease-view.js'
+import { SHARD_COUNT_PREFIX } from '../units/sharding/shard-count.js'
 import { serveShardLocations } from '../units/sharding/shard-locations.js'
 import { UnitService } from '../units/unit-service.js'
 
@@ -103,6 +106,11 @@ export class Services {
       detectionMs,
       onCommitted,
     })
+    // The coordinator has just assigned the unit, and has a lane to every member for their leases.
+    directory.hubOf = (key) =>
+      (key.startsWith(UNIT_PREFIX) || key.startsWith(SHARD_COUNT_PREFIX)) && authority.protection === 'leases'
+        ? authority.coordinator
+        : undefined
     this.#runtime = runtime
     this.directory = directory
     this.authority = authority

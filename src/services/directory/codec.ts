@@ -1,4 +1,5 @@
 /** Encodes directory messages as JSON. Decoders never throw, and return undefined for malformed input. */
+import { memoized } from '../../core/collections/memoized.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import * as json from '../../wire/json.js'
 import { DIRECTORY_LIMITS } from './limits.js'
@@ -24,13 +25,32 @@ const MESSAGE = json.variants<DirectoryMessage>({
     digest,
     records: json.list(json.converted(json.unchecked(), readRecord, plainRecord)),
     part: json.oneOf('news', 'more', 'last'),
+    isForAll: json.optional(json.flag),
+    recipients: json.optional(json.count),
   },
 })
 
-export const encodeMessage = (message: DirectoryMessage): Uint8Array => json.encode(MESSAGE, message)
+const isBroadcast = (message: DirectoryMessage) =>
+  message.type === 'records' && message.recipients !== undefined
+const encode = (message: DirectoryMessage): Uint8Array => json.encode(MESSAGE, message)
+const encodeOnce = memoized(encode)
+
+export function encodeMessage(message: DirectoryMessage): Uint8Array {
+  return isBroadcast(message) ? encodeOnce(message) : encode(message)
+}
+
+/** The nodes of one process share the latest broadcasts. Those carry no records of the application. */
+const broadcasts: { readonly bytes: Buffer; readonly message: DirectoryMessage }[] = []
+const BROADCASTS_MAX = 8
 
 export function decodeMessage(bytes: Uint8Array): DirectoryMessage | undefined {
-  return bytes.length > messageBytesMax ? undefined : json.decode(MESSAGE, bytes)
+  if (bytes.length > messageBytesMax) return undefined
+  const known = broadcasts.find((one) => one.bytes.equals(bytes))
+  if (known !== undefined) return known.message
+  const message = json.decode(MESSAGE, bytes)
+  if (message === undefined || !isBroadcast(message)) return message
+  if (broadcasts.unshift({ bytes: Buffer.from(bytes), message }) > BROADCASTS_MAX) broadcasts.pop()
+  return message
 }
 
 /** `[key, version, author, value]`, or for a tombstone `[key, version, author, null, age in ms]`. */

@@ -1,16 +1,19 @@
 /** Runs the directory's replica on a node: connects it to the clock, messaging and the optional disk. */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { memoized } from '../../core/collections/memoized.js'
 import type { Uid } from '../../core/model/address.js'
 import { memberByUid } from '../../core/model/member-index.js'
+import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { inCleanContext } from '../../platform/async-context.js'
+import { inCleanContext, isContextNeutral } from '../../platform/async-context.js'
 import { OneTimer } from '../../time/clock.js'
 import type { Storage } from '../storage/storage.js'
 import { decodeMessage, encodeMessage, plainRecord, readRecord } from './codec.js'
 import type { DirectoryRecord, JsonValue, SyncedDirectory } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
+import { DENSE_MAX } from './neighbours.js'
 import { isName, jsonOf } from './record.js'
 import { RecordStore } from './record-store.js'
 import { Replica } from './replica.js'
@@ -20,12 +23,19 @@ const TOPIC = 'skein:directory'
 
 type Listener = (record: DirectoryRecord) => void
 
+const reachableUids = memoized((members: readonly Member[]) =>
+  members.filter((m) => m.reachability === 'reachable' && m.status !== 'down').map(({ uid }) => uid),
+)
+
 export class LiveDirectory implements SyncedDirectory {
+  /** Names a member that has lanes to all others, if it should broadcast this key. */
+  hubOf: (key: string) => Uid | undefined = () => undefined
   readonly #runtime: ServiceRuntime
   #replica: Replica
   readonly #store: RecordStore | undefined
   readonly #timer: OneTimer
-  readonly #listeners = new Set<Listener>()
+  /** Replaced on each change, so that a listener can subscribe or unsubscribe during a notification. */
+  #listeners: readonly Listener[] = []
   /** Queued notifications. The queue preserves their order if a listener writes. */
   #pendingChanges: DirectoryRecord[] = []
   #isNotifying = false
@@ -148,7 +158,7 @@ export class LiveDirectory implements SyncedDirectory {
       const most = `${recordsMax} records and ${bytesMax} bytes, including those removed in the last 24 hours`
       throw new InvalidOptionError('key', key, `an existing key: the directory is full, with ${most}`)
     }
-    this.#submit([{ type: 'write', key, ...json, rank }])
+    this.#submit([{ type: 'write', key, ...json, rank, hub: this.hubOf(key) }])
   }
 
   remove(key: string): void {
@@ -177,9 +187,13 @@ export class LiveDirectory implements SyncedDirectory {
 
   onChange(listener: Listener): () => void {
     // Wrap the listener, so that the same function can subscribe twice.
-    const own: Listener = (record) => listener(record)
-    this.#listeners.add(own)
-    return () => this.#listeners.delete(own)
+    const own: Listener = isContextNeutral(listener)
+      ? (record) => listener(record)
+      : (record) => inCleanContext(() => listener(record))
+    this.#listeners = [...this.#listeners, own]
+    return () => {
+      this.#listeners = this.#listeners.filter((other) => other !== own)
+    }
   }
 
   /** `directoryRefused` counts messages from non-members, and records that exceeded the limits. */
@@ -190,7 +204,7 @@ export class LiveDirectory implements SyncedDirectory {
   #submit(inputs: readonly ReplicaInput[]): void {
     if (this.#isClosed) return
     const nowMs = this.#runtime.clock.nowMs()
-    const effects = [...this.#replica.handle(inputs, nowMs)]
+    const effects = [...this.#replica.handle(this.#withNeighbours(inputs), nowMs)]
     // Optimisation: an empty replica sends nothing, so it does not need the member list.
     if (this.#isStale && this.#isListening && !this.#replica.isEmpty) {
       this.#isStale = false
@@ -201,6 +215,18 @@ export class LiveDirectory implements SyncedDirectory {
     this.#notify()
   }
 
+  /**
+   * An empty replica needs its neighbours before its first update, or it cannot forward it. Each hop would then
+   * need a comparison and a pull, and a sparse graph has many hops.
+   */
+  #withNeighbours(inputs: readonly ReplicaInput[]): readonly ReplicaInput[] {
+    if (!this.#isStale || !this.#isListening || !this.#replica.isEmpty) return inputs
+    if (!inputs.some(({ type }) => type === 'write' || type === 'message')) return inputs
+    if (this.#runtime.cluster.state.members.length <= DENSE_MAX) return inputs
+    this.#isStale = false
+    return [{ type: 'members', others: this.#others() }, ...inputs]
+  }
+
   /** Accepts messages only from members. Before this node has joined, it accepts `compare` from any node. */
   #accepts(from: Uid, { type }: DirectoryMessage): boolean {
     const { members, self } = this.#runtime.cluster.state
@@ -208,11 +234,11 @@ export class LiveDirectory implements SyncedDirectory {
     return isKnown(from) || (type === 'compare' && !isKnown(self.uid))
   }
 
-  #others(): Uid[] {
+  #others(): readonly Uid[] {
     const { members, self } = this.#runtime.cluster.state
-    return members
-      .filter((m) => m.uid !== self.uid && m.reachability === 'reachable' && m.status !== 'down')
-      .map(({ uid }) => uid)
+    const uids = reachableUids(members)
+    const own = uids.indexOf(self.uid)
+    return own < 0 ? uids : uids.toSpliced(own, 1)
   }
 
   #apply(effect: ReplicaEffect): void {
@@ -239,20 +265,20 @@ export class LiveDirectory implements SyncedDirectory {
   }
 
   #notify(): void {
-    if (this.#isNotifying) return
+    if (this.#isNotifying || this.#pendingChanges.length === 0) return
     this.#isNotifying = true
-    for (
-      let record = this.#pendingChanges.shift();
-      record !== undefined;
-      record = this.#pendingChanges.shift()
-    )
-      for (const listener of [...this.#listeners]) this.#call(listener, record)
+    // The loop also visits the changes that listeners add.
+    inCleanContext(() => {
+      for (const record of this.#pendingChanges)
+        for (const listener of this.#listeners) this.#call(listener, record)
+    })
+    this.#pendingChanges = []
     this.#isNotifying = false
   }
 
   #call(listener: Listener, record: DirectoryRecord): void {
     try {
-      inCleanContext(() => listener(record))
+      listener(record)
     } catch (err) {
       this.#runtime.logger.error(
         { err, key: record.key },

@@ -3,7 +3,7 @@
  * connected, so all replicas agree once all pairs do. The number of neighbours is bounded.
  */
 import type { Uid } from '../../core/model/address.js'
-import { ringPosition } from '../../core/model/hash.js'
+import { half, positionOnRing, ringPosition, ringSalt } from '../../core/model/hash.js'
 
 /** With up to this many other members, all of them are neighbours. */
 export const NEIGHBOURS_MAX = 8
@@ -25,9 +25,23 @@ export function neighboursOf(self: Uid, others: readonly Uid[]): Neighbours {
   if (others.length <= NEIGHBOURS_MAX) return { all: new Set(others), downstream: new Set(others) }
   const isDense = others.length <= DENSE_MAX
   const length = isDense ? NEIGHBOURS_MAX / 2 : SPARSE_RINGS
+  parse(others)
   const pairs = Array.from({ length }, (_, ring) => besides(self, others, ring))
   const all = new Set(pairs.flat())
   return { all, downstream: isDense ? all : new Set(pairs.map(([, after]) => after)) }
+}
+
+/** The halves of the uids of the last call. Successive lists differ in few places, and parsing is the main cost. */
+const parsed = { uids: [] as readonly Uid[], highs: [] as number[], lows: [] as number[] }
+
+function parse(uids: readonly Uid[]): void {
+  for (let i = 0; i < uids.length; i++) {
+    const uid = uids[i] as Uid
+    if (uid === parsed.uids[i]) continue
+    parsed.highs[i] = half(uid, 0)
+    parsed.lows[i] = half(uid, 8)
+  }
+  parsed.uids = [...uids]
 }
 
 /** Returns the predecessor and the successor of `self` on one hash ring. */
@@ -37,8 +51,10 @@ function besides(self: Uid, others: readonly Uid[], ring: number): [Uid, Uid] {
   let after = before
   let least = Number.POSITIVE_INFINITY
   let most = Number.NEGATIVE_INFINITY
-  for (const uid of others) {
-    const at = ringPosition(uid, ring)
+  const salt = ringSalt(ring)
+  for (let i = 0; i < others.length; i++) {
+    const uid = others[i] as Uid
+    const at = positionOnRing(parsed.highs[i]!, parsed.lows[i]!, salt)
     // Uids break ties between equal positions.
     const isAfter = at > own || (at === own && uid > self)
     const ahead = isAfter ? at - own : at - own + 2 ** 32

@@ -3,10 +3,12 @@
  * `nodeSecret` binds its nodeId to a key when it comes up. Members then refuse other nodes under that nodeId,
  * even while the owner is not running.
  */
+
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { formatAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
 import type { IdentityProof, Member } from '../../core/model/model.js'
 import type { IdentityRules, IdentityVerdict } from '../../core/model/settings.js'
+import { contextNeutral } from '../../platform/async-context.js'
 import { DepartedMembers } from './departed-members.js'
 import type { JsonValue } from './directory.js'
 import {
@@ -64,10 +66,12 @@ export class NodeRegistry {
     cluster.on('joinRejected', ({ node, reason }) => {
       if (reason === 'notTheOwner') this.#report(node)
     })
-    directory.onChange(({ key, value }) => {
-      if (key === this.#noted?.key) this.#repairOwnRecord(value)
-      if (key.startsWith(IMPOSTOR)) this.#emitImpostor(value)
-    })
+    directory.onChange(
+      contextNeutral(({ key, value }) => {
+        if (key === this.#noted?.key) this.#repairOwnRecord(value)
+        if (key.startsWith(IMPOSTOR)) this.#emitImpostor(value)
+      }),
+    )
   }
 
   /** Returns the identity checks for this incarnation's membership machine. */

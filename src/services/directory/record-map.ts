@@ -15,8 +15,9 @@ export class RecordMap {
   readonly #entries = new Map<string, Entry>()
   readonly #removed = new Map<string, Entry>()
   readonly #forgotten = new Map<string, { readonly entry: Entry; readonly untilMs: number }>()
-  readonly #buckets: bigint[] = Array(BUCKETS).fill(0n)
-  #digest = 0n
+  readonly #buckets = new BigUint64Array(BUCKETS)
+  /** A typed array is updated without allocating a bigint. */
+  readonly #digest = new BigUint64Array(1)
   #bytes = 0
   #dueMs = Number.POSITIVE_INFINITY
 
@@ -26,11 +27,11 @@ export class RecordMap {
   }
 
   get digest(): bigint {
-    return this.#digest
+    return this.#digest[0]!
   }
 
   get buckets(): readonly bigint[] {
-    return this.#buckets
+    return Array.from(this.#buckets)
   }
 
   get(key: string): Entry | undefined {
@@ -122,7 +123,7 @@ export class RecordMap {
 
   #count({ bucket, hash, bytes }: Entry, sign: 1 | -1): void {
     this.#buckets[bucket] = (this.#buckets[bucket] as bigint) ^ hash
-    this.#digest ^= hash
+    this.#digest[0]! ^= hash
     this.#bytes += sign * bytes
   }
 }

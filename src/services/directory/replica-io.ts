@@ -31,6 +31,10 @@ export type DirectoryMessage =
       readonly records: readonly WireRecord[]
       /** `news` pushes recent updates. `more` and `last` are the chunks of a reply to `buckets`. */
       readonly part: 'news' | 'more' | 'last'
+      /** Asks the receiver to broadcast these updates. Releases up to 0.3.0 forward them to their neighbours. */
+      readonly isForAll?: boolean | undefined
+      /** Marks a broadcast: the number of members to which the sender has sent it. */
+      readonly recipients?: number | undefined
     }
 
 export type ReplicaInput =
@@ -45,6 +49,8 @@ export type ReplicaInput =
       readonly text: string
       /** The minimum version of the new record. */
       readonly rank?: number
+      /** A member that already has lanes to all others. In a sparse graph, it broadcasts the record. */
+      readonly hub?: Uid | undefined
     }
   /** This node has become a member. If it is alone, it needs no initial sync. */
   | { readonly type: 'joined'; readonly isAlone: boolean }

@@ -4,8 +4,13 @@
  * A replica pushes each update to its neighbours, and in a large cluster they forward it. Anti-entropy
  * repairs losses: neighbours compare digests, and exchange the buckets that differ. Replicas that are in sync
  * or empty send nothing.
+ *
+ * In a sparse graph, a write can name a hub, which sends it to all members directly. Hundreds of units start at
+ * once, and forwarding their records would cost every member dozens of messages.
  */
+import { memoized } from '../../core/collections/memoized.js'
 import type { Uid } from '../../core/model/address.js'
+import { BroadcastQueue } from './broadcast-queue.js'
 import type { DirectoryRecord } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 import { DENSE_MAX, NEIGHBOURS_MAX, neighboursOf } from './neighbours.js'
@@ -38,6 +43,9 @@ const PULL_DELAY_MAX_MS = 5000
 type RecordsMessage = Extract<DirectoryMessage, { readonly type: 'records' }>
 type BucketsMessage = Extract<DirectoryMessage, { readonly type: 'buckets' }>
 
+/** The nodes of one process share the records of a broadcast, and so their entries. */
+const sharedEntryOf = memoized(({ record, text }: WireRecord) => entryOf(record, text, undefined))
+
 export class Replica {
   /** True if another member has confirmed the initial sync. */
   isCompared = false
@@ -46,6 +54,11 @@ export class Replica {
   readonly #edges: SyncSchedule
   /** The keys to push, each with the neighbour from which its update came. */
   readonly #updates = new Map<string, Uid | undefined>()
+  readonly #broadcasts = new BroadcastQueue()
+  /** The other members on whose broadcasts this replica has relied. */
+  readonly #hubs = new Set<Uid>()
+  #others: readonly Uid[] = []
+  #broadcastAtMs = Number.NEGATIVE_INFINITY
   #pushAtMs = 0
   #pushedAtMs = Number.NEGATIVE_INFINITY
   /** False in a small cluster, where the writer reaches all members directly. */
@@ -110,6 +123,7 @@ export class Replica {
     for (const input of inputs) this.#take(input)
     for (const key of this.#map.expire(nowMs)) this.#effects.push({ type: 'forgotten', key })
     if (this.#updates.size > 0 && nowMs >= this.#pushAtMs) this.#pushUpdates()
+    this.#broadcastIfDue()
     if (this.#isAsking && this.isWhole(nowMs)) this.#isAsking = false
     if (!this.isEmpty || this.#isAsking)
       for (const to of this.#edges.due(nowMs)) this.#send(to, this.#comparison(false))
@@ -121,6 +135,7 @@ export class Replica {
   nextDeadline(): number | undefined {
     const all = [
       this.#map.nextDeadline(),
+      this.#broadcasts.nextDeadline(),
       this.#updates.size > 0 ? this.#pushAtMs : undefined,
       this.isEmpty && !this.#isAsking ? undefined : this.#edges.nextDeadline(),
     ].filter((at) => at !== undefined)
@@ -150,8 +165,19 @@ export class Replica {
     const { all, downstream } = neighboursOf(this.#settings.self, others)
     this.#forwards = others.length > NEIGHBOURS_MAX
     this.#isSparse = others.length > DENSE_MAX
+    const [[before], [successor]] = [this.#downstream, downstream]
     this.#downstream = downstream
     this.#edges.replace(all, this.#nowMs)
+    // The new successor may be an old neighbour, with which no broadcast was verified.
+    if (successor !== before && successor !== undefined && Number.isFinite(this.#broadcastAtMs))
+      this.#edges.verifyLater(successor, this.#nowMs)
+    this.#others = others
+    // Liveness: a hub that has failed may have sent an update to only some members, or to none.
+    for (const hub of this.#hubs) {
+      if (others.includes(hub)) continue
+      this.#hubs.delete(hub)
+      this.#edges.askAll(this.#nowMs)
+    }
   }
 
   #onMessage(from: Uid, message: DirectoryMessage): void {
@@ -192,7 +218,8 @@ export class Replica {
 
   /** Optimisation: while updates are passing through, they most likely explain the difference. */
   #postponesPull(): boolean {
-    const isPushing = this.#updates.size > 0 || this.#nowMs < this.#pushedAtMs + PULL_MS
+    const isPushing =
+      this.#updates.size > 0 || this.#nowMs < Math.max(this.#pushedAtMs, this.#broadcastAtMs) + PULL_MS
     if (!this.#isSparse || !isPushing || !this.isWhole(this.#nowMs)) return false
     this.#pullPostponedAtMs ??= this.#nowMs
     return this.#nowMs < this.#pullPostponedAtMs + PULL_DELAY_MAX_MS
@@ -213,23 +240,30 @@ export class Replica {
       this.#send(to, { type: 'buckets', buckets: this.#buckets(), isAnswer: true })
   }
 
-  #learn(from: Uid, { digest, records, part }: RecordsMessage): void {
+  #learn(from: Uid, { digest, records, part, isForAll, recipients }: RecordsMessage): void {
     // On two rings, a pull that overtakes a push must not end it.
     const isPush = part === 'news' || (this.#isSparse && this.isWhole(this.#nowMs))
+    const isBroadcast = recipients !== undefined
+    const isHub = isForAll === true && this.#isSparse
+    const wasEmpty = this.isEmpty
     let changes = 0
     for (const carried of records) {
       // Optimisation: in a large cluster most records are duplicates, so skip hashing them.
       if (this.#map.knows(carried)) continue
-      const entry = this.#received(carried)
+      const entry = isBroadcast && carried.text !== '' ? sharedEntryOf(carried) : this.#received(carried)
       if (this.#repeatsEarlyWrite(entry)) continue
       const outcome = this.#map.merge(entry)
       if (outcome === 'full') this.#effects.push({ type: 'refused', key: entry.record.key, from })
       if (outcome !== 'changed') continue
       changes += 1
       this.#effects.push({ type: 'changed', entry })
-      if (isPush && this.#forwards) this.#queueUpdate(entry.record.key, from)
+      if (isHub) this.#broadcasts.add(entry.record.key, this.#nowMs + GATHER_MS)
+      else if (isPush && this.#forwards && !isBroadcast) this.#queueUpdate(entry.record.key, from)
     }
-    if (changes > 0) this.#changed(isPush)
+    // A hub that sees other members than this node may have missed a neighbour.
+    const reachesAll = isHub || (recipients === this.#others.length && this.#isUsableHub(from))
+    if (changes > 0 && reachesAll) this.#relyOn(isHub ? this.#settings.self : from, wasEmpty)
+    else if (changes > 0) this.#changed(isPush)
     if (part === 'last' && this.#pull?.from === from && !this.#forwards) this.#pull = undefined
     if (digest !== this.digest) return
     this.#agree(from)
@@ -256,13 +290,13 @@ export class Replica {
     this.#early = this.#pullPostponedAtMs = undefined
   }
 
-  #write({ key, value, text, rank = 0 }: Extract<ReplicaInput, { readonly type: 'write' }>): void {
+  #write({ key, value, text, rank = 0, hub }: Extract<ReplicaInput, { readonly type: 'write' }>): void {
     const before = this.#map.get(key)
     const isSame = (before?.text ?? '') === text && rank <= this.#map.versionOf(key)
     if (isSame && (text === '' || before?.record.author === this.#settings.author)) return
     // A ranked write is never repeated: its rank orders it, and another node may have written since.
     if (rank === 0) this.#early?.add(key)
-    this.#put(this.#written(key, value, text, Math.max(rank - 1, this.#map.versionOf(key))))
+    this.#put(this.#written(key, value, text, Math.max(rank - 1, this.#map.versionOf(key))), hub)
   }
 
   #written(
@@ -276,11 +310,46 @@ export class Replica {
     return entryOf({ key, value, version, author: this.#settings.author }, text, removedAtMs)
   }
 
-  #put(entry: Entry): void {
+  #put(entry: Entry, hub?: Uid): void {
+    const wasEmpty = this.isEmpty
     if (this.#map.merge(entry) !== 'changed') return
     this.#effects.push({ type: 'changed', entry })
-    this.#queueUpdate(entry.record.key, undefined)
-    this.#changed(true)
+    if (hub === undefined || !this.#isUsableHub(hub)) {
+      this.#queueUpdate(entry.record.key, undefined)
+      return this.#changed(true)
+    }
+    if (hub === this.#settings.self) this.#broadcasts.add(entry.record.key, this.#nowMs + GATHER_MS)
+    else for (const chunk of this.#chunksOf([entry], 'news')) this.#send(hub, { ...chunk, isForAll: true })
+    this.#relyOn(hub, wasEmpty)
+  }
+
+  #isUsableHub(uid: Uid): boolean {
+    return (
+      this.#isSparse && (this.#hubs.has(uid) || uid === this.#settings.self || this.#others.includes(uid))
+    )
+  }
+
+  /** The hub sends a change to the neighbours too, so comparing with them is not urgent. */
+  #relyOn(hub: Uid, wasEmpty: boolean): void {
+    if (!this.isWhole(this.#nowMs)) return this.#changed(true)
+    this.#broadcastAtMs = this.#nowMs
+    if (hub !== this.#settings.self) this.#hubs.add(hub)
+    // An empty replica has not compared. A neighbour that has other records offers them itself.
+    if (wasEmpty) for (const uid of this.#edges.uids()) this.#edges.agrees(uid)
+    // One ring connects all members, so a difference anywhere shows between some member and its successor.
+    const [successor] = this.#downstream
+    if (successor !== undefined) this.#edges.verifyLater(successor, this.#nowMs)
+  }
+
+  #broadcastIfDue(): void {
+    const recipients = this.#others.length
+    const keys = this.#broadcasts.takeDue(this.#nowMs, recipients)
+    if (keys === undefined) return
+    const entries = keys.flatMap((key) => this.#map.get(key) ?? [])
+    for (const chunk of this.#chunksOf(entries, 'news')) {
+      const message = { ...chunk, recipients }
+      for (const to of this.#others) this.#send(to, message)
+    }
   }
 
   /** During the initial sync, compare again soon, because each change can spoil a comparison in flight. */
@@ -307,10 +376,15 @@ export class Replica {
   }
 
   #sendRecords(to: Uid, entries: readonly Entry[], end: 'news' | 'last'): void {
+    for (const chunk of this.#chunksOf(entries, end)) this.#send(to, chunk)
+  }
+
+  #chunksOf(entries: readonly Entry[], end: 'news' | 'last'): readonly RecordsMessage[] {
+    const chunks: RecordsMessage[] = []
     let records: WireRecord[] = []
     let bytes = 0
     const flush = (part: RecordsMessage['part']) => {
-      this.#send(to, { type: 'records', digest: this.digest, records, part })
+      chunks.push({ type: 'records', digest: this.digest, records, part })
       records = []
       bytes = 0
     }
@@ -320,6 +394,7 @@ export class Replica {
       bytes += entry.bytes
     }
     flush(end)
+    return chunks
   }
 
   #received({ record, text, removedForMs }: WireRecord): Entry {

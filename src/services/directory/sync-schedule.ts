@@ -2,7 +2,7 @@
 import type { Uid } from '../../core/model/address.js'
 
 interface Neighbour {
-  /** Undefined while the neighbour is known to be in sync. */
+  /** Undefined while the neighbour is known to be in sync. In the future if only a broadcast is unverified. */
   differsSinceMs: number | undefined
   askAtMs: number
   /** The number of attempts, for the back-off. */
@@ -15,6 +15,9 @@ const QUIET_MS = 1000
 const DELAY_MAX_MS = 5000
 /** The delay after a repair. It is short, because other neighbours may lack the same records. */
 const SOON_MS = 20
+/** After a broadcast, comparisons are spread over this range, because each may open a lane. */
+const VERIFY_MIN_MS = 10_000
+const VERIFY_MAX_MS = 60_000
 const RETRY_MIN_MS = 1000
 const RETRY_MAX_MS = 60_000
 
@@ -45,11 +48,18 @@ export class SyncSchedule {
   /** Schedules comparisons after a change. `isPushed` means that the change is also being pushed. */
   changed(isPushed: boolean, nowMs: number): void {
     for (const neighbour of this.#edges.values()) {
-      neighbour.differsSinceMs ??= nowMs
+      neighbour.differsSinceMs = Math.min(neighbour.differsSinceMs ?? nowMs, nowMs)
       neighbour.asked = 0
       const waitMs = Math.ceil((isPushed ? QUIET_MS : SOON_MS) * (1 + this.#random()))
       neighbour.askAtMs = Math.min(nowMs + waitMs, Math.max(nowMs, neighbour.differsSinceMs + DELAY_MAX_MS))
     }
+  }
+
+  /** Schedules a comparison after a change that a hub sends to all members, unless one is scheduled. */
+  verifyLater(uid: Uid, nowMs: number): void {
+    if (this.#edges.get(uid)?.differsSinceMs !== undefined) return
+    const waitMs = Math.ceil(VERIFY_MIN_MS + (VERIFY_MAX_MS - VERIFY_MIN_MS) * this.#random())
+    this.#edges.set(uid, unasked(nowMs + waitMs))
   }
 
   /** Makes all neighbours due, even those in sync. */

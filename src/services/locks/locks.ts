@@ -9,6 +9,7 @@ import { timeoutCheck } from '../../messaging/routing/router-options.js'
 import { abortSignal, text } from '../../options/checks.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { spellingOf } from '../../options/spelling.js'
+import { contextNeutral } from '../../platform/async-context.js'
 import { termOf } from '../units/allocation/fencing-token.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/delivery/locate.js'
 import type { UnitService } from '../units/unit-service.js'
@@ -81,7 +82,9 @@ export class Locks {
       leaseChanged: () => this.#onLeaseChange(),
       leave: () => this.#leave(),
     })
-    given.directory.onChange(({ key }) => key === UNIT_PREFIX + TABLE_UNIT && this.#endPause?.())
+    given.directory.onChange(
+      contextNeutral(({ key }) => key === UNIT_PREFIX + TABLE_UNIT && this.#endPause?.()),
+    )
     cluster.handle(HOLDER_TOPIC, (bytes, { from }) => {
       // Do not decline the request: the table would conclude that this node holds no locks.
       if (cluster.state.members.some(({ uid }) => uid === from.uid))

@@ -2,9 +2,11 @@
  * Tells the other members what only this node knows: its waits and the fault of its disk. The report is a
  * directory record, which exists only during a fault and changes at most once per `shareEveryMs`.
  */
+
 import type { WorkWait } from '../../cluster/diagnostics/work-waits.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { memberByUid } from '../../core/model/member-index.js'
+import { contextNeutral } from '../../platform/async-context.js'
 import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'
 import { DIRECTORY_LIMITS } from '../directory/limits.js'
 import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
@@ -39,11 +41,13 @@ export class SharedWaits {
     this.#directory = directory
     this.#report = report
     const { cluster, clock } = runtime
-    directory.onChange(({ key, value }) => {
-      if (!key.startsWith(PREFIX)) return
-      if (value === undefined) this.#arrivals.delete(key)
-      else this.#arrivals.set(key, clock.nowMs())
-    })
+    directory.onChange(
+      contextNeutral(({ key, value }) => {
+        if (!key.startsWith(PREFIX)) return
+        if (value === undefined) this.#arrivals.delete(key)
+        else this.#arrivals.set(key, clock.nowMs())
+      }),
+    )
     cluster.on('memberRemoved', ({ member }) => {
       const key = PREFIX + member.nodeId
       if (uidOf(directory.get(key)) === member.uid && cluster.state.leader?.uid === cluster.self.uid)
@@ -53,6 +57,10 @@ export class SharedWaits {
       this.#isClosed = true
       this.#timer?.cancel()
     })
+  }
+
+  get isWatching(): boolean {
+    return this.#timer !== undefined
   }
 
   /** Call it when a wait may have begun. The checks continue until nothing waits. */

@@ -37,7 +37,7 @@ export class Waits {
     for (const type of CAUSES)
       runtime.cluster.on(
         type,
-        internal(() => void (isInUse() && this.watch())),
+        internal(() => void (!this.#shared.isWatching && isInUse() && this.watch())),
       )
     runtime.cluster.on('storageFault', () => {
       this.#disk()

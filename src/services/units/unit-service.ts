@@ -10,6 +10,7 @@ import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { contextNeutral } from '../../platform/async-context.js'
 import { OneTimer, type ShellClock } from '../../time/clock.js'
 import type { Authority } from '../authority/authority.js'
 import { WorkPermit } from '../authority/permit.js'
@@ -406,11 +407,13 @@ export class UnitService {
       supervisors: this.#supervisors,
       incarnation: () => (this.#isIdle ? undefined : this.#machine),
     })
-    this.#parts.directory.onChange((record) => {
-      if (!record.key.startsWith(UNIT_PREFIX)) return
-      this.#noteTerms([record])
-      this.#resolveConflict(record)
-    })
+    this.#parts.directory.onChange(
+      contextNeutral((record) => {
+        if (!record.key.startsWith(UNIT_PREFIX)) return
+        this.#noteTerms([record])
+        this.#resolveConflict(record)
+      }),
+    )
     this.#noteTerms(this.#parts.directory.list(UNIT_PREFIX))
     this.#submit(this.#state())
   }
@@ -440,8 +443,8 @@ export class UnitService {
    * removed member's margin before it sees that the member is gone.
    */
   #learn(...events: readonly AllocationInput[]): void {
-    if (this.#pendingInputs.length === 0)
-      queueMicrotask(() => this.#submit([...this.#pendingInputs.splice(0), ...this.#state()]))
+    if (this.#pendingInputs.length > 0) return void this.#pendingInputs.push(...events)
+    queueMicrotask(() => this.#submit([...this.#pendingInputs.splice(0), ...this.#state()]))
     this.#pendingInputs.push(...events, { type: 'deadline' })
   }
 

@@ -37,3 +37,53 @@ it('lost pushes are repaired while other updates keep arriving', () => {
   }
   expect(allHave('key')).toBe(true)
 })
+
+it('a hub spreads the writes of 100 members in two messages per member, and no member forwards them', () => {
+  const { world, allHave } = cluster()
+  world.reached.clear()
+  for (let i = 0; i < 100; i++) world.write(`n${i}`, `key${i}`, i, 'n0')
+  world.clock.runFor(200)
+  for (let i = 0; i < 100; i++) expect(allHave(`key${i}`)).toBe(true)
+  world.clock.runFor(9000)
+  expect(world.sent).toBeLessThanOrEqual(100 + 2 * NODES)
+  expect([...world.reached.values()].filter(({ size }) => size > 1)).toHaveLength(1)
+  world.clock.runFor(60_000)
+  expect(world.isQuiet()).toBe(true)
+})
+
+it('constant writes cost the hub at most 2,000 messages per second', () => {
+  const { world } = cluster()
+  for (let i = 0; i < 200; i++) {
+    world.write('n0', 'key', i, 'n0')
+    world.clock.runFor(5)
+  }
+  expect(world.sent).toBeLessThanOrEqual(2000 + NODES)
+})
+
+it.each([
+  { lost: 'the request', writer: 'n1', loss: 1 },
+  { lost: 'half of the broadcast', writer: 'n0', loss: 0.5 },
+])('neighbours repair the loss of $lost, and at once if the hub fails', ({ writer, loss }) => {
+  for (const hubFails of [false, true]) {
+    const { world, allHave } = cluster()
+    world.loss = loss
+    world.write(writer, 'key', 1, 'n0')
+    world.clock.runFor(200)
+    world.loss = 0
+    expect(allHave('key')).toBe(false)
+    if (hubFails) world.cut(new Map([['n0', 1]]))
+    world.clock.runFor(hubFails ? 5000 : 65_000)
+    const lacking = [...world.nodes.values()].filter(
+      ({ name, replica }) => name !== 'n0' && !replica.get('key'),
+    )
+    expect(lacking.map(({ name }) => name)).toEqual([])
+  }
+})
+
+it('a write goes to the neighbours if its hub is unreachable', () => {
+  const { world } = cluster()
+  world.cut(new Map([['n0', 1]]))
+  world.write('n1', 'key', 1, 'n0')
+  world.clock.runFor(900)
+  expect([...world.nodes.values()].filter(({ replica }) => replica.get('key')).length).toBe(NODES - 1)
+})

@@ -69,9 +69,9 @@ export class World {
   }
 
   /** Undefined removes. */
-  write(name: string, key: string, value: JsonValue | undefined): void {
+  write(name: string, key: string, value: JsonValue | undefined, hub?: string): void {
     const { text } = jsonOf(value) ?? { text: '' }
-    this.submit(this.node(name), [{ type: 'write', key, value, text }])
+    this.submit(this.node(name), [{ type: 'write', key, value, text, hub: hub && this.node(hub).uid }])
   }
 
   cut(sides: ReadonlyMap<string, number>): void {

@@ -4,7 +4,9 @@
  * on the downing strategy and its removal margin (see docs/guarantees.md).
  */
 
+import { memoized } from '../../../core/collections/memoized.js'
 import type { Uid } from '../../../core/model/address.js'
+import { memberByUid } from '../../../core/model/member-index.js'
 import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
 import { siteOf } from '../../../core/model/site.js'
 import { UNIT_LIMITS } from '../limits.js'
@@ -27,6 +29,11 @@ const ROUNDS_MAX = 16
 
 /** How often the clock is read during a removal margin, to detect local pauses. */
 const TICK_MS = 1000
+
+/** Uids sort by their start time. */
+const newestUid = memoized((members: ClusterState['members']) =>
+  members.reduce((most, { uid }) => (uid > most ? uid : most), ''),
+)
 
 export class AllocationMachine {
   readonly #self: Uid
@@ -210,8 +217,7 @@ export class AllocationMachine {
       (1000 * state.members.length) / UNIT_LIMITS.repeatedReportsPerSecond,
     )
     if (state.self.status === 'up') this.#upSinceMs = Math.min(this.#upSinceMs, nowMs)
-    // Uids sort by their start time.
-    const newest = state.members.reduce((most, { uid }) => (uid > most ? uid : most), '')
+    const newest = newestUid(state.members)
     if (newest !== '') this.#date.see(newest, nowMs)
     if (this.#refusals.see(state, this.#downed)) this.#runner.changed()
     this.#findCoordinator()
@@ -305,7 +311,7 @@ export class AllocationMachine {
   #isIn(other: Uid): boolean {
     const { self, members = [] } = this.#state ?? {}
     const isUp = self?.status === 'up' || self?.status === 'leaving' || self?.status === 'exiting'
-    return isUp && members.some(({ uid }) => uid === other)
+    return isUp && memberByUid(members, other) !== undefined
   }
 
   /** Rejects a coordinator's term by naming a strictly higher one. */

@@ -23,6 +23,7 @@ import { timeoutCheck } from '../../../messaging/routing/router-options.js'
 import { abortSignal, flag, text } from '../../../options/checks.js'
 import { namesOf, Reader } from '../../../options/reader.js'
 import { forgetAbort, whenAborted } from '../../../options/signals.js'
+import { contextNeutral } from '../../../platform/async-context.js'
 import { OneTimer } from '../../../time/clock.js'
 import type { Directory } from '../../directory/directory.js'
 import { SERVICE_LIMITS } from '../../topics/limits.js'
@@ -217,9 +218,11 @@ export class UnitMessages {
     this.#runtime = runtime
     this.#directory = directory
     this.#timer = new OneTimer(runtime.clock, () => this.#run([]))
-    directory.onChange(({ key }) => {
-      if (this.#buffer.size > 0 && key.startsWith(UNIT_PREFIX)) this.#move([key.slice(UNIT_PREFIX.length)])
-    })
+    directory.onChange(
+      contextNeutral(({ key }) => {
+        if (this.#buffer.size > 0 && key.startsWith(UNIT_PREFIX)) this.#move([key.slice(UNIT_PREFIX.length)])
+      }),
+    )
     const moveAll = () => {
       if (this.#buffer.size > 0) this.#move([...this.#buffer.units()])
     }
