@@ -31,6 +31,8 @@ export interface HealthPorts<T, C> {
 export class LaneHealth<T, C> {
   /** Changes whenever a lane stalls or ceases to be stalled. */
   version = 0
+  /** The lanes that have needed a new connection in this tick. */
+  private redials = 0
   private readonly watched = new Set<Lane<T>>()
   private readonly stalled = new Set<Lane<T>>()
   private readonly deadline = new Deadline(() => this.tick())
@@ -64,6 +66,7 @@ export class LaneHealth<T, C> {
   }
 
   private tick(): void {
+    this.redials = 0
     for (const lane of [...this.watched]) this.check(this.ports.associationOf(lane), lane)
     this.schedule()
   }
@@ -90,8 +93,10 @@ export class LaneHealth<T, C> {
 
   private onQuiet(association: Association<T, C>, lane: Lane<T>): void {
     const { progress } = lane
+    const needsRedial = progress.quietTicks + 1 === DATA_LIMITS.redialTicks && lane.isOpen
+    if (needsRedial && ++this.redials > DATA_LIMITS.redialsPerTickMax) return
     progress.onQuietTick()
-    if (progress.quietTicks === DATA_LIMITS.redialTicks && lane.isOpen) this.ports.redial(association, lane)
+    if (needsRedial) this.ports.redial(association, lane)
     if (progress.quietTicks < DATA_LIMITS.stallTicks) return
     const cause = progress.likelyCause(lane.socket !== undefined)
     const isNews = cause === 'largePackets' ? progress.stall !== cause : progress.stall === undefined
