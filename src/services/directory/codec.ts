@@ -26,12 +26,11 @@ const MESSAGE = json.variants<DirectoryMessage>({
     records: json.list(json.converted(json.unchecked(), readRecord, plainRecord)),
     part: json.oneOf('news', 'more', 'last'),
     isForAll: json.optional(json.flag),
-    recipients: json.optional(json.count),
+    isBroadcast: json.optional(json.flag),
   },
 })
 
-const isBroadcast = (message: DirectoryMessage) =>
-  message.type === 'records' && message.recipients !== undefined
+const isBroadcast = (message: DirectoryMessage) => message.type === 'records' && message.isBroadcast === true
 const encode = (message: DirectoryMessage): Uint8Array => json.encode(MESSAGE, message)
 const encodeOnce = memoized(encode)
 

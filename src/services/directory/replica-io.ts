@@ -33,8 +33,8 @@ export type DirectoryMessage =
       readonly part: 'news' | 'more' | 'last'
       /** Asks the receiver to broadcast these updates. Releases up to 0.3.0 forward them to their neighbours. */
       readonly isForAll?: boolean | undefined
-      /** Marks a broadcast: the number of members to which the sender has sent it. */
-      readonly recipients?: number | undefined
+      /** The sender is a hub, and sends these records to all members. */
+      readonly isBroadcast?: boolean | undefined
     }
 
 export type ReplicaInput =

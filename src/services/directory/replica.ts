@@ -171,6 +171,7 @@ export class Replica {
     // The new successor may be an old neighbour, with which no broadcast was verified.
     if (successor !== before && successor !== undefined && Number.isFinite(this.#broadcastAtMs))
       this.#edges.verifyLater(successor, this.#nowMs)
+    this.#repeatBroadcasts(others)
     this.#others = others
     // Liveness: a hub that has failed may have sent an update to only some members, or to none.
     for (const hub of this.#hubs) {
@@ -240,10 +241,9 @@ export class Replica {
       this.#send(to, { type: 'buckets', buckets: this.#buckets(), isAnswer: true })
   }
 
-  #learn(from: Uid, { digest, records, part, isForAll, recipients }: RecordsMessage): void {
+  #learn(from: Uid, { digest, records, part, isForAll, isBroadcast }: RecordsMessage): void {
     // On two rings, a pull that overtakes a push must not end it.
     const isPush = part === 'news' || (this.#isSparse && this.isWhole(this.#nowMs))
-    const isBroadcast = recipients !== undefined
     const isHub = isForAll === true && this.#isSparse
     const wasEmpty = this.isEmpty
     let changes = 0
@@ -260,8 +260,7 @@ export class Replica {
       if (isHub) this.#broadcasts.add(entry.record.key, this.#nowMs + GATHER_MS)
       else if (isPush && this.#forwards && !isBroadcast) this.#queueUpdate(entry.record.key, from)
     }
-    // A hub that sees other members than this node may have missed a neighbour.
-    const reachesAll = isHub || (recipients === this.#others.length && this.#isUsableHub(from))
+    const reachesAll = isHub || (isBroadcast && this.#isUsableHub(from))
     if (changes > 0 && reachesAll) this.#relyOn(isHub ? this.#settings.self : from, wasEmpty)
     else if (changes > 0) this.#changed(isPush)
     if (part === 'last' && this.#pull?.from === from && !this.#forwards) this.#pull = undefined
@@ -342,13 +341,26 @@ export class Replica {
   }
 
   #broadcastIfDue(): void {
-    const recipients = this.#others.length
-    const keys = this.#broadcasts.takeDue(this.#nowMs, recipients)
-    if (keys === undefined) return
+    const keys = this.#broadcasts.takeDue(this.#nowMs, this.#others.length)
+    if (keys !== undefined) this.#broadcast(keys, this.#others)
+  }
+
+  /** A member that the hub sees only now may have compared with its neighbours before they got a broadcast. */
+  #repeatBroadcasts(others: readonly Uid[]): void {
+    const keys = this.#broadcasts.recent(this.#nowMs)
+    if (keys.length === 0) return
+    const served = new Set(this.#others)
+    this.#broadcast(
+      keys,
+      others.filter((uid) => !served.has(uid)),
+    )
+  }
+
+  #broadcast(keys: readonly string[], members: readonly Uid[]): void {
     const entries = keys.flatMap((key) => this.#map.get(key) ?? [])
     for (const chunk of this.#chunksOf(entries, 'news')) {
-      const message = { ...chunk, recipients }
-      for (const to of this.#others) this.#send(to, message)
+      const message = { ...chunk, isBroadcast: true }
+      for (const to of members) this.#send(to, message)
     }
   }
 

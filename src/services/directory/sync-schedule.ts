@@ -2,7 +2,7 @@
 import type { Uid } from '../../core/model/address.js'
 
 interface Neighbour {
-  /** Undefined while the neighbour is known to be in sync. In the future if only a broadcast is unverified. */
+  /** Undefined while the neighbour is known to be in sync. If only broadcasts are unverified, the deadline for that. */
   differsSinceMs: number | undefined
   askAtMs: number
   /** The number of attempts, for the back-off. */
@@ -18,6 +18,7 @@ const SOON_MS = 20
 /** After a broadcast, comparisons are spread over this range, because each may open a lane. */
 const VERIFY_MIN_MS = 10_000
 const VERIFY_MAX_MS = 60_000
+const VERIFY_DELAY_MAX_MS = 300_000
 const RETRY_MIN_MS = 1000
 const RETRY_MAX_MS = 60_000
 
@@ -55,11 +56,16 @@ export class SyncSchedule {
     }
   }
 
-  /** Schedules a comparison after a change that a hub sends to all members, unless one is scheduled. */
+  /**
+   * Schedules a comparison after a change that a hub sends to all members. Further broadcasts postpone it, because
+   * it would pull and forward records that are on their way. They postpone no other comparison.
+   */
   verifyLater(uid: Uid, nowMs: number): void {
-    if (this.#edges.get(uid)?.differsSinceMs !== undefined) return
+    const neighbour = this.#edges.get(uid)
+    if (neighbour === undefined || (neighbour.differsSinceMs ?? Number.POSITIVE_INFINITY) <= nowMs) return
+    const latestMs = neighbour.differsSinceMs ?? nowMs + VERIFY_DELAY_MAX_MS
     const waitMs = Math.ceil(VERIFY_MIN_MS + (VERIFY_MAX_MS - VERIFY_MIN_MS) * this.#random())
-    this.#edges.set(uid, unasked(nowMs + waitMs))
+    this.#edges.set(uid, { differsSinceMs: latestMs, askAtMs: Math.min(nowMs + waitMs, latestMs), asked: 0 })
   }
 
   /** Makes all neighbours due, even those in sync. */

@@ -87,3 +87,16 @@ it('a write goes to the neighbours if its hub is unreachable', () => {
   world.clock.runFor(900)
   expect([...world.nodes.values()].filter(({ replica }) => replica.get('key')).length).toBe(NODES - 1)
 })
+
+it('the hub repeats recent broadcasts to a member that it sees later than the neighbours do', () => {
+  const { world, allHave } = cluster()
+  const [hub, ...others] = [...world.nodes.values()]
+  const uids = others.map(({ uid }) => uid)
+  world.submit(hub!, [{ type: 'members', others: uids.slice(1) }])
+  world.write('n0', 'key', 1, 'n0')
+  world.clock.runFor(200)
+  expect(allHave('key')).toBe(false)
+  world.submit(hub!, [{ type: 'members', others: uids }])
+  world.clock.runFor(100)
+  expect(allHave('key')).toBe(true)
+})
