@@ -31,8 +31,8 @@ export interface HealthPorts<T, C> {
 export class LaneHealth<T, C> {
   /** Changes whenever a lane stalls or ceases to be stalled. */
   version = 0
-  /** The lanes that have needed a new connection in this tick. */
-  private redials = 0
+  /** The redials wanted in this tick. Peers behind a partition must not use up those of the others. */
+  private redials = { excused: 0, others: 0 }
   private readonly watched = new Set<Lane<T>>()
   private readonly stalled = new Set<Lane<T>>()
   private readonly deadline = new Deadline(() => this.tick())
@@ -66,7 +66,7 @@ export class LaneHealth<T, C> {
   }
 
   private tick(): void {
-    this.redials = 0
+    this.redials = { excused: 0, others: 0 }
     for (const lane of [...this.watched]) this.check(this.ports.associationOf(lane), lane)
     this.schedule()
   }
@@ -93,15 +93,25 @@ export class LaneHealth<T, C> {
 
   private onQuiet(association: Association<T, C>, lane: Lane<T>): void {
     const { progress } = lane
-    const needsRedial = progress.quietTicks + 1 === DATA_LIMITS.redialTicks && lane.isOpen
-    if (needsRedial && ++this.redials > DATA_LIMITS.redialsPerTickMax) return
     progress.onQuietTick()
-    if (needsRedial) this.ports.redial(association, lane)
+    if (progress.quietTicks <= DATA_LIMITS.redialTicks)
+      progress.owesRedial = progress.quietTicks === DATA_LIMITS.redialTicks
+    progress.owesRedial &&= lane.isOpen
+    if (progress.owesRedial) this.redialIfRoom(association, lane)
     if (progress.quietTicks < DATA_LIMITS.stallTicks) return
     const cause = progress.likelyCause(lane.socket !== undefined)
     const isNews = cause === 'largePackets' ? progress.stall !== cause : progress.stall === undefined
     if (isNews && (cause === 'largePackets' || !this.ports.isExcused(association)))
       this.report(association, lane, cause)
+  }
+
+  private redialIfRoom(association: Association<T, C>, lane: Lane<T>): void {
+    if (
+      ++this.redials[this.ports.isExcused(association) ? 'excused' : 'others'] > DATA_LIMITS.redialsPerTickMax
+    )
+      return
+    lane.progress.owesRedial = false
+    this.ports.redial(association, lane)
   }
 
   private report(association: Association<T, C>, lane: Lane<T>, cause: StallCause | undefined): void {

@@ -10,6 +10,8 @@ export class LaneProgress {
   quietTicks = 0
   /** Whether the peer has answered on a new socket during those ticks. */
   hasResumed = false
+  /** The lane has been quiet for long enough, and waits for its turn to get a new connection. */
+  owesRedial = false
   /** The acknowledged position at the first of those ticks. */
   private quietAt = 0
 

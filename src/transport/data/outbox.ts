@@ -421,7 +421,7 @@ export class Outbox {
   }
 
   private grow(size: number): Segment {
-    if (this.current !== undefined && this.unackedBytes < TRICKLE_BYTES) this.nextSize = 0
+    if (this.current !== undefined && this.unackedBytes + size < TRICKLE_BYTES) this.nextSize = 0
     const segment = this.pool.take(this.nextSize, size)
     this.nextSize = Math.min(SIZES_LAST, segment.size + 1)
     this.add(segment)
