@@ -32,7 +32,7 @@ const MEMBERS_PER_BATCH_MS = 20
 /** A call of this size carries many voters. It is not repeated while one is in flight to the same member. */
 const LARGE_CALL_BYTES = 8192
 
-/** With more members, no call is repeated while one is in flight. Repetitions would add to an overload. */
+/** With more members, a `prepare` is not repeated while one is in flight. They would pile up during formation. */
 const REPEATING_MEMBERS_MAX = 128
 
 /** Most members get the same call. */
@@ -173,8 +173,8 @@ export class AuthorityDriver {
     const { runtime, topic } = this.parts
     const encoded = encodedOnce(message)
     const isLarge = encoded.length >= LARGE_CALL_BYTES
-    const isCall = message.type === 'prepare' || message.type === 'accept'
-    const isSingle = isLarge || (isCall && runtime.cluster.state.members.length > REPEATING_MEMBERS_MAX)
+    const isSingle =
+      isLarge || (message.type === 'prepare' && runtime.cluster.state.members.length > REPEATING_MEMBERS_MAX)
     if (isSingle && this.#receiving.has(to)) return void this.#receiving.set(to, true)
     if (isSingle) this.#receiving.set(to, false)
     // Liveness: a single call that is lost must be repeated well within one lease.
