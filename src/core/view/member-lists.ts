@@ -4,13 +4,14 @@
  */
 import { compareAddress } from '../model/address.js'
 import type { ClusterState, Member } from '../model/model.js'
-import { LARGE_FROM_MEMBERS } from '../model/pacing.js'
 import { areSame } from '../state/member-counts.js'
 
 export type MemberLists = Pick<ClusterState, 'members' | 'unreachable' | 'stalled'>
 
 /** Cache size. While changes spread, the nodes of one process see a few different lists. */
 const RECENT_MAX = 16
+/** Shorter lists are cheap. A program that sorts one in place then affects no other node. */
+const UNSHARED_MEMBERS_MAX = 128
 
 const recent: { readonly inUidOrder: readonly Member[]; readonly lists: MemberLists }[] = []
 
@@ -23,7 +24,7 @@ export function memberListsOf(inUidOrder: readonly Member[]): MemberLists {
     unreachable: members.filter((m) => m.reachability === 'unreachable'),
     stalled: members.filter((m) => m.reachability === 'stalled'),
   }
-  if (members.length < LARGE_FROM_MEMBERS) return lists
+  if (members.length <= UNSHARED_MEMBERS_MAX) return lists
   if (recent.unshift({ inUidOrder: [...inUidOrder], lists }) > RECENT_MAX) recent.pop()
   return lists
 }

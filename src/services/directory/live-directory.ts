@@ -80,6 +80,8 @@ export class LiveDirectory implements SyncedDirectory {
     for (const type of ['memberJoined', 'memberUp', 'memberDowned', 'memberRemoved'] as const)
       cluster.on(type, onMembers)
     for (const type of ['reachable', 'unreachable', 'recovered'] as const) cluster.on(type, onMembers)
+    // A stalled hub broadcasts nothing.
+    cluster.on('stalled', () => cluster.state.members.length > DENSE_MAX && onMembers())
     for (const type of ['memberJoined', 'memberUp'] as const)
       cluster.on(type, ({ member }) => {
         if (member.uid === cluster.self.uid)

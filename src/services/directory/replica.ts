@@ -8,13 +8,15 @@
  * In a sparse graph, a write can name a hub, which sends it to all members directly. Hundreds of units start at
  * once, and forwarding their records would cost every member dozens of messages.
  */
+
 import { memoized } from '../../core/collections/memoized.js'
 import type { Uid } from '../../core/model/address.js'
 import { BroadcastQueue } from './broadcast-queue.js'
 import type { DirectoryRecord } from './directory.js'
+import { HubRequests } from './hub-requests.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 import { DENSE_MAX, NEIGHBOURS_MAX, neighboursOf } from './neighbours.js'
-import { type Entry, entryOf } from './record.js'
+import { type Entry, entryOf, precedence } from './record.js'
 import { RecordMap } from './record-map.js'
 import type { DirectoryMessage, ReplicaEffect, ReplicaInput, WireRecord } from './replica-io.js'
 import { SyncSchedule } from './sync-schedule.js'
@@ -55,6 +57,7 @@ export class Replica {
   /** The keys to push, each with the neighbour from which its update came. */
   readonly #updates = new Map<string, Uid | undefined>()
   readonly #broadcasts = new BroadcastQueue()
+  readonly #requests = new HubRequests()
   /** The other members on whose broadcasts this replica has relied. */
   readonly #hubs = new Set<Uid>()
   #others: readonly Uid[] = []
@@ -124,6 +127,7 @@ export class Replica {
     for (const key of this.#map.expire(nowMs)) this.#effects.push({ type: 'forgotten', key })
     if (this.#updates.size > 0 && nowMs >= this.#pushAtMs) this.#pushUpdates()
     this.#broadcastIfDue()
+    this.#repeatRequests()
     if (this.#isAsking && this.isWhole(nowMs)) this.#isAsking = false
     if (!this.isEmpty || this.#isAsking)
       for (const to of this.#edges.due(nowMs)) this.#send(to, this.#comparison(false))
@@ -136,6 +140,7 @@ export class Replica {
     const all = [
       this.#map.nextDeadline(),
       this.#broadcasts.nextDeadline(),
+      this.#requests.nextDeadline(),
       this.#updates.size > 0 ? this.#pushAtMs : undefined,
       this.isEmpty && !this.#isAsking ? undefined : this.#edges.nextDeadline(),
     ].filter((at) => at !== undefined)
@@ -248,6 +253,7 @@ export class Replica {
     const wasEmpty = this.isEmpty
     let changes = 0
     for (const carried of records) {
+      this.#confirmRequest(carried)
       // Optimisation: in a large cluster most records are duplicates, so skip hashing them.
       if (this.#map.knows(carried)) continue
       const entry = isBroadcast && carried.text !== '' ? sharedEntryOf(carried) : this.#received(carried)
@@ -318,8 +324,32 @@ export class Replica {
       return this.#changed(true)
     }
     if (hub === this.#settings.self) this.#broadcasts.add(entry.record.key, this.#nowMs + GATHER_MS)
-    else for (const chunk of this.#chunksOf([entry], 'news')) this.#send(hub, { ...chunk, isForAll: true })
+    else {
+      this.#requests.add(entry.record.key, hub, this.#nowMs)
+      this.#request(hub, entry)
+    }
     this.#relyOn(hub, wasEmpty)
+  }
+
+  #request(hub: Uid, entry: Entry): void {
+    for (const chunk of this.#chunksOf([entry], 'news')) this.#send(hub, { ...chunk, isForAll: true })
+  }
+
+  /** The broadcast of a record, or of a newer one, acknowledges its request. */
+  #confirmRequest(received: WireRecord): void {
+    const { key } = received.record
+    const own = this.#requests.has(key) ? this.#map.get(key) : undefined
+    if (own !== undefined && precedence(received, own) >= 0) this.#requests.confirm(key)
+  }
+
+  #repeatRequests(): void {
+    for (const { key, hub } of this.#requests.takeDue(this.#nowMs)) {
+      const entry = this.#map.get(key)
+      if (hub === undefined) {
+        this.#queueUpdate(key, undefined)
+        this.#changed(true)
+      } else if (entry !== undefined) this.#request(hub, entry)
+    }
   }
 
   #isUsableHub(uid: Uid): boolean {
@@ -357,6 +387,7 @@ export class Replica {
   }
 
   #broadcast(keys: readonly string[], members: readonly Uid[]): void {
+    if (members.length === 0) return
     const entries = keys.flatMap((key) => this.#map.get(key) ?? [])
     for (const chunk of this.#chunksOf(entries, 'news')) {
       const message = { ...chunk, isBroadcast: true }

@@ -18,7 +18,7 @@ const SOON_MS = 20
 /** After a broadcast, comparisons are spread over this range, because each may open a lane. */
 const VERIFY_MIN_MS = 10_000
 const VERIFY_MAX_MS = 60_000
-const VERIFY_DELAY_MAX_MS = 300_000
+const VERIFY_DELAY_MAX_MS = 120_000
 const RETRY_MIN_MS = 1000
 const RETRY_MAX_MS = 60_000
 

@@ -100,3 +100,19 @@ it('the hub repeats recent broadcasts to a member that it sees later than the ne
   world.clock.runFor(100)
   expect(allHave('key')).toBe(true)
 })
+
+it.each([
+  { lossMs: 200, withinMs: 1000 },
+  { lossMs: 4500, withinMs: 1500 },
+])(
+  'a writer repeats its request, and then turns to its neighbours: loss for $lossMs ms',
+  ({ lossMs, withinMs }) => {
+    const { world, allHave } = cluster()
+    world.loss = 1
+    world.write('n1', 'key', 1, 'n0')
+    world.clock.runFor(lossMs)
+    world.loss = 0
+    world.clock.runFor(withinMs)
+    expect(allHave('key')).toBe(true)
+  },
+)
