@@ -9,10 +9,10 @@
  * do not reset the epoch, so a stream of joins cannot starve it.
  */
 
-import { memoized } from '../collections/memoized.js'
 import { type Context, nextAfter } from '../context/context.js'
 import type { Verdicts } from '../context/verdicts.js'
 import { compareAddress, type Uid } from '../model/address.js'
+import { memoized } from '../model/memoized.js'
 import type { Blocker, Digest, MemberEntry, MemberStatus, PresenceEntry } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { ackedEpochOf, compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'

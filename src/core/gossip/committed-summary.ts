@@ -5,10 +5,11 @@
  * The receiver rebuilds the list from its own state. If a concurrent promotion or removal makes the digest
  * differ, it requests the explicit list with a vector exchange.
  */
-import { memoized } from '../collections/memoized.js'
+
 import type { Uid } from '../model/address.js'
 import { deltaOf } from '../model/entry-factories.js'
 import { half, VectorDigest } from '../model/hash.js'
+import { memoized } from '../model/memoized.js'
 import type { Delta, Digest, MemberEntry } from '../model/model.js'
 import { compareMemberEntries } from '../state/entry-order.js'
 import type { ReplicatedState } from '../state/replicated-state.js'

@@ -6,7 +6,6 @@
  * yields. If the counts disagree, both may yield and then found one cluster together.
  */
 
-import { memoized } from '../collections/memoized.js'
 import { type Context, earliest } from '../context/context.js'
 import { distinct } from '../founding/contacts.js'
 import {
@@ -17,6 +16,7 @@ import {
   type Uid,
   type UniqueAddress,
 } from '../model/address.js'
+import { memoized } from '../model/memoized.js'
 import type { MemberEntry, OtherCluster } from '../model/model.js'
 
 /** Every lost member is dialled at least once within this time. */

@@ -3,9 +3,9 @@
  * reachability, so the strategy's input is cached.
  */
 
-import { memoized } from '../collections/memoized.js'
 import { compareAddress, type Uid } from '../model/address.js'
 import type { DowningStrategy, ObservedMember } from '../model/downing-strategy.js'
+import { memoized } from '../model/memoized.js'
 import type { MemberEntry } from '../model/model.js'
 
 export class Quorum {

@@ -8,10 +8,10 @@
  * A node's *view* is which members are up, down or have confirmed their exit. Convergence needs equal views.
  */
 
-import { memoized } from '../collections/memoized.js'
 import type { Uid } from '../model/address.js'
 import type { DowningStrategy } from '../model/downing-strategy.js'
 import { half, VectorDigest } from '../model/hash.js'
+import { memoized } from '../model/memoized.js'
 import type { Digest, MemberEntry } from '../model/model.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
 import { Quorum } from './quorum.js'

@@ -4,9 +4,9 @@
  * their slot in the topology, so that a thousand are evaluated in under a millisecond.
  */
 
-import { memoized } from '../collections/memoized.js'
 import type { BadStatus } from '../context/verdicts.js'
 import type { Uid } from '../model/address.js'
+import { memoized } from '../model/memoized.js'
 import type { MemberEntry } from '../model/model.js'
 import type { RingTopology } from '../overlay/rings.js'
 import type { ReadonlyState } from '../state/readonly-state.js'

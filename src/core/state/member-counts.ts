@@ -1,6 +1,7 @@
 /** Statistics over the current (not removed) members, computed once per member set. */
-import { memoized } from '../collections/memoized.js'
+
 import { compareAddress, type Uid } from '../model/address.js'
+import { memoized } from '../model/memoized.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
 import { effectiveStatus } from './member-status.js'
 

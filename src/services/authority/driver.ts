@@ -1,8 +1,8 @@
 /** Connects the authority machine to the node: members, messages, a timer, the disk and the arbiter. */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { memoized } from '../../core/collections/memoized.js'
 import type { Uid } from '../../core/model/address.js'
+import { memoized } from '../../core/model/memoized.js'
 import { isSkeinError } from '../../errors.js'
 import { OneTimer } from '../../time/clock.js'
 import type { ArbiterClient } from './arbiter-client.js'

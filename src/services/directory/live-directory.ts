@@ -1,9 +1,9 @@
 /** Runs the directory's replica on a node: connects it to the clock, messaging and the optional disk. */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { memoized } from '../../core/collections/memoized.js'
 import type { Uid } from '../../core/model/address.js'
 import { memberByUid } from '../../core/model/member-index.js'
+import { memoized } from '../../core/model/memoized.js'
 import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'

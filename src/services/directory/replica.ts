@@ -9,8 +9,8 @@
  * once, and forwarding their records would cost every member dozens of messages.
  */
 
-import { memoized } from '../../core/collections/memoized.js'
 import type { Uid } from '../../core/model/address.js'
+import { memoized } from '../../core/model/memoized.js'
 import { BroadcastQueue } from './broadcast-queue.js'
 import type { DirectoryRecord } from './directory.js'
 import { HubRequests } from './hub-requests.js'

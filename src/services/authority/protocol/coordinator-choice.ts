@@ -1,7 +1,8 @@
 /** Which member this node follows as its coordinator (A1, R3, R4). */
-import { memoized } from '../../../core/collections/memoized.js'
+
 import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
+import { memoized } from '../../../core/model/memoized.js'
 import type { Member } from '../../../core/model/model.js'
 import { isBackwardCompatible } from './compatibility.js'
 import type { Call } from './messages.js'

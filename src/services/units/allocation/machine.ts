@@ -4,9 +4,9 @@
  * on the downing strategy and its removal margin (see docs/guarantees.md).
  */
 
-import { memoized } from '../../../core/collections/memoized.js'
 import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
+import { memoized } from '../../../core/model/memoized.js'
 import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
 import { siteOf } from '../../../core/model/site.js'
 import { UNIT_LIMITS } from '../limits.js'
