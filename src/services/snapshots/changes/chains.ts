@@ -6,7 +6,7 @@ import type { SnapshotMeta, SnapshotPosition } from '../model/backend.js'
 import { compareClaims, newestFirst, obsoleteSnapshots } from '../model/order.js'
 
 /** A record in the log. */
-export interface Link extends Omit<ChangeRecord, 'change' | 'size'> {
+export interface Link extends Omit<ChangeRecord, 'change'> {
   readonly sequence: number
   readonly bytes: number
 }

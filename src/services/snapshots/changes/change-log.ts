@@ -109,9 +109,9 @@ function keyOf(sequence: number): string {
 }
 
 function linkOf(
-  { header, version, base, savedAtMs }: ChangeRecord,
+  { header, version, base, savedAtMs, size }: ChangeRecord,
   sequence: number,
   bytes: Uint8Array,
 ): Link {
-  return { header, version, base, savedAtMs, sequence, bytes: bytes.length }
+  return { header, version, base, savedAtMs, size, sequence, bytes: bytes.length }
 }

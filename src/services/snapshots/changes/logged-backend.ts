@@ -7,7 +7,7 @@ import type { ShellClock } from '../../../time/clock.js'
 import { type OnFault, reasonOf } from '../../storage/faults.js'
 import type { Storage } from '../../storage/storage.js'
 import { applyChanges, isReplacement } from '../format/change.js'
-import type { ChangeRecord } from '../format/change-record.js'
+import { type ChangeRecord, encodeRecord } from '../format/change-record.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Appended, ClaimMeta, LocalBackend, SnapshotMeta, UnitRecord } from '../model/backend.js'
 import { compareClaims, forbids, isDiscarded, newestFirst } from '../model/order.js'
@@ -142,6 +142,16 @@ export class LoggedBackend implements LocalBackend {
       if (changes !== undefined) await this.#dropLink(unit, path.links[changes.length]!)
       tried = path
     }
+  }
+
+  async recordSince(unit: string, mark: SnapshotMeta, base: number): Promise<Uint8Array | undefined> {
+    const path = pathTo((await this.#layoutOf(unit)).chains, mark)
+    const links = path && path.root.version <= base ? path.links.filter(({ version }) => version > base) : []
+    const [last, bytes] = [links.at(-1), links.reduce((sum, link) => sum + link.bytes, 0)]
+    if (last === undefined || bytes > SNAPSHOT_LIMITS.changeBytesMax) return undefined
+    const changes = await this.#log.read(links)
+    if (changes.length < links.length) return undefined
+    return encodeRecord(unit, mark, { base, size: last.size, change: Buffer.concat(changes) })
   }
 
   /**

@@ -47,7 +47,12 @@ function headerOf(unit: string, mark: SnapshotMeta): Uint8Array {
 }
 
 function haveOneHeader(a: SnapshotMeta, b: SnapshotMeta): boolean {
-  return a.fence === b.fence && a.discarded === b.discarded && a.branch?.history === b.branch?.history
+  return (
+    a.fence === b.fence &&
+    a.from === b.from &&
+    a.discarded === b.discarded &&
+    a.branch?.history === b.branch?.history
+  )
 }
 
 export function encodeRecord(

@@ -139,6 +139,8 @@ export interface LocalBackend extends SnapshotBackend {
   ): Promise<ClaimMeta | undefined>
   /** Stores a change record. A disk without it accepts only full snapshots. */
   append?(record: Uint8Array): Promise<Appended>
+  /** A change record from the version `base` of the same claim to `mark`, if the log has all of it. */
+  recordSince?(unit: string, mark: SnapshotMeta, base: number): Promise<Uint8Array | undefined>
   /** Makes all that `look` has found durable. An interrupted write can leave a file whose name is not. */
   syncFiles?(unit: string): Promise<void>
   /** Initialises early, to speed up the first claim. Never rejects. */

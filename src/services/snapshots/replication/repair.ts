@@ -6,7 +6,7 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { LocalBackend, SnapshotMeta } from '../model/backend.js'
-import { newestFirst } from '../model/order.js'
+import { compareClaims, newestFirst } from '../model/order.js'
 import { type HolderIndex, isLastFound } from './holder-index.js'
 import { copiesMissing, inOrder } from './placement.js'
 import type { ReplicaClient } from './replica-client.js'
@@ -29,6 +29,12 @@ interface Known {
   /** False for a member of an earlier release that does not repair replicas. */
   readonly canRepair: boolean
   readonly newest: readonly (SnapshotMeta | undefined)[]
+}
+
+/** `order` is negative if the member's snapshot of one unit is newer than this disk's, and positive for older or none. */
+interface Compared extends Known {
+  readonly theirs: SnapshotMeta | undefined
+  readonly order: number
 }
 
 export interface RepairParts {
@@ -279,7 +285,7 @@ export class ReplicaRepair {
     mark: SnapshotMeta,
     to: {
       readonly missing: number
-      readonly lacking: readonly Known[]
+      readonly lacking: readonly Compared[]
       readonly taken: readonly Member[]
     },
   ): Promise<readonly Member[] | undefined | 'later'> {
@@ -291,8 +297,7 @@ export class ReplicaRepair {
     // Do not resurrect a discarded snapshot.
     const [newest] = record.snapshots
     if (newest === undefined || newestFirst(newest, mark) !== 0) return undefined
-    const bytes = await disk.read(unit, mark)
-    if (bytes === undefined) return undefined
+    let bytes: Uint8Array | undefined
     const byUid = new Map(to.lacking.map((one) => [one.member.uid, one]))
     // Safety: readers trust an indexed holder to have the latest snapshot. So a holder that has lost its disk
     // must not get one that may be older.
@@ -301,9 +306,24 @@ export class ReplicaRepair {
     const accepted: Member[] = []
     for (const member of inOrder(unit, candidates, to.taken)) {
       if (accepted.length === to.missing) break
-      if (await peers.copyTo(byUid.get(member.uid)!, unit, mark, bytes)) accepted.push(member)
+      const target = byUid.get(member.uid)!
+      if (await this.#catchUp(unit, mark, target)) accepted.push(member)
+      else {
+        bytes ??= await disk.read(unit, mark)
+        if (bytes === undefined) return undefined
+        if (await peers.copyTo(target, unit, mark, bytes)) accepted.push(member)
+      }
     }
     return record.missing === undefined ? accepted : undefined
+  }
+
+  /** Sends only the changes that the member has missed. Full copies of all units would make it late again. */
+  async #catchUp(unit: string, mark: SnapshotMeta, { member, theirs }: Compared): Promise<boolean> {
+    const { disk, peers } = this.#parts
+    if (theirs === undefined || compareClaims(theirs, mark) !== 0) return false
+    const record = await disk.recordSince?.(unit, mark, theirs.version)
+    const answer = record && (await peers.append(member, record))
+    return answer !== undefined && answer.has === undefined && answer.later === undefined
   }
 
   /** Adds holders to the index, unless the writer may have saved since. Returns false if it needs a retry. */
@@ -333,10 +353,9 @@ export class ReplicaRepair {
   }
 }
 
-/** `order` is negative if the member has a newer snapshot than `mark`, and positive for older or none. */
-function compare(one: Known, at: number, mark: SnapshotMeta): Known & { readonly order: number } {
+function compare(one: Known, at: number, mark: SnapshotMeta): Compared {
   const theirs = one.newest[at]
-  return { ...one, order: theirs === undefined ? 1 : newestFirst(theirs, mark) }
+  return { ...one, theirs, order: theirs === undefined ? 1 : newestFirst(theirs, mark) }
 }
 
 /** The writer repairs a snapshot while it holds it. Otherwise the capable holder with the lowest uid does. */

@@ -50,8 +50,14 @@ test('typed entities save only their changes, past a full disk and a crash', asy
   cluster.repairDisk(holder)
   states.get('199')!.value = 'without a message'
   await cluster.advance(4000)
+  // No save follows this one, so a repair must deliver it.
+  const copy = vi.spyOn(LoggedBackend.prototype, 'add')
+  cluster.failDisk(holder, 'full')
   await cluster.advanceUntil(set(3, 'second'))
   await cluster.advance(100)
+  cluster.repairDisk(holder)
+  await cluster.advance(11_000)
+  expect(copy).not.toHaveBeenCalled()
   expect(full).not.toHaveBeenCalled()
   expect(Math.max(...append.mock.calls.map(([record]) => record.length))).toBeLessThan(600)
 
