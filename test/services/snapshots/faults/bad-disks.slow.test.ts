@@ -51,6 +51,8 @@ describe.each(['full', 'hung'] as const)('a %s disk', (fault) => {
       test.repairDisk(bad)
       await test.advance(30_000)
       await saveAll(other)
+      // No save waits for the trial write, which also sends the changes that the disk has missed.
+      await test.advance(100)
       await saveAll(other)
       expect([isHolder(), bad.explain().snapshots?.fault]).toEqual([true, undefined])
     },
