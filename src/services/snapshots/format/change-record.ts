@@ -4,13 +4,13 @@
  * (16 bits), the header as JSON, and the change.
  */
 import zlib from 'node:zlib'
-import { jsonKeys } from '../../../wire/json-keys.js'
+import * as json from '../../../wire/json.js'
 import { evictOldest } from '../cache-limit.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotMeta } from '../model/backend.js'
 import { isChange } from './change.js'
 import { bufferOf } from './entity-table.js'
-import { isSnapshotMeta, META_FIELDS, parseJson } from './metadata.js'
+import { bareMeta, META_FIELDS } from './metadata.js'
 
 const [BASE_AT, SAVED_AT, SIZE_AT, HEADER_LENGTH_AT, HEADER_AT] = [8, 16, 24, 28, 30]
 
@@ -30,20 +30,20 @@ export interface ChangeRecord {
   readonly change: Uint8Array
 }
 
-const HEADER_KEYS = jsonKeys<ChangeHeader>({ ...META_FIELDS, unit: 'unit' })
+const HEADER = json.openObject<ChangeHeader>({ ...META_FIELDS, unit: json.text })
 
 /** The last header of each claim, by its owner object. A discard or another history changes it. */
 const headers = new WeakMap<
   object,
-  { readonly unit: string; readonly mark: SnapshotMeta; readonly json: Uint8Array }
+  { readonly unit: string; readonly mark: SnapshotMeta; readonly encoded: Uint8Array }
 >()
 
 function headerOf(unit: string, mark: SnapshotMeta): Uint8Array {
   const last = headers.get(mark.owner)
-  if (last?.unit === unit && haveOneHeader(last.mark, mark)) return last.json
-  const json = Buffer.from(JSON.stringify(HEADER_KEYS.write({ unit, ...mark, version: 0, savedAtMs: 0 })))
-  headers.set(mark.owner, { unit, mark, json })
-  return json
+  if (last?.unit === unit && haveOneHeader(last.mark, mark)) return last.encoded
+  const encoded = json.encode(HEADER, { unit, ...bareMeta(mark), version: 0, savedAtMs: 0 })
+  headers.set(mark.owner, { unit, mark, encoded })
+  return encoded
 }
 
 function haveOneHeader(a: SnapshotMeta, b: SnapshotMeta): boolean {
@@ -98,8 +98,8 @@ export class RecordReader {
     const key = bytes.toString('latin1', HEADER_AT, end)
     const known = this.#headers.get(key)
     if (known !== undefined) return known
-    const header = HEADER_KEYS.read(parseJson(bytes.subarray(HEADER_AT, end))) as ChangeHeader
-    if (!isSnapshotMeta(header) || typeof header.unit !== 'string') return undefined
+    const header = json.decode(HEADER, bytes.subarray(HEADER_AT, end))
+    if (header === undefined) return undefined
     this.#headers.set(key, header)
     evictOldest(this.#headers)
     return header

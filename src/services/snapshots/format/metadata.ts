@@ -1,13 +1,14 @@
-/** The JSON keys and validators of claim and snapshot metadata, for the wire, files and shared stores. */
+/**
+ * The JSON formats of claim and snapshot metadata, for the wire, files and shared stores. These types are their
+ * own JSON form, so the names of their fields never change.
+ */
 
-import { isUid } from '../../../core/model/address.js'
-import { jsonKeys } from '../../../wire/json-keys.js'
+import * as json from '../../../wire/json.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type {
   Branch,
   ClaimMeta,
   Fork,
-  Missing,
   Origin,
   SnapshotMeta,
   SnapshotPosition,
@@ -15,74 +16,36 @@ import type {
 } from '../model/backend.js'
 import type { SnapshotOwner } from '../snapshot-store.js'
 
-const OWNER_KEYS = jsonKeys<SnapshotOwner>({ nodeId: 'nodeId', uid: 'uid' })
-const ORIGIN_KEYS = jsonKeys<Origin>({ fence: 'fence', uid: 'uid', version: 'version' })
-const FORK_KEYS = jsonKeys<Fork>({ history: 'history', fence: 'fence', version: 'version' })
-const BRANCH_KEYS = jsonKeys<Branch>({ history: 'history', forks: ['forks', FORK_KEYS] })
-/** Full metadata can be passed as a position. */
-export const POSITION_KEYS = jsonKeys<SnapshotPosition | Missing | Pick<SnapshotMeta, 'from' | 'savedAtMs'>>({
-  fence: 'fence',
-  owner: ['owner', OWNER_KEYS],
-  version: 'version',
-  at: 'at',
-  from: 'from',
-  savedAtMs: 'savedAtMs',
-})
-/** The JSON keys of claim and snapshot metadata, for tables of types that extend them. */
+const fence = json.countIn(1)
+const version = json.count
+const owner = json.openObject<SnapshotOwner>({ nodeId: json.text, uid: json.uid })
+const ORIGIN = json.openObject<Origin>({ fence, uid: json.uid, version })
+const FORK = json.openObject<Fork>({ history: json.text, fence, version })
+const BRANCH = json.openObject<Branch>({ history: json.text, forks: json.list(FORK) })
+const POSITION = json.openObject<SnapshotPosition>({ fence, owner, version })
+const CLAIM_FIELDS = { fence, owner, from: json.count, discarded: json.optional(POSITION) }
+export const CLAIM = json.openObject<ClaimMeta>(CLAIM_FIELDS)
+/** For the formats that extend `SnapshotMeta`. Claim files use version 0. */
 export const META_FIELDS = {
-  fence: 'fence',
-  owner: ['owner', OWNER_KEYS],
-  from: 'from',
-  discarded: ['discarded', POSITION_KEYS],
-  version: 'version',
-  savedAtMs: 'savedAtMs',
-  origins: ['origins', ORIGIN_KEYS],
-  branch: ['branch', BRANCH_KEYS],
-} as const
-export const META_KEYS = jsonKeys<ClaimMeta | SnapshotMeta>(META_FIELDS)
-/** The JSON keys of a `UnitRecord`. */
-export const RECORD_FIELDS = {
-  claim: ['claim', META_KEYS],
-  snapshots: ['snapshots', META_KEYS],
-  missing: ['missing', POSITION_KEYS],
-} as const
+  ...CLAIM_FIELDS,
+  version,
+  savedAtMs: json.count,
+  origins: json.optional(json.list(ORIGIN, SNAPSHOT_LIMITS.originsMax)),
+  branch: json.optional(BRANCH),
+}
+const META = json.openObject<SnapshotMeta>(META_FIELDS)
+const RECORD = json.object<Omit<UnitRecord, 'missing'>>({
+  claim: json.optional(CLAIM),
+  snapshots: json.list(META),
+})
 
-const isCount = (value: unknown, min: number) => Number.isSafeInteger(value) && (value as number) >= min
-
-export function isClaim(value: unknown): value is ClaimMeta {
-  const { from, discarded } = (value ?? {}) as Partial<ClaimMeta>
-  return isOwned(value) && isCount(from, 0) && (discarded === undefined || isPosition(discarded))
+function guardOf<T>(format: json.Format<T>) {
+  return (value: unknown): value is T => json.read(format, value) !== undefined
 }
 
-export function isPosition(value: unknown): value is SnapshotPosition {
-  return isOwned(value) && isCount((value as SnapshotPosition).version, 0)
-}
-
-function isOwned(value: unknown): boolean {
-  const { fence, owner } = (value ?? {}) as Partial<ClaimMeta>
-  return isCount(fence, 1) && typeof owner?.nodeId === 'string' && isUid(owner.uid)
-}
-
-/** Allows version 0, which claim files use. */
-export function isSnapshotMeta(value: unknown): value is SnapshotMeta {
-  const { version, savedAtMs, origins = [], branch } = (value ?? {}) as Partial<SnapshotMeta>
-  return (
-    isClaim(value) && isCount(version, 0) && isCount(savedAtMs, 0) && areOrigins(origins) && isBranch(branch)
-  )
-}
-
-function isBranch(branch: Partial<Branch> | null | undefined): boolean {
-  if (branch === undefined) return true
-  const isFork = (fork: Partial<Fork> | null) =>
-    typeof fork?.history === 'string' && isCount(fork.fence, 1) && isCount(fork.version, 0)
-  return typeof branch?.history === 'string' && Array.isArray(branch.forks) && branch.forks.every(isFork)
-}
-
-function areOrigins(value: unknown): boolean {
-  const isOrigin = (one: Partial<Origin> | null) =>
-    isCount(one?.fence, 1) && isUid(one?.uid) && isCount(one?.version, 0)
-  return Array.isArray(value) && value.length <= SNAPSHOT_LIMITS.originsMax && value.every(isOrigin)
-}
+export const isClaim = guardOf(CLAIM)
+export const isPosition = guardOf(POSITION)
+export const isSnapshotMeta = guardOf(META)
 
 /** Copies only the metadata fields. */
 export function bareMeta(mark: SnapshotMeta): SnapshotMeta {
@@ -101,17 +64,5 @@ export function bareMeta(mark: SnapshotMeta): SnapshotMeta {
 
 /** Returns undefined for a malformed record. */
 export function readRecord(value: unknown): UnitRecord | undefined {
-  const { claim, snapshots } = (value ?? {}) as Partial<UnitRecord>
-  const isWhole =
-    Array.isArray(snapshots) && snapshots.every(isSnapshotMeta) && (claim === undefined || isClaim(claim))
-  return isWhole ? { claim, snapshots } : undefined
-}
-
-/** Returns undefined for invalid JSON. */
-export function parseJson(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString())
-  } catch {
-    return undefined
-  }
+  return json.read(RECORD, value)
 }

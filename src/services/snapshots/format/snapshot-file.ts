@@ -5,10 +5,10 @@
 
 import { setImmediate } from 'node:timers/promises'
 import zlib from 'node:zlib'
-import { jsonKeys } from '../../../wire/json-keys.js'
+import * as json from '../../../wire/json.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotMeta } from '../model/backend.js'
-import { bareMeta, isSnapshotMeta, META_FIELDS, parseJson } from './metadata.js'
+import { bareMeta, META_FIELDS } from './metadata.js'
 
 const MAGIC = Buffer.from('SKEINSN1')
 const FACTS_AT = MAGIC.length + 8
@@ -20,7 +20,12 @@ export interface SnapshotFacts extends SnapshotMeta {
   readonly sum: number
 }
 
-const HEADER_KEYS = jsonKeys<SnapshotFacts>({ ...META_FIELDS, unit: 'unit', length: 'length', sum: 'sum' })
+const HEADER = json.openObject<SnapshotFacts>({
+  ...META_FIELDS,
+  unit: json.text,
+  length: json.count,
+  sum: json.count,
+})
 
 /** Encodes everything that precedes the payload. */
 export async function snapshotHeader(
@@ -28,10 +33,12 @@ export async function snapshotHeader(
   mark: SnapshotMeta,
   bytes: Uint8Array,
 ): Promise<Uint8Array> {
-  const about = { unit, ...bareMeta(mark) }
-  const facts = Buffer.from(
-    JSON.stringify(HEADER_KEYS.write({ ...about, length: bytes.length, sum: await sumOf(bytes) })),
-  )
+  const facts = json.encode(HEADER, {
+    unit,
+    ...bareMeta(mark),
+    length: bytes.length,
+    sum: await sumOf(bytes),
+  })
   const lead = Buffer.alloc(8)
   lead.writeUInt32LE(zlib.crc32(facts), 0)
   lead.writeUInt32LE(facts.length, 4)
@@ -43,10 +50,10 @@ export function readHeader(start: Buffer): { facts: SnapshotFacts; bytesAt: numb
   if (start.length < FACTS_AT || !start.subarray(0, MAGIC.length).equals(MAGIC)) return undefined
   const bytesAt = FACTS_AT + start.readUInt32LE(MAGIC.length + 4)
   if (bytesAt > Math.min(start.length, SNAPSHOT_LIMITS.headerBytesMax)) return undefined
-  const json = start.subarray(FACTS_AT, bytesAt)
-  if (zlib.crc32(json) !== start.readUInt32LE(MAGIC.length)) return undefined
-  const facts = HEADER_KEYS.read(parseJson(json))
-  return isSnapshotMeta(facts) ? { facts: facts as SnapshotFacts, bytesAt } : undefined
+  const encoded = start.subarray(FACTS_AT, bytesAt)
+  if (zlib.crc32(encoded) !== start.readUInt32LE(MAGIC.length)) return undefined
+  const facts = json.decode(HEADER, encoded)
+  return facts && { facts, bytesAt }
 }
 
 /** Returns the payload, or undefined if the file is damaged. */

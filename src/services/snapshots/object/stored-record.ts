@@ -1,13 +1,6 @@
 /** The content of a unit's `unit.json` in a shared store. */
-import { jsonKeys } from '../../../wire/json-keys.js'
-import {
-  isPosition,
-  META_FIELDS,
-  META_KEYS,
-  parseJson,
-  RECORD_FIELDS,
-  readRecord,
-} from '../format/metadata.js'
+import * as json from '../../../wire/json.js'
+import { CLAIM, isPosition, META_FIELDS } from '../format/metadata.js'
 import type { SnapshotMeta, SnapshotPosition, UnitRecord } from '../model/backend.js'
 
 export interface StoredVersion extends SnapshotMeta {
@@ -21,7 +14,7 @@ export interface SharedRecord extends UnitRecord {
   readonly compacting?: SnapshotPosition | undefined
 }
 
-interface StoredRecord extends Omit<SharedRecord, 'snapshots'> {
+interface StoredRecord extends Omit<SharedRecord, 'snapshots' | 'missing'> {
   /** The full snapshots. Safety: it is absent if the latest version is not one, so earlier releases refuse (P5). */
   readonly snapshots: readonly SnapshotMeta[] | undefined
   /** All versions, if any of them has changes. Earlier releases drop it. */
@@ -30,11 +23,20 @@ interface StoredRecord extends Omit<SharedRecord, 'snapshots'> {
   readonly unused: readonly SnapshotPosition[]
 }
 
-export const STORED_RECORD_KEYS = jsonKeys<StoredRecord>({
-  ...RECORD_FIELDS,
-  versions: ['versions', jsonKeys<StoredVersion>({ ...META_FIELDS, base: 'base' })],
-  compacting: ['compacting', META_KEYS],
-  unused: ['unused', META_KEYS],
+const VERSION = json.where(
+  json.openObject<StoredVersion>({ ...META_FIELDS, base: json.optional(json.count) }),
+  ({ base, version }) => base === undefined || base < version,
+)
+
+export const STORED_RECORD = json.object<StoredRecord>({
+  claim: json.optional(CLAIM),
+  snapshots: json.optional(json.list(VERSION)),
+  versions: json.optional(json.list(VERSION)),
+  // These two only name objects to delete, so a malformed position is skipped.
+  compacting: json.normalized(json.unchecked(), (value) => (isPosition(value) ? value : undefined)),
+  unused: json.normalized(json.unchecked(), (value) =>
+    Array.isArray(value) ? value.filter(isPosition) : [],
+  ),
 })
 
 /** The full snapshot that a version needs. */
@@ -56,21 +58,16 @@ export function encodeShared(
     // An earlier release then deletes the objects of the versions that it drops.
     unused: isReadable ? [...unused, ...changed.map(objectOf)] : unused,
   }
-  return Buffer.from(JSON.stringify(STORED_RECORD_KEYS.write(stored)))
+  return json.encode(STORED_RECORD, stored)
 }
 
 /** Returns undefined if the record is malformed. */
 export function decodeShared(
   bytes: Uint8Array,
 ): { record: SharedRecord; unused: readonly SnapshotPosition[] } | undefined {
-  const { claim, snapshots, versions, compacting, unused } = (STORED_RECORD_KEYS.read(parseJson(bytes)) ??
-    {}) as Partial<StoredRecord>
-  const record = readRecord({ claim, snapshots: versions ?? snapshots })
-  const hasValidBase = ({ base, version }: StoredVersion) =>
-    base === undefined || (Number.isSafeInteger(base) && base < version)
-  if (record === undefined || !record.snapshots.every(hasValidBase)) return undefined
-  return {
-    record: isPosition(compacting) ? { ...record, compacting } : record,
-    unused: Array.isArray(unused) ? unused.filter(isPosition) : [],
-  }
+  const stored = json.decode(STORED_RECORD, bytes)
+  const snapshots = stored?.versions ?? stored?.snapshots
+  if (stored === undefined || snapshots === undefined) return undefined
+  const { claim, compacting, unused } = stored
+  return { record: { claim, snapshots, ...(compacting && { compacting }) }, unused }
 }

@@ -2,8 +2,9 @@
  * Remembers the nodeIds under which this disk was used. The index names holders by nodeId, but a node with
  * port 0 or a new address gets a new nodeId on each start.
  */
+
+import { parse } from '../../../wire/json.js'
 import type { StoragePart } from '../../storage/storage.js'
-import { parseJson } from '../format/metadata.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 
 const KEY = 'names'
@@ -16,7 +17,7 @@ export async function formerNames(
 ): Promise<readonly string[]> {
   // The storage reports its own faults.
   const stored = await part.get(KEY).catch(() => undefined)
-  const before = readNames(stored && parseJson(stored))
+  const before = readNames(stored && parse(stored))
   const former = before.filter(
     (name, i) => name !== nodeId && (i < SNAPSHOT_LIMITS.formerNames || named.has(name)),
   )

@@ -3,30 +3,14 @@
 import type { ServiceCluster } from '../../../cluster/service-runtime.js'
 import { isSkeinError, SkeinError } from '../../../errors.js'
 import { text } from '../../../options/checks.js'
-import { type JsonKeys, jsonKeys } from '../../../wire/json-keys.js'
+import { parse } from '../../../wire/json.js'
 import type { Authority } from '../../authority/authority.js'
 import type { Stamp } from '../../authority/protocol/record.js'
 import { decodeBatch } from '../format/change-record.js'
-import {
-  bareMeta,
-  isClaim,
-  isSnapshotMeta,
-  META_FIELDS,
-  META_KEYS,
-  POSITION_KEYS,
-  parseJson,
-  RECORD_FIELDS,
-} from '../format/metadata.js'
+import { bareMeta, isClaim, isSnapshotMeta } from '../format/metadata.js'
 import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type {
-  Appended,
-  ClaimMeta,
-  LocalBackend,
-  SnapshotBackend,
-  SnapshotMeta,
-  UnitRecord,
-} from '../model/backend.js'
+import type { Appended, ClaimMeta, LocalBackend, SnapshotBackend, SnapshotMeta } from '../model/backend.js'
 import { type AffiliationOf, foreignOwnersIn } from '../model/foreign-snapshots.js'
 import type { HolderIndex } from './holder-index.js'
 
@@ -116,39 +100,11 @@ export interface Verdict {
   readonly later?: ClaimMeta | undefined
 }
 
-const REQUEST_KEYS = jsonKeys<Question | IndexQuestion | ReadRequest>({
-  type: 'type',
-  unit: 'unit',
-  units: 'units',
-  record: 'record',
-  records: 'records',
-  stamp: 'stamp',
-  claim: ['claim', META_KEYS],
-  mark: ['mark', META_KEYS],
-})
-const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<
-  SnapshotMeta | UnitRecord | WitnessReport | Appended | Location | UnitSummary
->({
-  ...META_FIELDS,
-  ...RECORD_FIELDS,
-  holders: 'holders',
-  ownHolders: ['ownHolders', POSITION_KEYS],
-  formerly: 'formerly',
-  awaits: 'awaits',
-  strangers: 'strangers',
-  successors: 'successors',
-  sources: 'sources',
-  required: 'required',
-  mayHold: 'mayHold',
-  has: 'has',
-  later: ['later', META_KEYS],
-})
-
-export const encodeRequest = (request: Question | IndexQuestion | ReadRequest) =>
-  json(REQUEST_KEYS.write(request))
-export const decodeRequest = (bytes: Uint8Array) => REQUEST_KEYS.read(parseJson(bytes))
-export const encodeReply = (reply: unknown) => json(REPLY_KEYS.write(reply))
-export const decodeReply = (bytes: Uint8Array) => REPLY_KEYS.read(parseJson(bytes))
+// Messages are their own JSON form, so the names of their fields never change. Receivers validate what they use.
+export const encodeRequest: (request: Question | IndexQuestion | ReadRequest) => Uint8Array = json
+export const decodeRequest = parse
+export const encodeReply = json
+export const decodeReply = parse
 
 export const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 

@@ -22,7 +22,7 @@ import {
   readSnapshot,
   snapshotHeader,
 } from '../../../../src/services/snapshots/format/snapshot-file.js'
-import { STORED_RECORD_KEYS } from '../../../../src/services/snapshots/object/stored-record.js'
+import { STORED_RECORD } from '../../../../src/services/snapshots/object/stored-record.js'
 import { formerNames } from '../../../../src/services/snapshots/replication/former-node-ids.js'
 import { holdingsIn } from '../../../../src/services/snapshots/replication/holder-index.js'
 import {
@@ -74,7 +74,7 @@ const ROUND_TRIPS: Record<string, RoundTrip> = {
   lockNotice: (sample) => encode(readNotice(sample)),
   snapshotRequest: (sample) => encodeRequest(decodeRequest(sample) as never),
   snapshotReply: (sample) => encodeReply(decodeReply(sample)),
-  objectRecord: through(STORED_RECORD_KEYS),
+  objectRecord: declared(STORED_RECORD),
   session: (sample) => encodeRecord(decodeRecord(sample)!),
   directoryMessage: (sample) => encodeMessage(decodeMessage(sample)!),
   headers: (sample) => encodeHeaders(decodeHeaders(sample))!,
