@@ -1,7 +1,9 @@
 /** The members, this one included, whose disks have failed or delayed this node's saves. */
+
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
 import type { Member } from '../../../core/model/model.js'
+import { backoffMs } from '../../../time/delays.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 
 interface Avoided {
@@ -42,7 +44,7 @@ export class AvoidedDisks {
     if (avoided === undefined || nowMs < avoided.trialAtMs) return false
     const { avoidMs, avoidMaxMs } = SNAPSHOT_LIMITS
     avoided.trials += 1
-    avoided.trialAtMs = nowMs + Math.min(avoidMaxMs, avoidMs * 2 ** avoided.trials)
+    avoided.trialAtMs = nowMs + backoffMs(avoidMs, avoidMaxMs, avoided.trials)
     return true
   }
 

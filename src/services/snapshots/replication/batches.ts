@@ -1,5 +1,7 @@
 /** Combines concurrent calls into bounded rounds, which run one at a time. */
+
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import { sleep } from '../../../time/delays.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 
 interface Round<Item, Result> {
@@ -34,7 +36,7 @@ export class Batches<Item, Result> {
   #enqueue(): Round<Item, Result> {
     const items = new Map<string, Item>()
     const result = this.#last.then(async () => {
-      await new Promise<void>((resolve) => void this.runtime.clock.schedule(this.gatherMs(), resolve))
+      await sleep(this.runtime.clock, this.gatherMs())
       this.#waiting.shift()
       if (this.#waiting.length === 0) this.#hasWarned = false
       return this.run([...items.values()])

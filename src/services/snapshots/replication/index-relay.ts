@@ -5,9 +5,11 @@
  * Safety does not depend on which node relays. Each round starts after the requests that it serves, and
  * counts the same quorum of voters as the owner would (A4).
  */
+
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { isUid, type Uid } from '../../../core/model/address.js'
 import type { Member } from '../../../core/model/model.js'
+import { waitAtMost } from '../../../time/delays.js'
 import type { Authority, IndexQuorum } from '../../authority/authority.js'
 import { isStamp } from '../../authority/codec.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
@@ -99,12 +101,7 @@ export class IndexRelay {
     const { runtime, peers } = this.#parts
     if (uid !== runtime.cluster.self.uid) return peers.askIndex(uid, question, timeouts)
     // Liveness: rounds are serial, so a stalled local disk must count as a silent member.
-    return new Promise((resolve, reject) => {
-      const timer = runtime.clock.schedule(timeouts * peers.requestTimeoutMs, () => resolve(undefined))
-      this.#answer(uid, question)
-        .finally(() => timer.cancel())
-        .then(resolve, reject)
-    })
+    return waitAtMost(this.#answer(uid, question), runtime.clock, timeouts * peers.requestTimeoutMs)
   }
 
   #learn(from: Uid, unit: string, record: unknown): boolean {

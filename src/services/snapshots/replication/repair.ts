@@ -2,8 +2,10 @@
  * Restores the number of replicas after membership changes. A unit may never save again, so a holder of its
  * latest snapshot copies that to members that lack it. A leaving member does so before it exits.
  */
+
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
+import { backoffMs, sleep } from '../../../time/delays.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { LocalBackend, SnapshotMeta } from '../model/backend.js'
 import { compareClaims, newestFirst } from '../model/order.js'
@@ -97,9 +99,7 @@ export class ReplicaRepair {
       // Liveness: a hung disk gives up nothing. The other holders restore the copies after this node has left.
       if (disk.isHung === true) this.unreplicated = new Set(this.#heldAlone())
       if (this.#isOver || signal?.aborted || disk.isHung === true) return
-      await new Promise<void>(
-        (resolve) => void runtime.clock.schedule(SNAPSHOT_LIMITS.handOverAgainMs, resolve),
-      )
+      await sleep(runtime.clock, SNAPSHOT_LIMITS.handOverAgainMs)
     }
     this.unreplicated.clear()
   }
@@ -137,7 +137,7 @@ export class ReplicaRepair {
   /** Retries with exponential back-off, because a failure such as a full disk may last long. */
   #scheduleRetry(): void {
     const { repairRetryMs, repairRetryMaxMs } = SNAPSHOT_LIMITS
-    this.#scheduleRound(Math.min(repairRetryMaxMs, repairRetryMs * 2 ** Math.min(this.#failures, 16)))
+    this.#scheduleRound(backoffMs(repairRetryMs, repairRetryMaxMs, this.#failures))
     this.#failures += 1
   }
 

@@ -5,6 +5,7 @@ import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import type { Member, MemberStatus } from '../../../core/model/model.js'
 import { isSkeinError, type SkeinError } from '../../../errors.js'
+import { sleep } from '../../../time/delays.js'
 import type { Stamp } from '../../authority/protocol/record.js'
 import { RecordGroups } from '../changes/record-groups.js'
 import { encodeBatch } from '../format/change-record.js'
@@ -177,9 +178,7 @@ export class ReplicaClient {
         this.#noteFailure(uid, error)
         if (isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER', 'ERR_SKEIN_CLOSED')) break
       }
-      await new Promise<void>(
-        (resolve) => void this.#clock.schedule(SNAPSHOT_LIMITS.witnessesAgainMs, resolve),
-      )
+      await sleep(this.#clock, SNAPSHOT_LIMITS.witnessesAgainMs)
     } while (this.#clock.nowMs() < endMs && stays() && isThere())
     return undefined
   }

@@ -9,6 +9,7 @@ import { compareAddress, type Uid } from '../../../core/model/address.js'
 import type { DowningStrategy } from '../../../core/model/downing-strategy.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
+import { sleep } from '../../../time/delays.js'
 import type { Authority, IndexQuorum } from '../../authority/authority.js'
 import type { Storage } from '../../storage/storage.js'
 import { evictOldest } from '../cache-limit.js'
@@ -332,7 +333,7 @@ export class Witnesses {
     const isMember = () => !this.#isClosed && cluster.self.uid === uid && cluster.self.status !== 'down'
     while (isMember() && clock.nowMs() < endMs) {
       if ((await isDone()) && isMember()) return
-      await new Promise<void>((resolve) => void clock.schedule(witnessesAgainMs, resolve))
+      await sleep(clock, witnessesAgainMs)
     }
     const why = isMember()
       ? (this.#authority.waitText ??
