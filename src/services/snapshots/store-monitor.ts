@@ -75,11 +75,11 @@ export class StoreMonitor {
       return version
     } catch (error) {
       if (isSkeinError(error) && error.code === 'ERR_SKEIN_FENCED') throw error
-      const isNews = this.#failing.size === 0
+      const isFirst = this.#failing.size === 0
       const reason = reasonOf(error)
       this.#failed += 1
       this.#failing.set(unit, reason)
-      if (isNews)
+      if (isFirst)
         this.#report(`the state of ${unit} cannot be written, and the previous snapshot remains: ${reason}`)
       throw error
     }

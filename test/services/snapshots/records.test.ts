@@ -203,7 +203,7 @@ describe('a file', () => {
   test('that is large is fully checksummed without blocking the event loop', async () => {
     const [bytes, turned] = [Buffer.alloc(2 ** 22 + 1, 1), vi.fn()]
     setImmediate(turned)
-    expect(readHeader(await fileOf(bytes))?.facts.sum).toBe(crc32(bytes))
+    expect(readHeader(await fileOf(bytes))?.meta.sum).toBe(crc32(bytes))
     expect(turned).toHaveBeenCalled()
   })
 

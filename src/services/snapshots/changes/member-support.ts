@@ -15,9 +15,9 @@ const TOPIC = 'skein:snapshots:reads-changes'
 
 export class MemberSupport {
   readonly #answers = new Map<Uid, boolean>()
-  /** The members that `#verdict` is about. */
-  #judged: readonly Member[] | undefined
-  #verdict = false
+  /** The members that `#isSupported` is about. */
+  #checkedMembers: readonly Member[] | undefined
+  #isSupported = false
   /** Infinity during a round of requests. */
   #askAtMs = Number.NEGATIVE_INFINITY
 
@@ -36,15 +36,15 @@ export class MemberSupport {
     // A record has rules only while all members run 0.4.0 or later, which saves the requests.
     if (record?.rules !== undefined) return true
     const { members, self } = this.cluster.state
-    if (members === this.#judged || this.clock.nowMs() < this.#askAtMs) return this.#verdict
+    if (members === this.#checkedMembers || this.clock.nowMs() < this.#askAtMs) return this.#isSupported
     const others = members.filter(({ uid }) => uid !== self.uid)
     const hasOlder = others.some(({ uid }) => this.#answers.get(uid) === false)
     const unknown = others.filter(
       ({ uid, reachability }) => reachability === 'reachable' && !this.#answers.has(uid),
     )
-    if (hasOlder || unknown.length === 0) [this.#judged, this.#verdict] = [members, !hasOlder]
+    if (hasOlder || unknown.length === 0) [this.#checkedMembers, this.#isSupported] = [members, !hasOlder]
     else void this.#ask(unknown.slice(0, SNAPSHOT_LIMITS.fewMembers))
-    return this.#verdict
+    return this.#isSupported
   }
 
   async #ask(members: readonly Member[]): Promise<void> {

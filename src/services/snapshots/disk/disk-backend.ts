@@ -70,17 +70,17 @@ export class DiskBackend implements LocalBackend {
       for (const name of names) {
         if (parseSnapshotFile(name) === undefined) continue
         const path = join(folder, name)
-        const mark = this.#marks.get(path) ?? (await this.#mark(path, unit))
+        const mark = this.#marks.get(path) ?? (await this.#readMeta(path, unit))
         if (mark !== undefined) snapshots.push(mark)
       }
-      return mergeRecords([{ claim: await this.#standing(folder, names), snapshots }])
+      return mergeRecords([{ claim: await this.#latestClaim(folder, names), snapshots }])
     })
   }
 
   claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
     return this.#enqueue(unit, 'cannot store the claim', async (folder) => {
       const names = await namesIn(folder)
-      const standing = await this.#standing(folder, names)
+      const standing = await this.#latestClaim(folder, names)
       if (standing !== undefined && standing.fence >= claim.fence) return standing
       await this.#writeClaim(folder, names, claim, standing)
       return claim
@@ -136,7 +136,7 @@ export class DiskBackend implements LocalBackend {
   ): Promise<ClaimMeta | undefined> {
     return this.#enqueue(unit, 'cannot store the snapshot', async (folder) => {
       const names = await namesIn(folder)
-      const standing = await this.#standing(folder, names)
+      const standing = await this.#latestClaim(folder, names)
       if (standing !== undefined && isRefused(standing)) return standing
       // A replica implies its writer's claim.
       if (standing === undefined || forbids(mark, standing))
@@ -145,9 +145,9 @@ export class DiskBackend implements LocalBackend {
       const name = snapshotFile({ fence, version, uid: owner.uid })
       const header = encoded ?? (await snapshotHeader(unit, mark, bytes))
       await this.#writes.over(() => writeDurably(join(folder, name), [header, bytes]))
-      this.#note(join(folder, name), mark)
+      this.#cache(join(folder, name), mark)
       // If a deletion fails or is interrupted, the next save repeats it.
-      for (const old of oldOnes([...names.filter((other) => other !== name), name]))
+      for (const old of obsoleteFiles([...names.filter((other) => other !== name), name]))
         await this.#remove(join(folder, old)).catch(() => {})
       return undefined
     })
@@ -167,7 +167,7 @@ export class DiskBackend implements LocalBackend {
   discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
     return this.#enqueue(unit, 'could not be cleared', async (folder) => {
       const names = await namesIn(folder)
-      const standing = await this.#standing(folder, names)
+      const standing = await this.#latestClaim(folder, names)
       const later = forbids(standing, claim)
       if (later !== undefined) return later
       await this.#writeClaim(folder, names, claim, standing)
@@ -209,7 +209,7 @@ export class DiskBackend implements LocalBackend {
     const oldestMs = Date.now() - SNAPSHOT_LIMITS.doneKeptMs
     try {
       const names = await readdir(this.#folder)
-      await Promise.all(names.map((name) => forgetDone(join(this.#folder, name), oldestMs)))
+      await Promise.all(names.map((name) => removeIfExpired(join(this.#folder, name), oldestMs)))
     } catch (error) {
       await lock.release()
       throw error
@@ -230,7 +230,7 @@ export class DiskBackend implements LocalBackend {
   }
 
   /** The latest claim. If its file is damaged, the file name still fences earlier owners. */
-  async #standing(folder: string, names: readonly string[]): Promise<ClaimMeta | undefined> {
+  async #latestClaim(folder: string, names: readonly string[]): Promise<ClaimMeta | undefined> {
     const claims = names.flatMap((name) => {
       const claim = parseClaimFile(name)
       return claim === undefined
@@ -242,9 +242,9 @@ export class DiskBackend implements LocalBackend {
     const { name, ...bare } = last
     if (name.endsWith(DAMAGED)) return bare
     const path = join(folder, name)
-    const mark = this.#marks.get(path) ?? readHeader(await readFile(path))?.facts
+    const mark = this.#marks.get(path) ?? readHeader(await readFile(path))?.meta
     if (mark !== undefined) {
-      const { owner, from, discarded } = this.#note(path, mark)
+      const { owner, from, discarded } = this.#cache(path, mark)
       return { ...bare, owner, from, discarded }
     }
     await this.#setAside(path)
@@ -267,12 +267,12 @@ export class DiskBackend implements LocalBackend {
       await makeFolder(folder)
       await writeDurably(join(folder, name), [header])
     })
-    this.#note(join(folder, name), mark)
+    this.#cache(join(folder, name), mark)
     for (const old of names) {
       const place = positionOf(old)
-      const isOver =
+      const isObsolete =
         parseClaimFile(old) !== undefined || (place !== undefined && isDiscarded(place, discarded))
-      if (old !== name && isOver) await this.#remove(join(folder, old))
+      if (old !== name && isObsolete) await this.#remove(join(folder, old))
     }
   }
 
@@ -285,7 +285,7 @@ export class DiskBackend implements LocalBackend {
       try {
         const start = Buffer.alloc(SNAPSHOT_LIMITS.headerBytesMax)
         const { bytesRead } = await file.read(start, 0, start.length, 0)
-        const unit = readHeader(start.subarray(0, bytesRead))?.facts.unit
+        const unit = readHeader(start.subarray(0, bytesRead))?.meta.unit
         if (unit !== undefined && folderOf(unit) === folder) return unit
       } finally {
         await file.close()
@@ -294,7 +294,7 @@ export class DiskBackend implements LocalBackend {
     return undefined
   }
 
-  async #mark(path: string, unit: string): Promise<SnapshotMeta | undefined> {
+  async #readMeta(path: string, unit: string): Promise<SnapshotMeta | undefined> {
     const file = await open(path, 'r')
     let header: ReturnType<typeof readHeader>
     try {
@@ -302,19 +302,19 @@ export class DiskBackend implements LocalBackend {
       const { bytesRead } = await file.read(start, 0, start.length, 0)
       header = readHeader(start.subarray(0, bytesRead))
       const size = (await file.stat()).size
-      if (header !== undefined && size !== header.bytesAt + header.facts.length) header = undefined
+      if (header !== undefined && size !== header.bytesAt + header.meta.length) header = undefined
     } finally {
       await file.close()
     }
-    if (header?.facts.unit !== unit) {
+    if (header?.meta.unit !== unit) {
       await this.#setAside(path)
       return undefined
     }
-    return this.#note(path, header.facts)
+    return this.#cache(path, header.meta)
   }
 
-  #note(path: string, facts: SnapshotMeta): SnapshotMeta {
-    const mark = bareMeta(facts)
+  #cache(path: string, meta: SnapshotMeta): SnapshotMeta {
+    const mark = bareMeta(meta)
     this.#marks.set(path, mark)
     evictOldest(this.#marks)
     return mark
@@ -334,7 +334,7 @@ export class DiskBackend implements LocalBackend {
 }
 
 /** Deletes a unit's folder if it contains only a claim that is older than `oldestMs`. */
-async function forgetDone(folder: string, oldestMs: number): Promise<void> {
+async function removeIfExpired(folder: string, oldestMs: number): Promise<void> {
   const names = await readdir(folder).catch(() => [])
   const [claim, ...others] = names
   if (claim === undefined || others.length > 0 || parseClaimFile(claim) === undefined) return
@@ -368,13 +368,13 @@ async function orMissing<T>(reading: Promise<T>): Promise<T | undefined> {
 }
 
 /** The files to delete after a save: obsolete snapshots and unfinished writes. */
-function oldOnes(names: readonly string[]): readonly string[] {
+function obsoleteFiles(names: readonly string[]): readonly string[] {
   const marks = names.flatMap((name) => {
     const place = positionOf(name)
     return place === undefined ? [] : [{ ...place, from: 0, savedAtMs: 0, name }]
   })
   const old = new Set(obsoleteSnapshots(marks))
-  const isOver = (name: string) =>
+  const isObsolete = (name: string) =>
     name.endsWith(UNFINISHED) || marks.some((m) => m.name === name && old.has(m))
-  return names.filter(isOver)
+  return names.filter(isObsolete)
 }

@@ -11,16 +11,16 @@ import type { SnapshotMeta } from '../model/backend.js'
 import { bareMeta, META_FIELDS } from './metadata.js'
 
 const MAGIC = Buffer.from('SKEINSN1')
-const FACTS_AT = MAGIC.length + 8
+const HEADER_AT = MAGIC.length + 8
 const SLICE_BYTES = 4 * 1024 * 1024
 
-export interface SnapshotFacts extends SnapshotMeta {
+export interface FileHeader extends SnapshotMeta {
   readonly unit: string
   readonly length: number
   readonly sum: number
 }
 
-const HEADER = json.openObject<SnapshotFacts>({
+const HEADER = json.openObject<FileHeader>({
   ...META_FIELDS,
   unit: json.text,
   length: json.count,
@@ -33,34 +33,34 @@ export async function snapshotHeader(
   mark: SnapshotMeta,
   bytes: Uint8Array,
 ): Promise<Uint8Array> {
-  const facts = json.encode(HEADER, {
+  const meta = json.encode(HEADER, {
     unit,
     ...bareMeta(mark),
     length: bytes.length,
     sum: await sumOf(bytes),
   })
   const lead = Buffer.alloc(8)
-  lead.writeUInt32LE(zlib.crc32(facts), 0)
-  lead.writeUInt32LE(facts.length, 4)
-  return Buffer.concat([MAGIC, lead, facts])
+  lead.writeUInt32LE(zlib.crc32(meta), 0)
+  lead.writeUInt32LE(meta.length, 4)
+  return Buffer.concat([MAGIC, lead, meta])
 }
 
 /** Parses the start of a file. Returns undefined if it is damaged. */
-export function readHeader(start: Buffer): { facts: SnapshotFacts; bytesAt: number } | undefined {
-  if (start.length < FACTS_AT || !start.subarray(0, MAGIC.length).equals(MAGIC)) return undefined
-  const bytesAt = FACTS_AT + start.readUInt32LE(MAGIC.length + 4)
+export function readHeader(start: Buffer): { meta: FileHeader; bytesAt: number } | undefined {
+  if (start.length < HEADER_AT || !start.subarray(0, MAGIC.length).equals(MAGIC)) return undefined
+  const bytesAt = HEADER_AT + start.readUInt32LE(MAGIC.length + 4)
   if (bytesAt > Math.min(start.length, SNAPSHOT_LIMITS.headerBytesMax)) return undefined
-  const encoded = start.subarray(FACTS_AT, bytesAt)
+  const encoded = start.subarray(HEADER_AT, bytesAt)
   if (zlib.crc32(encoded) !== start.readUInt32LE(MAGIC.length)) return undefined
-  const facts = json.decode(HEADER, encoded)
-  return facts && { facts, bytesAt }
+  const meta = json.decode(HEADER, encoded)
+  return meta && { meta, bytesAt }
 }
 
 /** Returns the payload, or undefined if the file is damaged. */
 export async function readSnapshot(file: Buffer): Promise<Uint8Array | undefined> {
   const header = readHeader(file)
   if (header === undefined) return undefined
-  const { length, sum } = header.facts
+  const { length, sum } = header.meta
   const bytes = new Uint8Array(file.buffer, file.byteOffset + header.bytesAt, file.length - header.bytesAt)
   return bytes.length === length && (await sumOf(bytes)) === sum ? bytes : undefined
 }

@@ -48,9 +48,9 @@ export function redisSnapshots(
   const send = senderOf(client)
   const store = sharedSnapshots(redisObjects(send), options, (timer) => redisChanges(send, timer))
   return {
-    claim: async (...given) => {
+    claim: async (...args) => {
       await refuseEviction(send, timeoutOf(options))
-      return store.claim(...given)
+      return store.claim(...args)
     },
     history: (unit) => store.history(unit),
     close: () => store.close(),

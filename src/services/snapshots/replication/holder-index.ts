@@ -88,38 +88,38 @@ export class HolderIndex {
 
   /** The latest known entry written by an owner in this cluster. */
   own(unit: string): Holding | undefined {
-    const [noted, last] = [this.of(unit), this.#own.get(unit)]
-    if (noted !== undefined && this.#isOwn(noted)) return noted
+    const [entry, last] = [this.of(unit), this.#own.get(unit)]
+    if (entry !== undefined && this.#isOwn(entry)) return entry
     // Also accept an owner whose tombstone has expired.
     return last !== undefined && this.#affiliationOf(last.owner.uid) !== 'stranger' ? last : undefined
   }
 
   /** The entry that a new owner must satisfy. The members' `own` entries win over another cluster's. */
   awaited(unit: string, owns: readonly unknown[]): Holding | undefined {
-    const noted = this.of(unit)
-    if (noted === undefined || this.#affiliationOf(noted.owner.uid) !== 'stranger') return noted
-    return owns.filter(isHolding).sort(newestFirst)[0] ?? noted
+    const entry = this.of(unit)
+    if (entry === undefined || this.#affiliationOf(entry.owner.uid) !== 'stranger') return entry
+    return owns.filter(isHolding).sort(newestFirst)[0] ?? entry
   }
 
   /** Records that the members `at` hold this snapshot and its successors. If `at` is empty, it is discarded. */
   note(unit: string, place: SnapshotPosition, at: readonly string[]): void {
-    if (!this.says(unit, place, at) && this.after(unit, place) === undefined)
+    if (!this.has(unit, place, at) && this.after(unit, place) === undefined)
       this.#put(unit, place, listOf(at))
   }
 
   /** True if the index already has this claim and these holders, or this tombstone. */
-  says(unit: string, place: SnapshotPosition & Pick<ClaimMeta, 'discarded'>, at: readonly string[]): boolean {
-    const [noted, tombstone] = [this.of(unit), this.tombstoneOf(unit)]
+  has(unit: string, place: SnapshotPosition & Pick<ClaimMeta, 'discarded'>, at: readonly string[]): boolean {
+    const [entry, tombstone] = [this.of(unit), this.tombstoneOf(unit)]
     if (at.length === 0) return tombstone !== undefined && newestFirst(place, tombstone) === 0
     // Safety: no reader waits for the holders of a discarded snapshot, so the next save needs a new entry.
-    if (noted === undefined || isDiscarded(noted, place.discarded)) return false
-    return compareClaims(place, noted) === 0 && noted.at.join() === listOf(at).join()
+    if (entry === undefined || isDiscarded(entry, place.discarded)) return false
+    return compareClaims(place, entry) === 0 && entry.at.join() === listOf(at).join()
   }
 
   /** The entry of a later owner, if there is one. */
   after(unit: string, place: SnapshotPosition): SnapshotPosition | undefined {
-    const noted = this.#positionOf(unit)
-    return noted !== undefined && compareClaims(noted, place) > 0 ? noted : undefined
+    const entry = this.#positionOf(unit)
+    return entry !== undefined && compareClaims(entry, place) > 0 ? entry : undefined
   }
 
   /** The nodeIds of the recorded owners and holders of all units. */

@@ -154,7 +154,7 @@ export class IndexRelay {
     const { runtime, authority, holders } = this.#parts
     const quorum = authority.indexQuorum()
     if (quorum === undefined) return undefined
-    const heard = new Map<Uid, readonly UnitSummary[]>()
+    const answers = new Map<Uid, readonly UnitSummary[]>()
     const pages = pagesOf(units)
     const merged = new Set<string>()
     const read = async (uid: Uid): Promise<boolean> => {
@@ -172,7 +172,7 @@ export class IndexRelay {
         if (!merged.has(text) && !this.#learn(uid, units[i]!, record)) return false
         merged.add(text)
       }
-      heard.set(uid, summaries)
+      answers.set(uid, summaries)
       return true
     }
     const needed = this.#coverage.begin(units, runtime.cluster.state.members)
@@ -185,7 +185,7 @@ export class IndexRelay {
     const sourcesOf = (unit: string, i: number) => {
       const isOwn =
         runtime.affiliationOf(holders.of(unit)?.owner.uid ?? runtime.cluster.self.uid) === 'member'
-      const summaries = new Map([...heard].map(([uid, all]) => [uid, all[i]!]))
+      const summaries = new Map([...answers].map(([uid, all]) => [uid, all[i]!]))
       return this.#coverage.end(unit, runtime.cluster.state.members, summaries, isOwn)
     }
     return new Map(units.map((unit, i) => [unit, sourcesOf(unit, i)]))

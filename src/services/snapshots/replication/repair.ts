@@ -60,8 +60,8 @@ export class ReplicaRepair {
   #failures = 0
   #round: Promise<unknown> = Promise.resolve()
   /** A save was under-replicated since the last round began. */
-  #isShort = false
-  #isOver = false
+  #isUnderReplicated = false
+  #isClosed = false
 
   constructor(parts: RepairParts) {
     this.#parts = parts
@@ -77,9 +77,9 @@ export class ReplicaRepair {
    */
   #repairNow(): void {
     const nowMs = this.#parts.runtime.clock.nowMs()
-    if (this.#isOver || nowMs < this.#immediateRoundMs + SNAPSHOT_LIMITS.repairIntervalMs) return
+    if (this.#isClosed || nowMs < this.#immediateRoundMs + SNAPSHOT_LIMITS.repairIntervalMs) return
     this.#immediateRoundMs = Number.POSITIVE_INFINITY
-    void this.#look(false).then(() => {
+    void this.#runRound(false).then(() => {
       this.#immediateRoundMs = nowMs
     })
   }
@@ -87,18 +87,18 @@ export class ReplicaRepair {
   /** Schedules a repair after an under-replicated save. No other event may ever trigger one. */
   refused(): void {
     // After a failed round, a retry with back-off is already scheduled.
-    if (!this.#isShort && this.#failures === 0) this.#scheduleRound(SNAPSHOT_LIMITS.repairRetryMs)
-    this.#isShort = true
+    if (!this.#isUnderReplicated && this.#failures === 0) this.#scheduleRound(SNAPSHOT_LIMITS.repairRetryMs)
+    this.#isUnderReplicated = true
   }
 
   /** Resolves when other members have enough copies without this one, or when `signal` aborts. */
   async handOver(signal?: AbortSignal): Promise<void> {
     const { runtime, disk } = this.#parts
     this.unreplicated = new Set(await disk.units().catch(() => this.#heldAlone()))
-    while (!(await this.#look(true))) {
+    while (!(await this.#runRound(true))) {
       // Liveness: a hung disk gives up nothing. The other holders restore the copies after this node has left.
       if (disk.isHung === true) this.unreplicated = new Set(this.#heldAlone())
-      if (this.#isOver || signal?.aborted || disk.isHung === true) return
+      if (this.#isClosed || signal?.aborted || disk.isHung === true) return
       await sleep(runtime.clock, SNAPSHOT_LIMITS.handOverAgainMs)
     }
     this.unreplicated.clear()
@@ -116,7 +116,7 @@ export class ReplicaRepair {
 
   /** Waits for the current round, and starts no other. */
   async close(): Promise<void> {
-    this.#isOver = true
+    this.#isClosed = true
     this.#timer?.cancel()
     await this.#round
   }
@@ -125,12 +125,12 @@ export class ReplicaRepair {
   #scheduleRound(delayMs: number): void {
     const { clock } = this.#parts.runtime
     const atMs = clock.nowMs() + delayMs
-    if (this.#isOver || (this.#timer !== undefined && this.#dueMs <= atMs)) return
+    if (this.#isClosed || (this.#timer !== undefined && this.#dueMs <= atMs)) return
     this.#timer?.cancel()
     this.#dueMs = atMs
     this.#timer = clock.schedule(delayMs, () => {
       this.#timer = undefined
-      void this.#look(false)
+      void this.#runRound(false)
     })
   }
 
@@ -142,16 +142,16 @@ export class ReplicaRepair {
   }
 
   /** Runs one round after the previous one. Resolves with false if it needs a retry. */
-  #look(isLeaving: boolean): Promise<boolean> {
+  #runRound(isLeaving: boolean): Promise<boolean> {
     const round = this.#round.then(async () => {
-      this.#isShort = false
+      this.#isUnderReplicated = false
       try {
         const isHealthy = await this.#repairAll(isLeaving)
         if (isHealthy) this.#failures = 0
         else if (!isLeaving) this.#scheduleRetry()
         return isHealthy
       } catch (err) {
-        if (this.#isOver) return true
+        if (this.#isClosed) return true
         const { logger } = this.#parts.runtime
         logger.warn({ err }, 'cannot repair the replicas of snapshots; retrying')
         if (!isLeaving) this.#scheduleRetry()
@@ -175,7 +175,7 @@ export class ReplicaRepair {
     const units = places.length > fewMembers ? await this.#inDoubt(kept, isLeaving) : kept
     let isHealthy = true
     let asked = places
-    for (let at = 0; at < units.length && !this.#isOver; at += repairBatchUnits) {
+    for (let at = 0; at < units.length && !this.#isClosed; at += repairBatchUnits) {
       const some = units.slice(at, at + repairBatchUnits)
       const known = await Promise.all(asked.map((member) => this.#ask(member, some)))
       const there = known.filter((one) => one !== undefined)
@@ -184,7 +184,7 @@ export class ReplicaRepair {
       const silent = places.length - there.length + absent
       // A leaver needs only enough replicas, not an answer from every member.
       isHealthy &&= isLeaving || silent === 0
-      const restored = some.map((unit, i) => this.#restore(unit, { there, silent }, i, isLeaving))
+      const restored = some.map((unit, i) => this.#replicate(unit, { there, silent }, i, isLeaving))
       const areHealthy = await Promise.all(restored)
       isHealthy &&= !areHealthy.includes(false)
       if (isLeaving) for (const unit of some.filter((_, i) => areHealthy[i])) this.unreplicated.delete(unit)
@@ -199,7 +199,7 @@ export class ReplicaRepair {
   async #inDoubt(units: readonly string[], isLeaving: boolean): Promise<readonly string[]> {
     const { repairBatchUnits } = SNAPSHOT_LIMITS
     const doubted: string[] = []
-    for (let at = 0; at < units.length && !this.#isOver; at += repairBatchUnits) {
+    for (let at = 0; at < units.length && !this.#isClosed; at += repairBatchUnits) {
       const some = units.slice(at, at + repairBatchUnits)
       const areHealthy = await Promise.all(some.map((unit) => this.#repairByIndex(unit, isLeaving)))
       doubted.push(...some.filter((_, i) => !areHealthy[i]))
@@ -215,24 +215,24 @@ export class ReplicaRepair {
     if (mark === undefined) return true
     const { at = [] } = holders.of(unit) ?? {}
     const { places } = peers
-    const noted = places.filter(({ nodeId }) => at.includes(nodeId))
-    const known = await Promise.all(noted.map((member) => this.#ask(member, [unit])))
+    const indexed = places.filter(({ nodeId }) => at.includes(nodeId))
+    const known = await Promise.all(indexed.map((member) => this.#ask(member, [unit])))
     const compared = known.flatMap((one) => (one === undefined ? [] : compare(one, 0, mark)))
     if (compared.some(({ order }) => order < 0)) return true
     const having = compared.filter(({ order }) => order === 0)
     const { self } = runtime.cluster.state
     if (!isLeaving && !isResponsible(self, mark, having)) return true
-    if (having.length < noted.length || !(isLeaving || at.includes(self.nodeId))) return false
+    if (having.length < indexed.length || !(isLeaving || at.includes(self.nodeId))) return false
     const own = isLeaving ? [] : [self]
-    const missing = copiesMissing([...noted, ...own], [...places, ...own], copies + 1)
+    const missing = copiesMissing([...indexed, ...own], [...places, ...own], copies + 1)
     if (missing === 0) return true
     // Leavers that can only keep copies for each other must account for the absent members.
     if (isLeaving && peers.absent.length > 0) return false
-    const others = places.filter((member) => !noted.includes(member))
-    const next = inOrder(unit, others, [...noted, ...own]).slice(0, missing)
+    const others = places.filter((member) => !indexed.includes(member))
+    const next = inOrder(unit, others, [...indexed, ...own]).slice(0, missing)
     const added = await Promise.all(next.map((member) => this.#ask(member, [unit])))
     if (!added.every((one) => one !== undefined)) return false
-    return this.#restore(unit, { there: [...having, ...added], silent: 0 }, 0, isLeaving)
+    return this.#replicate(unit, { there: [...having, ...added], silent: 0 }, 0, isLeaving)
   }
 
   async #ask(member: Member, units: readonly string[]): Promise<Known | undefined> {
@@ -243,7 +243,7 @@ export class ReplicaRepair {
     return { member, canRepair: false, newest: records.map((record) => record?.snapshots[0]) }
   }
 
-  async #restore(
+  async #replicate(
     unit: string,
     { there, silent }: { readonly there: readonly Known[]; readonly silent: number },
     at: number,
@@ -268,12 +268,12 @@ export class ReplicaRepair {
       this.#scheduleRound(SNAPSHOT_LIMITS.repairAfterMs)
       return !isLeaving
     }
-    const isNoted = this.#note(unit, mark, [...taken, ...accepted], { holders, lacking })
-    if (!isLeaving) return isNoted && accepted.length === missing
+    const isIndexed = this.#indexHolders(unit, mark, [...taken, ...accepted], { holders, lacking })
+    if (!isLeaving) return isIndexed && accepted.length === missing
     // Liveness: once another member has the snapshot, a leaver does not wait for a disk that refuses it.
     const refusing = lacking.filter(({ member }) => peers.isRefusing(member)).length
     const able = Math.max(1, there.length + silent - refusing)
-    return isNoted && taken.length + accepted.length >= Math.min(copies, able)
+    return isIndexed && taken.length + accepted.length >= Math.min(copies, able)
   }
 
   /**
@@ -327,7 +327,7 @@ export class ReplicaRepair {
   }
 
   /** Adds holders to the index, unless the writer may have saved since. Returns false if it needs a retry. */
-  #note(
+  #indexHolders(
     unit: string,
     mark: SnapshotMeta,
     at: readonly Member[],

@@ -122,7 +122,7 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
   cluster.handle(WIRE_TOPICS.ask, async (bytes, { from }) =>
     encodeReply(await answer(parts, from.uid, decodeRequest(bytes))),
   )
-  const taking = (write: (file: Buffer) => Promise<unknown>): StreamHandler =>
+  const receiving = (write: (file: Buffer) => Promise<unknown>): StreamHandler =>
     async function* (incoming) {
       let ownBytes = 0
       try {
@@ -141,14 +141,14 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
     }
   cluster.handleStream(
     WIRE_TOPICS.keep,
-    taking(async (file) => {
+    receiving(async (file) => {
       const { unit, mark, bytes } = await read(file)
       return { later: await backend.write(unit, mark, bytes) }
     }),
   )
   cluster.handleStream(
     WIRE_TOPICS.copy,
-    taking(async (file) => {
+    receiving(async (file) => {
       const { unit, mark, bytes } = await read(file)
       await backend.add(unit, mark, bytes)
       return {}
@@ -157,7 +157,7 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
   cluster.handle(WIRE_TOPICS.append, async (batch) => encodeReply(await appendAll(backend, batch)))
   cluster.handleStream(
     WIRE_TOPICS.appendLarge,
-    taking((batch) => appendAll(backend, batch)),
+    receiving((batch) => appendAll(backend, batch)),
   )
   cluster.handleStream(WIRE_TOPICS.read, async function* (incoming) {
     const { unit, mark } = (decodeRequest(await collect(incoming, SNAPSHOT_LIMITS.headerBytesMax)) ??
@@ -247,9 +247,9 @@ async function newest(backend: SnapshotBackend, units: unknown): Promise<readonl
 
 async function read(file: Buffer) {
   const bytes = await readSnapshot(file)
-  const facts = readHeader(file)?.facts
-  if (bytes === undefined || facts === undefined) throw new Error('the snapshot arrived damaged')
-  return { unit: checkUnit(facts.unit, 'unit'), mark: bareMeta(facts), bytes }
+  const meta = readHeader(file)?.meta
+  if (bytes === undefined || meta === undefined) throw new Error('the snapshot arrived damaged')
+  return { unit: checkUnit(meta.unit, 'unit'), mark: bareMeta(meta), bytes }
 }
 
 export async function collect(incoming: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Buffer> {

@@ -47,10 +47,10 @@ export class SurveyCoverage {
     summaries: ReadonlyMap<Uid, UnitSummary>,
     isOwnEntry: boolean,
   ): Located {
-    const unheard = this.#open(unit, members).filter((uid) => !summaries.has(uid))
+    const unanswered = this.#open(unit, members).filter((uid) => !summaries.has(uid))
     const earlier = this.#units.get(unit)?.required.filter((uid) => !summaries.has(uid)) ?? []
     const required = [...new Set([...earlier, ...requiredIn(summaries, isOwnEntry)])]
-    const sources = [...new Set([...unheard, ...sourcesIn(summaries, members), ...required])]
+    const sources = [...new Set([...unanswered, ...sourcesIn(summaries, members), ...required])]
     this.#units.set(unit, { through: this.#lastArrival, sources, required })
     evictOldest(this.#units)
     return { sources, required }

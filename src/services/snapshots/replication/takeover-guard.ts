@@ -54,14 +54,14 @@ export class TakeoverGuard {
     const records = [own, ...answers.map(({ answer }) => readRecord(answer))]
     const last = mergeRecords(records.filter((record) => record !== undefined)).claim?.owner
     const owner = cluster.state.members.find(({ uid, status }) => uid === last?.uid && status !== 'down')
-    const heard = new Set([cluster.self.uid, ...answers.map(({ member }) => member.uid)])
-    if (owner !== undefined && !heard.has(owner.uid)) throw noAnswerError(unit, owner)
+    const answered = new Set([cluster.self.uid, ...answers.map(({ member }) => member.uid)])
+    if (owner !== undefined && !answered.has(owner.uid)) throw noAnswerError(unit, owner)
     // The owner's next incarnation presumably has its disk.
     const restarted = cluster.state.members.find(
       ({ nodeId, status }) => nodeId === last?.nodeId && status !== 'down',
     )
     for (const member of [restarted, this.#oldest()]) {
-      if (member === undefined || heard.has(member.uid)) continue
+      if (member === undefined || answered.has(member.uid)) continue
       // Liveness: a failed disk on that member must not block all units.
       if ((await peers.outcomeAt(member, { type: 'look', unit })) !== 'refused')
         throw noAnswerError(unit, member)

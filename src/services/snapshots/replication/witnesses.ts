@@ -23,7 +23,7 @@ import type { WitnessReport } from './replica-server.js'
 import { ReturningMembers } from './returning-members.js'
 
 /** How often a write checks for a quorum before all replies have arrived. */
-const LOOKS_MAX = 16
+const QUORUM_CHECKS_MAX = 16
 
 /** Limits the requests of one claim or repair to the members that matter for its unit. */
 export interface Scope {
@@ -137,9 +137,9 @@ export class Witnesses {
     const isTooEarly = () => !this.#isIndexComplete && this.#returning.mayBringState(unit)
     await this.#until(`unit ${unit} was not claimed`, async () => {
       if (scope !== undefined && isTooEarly()) return false
-      const heard = await this.tryReadQuorum(unit, scope)
-      answers = heard ?? []
-      return heard !== undefined && !isTooEarly()
+      const answered = await this.tryReadQuorum(unit, scope)
+      answers = answered ?? []
+      return answered !== undefined && !isTooEarly()
     })
     return answers
   }
@@ -164,9 +164,9 @@ export class Witnesses {
 
   /** The further conditions of a read if the index may lack the snapshots of an earlier cluster. */
   #haveEarlierHoldersAnswered(others: readonly Answer[], all: readonly Answer[]): boolean {
-    const heard = new Set(all.flatMap(namesOf))
+    const answered = new Set(all.flatMap(namesOf))
     const successors = all.map((one) => witnessReportOf(one).successors)
-    if (!this.#acceptOlder && this.#authority.staleStart?.allowsRestore(successors, heard) === false)
+    if (!this.#acceptOlder && this.#authority.staleStart?.allowsRestore(successors, answered) === false)
       return false
     return haveAwaitedAnswered(all) && !this.#lacksOlderMember(others.map(({ member }) => member))
   }
@@ -194,8 +194,9 @@ export class Witnesses {
     for (const one of answers) this.#holders.learn(one.member.uid, unit, witnessReportOf(one).holders)
     const own = { member: this.#runtime.cluster.self, answer: await this.witnessReport(unit) }
     const all = [...answers, own]
-    const isHeard = (uid: Uid) => all.some(({ member }) => member.uid === uid)
-    if (scope.required?.every(isHeard) && (this.#isIndexComplete || haveAwaitedAnswered(all))) return answers
+    const hasAnswered = (uid: Uid) => all.some(({ member }) => member.uid === uid)
+    if (scope.required?.every(hasAnswered) && (this.#isIndexComplete || haveAwaitedAnswered(all)))
+      return answers
     // Any member may have the tombstone of a silent source, or be an awaited node under a new nodeId.
     scope.isFull = true
     return this.tryReadQuorum(unit, scope)
@@ -210,12 +211,12 @@ export class Witnesses {
     return record !== undefined && this.#runtime.affiliationOf(record.history.startedBy) !== 'member'
   }
 
-  /** True if an older member must still answer. New members can form a quorum without knowing any entry. */
-  #lacksOlderMember(heard: readonly Member[]): boolean {
+  /** True if an older member must still answer. New members can form a quorum without storedBefore any entry. */
+  #lacksOlderMember(answered: readonly Member[]): boolean {
     if (!this.haveQuorum || this.#holders.areHandedOver) return false
     const { members, self } = this.#runtime.cluster.state
     const isOlder = ({ upNumber }: Member) => upNumber > 0 && upNumber < self.upNumber
-    return members.some(isOlder) && !heard.some(isOlder)
+    return members.some(isOlder) && !answered.some(isOlder)
   }
 
   /**
@@ -224,7 +225,7 @@ export class Witnesses {
    */
   async writeQuorum(unit: string, place: SnapshotPosition, at: readonly string[]): Promise<void> {
     const holders = this.#holders
-    if (holders.says(unit, place, at) && this.#isKnown(unit)) return
+    if (holders.has(unit, place, at) && this.#isKnown(unit)) return
     const what = at.length === 0 ? 'the deletion' : `snapshot ${place.version}`
     await this.#until(`${what} of unit ${unit} is not acknowledged`, async () => {
       // Write no entry without a reachable quorum: the next owner would wait for an unacknowledged save.
@@ -238,7 +239,7 @@ export class Witnesses {
         return false
       holders.note(unit, place, at)
       const version = holders.versionOf(unit)
-      const isIndexed = holders.says(unit, place, at) || holders.after(unit, place) !== undefined
+      const isIndexed = holders.has(unit, place, at) || holders.after(unit, place) !== undefined
       if (quorum !== undefined && !isIndexed) return false
       const stored = holders.stored()
       // Liveness: a quorum of voters can do without this node's disk.
@@ -279,14 +280,16 @@ export class Witnesses {
     const { witnesses } = this.#peers
     const version = this.#holders.versionOf(unit)
     const before = this.#storedBy.get(unit)
-    const knowing = new Set(before?.version === version ? before?.uids : [])
-    const told = witnesses.flatMap(({ uid }) => (knowing.has(uid) ? uid : []))
-    this.#storedBy.set(unit, { version, uids: told })
+    const storedBefore = new Set(before?.version === version ? before?.uids : [])
+    const storedBy = witnesses.flatMap(({ uid }) => (storedBefore.has(uid) ? uid : []))
+    this.#storedBy.set(unit, { version, uids: storedBy })
     evictOldest(this.#storedBy)
     // Safety: among voters, this node also counts only once its own disk has the entry.
     let isStoredHere = false
     const isMet = () =>
-      quorum === undefined || isStoredHere ? this.#isQuorum(told, quorum) : quorum.isMetBy(new Set(told))
+      quorum === undefined || isStoredHere
+        ? this.#isQuorum(storedBy, quorum)
+        : quorum.isMetBy(new Set(storedBy))
     let isKnown = false
     return new Promise((resolve, reject) => {
       const check = () => {
@@ -295,14 +298,14 @@ export class Witnesses {
       }
       const own = stored.then((isStored) => {
         isStoredHere = isStored
-        if (told.length > 0) check()
+        if (storedBy.length > 0) check()
       })
       const all = witnesses
-        .filter(({ uid }) => !knowing.has(uid))
+        .filter(({ uid }) => !storedBefore.has(uid))
         .map(async (member) => {
-          if (await this.#peers.sendIndexEntry(member, unit, record, quorum?.stamp)) told.push(member.uid)
+          if (await this.#peers.sendIndexEntry(member, unit, record, quorum?.stamp)) storedBy.push(member.uid)
           // Optimisation: a check scans all members, so a large cluster does not run one for each reply.
-          if (told.length % Math.ceil(witnesses.length / LOOKS_MAX) === 0) check()
+          if (storedBy.length % Math.ceil(witnesses.length / QUORUM_CHECKS_MAX) === 0) check()
         })
       Promise.all([own, ...all]).then(() => resolve(isMet()), reject)
     })
@@ -349,8 +352,8 @@ export class Witnesses {
 
 /** True if every node that a founder waits for is among these. */
 function haveAwaitedAnswered(all: readonly Answer[]): boolean {
-  const heard = new Set(all.flatMap(namesOf))
-  return all.flatMap((one) => readNames(witnessReportOf(one).awaits)).every((nodeId) => heard.has(nodeId))
+  const answered = new Set(all.flatMap(namesOf))
+  return all.flatMap((one) => readNames(witnessReportOf(one).awaits)).every((nodeId) => answered.has(nodeId))
 }
 
 /** The current and former nodeIds of the member that answered. */

@@ -89,9 +89,9 @@ const ROUND_TRIPS: Record<string, RoundTrip> = {
     return pack(unpack(Buffer.concat([length, sample])).head).subarray(4)
   },
   async snapshotFileHex(sample) {
-    const { facts } = readHeader(sample)!
+    const { meta } = readHeader(sample)!
     const bytes = (await readSnapshot(sample))!
-    return Buffer.concat([await snapshotHeader(facts.unit, facts, bytes), bytes])
+    return Buffer.concat([await snapshotHeader(meta.unit, meta, bytes), bytes])
   },
   async formerNames(sample) {
     const [name] = await formerNames(storageWith(sample).part, 'renamed', new Set())
