@@ -221,9 +221,9 @@ std::vector<PeerStatus> ControlPlane::Peers(uint64_t now_us) const {
     if (target != targets_.end()) status.address = target->second->address;
     if (pair.detector.has_value()) {
       const double detector_ms = DetectorMs(now_us);
-      status.phi = pair.detector->Phi(detector_ms, Patience(pair, now_us));
+      status.phi = pair.detector->Phi(detector_ms, HealthMultiplier(pair, now_us));
       status.silent_ms = pair.detector->SilentMs(detector_ms);
-      status.suspect_after_ms = pair.detector->SuspectAfterMs(Patience(pair, now_us));
+      status.suspect_after_ms = pair.detector->SuspectAfterMs(HealthMultiplier(pair, now_us));
       status.lateness_mean_ms = pair.detector->MeanMs() - options_.heartbeat.interval_ms;
       status.lateness_deviation_ms = pair.detector->DeviationMs();
       status.observed_ms = detector_ms - pair.tally.since_ms;

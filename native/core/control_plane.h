@@ -25,12 +25,12 @@ namespace skein::core {
 
 // Failure detection features that can be disabled, to measure their effect.
 enum DetectionPart : uint8_t {
-  kNativeBeats = 1,      // off: a blocked event loop delays heartbeats
-  kOwnPauses = 2,        // off: local pauses count as silence of peers
-  kSharedLateness = 4,   // off: no extra interval when most peers are late at once
-  kLocalHealth = 8,      // off: local trouble does not extend timeouts
-  kRefusals = 16,        // off: a process that is gone is detected by its silence only
-  kSendTimes = 32,       // off: a burst after packet loss is sampled by arrival times
+  kNativeBeats = 1,     // off: a blocked event loop delays heartbeats
+  kOwnPauses = 2,       // off: local pauses count as silence of peers
+  kSharedLateness = 4,  // off: no extra interval when most peers are late at once
+  kLocalHealth = 8,     // off: local trouble does not extend timeouts
+  kRefusals = 16,       // off: a process that is gone is detected by its silence only
+  kSendTimes = 32,      // off: a burst after packet loss is sampled by arrival times
 };
 
 struct HeartbeatOptions {
@@ -252,7 +252,8 @@ class ControlPlane {
   void RejectAcceptor(Connection& connection, Hello&& hello, uint64_t now_us);
 
   // --- control_plane_lane.cc: data lanes, up to their hand-over
-  void EmitLaneFailed(Uid uid, Lane lane, uint32_t dial, LaneFailedReason reason, std::string_view lookup = {});
+  void EmitLaneFailed(Uid uid, Lane lane, uint32_t dial, LaneFailedReason reason,
+                      std::string_view lookup = {});
   void LaneDialFailed(Connection& connection, GatedReason reason);
   void OnLaneAck(Connection& connection, uint64_t now_us);
   void HandOver(Connection& connection, uint64_t now_us);
@@ -281,7 +282,7 @@ class ControlPlane {
   void StopWatching(Pair& pair, uint64_t now_us);
   bool Uses(DetectionPart part) const { return (options_.heartbeat.without & part) == 0; }
   PhiOptions DetectorOptions() const;
-  double Patience(const Pair& pair, uint64_t now_us) const;
+  double HealthMultiplier(const Pair& pair, uint64_t now_us) const;
   // Whether most unsuspected peers are late, which suggests a local fault.
   bool MostAreLate(uint64_t now_us) const;
   void NoteSuspected(Pair& pair, uint64_t now_us);

@@ -33,8 +33,8 @@ void ControlPlane::OnLocalPause(const LocalPause& local_pause, uint64_t now_us) 
   Emit(event);
 }
 
-double ControlPlane::Patience(const Pair& pair, uint64_t now_us) const {
-  return Uses(kLocalHealth) ? health_.Patience(DetectorMs(now_us), pair.detector->HasCalmed()) : 1;
+double ControlPlane::HealthMultiplier(const Pair& pair, uint64_t now_us) const {
+  return Uses(kLocalHealth) ? health_.Multiplier(DetectorMs(now_us), pair.detector->HasCalmed()) : 1;
 }
 
 void ControlPlane::SetHeartbeat(const HeartbeatOptions& heartbeat, uint64_t now_us) {
@@ -184,7 +184,7 @@ void ControlPlane::OnHeartbeat(Connection& connection, const FrameView& frame, u
   // Do not sample an interval that includes an outage or a dial.
   detector.Heartbeat(now_ms, sent_ms, !suspected && !pair->awaits_first_beat);
   // The peer sent on time, so the delay was in the network or in this node.
-  if (suspected && detector.SentGapMs() * 2 < silent_ms) health_.NoteHeldUp(pair->uid, now_ms);
+  if (suspected && detector.SentGapMs() * 2 < silent_ms) health_.NoteDelayed(pair->uid, now_ms);
   pair->awaits_first_beat = pair->extended = false;
   if (pair->redial) {
     pair->redial = false;
@@ -232,7 +232,7 @@ void ControlPlane::AnswerEcho(Connection& connection, const FrameView& frame, co
 void ControlPlane::PlanSilence(const Pair& pair, uint64_t now_us) {
   if (pair.silent || !pair.detector.has_value()) return;
   const double extra_ms = pair.extended ? options_.heartbeat.interval_ms : 0;
-  const double left_ms = pair.detector->SuspectAfterMs(Patience(pair, now_us)) + extra_ms -
+  const double left_ms = pair.detector->SuspectAfterMs(HealthMultiplier(pair, now_us)) + extra_ms -
                          pair.detector->SilentMs(DetectorMs(now_us));
   // Add 1 ms, so that the deadline fires neither before phi reaches the threshold nor twice in one turn.
   const auto left_us = static_cast<uint64_t>(std::max(left_ms, 0.0) * 1000) + 1000;
@@ -244,7 +244,7 @@ void ControlPlane::CheckSilence(Pair& pair, uint64_t now_us) {
   const double silent_ms = pair.detector->SilentMs(DetectorMs(now_us));
   const double extra_ms = pair.extended ? options_.heartbeat.interval_ms : 0;
   // Reschedule if a local pause was discounted or the timeout has grown.
-  if (silent_ms < pair.detector->SuspectAfterMs(Patience(pair, now_us)) + extra_ms) {
+  if (silent_ms < pair.detector->SuspectAfterMs(HealthMultiplier(pair, now_us)) + extra_ms) {
     return PlanSilence(pair, now_us);
   }
   if (!pair.extended && Uses(kSharedLateness) && MostAreLate(now_us)) {
@@ -270,7 +270,8 @@ bool ControlPlane::MostAreLate(uint64_t now_us) const {
     ++trusted;
     if (pair.detector->SilentMs(now_ms) * 2 > pair.detector->SuspectAfterMs()) ++late;
   }
-  return trusted >= limits::kSharedLatenessPeersMin && late * 100 >= trusted * limits::kSharedLatenessPercentMin;
+  return trusted >= limits::kSharedLatenessPeersMin &&
+         late * 100 >= trusted * limits::kSharedLatenessPercentMin;
 }
 
 void ControlPlane::NoteSuspected(Pair& pair, uint64_t now_us) {
@@ -287,7 +288,8 @@ void ControlPlane::RaiseGone(Pair& pair, uint64_t now_us) {
 void ControlPlane::EmitSuspicion(const Pair& pair, bool suspected, SuspicionCause cause, uint64_t now_us) {
   Event event{.type = EventType::kSuspicion, .reason = static_cast<uint8_t>(cause), .on = suspected};
   event.uid = pair.uid;
-  event.phi = pair.detector.has_value() ? pair.detector->Phi(DetectorMs(now_us), Patience(pair, now_us)) : 0;
+  event.phi =
+      pair.detector.has_value() ? pair.detector->Phi(DetectorMs(now_us), HealthMultiplier(pair, now_us)) : 0;
   event.ms = pair.detector.has_value() ? pair.detector->SilentMs(DetectorMs(now_us)) : 0;
   Emit(event);
 }

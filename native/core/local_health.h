@@ -20,14 +20,14 @@ class LocalHealth {
 
   // Records a false positive for a peer that sent on time. It counts only if the previous one concerned
   // another peer, because repeats for one peer point to that link.
-  void NoteHeldUp(uint64_t uid, double now_ms) {
-    if (held_up_ != 0 && held_up_ != uid) Add(kHeldUpWeight, 0, now_ms);
-    held_up_ = uid;
+  void NoteDelayed(uint64_t uid, double now_ms) {
+    if (last_delayed_ != 0 && last_delayed_ != uid) Add(kDelayedWeight, 0, now_ms);
+    last_delayed_ = uid;
   }
 
   // Returns the multiplier for the acceptable pause, from 1 to 1 + kStrainMax. For a link whose delays have
   // ended (`has_calmed`), only local pauses count.
-  double Patience(double now_ms, bool has_calmed = false) const {
+  double Multiplier(double now_ms, bool has_calmed = false) const {
     return 1 + std::min(Decayed(has_calmed ? own_strain_ : strain_, now_ms), kStrainMax);
   }
 
@@ -37,7 +37,7 @@ class LocalHealth {
   static constexpr double kLateWeight = 4;
   // Caps the weight of one long pause, which predicts less trouble than many short ones.
   static constexpr double kLateMsMax = 2000;
-  static constexpr double kHeldUpWeight = 0.5;
+  static constexpr double kDelayedWeight = 0.5;
   static constexpr double kStrainMax = 2;
 
   double Decayed(double strain, double now_ms) const {
@@ -52,7 +52,7 @@ class LocalHealth {
   double strain_ = 0;
   double own_strain_ = 0;  // the part of `strain_` caused by local pauses
   double at_ms_ = 0;
-  uint64_t held_up_ = 0;
+  uint64_t last_delayed_ = 0;
 };
 
 }  // namespace skein::core

@@ -14,7 +14,7 @@ constexpr double kLinear = 1.5976;
 constexpr double kCubic = 0.070566;
 constexpr int kNewtonStepsMax = 64;
 // A heartbeat counts as delayed if its gap exceeds this many intervals.
-constexpr double kHeldUpIntervals = 1.5;
+constexpr double kDelayedIntervals = 1.5;
 // With fewer samples than this, each is capped (see SampleMsMax). Otherwise one outage would widen the
 // deviation enough for a longer one to be sampled, and so on, until crashes went undetected.
 constexpr uint32_t kWarmUpSamples = 30;
@@ -75,7 +75,7 @@ PhiAccrual::PhiAccrual(const PhiOptions& options)
     : options_(options),
       window_(options.window_size),
       timely_(options.window_size),
-      hold_ups_(options.window_size),
+      delays_(options.window_size),
       y_at_threshold_(InverseOf(options.threshold)) {
   Seed();
 }
@@ -90,22 +90,22 @@ void PhiAccrual::Seed() {
 void PhiAccrual::Reconfigure(const PhiOptions& options) {
   options_ = options;
   window_ = ArrivalWindow(options.window_size);
-  hold_ups_ = HoldUps(options.window_size);
+  delays_ = RecurringDelays(options.window_size);
   y_at_threshold_ = InverseOf(options.threshold);
   Seed();
 }
 
 void PhiAccrual::Heartbeat(double now_ms, double sent_ms, bool learn) {
   sent_gap_ms_ = started_ ? sent_ms - last_sent_ms_ : 0;
-  const bool held_up = now_ms - last_ms_ > kHeldUpIntervals * options_.interval_ms;
-  if (started_) hold_ups_.Note(now_ms, held_up);
+  const bool delayed = now_ms - last_ms_ > kDelayedIntervals * options_.interval_ms;
+  if (started_) delays_.Note(now_ms, delayed);
   if (learn && started_) {
     // An early arrival is part of a burst, so use the gap between the send times. Cap it at the requested
     // interval, because the sender's clock is untrusted.
     const double rhythm_ms = options_.send_times ? std::min(sent_gap_ms_, options_.interval_ms) : 0;
     const double sample_ms = std::max(std::min(now_ms - last_ms_, SampleMsMax()), rhythm_ms);
     window_.Add(sample_ms);
-    if (!held_up) timely_.Add(sample_ms);
+    if (!delayed) timely_.Add(sample_ms);
   }
   last_ms_ = now_ms;
   last_sent_ms_ = sent_ms;
@@ -122,12 +122,12 @@ double PhiAccrual::FlooredDeviation() const {
   return std::max(Counted().Deviation(), options_.min_std_deviation_ms);
 }
 
-double PhiAccrual::Phi(double now_ms, double patience) const {
-  return started_ ? PhiOf((now_ms - last_ms_ - ShiftedMean(patience)) / FlooredDeviation()) : 0;
+double PhiAccrual::Phi(double now_ms, double multiplier) const {
+  return started_ ? PhiOf((now_ms - last_ms_ - ShiftedMean(multiplier)) / FlooredDeviation()) : 0;
 }
 
-double PhiAccrual::SuspectAfterMs(double patience) const {
-  return std::max(0.0, ShiftedMean(patience) + y_at_threshold_ * FlooredDeviation());
+double PhiAccrual::SuspectAfterMs(double multiplier) const {
+  return std::max(0.0, ShiftedMean(multiplier) + y_at_threshold_ * FlooredDeviation());
 }
 
 }  // namespace skein::core

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "hold_ups.h"
+#include "recurring_delays.h"
 
 namespace skein::core {
 
@@ -55,17 +55,17 @@ class PhiAccrual {
   // Applies new options and discards the samples. The current silence still counts.
   void Reconfigure(const PhiOptions& options);
 
-  // The suspicion level: 0 before the first heartbeat, and always finite. `patience` multiplies the
+  // The suspicion level: 0 before the first heartbeat, and always finite. `multiplier` scales the
   // acceptable pause.
-  double Phi(double now_ms, double patience = 1) const;
+  double Phi(double now_ms, double multiplier = 1) const;
 
   // Silence after which Phi reaches the threshold.
-  double SuspectAfterMs(double patience = 1) const;
+  double SuspectAfterMs(double multiplier = 1) const;
 
   // The gap between the send times of the last two heartbeats.
   double SentGapMs() const { return sent_gap_ms_; }
   // Whether a series of delayed heartbeats has ended.
-  bool HasCalmed() const { return hold_ups_.AreOver(); }
+  bool HasCalmed() const { return delays_.AreOver(); }
   // These two include delayed samples.
   double MeanMs() const { return window_.Mean(); }
   double DeviationMs() const { return window_.Deviation(); }
@@ -73,10 +73,10 @@ class PhiAccrual {
   double SilentMs(double now_ms) const { return started_ ? now_ms - last_ms_ : 0; }
 
  private:
-  double ShiftedMean(double patience) const {
-    return Counted().Mean() + options_.acceptable_pause_ms * patience;
+  double ShiftedMean(double multiplier) const {
+    return Counted().Mean() + options_.acceptable_pause_ms * multiplier;
   }
-  const ArrivalWindow& Counted() const { return hold_ups_.AreOver() ? timely_ : window_; }
+  const ArrivalWindow& Counted() const { return delays_.AreOver() ? timely_ : window_; }
   void Seed();
   double SampleMsMax() const;
   double FlooredDeviation() const;
@@ -84,7 +84,7 @@ class PhiAccrual {
   PhiOptions options_;
   ArrivalWindow window_;
   ArrivalWindow timely_;  // excludes delayed samples; used once the delays have ended
-  HoldUps hold_ups_;
+  RecurringDelays delays_;
   double y_at_threshold_;
   double last_ms_ = 0;
   double last_sent_ms_ = 0;

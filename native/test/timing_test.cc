@@ -150,22 +150,22 @@ TEST("phi: a burst after packet loss is sampled by its send times") {
 
 TEST("local health: strain accumulates and decays, and the multiplier never exceeds three") {
   LocalHealth health;
-  CHECK(health.Patience(0) == 1);
+  CHECK(health.Multiplier(0) == 1);
   health.NoteLate(30'000, 1000);
-  const double strained = health.Patience(1000);
+  const double strained = health.Multiplier(1000);
   CHECK(strained > 1.2 && strained < 1.3);
-  CHECK(health.Patience(31'000) < strained && health.Patience(31'000) > 1);
+  CHECK(health.Multiplier(31'000) < strained && health.Multiplier(31'000) > 1);
   for (int second = 0; second < 600; ++second) health.NoteLate(500, 1000.0 * second);
-  CHECK(health.Patience(600'000) > 2.8 && health.Patience(600'000) <= 3);
-  CHECK(health.Patience(1e9) < 1.000001);
+  CHECK(health.Multiplier(600'000) > 2.8 && health.Multiplier(600'000) <= 3);
+  CHECK(health.Multiplier(1e9) < 1.000001);
 }
 
 TEST("local health: delays count only if they affect different peers") {
   LocalHealth health;
-  for (int time = 0; time < 10; ++time) health.NoteHeldUp(7, time);
-  CHECK(health.Patience(10) == 1);
-  health.NoteHeldUp(8, 10);
-  CHECK(health.Patience(10) == 1.5);
+  for (int time = 0; time < 10; ++time) health.NoteDelayed(7, time);
+  CHECK(health.Multiplier(10) == 1);
+  health.NoteDelayed(8, 10);
+  CHECK(health.Multiplier(10) == 1.5);
 }
 
 TEST("statistics: each shadow threshold counts its own false positives") {

@@ -14,7 +14,7 @@ const LATE_WEIGHT = 4
  * trouble.
  */
 const LATE_MS_MAX = 2000
-const HELD_UP_WEIGHT = 0.5
+const DELAYED_WEIGHT = 0.5
 const STRAIN_MAX = 2
 
 export class LocalHealth {
@@ -22,7 +22,7 @@ export class LocalHealth {
   /** The part of `strain` caused by this process's own lateness. */
   private ownStrain = 0
   private atMs = 0
-  private heldUp: string | undefined
+  private lastDelayed: string | undefined
 
   /** Records that this process ran `lateMs` late. */
   noteLate(lateMs: number, nowMs: number): void {
@@ -34,16 +34,16 @@ export class LocalHealth {
    * Records a suspicion of a peer whose heartbeats were sent on time. Delays from different peers indicate a
    * local problem. Repeated delays from one peer indicate a bad link and add no strain.
    */
-  noteHeldUp(uid: string, nowMs: number): void {
-    if (this.heldUp !== undefined && this.heldUp !== uid) this.add(HELD_UP_WEIGHT, 0, nowMs)
-    this.heldUp = uid
+  noteDelayed(uid: string, nowMs: number): void {
+    if (this.lastDelayed !== undefined && this.lastDelayed !== uid) this.add(DELAYED_WEIGHT, 0, nowMs)
+    this.lastDelayed = uid
   }
 
   /**
    * Returns the multiplier of the acceptable pause, from 1 to 3. For a link that `hasCalmed`, only this
    * process's own lateness counts.
    */
-  patience(nowMs: number, hasCalmed = false): number {
+  multiplier(nowMs: number, hasCalmed = false): number {
     return 1 + Math.min(this.decayed(hasCalmed ? this.ownStrain : this.strain, nowMs), STRAIN_MAX)
   }
 

@@ -3,9 +3,10 @@
  * followed by a burst. The arrival gaps within a burst say nothing about the peer, so the detector learns the
  * send gaps instead. Keep in sync with `native/core/phi_accrual.h`.
  */
-import { HoldUps } from './hold-ups.js'
+
 import { IntervalDetector } from './interval-detector.js'
 import { type PhiAkkaOptions, phiAkka, phiAkkaInverse } from './phi-akka.js'
+import { RecurringDelays } from './recurring-delays.js'
 import { SampleWindow } from './sample-window.js'
 
 export interface PhiSentOptions extends PhiAkkaOptions {
@@ -14,7 +15,7 @@ export interface PhiSentOptions extends PhiAkkaOptions {
 }
 
 /** A heartbeat counts as delayed after this many intervals. */
-const HELD_UP_INTERVALS = 1.5
+const DELAYED_INTERVALS = 1.5
 
 /**
  * Caps samples while the window has fewer than `samples`. Otherwise one outage inflates the deviation, a
@@ -28,7 +29,7 @@ export class PhiSentDetector extends IntervalDetector {
   private intervals: SampleWindow
   /** The samples without delayed heartbeats. Used once the delays have ended. */
   private timely: SampleWindow
-  private holdUps: HoldUps
+  private delays: RecurringDelays
   private yAtThreshold: number
   private lastSentMs = 0
   /** The gap between the last two send times, on the sender's clock. */
@@ -39,7 +40,7 @@ export class PhiSentDetector extends IntervalDetector {
     this.options = options
     this.intervals = seeded(options)
     this.timely = seeded(options)
-    this.holdUps = new HoldUps(options.windowSize)
+    this.delays = new RecurringDelays(options.windowSize)
     this.yAtThreshold = phiAkkaInverse(options.phiThreshold)
   }
 
@@ -48,7 +49,7 @@ export class PhiSentDetector extends IntervalDetector {
     this.options = options
     this.intervals = seeded(options)
     this.timely = seeded(options)
-    this.holdUps = new HoldUps(options.windowSize)
+    this.delays = new RecurringDelays(options.windowSize)
     this.yAtThreshold = phiAkkaInverse(options.phiThreshold)
     if (this.hasBeat) this.freshUntilMs = this.lastBeatMs + this.suspectAfterMs()
   }
@@ -56,19 +57,19 @@ export class PhiSentDetector extends IntervalDetector {
   override heartbeat(arrivedMs: number, sequence: number, sentMs: number, learn = true): void {
     this.sentGapMs = this.hasBeat ? sentMs - this.lastSentMs : 0
     this.lastSentMs = sentMs
-    if (this.hasBeat) this.holdUps.note(arrivedMs, this.isHeldUp(arrivedMs - this.lastBeatMs))
+    if (this.hasBeat) this.delays.note(arrivedMs, this.isDelayed(arrivedMs - this.lastBeatMs))
     super.heartbeat(arrivedMs, sequence, sentMs, learn)
   }
 
-  /** Returns phi, or 0 before the first heartbeat. `patience` multiplies the acceptable pause. */
-  phi(nowMs: number, patience = 1): number {
+  /** Returns phi, or 0 before the first heartbeat. `multiplier` scales the acceptable pause. */
+  phi(nowMs: number, multiplier = 1): number {
     if (!this.hasBeat) return 0
-    return phiAkka(this.silentMs(nowMs), this.shiftedMeanMs(patience), this.flooredDeviationMs)
+    return phiAkka(this.silentMs(nowMs), this.shiftedMeanMs(multiplier), this.flooredDeviationMs)
   }
 
   /** True once a period of repeated delays has ended. */
   get hasCalmed(): boolean {
-    return this.holdUps.areOver
+    return this.delays.areOver
   }
 
   /** Mean of all samples, without the acceptable pause. */
@@ -81,8 +82,8 @@ export class PhiSentDetector extends IntervalDetector {
   }
 
   /** Silence after which phi reaches the threshold. */
-  suspectAfterMs(patience = 1): number {
-    return Math.max(0, this.shiftedMeanMs(patience) + this.yAtThreshold * this.flooredDeviationMs)
+  suspectAfterMs(multiplier = 1): number {
+    return Math.max(0, this.shiftedMeanMs(multiplier) + this.yAtThreshold * this.flooredDeviationMs)
   }
 
   protected levelAfter(silentMs: number): number {
@@ -95,7 +96,7 @@ export class PhiSentDetector extends IntervalDetector {
     const rhythmMs = sendTimes ? Math.min(this.sentGapMs, expectedIntervalMs) : 0
     const sampleMs = Math.max(Math.min(intervalMs, this.sampleMsMax), rhythmMs)
     this.intervals.add(sampleMs)
-    if (!this.isHeldUp(intervalMs)) this.timely.add(sampleMs)
+    if (!this.isDelayed(intervalMs)) this.timely.add(sampleMs)
   }
 
   private get sampleMsMax(): number {
@@ -104,16 +105,16 @@ export class PhiSentDetector extends IntervalDetector {
     return Math.max(expectedIntervalMs + acceptablePauseMs, YOUNG.intervalsMax * expectedIntervalMs)
   }
 
-  private isHeldUp(intervalMs: number): boolean {
-    return intervalMs > HELD_UP_INTERVALS * this.options.expectedIntervalMs
+  private isDelayed(intervalMs: number): boolean {
+    return intervalMs > DELAYED_INTERVALS * this.options.expectedIntervalMs
   }
 
   private get counted(): SampleWindow {
-    return this.holdUps.areOver ? this.timely : this.intervals
+    return this.delays.areOver ? this.timely : this.intervals
   }
 
-  private shiftedMeanMs(patience: number): number {
-    return this.counted.mean + this.options.acceptablePauseMs * patience
+  private shiftedMeanMs(multiplier: number): number {
+    return this.counted.mean + this.options.acceptablePauseMs * multiplier
   }
 
   private get flooredDeviationMs(): number {

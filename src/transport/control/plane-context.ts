@@ -89,7 +89,7 @@ export class PlaneContext {
   }
 
   healthMultiplier(detector: { readonly hasCalmed: boolean } | undefined): number {
-    return this.uses('localHealth') ? this.health.patience(this.detectorMs, detector?.hasCalmed) : 1
+    return this.uses('localHealth') ? this.health.multiplier(this.detectorMs, detector?.hasCalmed) : 1
   }
 
   get loopAgeMs(): number {

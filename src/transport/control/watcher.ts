@@ -86,7 +86,7 @@ export class Watcher {
     if (wasSilent) this.onRecovered()
     detector.heartbeat(detectorMs, sequence, sentMs, !wasSuspected && !watch.awaitsFirstBeat)
     // The peer sent on time, so the delay was in the network or in this node.
-    if (wasSuspected && detector.sentGapMs * 2 < silentMs) context.health.noteHeldUp(watch.uid, detectorMs)
+    if (wasSuspected && detector.sentGapMs * 2 < silentMs) context.health.noteDelayed(watch.uid, detectorMs)
     watch.awaitsFirstBeat = false
     watch.hasExtraInterval = false
     // The existing link works again, so cancel the parallel dial.

@@ -3,14 +3,14 @@
  * should wait longer while a switch flaps, but not for a whole window afterwards.
  *
  * The period ends when no delay has occurred for twice the longest gap between delays, so periodic delays
- * never end it. Keep in sync with `native/core/hold_ups.h`.
+ * never end it. Keep in sync with `native/core/recurring_delays.h`.
  */
 /** Fewer delays show no pattern and hardly affect the deviation. */
 const COUNT_MIN = 3
 const CALM_PAUSES = 2
 const CALM_MS_MIN = 10_000
 
-export class HoldUps {
+export class RecurringDelays {
   private count = 0
   private lastMs = 0
   private pauseMsMax = 0
@@ -21,8 +21,8 @@ export class HoldUps {
   /** Earlier delays are forgotten after `windowSize` timely heartbeats. */
   constructor(private readonly windowSize: number) {}
 
-  note(nowMs: number, isHeldUp: boolean): void {
-    if (isHeldUp) {
+  note(nowMs: number, isDelayed: boolean): void {
+    if (isDelayed) {
       if (this.beatsSince >= this.windowSize) this.count = 0
       this.pauseMsMax = this.count === 0 ? 0 : Math.max(this.pauseMsMax, nowMs - this.lastMs)
       this.count += 1

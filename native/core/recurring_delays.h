@@ -1,7 +1,7 @@
 // Detects the end of recurring heartbeat delays, such as those of a flapping switch. The detector can then
 // ignore the delayed samples, instead of staying slow for a whole window. The delays are over once none has
 // occurred for twice their longest gap, so periodic ones never are. The TypeScript equivalent is in
-// `src/detectors/hold-ups.ts`.
+// `src/detectors/recurring-delays.ts`.
 #pragma once
 
 #include <algorithm>
@@ -9,13 +9,13 @@
 
 namespace skein::core {
 
-class HoldUps {
+class RecurringDelays {
  public:
   // A delay after `window_size` timely heartbeats starts a new series.
-  explicit HoldUps(uint32_t window_size) : window_size_(window_size) {}
+  explicit RecurringDelays(uint32_t window_size) : window_size_(window_size) {}
 
-  void Note(double now_ms, bool held_up) {
-    if (held_up) {
+  void Note(double now_ms, bool delayed) {
+    if (delayed) {
       if (beats_since_ >= window_size_) count_ = 0;
       pause_ms_max_ = count_ == 0 ? 0 : std::max(pause_ms_max_, now_ms - last_ms_);
       ++count_;

@@ -65,9 +65,9 @@ describe('repeated heartbeat delays', () => {
 
   it('do not affect the local health multiplier of a recovered link', () => {
     const health = new LocalHealth()
-    for (const uid of ['a', 'b', 'c']) health.noteHeldUp(uid, 0)
-    expect([health.patience(0), health.patience(0, true)]).toEqual([2, 1])
+    for (const uid of ['a', 'b', 'c']) health.noteDelayed(uid, 0)
+    expect([health.multiplier(0), health.multiplier(0, true)]).toEqual([2, 1])
     health.noteLate(1875, 0)
-    expect([health.patience(0), health.patience(0, true)]).toEqual([2.25, 1.25])
+    expect([health.multiplier(0), health.multiplier(0, true)]).toEqual([2.25, 1.25])
   })
 })
