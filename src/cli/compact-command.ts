@@ -18,12 +18,12 @@ export function compactCommand(): Command {
     .addHelpText('after', exits)
     .action(async (dataDir: string, { json }: { readonly json: boolean }) => {
       const print = linePrinter()
-      const tell = (line: object, text: string) => print(json ? JSON.stringify(line) : text)
+      const report = (line: object, text: string) => print(json ? JSON.stringify(line) : text)
       try {
         await compactDataDir(dataDir, (one) =>
-          tell({ type: 'storageFault', ...one }, `${one.path}: ${one.fault}`),
+          report({ type: 'storageFault', ...one }, `${one.path}: ${one.fault}`),
         )
-        tell({ type: 'compacted', dataDir }, `Compacted ${dataDir}. Earlier releases can open it.`)
+        report({ type: 'compacted', dataDir }, `Compacted ${dataDir}. Earlier releases can open it.`)
       } catch (error) {
         if (!isSkeinError(error)) throw error
         printFailure({ code: error.code, message: error.message })

@@ -18,7 +18,7 @@ const OF_A_NODE: readonly string[] = ['roles', 'seeds']
 export function spellingOf<T>(names: Readonly<Record<keyof T, true>>): Spelling {
   const known = Object.keys(names)
   const harmless = new Set(known)
-  const judge = (options: Readonly<Record<string, unknown>>, key: string, prefix: string): void => {
+  const checkKey = (options: Readonly<Record<string, unknown>>, key: string, prefix: string): void => {
     const meant = intendedName(key, known)
     if (meant === undefined) {
       if (harmless.size < REMEMBERED_MAX) harmless.add(key)
@@ -31,7 +31,8 @@ export function spellingOf<T>(names: Readonly<Record<keyof T, true>>): Spelling 
   }
   return (options, prefix = '') => {
     if (typeof options !== 'object') return
-    for (const key in options) if (!harmless.has(key)) judge(options as Record<string, unknown>, key, prefix)
+    for (const key in options)
+      if (!harmless.has(key)) checkKey(options as Record<string, unknown>, key, prefix)
   }
 }
 

@@ -12,7 +12,7 @@ import type { LoadReport, Measured } from '../../lab/load/report/report-data.js'
 import type { HostFacts, LoadResult } from '../../lab/load/result.js'
 import { needsServices, type SetupFacts } from '../../lab/load/setup/node-setup.js'
 import { figuresOf } from '../../lab/load/verdicts/figures.js'
-import { judge, type Limit, readLimit } from '../../lab/load/verdicts/limits.js'
+import { checkLimits, type Limit, readLimit } from '../../lab/load/verdicts/limits.js'
 import { summaryOf } from '../../lab/load/verdicts/summary.js'
 import { flowText } from '../../lab/load/work/flows.js'
 import { describeMachine, machineText } from '../../lab/report/machine.js'
@@ -133,7 +133,7 @@ class LoadRunner {
       hosts,
       results,
       growth: growthAmong(results),
-      verdicts: judge(this.limits, this.config.plans, results),
+      verdicts: checkLimits(this.limits, this.config.plans, results),
       breakdown,
     }
   }

@@ -7,9 +7,9 @@ import {
   configure,
   type DetectionSetting,
   type DetectionTargets,
-  judge,
   keeps,
   type Network,
+  reevaluate,
   settingFor,
   settingWithin,
   type Terms,
@@ -59,7 +59,7 @@ export class DetectionTuner {
     const feasible = asked.feasible || detectWithinMs <= NEARLY * this.#targets.detectWithinMs
     const turned = this.#doubted.holds(feasible !== this.feasible, nowMs, VERDICT_AFTER_MS)
     if (turned) this.feasible = feasible
-    this.setting = judge(this.setting, network, terms)
+    this.setting = reevaluate(this.setting, network, terms)
     const changed = this.#change(this.#bestFor(network, terms, asked), nowMs, turned)
     return { changed, ...(turned && { feasible: this.feasible }) }
   }

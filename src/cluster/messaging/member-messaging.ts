@@ -34,7 +34,7 @@ import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 export class MemberMessaging implements Reach {
   #changes = 0
   #stalls: Reach
-  #detours: readonly [user: RelayedPeers, system: RelayedPeers]
+  #relayedPeers: readonly [user: RelayedPeers, system: RelayedPeers]
   #allMembers: AllMembers
   readonly #logger: Logger
   #endpoints: Endpoints
@@ -58,7 +58,7 @@ export class MemberMessaging implements Reach {
     this.#random = random
     this.#logger = logger
     this.#stalls = new StallReach(endpoints.user.plane.health)
-    this.#detours = this.#makeDetours()
+    this.#relayedPeers = this.#createRelayedPeers()
     this.#allMembers = new AllMembers({ endpoint: endpoints.user, state }, true)
   }
 
@@ -71,11 +71,13 @@ export class MemberMessaging implements Reach {
   }
 
   get isClear(): boolean {
-    return this.#stalls.isClear && this.#detours[0].isClear && this.#detours[1].isClear
+    return this.#stalls.isClear && this.#relayedPeers[0].isClear && this.#relayedPeers[1].isClear
   }
 
   distanceOf(uid: Uid): Distance {
-    return Math.max(...[this.#stalls, ...this.#detours].map((reach) => reach.distanceOf(uid))) as Distance
+    return Math.max(
+      ...[this.#stalls, ...this.#relayedPeers].map((reach) => reach.distanceOf(uid)),
+    ) as Distance
   }
 
   /** Switches to the endpoints of a new incarnation. */
@@ -85,8 +87,8 @@ export class MemberMessaging implements Reach {
     this.#changes = this.version + 1
     this.#stalls = new StallReach(endpoints.user.plane.health)
     this.#named.clear()
-    for (const detours of this.#detours) detours.close()
-    this.#detours = this.#makeDetours()
+    for (const relayed of this.#relayedPeers) relayed.close()
+    this.#relayedPeers = this.#createRelayedPeers()
     this.#allMembers.close()
     this.#allMembers = new AllMembers({ endpoint: endpoints.user, state: this.#state }, true)
   }
@@ -174,7 +176,7 @@ export class MemberMessaging implements Reach {
     }
   }
 
-  #makeDetours(): readonly [RelayedPeers, RelayedPeers] {
+  #createRelayedPeers(): readonly [RelayedPeers, RelayedPeers] {
     const ports = {
       members: () => this.#state().members,
       random: this.#random,
@@ -188,7 +190,7 @@ export class MemberMessaging implements Reach {
   }
 
   #end(uid: Uid, reason: 'left' | 'quarantined'): void {
-    for (const detours of this.#detours) detours.forget(uid)
+    for (const relayed of this.#relayedPeers) relayed.forget(uid)
     this.#endpoints.forget(uid)
     this.#allMembers.forget(uid)
     for (const { plane } of this.#endpoints.both) {

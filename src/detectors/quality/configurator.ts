@@ -112,7 +112,7 @@ export function settingFor(
 }
 
 /** Recomputes the expected results of a setting for another network or observer count. */
-export function judge(setting: DetectionSetting, network: Network, terms: Terms): DetectionSetting {
+export function reevaluate(setting: DetectionSetting, network: Network, terms: Terms): DetectionSetting {
   return settingOf(setting, terms.observersMax, network, terms)
 }
 

@@ -133,7 +133,11 @@ function firstReports(
     .filter(({ subject }) => subjects.has(subject))
     .sort((a, b) => a.atMs - b.atMs)
     .slice(0, FALSE_REPORTS_MAX)
-    .map(({ atMs: toldMs, observer, subject }) => ({ afterMs: Math.round(toldMs - atMs), observer, subject }))
+    .map(({ atMs: reportedMs, observer, subject }) => ({
+      afterMs: Math.round(reportedMs - atMs),
+      observer,
+      subject,
+    }))
 }
 
 /** Merges the samples of different processes that fall into the same interval. */

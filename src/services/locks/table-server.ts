@@ -66,7 +66,7 @@ export class LockTableServer {
   #isAnnouncing = false
   /** The table has every lock that may be held. */
   #isComplete = false
-  #isWatching = false
+  #isPolling = false
 
   constructor(given: LockRuntime, host: TableHost) {
     const { cluster } = given.runtime
@@ -85,7 +85,7 @@ export class LockTableServer {
       cluster.on(type, ({ member }) => this.#lose(member.uid), { signal })
     cluster.on('reachable', ({ members }) => this.#welcome(members), { signal })
     this.reviewHolders()
-    void this.#watch()
+    void this.#poll()
   }
 
   inspect(): ClaimStatus[] {
@@ -99,7 +99,7 @@ export class LockTableServer {
       if ((this.#memberOf(uid)?.status ?? 'down') === 'down') this.#lose(uid)
       else if (!this.#parts.exclusive.mayHold(uid)) this.#gone.add(uid)
     }
-    if (this.#gone.size > 0) void this.#watch()
+    if (this.#gone.size > 0) void this.#poll()
   }
 
   stop(): void {
@@ -185,7 +185,7 @@ export class LockTableServer {
   }
 
   #decide(): void {
-    if (!this.#isComplete || !this.#host.mayGrant()) void this.#watch()
+    if (!this.#isComplete || !this.#host.mayGrant()) void this.#poll()
     else this.#table.decide(this.#ceiling)
     const isInUse = this.#ceiling > 0 || this.#table.hasClaims
     if (isInUse && this.#table.lastFence > this.#raiseAbove) void this.#announce()
@@ -243,7 +243,7 @@ export class LockTableServer {
     if (!this.#table.knows(uid)) return
     this.#table.endWaits(uid)
     this.#gone.add(uid)
-    void this.#watch()
+    void this.#poll()
   }
 
   /** Their waiting claims were passed over while they were unreachable. */
@@ -258,9 +258,9 @@ export class LockTableServer {
   }
 
   /** Polls while a report is missing, a lost claimant may still run, or this node may not grant. */
-  async #watch(): Promise<void> {
-    if (this.#isWatching) return
-    this.#isWatching = true
+  async #poll(): Promise<void> {
+    if (this.#isPolling) return
+    this.#isPolling = true
     for (let round = 0; !this.#isOver; round++) {
       const gone = [...this.#gone]
       const mayRun = await this.#host.mayRun()
@@ -272,7 +272,7 @@ export class LockTableServer {
       if (this.#isComplete && silent.length + this.#gone.size === 0 && this.#host.mayGrant()) break
       await this.#pause(backoffMs(1, 2 * LIMITS.retryMs, round))
     }
-    this.#isWatching = false
+    this.#isPolling = false
   }
 
   #settleGone(uid: Uid, mayRun: ReadonlySet<Uid> | undefined): void {

@@ -69,7 +69,7 @@ export class Inbox implements ReceiverPorts {
       if (from.uid !== receiver.from.uid) this.lastEpoch += 1
       receiver.from = from
       receiver.isEnding = false
-      receiver.incoming.greeted(from.uid, this.lastEpoch, isDurable)
+      receiver.incoming.onHello(from.uid, this.lastEpoch, isDurable)
     } else this.open(from, session, base, isDurable)
     const { epoch, handled } = this.entries.get(session)!.receiver.incoming
     this.ports.send(from.uid, welcomeFrame(session, epoch, handled))

@@ -70,7 +70,7 @@ export class Incoming {
   }
 
   /** Handles a repeated hello, which may come from a new incarnation. */
-  greeted(from: Uid, epoch: number, isDurable: boolean): void {
+  onHello(from: Uid, epoch: number, isDurable: boolean): void {
     this.lastTransmission = 0
     this.isDurable = isDurable
     if (from === this.from) return

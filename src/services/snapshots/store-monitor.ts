@@ -27,7 +27,7 @@ export class StoreMonitor {
   ) {
     this.#onFault = onFault
     this.watched = {
-      claim: async (unit, owner, fence) => this.#watch(unit, await store.claim(unit, owner, fence)),
+      claim: async (unit, owner, fence) => this.#monitored(unit, await store.claim(unit, owner, fence)),
       history: (unit) => store.history(unit),
       holders: (unit) => store.holders?.(unit),
       close: () => store.close(),
@@ -52,7 +52,7 @@ export class StoreMonitor {
     return { fault, elsewhere: 0, uncopied: 0, why }
   }
 
-  #watch(unit: string, claim: SnapshotClaim): UnitClaim {
+  #monitored(unit: string, claim: SnapshotClaim): UnitClaim {
     const { snapshot, damaged } = claim
     if (damaged !== undefined) {
       const from =

@@ -20,10 +20,10 @@ export function storageError(what: string, cause: unknown): SkeinError {
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   if (isSkeinError(error) && error.cause instanceof Error) return reasonOf(error.cause)
-  const told = error.cause instanceof Error ? error.cause : error
+  const source = error.cause instanceof Error ? error.cause : error
   // If all addresses of a host name fail, Node throws an AggregateError without a message.
-  const hasNoMessage = told instanceof AggregateError && told.message === ''
-  return hasNoMessage ? told.errors.map(reasonOf).join(', ') : told.message
+  const hasNoMessage = source instanceof AggregateError && source.message === ''
+  return hasNoMessage ? source.errors.map(reasonOf).join(', ') : source.message
 }
 
 /** Reports the first failure of each series of failed writes. */
@@ -44,7 +44,7 @@ export class WriteMonitor {
   }
 
   /** Suppresses the next report, because another fault of this path has just been reported. */
-  told(): void {
+  suppressNextReport(): void {
     this.#isFailing = true
   }
 

@@ -27,7 +27,7 @@ export class MembersFile {
   readonly #path: string
   readonly #cluster: string
   readonly #onFault: OnFault
-  readonly #watch: WriteMonitor
+  readonly #monitor: WriteMonitor
   /** The text on disk; undefined if unknown. */
   #written: string | undefined
   /** The text to write. */
@@ -39,7 +39,7 @@ export class MembersFile {
     this.#path = path
     this.#cluster = cluster
     this.#onFault = onFault
-    this.#watch = new WriteMonitor(path, onFault)
+    this.#monitor = new WriteMonitor(path, onFault)
   }
 
   /** Never rejects: an unreadable file is reported, and treated as empty. */
@@ -51,7 +51,7 @@ export class MembersFile {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') this.#written = NO_MEMBERS
       else {
         this.#ignored(`it cannot be read: ${reasonOf(error)}`)
-        this.#watch.told()
+        this.#monitor.suppressNextReport()
       }
       return []
     }
@@ -88,7 +88,7 @@ export class MembersFile {
     while (this.#wanted !== this.#written) {
       const text = this.#wanted!
       try {
-        await this.#watch.over(() => this.#put(text))
+        await this.#monitor.over(() => this.#put(text))
         this.#written = text
       } catch {
         // The watch has reported it. The next change or `catchUp` retries.
@@ -124,17 +124,17 @@ const NO_MEMBERS = ''
 
 function textOf(members: readonly LastMember[], cluster: string): string {
   if (members.length === 0) return NO_MEMBERS
-  const told = (isFormer: boolean) =>
+  const entriesOf = (isFormer: boolean) =>
     members
       .filter((member) => member.isSeed !== true && (member.isFormer ?? false) === isFormer)
       .map(({ nodeId, address, uid }) => ({ nodeId, address: formatAddress(address), uid }))
   // Former members have their own key, so that older releases do not count them.
-  const former = told(true)
+  const former = entriesOf(true)
   const seeds = members.flatMap(({ isSeed, address }) => (isSeed === true ? formatAddress(address) : []))
   const file = {
     format: FORMAT,
     cluster,
-    members: told(false),
+    members: entriesOf(false),
     ...(former.length > 0 && { former }),
     ...(seeds.length > 0 && { seeds }),
   }

@@ -15,7 +15,7 @@ const HEADER_BYTES = 8
 const HALF_BYTES_MIN = 16 * 1024
 
 export class RegisterFile implements Register {
-  readonly #watch: WriteMonitor
+  readonly #monitor: WriteMonitor
   /** 0 while there is no file. */
   #halfBytes = 0
   /** The halves in the order of writing. One that is damaged or outdated comes first. */
@@ -25,7 +25,7 @@ export class RegisterFile implements Register {
     private readonly path: string,
     private readonly onFault: OnFault,
   ) {
-    this.#watch = new WriteMonitor(path, onFault)
+    this.#monitor = new WriteMonitor(path, onFault)
   }
 
   async read(): Promise<Uint8Array | undefined> {
@@ -51,7 +51,7 @@ export class RegisterFile implements Register {
 
   write(value: Uint8Array): Promise<void> {
     const frame = framed(value)
-    return this.#watch.over(() =>
+    return this.#monitor.over(() =>
       frame.length <= this.#halfBytes ? this.#overwrite(frame) : this.#grow(frame),
     )
   }

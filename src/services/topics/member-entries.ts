@@ -104,15 +104,15 @@ export class MemberEntries<T extends JsonValue> {
 
   /** The members with this entry, by address. Returns the same array until something changes. */
   of(name: string): readonly MemberEntry<T>[] {
-    const said = this.#published.get(name)
-    if (said === undefined) return NONE
+    const byNodeId = this.#published.get(name)
+    if (byNodeId === undefined) return NONE
     const { state } = this.#runtime.cluster
     if (state !== this.#answeredFor) this.#answers.clear()
     this.#answeredFor = state
     let answer = this.#answers.get(name)
     if (answer === undefined) {
       answer = state.members.flatMap((member) => {
-        const entry = said.get(member.nodeId)
+        const entry = byNodeId.get(member.nodeId)
         return entry?.uid === member.uid ? [{ member, value: entry.value }] : []
       })
       this.#answers.set(name, answer)
@@ -175,8 +175,8 @@ export class MemberEntries<T extends JsonValue> {
       return
     }
     const entries = new Map<string, T>()
-    for (const [name, said] of sheet?.entries ?? []) {
-      const read = this.#read(said)
+    for (const [name, encoded] of sheet?.entries ?? []) {
+      const read = this.#read(encoded)
       if (read === undefined) this.malformed += 1
       else entries.set(name, read)
     }
@@ -185,13 +185,13 @@ export class MemberEntries<T extends JsonValue> {
 
   #replace(nodeId: string, uid: Uid, entries: ReadonlyMap<string, T>): void {
     for (const name of this.#names.get(nodeId) ?? []) {
-      const said = this.#published.get(name)
-      said?.delete(nodeId)
-      if (said?.size === 0) this.#published.delete(name)
+      const byNodeId = this.#published.get(name)
+      byNodeId?.delete(nodeId)
+      if (byNodeId?.size === 0) this.#published.delete(name)
     }
     for (const [name, value] of entries) {
-      const said = this.#published.get(name) ?? new Map<string, Published<T>>()
-      this.#published.set(name, said.set(nodeId, { uid, value }))
+      const byNodeId = this.#published.get(name) ?? new Map<string, Published<T>>()
+      this.#published.set(name, byNodeId.set(nodeId, { uid, value }))
     }
     if (entries.size > 0) this.#names.set(nodeId, [...entries.keys()])
     else this.#names.delete(nodeId)

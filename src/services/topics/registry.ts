@@ -73,7 +73,7 @@ export class Services implements ServiceRegistry {
   /** A cache, keyed by the array from `MemberEntries.of`. */
   readonly #offers = new WeakMap<object, readonly Offer[]>()
   readonly #watchers = new Set<() => void>()
-  #isWatching = false
+  #isSubscribed = false
 
   constructor(runtime: ServiceRuntime, directory: Directory) {
     this.#runtime = runtime
@@ -117,24 +117,24 @@ export class Services implements ServiceRegistry {
   }
 
   #follow(key: string, listener: (offers: readonly Offer[]) => void): () => void {
-    this.#watch()
-    let told: string | undefined
+    this.#subscribeToChanges()
+    let lastNotified: string | undefined
     let due: { cancel(): void } | undefined
     // Notify in a separate task. This coalesces changes, and isolates a listener that throws.
-    const look = () => {
+    const notify = () => {
       due ??= this.#runtime.clock.schedule(0, () => {
         due = undefined
         const offers = this.find(key)
-        const news = JSON.stringify(offers)
-        if (news === told) return
-        told = news
+        const serialized = JSON.stringify(offers)
+        if (serialized === lastNotified) return
+        lastNotified = serialized
         listener(offers)
       })
     }
-    this.#watchers.add(look)
-    look()
+    this.#watchers.add(notify)
+    notify()
     return () => {
-      this.#watchers.delete(look)
+      this.#watchers.delete(notify)
       due?.cancel()
     }
   }
@@ -172,14 +172,14 @@ export class Services implements ServiceRegistry {
     return this.#entries.malformed
   }
 
-  #watch(): void {
-    if (this.#isWatching) return
-    this.#isWatching = true
-    const lookAll = () => {
-      for (const look of this.#watchers) look()
+  #subscribeToChanges(): void {
+    if (this.#isSubscribed) return
+    this.#isSubscribed = true
+    const notifyAll = () => {
+      for (const notify of this.#watchers) notify()
     }
-    this.#entries.onChange(lookAll)
-    for (const type of CHANGES) this.#runtime.cluster.on(type, lookAll)
+    this.#entries.onChange(notifyAll)
+    for (const type of CHANGES) this.#runtime.cluster.on(type, notifyAll)
   }
 }
 

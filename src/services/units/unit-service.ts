@@ -451,7 +451,7 @@ export class UnitService {
   #state(): AllocationInput[] {
     const { runtime } = this.#parts
     return this.#isAwake
-      ? [{ type: 'state', state: runtime.cluster.state, told: runtime.reportedDate() }]
+      ? [{ type: 'state', state: runtime.cluster.state, reported: runtime.reportedDate() }]
       : []
   }
 
@@ -528,13 +528,13 @@ export class UnitService {
         this.#supervisors.delete(unit)
         this.#records.stopped(unit)
         this.#settleWatch()
-        const tell = () => {
+        const reportStopped = () => {
           if (machine === this.#machine) this.#submit([{ type: 'stopped', unit }])
         }
         // Delay the report: if the unit were reassigned here at once, it would be fenced again.
         if (reason === 'fenced' && leasesLost === this.#leasesLost)
-          runtime.clock.schedule(UNIT_LIMITS.fencedMs, tell)
-        else tell()
+          runtime.clock.schedule(UNIT_LIMITS.fencedMs, reportStopped)
+        else reportStopped()
         this.#settleGone()
       },
       ready: (signal) => this.#permit.ready(signal),

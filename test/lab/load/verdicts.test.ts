@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { adviceFor } from '../../../src/lab/load/capacity.js'
 import { byMachine } from '../../../src/lab/load/machines/shared-cores.js'
 import { readScenarios } from '../../../src/lab/load/scenarios.js'
-import { judge, limitLines, readLimit } from '../../../src/lab/load/verdicts/limits.js'
+import { checkLimits, limitLines, readLimit } from '../../../src/lab/load/verdicts/limits.js'
 import { summaryOf } from '../../../src/lab/load/verdicts/summary.js'
 import { CUT, measured, result } from './results.js'
 
@@ -12,7 +12,8 @@ const MEASURABLE = { scenarios, flows: ['bid'], hasProgram: true }
 /** The test was aborted before the crash scenario. */
 const RESULTS = [result({}), CUT, result({ scenario: 'loss:0.5%', lastMs: null })]
 
-const verdictsOf = (text: string) => judge([readLimit(text, MEASURABLE)], [{ nodes: 8, scenarios }], RESULTS)
+const verdictsOf = (text: string) =>
+  checkLimits([readLimit(text, MEASURABLE)], [{ nodes: 8, scenarios }], RESULTS)
 
 describe('a limit', () => {
   it.each([

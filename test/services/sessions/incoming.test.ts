@@ -57,7 +57,7 @@ it('acks report the latest transmission until the next hello', () => {
   const { incoming, take } = receiving()
   for (const transmission of [7, 3]) take(1, 1, { transmission })
   expect(incoming.takeAck().transmission).toBe(7)
-  incoming.greeted('b', 9, true)
+  incoming.onHello('b', 9, true)
   expect([incoming.takeAck(), incoming.isDurable]).toMatchObject([{ transmission: 0, epoch: 1 }, true])
 })
 

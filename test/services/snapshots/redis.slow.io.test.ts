@@ -163,7 +163,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     )
     /** Resolves with the version that those releases find. */
     const save = async (isChanged: boolean) => {
-      if (isChanged) work.states.tell('one', Uint8Array.of(work.states.revision))
+      if (isChanged) work.states.record('one', Uint8Array.of(work.states.revision))
       await writer.save(work.states, 'automatic')
       return JSON.parse((await client.hGet(key, 'bytes'))!).snapshots?.[0].version
     }

@@ -136,7 +136,7 @@ test('a failed close is reported, releases the lock once, and ends all use', asy
 test('a disk fault is reported again after a recovery', async () => {
   const onFault = vi.fn()
   const watch = new WriteMonitor('data', onFault)
-  watch.told()
+  watch.suppressNextReport()
   for (const told of [0, 1, 2]) {
     for (const error of [cause, 'a text'])
       await expect(watch.over(() => Promise.reject(error))).rejects.toBe(error)

@@ -229,13 +229,13 @@ describe('the states of entities', () => {
     const steps = [
       ['wake', ONE, true],
       ['wake', ONE, false],
-      ['tell', undefined, false],
-      ['tell', ONE, true],
-      ['tell', ONE, false],
-      ['tell', undefined, true],
+      ['record', undefined, false],
+      ['record', ONE, true],
+      ['record', ONE, false],
+      ['record', undefined, true],
       ['rest', undefined, true],
       ['rest', undefined, false],
-      ['tell', undefined, true],
+      ['record', undefined, true],
       ['rest', ONE, true],
       ['rest', Uint8Array.of(2), true],
       ['wake', ONE, true],
@@ -251,8 +251,8 @@ describe('the states of entities', () => {
   test('are copied when they are recorded', async () => {
     const [states, bytes] = [new EntityStates(), Uint8Array.of(7)]
     states.wake('none')
-    states.tell('empty', Uint8Array.of())
-    states.tell('é', bytes)
+    states.record('empty', Uint8Array.of())
+    states.record('é', bytes)
     for (const id of 'xy') states.rest(id, bytes)
     bytes.fill(0)
     const read = statesIn(await states.checkpoint().bytes())

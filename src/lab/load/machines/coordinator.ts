@@ -12,7 +12,7 @@ import { added, type Layout } from '../layout.js'
 import type { HostFacts } from '../result.js'
 import { dropsPackets, type Scenario } from '../scenarios.js'
 import type { Environment, Machines } from './environment.js'
-import { type Hello, NETWORK_NAME, TOPIC, VERSION, type Welcome } from './orders.js'
+import { type Hello, NETWORK_NAME, TOPIC, VERSION, type Welcome } from './protocol.js'
 import { RemoteHost } from './remote-host.js'
 import { byMachine } from './shared-cores.js'
 
@@ -98,7 +98,7 @@ export class HostCoordinator implements Machines {
     const filter = async (share?: number): Promise<void> => {
       const orders = hosts.map((host, i) => {
         const from = hosts.filter((_, other) => sideOf(other) !== sideOf(i)).map(({ address }) => address)
-        return host.order({ do: 'filter', rule: share === undefined ? undefined : { from, ports, share } })
+        return host.execute({ do: 'filter', rule: share === undefined ? undefined : { from, ports, share } })
       })
       await Promise.all(orders)
     }
@@ -117,7 +117,7 @@ export class HostCoordinator implements Machines {
       failed: this.failure.promise,
       // A disconnected host cleans up by itself after `SILENCE_MAX_MS`.
       close: async () => {
-        const cleared = Promise.allSettled(hosts.map((host) => host.order({ do: 'clear' })))
+        const cleared = Promise.allSettled(hosts.map((host) => host.execute({ do: 'clear' })))
         await Promise.race([cleared, this.failure.promise.catch(() => {})])
       },
     }
@@ -172,7 +172,7 @@ export class HostCoordinator implements Machines {
         ...this.hosts.map(({ peer }) => peer.address.port),
         ...portsOf.flat(),
       ]
-      portsOf.push((await host.order({ do: 'ports', count, except })) as number[])
+      portsOf.push((await host.execute({ do: 'ports', count, except })) as number[])
     }
     return portsOf
   }

@@ -18,14 +18,14 @@ import type { NodeProcess } from './environment.js'
 import { LocalProcesses } from './local-processes.js'
 import {
   type Hello,
+  type MachineCommand,
   NETWORK_NAME,
-  type Order,
   type Reply,
   SILENCE_MAX_MS,
   TOPIC,
   VERSION,
   type Welcome,
-} from './orders.js'
+} from './protocol.js'
 import { hardwareHere } from './shared-cores.js'
 
 const HELLO_AGAIN_MS = 250
@@ -59,7 +59,7 @@ export async function serveAsHost(
     once: true,
   })
   try {
-    await Promise.race([agent.greet(config, signal), agent.over.promise])
+    await Promise.race([agent.register(config, signal), agent.over.promise])
     log(`${own.host} joined the load test at ${formatAddress(coordinator)}`)
     await agent.over.promise
   } finally {
@@ -81,12 +81,12 @@ class HostAgent {
     private readonly transport: MessageTransport,
     private readonly coordinator: Address,
   ) {
-    transport.handle(TOPIC.order, async (bytes, { from }) => {
+    transport.handle(TOPIC.command, async (bytes, { from }) => {
       if (formatAddress(from.address) === formatAddress(coordinator)) this.coordinatorUid ??= from.uid
       if (from.uid !== this.coordinatorUid)
         return JSON.stringify({ error: 'this host serves another coordinator' })
       this.silence?.refresh()
-      const reply: Reply = await this.obey(json(bytes) as Order).then(
+      const reply: Reply = await this.execute(json(bytes) as MachineCommand).then(
         (answer) => ({ answer }),
         (error: Error) => ({ error: error.message, kind: failureKindOf(error) }),
       )
@@ -94,7 +94,7 @@ class HostAgent {
     })
   }
 
-  async greet({ allowsCuts, timeoutMs }: HostConfig, signal: AbortSignal): Promise<void> {
+  async register({ allowsCuts, timeoutMs }: HostConfig, signal: AbortSignal): Promise<void> {
     const noCuts = allowsCuts ? noPortFilter() : 'it was started without --allow-cuts'
     this.allowsCuts = noCuts === undefined
     const machine = machineText(describeMachine())
@@ -147,23 +147,23 @@ class HostAgent {
     )
   }
 
-  private async obey(order: Order): Promise<unknown> {
-    switch (order.do) {
+  private async execute(request: MachineCommand): Promise<unknown> {
+    switch (request.do) {
       case 'clock':
         return sharedClockMs()
       case 'ports':
-        return freePorts(order.count, this.transport.address.host, new Set(order.except))
+        return freePorts(request.count, this.transport.address.host, new Set(request.except))
       case 'start':
-        return this.start(order.process, order.name)
+        return this.start(request.process, request.name)
       case 'ask':
-        return this.processOf(order.process).ask(order.command, order.timeoutMs)
+        return this.processOf(request.process).ask(request.command, request.timeoutMs)
       case 'signal':
-        return this.processes.get(order.process)?.signal(order.signal)
+        return this.processes.get(request.process)?.signal(request.signal)
       case 'filter':
-        if (order.rule === undefined) return this.filter.clear()
+        if (request.rule === undefined) return this.filter.clear()
         if (!this.allowsCuts)
           throw new Error('this host may not drop packets; it requires --allow-cuts and nftables')
-        return this.filter.set(order.rule)
+        return this.filter.set(request.rule)
       case 'clear':
         return this.clear()
       case 'end':

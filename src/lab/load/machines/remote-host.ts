@@ -10,7 +10,7 @@ import type { HostAnswer } from '../host-protocol.js'
 import type { HostFacts } from '../result.js'
 import { ClockComparison } from './clock-comparison.js'
 import type { NodeProcess } from './environment.js'
-import { type Hello, type Order, type Reply, SILENCE_MAX_MS, TOPIC } from './orders.js'
+import { type Hello, type MachineCommand, type Reply, SILENCE_MAX_MS, TOPIC } from './protocol.js'
 
 const FIRST_COMPARISONS = 20
 const COMPARE_EVERY_MS = 1000
@@ -58,9 +58,9 @@ export class RemoteHost {
   }
 
   /** Sends a command. Commands start in the order sent. Rejects with `LiveFailure`. */
-  async order(order: Order, timeoutMs = SILENCE_MAX_MS): Promise<unknown> {
+  async execute(command: MachineCommand, timeoutMs = SILENCE_MAX_MS): Promise<unknown> {
     const bytes = await this.transport
-      .request(this.peer, TOPIC.order, JSON.stringify(order), { timeoutMs })
+      .request(this.peer, TOPIC.command, JSON.stringify(command), { timeoutMs })
       .catch((cause: Error) => {
         throw new LiveFailure(`host ${this.address} is not responding: ${cause.message}`, 'host', { cause })
       })
@@ -73,16 +73,16 @@ export class RemoteHost {
     const process = ++this.processes
     const ended = new Deferred<void>()
     this.running.set(process, ended)
-    this.order({ do: 'start', process, name }).catch(this.lose)
+    this.execute({ do: 'start', process, name }).catch(this.lose)
     return {
       name: `${name} on ${this.address}`,
       ended: ended.promise,
       ask: (command, timeoutMs) =>
-        this.order(
+        this.execute(
           { do: 'ask', process, command, timeoutMs },
           timeoutMs + SILENCE_MAX_MS,
         ) as Promise<HostAnswer>,
-      signal: (signal) => void this.order({ do: 'signal', process, signal }).catch(this.lose),
+      signal: (signal) => void this.execute({ do: 'signal', process, signal }).catch(this.lose),
     }
   }
 
@@ -95,12 +95,12 @@ export class RemoteHost {
   async dismiss(): Promise<void> {
     this.isOver = true
     clearInterval(this.timer)
-    await this.order({ do: 'end' }, COMPARE_EVERY_MS).catch(() => {})
+    await this.execute({ do: 'end' }, COMPARE_EVERY_MS).catch(() => {})
   }
 
   private async compare(): Promise<void> {
     const askedMs = sharedClockMs()
-    const thereMs = (await this.order({ do: 'clock' })) as number
+    const thereMs = (await this.execute({ do: 'clock' })) as number
     this.clock.add(askedMs, thereMs, sharedClockMs())
   }
 }

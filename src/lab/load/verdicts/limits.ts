@@ -70,7 +70,7 @@ export function readLimit(written: string, measurable: Measurable): Limit {
 }
 
 /** Returns one verdict per limit, matching scenario and planned cluster. */
-export function judge(
+export function checkLimits(
   limits: readonly Limit[],
   planned: readonly { readonly nodes: number; readonly scenarios: readonly NamedScenario[] }[],
   results: readonly LoadResult[],

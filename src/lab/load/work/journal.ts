@@ -125,9 +125,9 @@ export class Journal {
 
   /** Counts an error event under its name and reason. */
   failure(name: string, error: unknown): void {
-    const told = `${name}: ${reasonOf(error)}`
-    if (this.failures.size < LOAD_BOUNDS.reasonsMax) this.failures.add(told)
-    this.trouble(this.failures.has(told) ? told : `${name}: other`, 1)
+    const label = `${name}: ${reasonOf(error)}`
+    if (this.failures.size < LOAD_BOUNDS.reasonsMax) this.failures.add(label)
+    this.trouble(this.failures.has(label) ? label : `${name}: other`, 1)
   }
 
   /** Adds to a program counter. Throws for an invalid name or amount, or too many counters. */

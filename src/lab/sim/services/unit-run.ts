@@ -55,7 +55,7 @@ export class UnitRun {
     this.restored = snapshot === undefined ? new Map() : stepsIn(snapshot, runs)
     this.history = process.authority.history
     this.number = runs.push(this) - 1
-    this.states.tell(HEAD, Buffer.from(`${this.number} 0`))
+    this.states.record(HEAD, Buffer.from(`${this.number} 0`))
   }
 
   get owner(): string {
@@ -107,7 +107,7 @@ export class UnitRun {
   private step(): void {
     const { states, number } = this
     const steps = ++this.steps
-    states.tell(HEAD, Buffer.from(`${number} ${steps}`))
+    states.record(HEAD, Buffer.from(`${number} ${steps}`))
     states.rest(`${steps}`, Buffer.from(`step ${steps} of run ${number}`.padEnd(64)))
     states.rest(`${steps - STEPS_KEPT}`, undefined)
   }

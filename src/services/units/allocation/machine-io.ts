@@ -103,7 +103,7 @@ export type AllocationInput =
   | { readonly type: 'leases'; readonly leases: LeaseView | undefined }
   /** Assignments from before the loss are void. */
   | { readonly type: 'leaseLost' }
-  | { readonly type: 'state'; readonly state: ClusterState; readonly told?: ReportedDate | undefined }
+  | { readonly type: 'state'; readonly state: ClusterState; readonly reported?: ReportedDate | undefined }
   | { readonly type: 'event'; readonly event: ClusterEvent }
   | { readonly type: 'offer'; readonly offer: Offer }
   | { readonly type: 'withdraw'; readonly group: string }

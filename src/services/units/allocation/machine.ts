@@ -173,7 +173,7 @@ export class AllocationMachine {
   #take(input: AllocationInput, nowMs: number): void {
     switch (input.type) {
       case 'state':
-        if (input.told !== undefined) this.#date.see(input.told.date, input.told.atMs)
+        if (input.reported !== undefined) this.#date.see(input.reported.date, input.reported.atMs)
         return this.#see(input.state, nowMs)
       case 'leases':
         return this.#useLeases(input.leases)

@@ -56,8 +56,8 @@ export function refusalOf(error: unknown): string {
   if (error instanceof UnsentError)
     return `this node cannot connect to it; ${causeIn(error) ?? 'check the network between the two'}`
   if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return ''
-  const said = error.message.slice(error.message.indexOf(TOPIC) + TOPIC.length)
-  return /^: (.*); the request was not handled$/s.exec(said)?.[1] ?? ''
+  const suffix = error.message.slice(error.message.indexOf(TOPIC) + TOPIC.length)
+  return /^: (.*); the request was not handled$/s.exec(suffix)?.[1] ?? ''
 }
 
 /** Rewrites a messaging error to name the unit instead of the topic that all units share. */

@@ -64,7 +64,7 @@ export class EntityStates implements UnitState {
   }
 
   /** Records the state of a running entity. */
-  tell(id: string, state: State): void {
+  record(id: string, state: State): void {
     const last = this.#entries.get(id)
     if (last?.isResting === false && isSame(last.state, state)) return
     this.#replace(id, last, { id, state: state && new Uint8Array(state), isResting: false })

@@ -361,8 +361,8 @@ export class Entities {
     this.#touched?.delete(resident)
     if (!resident.mailbox.isIdle) return this.#collectInTurn(resident, turnMs)
     try {
-      const told = this.#ask(resident)
-      if (told !== undefined) return this.#collectInTurn(resident, turnMs, told)
+      const pending = this.#ask(resident)
+      if (pending !== undefined) return this.#collectInTurn(resident, turnMs, pending)
     } catch (error) {
       this.#touched?.add(resident)
       this.#ports.failed(resident.id, error)
@@ -371,7 +371,7 @@ export class Entities {
   }
 
   /** Collects the state ahead of queued messages. `told` is a snapshot that is already in progress. */
-  async #collectInTurn(resident: Resident, turnMs: number, told?: Promise<void>): Promise<void> {
+  async #collectInTurn(resident: Resident, turnMs: number, pending?: Promise<void>): Promise<void> {
     const { id, mailbox } = resident
     resident.isAwaited = true
     try {
@@ -380,7 +380,7 @@ export class Entities {
           'ERR_SKEIN_TIMEOUT',
           `${id} has handled one message for ${turnMs} ms; its state is not saved`,
         )
-      const turn = mailbox.turn(() => told ?? this.#ask(resident), true)
+      const turn = mailbox.turn(() => pending ?? this.#ask(resident), true)
       await withTimeout(turn, this.#ports.clock, turnMs, late)
     } catch (error) {
       this.#touched?.add(resident)
@@ -394,20 +394,21 @@ export class Entities {
   #ask(resident: Resident): Promise<void> | undefined {
     if (resident.entity === undefined) return undefined
     const asked = ++resident.asked
-    const told = resident.entity.snapshot?.()
-    if (isThenable(told)) return Promise.resolve(told).then((state) => this.#note(resident, asked, state))
-    this.#note(resident, asked, told)
+    const snapshot = resident.entity.snapshot?.()
+    if (isThenable(snapshot))
+      return Promise.resolve(snapshot).then((state) => this.#note(resident, asked, state))
+    this.#note(resident, asked, snapshot)
     return undefined
   }
 
-  #note(resident: Resident, asked: number, told: unknown): void {
+  #note(resident: Resident, asked: number, snapshot: unknown): void {
     const { id } = resident
     if (asked < resident.noted) return
-    resident.isStateless = told === undefined
-    if (told === null) {
+    resident.isStateless = snapshot === undefined
+    if (snapshot === null) {
       this.#states.rest(id, undefined)
       void this.#end(resident)
-    } else this.#states.tell(id, stateOf(id, told))
+    } else this.#states.record(id, stateOf(id, snapshot))
     resident.noted = asked
   }
 
@@ -423,10 +424,10 @@ export class Entities {
       if (resident.entity === undefined || (entity !== undefined && resident.entity !== entity)) return
       if (this.#ports.saveState !== undefined) {
         const asked = ++resident.asked
-        const told = await resident.entity.snapshot?.()
+        const snapshot = await resident.entity.snapshot?.()
         // A newer state was saved meanwhile. Try again after the queued messages.
         if (asked < resident.asked) return void this.#end(resident, false)
-        this.#states.rest(id, told === null ? undefined : stateOf(id, told))
+        this.#states.rest(id, snapshot === null ? undefined : stateOf(id, snapshot))
         resident.noted = asked
       }
       await stopOne(resident)
@@ -465,9 +466,9 @@ function notHere(id: string): SkeinError {
   )
 }
 
-function stateOf(id: string, told: unknown): Uint8Array | undefined {
-  if (told === undefined || isBytes(told)) return told
-  throw notBytes(told, `the snapshot of ${id}`)
+function stateOf(id: string, snapshot: unknown): Uint8Array | undefined {
+  if (snapshot === undefined || isBytes(snapshot)) return snapshot
+  throw notBytes(snapshot, `the snapshot of ${id}`)
 }
 
 function copyOf(state: Uint8Array | undefined): Uint8Array | undefined {

@@ -28,7 +28,7 @@ export function limitsTable(verdicts: readonly Verdict[]): HTMLElement[] {
     .map((limit) => ({ limit, all: verdicts.filter((verdict) => verdict.limit === limit) }))
     .map((row) => ({ ...row, holds: row.all.every(({ holds }) => holds) }))
     .sort((a, b) => Number(a.holds) - Number(b.holds))
-  const told = (verdict: Verdict): string =>
+  const measuredText = (verdict: Verdict): string =>
     `${verdict.scenario}${isSweep ? ` of ${verdict.size}` : ''}: ${valueText(verdict)}${verdict.holds ? '' : ' ✗'}`
   return table(
     'Limits',
@@ -36,7 +36,7 @@ export function limitsTable(verdicts: readonly Verdict[]): HTMLElement[] {
     [
       { heading: 'Verdict', text: ({ holds }) => (holds ? '✓ passed' : '✗ failed') },
       { heading: 'Limit', text: ({ limit }) => limit },
-      { heading: 'Measured', text: ({ all }) => all.map(told).join(' · ') },
+      { heading: 'Measured', text: ({ all }) => all.map(measuredText).join(' · ') },
     ],
     false,
   )

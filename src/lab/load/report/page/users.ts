@@ -115,15 +115,15 @@ export function callsTables(results: readonly LoadResult[]): HTMLElement[] {
       ),
       { heading: 'Errors', text: whyText },
     ])
-    const told = Object.entries({
+    const remarks = Object.entries({
       'Error events:': result.troubles,
       'Program counters:': result.counts,
     })
       .filter(([, counts]) => Object.keys(counts).length > 0)
       .map(([who, counts]) => `${who} ${countsText(counts)}.`)
-    return told.length === 0 || rows.length === 0
+    return remarks.length === 0 || rows.length === 0
       ? calls
-      : [...calls, element('p', { class: 'told' }, told.join(' '))]
+      : [...calls, element('p', { class: 'remarks' }, remarks.join(' '))]
   })
 }
 

@@ -7,7 +7,7 @@ import type { HostCommand } from '../host-protocol.js'
 import type { Hardware } from './shared-cores.js'
 
 export const NETWORK_NAME = 'skein-load'
-export const TOPIC = { hello: 'load.hello', order: 'load.order', ended: 'load.ended' } as const
+export const TOPIC = { hello: 'load.hello', command: 'load.order', ended: 'load.ended' } as const
 /** Either side gives up after this long without a message. The coordinator polls every second. */
 export const SILENCE_MAX_MS = 30_000
 
@@ -30,7 +30,7 @@ export interface Welcome {
 }
 
 /** A command from the coordinator, which also assigns the `process` numbers. */
-export type Order =
+export type MachineCommand =
   /** Returns the host's clock. */
   | { readonly do: 'clock' }
   /** Returns free ports. */
