@@ -59,6 +59,7 @@ import type { LeaveOptions, SendToAllOptions, ShutdownOptions } from './options/
 import { METHOD_SPELLING } from './options/method-options.js'
 import { Removals } from './removal-waits.js'
 import type { ServiceRuntime } from './service-runtime.js'
+import { SharedStateCluster } from './shared-state-cluster.js'
 import { NodeEvents } from './subscriptions.js'
 import { blockersText } from './text/events.js'
 
@@ -127,7 +128,7 @@ export class MemberNode extends NodeEvents implements Membership {
       isReachable,
       endpoints: () => this.#incarnation.endpoints.both,
     })
-    const state = () => this.state
+    const state = () => this.#supervisor.sharedState
     this.#removals = new Removals(this.#hub, clock, state)
     this.#health = new HealthWatch(this.#hub)
     this.#supervisor = new Supervisor(options, identity, parts, this.#supervisedNode(topics))
@@ -406,7 +407,7 @@ export class MemberNode extends NodeEvents implements Membership {
     const { clock, random } = this.#parts
     const { logger } = this.#options
     return {
-      cluster: this,
+      cluster: new SharedStateCluster(this, this.#supervisor),
       shutdown: this.#shutdown,
       reach: this.#messaging,
       clock,

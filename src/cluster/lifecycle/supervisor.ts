@@ -2,6 +2,7 @@
  * Runs the incarnations of one node, one at a time. When one ends, it starts the next or closes the node, as
  * `node-lifecycle.ts` decides.
  */
+
 import type { Address, Uid, UniqueAddress } from '../../core/model/address.js'
 import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
@@ -24,6 +25,7 @@ import {
 } from './incarnation.js'
 import { attemptText, joinAborted } from './join-failure.js'
 import { NodeLifecycle } from './node-lifecycle.js'
+import { stateCopier } from './private-state.js'
 import type { Rejoin } from './rejoin-policy.js'
 
 /** The dependencies of a node. Tests supply their own clock, machine or codec. */
@@ -71,6 +73,7 @@ export interface SupervisedNode extends Omit<Holder, 'state' | 'isNew' | 'entere
 export class Supervisor {
   readonly #options: ResolvedOptions
   readonly #nodeId: string
+  readonly #copyOf = stateCopier()
   readonly #parts: NodeParts
   readonly #node: SupervisedNode
   readonly #holder: Holder
@@ -115,7 +118,13 @@ export class Supervisor {
     return this.#current
   }
 
+  /** The state for the program. */
   get state(): ClusterState {
+    return this.#copyOf(this.sharedState)
+  }
+
+  /** Other nodes of this process may have the same lists. */
+  get sharedState(): ClusterState {
     return this.#current.machine.state()
   }
 

@@ -10,7 +10,7 @@ export type MemberLists = Pick<ClusterState, 'members' | 'unreachable' | 'stalle
 
 /** Cache size. While changes spread, the nodes of one process see a few different lists. */
 const RECENT_MAX = 16
-/** Shorter lists are cheap. A program that sorts one in place then affects no other node. */
+/** Shorter lists are cheap to build. */
 const UNSHARED_MEMBERS_MAX = 128
 
 const recent: { readonly inUidOrder: readonly Member[]; readonly lists: MemberLists }[] = []
