@@ -6,7 +6,8 @@ import { LaneHealth } from '../../../src/transport/data/lane-health.js'
 import { LaneProgress } from '../../../src/transport/data/lane-progress.js'
 import type { Outbox } from '../../../src/transport/data/outbox.js'
 
-it('100 quiet lanes get one new connection each, and at most 32 per check', () => {
+/** The first `excused` lanes lead to unreachable peers. */
+function quietLanes(length: number, excused = 0) {
   let check: Deadline | undefined
   const redialled: Lane<never>[] = []
   const health = new LaneHealth<never, never>({
@@ -14,19 +15,36 @@ it('100 quiet lanes get one new connection each, and at most 32 per check', () =
     set: (deadline) => {
       check = deadline
     },
-    associationOf: () => ({ hasSocket: true }) as Association<never, never>,
+    associationOf: (lane) =>
+      ({ hasSocket: true, uid: `${lanes.indexOf(lane)}` }) as Association<never, never>,
     expectsAcks: () => true,
-    isExcused: () => false,
+    isExcused: ({ uid }) => Number(uid) < excused,
     redial: (_, lane) => redialled.push(lane),
     queued: () => {},
     onChange: () => {},
     onSettled: () => {},
   })
   const outbox = { unackedBytes: 1, ackedPosition: 0 } as Outbox
-  for (let i = 0; i < 100; i++)
-    health.watch({ outbox, isOpen: true, progress: new LaneProgress(outbox) } as Lane<never>)
+  const lanes = Array.from(
+    { length },
+    () => ({ outbox, isOpen: true, progress: new LaneProgress(outbox) }) as Lane<never>,
+  )
+  for (const lane of lanes) health.watch(lane)
+  return { lanes, redialled, tick: () => check?.run() }
+}
+
+it('500 lanes behind a partition delay neither the redial nor the report of a reachable peer', () => {
+  const { lanes, redialled, tick } = quietLanes(501, 500)
+  for (let i = 0; i < 4; i++) tick()
+  expect(redialled).toContain(lanes[500])
+  for (let i = 0; i < 6; i++) tick()
+  expect(lanes.flatMap(({ progress }, at) => (progress.stall ? at : []))).toEqual([500])
+})
+
+it('100 quiet lanes get one new connection each, and at most 32 per check', () => {
+  const { redialled, tick } = quietLanes(100)
   const totals = Array.from({ length: 8 }, () => {
-    check?.run()
+    tick()
     return redialled.length
   })
   expect(totals).toEqual([0, 0, 0, 32, 64, 96, 100, 100])
