@@ -34,7 +34,7 @@ export class ShardRouter {
         else if (type === 'memberJoined') client.on('membersChanged', listener)
       },
     }
-    const runtime = { cluster, clock: systemClock, logger, publish, onWaiting: () => this.#refreshSoon() }
+    const runtime = { cluster, clock: systemClock, logger, publish }
     this.post = new UnitMessages(runtime, this)
   }
 
@@ -57,11 +57,11 @@ export class ShardRouter {
     this.#timer?.cancel()
   }
 
-  #refreshSoon(): void {
+  lookUp(): void {
     this.#timer ??= systemClock.schedule(CLIENT_LIMITS.locateMs, async () => {
       await this.#refresh()
       this.#timer = undefined
-      if (this.post.hasWaiting) this.#refreshSoon()
+      if (this.post.hasWaiting) this.lookUp()
     })
   }
 

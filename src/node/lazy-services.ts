@@ -6,18 +6,18 @@ import type { Directory } from '../services/directory/directory.js'
 import { type ServiceRegistry, Services } from '../services/topics/registry.js'
 import type { Topic } from '../services/topics/topic.js'
 import { Topics } from '../services/topics/topics.js'
-import { type Unit, UnitMessages } from '../services/units/delivery/unit-proxy.js'
+import { type OwnerDirectory, type Unit, UnitMessages } from '../services/units/delivery/unit-proxy.js'
 
 export class LazyServices {
   readonly #runtime: ServiceRuntime
-  readonly #directory: Directory
+  readonly #directory: Directory & OwnerDirectory
   #topics: Topics | undefined
   #registry: Services | undefined
   #units: UnitMessages | undefined
 
   constructor(
     runtime: ServiceRuntime,
-    directory: Directory,
+    directory: Directory & OwnerDirectory,
     /** Why units wait for a quorum, if they do. */
     private readonly waitText?: () => string | undefined,
   ) {

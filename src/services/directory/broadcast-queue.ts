@@ -1,38 +1,63 @@
 /** The keys that a hub has yet to send to all members. An isolated update is sent at once. */
+import type { Uid } from '../../core/model/address.js'
 
 /** Bounds the hub's load, however often members write. Updates that arrive meanwhile share a batch. */
 const MESSAGES_PER_SECOND_MAX = 2000
 /** How long a key counts as recently sent. */
 const RECENT_MS = 60_000
+/** A batch repeats the recent keys to at most this many members, so that new keys do not wait long behind it. */
+const LATECOMERS_PER_BATCH = 32
+
+export interface Broadcast {
+  readonly keys: readonly string[]
+  readonly to: readonly Uid[]
+}
 
 export class BroadcastQueue {
   readonly #keys = new Set<string>()
   readonly #sentAtMs = new Map<string, number>()
+  #members: readonly Uid[] = []
+  /** The members that have yet to get the recent keys. */
+  #latecomers: Uid[] = []
   #freeAtMs = Number.NEGATIVE_INFINITY
-  #dueMs: number | undefined
+  #wantedAtMs: number | undefined
 
   add(key: string, earliestMs: number): void {
     this.#keys.add(key)
-    this.#dueMs ??= Math.max(earliestMs, this.#freeAtMs)
+    this.#wantedAtMs ??= earliestMs
+  }
+
+  /** A member that the hub sees only now may have compared with its neighbours before they got a broadcast. */
+  setMembers(members: readonly Uid[], nowMs: number): void {
+    const before = this.#members
+    this.#members = members
+    if (this.#recent(nowMs).length === 0) return
+    const [known, present] = [new Set(before), new Set(members)]
+    this.#latecomers = [
+      ...this.#latecomers.filter((uid) => present.has(uid)),
+      ...members.filter((uid) => !known.has(uid)),
+    ]
+    if (this.#latecomers.length > 0) this.#wantedAtMs ??= nowMs
   }
 
   nextDeadline(): number | undefined {
-    return this.#dueMs
+    return this.#wantedAtMs === undefined ? undefined : Math.max(this.#wantedAtMs, this.#freeAtMs)
   }
 
-  recent(nowMs: number): readonly string[] {
+  /** Sends the next batch, if it is due. `send` returns the number of messages that it has sent. */
+  flush(nowMs: number, send: (broadcast: Broadcast) => number): void {
+    if (nowMs < (this.nextDeadline() ?? Number.POSITIVE_INFINITY)) return
+    const late = this.#latecomers.splice(0, LATECOMERS_PER_BATCH)
+    const repeated = late.length === 0 ? 0 : send({ keys: this.#recent(nowMs), to: late })
+    const messages = repeated + send({ keys: [...this.#keys], to: this.#members })
+    for (const key of this.#keys) this.#sentAtMs.set(key, nowMs)
+    this.#keys.clear()
+    this.#freeAtMs = nowMs + Math.ceil((1000 * messages) / MESSAGES_PER_SECOND_MAX)
+    this.#wantedAtMs = this.#latecomers.length > 0 ? nowMs : undefined
+  }
+
+  #recent(nowMs: number): readonly string[] {
     for (const [key, atMs] of this.#sentAtMs) if (nowMs >= atMs + RECENT_MS) this.#sentAtMs.delete(key)
     return [...this.#sentAtMs.keys()]
-  }
-
-  /** Removes and returns the batch, if it is due. */
-  takeDue(nowMs: number, recipients: number): readonly string[] | undefined {
-    if (this.#dueMs === undefined || nowMs < this.#dueMs) return undefined
-    const keys = [...this.#keys]
-    this.#keys.clear()
-    for (const key of keys) this.#sentAtMs.set(key, nowMs)
-    this.#dueMs = undefined
-    this.#freeAtMs = nowMs + Math.ceil((1000 * recipients) / MESSAGES_PER_SECOND_MAX)
-    return keys
   }
 }

@@ -20,7 +20,12 @@ const buckets = json.converted(
   (map) => [...map],
 )
 const MESSAGE = json.variants<DirectoryMessage>({
-  compare: { digest, isWhole: json.flag, isAnswer: json.flag },
+  compare: {
+    digest,
+    isWhole: json.flag,
+    isAnswer: json.flag,
+    wanted: json.optional(json.list(json.tuple(json.text, json.count))),
+  },
   buckets: { buckets, isAnswer: json.flag },
   records: {
     digest,

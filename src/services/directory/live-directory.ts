@@ -13,6 +13,7 @@ import type { Storage } from '../storage/storage.js'
 import { decodeMessage, encodeMessage, plainRecord, readRecord } from './codec.js'
 import type { DirectoryRecord, JsonValue, SyncedDirectory } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
+import { type AwaitedKeys, Lookups } from './lookups.js'
 import { DENSE_MAX } from './neighbours.js'
 import { isName, jsonOf } from './record.js'
 import { RecordStore } from './record-store.js'
@@ -34,6 +35,7 @@ export class LiveDirectory implements SyncedDirectory {
   #replica: Replica
   readonly #store: RecordStore | undefined
   readonly #timer: OneTimer
+  readonly #lookups: Lookups
   /** Replaced on each change, so that a listener can subscribe or unsubscribe during a notification. */
   #listeners: readonly Listener[] = []
   /** Queued notifications. The queue preserves their order if a listener writes. */
@@ -58,6 +60,10 @@ export class LiveDirectory implements SyncedDirectory {
     this.#replica = new Replica({ self: uid, author: nodeId, random })
     this.#store = storage && new RecordStore(storage.part('directory'), clock, logger)
     this.#timer = new OneTimer(clock, () => this.#submit([]))
+    // Every second attempt goes to a neighbour, because the link to the hub may be what has failed.
+    this.#lookups = new Lookups(clock, (keys, attempt) =>
+      this.#submit([{ type: 'lookUp', keys, hub: attempt % 2 === 0 ? this.hubOf(keys[0]!) : undefined }]),
+    )
     cluster.handle(TOPIC, (bytes, { from }) => {
       const message = decodeMessage(bytes)
       if (message === undefined) this.#malformed += 1
@@ -121,6 +127,12 @@ export class LiveDirectory implements SyncedDirectory {
     })
   }
 
+  /** Asks other members for newer versions of broadcast records. A small cluster has no broadcasts. */
+  lookUp(keys: AwaitedKeys): void {
+    if (this.#isListening && !this.#isClosed && this.#runtime.cluster.state.members.length > DENSE_MAX)
+      this.#lookups.add(keys)
+  }
+
   /** Loads the persisted records. Call it before joining. Rejects with `ERR_SKEIN_STORAGE`. */
   async load(): Promise<void> {
     const records = await this.#store?.load()
@@ -133,6 +145,7 @@ export class LiveDirectory implements SyncedDirectory {
     this.#timer.arm(undefined)
     this.#looking?.cancel()
     this.#asking?.cancel()
+    this.#lookups.close()
     await this.#store?.close()
   }
 
@@ -223,7 +236,7 @@ export class LiveDirectory implements SyncedDirectory {
    */
   #withNeighbours(inputs: readonly ReplicaInput[]): readonly ReplicaInput[] {
     if (!this.#isStale || !this.#isListening || !this.#replica.isEmpty) return inputs
-    if (!inputs.some(({ type }) => type === 'write' || type === 'message')) return inputs
+    if (!inputs.some(({ type }) => type === 'write' || type === 'message' || type === 'lookUp')) return inputs
     if (this.#runtime.cluster.state.members.length <= DENSE_MAX) return inputs
     this.#isStale = false
     return [{ type: 'members', others: this.#others() }, ...inputs]

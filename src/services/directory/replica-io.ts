@@ -17,6 +17,8 @@ export type DirectoryMessage =
       /** The sender has finished its initial sync. */
       readonly isWhole: boolean
       readonly isAnswer: boolean
+      /** Keys with the sender's versions. The receiver sends its newer records. Releases up to 0.3.0 ignore it. */
+      readonly wanted?: readonly (readonly [key: string, version: number])[] | undefined
     }
   /** The digests of the non-empty buckets. The receiver replies with the records of those that differ. */
   | {
@@ -33,7 +35,7 @@ export type DirectoryMessage =
       readonly part: 'news' | 'more' | 'last'
       /** Asks the receiver to broadcast these updates. Releases up to 0.3.0 forward them to their neighbours. */
       readonly isForAll?: boolean | undefined
-      /** The sender is a hub, and sends these records to all members. */
+      /** A hub sends these records to all members, so the receiver does not forward them. */
       readonly isBroadcast?: boolean | undefined
     }
 
@@ -56,6 +58,8 @@ export type ReplicaInput =
   | { readonly type: 'joined'; readonly isAlone: boolean }
   /** Compare with the neighbours even if the local map is empty. */
   | { readonly type: 'ask' }
+  /** Callers wait for these records. Ask the hub for newer versions, or without one a neighbour. */
+  | { readonly type: 'lookUp'; readonly keys: readonly string[]; readonly hub: Uid | undefined }
   /** The persisted records. This input comes first. */
   | { readonly type: 'restore'; readonly records: readonly WireRecord[] }
 

@@ -11,7 +11,7 @@
 
 import type { Uid } from '../../core/model/address.js'
 import { memoized } from '../../core/model/memoized.js'
-import { BroadcastQueue } from './broadcast-queue.js'
+import { type Broadcast, BroadcastQueue } from './broadcast-queue.js'
 import type { DirectoryRecord } from './directory.js'
 import { HubRequests } from './hub-requests.js'
 import { DIRECTORY_LIMITS } from './limits.js'
@@ -43,6 +43,7 @@ const PULL_MS = 1000
 const PULL_DELAY_MAX_MS = 5000
 
 type RecordsMessage = Extract<DirectoryMessage, { readonly type: 'records' }>
+type CompareMessage = Extract<DirectoryMessage, { readonly type: 'compare' }>
 type BucketsMessage = Extract<DirectoryMessage, { readonly type: 'buckets' }>
 
 /** The nodes of one process share the records of a broadcast, and so their entries. */
@@ -126,7 +127,7 @@ export class Replica {
     for (const input of inputs) this.#take(input)
     for (const key of this.#map.expire(nowMs)) this.#effects.push({ type: 'forgotten', key })
     if (this.#updates.size > 0 && nowMs >= this.#pushAtMs) this.#pushUpdates()
-    this.#broadcastIfDue()
+    this.#broadcasts.flush(nowMs, this.#broadcast)
     this.#repeatRequests()
     if (this.#isAsking && this.isWhole(nowMs)) this.#isAsking = false
     if (!this.isEmpty || this.#isAsking)
@@ -158,6 +159,8 @@ export class Replica {
       case 'ask':
         this.#isAsking = true
         return
+      case 'lookUp':
+        return this.#lookUp(input.keys, input.hub)
       case 'restore':
         for (const carried of input.records) this.#map.merge(this.#received(carried))
         return
@@ -176,7 +179,7 @@ export class Replica {
     // The new successor may be an old neighbour, with which no broadcast was verified.
     if (successor !== before && successor !== undefined && Number.isFinite(this.#broadcastAtMs))
       this.#edges.verifyLater(successor, this.#nowMs)
-    this.#repeatBroadcasts(others)
+    this.#broadcasts.setMembers(others, this.#nowMs)
     this.#others = others
     // Liveness: a hub that has failed may have sent an update to only some members, or to none.
     for (const hub of this.#hubs) {
@@ -198,6 +201,7 @@ export class Replica {
       }
       if (!message.isAnswer) this.#send(from, this.#comparison(true))
     } else if (!message.isAnswer) this.#pullFrom(from)
+    else if (this.#isMember) this.#answerLookup(from, message)
   }
 
   #join(isAlone: boolean): void {
@@ -370,29 +374,29 @@ export class Replica {
     if (successor !== undefined) this.#edges.verifyLater(successor, this.#nowMs)
   }
 
-  #broadcastIfDue(): void {
-    const keys = this.#broadcasts.takeDue(this.#nowMs, this.#others.length)
-    if (keys !== undefined) this.#broadcast(keys, this.#others)
-  }
-
-  /** A member that the hub sees only now may have compared with its neighbours before they got a broadcast. */
-  #repeatBroadcasts(others: readonly Uid[]): void {
-    const keys = this.#broadcasts.recent(this.#nowMs)
-    if (keys.length === 0) return
-    const served = new Set(this.#others)
-    this.#broadcast(
-      keys,
-      others.filter((uid) => !served.has(uid)),
-    )
-  }
-
-  #broadcast(keys: readonly string[], members: readonly Uid[]): void {
-    if (members.length === 0) return
+  /** Returns the number of messages. */
+  readonly #broadcast = ({ keys, to }: Broadcast): number => {
     const entries = keys.flatMap((key) => this.#map.get(key) ?? [])
-    for (const chunk of this.#chunksOf(entries, 'news')) {
+    const chunks = entries.length === 0 ? [] : this.#chunksOf(entries, 'news')
+    for (const chunk of chunks) {
       const message = { ...chunk, isBroadcast: true }
-      for (const to of members) this.#send(to, message)
+      for (const uid of to) this.#send(uid, message)
     }
+    return chunks.length * to.length
+  }
+
+  #lookUp(keys: readonly string[], hub: Uid | undefined): void {
+    const neighbours = this.#edges.uids()
+    const to = hub ?? neighbours[Math.floor(this.#settings.random() * neighbours.length)]
+    if (to === undefined || to === this.#settings.self) return
+    const wanted = keys.map((key) => [key, this.#map.versionOf(key)] as const)
+    // As an answer, the message starts no pull.
+    this.#send(to, { ...this.#comparison(true), wanted })
+  }
+
+  #answerLookup(from: Uid, { wanted = [] }: CompareMessage): void {
+    const newer = wanted.flatMap(([key, version]) => (this.#map.versionOf(key) > version ? key : []))
+    this.#broadcast({ keys: [...new Set(newer)], to: [from] })
   }
 
   /** During the initial sync, compare again soon, because each change can spoil a comparison in flight. */
@@ -444,7 +448,7 @@ export class Replica {
     return entryOf(record, text, text === '' ? this.#nowMs - removedForMs : undefined)
   }
 
-  #comparison(isAnswer: boolean): DirectoryMessage {
+  #comparison(isAnswer: boolean): CompareMessage {
     return { type: 'compare', digest: this.digest, isWhole: this.isWhole(this.#nowMs), isAnswer }
   }
 

@@ -116,3 +116,19 @@ it.each([
     expect(allHave('key')).toBe(true)
   },
 )
+
+it('members that keep returning cost the hub at most 2,000 repeated broadcasts per second', () => {
+  const { world } = cluster()
+  const [hub, ...others] = [...world.nodes.values()]
+  const uids = others.map(({ uid }) => uid)
+  world.write('n0', 'key', 1, 'n0')
+  world.clock.runFor(200)
+  let repeated = 0
+  for (let ms = 0; ms < 1000; ms++) {
+    const input = { type: 'members', others: uids.slice(ms % 2 === 0 ? 20 : 0) } as const
+    const effects = hub!.replica.handle([input], world.clock.nowMs() + ms)
+    repeated += effects.filter((one) => one.type === 'send' && one.message.type === 'records').length
+  }
+  expect(repeated).toBeGreaterThan(1000)
+  expect(repeated).toBeLessThanOrEqual(2000)
+})

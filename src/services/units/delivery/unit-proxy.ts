@@ -26,6 +26,7 @@ import { forgetAbort, whenAborted } from '../../../options/signals.js'
 import { contextNeutral } from '../../../platform/async-context.js'
 import { OneTimer } from '../../../time/clock.js'
 import type { Directory } from '../../directory/directory.js'
+import type { AwaitedKeys } from '../../directory/lookups.js'
 import { SERVICE_LIMITS } from '../../topics/limits.js'
 import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
 import { DirectMessages, type Listed } from './direct-messages.js'
@@ -191,13 +192,16 @@ export interface ProxyRuntime extends Pick<ServiceRuntime, 'clock' | 'logger'> {
     on(type: (typeof MOVES)[number] | 'closed', listener: () => void): unknown
   }
   publish(letter: DeadLetter): void
-  /** Called while messages wait for the owner of their unit. */
-  onWaiting?(): void
+}
+
+export interface OwnerDirectory extends Pick<Directory, 'get' | 'onChange'> {
+  /** Called while messages wait for the owner of their unit. The local records may be out of date. */
+  lookUp?(keys: AwaitedKeys): void
 }
 
 export class UnitMessages {
   readonly #runtime: ProxyRuntime
-  readonly #directory: Pick<Directory, 'get' | 'onChange'>
+  readonly #directory: OwnerDirectory
   /** One-way messages that are not settled yet. A leaving node waits for them. */
   #unsettledSends = 0
   #onSendsSettled: (() => void) | undefined
@@ -211,7 +215,7 @@ export class UnitMessages {
 
   constructor(
     runtime: ProxyRuntime,
-    directory: Pick<Directory, 'get' | 'onChange'>,
+    directory: OwnerDirectory,
     /** Why units wait for a quorum, if they do. */
     private readonly waitText?: () => string | undefined,
   ) {
@@ -402,8 +406,11 @@ export class UnitMessages {
     if (this.#isOver) return
     for (const effect of this.#buffer.handle(inputs, this.#runtime.clock.nowMs())) this.#apply(effect)
     this.#timer.arm(this.#buffer.nextDeadline())
-    if (this.hasWaiting) this.#runtime.onWaiting?.()
+    if (this.hasWaiting) this.#directory.lookUp?.(this.#awaitedKeys)
   }
+
+  readonly #awaitedKeys = () =>
+    this.hasWaiting ? Array.from(this.#buffer.units(), (unit) => UNIT_PREFIX + unit) : []
 
   #apply(effect: BufferEffect): void {
     const pending = this.#pending.get(effect.id)
