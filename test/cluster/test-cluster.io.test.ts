@@ -2,8 +2,10 @@
 import { setTimeout as realSleep } from 'node:timers/promises'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { type Cluster, manual, text } from '../../src/index.js'
+import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { type TestCluster, testCluster } from '../../src/subpaths/testing.js'
 import { ProcessClock } from '../../src/test-cluster/process-clock.js'
+import { Deferred } from '../../src/time/deferred.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 
 const idsOf = (node: Cluster) => node.state.members.map(({ nodeId, status }) => `${nodeId} ${status}`).sort()
@@ -253,4 +255,24 @@ it('a partitioned seed that rejoins without a dataDir does not found a second cl
   expect([seed.state.members.length, b.state.members.length]).toEqual([0, 2])
   test.heal()
   await test.advanceUntil(() => seed.state.members.length === 3)
+})
+
+describe('backpressure', () => {
+  it('handles the messages that have waited for earlier handlers', async () => {
+    await using test = await testCluster(2)
+    const [a, b] = test.nodes
+    const release = new Deferred<void>()
+    let started = 0
+    b.handle('work', async () => {
+      started += 1
+      await release.promise
+    })
+    const count = MESSAGING_LIMITS.runningMessagesMax + 10
+    for (let sent = 0; sent < count; sent++) a.send(b.self, 'work', '')
+    await test.advance(500)
+    expect(started).toBe(MESSAGING_LIMITS.runningMessagesMax)
+    release.resolve()
+    await test.advance(500)
+    expect(started).toBe(count)
+  })
 })

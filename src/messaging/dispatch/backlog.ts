@@ -137,7 +137,8 @@ export class Backlog {
     this.isMeasuring = false
     this.turn = (this.turn + 1) & 0xfff_ffff
     if (!this.isOpen) return
-    this.measure(this.clock.nowMs())
+    // Liveness: in virtual time a turn is only a tick, and repeated ticks would starve `afterMicrotasks`.
+    if (this.isTimed) this.measure(this.clock.nowMs())
     if (this.current === undefined) this.runNext()
   }
 
