@@ -203,7 +203,7 @@ export function laneDialContract(context: ContractContext): void {
     it('fails immediately beyond the limit of concurrent dials, until one ends', async () => {
       const { harness } = context
       const { laneDialsMax } = CONTROL_LINK_LIMITS
-      const { node, listener, peer } = await linkedToFake(context, { dial: { connectTimeoutMs: 1500 } })
+      const { node, listener, peer } = await linkedToFake(context, { dial: { connectTimeoutMs: 60_000 } })
       // An open lane no longer counts as a dial.
       node.transport.openLane(peer.uid, 'large', 1)
       await FakePeer.accept(harness, listener, 1, { uid: peer.uid, lane: Lane.large })
@@ -212,14 +212,16 @@ export function laneDialContract(context: ContractContext): void {
       const failed = () => eventsOf(node, 'laneFailed')
       await harness.waitFor(() => failed().length > 0, 'the one too many')
       expect(failed()[0]).toMatchObject({ dial: laneDialsMax + 1, reason: 'unreachable' })
-      await harness.waitFor(() => failed().length > laneDialsMax, 'all the others')
-      expect(new Set(failed().map((event) => event.reason))).toEqual(new Set(['unreachable', 'timeout']))
-      expect(failed()).toHaveLength(laneDialsMax + 1)
+      await harness.waitFor(() => listener.streams.length > 2, 'one of the others')
+      expect(failed()).toHaveLength(1)
+      listener.streams[2]!.destroy()
+      await harness.waitFor(() => failed().length > 1, 'its end')
       // A refusal shows that the dial was attempted.
       await listener.close()
-      node.transport.openLane(peer.uid, 'ordinary', 999)
-      await harness.waitFor(() => failed().length > laneDialsMax + 1, 'the next one')
-      expect(failed().at(-1)).toMatchObject({ dial: 999, reason: 'refused' })
+      node.transport.openLane(peer.uid, 'ordinary', laneDialsMax + 2)
+      const next = () => failed().find(({ dial }) => dial === laneDialsMax + 2)
+      await harness.waitFor(() => next() !== undefined, 'the next one')
+      expect(next()).toMatchObject({ reason: 'refused' })
     })
 
     it('leaves the dial numbers of the link as they are', async () => {
