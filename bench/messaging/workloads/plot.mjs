@@ -12,6 +12,9 @@ export function plot({ rows, rounds, heapMb, machine }) {
       ratios[stack] ? { title, panel: TITLES[stack], ...ratios[stack] } : [],
     ),
   )
+  const gaps = rows.flatMap(({ title, ratios }) =>
+    Object.keys(TITLES).flatMap((stack) => (ratios[stack] ? [] : { title, panel: TITLES[stack] })),
+  )
   const groups = [...new Set(rows.map(({ group }) => group))]
   const lines = [...new Set(rows.flatMap(({ group, title }) => [group, title]))]
   const rateOf = (line) => rows.find(({ title }) => title === line)?.perSecond
@@ -54,6 +57,14 @@ export function plot({ rows, rounds, heapMb, machine }) {
       }),
       Plot.ruleY(ratios, { ...place, x1: 'min', x2: 'max' }),
       Plot.ruleX([1]),
+      Plot.text(gaps, {
+        ...place,
+        x: 1,
+        dx: 5,
+        textAnchor: 'start',
+        fill: MUTED,
+        text: () => 'not measured',
+      }),
       Plot.text(ratios, {
         ...place,
         x: ({ max }) => Math.max(max, 1),
