@@ -39,22 +39,27 @@ async function faults({ kind, caller, start }) {
   return { kind, blocked, killed: await under(KILL_MS, second.kill) }
 }
 
-async function run(module, kinds, { rounds, turnMs }) {
+async function compareSpeed(framework, module, kinds, { rounds, turnMs }) {
   const setups = []
   for (const kind of kinds) setups.push(await setUp(module, kind))
   const measures = {
-    'a call and its answer, µs': ({ caller }) => caller.ask('latency', turnMs),
-    'calls per second, 64 at once': async ({ caller }) => (await caller.ask('rate', turnMs)).perSecond,
-    'total CPU time per operation, µs': ({ caller, processes }) =>
+    'Round trip, µs': ({ caller }) => caller.ask('latency', turnMs),
+    'Calls/s, 64 in flight': async ({ caller }) => (await caller.ask('rate', turnMs)).perSecond,
+    'CPU time per call, µs': ({ caller, processes }) =>
       processorTimeOf(processes, () => caller.ask('rate', turnMs)),
   }
-  await compare(setups, measures, rounds)
+  await compare(framework, setups, measures, rounds)
+  return setups
+}
+
+/** Returns skein's outcome. */
+async function compareFaults(setups) {
   const outcomes = []
   for (const setup of setups) outcomes.push(await faults(setup))
   await endAll()
   const text = (outcome) => `${outcomeText(outcome)}${outcome.dropped ? ', dropped' : ''}`
   printTable(
-    [`one of two instances, ${PER_SECOND} calls per second`, ...kinds],
+    [`one of two instances, ${PER_SECOND} calls per second`, ...setups.map(({ kind }) => kind)],
     [
       [`blocked for ${BLOCK_MS / 1000} s`, ...outcomes.map(({ blocked }) => text(blocked))],
       ['killed', ...outcomes.map(({ killed }) => text(killed))],
@@ -64,7 +69,9 @@ async function run(module, kinds, { rounds, turnMs }) {
 }
 
 export async function runNest(plan) {
-  const { blocked, killed } = await run('nestjs.mjs', available(['skein', 'tcp', 'redis']), plan)
+  const setups = await compareSpeed('NestJS', 'nestjs.mjs', available(['skein', 'tcp', 'redis']), plan)
+  if (plan.isSpeedOnly) return []
+  const { blocked, killed } = await compareFaults(setups)
   return [
     ['a blocked instance fails no call', blocked.failed === 0],
     ['it gets no call once it is known to be stalled', blocked.sentToStalled === 0],
@@ -75,7 +82,9 @@ export async function runNest(plan) {
 export async function runMoleculer(plan) {
   // Moleculer's TCP transporter is left out because it cannot be restricted to loopback.
   const kinds = available(['skein', 'redis', 'nats'])
-  const { blocked, killed } = await run('moleculer.mjs', kinds, plan)
+  const setups = await compareSpeed('moleculer', 'moleculer.mjs', kinds, plan)
+  if (plan.isSpeedOnly) return []
+  const { blocked, killed } = await compareFaults(setups)
   const beats = []
   for (const kind of kinds) {
     const { ask } = await startWorker('moleculer.mjs')

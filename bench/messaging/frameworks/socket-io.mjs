@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setupPrimary } from '@socket.io/cluster-adapter'
 import { freePort } from '../../lib/free-port.mjs'
-import { available, endAll, processesSince, processorTimeOf, startBroker, startWorker } from './processes.mjs'
+import { available, processesSince, processorTimeOf, startBroker, startWorker } from './processes.mjs'
 import { compare, outcomeText, printTable } from './tables.mjs'
 
 const KILL = { forMs: 3000, atMs: 1000, broadcastsPerSecond: 2000 }
@@ -31,25 +31,24 @@ async function killOne({ kind, servers, clients, first }) {
   return { kind, asked, broadcasts, lost }
 }
 
-export async function runSocketIo({ rounds, turnMs }) {
+export async function runSocketIo({ rounds, turnMs, isSpeedOnly }) {
   setupPrimary()
   const setups = []
   for (const kind of available(['skein', 'redis', 'cluster'])) setups.push(await setUp(kind))
   const measures = {
-    'client to client by two servers, µs': ({ clients }) => clients.ask('latency', turnMs),
+    'Client to client through two servers, µs': ({ clients }) => clients.ask('latency', turnMs),
     '`serverSideEmitWithAck`, µs': ({ first }) => first.ask('latency', 'serverSideEmitWithAck', turnMs),
     '`fetchSockets`, µs': ({ first }) => first.ask('latency', 'fetchSockets', turnMs),
-    'broadcasts per second, to a client at each server': async ({ first }) =>
-      (await first.ask('rate', 'all', turnMs)).perSecond,
-    'broadcasts per second, to an empty room': async ({ first }) =>
+    'Broadcasts/s to all clients': async ({ first }) => (await first.ask('rate', 'all', turnMs)).perSecond,
+    'Broadcasts/s to an empty room': async ({ first }) =>
       (await first.ask('rate', 'empty', turnMs)).perSecond,
-    'total CPU time per operation, µs': ({ first, processes }) =>
+    'CPU time for each of those, µs': ({ first, processes }) =>
       processorTimeOf(processes, () => first.ask('rate', 'empty', turnMs)),
   }
-  await compare(setups, measures, rounds)
+  await compare('Socket.IO', setups, measures, rounds)
+  if (isSpeedOnly) return []
   const kills = []
   for (const setup of setups) kills.push(await killOne(setup))
-  await endAll()
   const [own] = kills
   printTable(
     ['one of three killed', ...kills.map(({ kind }) => kind)],

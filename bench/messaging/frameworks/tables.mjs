@@ -1,18 +1,16 @@
 // Runs interleaved comparisons, and prints them as Markdown tables.
-import { median } from '../../lib/statistics.mjs'
+import { range, table } from '../../lib/markdown.mjs'
+import { spread } from '../../lib/statistics.mjs'
 
 export function printTable(head, rows) {
-  const lines = [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`)
-  console.log(`\n${lines.join('\n')}\n`)
+  console.log(`\n${table(head, rows)}\n`)
 }
-
-const shown = (value) => Number(value.toPrecision(3)).toLocaleString('en')
 
 /**
  * Prints a table of `measures`, which maps titles to functions of a setup. Setups are interleaved, after two
  * warm-up rounds.
  */
-export async function compare(setups, measures, rounds) {
+export async function compare(framework, setups, measures, rounds) {
   const rows = []
   for (const [title, measure] of Object.entries(measures)) {
     const samples = setups.map(() => [])
@@ -22,10 +20,9 @@ export async function compare(setups, measures, rounds) {
         if (round > 0) samples[index].push(value)
       }
     }
-    const cell = (all) => `${shown(median(all))} (${shown(Math.min(...all))} to ${shown(Math.max(...all))})`
-    rows.push([title, ...samples.map(cell)])
+    rows.push([title, ...samples.map(spread).map(range)])
   }
-  printTable([`median of ${rounds} (range)`, ...setups.map(({ kind }) => kind)], rows)
+  printTable([framework, ...setups.map(({ kind }) => kind)], rows)
 }
 
 export function outcomeText({ calls, failed, slow, longestMs }) {

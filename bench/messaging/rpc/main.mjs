@@ -10,7 +10,7 @@ import { list, number, readFlags } from '../../lib/flags.mjs'
 import { install } from '../../lib/install.mjs'
 import { startRemote, terminate } from '../../lib/launch.mjs'
 import { describeMachine } from '../../lib/machine.mjs'
-import { median, rounded } from '../../lib/statistics.mjs'
+import { median, rounded, spread } from '../../lib/statistics.mjs'
 import { renderTargets, target } from '../../lib/target.mjs'
 
 const HELP = `usage: npm run bench -- rpc [options]
@@ -175,7 +175,8 @@ install()
 const runs = []
 for (const suite of suites) runs.push(...(await runSuite(SUITES[suite])))
 const rows = runs.map(({ name, inFlight, samples }) => {
-  const of = (field) => rounded(median(samples.map((sample) => sample[field])))
+  const spreadOf = (field) => spread(samples.map((sample) => sample[field]))
+  const of = (field) => rounded(spreadOf(field).median)
   return {
     name,
     inFlight,
@@ -183,9 +184,10 @@ const rows = runs.map(({ name, inFlight, samples }) => {
     p50Micros: of('p50'),
     p99Micros: of('p99'),
     cpuMicros: of('cpu'),
+    spreads: { perSecond: spreadOf('perSecond'), p50: spreadOf('p50') },
   }
 })
 const result = { machine: describeMachine(), rounds, rows, targets: targetsOf(runs) }
-console.table(rows)
+console.table(rows.map(({ spreads, ...medians }) => medians))
 process.stdout.write(renderTargets(result.targets))
 if (flags.json) writeFileSync(flags.json, `${JSON.stringify(result, null, 2)}\n`)

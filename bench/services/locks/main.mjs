@@ -7,17 +7,25 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../dist/lab/live/free-ports.js'
 import { number, readFlags } from '../../lib/flags.mjs'
 import { launch, startRemote } from '../../lib/launch.mjs'
-import { median } from '../../lib/statistics.mjs'
+import { range } from '../../lib/markdown.mjs'
+import { spread } from '../../lib/statistics.mjs'
 
-const HELP = `npm run bench -- locks [--rounds 5] [--turn-ms 400] [--patience-ms 4000]
+const HELP = `npm run bench -- locks [--rounds 5] [--turn-ms 400] [--patience-ms 4000] [--speed-only] [--json]
 
 Six processes, all over TCP, and a redis-server without persistence. Redis clients poll every millisecond.
 --patience-ms is the stableAfterMs of the cluster, and the expiry of a lock in Redis.
+--speed-only kills no holder. --json prints each speed figure as a line of JSON.
 `
 const option = (value) => ({ type: 'string', default: value })
 const flags = readFlags(
   process.argv.slice(2),
-  { rounds: option('5'), 'turn-ms': option('400'), 'patience-ms': option('4000') },
+  {
+    rounds: option('5'),
+    'turn-ms': option('400'),
+    'patience-ms': option('4000'),
+    'speed-only': { type: 'boolean' },
+    json: { type: 'boolean' },
+  },
   HELP,
 )
 const rounds = number('rounds', flags.rounds, 1, 100, true)
@@ -42,7 +50,8 @@ const redis = launch([
 const workers = []
 const ask = (worker, { cmd, ...options }) => worker.call(cmd, options)
 
-async function compare(what, unit, who, terms, figure) {
+/** `figures` maps titles to functions of one round's results. */
+async function compare(who, terms, figures) {
   const taken = { skein: [], redis: [] }
   // The first round warms up.
   for (let round = 0; round <= rounds; round++)
@@ -52,15 +61,10 @@ async function compare(what, unit, who, terms, figure) {
       )
       if (round > 0) taken[peer].push(results)
     }
-  for (const [index, of] of figure.entries()) {
-    const told = PEERS.map((peer) => {
-      const all = taken[peer].map(of)
-      const [middle, low, high] = [median(all), Math.min(...all), Math.max(...all)].map((n) =>
-        Number(n.toPrecision(3)),
-      )
-      return `${peer} ${middle} (${low} to ${high})`
-    })
-    console.log(`${what}, ${unit[index]}: ${told.join(', ')}`)
+  for (const [title, of] of Object.entries(figures)) {
+    const [skein, redis] = PEERS.map((peer) => spread(taken[peer].map(of)))
+    if (flags.json) console.log(JSON.stringify({ title, rounds, skein, redis }))
+    else console.log(`${title}: skein ${range(skein)}, Redis ${range(redis)}`)
   }
 }
 
@@ -124,22 +128,21 @@ try {
   const rate = (results) => (results.reduce((sum, { count }) => sum + count, 0) * 1000) / ms
   const worst = (results) => Math.max(...results.map(({ worstMs }) => worstMs))
   const micros = ([{ medianMs }]) => 1000 * medianMs
-  // Worker 1 is the standby, which saves it one round trip.
-  await compare('uncontended', ['µs to take a lock'], [workers[1]], { loops: 1 }, [micros])
-  await compare('uncontended, not on the standby', ['µs to take a lock'], [workers[2]], { loops: 1 }, [
-    micros,
-  ])
-  await compare('3 x 32 on locks of their own', ['locks per second'], three, { loops: 32 }, [rate])
+  // Throughput comes first, because it warms up the code far sooner than single calls do.
+  await compare(three, { loops: 32 }, { 'Locks/s, 96 callers on separate names': rate })
   await compare(
-    '3 x 4 on one lock',
-    ['locks per second', 'longest wait in ms'],
     three,
     { loops: 4, isShared: true },
-    [rate, worst],
+    { 'Locks/s, 12 callers on one name': rate, 'Longest wait for that name, ms': worst },
   )
-  await kill('skein, the holder is killed', 'skein', workers.at(-1))
-  await kill('skein, the holder with the table is killed', 'skein', workers[0])
-  await kill('redis, the holder is killed', 'redis', workers.at(-1))
+  await compare([workers[2]], { loops: 1 }, { 'Acquire a free lock, µs': micros })
+  // Worker 1 is the standby, which saves it one round trip.
+  await compare([workers[1]], { loops: 1 }, { 'The same on the standby, µs': micros })
+  if (!flags['speed-only']) {
+    await kill('skein, the holder is killed', 'skein', workers.at(-1))
+    await kill('skein, the holder with the table is killed', 'skein', workers[0])
+    await kill('redis, the holder is killed', 'redis', workers.at(-1))
+  }
 } finally {
   for (const worker of workers) worker.kill('SIGKILL')
   redis.kill('SIGKILL')

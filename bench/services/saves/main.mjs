@@ -7,13 +7,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
 import { list, number, readFlags, usageError } from '../../lib/flags.mjs'
 import { terminate } from '../../lib/launch.mjs'
-import { measureRedis, startRedis } from './redis.mjs'
+import { startPlainRedis, startRedis } from './redis.mjs'
 import { measure, Service } from './service.mjs'
 
 const HELP = `usage: npm run bench -- saves [options]
 
   --entities <list>  rising numbers of 500-byte entities (default: 1000,100000)
   --seconds <n>      the length of each measurement, after a warm-up of 12 s or more (default: 10)
+  --rounds <n>       consecutive measurements of each case (default: 1)
   --store <name>     disk, or redis for redisSnapshots (default: disk)
   --typed            entities with a typed state
   --skip-idle        set snapshotIdle to false
@@ -31,6 +32,7 @@ const flags = readFlags(
   {
     entities: { type: 'string', default: '1000,100000' },
     seconds: { type: 'string', default: '10' },
+    rounds: { type: 'string', default: '1' },
     store: { type: 'string', default: 'disk' },
     typed: { type: 'boolean', default: false },
     'skip-idle': { type: 'boolean', default: false },
@@ -42,6 +44,7 @@ const flags = readFlags(
 )
 const counts = flags.entities.split(',').map((text) => number('entities', text, 1, 1e7, true))
 const durationMs = 1000 * number('seconds', flags.seconds, 0.1, 3600)
+const rounds = number('rounds', flags.rounds, 1, 100, true)
 const restarts = number('restarts', flags.restarts, 0, 10_000, true)
 const [store] = list('store', flags.store, ['disk', 'redis'])
 const hasRedis = spawnSync('redis-server', ['--version']).status === 0
@@ -84,10 +87,7 @@ async function timed(task) {
   return Math.round(performance.now() - beganMs)
 }
 
-await service.start()
-for (const count of counts) {
-  print('fill', { ms: await timed(service.fill(count)) })
-  await measure(service.save, sleep(warmUpMs(count)))
+async function measureRound() {
   const before = await service.callAll('usage')
   const result = await measure(service.save, sleep(durationMs))
   const after = await service.callAll('usage')
@@ -95,7 +95,14 @@ for (const count of counts) {
     Math.round(after.reduce((sum, one, i) => sum + of(one) - of(before[i]), 0) / result.saves)
   const diskBytesPerSave = perSave((one) => 512 * one.fsWrite)
   const cpuMicrosPerSave = perSave((one) => one.userCPUTime + one.systemCPUTime)
-  print(`${count} entities`, { ...result, diskBytesPerSave, cpuMicrosPerSave, ...(await health()) })
+  return { ...result, diskBytesPerSave, cpuMicrosPerSave, ...(await health()) }
+}
+
+await service.start()
+for (const count of counts) {
+  print('fill', { ms: await timed(service.fill(count)) })
+  await measure(service.save, sleep(warmUpMs(count)))
+  for (let i = 0; i < rounds; i += 1) print(`${count} entities`, await measureRound())
 }
 if (flags.failover) {
   const moved = sleep(1000).then(() => timed(terminate(service.nodes.pop()).then(() => service.balanced())))
@@ -111,5 +118,8 @@ for (let i = 0; i < restarts; i += 1) {
 }
 print('close', { ms: await timed(service.callAll('close')) })
 await service.kill()
-if (hasRedis && restarts === 0) print('plain Redis', await measureRedis(folder, entitiesMax, durationMs))
+if (hasRedis && restarts === 0) {
+  const save = await startPlainRedis(folder, entitiesMax)
+  for (let i = 0; i < rounds; i += 1) print('plain Redis', await measure(save, sleep(durationMs)))
+}
 process.exit()

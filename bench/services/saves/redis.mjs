@@ -32,8 +32,8 @@ export async function startRedis(folder, ...flags) {
   return port
 }
 
-/** `SET` and `WAIT 2` with two replicas. */
-export async function measureRedis(folder, keys, durationMs) {
+/** Starts Redis with two replicas, and warms it up. Resolves with a function that runs `SET` and `WAIT 2`. */
+export async function startPlainRedis(folder, keys) {
   const port = await startRedis(folder, '--repl-diskless-sync-delay', '0')
   for (let i = 0; i < 2; i += 1) await startRedis(folder, '--replicaof', '127.0.0.1', `${port}`)
   // WAIT blocks a connection.
@@ -44,5 +44,5 @@ export async function measureRedis(folder, keys, durationMs) {
     return clients[caller].pipeline().set(key, JSON.stringify(state)).wait(2, 0).exec()
   }
   await measure(save, sleep(3000))
-  return measure(save, sleep(durationMs))
+  return save
 }

@@ -10,7 +10,7 @@ const LOOK_MS = 100
 const FORM_TIMEOUT_MS = 60_000
 
 runProgram('tls-crowd', async (argv) => {
-  // `seconds` must exceed the 3.5 s after which a delayed heartbeat causes a suspicion.
+  // `seconds` must exceed the time after which a delayed heartbeat causes a suspicion.
   const options = readArguments(argv, { nodes: 100, processes: 2, rounds: 5, seconds: 5 })
   certificates()
   const runs = { plain: [], tls: [] }
