@@ -3,84 +3,10 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { argumentsOf, GROUPS } from './catalog.mjs'
 import { usageError } from './lib/flags.mjs'
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
-const ACCURACY = 'bench/membership/accuracy'
-
-/** By group and name: the arguments for Node.js, and what is measured. */
-const GROUPS = {
-  summary: {
-    headline: ['bench/summary/headline/main.mjs', 'the headline figures of bench/README.md'],
-    regression: ['bench/summary/regression.mjs', 'this checkout against another one'],
-  },
-  messaging: {
-    workloads: ['bench/messaging/workloads/main.mjs', 'sizes and kinds of call against node:net and NATS'],
-    rpc: ['bench/messaging/rpc/main.mjs', 'typed requests against node:net, NATS, gRPC and HTTP'],
-    transport: ['bench/messaging/transport/main.mjs', 'latency and throughput against other transports'],
-    typed: ['bench/messaging/typed.mjs', 'overhead of types, headers and interceptors'],
-    'request-all': ['bench/messaging/request-all/main.mjs', 'requestAll to 1,000 members'],
-    sessions: ['bench/messaging/sessions/main.mjs', 'reliable sessions under faults'],
-    frameworks: ['bench/messaging/frameworks/main.mjs', 'Socket.IO, NestJS and moleculer on skein'],
-  },
-  membership: {
-    membership: [
-      '--max-semi-space-size=64 --max-old-space-size=12000 bench/membership/simulated/main.mjs',
-      'traffic and partitions of large simulated clusters',
-    ],
-    simulator: ['bench/membership/simulated/quiet.mjs', 'CPU time to simulate an idle cluster'],
-    churn: [
-      '--no-opt --min-semi-space-size=64 --single-threaded-gc bench/membership/churn/main.mjs',
-      'memory left by former members and by rejoins',
-    ],
-    'vs-serf': ['bench/membership/vs-serf/main.mjs', 'formation, detection and idle cost against serf'],
-    load: ['bench/membership/load/main.mjs', 'the load test on four emulated machines'],
-    'compare-load': ['bench/membership/compare-load/main.mjs', 'the load test against another checkout'],
-  },
-  'failure detection': {
-    accuracy: ['dist/cli/main.js accuracy', 'detectors and protocols on the same faults'],
-    'detector-speed': [`${ACCURACY}/speed.mjs`, 'heartbeats replayed per second'],
-    'beat-cost': [`${ACCURACY}/beat-cost.mjs`, 'native cost of one heartbeat'],
-    coverage: [`${ACCURACY}/coverage.mjs`, 'how often the confidence bounds hold'],
-    'equal-detectors': [`${ACCURACY}/equal-detectors.mjs`, 'how often equal detectors are ranked apart'],
-    'two-seeds': [`${ACCURACY}/two-seeds.mjs`, 'whether the winners depend on the seed'],
-    'reference-curves': [`${ACCURACY}/reference-curves.mjs`, 'the replay engine against reference curves'],
-    'own-detector': [`${ACCURACY}/own-detector.mjs`, 'a custom detector with the installed package'],
-    chen: [`${ACCURACY}/published/chen.mjs`, 'the published results for NFD-S'],
-    phi: [`${ACCURACY}/published/phi.mjs`, 'the published results for the phi detector'],
-    lifeguard: [`${ACCURACY}/published/lifeguard.mjs`, 'the published results for Lifeguard'],
-    'one-way': [`${ACCURACY}/published/one-way.mjs`, 'the published results for Rapid'],
-  },
-  services: {
-    entities: ['--expose-gc bench/services/entities.mjs', 'memory left by passivated entities'],
-    locks: ['bench/services/locks/main.mjs', 'locks against a Redis lock'],
-    saves: ['bench/services/saves/main.mjs', 'saves as the number of entities grows, against Redis'],
-    snapshots: ['bench/services/snapshots/main.mjs', 'snapshots under kills, damage and power loss'],
-    'virtual-failover': ['bench/services/virtual-failover.mjs', 'real time of a failover in testCluster'],
-  },
-  operate: {
-    management: ['bench/operate/management/main.mjs', 'event subscribers and malformed requests'],
-    dashboard: ['bench/operate/dashboard/main.mjs', 'frame rate with 1,000 members'],
-  },
-  scenarios: {
-    auction: ['bench/scenarios/auction/main.mjs', 'entities through crashes, a pause and restarts'],
-    bootstrap: ['bench/scenarios/bootstrap/main.mjs', 'cluster formation by discovery'],
-    failover: ['bench/scenarios/failover/main.mjs', 'locks and units while one member of five fails'],
-    history: ['bench/scenarios/history/main.mjs', 'saves and locks through faults, scaling and upgrades'],
-    'one-cluster': ['bench/scenarios/one-cluster/main.mjs', 'recovery from restarts and partitions'],
-    rejoin: ['bench/scenarios/rejoin/main.mjs', 'a node that restarts at another address'],
-    replace: ['bench/scenarios/replace/main.mjs', 'state while every machine is replaced'],
-    rolling: ['bench/scenarios/rolling/main.mjs', 'requests during a rolling restart'],
-    zones: ['bench/scenarios/zones/main.mjs', 'a lost host and a partitioned zone'],
-  },
-  micro: {
-    micro: [
-      'node_modules/vitest/vitest.mjs bench --run --dir bench/micro --project unit',
-      'single functions',
-    ],
-    import: ['bench/micro/import.mjs', "time and memory of `import 'skein'`"],
-  },
-}
 
 const [name, ...options] = process.argv.slice(2)
 if (name === undefined || name === '--help') {
@@ -91,10 +17,10 @@ if (name === undefined || name === '--help') {
       console.log(`  ${name.padEnd(18)}${description}`)
   }
 } else {
-  const group = Object.values(GROUPS).find((group) => Object.hasOwn(group, name))
-  if (group === undefined) usageError(`unknown benchmark "${name}". "npm run bench" lists them.`)
+  const args = argumentsOf(name)
+  if (args === undefined) usageError(`unknown benchmark "${name}". "npm run bench" lists them.`)
   await run(['scripts/build.mjs'])
-  await run([...group[name][0].split(' '), ...options])
+  await run([...args, ...options])
 }
 
 /** Forwards signals instead of exiting, so that the benchmark can stop its own processes. */

@@ -1,0 +1,86 @@
+// The sections on failure detection and membership.
+import { figure, medians, range, table } from '../../lib/markdown.mjs'
+import { spread } from '../../lib/statistics.mjs'
+
+const page = 'docs/reference/performance.md'
+
+const DEMO_ROWS = {
+  formMs: 'All are up, from the start of the last process',
+  detectKillMs: 'A killed process is unreachable for all others',
+  rejoinMs: 'It is a member again after its restart',
+  pauseDetectMs: 'A paused process is unreachable for all others',
+  pauseHealMs: 'It is reachable for all after it resumes',
+  leaveMs: 'A member that leaves is removed everywhere',
+}
+
+export const detection = {
+  page,
+  command: 'skein demo',
+  runs: 3,
+  seconds: 65,
+  format(runs) {
+    const summaries = runs.map((lines) => lines.find(({ step }) => step === 'summary'))
+    const of = (field) => spread(summaries.map((summary) => Math.round(summary[field])))
+    const rows = Object.entries(DEMO_ROWS).map(([field, title]) => [title, range(of(field))])
+    const seconds = (field) => `${(of(field).median / 1000).toPrecision(2)} s`
+    return {
+      text: table(['Five processes', 'Time, ms'], rows),
+      method: medians(runs.length, 'runs'),
+      headline: `${seconds('detectKillMs')}; ${seconds('pauseDetectMs')}`,
+    }
+  },
+}
+
+/** The output states its own method, and is the same on every machine. */
+export const accuracy = {
+  page: 'README.md',
+  command: 'skein accuracy --quick',
+  seconds: 55,
+  output: 'text',
+  format: ([text]) => ({ text: `\`\`\`text\n${text}\n\`\`\`` }),
+}
+
+const SERF_ROWS = {
+  formSeconds: 'Formation, s',
+  crashSeconds: 'All nodes detect a killed process, s',
+  silentSeconds: 'All nodes detect a paused process, s',
+  cpuMsPerNodeSecond: 'CPU time of an idle node, ms/s',
+  wireBytesPerNodeSecond: 'Its traffic with headers, B/s',
+  falseUnreachable: 'False unreachables',
+}
+
+export const serf = {
+  page,
+  command: 'bench vs-serf --nodes 100 --profiles lan --runs 3 --timeout 40',
+  smoke: '--nodes 10 --runs 1',
+  seconds: 200,
+  needs: ['serf'],
+  format([lines]) {
+    const runs = lines[0].peers.skein.runs.length
+    // A run ends at the first scenario that does not converge.
+    const cell = (peer) =>
+      peer
+        ? `${range(peer)}${peer.runs.length < runs ? `, in ${peer.runs.length} of ${runs} runs` : ''}`
+        : 'no result'
+    const rows = Object.entries(SERF_ROWS).map(([name, title]) => {
+      const { peers } = lines.find(({ measure }) => measure === name)
+      return [title, cell(peers.skein), cell(peers['serf lan'])]
+    })
+    return { text: table([`${lines[0].nodes} nodes`, 'skein', 'serf'], rows), method: medians(runs) }
+  },
+}
+
+export const simulator = {
+  page: 'docs/internals/simulator.md',
+  command: 'skein simulate --scenario scale --nodes 1000 --seed 1',
+  smoke: '--nodes 100',
+  seconds: 30,
+  format([lines]) {
+    const rows = lines.map(({ scenario, lastMs, falseUnreachable, cpuSeconds, rssMiB }) => [
+      `\`${scenario}\``,
+      ...[lastMs, falseUnreachable, cpuSeconds, rssMiB].map(figure),
+    ])
+    const head = ['All views agree, virtual ms', 'False unreachables', 'CPU time, s', 'Memory, MiB']
+    return { text: table([`${figure(lines[0].nodes)} nodes`, ...head], rows), method: medians(1) }
+  },
+}

@@ -1,0 +1,114 @@
+// The sections on messaging.
+import { medians, range, table } from '../../lib/markdown.mjs'
+import { spread } from '../../lib/statistics.mjs'
+
+const page = 'docs/reference/performance.md'
+
+export const workloads = {
+  page,
+  command: 'bench workloads --rounds 5 --turn-ms 200',
+  smoke: '--only typed,tls --rounds 1',
+  seconds: 190,
+  needs: ['nats-server', 'openssl'],
+  output: 'file',
+  async format([result]) {
+    // Its packages are installed only on first use.
+    const { plot } = await import('../../messaging/workloads/plot.mjs')
+    return {
+      text: '![The message rate of skein relative to node:net and NATS, by message size and kind of call](../images/workloads.svg)',
+      method: medians(result.rounds),
+      files: [{ path: 'docs/images/workloads.svg', text: plot(result) }],
+    }
+  },
+}
+
+export const rpc = {
+  page,
+  command: 'bench rpc --suites typed,polling --rounds 5 --turn-ms 250',
+  smoke: '--rounds 1 --turn-ms 10',
+  seconds: 65,
+  needs: ['nats-server', 'taskset'],
+  output: 'file',
+  format([{ rows, rounds }]) {
+    const cell = (name, inFlight, field) => {
+      const row = rows.find((row) => row.name === name && row.inFlight === inFlight)
+      return row ? range(row.spreads[field]) : ''
+    }
+    const roundTrip = (name) => cell(name, 1, 'p50')
+    // The workloads cover headers.
+    const stacks = rows
+      .filter(({ name, inFlight }) => inFlight === 256 && !name.includes('header'))
+      .map(({ name }) => [name, cell(name, 256, 'perSecond'), roundTrip(name)])
+    const polling = ['TCP, two cores', 'Unix, two cores', 'TCP, one core'].map((name) => [
+      name,
+      roundTrip(name),
+      roundTrip(`${name}, polling`),
+    ])
+    const tables = [
+      table(['', 'Requests/s, 256 in flight', 'Round trip (p50), µs'], stacks),
+      table(['Round trip (p50) on pinned cores, µs', 'Default', '`busyPollMicros: 200`'], polling),
+    ]
+    return { text: tables.join('\n\n'), method: medians(rounds) }
+  },
+}
+
+const PEERS = {
+  raw: 'C++',
+  net: '`node:net`',
+  skein: 'skein, TCP',
+  'skein-tls': 'skein, TLS',
+  'skein-unix': 'skein, Unix socket',
+}
+
+export const transport = {
+  page,
+  command: `bench transport --peers ${Object.keys(PEERS)} --kinds rtt,window,oneway --bytes 100 --pin same --rounds 3 --seconds 0.3`,
+  smoke: '--rounds 1 --seconds 0.1 --warm 0',
+  seconds: 115,
+  needs: ['g++', 'openssl', 'taskset'],
+  format([lines]) {
+    const cell = (peer, kind, field, unit) => {
+      const { min, max, [field]: median } = lines.find((line) => line.peer === peer && line.kind === kind)
+      return range({ median: median / unit, min: min / unit, max: max / unit })
+    }
+    const rows = Object.entries(PEERS).map(([peer, title]) => [
+      title,
+      cell(peer, 'rtt', 'p50Us', 1),
+      ...['window', 'oneway'].map((kind) => cell(peer, kind, 'msgsPerSecond', 1000)),
+    ])
+    const head = ['100 bytes', 'Round trip (p50), µs', 'Requests, thousands/s', 'One way, thousands/s']
+    return { text: table(head, rows), method: medians(lines[0].rounds) }
+  },
+}
+
+export const tlsFormation = {
+  page,
+  command: 'bench transport tls-crowd --rounds 3 --seconds 4',
+  smoke: '--nodes 4 --rounds 1 --seconds 0.1',
+  seconds: 80,
+  needs: ['openssl'],
+  format([[{ nodes, rounds, runs }]]) {
+    const row = (title, of) => [title, ...[runs.plain, runs.tls].map((all) => range(spread(all.map(of))))]
+    const rows = [
+      row('Formation, s', (run) => (run.failed ? Number.POSITIVE_INFINITY : run.formSeconds)),
+      row('Suspicions by any observer', (run) => run.suspicions),
+      row('False unreachables', (run) => run.unreachable),
+    ]
+    return { text: table([`${nodes} nodes in two processes`, 'Plain', 'TLS'], rows), method: medians(rounds) }
+  },
+}
+
+const FRAMEWORK_ROUNDS = 3
+
+export const frameworks = {
+  page,
+  command: `bench frameworks --speed-only --rounds ${FRAMEWORK_ROUNDS} --turn-ms 300`,
+  smoke: '--turn-ms 50',
+  seconds: 80,
+  needs: ['redis-server', 'nats-server'],
+  output: 'text',
+  format: ([text]) => ({
+    text: text.match(/^\|.*(\n\|.*)+/gm).join('\n\n'),
+    method: medians(FRAMEWORK_ROUNDS),
+  }),
+}

@@ -1,0 +1,46 @@
+// The sections of figures, in the order in which they run. A section has:
+//   page            the page with the block of its name
+//   command         `skein ...` or `bench ...`, without spaces inside an argument
+//   smoke?          flags that override those of the command, for a tiny run
+//   runs?           how often to run the command
+//   seconds         the duration of all runs on two cores
+//   needs?          programs that must be on the PATH
+//   output?         `lines` of JSON (the default), a JSON `file` or `text`
+//   showsFailures?  exit code 1 is a result, which `format` must show or reject
+//   format(outputs) -> {text, method?, headline?, files?}; `headline` is a cell of the README's table
+import { load, loadPartition, loadShop } from './load.mjs'
+import { accuracy, detection, serf, simulator } from './membership.mjs'
+import { frameworks, rpc, tlsFormation, transport, workloads } from './messaging.mjs'
+import { locks, saves, savesMillion } from './services.mjs'
+
+export const SECTIONS = {
+  detection,
+  locks,
+  saves,
+  load,
+  serf,
+  simulator,
+  accuracy,
+  workloads,
+  rpc,
+  transport,
+  'tls-formation': tlsFormation,
+  frameworks,
+  'saves-million': savesMillion,
+  'load-shop': loadShop,
+  'load-partition': loadPartition,
+}
+
+/** Formats a measurement as the arguments of `writeFigures`. */
+export async function figuresOf(name, { command, version, machine, outputs }) {
+  const { page, format } = SECTIONS[name]
+  const { text, method, headline, files = [] } = await format(outputs)
+  const typed = command.replace(/^skein/, 'npx skein').replace(/^bench/, 'npm run bench --')
+  const cores = `${machine.cores} cores of ${machine.cpu.replaceAll(/\((R|TM)\)| Processor/g, '')}`
+  const source = `\`${typed}\`, with skein ${version} and Node.js ${machine.node.slice(1)} on ${cores}.`
+  return [
+    { path: page, block: name, text: `\n\n${text}\n\n${method ? `${method} ${source}\n\n` : ''}` },
+    ...(headline ? [{ path: 'README.md', block: `${name} headline`, text: headline }] : []),
+    ...files,
+  ]
+}

@@ -1,0 +1,63 @@
+/** The command that regenerates the manual's figures must not damage a page or hide a failed run. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { expect, it, onTestFinished } from 'vitest'
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
+const { writeFigures } = await import(`${ROOT}bench/summary/figures/pages.mjs`)
+const { SECTIONS } = await import(`${ROOT}bench/summary/figures/sections.mjs`)
+
+const block = (name: string, text: string) => `<!-- figures: ${name} -->${text}<!-- end of figures -->`
+
+function pageWith(text: string) {
+  const root = mkdtempSync(join(tmpdir(), 'skein-figures-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  writeFileSync(join(root, 'page.md'), text)
+  return {
+    write: (...names: string[]) =>
+      writeFigures(
+        root,
+        names.map((name) => ({ path: 'page.md', block: name, text: 'new' })),
+      ),
+    read: () => readFileSync(join(root, 'page.md'), 'utf8'),
+  }
+}
+
+it('every section has a block in its page', () => {
+  for (const [name, { page }] of Object.entries<{ page: string }>(SECTIONS)) {
+    const copy = pageWith(readFileSync(join(ROOT, page), 'utf8'))
+    copy.write(name)
+    expect(copy.read()).toContain(block(name, 'new'))
+  }
+})
+
+it('replaces only the named blocks', () => {
+  const page = pageWith(`${block('a', 'old')} text ${block('b', 'old')} ${block('c', 'old')}`)
+  page.write('a', 'c')
+  expect(page.read()).toBe(`${block('a', 'new')} text ${block('b', 'old')} ${block('c', 'new')}`)
+})
+
+it.each(['unclosed', 'absent'])('writes nothing if a block is %s', (name) => {
+  const text = `<!-- figures: unclosed --> text ${block('a', 'old')}`
+  const page = pageWith(text)
+  expect(() => page.write('a', name)).toThrow(`figures: ${name}`)
+  expect(page.read()).toBe(text)
+})
+
+it('shows load tests that failed or were aborted', () => {
+  const line = (scenario: string, lastMs: number | null) => ({
+    scenario,
+    lastMs,
+    ok: lastMs !== null,
+    loopLagP99Ms: 1,
+  })
+  const { text, headline } = SECTIONS.load.format([
+    [line('form', 1000), line('crash:10', 500)],
+    [line('form', 2000), line('crash:10', null)],
+    [line('form', 6000)],
+  ])
+  expect(text).toContain('| All views agree, s | 2 (1 to 6) | never | never (0.5 to never) |')
+  expect(headline).toBe('2.0 s; fails in 2 of 3 runs')
+})
