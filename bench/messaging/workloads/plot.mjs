@@ -4,6 +4,7 @@ import { JSDOM } from 'jsdom'
 
 const [WIDTH, LABEL_WIDTH, TOP, BOTTOM, ROW_HEIGHT] = [880, 270, 84, 58, 21]
 const [FASTER, SLOWER, MUTED] = ['#2563eb', '#ea580c', '#475569']
+const TICKS = [0.25, 1, 4, 16]
 const TITLES = { net: 'to plain node:net', nats: 'to NATS' }
 
 export function plot({ rows, rounds, heapMb, machine }) {
@@ -15,6 +16,7 @@ export function plot({ rows, rounds, heapMb, machine }) {
   const gaps = rows.flatMap(({ title, ratios }) =>
     Object.keys(TITLES).flatMap((stack) => (ratios[stack] ? [] : { title, panel: TITLES[stack] })),
   )
+  const extremes = [...TICKS, ...ratios.flatMap(({ min, max }) => [min, max])]
   const groups = [...new Set(rows.map(({ group }) => group))]
   const lines = [...new Set(rows.flatMap(({ group, title }) => [group, title]))]
   const rateOf = (line) => rows.find(({ title }) => title === line)?.perSecond
@@ -34,7 +36,8 @@ export function plot({ rows, rounds, heapMb, machine }) {
       type: 'log',
       insetRight: 32,
       insetLeft: 6,
-      ticks: [0.25, 1, 4, 16],
+      domain: [Math.min(...extremes), Math.max(...extremes)],
+      ticks: TICKS,
       tickFormat: (x) => `${x}×`,
       grid: true,
     },
