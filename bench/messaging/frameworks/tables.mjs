@@ -2,24 +2,24 @@
 import { range, table } from '../../lib/markdown.mjs'
 import { spread } from '../../lib/statistics.mjs'
 
+const WARMUP_ROUNDS = 3
+
 export function printTable(head, rows) {
   console.log(`\n${table(head, rows)}\n`)
 }
 
 /**
- * Prints a table of `measures`, which maps titles to functions of a setup. Setups are interleaved, after two
- * warm-up rounds.
+ * Prints a table of `measures`, which maps titles to functions of a setup. Setups are interleaved, after a
+ * warm-up with all measures.
  */
 export async function compare(framework, setups, measures, rounds) {
+  for (let round = 0; round < WARMUP_ROUNDS; round++)
+    for (const measure of Object.values(measures)) for (const setup of setups) await measure(setup)
   const rows = []
   for (const [title, measure] of Object.entries(measures)) {
     const samples = setups.map(() => [])
-    for (let round = -1; round <= rounds; round++) {
-      for (const [index, setup] of setups.entries()) {
-        const value = await measure(setup)
-        if (round > 0) samples[index].push(value)
-      }
-    }
+    for (let round = 0; round < rounds; round++)
+      for (const [index, setup] of setups.entries()) samples[index].push(await measure(setup))
     rows.push([title, ...samples.map(spread).map(range)])
   }
   printTable([framework, ...setups.map(({ kind }) => kind)], rows)

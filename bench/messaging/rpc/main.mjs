@@ -41,7 +41,8 @@ const rounds = number('rounds', flags.rounds, 1, 1000, true)
 const turnMs = number('turn-ms', flags['turn-ms'], 10, 60_000)
 
 const WORKER = new URL('./worker.mjs', import.meta.url)
-const WARMUP_TURNS = 4
+/** Per case. V8 needs seconds to optimise on a slow core, above all if both ends share it. */
+const WARMUP_TURNS = 14
 const skein = { stack: 'skein', checkout: fileURLToPath(new URL('../../..', import.meta.url)) }
 const RIVALS = {
   'nats.js': { stack: 'transport', peer: 'nats', needs: 'nats-server' },
@@ -114,8 +115,9 @@ async function runSuite({ loads, cases }) {
   for (const [name, settings] of Object.entries(cases).filter(canRun)) {
     const server = await start(settings, settings.cores?.[0])
     const client = await start({ ...settings, address: await server.ready }, settings.cores?.[1])
-    for (const inFlight of settings.loads ?? loads) {
-      await client.call('measure', inFlight, WARMUP_TURNS * turnMs)
+    const caseLoads = settings.loads ?? loads
+    for (const inFlight of caseLoads) {
+      await client.call('measure', inFlight, (WARMUP_TURNS * turnMs) / caseLoads.length)
       runs.push({ name, inFlight, server, client, samples: [] })
     }
   }

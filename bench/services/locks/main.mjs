@@ -32,6 +32,7 @@ const rounds = number('rounds', flags.rounds, 1, 100, true)
 const ms = number('turn-ms', flags['turn-ms'], 50, 60_000)
 const patienceMs = number('patience-ms', flags['patience-ms'], 4000, 20_000, true)
 const WAIT_MS = 120_000
+const WARMUP_TURNS = 8
 const PEERS = ['skein', 'redis']
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-locks-'))
@@ -128,7 +129,10 @@ try {
   const rate = (results) => (results.reduce((sum, { count }) => sum + count, 0) * 1000) / ms
   const worst = (results) => Math.max(...results.map(({ worstMs }) => worstMs))
   const micros = ([{ medianMs }]) => 1000 * medianMs
-  // Throughput comes first, because it warms up the code far sooner than single calls do.
+  for (const peer of PEERS)
+    await Promise.all(
+      three.map((worker) => ask(worker, { cmd: 'cycle', peer, ms: WARMUP_TURNS * ms, loops: 32 })),
+    )
   await compare(three, { loops: 32 }, { 'Locks/s, 96 callers on separate names': rate })
   await compare(
     three,
