@@ -51,9 +51,9 @@ const SERF_ROWS = {
 
 export const serf = {
   page,
-  command: 'bench vs-serf --nodes 100 --profiles lan --runs 3 --timeout 40',
+  command: 'bench vs-serf --nodes 30 --profiles lan --runs 3 --timeout 40',
   smoke: '--nodes 10 --runs 1',
-  seconds: 200,
+  seconds: 165,
   needs: ['serf'],
   format([lines]) {
     const runs = lines[0].peers.skein.runs.length

@@ -8,7 +8,7 @@ export const workloads = {
   page,
   command: 'bench workloads --rounds 5 --turn-ms 200',
   smoke: '--only typed,tls --rounds 1',
-  seconds: 190,
+  seconds: 210,
   needs: ['nats-server', 'openssl'],
   output: 'file',
   async format([result]) {
@@ -26,7 +26,7 @@ export const rpc = {
   page,
   command: 'bench rpc --suites typed,polling --rounds 5 --turn-ms 250',
   smoke: '--rounds 1 --turn-ms 10',
-  seconds: 65,
+  seconds: 100,
   needs: ['nats-server', 'taskset'],
   output: 'file',
   format([{ rows, rounds }]) {
@@ -64,7 +64,7 @@ export const transport = {
   page,
   command: `bench transport --peers ${Object.keys(PEERS)} --kinds rtt,window,oneway --bytes 100 --pin same --rounds 3 --seconds 0.3`,
   smoke: '--rounds 1 --seconds 0.1 --warm 0',
-  seconds: 115,
+  seconds: 130,
   needs: ['g++', 'openssl', 'taskset'],
   format([lines]) {
     const cell = (peer, kind, field, unit) => {
@@ -104,7 +104,7 @@ export const frameworks = {
   page,
   command: `bench frameworks --speed-only --rounds ${FRAMEWORK_ROUNDS} --turn-ms 300`,
   smoke: '--turn-ms 50',
-  seconds: 80,
+  seconds: 100,
   needs: ['redis-server', 'nats-server'],
   output: 'text',
   format: ([text]) => ({

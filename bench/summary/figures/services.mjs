@@ -8,7 +8,7 @@ export const locks = {
   ...BESIDE_REDIS,
   command: 'bench locks --speed-only',
   smoke: '--rounds 1 --turn-ms 50',
-  seconds: 25,
+  seconds: 35,
   format: ([lines]) => ({
     text: table(
       ['', 'skein', 'Redis'],
