@@ -257,7 +257,7 @@ function workText(
       const { unit, kept, other } = event
       return warn(
         `two owners of ${unit} have written snapshots: using version ${kept.version} (fencing token ${kept.fence}); ` +
-          `version ${other.version} (fencing token ${other.fence}) is kept for inspection`,
+          `version ${other.version} (fencing token ${other.fence}) is kept for inspection, unless it was discarded or lost`,
       )
     }
     case 'snapshotMissing': {

@@ -107,7 +107,7 @@ export class FencedStore implements SnapshotStore {
   async #begin(unit: string, claim: ClaimMeta, takeover: Takeover, lost?: number): Promise<SnapshotClaim> {
     const record = await takeover.look(unit, true)
     if (!this.#mayRestore(unit, record)) throw olderOnly(unit, record)
-    const { snapshots } = record
+    const { snapshots, overruled } = record
     const current = { ...claim, ...historyOf(record) }
     for (const [i, mark] of snapshots.entries()) {
       const bytes = await this.#backend.read(unit, mark, true)
@@ -115,7 +115,10 @@ export class FencedStore implements SnapshotStore {
       if (bytes === undefined && i > 0 && lost === undefined)
         return this.#begin(unit, claim, takeover, snapshots[0]?.version)
       if (bytes === undefined) continue
-      for (const other of conflictsOf(snapshots.slice(i)))
+      const conflicts: SnapshotPosition[] = [...conflictsOf(snapshots.slice(i))]
+      if (overruled && conflicts.every((other) => compareClaims(other, overruled) !== 0))
+        conflicts.push(overruled)
+      for (const other of conflicts)
         this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
       const damaged = lost ?? (i === 0 ? undefined : snapshots[0]?.version)
       const [snapshot, versions] = [
@@ -124,7 +127,7 @@ export class FencedStore implements SnapshotStore {
       ]
       const held = new FencedClaim(this.#backend, unit, current, versions, snapshot, damaged, mark)
       // Save the winner under the new, highest token. Its rank depended on membership, which is forgotten.
-      if (snapshots.slice(i).some((other) => compareClaims(other, mark) > 0)) await held.save(bytes)
+      if (conflicts.some((other) => compareClaims(other, mark) > 0)) await held.save(bytes)
       return held
     }
     const versions = this.#versionsOf(unit, claim, record)
@@ -233,8 +236,9 @@ export class FencedClaim implements UnitClaim {
     return this.#alone(async () => {
       this.#backlog.clear()
       const { fence, owner } = this.#claim
+      const history = this.#backend.branchAfter?.(undefined)?.history
       // A failed discard may also leave its tombstone behind, so later saves carry it in any case.
-      this.#claim = { ...this.#claim, discarded: { fence, owner, version: this.#versions.version } }
+      this.#claim = { ...this.#claim, discarded: { fence, owner, version: this.#versions.version, history } }
       this.#refuseIf(await this.#backend.discard(this.#unit, this.#claim))
     })
   }
@@ -289,6 +293,6 @@ function snapshotOf(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Snapsh
   return { unit, fence, version, owner, savedAtMs, bytes }
 }
 
-function ofEvent({ fence, version }: SnapshotMeta): Pick<SnapshotMeta, 'fence' | 'version'> {
+function ofEvent({ fence, version }: SnapshotPosition): Pick<SnapshotMeta, 'fence' | 'version'> {
   return { fence, version }
 }

@@ -129,7 +129,9 @@ export class MapDirectory implements SyncedDirectory {
   takeIn(_from: string, key: string, given: unknown): boolean {
     const record = given as DirectoryRecord | undefined
     if (record?.key !== key) return false
-    if (record.version > (this.get(key)?.version ?? 0)) this.#records.set(key, record)
+    if (record.version <= (this.get(key)?.version ?? 0)) return true
+    this.#records.set(key, record)
+    for (const listener of this.#listeners) listener(record)
     return true
   }
 }

@@ -96,7 +96,7 @@ export class MemoryBackend implements LocalBackend {
       if (standing !== undefined && isRefused(standing)) return standing
       await this.#access.write()
       const { fence, owner, from } = forbids(standing, claim) ?? claim
-      const discarded = lastDiscarded([standing, claim])
+      const discarded = lastDiscarded([claim, standing])
       const all = added
         ? [added, ...stored.filter(({ mark }) => newestFirst(mark, added.mark) !== 0)]
         : stored

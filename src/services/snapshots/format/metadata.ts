@@ -9,9 +9,9 @@ import type {
   Branch,
   ClaimMeta,
   Fork,
+  HistoryPosition,
   Origin,
   SnapshotMeta,
-  SnapshotPosition,
   UnitRecord,
 } from '../model/backend.js'
 import type { SnapshotOwner } from '../snapshot-store.js'
@@ -22,7 +22,12 @@ const owner = json.openObject<SnapshotOwner>({ nodeId: json.text, uid: json.uid 
 const ORIGIN = json.openObject<Origin>({ fence, uid: json.uid, version })
 const FORK = json.openObject<Fork>({ history: json.text, fence, version })
 const BRANCH = json.openObject<Branch>({ history: json.text, forks: json.list(FORK) })
-const POSITION = json.openObject<SnapshotPosition>({ fence, owner, version })
+const POSITION = json.openObject<HistoryPosition>({
+  fence,
+  owner,
+  version,
+  history: json.optional(json.text),
+})
 const CLAIM_FIELDS = { fence, owner, from: json.count, discarded: json.optional(POSITION) }
 export const CLAIM = json.openObject<ClaimMeta>(CLAIM_FIELDS)
 /** For the formats that extend `SnapshotMeta`. Claim files use version 0. */
@@ -34,7 +39,7 @@ export const META_FIELDS = {
   branch: json.optional(BRANCH),
 }
 const META = json.openObject<SnapshotMeta>(META_FIELDS)
-const RECORD = json.object<Omit<UnitRecord, 'missing'>>({
+const RECORD = json.object<Pick<UnitRecord, 'claim' | 'snapshots'>>({
   claim: json.optional(CLAIM),
   snapshots: json.list(META),
 })

@@ -15,7 +15,7 @@ export interface ClaimMeta {
    * A tombstone for this snapshot and all earlier ones. Each claim passes it on, because a disk that missed
    * the discard still has them.
    */
-  readonly discarded?: SnapshotPosition | undefined
+  readonly discarded?: HistoryPosition | undefined
 }
 
 /** Identifies a snapshot, and orders it among those of its unit. */
@@ -23,6 +23,12 @@ export interface SnapshotPosition {
   readonly fence: number
   readonly owner: SnapshotOwner
   readonly version: number
+}
+
+/** The position in a tombstone or an index entry. */
+export interface HistoryPosition extends SnapshotPosition {
+  /** The history that wrote it (A8). Absent without a lease. Releases before 0.4.0 drop this field. */
+  readonly history?: string | undefined
 }
 
 /** A snapshot from which an owner in another cluster has continued. */
@@ -63,6 +69,8 @@ export interface UnitRecord {
   readonly snapshots: readonly SnapshotMeta[]
   /** Set if a later snapshot exists, and none of its holders has answered. */
   readonly missing?: Missing | undefined
+  /** A tombstone or index entry that has a higher token than the first snapshot, but a losing history (A8). */
+  readonly overruled?: SnapshotPosition | undefined
 }
 
 /** The nodes `at` hold this snapshot or a later one. */

@@ -1,6 +1,7 @@
 /** A8: if two histories have saved a unit, the winner's snapshots come first, whatever their tokens. */
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { Branch, SnapshotMeta } from './backend.js'
+import type { Branch, HistoryPosition, SnapshotMeta, SnapshotPosition, UnitRecord } from './backend.js'
+import { isDiscarded, lastDiscarded, mergeRecords } from './order.js'
 
 /** The branch of the snapshots that continue from `mark` in `history`. */
 export function branchAfter(mark: SnapshotMeta | undefined, history: string): Branch {
@@ -21,9 +22,52 @@ export function losingSnapshots(
 ): readonly SnapshotMeta[] | undefined {
   const own = history === undefined ? undefined : snapshots.find(({ branch }) => branch?.history === history)
   if (own === undefined) return undefined
-  const continuesOwn = ({ forks }: Branch) =>
-    forks.some(
-      (fork) => fork.history === history && (fork.fence - own.fence || fork.version - own.version) >= 0,
-    )
-  return snapshots.slice(0, snapshots.indexOf(own)).filter(({ branch }) => branch && !continuesOwn(branch))
+  return snapshots
+    .slice(0, snapshots.indexOf(own))
+    .filter((mark) => mark.branch && !forksAfter(mark, own, history))
+}
+
+/** Whether a snapshot of another history continues from this position in `history`, or from a later one. */
+export function forksAfter(
+  { branch }: SnapshotMeta,
+  { fence, version }: SnapshotPosition,
+  history: string | undefined,
+): boolean {
+  return (branch?.forks ?? []).some(
+    (fork) => fork.history === history && (fork.fence - fence || fork.version - version) >= 0,
+  )
+}
+
+/** False if either history is unknown. */
+export function isOfOtherHistory(place: HistoryPosition | undefined, history: string | undefined): boolean {
+  return history !== undefined && place?.history !== undefined && place.history !== history
+}
+
+/**
+ * Like `mergeRecords`, but the tombstone of another history discards nothing that `history` has saved. That
+ * includes `indexed`, whose holders may be away.
+ *
+ * Safety: the next claim carries the resulting tombstone, and disks apply it by position alone. So this history
+ * either withholds the other's tombstone, or adopts it. An adopted one replaces its own earlier tombstones.
+ */
+export function mergeInHistory(
+  records: readonly UnitRecord[],
+  history: string | undefined,
+  indexed: HistoryPosition | undefined,
+): UnitRecord {
+  const marks = records.flatMap(({ snapshots }) => snapshots)
+  const claims = [...records.map(({ claim }) => claim), ...marks]
+  const last = lastDiscarded(claims)
+  if (last === undefined || !isOfOtherHistory(last, history)) return mergeRecords(records)
+  const own = lastDiscarded(claims.filter((claim) => !isOfOtherHistory(claim?.discarded, history)))
+  const saved: SnapshotPosition[] = marks.filter(({ branch }) => branch?.history === history)
+  if (indexed !== undefined && indexed.history === history) saved.push(indexed)
+  const spared = saved.filter((place) => isDiscarded(place, last) && !isDiscarded(place, own))
+  const { claim, snapshots } = mergeRecords(records, spared)
+  const [first] = snapshots
+  return {
+    claim: claim && { ...claim, discarded: spared.length > 0 ? own : { ...last, history } },
+    snapshots,
+    overruled: first !== undefined && isDiscarded(first, last) ? last : undefined,
+  }
 }

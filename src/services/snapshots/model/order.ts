@@ -1,6 +1,6 @@
 /** Pure rules for the order of claims and snapshots, for conflicts and for retention. */
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { ClaimMeta, SnapshotMeta, SnapshotPosition, UnitRecord } from './backend.js'
+import type { ClaimMeta, HistoryPosition, SnapshotMeta, SnapshotPosition, UnitRecord } from './backend.js'
 
 type Claimed = Pick<ClaimMeta, 'fence' | 'owner'>
 
@@ -21,22 +21,26 @@ export function forbids(standing: ClaimMeta | undefined, claim: ClaimMeta): Clai
   return standing !== undefined && compareClaims(standing, claim) > 0 ? standing : undefined
 }
 
-/** Merges the records of several replicas, and omits discarded snapshots. */
-export function mergeRecords(records: readonly UnitRecord[]): UnitRecord {
+/** Merges the records of several replicas, and omits discarded snapshots unless they are `spared`. */
+export function mergeRecords(
+  records: readonly UnitRecord[],
+  spared: readonly SnapshotPosition[] = [],
+): UnitRecord {
   const claims = records.flatMap(({ claim }) => claim ?? [])
   const marks = records.flatMap(({ snapshots }) => snapshots)
   const discarded = lastDiscarded([...claims, ...marks])
   const [claim] = claims.sort((a, b) => compareClaims(b, a))
   const snapshots = new Map<string, SnapshotMeta>()
   for (const mark of marks) {
+    if (isDiscarded(mark, discarded) && !spared.includes(mark)) continue
     const key = `${mark.fence} ${mark.owner.uid} ${mark.version}`
     // Members of 0.1.0 report the same snapshot without its origins.
-    if (!isDiscarded(mark, discarded) && snapshots.get(key)?.origins === undefined) snapshots.set(key, mark)
+    if (snapshots.get(key)?.origins === undefined) snapshots.set(key, mark)
   }
   return { claim: claim && { ...claim, discarded }, snapshots: [...snapshots.values()].sort(newestFirst) }
 }
 
-export function lastDiscarded(claims: readonly (ClaimMeta | undefined)[]): SnapshotPosition | undefined {
+export function lastDiscarded(claims: readonly (ClaimMeta | undefined)[]): HistoryPosition | undefined {
   return claims.flatMap((claim) => claim?.discarded ?? []).sort(newestFirst)[0]
 }
 

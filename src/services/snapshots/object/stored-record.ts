@@ -14,7 +14,7 @@ export interface SharedRecord extends UnitRecord {
   readonly compacting?: SnapshotPosition | undefined
 }
 
-interface StoredRecord extends Omit<SharedRecord, 'snapshots' | 'missing'> {
+interface StoredRecord extends Pick<SharedRecord, 'claim' | 'compacting'> {
   /** The full snapshots. Safety: it is absent if the latest version is not one, so earlier releases refuse (P5). */
   readonly snapshots: readonly SnapshotMeta[] | undefined
   /** All versions, if any of them has changes. Earlier releases drop it. */

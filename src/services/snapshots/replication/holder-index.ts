@@ -11,7 +11,8 @@ import type { Directory, DirectoryRecord, SyncedDirectory } from '../../director
 import { UNIT } from '../../directory/known-node.js'
 import { isPosition } from '../format/metadata.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { ClaimMeta, SnapshotPosition } from '../model/backend.js'
+import type { HistoryPosition, SnapshotMeta, SnapshotPosition } from '../model/backend.js'
+import { isOfOtherHistory } from '../model/branches.js'
 import type { AffiliationOf } from '../model/foreign-snapshots.js'
 import { compareClaims, isDiscarded, newestFirst } from '../model/order.js'
 
@@ -24,7 +25,10 @@ export const KEPT = HOLDERS_PREFIX
  */
 const VERSION_LEAD = 64
 
-export interface Holding extends SnapshotPosition {
+/** A snapshot or a tombstone. */
+export type Indexed = HistoryPosition & Pick<SnapshotMeta, 'discarded' | 'branch'>
+
+export interface Holding extends HistoryPosition {
   /** The nodeIds of the holders. */
   readonly at: readonly string[]
 }
@@ -36,6 +40,9 @@ export class HolderIndex {
   readonly #dateMs: () => number
   /** Each unit's latest entry from this cluster. One from another cluster may replace it in the directory. */
   readonly #own = new Map<string, Holding>()
+  readonly #history: () => string | undefined
+  /** Each unit's latest entry, except that one of another history does not replace one of this history. */
+  readonly #preferred = new Map<string, Holding>()
   #sweptAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -43,7 +50,9 @@ export class HolderIndex {
     affiliationOf: AffiliationOf,
     onFailure: (error: unknown) => void,
     dateMs = Date.now,
+    history: () => string | undefined = () => undefined,
   ) {
+    this.#history = history
     this.#dateMs = dateMs
     this.#directory = directory
     this.#affiliationOf = affiliationOf
@@ -52,6 +61,7 @@ export class HolderIndex {
       if (!record.key.startsWith(KEPT)) return
       const unit = record.key.slice(KEPT.length)
       const holding = holdingIn(record)
+      this.#prefer(record)
       if (holding === undefined) this.#own.delete(unit)
       else if (this.#isOwn(holding)) this.#own.set(unit, holding)
     })
@@ -71,7 +81,7 @@ export class HolderIndex {
   }
 
   /** The last discarded snapshot, unless the unit has been saved since. */
-  tombstoneOf(unit: string): SnapshotPosition | undefined {
+  tombstoneOf(unit: string): HistoryPosition | undefined {
     return tombstoneIn(this.#directory.get(KEPT + unit))?.discarded
   }
 
@@ -79,6 +89,34 @@ export class HolderIndex {
   rememberOwn(): void {
     for (const [unit, holding] of holdingsIn(this.#directory))
       if (this.#isOwn(holding)) this.#own.set(unit, holding)
+  }
+
+  /** Scans the entries loaded from disk. Call it before this node meets another history. */
+  rememberLoaded(): void {
+    for (const record of this.#directory.list(KEPT)) this.#prefer(record)
+  }
+
+  /** The unit's entry, if another history has written it. */
+  foreign(unit: string): Holding | undefined {
+    const entry = entryIn(this.#directory.get(KEPT + unit))
+    return isOfOtherHistory(entry, this.#history()) ? entry : undefined
+  }
+
+  /**
+   * The latest entry of this history that a `foreign` one has replaced, here or on the members that have
+   * `reported` theirs (A8).
+   */
+  replaced(unit: string, reported: readonly unknown[] = []): Holding | undefined {
+    if (this.foreign(unit) === undefined) return undefined
+    const entries = [this.#preferred.get(unit), ...reported].filter(isHolding)
+    // A tombstone has the position of the last snapshot, and follows it.
+    entries.sort((a, b) => newestFirst(a, b) || a.at.length - b.at.length)
+    return entries.find(({ history }) => history === this.#history())
+  }
+
+  /** This node's report for `replaced` on another member. */
+  preferred(unit: string): Holding | undefined {
+    return this.#preferred.get(unit)
   }
 
   /** Call it on a rejoin, because the next incarnation may join another cluster. */
@@ -102,17 +140,18 @@ export class HolderIndex {
   }
 
   /** Records that the members `at` hold this snapshot and its successors. If `at` is empty, it is discarded. */
-  note(unit: string, place: SnapshotPosition, at: readonly string[]): void {
+  note(unit: string, place: Indexed, at: readonly string[]): void {
     if (!this.has(unit, place, at) && this.after(unit, place) === undefined)
       this.#put(unit, place, listOf(at))
   }
 
   /** True if the index already has this claim and these holders, or this tombstone. */
-  has(unit: string, place: SnapshotPosition & Pick<ClaimMeta, 'discarded'>, at: readonly string[]): boolean {
+  has(unit: string, place: Indexed, at: readonly string[]): boolean {
     const [entry, tombstone] = [this.of(unit), this.tombstoneOf(unit)]
     if (at.length === 0) return tombstone !== undefined && newestFirst(place, tombstone) === 0
     // Safety: no reader waits for the holders of a discarded snapshot, so the next save needs a new entry.
     if (entry === undefined || isDiscarded(entry, place.discarded)) return false
+    if (isOfOtherHistory(entry, place.branch?.history)) return false
     return compareClaims(place, entry) === 0 && entry.at.join() === listOf(at).join()
   }
 
@@ -150,7 +189,7 @@ export class HolderIndex {
    * Adds holders after a repair. Removes those that `lacked` the snapshot, because a nodeId may return with
    * an empty disk. No later snapshot may be written meanwhile. Returns false if it needs a retry.
    */
-  add(unit: string, place: SnapshotPosition, at: readonly string[], lacked: readonly string[] = []): boolean {
+  add(unit: string, place: Indexed, at: readonly string[], lacked: readonly string[] = []): boolean {
     const before = this.of(unit)
     if (before === undefined || compareClaims(place, before) !== 0) return true
     // Before the initial sync, the local entry may be stale.
@@ -166,20 +205,29 @@ export class HolderIndex {
     return this.of(unit) ?? this.tombstoneOf(unit)
   }
 
+  #prefer(record: DirectoryRecord): void {
+    const [unit, entry, history] = [record.key.slice(KEPT.length), entryIn(record), this.#history()]
+    if (entry?.history === undefined) this.#preferred.delete(unit)
+    else if (!isOfOtherHistory(entry, history) || this.#preferred.get(unit)?.history !== history)
+      this.#preferred.set(unit, entry)
+  }
+
   #isOwn({ owner }: Holding): boolean {
     return this.#affiliationOf(owner.uid) === 'member'
   }
 
-  #put(unit: string, place: SnapshotPosition, at: readonly string[]): void {
+  #put(unit: string, place: Indexed, at: readonly string[]): void {
     const { fence, version } = place
     const { nodeId, uid } = place.owner
     const before = this.of(unit)
     const isSameOwner = before !== undefined && compareClaims(before, place) === 0
     const rank = isSameOwner ? fence : Math.max(fence, (this.versionOf(unit) ?? 0) + VERSION_LEAD)
+    const history = place.branch?.history ?? place.history
+    const origin = history === undefined ? undefined : { history }
     const value =
       at.length > 0
-        ? { fence, version, nodeId, uid, at }
-        : { discarded: { fence, version, owner: { nodeId, uid } }, atMs: this.#dateMs() }
+        ? { fence, version, nodeId, uid, at, ...origin }
+        : { discarded: { fence, version, owner: { nodeId, uid }, ...origin }, atMs: this.#dateMs() }
     this.#change(() => this.#directory.put(KEPT + unit, value, rank))
     if (at.length === 0) this.#removeExpiredTombstones()
   }
@@ -220,14 +268,22 @@ export function holdingsIn(directory: Directory): ReadonlyMap<string, Holding> {
 
 /** Validates the record, which any member may have written. */
 function holdingIn(record: DirectoryRecord | undefined): Holding | undefined {
-  const { fence, version, nodeId, uid, at } = (record?.value ?? {}) as Readonly<Record<string, unknown>>
-  const holding = { fence, version, owner: { nodeId, uid }, at }
+  const { fence, version, nodeId, uid, at, history } = (record?.value ?? {}) as Readonly<
+    Record<string, unknown>
+  >
+  const holding = { fence, version, owner: { nodeId, uid }, at, history }
   return isHolding(holding) ? holding : undefined
+}
+
+/** A holding or a tombstone. */
+function entryIn(record: DirectoryRecord | undefined): Holding | undefined {
+  const tombstone = tombstoneIn(record)
+  return tombstone === undefined ? holdingIn(record) : { ...tombstone.discarded, at: [] }
 }
 
 function tombstoneIn(
   record: DirectoryRecord | undefined,
-): { readonly discarded: SnapshotPosition; readonly atMs: number } | undefined {
+): { readonly discarded: HistoryPosition; readonly atMs: number } | undefined {
   const { discarded, atMs } = (record?.value ?? {}) as Readonly<Record<string, unknown>>
   return isPosition(discarded) && typeof atMs === 'number' ? { discarded, atMs } : undefined
 }

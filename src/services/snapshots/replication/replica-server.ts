@@ -12,6 +12,7 @@ import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-fil
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Appended, ClaimMeta, LocalBackend, SnapshotBackend, SnapshotMeta } from '../model/backend.js'
 import { type AffiliationOf, foreignOwnersIn } from '../model/foreign-snapshots.js'
+import { isDiscarded } from '../model/order.js'
 import type { HolderIndex } from './holder-index.js'
 
 type StreamHandler = Parameters<ServiceCluster['handleStream']>[1]
@@ -55,6 +56,8 @@ export interface WitnessReport {
   readonly holders?: unknown
   /** The latest index entry written by an owner in this cluster. */
   readonly ownHolders?: unknown
+  /** The latest index entry of its history, or else of any. Releases before 0.4.0 do not send it. */
+  readonly preferred?: unknown
   /** The nodeIds that its disk had before. */
   readonly formerly?: unknown
   /** From a founder: the nodeIds of the previous cluster that may be about to return with newer state. */
@@ -151,7 +154,9 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
     receiving(async (file) => {
       const { unit, mark, bytes } = await read(file)
       await backend.add(unit, mark, bytes)
-      return {}
+      // A disk skips a snapshot that its tombstone covers, even that of a losing history. It is no holder then.
+      const { claim } = await backend.look(unit)
+      return { later: isDiscarded(mark, claim?.discarded) ? claim : undefined } satisfies Verdict
     }),
   )
   cluster.handle(WIRE_TOPICS.append, async (batch) => encodeReply(await appendAll(backend, batch)))
@@ -187,6 +192,7 @@ export function serveIndex(cluster: ServiceCluster, holders: HolderIndex, author
     return encodeReply({
       holders: holders.record(name),
       ownHolders: holders.own(name),
+      preferred: holders.preferred(name),
     } satisfies WitnessReport)
   })
 }

@@ -21,7 +21,7 @@ import type {
   UnitRecord,
   Update,
 } from '../model/backend.js'
-import { branchAfter, losingSnapshots } from '../model/branches.js'
+import { branchAfter, forksAfter, losingSnapshots, mergeInHistory } from '../model/branches.js'
 import {
   type AffiliationOf,
   beganWithout,
@@ -31,7 +31,7 @@ import {
 } from '../model/foreign-snapshots.js'
 import { compareClaims, isDiscarded, mergeRecords, newestFirst } from '../model/order.js'
 import type { AvoidedDisks } from './avoided-disks.js'
-import { type HolderIndex, isLastFound } from './holder-index.js'
+import { type HolderIndex, type Holding, type Indexed, isLastFound } from './holder-index.js'
 import { inOrder } from './placement.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { Verdict } from './replica-server.js'
@@ -106,7 +106,7 @@ export class ReplicatedBackend implements SnapshotBackend {
       look: async (unit) => {
         scope ??= { including: nextHolders(unit).map(({ uid }) => uid) }
         const record = await this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
-        if (!this.#needsFullRead(record, scope)) return record
+        if (!this.#needsFullRead(unit, record, scope)) return record
         scope.isFull = true
         return this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
       },
@@ -129,17 +129,20 @@ export class ReplicatedBackend implements SnapshotBackend {
     }
     const scope: Scope = { including: [] }
     const record = await read(scope)
-    return record !== undefined && this.#needsFullRead(record, scope) ? read() : record
+    return record !== undefined && this.#needsFullRead(unit, record, scope) ? read() : record
   }
 
   /**
    * Whether a member outside the scope may have a better snapshot. Safety: if another history has the highest
    * token, its index entry may have replaced the one that named this history's holders (A8).
    */
-  #needsFullRead({ missing, snapshots }: UnitRecord, { uids }: Scope): boolean {
+  #needsFullRead(unit: string, { missing, snapshots }: UnitRecord, { uids }: Scope): boolean {
     const [highest] = snapshots.toSorted(newestFirst)
     const isForeign = highest !== undefined && highest.branch?.history !== this.#parts.history?.()
-    return uids !== undefined && (missing !== undefined || isForeign)
+    return (
+      uids !== undefined &&
+      (missing !== undefined || isForeign || this.#parts.holders.foreign(unit) !== undefined)
+    )
   }
 
   async hasSnapshotAt(unit: string, member: Member, after?: SnapshotPosition): Promise<boolean> {
@@ -177,28 +180,43 @@ export class ReplicatedBackend implements SnapshotBackend {
     const names = namesOf({ member: self(), answer: await witnesses.witnessReport(unit) })
     if (!(own instanceof SkeinError))
       records.push({ names, record: own, strangers: foreignOwnersIn(own, affiliationOf) })
-    const tombstone = recordOfTombstone(holders.tombstoneOf(unit))
-    const { claim, snapshots } = mergeRecords([...records.map(({ record }) => record), tombstone])
-    const losers = losingSnapshots(snapshots, this.#parts.history?.())
-    const ranked = losers && [...snapshots.filter((mark) => !losers.includes(mark)), ...losers]
-    const merged = { claim, snapshots: ranked ?? ownFirst(snapshots, records, affiliationOf) }
+    const history = this.#parts.history?.()
+    const reports = answers.map(witnessReportOf)
+    const owns = [holders.own(unit), ...reports.map(({ ownHolders }) => ownHolders)]
+    const [foreign, tombstone] = [holders.foreign(unit), holders.tombstoneOf(unit)]
+    const replaced = holders.replaced(
+      unit,
+      reports.map(({ preferred }) => preferred),
+    )
+    // If this history has saved the unit, the new owner needs its holders, and not those of the loser (A8).
+    const winning = replaced?.at.length ? replaced : undefined
+    const holding = winning ?? holders.awaited(unit, owns)
+    const entries = [tombstone && { ...tombstone, at: [] }, foreign, replaced].flatMap((entry) => entry ?? [])
+    const all = [...records.map(({ record }) => record), ...entries.map(recordOfEntry)]
+    const { claim, snapshots, overruled } = mergeInHistory(all, history, holding)
+    const losers = losingSnapshots(snapshots, history)
+    const ranked = losers
+      ? [...snapshots.filter((mark) => !losers.includes(mark)), ...losers]
+      : ownFirst(snapshots, records, affiliationOf)
+    const [first] = ranked
+    const isEntryOverruled = winning && foreign && first && compareClaims(foreign, first) > 0
+    const merged = { claim, snapshots: ranked, overruled: isEntryOverruled ? foreign : overruled }
     const members = answers.map(({ member }) => member)
-    for (const mark of merged.snapshots) this.#foundAmong.set(mark, members)
-    const owns = [holders.own(unit), ...answers.map((one) => witnessReportOf(one).ownHolders)]
-    const holding = holders.awaited(unit, owns)
+    for (const mark of ranked) this.#foundAmong.set(mark, members)
     // Safety: without an index entry, the latest snapshot may be on the unreadable local disk. A quorum of
     // other voters may skip that disk, as it would for any other owner.
     const isVouched = () => witnesses.usesRelay || witnesses.areVoterQuorum(members) === true
     if (own instanceof SkeinError && holding === undefined && !isVouched()) throw own
     if (holding !== undefined && losers?.some((mark) => compareClaims(mark, holding) === 0)) return merged
     // A demoted snapshot of another cluster is no evidence of a later owner.
-    const [first] = merged.snapshots
     const isOwnHolding =
       holding !== undefined && (owns.includes(holding) || affiliationOf(holding.owner.uid) === 'member')
     const whole = (mark: SnapshotMeta) => snapshots.find((one) => newestFirst(one, mark) === 0) ?? mark
     const counts = (mark: SnapshotMeta) =>
-      !isOwnHolding ||
-      (compareClaims(mark, first ?? mark) <= 0 && !beganWithout(whole(mark), holding, affiliationOf))
+      winning
+        ? mark.branch?.history === history || (first && forksAfter(first, winning, history))
+        : !isOwnHolding ||
+          (compareClaims(mark, first ?? mark) <= 0 && !beganWithout(whole(mark), holding, affiliationOf))
     const found = records.flatMap(({ names, record }) =>
       names.map((name) => [name, record.snapshots.find(counts)] as const),
     )
@@ -321,7 +339,7 @@ export class ReplicatedBackend implements SnapshotBackend {
   }
 
   /** Writes the index entry to a quorum. Resolves with the claim of a later owner, if the index has one. */
-  async #index(unit: string, place: SnapshotPosition, at: readonly string[]): Promise<ClaimMeta | undefined> {
+  async #index(unit: string, place: Indexed, at: readonly string[]): Promise<ClaimMeta | undefined> {
     const { holders, witnesses } = this.#parts
     await witnesses.writeQuorum(unit, place, at)
     const next = holders.after(unit, place)
@@ -345,9 +363,10 @@ function continuesFrom(mark: SnapshotMeta, earlier: SnapshotPosition): boolean {
   return order === 0 ? mark.version > earlier.version : order > 0 && mark.from >= earlier.version
 }
 
-function recordOfTombstone(discarded: SnapshotPosition | undefined): UnitRecord {
-  const claim = discarded && { fence: discarded.fence, owner: discarded.owner, from: 0, discarded }
-  return { claim, snapshots: [] }
+/** The claim that an index entry implies, so that the next claim gets a higher token. */
+function recordOfEntry({ at, ...place }: Holding): UnitRecord {
+  const discarded = at.length === 0 ? place : undefined
+  return { claim: { fence: place.fence, owner: place.owner, from: 0, discarded }, snapshots: [] }
 }
 
 function later(a: ClaimMeta, b: ClaimMeta): ClaimMeta {

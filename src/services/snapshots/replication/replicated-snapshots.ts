@@ -58,7 +58,7 @@ export function replicatedSnapshots(
   const { cluster, publish } = runtime
   cluster.once('listening', () => void disk.prepare?.())
   const peers = new ReplicaClient(runtime)
-  const holders = holdersIn(runtime, directory)
+  const holders = holdersIn(runtime, directory, authority)
   const summarize = async (units: readonly string[]) =>
     (await summarizeDisk(disk, units)).map((one, i) => ({ ...one, awaits: witnesses.delaysFor(units[i]!) }))
   const relay = new IndexRelay({ runtime, peers, holders, authority, summarize })
@@ -125,7 +125,7 @@ export function witnessSnapshots(
   directory: SyncedDirectory,
   authority: Authority,
 ): void {
-  const holders = holdersIn(runtime, directory)
+  const holders = holdersIn(runtime, directory, authority)
   serveIndex(runtime.cluster, holders, authority)
   new IndexRelay({ runtime, peers: new ReplicaClient(runtime), holders, authority })
 }
@@ -153,14 +153,16 @@ function affiliationsIn(runtime: ServiceRuntime): AffiliationOf {
   return (uid) => runtime.affiliationOf(uid)
 }
 
-function holdersIn(runtime: ServiceRuntime, directory: SyncedDirectory): HolderIndex {
+function holdersIn(runtime: ServiceRuntime, directory: SyncedDirectory, authority: Authority): HolderIndex {
   const { cluster, logger } = runtime
   const holders = new HolderIndex(
     directory,
     affiliationsIn(runtime),
     (err) => logger.warn({ err }, 'cannot record the holders of a snapshot in the directory'),
     () => runtime.dateMs(),
+    () => authority.history,
   )
+  cluster.once('listening', () => holders.rememberLoaded())
   cluster.on('memberUp', ({ member }) => {
     if (member.uid === cluster.self.uid) holders.rememberOwn()
   })

@@ -14,9 +14,8 @@ import type { Authority, IndexQuorum } from '../../authority/authority.js'
 import type { Storage } from '../../storage/storage.js'
 import { evictOldest } from '../cache-limit.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { SnapshotPosition } from '../model/backend.js'
 import { formerNames, readNames } from './former-node-ids.js'
-import type { HolderIndex } from './holder-index.js'
+import type { HolderIndex, Indexed } from './holder-index.js'
 import type { IndexRelay } from './index-relay.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { WitnessReport } from './replica-server.js'
@@ -120,6 +119,7 @@ export class Witnesses {
     return {
       holders: this.#holders.record(unit),
       ownHolders: this.#holders.own(unit),
+      preferred: this.#holders.preferred(unit),
       formerly,
       awaits: this.#returning.awaitedFor(unit),
       successors: this.#authority.staleStart?.successors,
@@ -223,7 +223,7 @@ export class Witnesses {
    * Resolves when a quorum knows the holders, at once if unchanged. Without holders, the entry is a tombstone.
    * Rejects with `ERR_SKEIN_STORAGE`.
    */
-  async writeQuorum(unit: string, place: SnapshotPosition, at: readonly string[]): Promise<void> {
+  async writeQuorum(unit: string, place: Indexed, at: readonly string[]): Promise<void> {
     const holders = this.#holders
     if (holders.has(unit, place, at) && this.#isKnown(unit)) return
     const what = at.length === 0 ? 'the deletion' : `snapshot ${place.version}`
