@@ -213,6 +213,25 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     expect((await theirs.claim('job', { nodeId: 'b', uid: '0000000000000002' })).fence).toBeGreaterThan(4)
   })
 
+  test.each(['-hkeys', '+hkeys'])('a user without HDEL saves and deletes changes (%s)', async (rule) => {
+    const [client, prefix] = [await connect(), `acl${rule}/`]
+    const commands = ['+eval', '+hget', '+hmget', '+hset', '+del', rule]
+    await client.sendCommand(['ACL', 'SETUSER', 'narrow', 'reset', 'on', '>word', '~*', ...commands])
+    const narrow = createClient({ url, username: 'narrow', password: 'word' })
+    await narrow.connect()
+    onTestFinished(() => narrow.destroy())
+    const [store, work] = [redisSnapshots(narrow, { prefix }), new Workload()]
+    for (const owner of 'abcde') await work.save(await store.claim('shard', ownerOf(owner)), 4)
+    const claim = await store.claim('shard', ownerOf('f'))
+    expect(contentsOf(claim.snapshot?.bytes)).toEqual(work.contents)
+    expect((await store.history('shard')).map(({ version }) => version)).toEqual([20, 19, 16, 12])
+    const [key] = await client.keys(`${prefix}*unit.json`)
+    // The etag, the record, and three changes for each retained owner.
+    expect(await client.hLen(key!)).toBe(2 + 3 * 3)
+    await claim.discard()
+    expect(await client.hLen(key!)).toBe(2)
+  })
+
   test('an evicted record blocks writes instead of starting an empty unit', async () => {
     const client = await connect()
     const store = redisSnapshots(client, { prefix: 'evicted/' })
