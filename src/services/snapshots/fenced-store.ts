@@ -18,7 +18,7 @@ import type {
   Takeover,
   UnitRecord,
 } from './model/backend.js'
-import { compareClaims, conflictsOf } from './model/order.js'
+import { compareClaims, conflictsOf, newestFirst } from './model/order.js'
 import type { Snapshot, SnapshotClaim, SnapshotOwner, SnapshotStore } from './snapshot-store.js'
 import { UnitQueue } from './unit-queue.js'
 
@@ -102,25 +102,29 @@ export class FencedStore implements SnapshotStore {
 
   /**
    * Restores the state. It reads the record again, because the previous owner could write until the claim.
-   * `lost` is the version that an earlier attempt could not read.
+   * `lost` is the snapshot that an earlier attempt could not read.
    */
-  async #begin(unit: string, claim: ClaimMeta, takeover: Takeover, lost?: number): Promise<SnapshotClaim> {
+  async #begin(
+    unit: string,
+    claim: ClaimMeta,
+    takeover: Takeover,
+    lost?: SnapshotMeta,
+  ): Promise<SnapshotClaim> {
     const record = await takeover.look(unit, true)
     if (!this.#mayRestore(unit, record)) throw olderOnly(unit, record)
     const { snapshots, overruled } = record
     const current = { ...claim, ...historyOf(record) }
     for (const [i, mark] of snapshots.entries()) {
       const bytes = await this.#backend.read(unit, mark, true)
-      // The newest versions may share a damaged part. Their disks then list the older ones that are intact.
-      if (bytes === undefined && i > 0 && lost === undefined)
-        return this.#begin(unit, claim, takeover, snapshots[0]?.version)
+      // The newest versions may share a damaged part. Another lookup repairs it, or lists older, intact ones.
+      if (bytes === undefined && lost === undefined) return this.#begin(unit, claim, takeover, mark)
       if (bytes === undefined) continue
       const conflicts: SnapshotPosition[] = [...conflictsOf(snapshots.slice(i))]
       if (overruled && conflicts.every((other) => compareClaims(other, overruled) !== 0))
         conflicts.push(overruled)
       for (const other of conflicts)
         this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
-      const damaged = lost ?? (i === 0 ? undefined : snapshots[0]?.version)
+      const damaged = lost && newestFirst(lost, mark) !== 0 ? lost.version : undefined
       const [snapshot, versions] = [
         snapshotOf(unit, mark, bytes),
         this.#versionsOf(unit, claim, record, mark),
@@ -131,7 +135,7 @@ export class FencedStore implements SnapshotStore {
       return held
     }
     const versions = this.#versionsOf(unit, claim, record)
-    return new FencedClaim(this.#backend, unit, current, versions, undefined, lost ?? snapshots[0]?.version)
+    return new FencedClaim(this.#backend, unit, current, versions, undefined, lost?.version)
   }
 
   /**

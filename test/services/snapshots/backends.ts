@@ -157,6 +157,8 @@ export class LinkedNode extends ScriptedNode {
 
 interface LinkOptions extends Partial<Pick<ReplicatedOptions, 'copies' | 'acceptOlder' | 'authority'>> {
   readonly downing?: Partial<DowningStrategy>
+  /** Replaces the disks of these members. */
+  readonly disks?: Readonly<Record<string, LocalBackend>>
 }
 
 /** Unless `downing` says otherwise there is no quorum. */
@@ -170,7 +172,7 @@ export function linked(nodeIds: string, options: LinkOptions = {}) {
       acceptOlder: false,
       authority: node.authorityWithoutLeases(),
       ...options,
-      disk: node.disk,
+      disk: options.disks?.[node.nodeId] ?? node.disk,
       storage,
       downing,
     })

@@ -37,6 +37,8 @@ export interface LoggedParts {
 
 interface Layout extends UnitRecord {
   readonly chains: readonly Chain[]
+  /** The state of the first snapshot, if it has no chain and the disk has refused it as a file. */
+  readonly unwritten?: Uint8Array
 }
 
 /** The end of a unit's newest chain, so that an append touches no file. */
@@ -56,6 +58,8 @@ export class LoggedBackend implements LocalBackend {
   /** Taken before `#queue`, so that a call that waits for a large file does not hold up appends. */
   readonly #fileQueue = new UnitQueue()
   readonly #links = new Map<string, Link[]>()
+  /** Links of the latest versions that have lost their base. A copy of that base makes them readable again. */
+  readonly #orphans = new Map<string, readonly Link[]>()
   readonly #tails = new Map<string, Tail>()
   /** Links that no retained version needs, until they are deleted. */
   readonly #garbage = new Map<string, readonly Link[]>()
@@ -98,8 +102,8 @@ export class LoggedBackend implements LocalBackend {
   }
 
   async look(unit: string): Promise<UnitRecord> {
-    const { claim, snapshots } = await this.#layoutOf(unit)
-    return { claim, snapshots }
+    const { claim, snapshots, incomplete } = await this.#layoutOf(unit)
+    return { claim, snapshots, incomplete }
   }
 
   claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
@@ -132,7 +136,9 @@ export class LoggedBackend implements LocalBackend {
   async read(unit: string, mark: SnapshotMeta): Promise<Uint8Array | undefined> {
     let tried: Chain | undefined
     for (;;) {
-      const path = pathTo((await this.#layoutOf(unit)).chains, mark)
+      const { chains, snapshots, unwritten } = await this.#layoutOf(unit)
+      if (unwritten !== undefined && newestFirst(snapshots[0]!, mark) === 0) return unwritten
+      const path = pathTo(chains, mark)
       // A compaction may have replaced the path during the attempt.
       if (path === undefined || path.root.version === tried?.root.version) return undefined
       const snapshot = await this.#fileQueue.take(unit, () => this.#files.read(unit, path.root))
@@ -156,7 +162,8 @@ export class LoggedBackend implements LocalBackend {
 
   /**
    * Refuses further changes, and writes every retained version as a full snapshot, so that earlier releases can
-   * open the folder. Resolves with false if `limitMs` did not suffice.
+   * open the folder. Resolves with false if `limitMs` did not suffice, or if changes wait for their base. Without
+   * a limit, it deletes those changes.
    */
   async compactAll(limitMs = Number.POSITIVE_INFINITY): Promise<boolean> {
     const { clock } = this.#parts
@@ -165,14 +172,17 @@ export class LoggedBackend implements LocalBackend {
     await this.#fileQueue.settled()
     await this.#queue.settled()
     await this.#background
-    const units = [...this.#links.keys()]
+    const units = [...new Set([...this.#links.keys(), ...this.#orphans.keys()])]
     const work = async () => {
-      for (let unit = units.pop(); unit !== undefined; unit = units.pop())
+      for (let unit = units.pop(); unit !== undefined; unit = units.pop()) {
+        if (this.#orphans.has(unit)) await this.#layoutOf(unit)
         while (this.#links.has(unit) && clock.nowMs() < endMs) await this.#compact(unit)
+        if (this.#orphans.has(unit) && !Number.isFinite(limitMs)) await this.#deleteOrphans(unit)
+      }
     }
     const results = await Promise.allSettled(Array.from({ length: SNAPSHOT_LIMITS.closingUnits }, work))
     for (const result of results) if (result.status === 'rejected') throw result.reason
-    if (this.#links.size > 0) return false
+    if (this.#links.size + this.#orphans.size > 0) return false
     await this.#background
     await this.#deleteGarbage()
     await this.#log.release()
@@ -244,7 +254,7 @@ export class LoggedBackend implements LocalBackend {
       this.#tails.delete(unit)
       const result = await change()
       // This only finds garbage, which the next call would also do.
-      if (this.#links.has(unit)) await this.#derive(unit).catch(() => {})
+      if (this.#links.has(unit) || this.#orphans.has(unit)) await this.#derive(unit).catch(() => {})
       return result
     })
   }
@@ -260,31 +270,52 @@ export class LoggedBackend implements LocalBackend {
   /** Matches the links with the current files, and drops those that no retained version needs. */
   async #derive(unit: string, mayRescue = true): Promise<Layout> {
     const { claim, snapshots: files } = await this.#files.look(unit)
-    const { chains, loose } = chainsOf(files, this.#links.get(unit) ?? [])
+    const reported = this.#orphans.get(unit) ?? []
+    const all = reported.concat(this.#links.get(unit) ?? [])
+    const { chains, loose } = chainsOf(files, all)
     const [tail, first] = [this.#tails.get(unit), chains[0]]
     if (tail && (!first || newestFirst(first.root, tail.root) !== 0 || headOf(first) !== tail.version))
       this.#tails.delete(unit)
-    if (!this.#links.has(unit)) return { claim, snapshots: files, chains }
+    if (all.length === 0) return { claim, snapshots: files, chains }
     const snapshots = retainedIn(chains)
-    const lost = loose.findLast(({ header: { fence, owner }, version }) =>
-      [snapshots[0], claim?.discarded].every((last) => !isDiscarded({ fence, owner, version }, last)),
-    )
-    if (lost !== undefined && mayRescue && (await this.#rescue(lost))) return this.#derive(unit, false)
-    if (lost !== undefined) this.#reportLoss(lost)
+    const isOrphan = ({ header: { fence, owner }, version }: Link) =>
+      [snapshots[0], claim?.discarded].every((last) => !isDiscarded({ fence, owner, version }, last))
+    const orphans = loose.filter(isOrphan)
+    const last = orphans.at(-1)
+    const whole = last && (await this.#wholeStateIn(last))
+    if (last && whole && mayRescue && (await this.#rescue(last, whole))) return this.#derive(unit, false)
+    if (last && !whole && !reported.includes(last)) this.#reportLoss(last)
+    if (last) this.#orphans.set(unit, orphans)
+    else this.#orphans.delete(unit)
     const unused = chains.filter((chain) => retainedLinks(chain, snapshots).length === 0)
-    this.#deleteSoon(unit, loose.concat(...unused.map(({ links }) => links.splice(0))))
+    const outdated = loose.filter((link) => !isOrphan(link))
+    this.#deleteSoon(unit, outdated.concat(...unused.map(({ links }) => links.splice(0))))
     const needed = ([] as Link[]).concat(...chains.map(({ links }) => links))
     if (needed.length > 0) this.#links.set(unit, needed)
     else this.#links.delete(unit)
-    return { claim, snapshots, chains }
+    if (last && whole) return { claim, snapshots: [metaOf(last), ...snapshots], chains, unwritten: whole }
+    return { claim, snapshots, chains, incomplete: last && metaOf(last) }
   }
 
-  /** Writes a record that has lost its base as a file, if it contains the whole state. */
-  async #rescue(link: Link): Promise<boolean> {
+  async #wholeStateIn(link: Link): Promise<Uint8Array | undefined> {
     const changes = await this.#log.read([link])
-    if (!changes.some(isReplacement)) return false
-    await this.#files.add(link.header.unit, metaOf(link), atOnce(applyChanges(new Uint8Array(), changes)))
-    return true
+    return changes.some(isReplacement) ? atOnce(applyChanges(new Uint8Array(), changes)) : undefined
+  }
+
+  /** Writes the state of an orphan as a file. The disk reports its own failures. */
+  #rescue(link: Link, state: Uint8Array): Promise<boolean> {
+    return this.#files.add(link.header.unit, metaOf(link), state).then(
+      () => true,
+      () => false,
+    )
+  }
+
+  async #deleteOrphans(unit: string): Promise<void> {
+    const { snapshots, unwritten } = await this.#layoutOf(unit)
+    // Safety: this rejects while the log has the only copy of a readable state.
+    if (unwritten !== undefined) await this.add(unit, snapshots[0]!, unwritten)
+    this.#deleteSoon(unit, this.#orphans.get(unit) ?? [])
+    this.#orphans.delete(unit)
   }
 
   #reportLoss({ header, version }: Link): void {

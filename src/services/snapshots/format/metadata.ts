@@ -39,9 +39,10 @@ export const META_FIELDS = {
   branch: json.optional(BRANCH),
 }
 const META = json.openObject<SnapshotMeta>(META_FIELDS)
-const RECORD = json.object<Pick<UnitRecord, 'claim' | 'snapshots'>>({
+const RECORD = json.object<Pick<UnitRecord, 'claim' | 'snapshots' | 'incomplete'>>({
   claim: json.optional(CLAIM),
   snapshots: json.list(META),
+  incomplete: json.optional(POSITION),
 })
 
 function guardOf<T>(format: json.Format<T>) {

@@ -71,6 +71,8 @@ export interface UnitRecord {
   readonly missing?: Missing | undefined
   /** A tombstone or index entry that has a higher token than the first snapshot, but a losing history (A8). */
   readonly overruled?: SnapshotPosition | undefined
+  /** On one disk: a later version whose change is intact, but whose base is damaged or missing (P3). */
+  readonly incomplete?: SnapshotPosition | undefined
 }
 
 /** The nodes `at` hold this snapshot or a later one. */

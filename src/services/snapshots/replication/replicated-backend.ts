@@ -64,6 +64,11 @@ export interface CopyCounts {
   readonly uncopied: number
 }
 
+interface MergedRecord extends UnitRecord {
+  /** The members whose `incomplete` version may build on the first snapshot. */
+  readonly needingBase: readonly Member[]
+}
+
 export class ReplicatedBackend implements SnapshotBackend {
   readonly knowsMembers = true
   readonly #parts: ReplicatedParts
@@ -105,10 +110,10 @@ export class ReplicatedBackend implements SnapshotBackend {
     return {
       look: async (unit) => {
         scope ??= { including: nextHolders(unit).map(({ uid }) => uid) }
-        const record = await this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
+        const record = await this.#lookToClaim(unit, scope)
         if (!this.#needsFullRead(unit, record, scope)) return record
         scope.isFull = true
-        return this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
+        return this.#lookToClaim(unit, scope)
       },
       claim: (unit, claim, isCounted) => this.claim(unit, claim, isCounted, isCounted ? undefined : scope),
     }
@@ -116,9 +121,24 @@ export class ReplicatedBackend implements SnapshotBackend {
 
   async look(unit: string, isToClaim = false): Promise<UnitRecord> {
     const { peers, witnesses } = this.#parts
-    if (isToClaim) return this.#recordOf(unit, await witnesses.readQuorum(unit))
+    if (isToClaim) return this.#lookToClaim(unit)
     const relayed = witnesses.usesRelay ? await this.lookAsOwner(unit) : undefined
     return relayed ?? this.#recordOf(unit, await peers.askAll({ type: 'look', unit }))
+  }
+
+  /** P3: a disk that has later changes without their base first gets the newest intact version of that claim. */
+  async #lookToClaim(unit: string, scope?: Scope): Promise<UnitRecord> {
+    const { local, peers, witnesses, self } = this.#parts
+    const record = await this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
+    const [base] = record.snapshots
+    const bytes = base && record.needingBase.length > 0 && (await this.read(unit, base))
+    if (!base || !bytes) return record
+    const copyTo = (member: Member) =>
+      member.uid === self().uid
+        ? orStorageError(local.add(unit, base, bytes))
+        : peers.copyTo({ member, canRepair: true }, unit, base, bytes)
+    await Promise.all(record.needingBase.map(copyTo))
+    return this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
   }
 
   /** The record that a new owner would find, or undefined if too few members answer. */
@@ -168,18 +188,18 @@ export class ReplicatedBackend implements SnapshotBackend {
     return wasHolder && affiliationOf(owner.uid) === 'stranger'
   }
 
-  async #recordOf(unit: string, answers: readonly Answer[]): Promise<UnitRecord> {
+  async #recordOf(unit: string, answers: readonly Answer[]): Promise<MergedRecord> {
     const { local, holders, witnesses, self, affiliationOf } = this.#parts
     const own = await orStorageError(local.look(unit))
     const records = answers.flatMap((one) => {
       const record = readRecord(one.answer)
       return record === undefined
         ? []
-        : [{ names: namesOf(one), record, strangers: witnessReportOf(one).strangers }]
+        : [{ member: one.member, names: namesOf(one), record, strangers: witnessReportOf(one).strangers }]
     })
     const names = namesOf({ member: self(), answer: await witnesses.witnessReport(unit) })
     if (!(own instanceof SkeinError))
-      records.push({ names, record: own, strangers: foreignOwnersIn(own, affiliationOf) })
+      records.push({ member: self(), names, record: own, strangers: foreignOwnersIn(own, affiliationOf) })
     const history = this.#parts.history?.()
     const reports = answers.map(witnessReportOf)
     const owns = [holders.own(unit), ...reports.map(({ ownHolders }) => ownHolders)]
@@ -200,7 +220,27 @@ export class ReplicatedBackend implements SnapshotBackend {
       : ownFirst(snapshots, records, affiliationOf)
     const [first] = ranked
     const isEntryOverruled = winning && foreign && first && compareClaims(foreign, first) > 0
-    const merged = { claim, snapshots: ranked, overruled: isEntryOverruled ? foreign : overruled }
+    const damaged = records.filter(
+      ({ record: { incomplete } }) => incomplete && first && newestFirst(incomplete, first) < 0,
+    )
+    const needingBase = damaged.flatMap(
+      ({
+        member,
+        record: {
+          incomplete,
+          snapshots: [newest],
+        },
+      }) =>
+        compareClaims(incomplete!, first!) === 0 && (!newest || newestFirst(first!, newest) < 0)
+          ? member
+          : [],
+    )
+    const merged = {
+      claim,
+      snapshots: ranked,
+      needingBase,
+      overruled: isEntryOverruled ? foreign : overruled,
+    }
     const members = answers.map(({ member }) => member)
     for (const mark of ranked) this.#foundAmong.set(mark, members)
     // Safety: without an index entry, the latest snapshot may be on the unreadable local disk. A quorum of
@@ -217,7 +257,10 @@ export class ReplicatedBackend implements SnapshotBackend {
         ? mark.branch?.history === history || (first && forksAfter(first, winning, history))
         : !isOwnHolding ||
           (compareClaims(mark, first ?? mark) <= 0 && !beganWithout(whole(mark), holding, affiliationOf))
-    const found = records.flatMap(({ names, record }) =>
+    // Safety: a holder that is away may have the version that is damaged on another.
+    const haveAllAnswered = holding?.at.every((nodeId) => records.some(({ names }) => names.includes(nodeId)))
+    const trusted = haveAllAnswered ? records : records.filter((one) => !damaged.includes(one))
+    const found = trusted.flatMap(({ names, record }) =>
       names.map((name) => [name, record.snapshots.find(counts)] as const),
     )
     const isOver = holding !== undefined && isDiscarded(holding, merged.claim?.discarded)

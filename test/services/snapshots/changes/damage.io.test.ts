@@ -1,6 +1,6 @@
 import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { compactDataDir } from '../../../../src/services/snapshots/changes/compact-data-dir.js'
 import { diskBackendIn } from '../../../../src/services/snapshots/disk/disk-backend.js'
 import { diskSnapshots } from '../../../../src/services/snapshots/disk/disk-snapshots.js'
@@ -10,7 +10,8 @@ import { openStorage } from '../../../../src/services/storage/open-storage.js'
 import { BARRIER } from '../../../../src/services/storage/release-barrier.js'
 import { makeFolder } from '../../storage/folder.js'
 import { changedAt } from '../../storage/level-files.js'
-import { ownerOf } from '../backends.js'
+import { failure } from '../../units/scripted-node.js'
+import { linked, ownerOf, STORAGE } from '../backends.js'
 import { storeOn } from './one-disk.js'
 import { contentsOf, Workload } from './workload.js'
 
@@ -54,6 +55,44 @@ test('a torn record ends the log, and damage is reported and leaves the last int
   const files = join('snapshots', folderOf('shard'))
   const found = await damaged(folder, files, /\.2\.snapshot$/, (file) => changedAt(file, file.length - 1))
   expect(found).toEqual({ contents: versions[1], isReported: true })
+})
+
+/** `a` has the changes up to version 6 on a damaged base. `b` has only the file of version 2, or everything. */
+async function damagedAndIntact(copied: 'snapshots' | '.') {
+  const [{ folder, versions }, copy] = [await killed(), await makeFolder()]
+  await cp(join(folder, copied), join(copy, copied), { recursive: true })
+  const path = join(folder, 'snapshots', folderOf('shard'), `1.${ownerOf('a').uid}.2.snapshot`)
+  const file = await readFile(path)
+  await writeFile(path, changedAt(file, file.length - 1))
+  const diskIn = async (dataDir: string) => {
+    const storage = await openStorage(dataDir, () => {})
+    const { disk } = await storeOn(
+      diskBackendIn(dataDir, () => {}),
+      storage,
+      () => {},
+    )
+    onTestFinished(() => disk.close().then(() => storage.close()))
+    return disk
+  }
+  return { versions, ...linked('ab', { disks: { a: await diskIn(folder), b: await diskIn(copy) } }) }
+}
+
+test.each(['a', 'b'] as const)(
+  'a claim on %s repairs the only copy of the changes with a copy of their base',
+  async (owner) => {
+    const cluster = await damagedAndIntact('snapshots')
+    const claim = await cluster[owner].claim('shard')
+    expect([contentsOf(claim.snapshot?.bytes), claim.damaged]).toEqual([cluster.versions[6], undefined])
+  },
+)
+
+test('a claim on a damaged holder waits for one that is away', async () => {
+  const { a, b, versions } = await damagedAndIntact('.')
+  a.directory.put('kept/shard', { fence: 1, version: 1, ...ownerOf('a'), at: ['a', 'b'] })
+  b.instead['look'] = failure('ERR_SKEIN_TIMEOUT')
+  await expect(a.claim('shard')).rejects.toMatchObject(STORAGE)
+  b.instead = {}
+  expect(contentsOf((await a.claim('shard')).snapshot?.bytes)).toEqual(versions[6])
 })
 
 test('compacting a stopped folder leaves only files, and refuses other folders', async () => {

@@ -206,6 +206,37 @@ test('a unit without entities survives the loss of its snapshot file', async () 
   expect((await store.claim('job', ownerOf('b'))).snapshot?.bytes).toEqual(Uint8Array.of(3))
 })
 
+test('it stays readable if the disk is also full', async () => {
+  const { platter, store, disk } = await begin()
+  const writer = new StateWriter(await store.claim('job', ownerOf('a')))
+  for (const value of [1, 2, 3]) await writer.saveBytes(Uint8Array.of(value))
+  platter.files.set('job', { ...platter.files.get('job')!, stored: [] })
+  platter.fails = (kind) => kind === 'file'
+  expect((await store.history('job'))[0]?.bytes).toEqual(Uint8Array.of(3))
+  await expect(disk.compactAll()).rejects.toThrow('full')
+  platter.fails = () => false
+  expect(await disk.compactAll()).toBe(true)
+  expect((await platter.withoutLog().history('job'))[0]?.bytes).toEqual(Uint8Array.of(3))
+})
+
+test('changes outlast the loss of their base and a restart, until a newer version or a full compaction', async () => {
+  const { platter, work, claim, disk, latest } = await begin()
+  await work.save(claim, 3)
+  const backup = platter.files.get('shard')!
+  platter.files.set('shard', { ...backup, stored: [] })
+  expect([await latest(), await disk.compactAll(60_000), platter.faults.length]).toEqual([
+    undefined,
+    false,
+    1,
+  ])
+  const [restored, saved] = [platter.copy(), await platter.copy().open()]
+  restored.files.set('shard', backup)
+  expect((await historyOf((await restored.open()).store))[0]?.contents).toEqual(work.contents)
+  await work.save(await saved.store.claim('shard', ownerOf('b')))
+  expect(await saved.disk.compactAll(60_000)).toBe(true)
+  expect([await disk.compactAll(), platter.log.size, platter.isBarred]).toEqual([true, 0, false])
+})
+
 test('a later claim fences a change', async () => {
   const { work, claim, store, latest } = await begin()
   await work.save(claim)
