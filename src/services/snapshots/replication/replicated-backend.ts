@@ -188,19 +188,9 @@ export class ReplicatedBackend implements SnapshotBackend {
     return wasHolder && affiliationOf(owner.uid) === 'stranger'
   }
 
-  async #recordOf(unit: string, answers: readonly Answer[]): Promise<MergedRecord> {
-    const { local, holders, witnesses, self, affiliationOf } = this.#parts
-    const own = await orStorageError(local.look(unit))
-    const records = answers.flatMap((one) => {
-      const record = readRecord(one.answer)
-      return record === undefined
-        ? []
-        : [{ member: one.member, names: namesOf(one), record, strangers: witnessReportOf(one).strangers }]
-    })
-    const names = namesOf({ member: self(), answer: await witnesses.witnessReport(unit) })
-    if (!(own instanceof SkeinError))
-      records.push({ member: self(), names, record: own, strangers: foreignOwnersIn(own, affiliationOf) })
-    const history = this.#parts.history?.()
+  /** `holding` names the holders that a new owner needs. The other `entries` add claims and tombstones. */
+  #indexOf(unit: string, answers: readonly Answer[]) {
+    const { holders } = this.#parts
     const reports = answers.map(witnessReportOf)
     const owns = [holders.own(unit), ...reports.map(({ ownHolders }) => ownHolders)]
     const [foreign, tombstone] = [holders.foreign(unit), holders.tombstoneOf(unit)]
@@ -212,6 +202,23 @@ export class ReplicatedBackend implements SnapshotBackend {
     const winning = replaced?.at.length ? replaced : undefined
     const holding = winning ?? holders.awaited(unit, owns)
     const entries = [tombstone && { ...tombstone, at: [] }, foreign, replaced].flatMap((entry) => entry ?? [])
+    return { owns, foreign, winning, holding, entries }
+  }
+
+  async #recordOf(unit: string, answers: readonly Answer[]): Promise<MergedRecord> {
+    const { local, witnesses, self, affiliationOf } = this.#parts
+    const own = await orStorageError(local.look(unit))
+    const records = answers.flatMap((one) => {
+      const record = readRecord(one.answer)
+      return record === undefined
+        ? []
+        : [{ member: one.member, names: namesOf(one), record, strangers: witnessReportOf(one).strangers }]
+    })
+    const names = namesOf({ member: self(), answer: await witnesses.witnessReport(unit) })
+    if (!(own instanceof SkeinError))
+      records.push({ member: self(), names, record: own, strangers: foreignOwnersIn(own, affiliationOf) })
+    const history = this.#parts.history?.()
+    const { owns, foreign, winning, holding, entries } = this.#indexOf(unit, answers)
     const all = [...records.map(({ record }) => record), ...entries.map(recordOfEntry)]
     const { claim, snapshots, overruled } = mergeInHistory(all, history, holding)
     const losers = losingSnapshots(snapshots, history)
@@ -223,18 +230,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     const damaged = records.filter(
       ({ record: { incomplete } }) => incomplete && first && newestFirst(incomplete, first) < 0,
     )
-    const needingBase = damaged.flatMap(
-      ({
-        member,
-        record: {
-          incomplete,
-          snapshots: [newest],
-        },
-      }) =>
-        compareClaims(incomplete!, first!) === 0 && (!newest || newestFirst(first!, newest) < 0)
-          ? member
-          : [],
-    )
+    const needingBase = damaged.flatMap(({ member, record }) => (mayBuildOn(record, first!) ? member : []))
     const merged = {
       claim,
       snapshots: ranked,
@@ -404,6 +400,12 @@ export class ReplicatedBackend implements SnapshotBackend {
 function continuesFrom(mark: SnapshotMeta, earlier: SnapshotPosition): boolean {
   const order = compareClaims(mark, earlier)
   return order === 0 ? mark.version > earlier.version : order > 0 && mark.from >= earlier.version
+}
+
+/** Whether a copy of `base` may make this disk's incomplete version readable. */
+function mayBuildOn({ incomplete, snapshots: [newest] }: UnitRecord, base: SnapshotMeta): boolean {
+  const lacksBase = newest === undefined || newestFirst(base, newest) < 0
+  return lacksBase && incomplete !== undefined && compareClaims(incomplete, base) === 0
 }
 
 /** The claim that an index entry implies, so that the next claim gets a higher token. */
