@@ -2,15 +2,14 @@
  * Keeps a client's member list current by long-polling one member, the contact. Switches to another member if
  * the contact fails, leaves or may be on the minority side of a partition.
  */
-import { VIEW_KEYS, VIEW_TOPIC, type View } from '../cluster/client-views.js'
-import { isUid, type Uid } from '../core/model/address.js'
-import type { Member } from '../core/model/model.js'
+import { VIEW, VIEW_TOPIC, type View } from '../cluster/client-views.js'
+import type { Uid } from '../core/model/address.js'
 import { isSkeinError } from '../errors.js'
-import { json } from '../messaging/bytes.js'
 import { peerText, textOf } from '../messaging/failures.js'
 import type { Sender } from '../messaging/messaging.js'
 import type { ShellClock } from '../time/clock.js'
 import { sleep } from '../time/delays.js'
+import { decode } from '../wire/json.js'
 import { CLIENT_LIMITS as LIMITS } from './limits.js'
 
 export interface FollowerPorts {
@@ -127,9 +126,8 @@ export class Follower {
   private async ask(peer: Sender, version = ''): Promise<View | undefined> {
     const bytes = await this.ports.request(peer, VIEW_TOPIC, version, { timeoutMs: LIMITS.silentMs })
     if (bytes.length === 0 && version !== '') return undefined
-    const view = VIEW_KEYS.read(json(bytes)) as View
-    if (typeof view.version !== 'string' || !view.members.every(isMember))
-      throw new Error(`${peerText(peer)} sent an invalid member list`)
+    const view = decode(VIEW, bytes)
+    if (view === undefined) throw new Error(`${peerText(peer)} sent an invalid member list`)
     return view
   }
 
@@ -148,9 +146,4 @@ export class Follower {
 function isSteady({ isDoubtful, members }: View, { uid }: Sender): boolean {
   const status = members.find((member) => member.uid === uid)?.status
   return !isDoubtful && (status === 'up' || status === 'weaklyUp')
-}
-
-function isMember({ uid, nodeId, address, roles }: Member): boolean {
-  const isAddress = typeof address.host === 'string' && Number.isInteger(address.port)
-  return isUid(uid) && typeof nodeId === 'string' && isAddress && Array.isArray(roles)
 }

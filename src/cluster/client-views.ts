@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto'
 import type { ClusterState, Member } from '../core/model/model.js'
 import { RequestDeclined } from '../messaging/failures.js'
-import { jsonKeys } from '../wire/json-keys.js'
+import * as json from '../wire/json.js'
 import type { Membership } from './membership.js'
 
 /** The response is a `View` as JSON, or empty if the version is unchanged. */
@@ -21,11 +21,17 @@ export interface View {
 }
 
 /** The fields of a `Member` are public API, and are sent under their own names. */
-export const VIEW_KEYS = jsonKeys<Partial<View>>({
-  version: 'version',
-  isDoubtful: 'isDoubtful',
-  members: 'members',
-})
+const MEMBER = json.openObject<Pick<Member, 'uid' | 'nodeId' | 'address' | 'roles'>>({
+  uid: json.uid,
+  nodeId: json.text,
+  address: json.openObject({ host: json.text, port: json.count }),
+  roles: json.list(json.text),
+}) as json.Format<Member>
+
+const CONTENT_FIELDS = { isDoubtful: json.flag, members: json.list(MEMBER) }
+/** The version is a hash of this part. */
+const CONTENT = json.object<Omit<View, 'version'>>(CONTENT_FIELDS)
+export const VIEW = json.object<View>({ version: json.text, ...CONTENT_FIELDS })
 
 /** Caches the serialized view, which all clients share. */
 const written = new WeakMap<ClusterState, { readonly version: string; readonly bytes: Uint8Array }>()
@@ -35,7 +41,7 @@ function viewOf(state: ClusterState) {
   if (known !== undefined) return known
   const { members, unreachable, fenced } = state
   const rest = JSON.stringify(
-    VIEW_KEYS.write({ isDoubtful: fenced || 2 * unreachable.length >= members.length, members }),
+    CONTENT.write({ isDoubtful: fenced || 2 * unreachable.length >= members.length, members }),
   )
   const version = createHash('sha256').update(rest).digest('base64url')
   const view = { version, bytes: Buffer.from(`{"version":"${version}",${rest.slice(1)}`) }

@@ -187,17 +187,18 @@ export function either<T extends readonly unknown[]>(
   return checked((json) => formats.some((format) => format.read(json) !== INVALID))
 }
 
-/** A union of `object`s, whose first key is `type`. */
-export function variants<T extends { readonly type: string }>(
+/** A union of `object`s, whose first key is the `tag` that distinguishes them. */
+export function variants<T extends Readonly<Record<Tag, string>>, Tag extends string = 'type'>(
   table: {
-    readonly [V in T as V['type']]: Fields<Omit<V, 'type'>>
+    readonly [V in T as V[Tag]]: Fields<Omit<V, Tag>>
   },
+  tag = 'type' as Tag,
 ): Format<T> {
   const formats = new Map<unknown, Format<T>>()
-  for (const [type, fields] of Object.entries(table as Record<string, object>))
-    formats.set(type, object<T>({ type: text, ...fields } as Fields<T>))
+  for (const [name, fields] of Object.entries(table as Record<string, object>))
+    formats.set(name, object<T>({ [tag]: text, ...fields } as Fields<T>))
   return {
-    read: (json) => (isObject(json) ? formats.get(json['type'])?.read(json) : undefined) ?? INVALID,
-    write: (value) => formats.get(value.type)!.write(value),
+    read: (json) => (isObject(json) ? formats.get(json[tag])?.read(json) : undefined) ?? INVALID,
+    write: (value) => formats.get(value[tag])!.write(value),
   }
 }

@@ -267,8 +267,11 @@ it('rejects malformed protocol messages', () => {
     { number: -1 },
     { timeoutMs: 0 },
     { kind: 'pass', id: 1, to: [[]], headers: [] },
-  ])
-    expect(() => unpack(pack({ ...question, ...fault } as never))).toThrow()
+    { kind: 'pass', id: 1, to: [[question.asker, 1, 1]], headers: ['{}'] },
+  ]) {
+    const head = Buffer.from(JSON.stringify({ ...question, ...fault }))
+    expect(() => unpack(Buffer.of(head.length, 0, 0, 0, ...head))).toThrow('malformed')
+  }
   expect(() => unpack(pack(question).subarray(0, 20))).toThrow('malformed')
   expect(() => [...unpackReplies(packReplies([[1, Uint8Array.of(1, 2)]]).subarray(0, 7))]).toThrow(
     'truncated',

@@ -12,7 +12,7 @@ import { promisify } from 'node:util'
 import { SkeinError } from '../../errors.js'
 import type { MachineClock, Moment } from '../../platform/host-clock.js'
 import { crc32c } from '../../wire/crc32c.js'
-import { jsonKeys } from '../../wire/json-keys.js'
+import * as json from '../../wire/json.js'
 import { type Grant, LeaseState } from './lease-state.js'
 
 export type LeaseRequest =
@@ -50,17 +50,28 @@ export const LEASE_LOG_BYTES_LONG = 64 * 1024
 /** A larger file is rejected as corrupt. */
 export const LEASE_LOG_BYTES_MAX = 1024 * 1024
 
-const MOMENT_KEYS = jsonKeys<Moment>({ monotonicMs: 'monotonicMs', wallMs: 'wallMs', boot: 'boot' })
-export const RECORD_KEYS = jsonKeys<LeaseRecord>({
-  op: 'op',
-  id: 'id',
-  holder: 'holder',
-  ttlMs: 'ttlMs',
-  token: 'token',
-  removed: 'removed',
-  leftMs: 'leftMs',
-  at: ['at', MOMENT_KEYS],
-})
+// The checksum protects the values. They are not validated, because every release must replay the same records.
+const number = json.unchecked<number>()
+const string = json.unchecked<string>()
+const strings = json.unchecked<readonly string[]>()
+const at = json.object<Moment>({ monotonicMs: number, wallMs: number, boot: string })
+
+export const LEASE_RECORD = json.variants<LeaseRecord, 'op'>(
+  {
+    acquire: { id: string, holder: string, ttlMs: number, at },
+    renew: { token: number, ttlMs: number, at },
+    release: { token: number, at },
+    note: { token: number, removed: strings, at },
+    state: {
+      token: number,
+      holder: json.optional(string),
+      leftMs: json.optional(number),
+      removed: json.optional(strings),
+      at,
+    },
+  },
+  'op',
+)
 
 const START = '{"lease":1,'
 const COMPLETE = /^(\{.*\}) ([0-9a-f]{8})$/
@@ -134,9 +145,9 @@ function logFile(fd: number): LogFile {
 
 /** Uses one write, so that records never interleave, and syncs, so that no token is granted twice. */
 export async function appendRecord(file: LogFile, record: LeaseRecord): Promise<void> {
-  const json = `${START}${JSON.stringify(RECORD_KEYS.write(record)).slice(1)}`
+  const text = `${START}${JSON.stringify(LEASE_RECORD.write(record)).slice(1)}`
   // The leading newline terminates any torn record.
-  const line = Buffer.from(`\n${json} ${sum(json)}\n`)
+  const line = Buffer.from(`\n${text} ${sum(text)}\n`)
   const { bytesWritten } = await file.write(line)
   if (bytesWritten < line.length) throw new Error('the record was only partly written: is the disk full?')
   await file.datasync()
@@ -156,16 +167,16 @@ function readAll(fd: number, path: string): string {
   return buffer.toString('utf8', 0, length).replaceAll('\0', '')
 }
 
-/** Returns undefined for an empty line or a torn record. Throws for other invalid content. */
+/** Returns undefined for an empty line, a torn record or an unknown one. Throws for other invalid content. */
 function parse(line: string, path: string): LeaseRecord | undefined {
   if (line === '') return undefined
-  const [, json, checksum] = COMPLETE.exec(line) ?? []
-  if (json === undefined) {
+  const [, text, checksum] = COMPLETE.exec(line) ?? []
+  if (text === undefined) {
     if (line.startsWith(START) || START.startsWith(line)) return undefined
     throw damaged(path, `it holds ${JSON.stringify(line.slice(0, 40))}`)
   }
-  if (sum(json) !== checksum) throw damaged(path, 'a record does not match its checksum')
-  return RECORD_KEYS.read(JSON.parse(json)) as LeaseRecord
+  if (sum(text) !== checksum) throw damaged(path, 'a record does not match its checksum')
+  return json.read(LEASE_RECORD, JSON.parse(text))
 }
 
 function play(state: LeaseState, record: LeaseRecord, atMs: number): Grant | undefined {
@@ -190,8 +201,8 @@ function play(state: LeaseState, record: LeaseRecord, atMs: number): Grant | und
   }
 }
 
-function sum(json: string): string {
-  return crc32c(Buffer.from(json)).toString(16).padStart(8, '0')
+function sum(text: string): string {
+  return crc32c(Buffer.from(text)).toString(16).padStart(8, '0')
 }
 
 function damaged(path: string, what: string): SkeinError {

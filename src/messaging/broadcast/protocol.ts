@@ -1,11 +1,8 @@
-/**
- * The wire format of delegated `requestAll`: a length-prefixed JSON head, then the payload. The property
- * names of the heads are part of the protocol.
- */
+/** The wire format of delegated `requestAll`: a length-prefixed JSON head, then the payload. */
 
-import { isUid, type Uid } from '../../core/model/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { FailureCode } from '../../wire/data-frame.js'
-import { jsonKeys } from '../../wire/json-keys.js'
+import * as json from '../../wire/json.js'
 import { failureBody, readFailure } from '../failures.js'
 import { decodeHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
@@ -78,25 +75,39 @@ export function reply(kind: number, bytes: Uint8Array = NO_BYTES): Uint8Array {
   return whole
 }
 
-const HEAD_KEYS = jsonKeys<Head>({
-  kind: 'kind',
-  id: 'id',
-  to: 'to',
-  headers: 'headers',
-  topic: 'topic',
-  timeoutMs: 'timeoutMs',
-  floor: 'floor',
-  asker: 'asker',
-  number: 'number',
-  wantsDetails: 'wantsDetails',
-})
+const TERMS = {
+  topic: json.text,
+  timeoutMs: json.countIn(1, MESSAGING_LIMITS.timeoutMsMax),
+  floor: json.count,
+  wantsDetails: json.unchecked<true | undefined>(),
+}
+const RECIPIENT = json.tuple<Pass['to'][number]>(json.uid, json.count, json.count)
+
+const HEAD = json.where(
+  json.variants<Head, 'kind'>(
+    {
+      pass: {
+        id: json.count,
+        to: json.list(RECIPIENT, REQUEST_ALL_LIMITS.groupMax),
+        headers: json.list(json.text),
+        ...TERMS,
+      },
+      question: { asker: json.uid, number: json.count, ...TERMS, headers: json.text },
+      more: { id: json.count },
+      end: { id: json.count },
+      cancel: { asker: json.uid, number: json.count },
+    },
+    'kind',
+  ),
+  (head) => head.kind !== 'pass' || head.to.every(([, , index]) => index < head.headers.length),
+)
 
 export function pack(head: Head, bytes: Uint8Array = NO_BYTES): Uint8Array {
-  const json = JSON.stringify(HEAD_KEYS.write(head))
-  const length = Buffer.byteLength(json)
+  const text = JSON.stringify(HEAD.write(head))
+  const length = Buffer.byteLength(text)
   const whole = Buffer.allocUnsafe(4 + length + bytes.length)
   whole.writeUInt32LE(length)
-  whole.write(json, 4)
+  whole.write(text, 4)
   whole.set(bytes, 4 + length)
   return whole
 }
@@ -105,38 +116,9 @@ export function pack(head: Head, bytes: Uint8Array = NO_BYTES): Uint8Array {
 export function unpack(whole: Uint8Array): { readonly head: Head; readonly bytes: Uint8Array } {
   const buffer = Buffer.from(whole.buffer, whole.byteOffset, whole.length)
   const end = 4 + buffer.readUInt32LE()
-  const head =
-    end <= whole.length ? (HEAD_KEYS.read(JSON.parse(buffer.toString('utf8', 4, end))) as Head | null) : null
-  if (head === null || !isValid(head)) throw new Error('a delegated requestAll message is malformed')
+  const head = end <= whole.length ? json.decode(HEAD, buffer.toString('utf8', 4, end)) : undefined
+  if (head === undefined) throw new Error('a delegated requestAll message is malformed')
   return { head, bytes: whole.subarray(end) }
-}
-
-const isNumber = (value: number) => Number.isSafeInteger(value) && value >= 0
-const isText = (value: string) => typeof value === 'string'
-const isNode = (value: Uid) => isText(value) && isUid(value)
-
-function hasTerms({ topic, timeoutMs, floor }: Terms): boolean {
-  return (
-    isText(topic) && isNumber(floor) && isNumber(timeoutMs - 1) && timeoutMs <= MESSAGING_LIMITS.timeoutMsMax
-  )
-}
-
-function isValid(head: Head): boolean {
-  switch (head.kind) {
-    case 'pass': {
-      const { to, headers } = head
-      if (!hasTerms(head) || !isNumber(head.id) || !Array.isArray(to) || !Array.isArray(headers)) return false
-      const isEntry = ([uid, number, at]: Pass['to'][number]) =>
-        isNode(uid) && isNumber(number) && isText(headers[at])
-      return to.length <= REQUEST_ALL_LIMITS.groupMax && to.every(isEntry)
-    }
-    case 'question':
-      return hasTerms(head) && isNode(head.asker) && isNumber(head.number) && isText(head.headers)
-    case 'cancel':
-      return isNode(head.asker) && isNumber(head.number)
-    default:
-      return (head.kind === 'more' || head.kind === 'end') && isNumber(head.id)
-  }
 }
 
 /** A member's reply, with the member's index in `Pass.to`. */

@@ -5,7 +5,7 @@
 
 import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
-import { jsonKeys } from '../../wire/json-keys.js'
+import * as json from '../../wire/json.js'
 import type { Change, StoragePart } from '../storage/storage.js'
 import { areEntries, ENTRY_OVERHEAD_BYTES_MAX } from './entries.js'
 import { SESSION_LIMITS } from './limits.js'
@@ -88,7 +88,7 @@ export class OutboxStore {
     }
     this.isWriting = true
     this.isWanted = false
-    const value = this.isOver ? undefined : encodeRecord(this.owner.record())
+    const value = this.isOver ? undefined : json.encode(STORED_SESSION, this.owner.record())
     const changes: Change[] = [{ key: recordKey(this.name), value }]
     while (this.hasStale)
       changes.push({ key: batchKey(this.name, this.kept.shift()!.first), value: undefined })
@@ -146,7 +146,7 @@ export class OutboxStore {
 export async function readOutbox(part: StoragePart, name: string): Promise<StoredOutbox | undefined> {
   const bytes = await part.get(recordKey(name))
   if (bytes === undefined) return undefined
-  const record = decodeRecord(bytes)
+  const record = json.decode(STORED_SESSION, bytes)
   if (record === undefined) throw damaged(name, 'the record of the session cannot be read')
   const batches: StoredBatch[] = []
   const prefix = batchKey(name, 0).slice(0, -SEQUENCE_DIGITS)
@@ -172,33 +172,13 @@ function decodeBatch(first: number, value: Uint8Array): StoredBatch | undefined 
   return { first, count, atMs: bytes.readUIntLE(0, SEQUENCE_BYTES), entries: bytes.subarray(HEAD_BYTES) }
 }
 
-const RECORD_KEYS = jsonKeys<StoredSession>({
-  session: 'session',
-  from: 'from',
-  to: 'to',
-  boundTo: 'boundTo',
-  base: 'base',
+export const STORED_SESSION = json.object<StoredSession>({
+  session: json.where(json.text, (id) => /^[0-9a-f]{16}$/.test(id)),
+  from: json.optional(json.text),
+  to: json.text,
+  boundTo: json.optional(json.text),
+  base: json.countIn(1),
 })
-
-export function encodeRecord(record: StoredSession): Uint8Array {
-  return Buffer.from(JSON.stringify(RECORD_KEYS.write(record)))
-}
-
-export function decodeRecord(bytes: Uint8Array): StoredSession | undefined {
-  try {
-    const { session, from, to, boundTo, base } = JSON.parse(Buffer.from(bytes).toString())
-    const valid =
-      /^[0-9a-f]{16}$/.test(session) &&
-      (from === undefined || typeof from === 'string') &&
-      typeof to === 'string' &&
-      (boundTo === undefined || typeof boundTo === 'string') &&
-      Number.isSafeInteger(base) &&
-      base > 0
-    return valid ? { session, from, to, boundTo, base } : undefined
-  } catch {
-    return undefined
-  }
-}
 
 const SEQUENCE_DIGITS = 12
 

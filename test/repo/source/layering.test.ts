@@ -24,7 +24,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   options: 'errors core/model transport node:',
   messaging: `${BASE} wire transport node: npm:flatbuffers`,
   cluster: `${BASE} core detectors wire transport messaging node:`,
-  client: `${BASE} wire/data-frame transport messaging cluster services/directory services/units node:`,
+  client: `${BASE} wire/data-frame wire/json transport messaging cluster services/directory services/units node:`,
   discovery: `${BASE} node:`,
   bootstrap: `${BASE} core/founding wire/json transport discovery node:`,
   arbiters: `${BASE} wire/json discovery cluster/lease node:`,

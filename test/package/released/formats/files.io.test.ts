@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { fileLease } from '../../../../src/cluster/lease/file-lease.js'
-import { appendRecord, RECORD_KEYS } from '../../../../src/cluster/lease/lease-log.js'
+import { appendRecord, LEASE_RECORD } from '../../../../src/cluster/lease/lease-log.js'
 import { MembersFile } from '../../../../src/services/storage/members-file.js'
 
 const SAMPLES: Record<'membersFile' | 'leaseLogLine', string[]> = JSON.parse(
@@ -29,7 +29,7 @@ test('a lease log is written back unchanged, and its tokens and notes continue',
   const path = join(folder, 'lease')
   const file = await open(path, 'a')
   for (const line of SAMPLES.leaseLogLine)
-    await appendRecord(file, RECORD_KEYS.read(JSON.parse(line.slice(0, line.lastIndexOf(' ')))) as never)
+    await appendRecord(file, LEASE_RECORD.read(JSON.parse(line.slice(0, line.lastIndexOf(' ')))) as never)
   await file.close()
   expect(await readFile(path, 'utf8')).toBe(SAMPLES.leaseLogLine.join(''))
   const lease = fileLease(path)

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { contactJson, readContact } from '../../../../src/bootstrap/contact.js'
-import { VIEW_KEYS } from '../../../../src/cluster/client-views.js'
+import { VIEW } from '../../../../src/cluster/client-views.js'
 import { decodeFrame, encodeFrame } from '../../../../src/frameworks/nestjs/protocol.js'
 import { decodePacket, encodePacket } from '../../../../src/frameworks/socket-io/packet-codec.js'
 import { pack, unpack } from '../../../../src/messaging/broadcast/protocol.js'
@@ -16,7 +16,7 @@ import { readImpostor, readNodeRecord } from '../../../../src/services/directory
 import { proofOf } from '../../../../src/services/directory/node-key.js'
 import { RecordStore } from '../../../../src/services/directory/record-store.js'
 import { encode, readNotice, readReport } from '../../../../src/services/locks/protocol.js'
-import { decodeRecord, encodeRecord } from '../../../../src/services/sessions/store.js'
+import { STORED_SESSION } from '../../../../src/services/sessions/store.js'
 import {
   readHeader,
   readSnapshot,
@@ -36,7 +36,6 @@ import { fenceIn, ownerOf } from '../../../../src/services/units/delivery/locate
 import { decodeAllocation, encodeAllocation, TERM } from '../../../../src/services/units/io/codec.js'
 import { ANSWER, QUERY } from '../../../../src/services/units/sharding/entity-list.js'
 import * as json from '../../../../src/wire/json.js'
-import type { JsonKeys } from '../../../../src/wire/json-keys.js'
 
 const SAMPLES: Record<string, string[]> = JSON.parse(
   readFileSync(new URL('0.2.0.json', import.meta.url), 'utf8'),
@@ -48,11 +47,6 @@ const declared =
   <T>(format: json.Format<T>): RoundTrip =>
   (sample) =>
     json.encode(format, json.decode(format, sample)!)
-
-const through =
-  (keys: JsonKeys<never>): RoundTrip =>
-  (sample) =>
-    JSON.stringify(keys.write(keys.read(JSON.parse(`${sample}`)) as never))
 
 /** Storage that contains one value, and collects what is written. */
 function storageWith(value: Buffer | undefined) {
@@ -75,11 +69,11 @@ const ROUND_TRIPS: Record<string, RoundTrip> = {
   snapshotRequest: (sample) => encodeRequest(decodeRequest(sample) as never),
   snapshotReply: (sample) => encodeReply(decodeReply(sample)),
   objectRecord: declared(STORED_RECORD),
-  session: (sample) => encodeRecord(decodeRecord(sample)!),
+  session: declared(STORED_SESSION),
   directoryMessage: (sample) => encodeMessage(decodeMessage(sample)!),
   headers: (sample) => encodeHeaders(decodeHeaders(sample))!,
   validationIssues: (sample) => encodeIssues(decodeIssues(`${sample}`)),
-  clientView: through(VIEW_KEYS),
+  clientView: declared(VIEW),
   contact: (sample) => JSON.stringify(contactJson(readContact(`${sample}`)!)),
   socketIoPacketHex: (sample) => encodePacket(decodePacket(sample) as unknown[]),
   nestFrame: (sample) => encodeFrame(decodeFrame(sample)),
