@@ -25,6 +25,14 @@ export function topicHead(audience: TopicAudience, topic: string): Uint8Array {
   return Uint8Array.of(AUDIENCES.indexOf(audience.type), name.length, group.length, ...name, ...group)
 }
 
+/** Concatenates a header and a payload into memory from Node's Buffer pool. */
+export function topicFrame(head: Uint8Array, payload: Uint8Array): Uint8Array {
+  const frame = Buffer.allocUnsafe(head.length + payload.length)
+  frame.set(head)
+  frame.set(payload, head.length)
+  return frame
+}
+
 /** Returns undefined for a malformed frame. The payload is a view of `bytes`. */
 export function readTopicFrame(bytes: BorrowedBytes): TopicMessage | undefined {
   const type = AUDIENCES[bytes[0] ?? AUDIENCES.length]

@@ -19,12 +19,12 @@ import { Reader } from '../../options/reader.js'
 import type { Directory, JsonValue } from '../directory/directory.js'
 import { TOPICS } from '../directory/known-node.js'
 import { Congestion } from './congestion.js'
-import { framed } from './framed.js'
 import { SERVICE_LIMITS } from './limits.js'
 import { MemberEntries } from './member-entries.js'
 import { OrderedDecoder } from './ordered-decoder.js'
 import type { TopicHandler } from './subscribers.js'
 import type { PublishOptions, TopicMessagesOptions, TypedTopic } from './topic.js'
+import { topicFrame } from './topic-frame.js'
 import { lostMessage, TopicInbox } from './topic-inbox.js'
 import { planOf, type TopicPlan, type TopicRoute } from './topic-plan.js'
 import { type ReaderSettings, TopicReaders } from './topic-readers.js'
@@ -113,7 +113,7 @@ export class Topics {
     this.#turn += 1
     let sent = 0
     for (const { to, members, head } of onePerGroup ? plan.onePerGroup : plan.toAll) {
-      const frame = framed(head, bytes)
+      const frame = topicFrame(head, bytes)
       sent +=
         to === 'one'
           ? this.#sendToOne(members, topic, frame, sending)

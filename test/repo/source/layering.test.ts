@@ -38,7 +38,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   'services/standby/protocol': 'core/model',
   'services/standby': `${SERVICE} services/authority`,
   'services/units/allocation': 'core/model services/authority/protocol services/units/limits',
-  'services/units': `${SERVICE} core/downing services/directory services/authority services/standby services/snapshots services/topics node:`,
+  'services/units': `${SERVICE} core/downing services/directory services/authority services/standby services/snapshots node:`,
   'services/locks': `${SERVICE} services/directory services/authority services/standby services/units`,
   'services/ownership': `${SERVICE} services/directory services/units services/locks`,
   'services/assembly': `${SERVICE} core services`,

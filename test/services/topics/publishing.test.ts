@@ -3,8 +3,7 @@ import { describe, expect, it, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import { SkeinError } from '../../../src/errors.js'
 import { PUBLISHED_TOPIC } from '../../../src/messaging/dispatch/topics.js'
-import { framed } from '../../../src/services/topics/framed.js'
-import { type TopicAudience, topicHead } from '../../../src/services/topics/topic-frame.js'
+import { type TopicAudience, topicFrame, topicHead } from '../../../src/services/topics/topic-frame.js'
 import { memberOf, throwing } from '../directory/staged-node.js'
 import { stagedServices } from './staged-services.js'
 
@@ -31,7 +30,7 @@ function staged(groups = [''], random?: () => number) {
   for (const number of [2, 3]) says(number, { t: groups, u: groups })
   const sentTo = () => cluster.send.mock.calls.splice(0).map(([to]) => (to as Member).nodeId)
   const receive = (audience: TopicAudience) =>
-    cluster.deliver(PUBLISHED_TOPIC, framed(topicHead(audience, 't'), BYTES), memberOf(2))
+    cluster.deliver(PUBLISHED_TOPIC, topicFrame(topicHead(audience, 't'), BYTES), memberOf(2))
   const written = () => {
     clock.runFor(0)
     return directory.get('topics/n1')?.value

@@ -2,15 +2,19 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import type { ShellEvent } from '../../../src/cluster/events/events.js'
 import type { BorrowedBytes } from '../../../src/messaging/messaging.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
-import { framed } from '../../../src/services/topics/framed.js'
 import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
-import { readTopicFrame, type TopicAudience, topicHead } from '../../../src/services/topics/topic-frame.js'
+import {
+  readTopicFrame,
+  type TopicAudience,
+  topicFrame,
+  topicHead,
+} from '../../../src/services/topics/topic-frame.js'
 import { waitFor } from '../../cluster/support.js'
 import { bytesOf, ToolNodes, textOf } from './support.js'
 
 describe('a message to a topic on the wire', () => {
   const frameOf = (audience: TopicAudience, topic: string, payload: string) =>
-    framed(topicHead(audience, topic), bytesOf(payload)) as BorrowedBytes
+    topicFrame(topicHead(audience, topic), bytesOf(payload)) as BorrowedBytes
   const AUDIENCES: readonly TopicAudience[] = [
     { type: 'each' },
     { type: 'all' },

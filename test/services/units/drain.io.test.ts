@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest'
 import { type Cluster, manual } from '../../../src/index.js'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
-import { framed } from '../../../src/services/topics/framed.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { UnitSender } from '../../../src/services/units/sharding/proxy.js'
 import { sharded } from '../../../src/services/units/sharding/sharded.js'
@@ -70,7 +69,9 @@ async function busy() {
   handled.length = 0
   node.members = [...node.members, member('b'), member('c', { status: 'exiting' })]
   const send = (from: string, id = 'stock') =>
-    node.receive(from, 'skein:unit', framed(unitHead('shop#0'), entityHead(id))).catch((error) => error)
+    node
+      .receive(from, 'skein:unit', Buffer.concat([unitHead('shop#0'), entityHead(id)]))
+      .catch((error) => error)
   return {
     node,
     supervisor: work.supervisor('shop#0')!,

@@ -1,7 +1,7 @@
 /** The message buffer in virtual time: boundary cases, then random schedules. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
+import { DELIVERY_LIMITS } from '../../../src/services/units/delivery/limits.js'
 import {
   type BufferInput,
   MessageBuffer,
@@ -99,21 +99,21 @@ describe('a message to a unit', () => {
       { type: 'refused', id: 1 },
       { type: 'refused', id: 2 },
     ])
-    expect(pass(SERVICE_LIMITS.retryMinMs)).toEqual(['1 to a'])
-    expect([pass(SERVICE_LIMITS.trialMs - 1), pass(1)]).toEqual([[], ['2 to a']])
+    expect(pass(DELIVERY_LIMITS.retryMinMs)).toEqual(['1 to a'])
+    expect([pass(DELIVERY_LIMITS.trialMs - 1), pass(1)]).toEqual([[], ['2 to a']])
   })
 
   it('on trial that is cancelled is followed by the next trial', () => {
     const { told, handOver, pass } = bufferOf()
     for (let count = 0; count < 3; count += 1) handOver(at('a'))
     told([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))
-    pass(SERVICE_LIMITS.retryMinMs)
+    pass(DELIVERY_LIMITS.retryMinMs)
     expect(told([{ type: 'givenUp', id: 1 }])).toEqual(['2 to a'])
   })
 })
 
 describe('the capacity', () => {
-  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = SERVICE_LIMITS
+  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = DELIVERY_LIMITS
 
   it('of one unit counts queued and in-flight messages, and is freed by a response', () => {
     const { told, handOver } = bufferOf()
@@ -145,7 +145,7 @@ describe('the capacity', () => {
 })
 
 describe('entities of one shard', () => {
-  const { unitMessagesMax } = SERVICE_LIMITS
+  const { unitMessagesMax } = DELIVERY_LIMITS
   const { ownerMessagesMax, ownerShareMin } = UNIT_LIMITS
 
   it('have separate queues, and move together', () => {
@@ -159,7 +159,7 @@ describe('entities of one shard', () => {
 
   it('keep capacity beside slow entities, and take none from units', () => {
     const { handOver } = bufferOf()
-    const { heldMessagesMax, heldBytesMax, unitBytesMax } = SERVICE_LIMITS
+    const { heldMessagesMax, heldBytesMax, unitBytesMax } = DELIVERY_LIMITS
     let taken = 0
     for (let id = 0; id < 2 * heldMessagesMax; id += 1)
       if (handOver(away('a'), { entity: `slow-${id % 16}` }).length === 0) taken += 1
@@ -340,7 +340,7 @@ describe('under random moves, partitions, stops and starts', () => {
       // After recovery, every message with enough time left is answered.
       const late = [...world.messages.values()].filter(
         ({ id, deadlineMs }) =>
-          !world.ends.has(id) && deadlineMs > world.clock.nowMs() + 2 * SERVICE_LIMITS.retryMaxMs,
+          !world.ends.has(id) && deadlineMs > world.clock.nowMs() + 2 * DELIVERY_LIMITS.retryMaxMs,
       )
       world.heal()
       world.clock.runFor(TIMEOUT_MS + 100)

@@ -7,8 +7,8 @@ import { SkeinError } from '../../../src/errors.js'
 import { UnsentError } from '../../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import type { JsonValue } from '../../../src/services/directory/directory.js'
-import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
 import { fullOf } from '../../../src/services/units/delivery/buffer-limits.js'
+import { DELIVERY_LIMITS } from '../../../src/services/units/delivery/limits.js'
 import {
   MessageBuffer,
   type UnitLocation,
@@ -167,7 +167,7 @@ describe('a request', () => {
   })
 
   test.each(['answered', 'failed'])('that is %s releases its capacity and its listener', async (how) => {
-    lower(SERVICE_LIMITS, { unitMessagesMax: 1, heldMessagesMax: 1 })
+    lower(DELIVERY_LIMITS, { unitMessagesMax: 1, heldMessagesMax: 1 })
     const { node, job, post } = sender()
     const { signal } = new AbortController()
     const answer = job.request(BYTES, { signal })
@@ -328,7 +328,7 @@ describe('the message buffer', () => {
   })
 
   test.each([undefined, 'x'])('regains its capacity after each response (entity: %s)', (entity) => {
-    lower(SERVICE_LIMITS, { unitMessagesMax: 2, heldMessagesMax: 2, unitBytesMax: 10, heldBytesMax: 10 })
+    lower(DELIVERY_LIMITS, { unitMessagesMax: 2, heldMessagesMax: 2, unitBytesMax: 10, heldBytesMax: 10 })
     const { hand, tell } = waiting(0)
     hand(1, { entity })
     for (let id = 2; id < 9; id++) {
@@ -352,7 +352,7 @@ describe('the message buffer', () => {
     [11, 100, true, 'all'],
     [10, 101, true, 'all'],
   ])('with %i messages and %i bytes (of entities: %s) is full for %s', (messages, bytes, isEntity, full) => {
-    lower(SERVICE_LIMITS, { unitMessagesMax: 2, heldMessagesMax: 10, unitBytesMax: 10, heldBytesMax: 100 })
+    lower(DELIVERY_LIMITS, { unitMessagesMax: 2, heldMessagesMax: 10, unitBytesMax: 10, heldBytesMax: 100 })
     expect(fullOf({ messages: 1, bytes: 5 }, { messages, bytes }, 5, isEntity)).toBe(full)
   })
 })

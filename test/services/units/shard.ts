@@ -1,7 +1,6 @@
 /** One shard with a manual clock and a store that accepts every write. */
 
 import { atOnce } from '../../../src/services/snapshots/changes/slices.js'
-import { framed } from '../../../src/services/topics/framed.js'
 import { shardQuery } from '../../../src/services/units/delivery/protocol.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import type { Entity, EntityFactory } from '../../../src/services/units/sharding/entity.js'
@@ -43,7 +42,7 @@ export function shard(
     failed: (id, error) => void failures.push(`${id}: ${(error as Error).message}`),
   })
   const ask = async (id: string, refuseLate?: () => void) =>
-    entities.handle(framed(entityHead(id), Uint8Array.of(1)), refuseLate)
+    entities.handle(Buffer.concat([entityHead(id), Uint8Array.of(1)]), refuseLate)
   const add = async (id: string) => ((await ask(id)) as Uint8Array | undefined)?.[0]
   /** Saves the shard and returns its snapshot. */
   const keep = async () => {

@@ -1,5 +1,5 @@
 /** Bounds the unanswered messages that a node buffers for units and entities. */
-import { SERVICE_LIMITS } from '../../topics/limits.js'
+import { DELIVERY_LIMITS } from './limits.js'
 
 export interface HeldLoad {
   messages: number
@@ -16,7 +16,7 @@ export function fullOf(
   bytes: number,
   isEntity: boolean,
 ): 'unit' | 'all' | undefined {
-  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = SERVICE_LIMITS
+  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = DELIVERY_LIMITS
   if (own.messages >= unitMessagesMax || own.bytes + bytes > unitBytesMax) return 'unit'
   if (!isEntity)
     return all.messages >= heldMessagesMax || all.bytes + bytes > heldBytesMax ? 'all' : undefined

@@ -3,9 +3,9 @@ import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../../errors.j
 import { InvalidMessageError } from '../../../messaging/codecs/invalid-message.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { CutOffError, causeIn, UnsentError } from '../../../messaging/failures.js'
-import { SERVICE_LIMITS } from '../../topics/limits.js'
 import { STARTING } from '../lifecycle/errors.js'
 import { type Addressee, textOfAddressee } from '../unit-names.js'
+import { DELIVERY_LIMITS } from './limits.js'
 import type { Obstacle } from './message-buffer.js'
 
 /** Why a message waited. `owner` is the nodeId in the directory, and `why` its last reason for declining. */
@@ -99,7 +99,7 @@ export function broken(to: Addressee, error: unknown): unknown {
 }
 
 export function bufferFull(to: Addressee, of: 'unit' | 'all'): SkeinError {
-  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = SERVICE_LIMITS
+  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = DELIVERY_LIMITS
   const bounds = (messages: number, bytes: number) =>
     `may have ${messages} messages or ${bytes} bytes pending`
   const why =

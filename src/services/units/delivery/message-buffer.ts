@@ -9,9 +9,9 @@
  */
 import type { Uid } from '../../../core/model/address.js'
 import { Deadline, DeadlineHeap } from '../../../time/deadlines.js'
-import { SERVICE_LIMITS } from '../../topics/limits.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { fullOf, type HeldLoad } from './buffer-limits.js'
+import { DELIVERY_LIMITS } from './limits.js'
 
 /**
  * Why messages to a unit must wait, apart from its owner's reachability:
@@ -145,11 +145,11 @@ export class MessageBuffer {
    */
   allowsDirect({ unit, entity, bytes }: UnitMessage, place: UnitLocation, direct: HeldLoad): boolean {
     // With fewer messages in total, no limit of a recipient or an owner is reached.
-    const { unitMessagesMax, heldMessagesMax } = SERVICE_LIMITS
+    const { unitMessagesMax, heldMessagesMax } = DELIVERY_LIMITS
     const messagesMax = Math.min(unitMessagesMax, heldMessagesMax, UNIT_LIMITS.ownerMessagesMax / 2)
     if (!place.isOpen || this.#held.size + direct.messages >= messagesMax) return false
     const heldBytes = this.#ofUnits.bytes + this.#ofEntities.bytes + direct.bytes
-    if (heldBytes + bytes > SERVICE_LIMITS.unitBytesMax) return false
+    if (heldBytes + bytes > DELIVERY_LIMITS.unitBytesMax) return false
     const queue = this.#held.size === 0 ? undefined : this.#queues.get(unit)?.get(entity)
     return (
       queue === undefined ||
@@ -248,7 +248,7 @@ export class MessageBuffer {
     this.#clearInFlight(queue, held)
     this.#wait(queue, held)
     if (isCurrent && (isTrial || !isSet(queue.due))) {
-      const { retryMinMs, retryMaxMs } = SERVICE_LIMITS
+      const { retryMinMs, retryMaxMs } = DELIVERY_LIMITS
       queue.trial = undefined
       const pauseMs = Math.min(retryMaxMs, retryMinMs * 2 ** Math.min(queue.refusals, 16))
       this.#setDue(queue, this.#nowMs + pauseMs)
@@ -369,7 +369,7 @@ export class MessageBuffer {
     queue.waiting.shift()
     queue.trial = first.message.id
     this.#send(queue, first)
-    this.#setDue(queue, this.#nowMs + SERVICE_LIMITS.trialMs)
+    this.#setDue(queue, this.#nowMs + DELIVERY_LIMITS.trialMs)
   }
 }
 

@@ -27,11 +27,11 @@ import { contextNeutral } from '../../../platform/async-context.js'
 import { OneTimer } from '../../../time/clock.js'
 import type { Directory } from '../../directory/directory.js'
 import type { AwaitedKeys } from '../../directory/lookups.js'
-import { SERVICE_LIMITS } from '../../topics/limits.js'
 import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
 import { DirectMessages, type Listed } from './direct-messages.js'
 import { aborted, broken, bufferFull, closed, expired, named, refusalOf, verdictOf } from './errors.js'
 import { failureOf } from './failures.js'
+import { DELIVERY_LIMITS } from './limits.js'
 import { locate, ownerOf, UNIT_PREFIX } from './locate.js'
 import {
   type BufferEffect,
@@ -124,13 +124,13 @@ interface PendingMessage extends UnitMessage, Listed<PendingMessage> {
   maybeHandled: boolean
 }
 
-const unitName = text(SERVICE_LIMITS.nameBytesMax)
+const unitName = text(DELIVERY_LIMITS.nameBytesMax)
 
 const KNOWN = namesOf<UnitRequestOptions>({ timeoutMs: true, idempotent: true, signal: true, headers: true })
 
 const NO_OPTIONS: UnitRequestOptions = {}
 const DEFAULTS = {
-  timeoutMs: SERVICE_LIMITS.unitTimeoutMs,
+  timeoutMs: DELIVERY_LIMITS.unitTimeoutMs,
   idempotent: false,
   signal: undefined,
   headers: undefined,
@@ -140,7 +140,7 @@ function readOptions(options: UnitRequestOptions) {
   if (options === NO_OPTIONS) return DEFAULTS
   const reader = new Reader(options, '', KNOWN)
   return {
-    timeoutMs: reader.optional('timeoutMs', timeoutCheck, SERVICE_LIMITS.unitTimeoutMs),
+    timeoutMs: reader.optional('timeoutMs', timeoutCheck, DELIVERY_LIMITS.unitTimeoutMs),
     idempotent: reader.optional('idempotent', flag, false),
     signal: reader.optional('signal', abortSignal, undefined),
     // Copy the headers, because they may be sent later.
