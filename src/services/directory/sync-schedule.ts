@@ -1,5 +1,6 @@
 /** Schedules anti-entropy: tracks which neighbours are in sync, and when to compare digests with the rest. */
 import type { Uid } from '../../core/model/address.js'
+import { backoffMs } from '../../time/delays.js'
 
 interface Neighbour {
   /** Undefined while the neighbour is known to be in sync. If only broadcasts are unverified, the deadline for that. */
@@ -86,7 +87,7 @@ export class SyncSchedule {
       due.push(uid)
       // Otherwise, once `DELAY_MAX_MS` has passed, every further change would cause a comparison.
       neighbour.differsSinceMs = nowMs
-      const retryMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** neighbour.asked)
+      const retryMs = backoffMs(RETRY_MIN_MS, RETRY_MAX_MS, neighbour.asked)
       neighbour.askAtMs = nowMs + Math.ceil(retryMs * (1 + this.#random()))
       neighbour.asked = Math.min(neighbour.asked + 1, 10)
     }

@@ -11,7 +11,7 @@ import { memberByUid } from '../../core/model/member-index.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { RequestDeclined } from '../../messaging/failures.js'
-import { backoffMs } from '../../time/delays.js'
+import { backoffMs, sleep } from '../../time/delays.js'
 import { LOCK_CEILING_KEY } from '../authority/quorum-index.js'
 import type { RankedDirectory } from '../directory/directory.js'
 import type { ReplicatedTable } from '../standby/replicated-table.js'
@@ -327,8 +327,6 @@ export class LockTableServer {
   }
 
   #pause(ms: number): Promise<void> {
-    return new Promise((resolve) =>
-      this.#isOver ? resolve() : this.#parts.runtime.clock.schedule(ms, resolve),
-    )
+    return this.#isOver ? Promise.resolve() : sleep(this.#parts.runtime.clock, ms)
   }
 }

@@ -4,6 +4,7 @@
  * Retransmissions are rare, because lanes lose nothing while their association lasts.
  */
 import type { Uid } from '../../core/model/address.js'
+import { backoffMs } from '../../time/delays.js'
 import { type Ack, BATCH_HEAD_BYTES, helloFrame, shortFrame, writeBatchHead } from './frames.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { OutgoingEffect, OutgoingInput, SessionLoss } from './outgoing-io.js'
@@ -333,7 +334,7 @@ export class Outgoing {
       return
     }
     const { resendMinMs, resendMaxMs, bytesPerMs } = SESSION_LIMITS
-    const pauseMs = Math.min(resendMaxMs, resendMinMs * 2 ** Math.min(this.timeouts, 16))
+    const pauseMs = backoffMs(resendMinMs, resendMaxMs, this.timeouts)
     this.retryAtMs = nowMs + pauseMs + Math.ceil(this.sentBytes / bytesPerMs)
   }
 

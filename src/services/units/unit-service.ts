@@ -12,6 +12,7 @@ import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { contextNeutral } from '../../platform/async-context.js'
 import { OneTimer, type ShellClock } from '../../time/clock.js'
+import { waitAtMost } from '../../time/delays.js'
 import type { Authority } from '../authority/authority.js'
 import { WorkPermit } from '../authority/permit.js'
 import type { DirectoryRecord, RankedDirectory } from '../directory/directory.js'
@@ -260,13 +261,8 @@ export class UnitService {
     this.#stopAll('closed')
     const supervisors = [...this.#supervisors.values()]
     if (supervisors.length === 0) return
-    await new Promise<void>((resolve) => {
-      const timer = this.#parts.runtime.clock.schedule(UNIT_LIMITS.turnMs, resolve)
-      void Promise.all(supervisors.map(({ ended }) => ended)).then(() => {
-        timer.cancel()
-        resolve()
-      })
-    })
+    const stopped = Promise.all(supervisors.map(({ ended }) => ended))
+    await waitAtMost(stopped, this.#parts.runtime.clock, UNIT_LIMITS.turnMs)
   }
 
   /** Call it after the node has closed, and before its storage closes. */

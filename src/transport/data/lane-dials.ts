@@ -1,5 +1,6 @@
 /** Gets sockets for lanes: requests the control link, dials one lane per peer at a time, and retries. */
 import { addressKey } from '../../core/model/address.js'
+import { backoffMs } from '../../time/delays.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { DataLane } from '../transport.js'
 import type { Association } from './association.js'
@@ -115,7 +116,7 @@ export class LaneDials<T, C> {
     this.ports.onFailing(association)
     if (association.isRetrying) return
     const { reopenMinMs, reopenMaxMs } = DATA_LIMITS
-    const capMs = Math.min(reopenMaxMs, reopenMinMs * 2 ** Math.min(association.failures, 16))
+    const capMs = backoffMs(reopenMinMs, reopenMaxMs, association.failures)
     association.failures += 1
     this.timer.set(association.retry, this.ports.turnMs() + reopenMinMs / 2 + this.ports.random() * capMs)
   }

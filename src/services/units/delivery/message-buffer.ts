@@ -9,6 +9,7 @@
  */
 import type { Uid } from '../../../core/model/address.js'
 import { Deadline, DeadlineHeap } from '../../../time/deadlines.js'
+import { backoffMs } from '../../../time/delays.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { fullOf, type HeldLoad } from './buffer-limits.js'
 import { DELIVERY_LIMITS } from './limits.js'
@@ -250,7 +251,7 @@ export class MessageBuffer {
     if (isCurrent && (isTrial || !isSet(queue.due))) {
       const { retryMinMs, retryMaxMs } = DELIVERY_LIMITS
       queue.trial = undefined
-      const pauseMs = Math.min(retryMaxMs, retryMinMs * 2 ** Math.min(queue.refusals, 16))
+      const pauseMs = backoffMs(retryMinMs, retryMaxMs, queue.refusals)
       this.#setDue(queue, this.#nowMs + pauseMs)
       queue.refusals += 1
     }

@@ -16,6 +16,7 @@ import { NO_HEADERS } from '../../../messaging/headers.js'
 import { sharedController } from '../../../options/signals.js'
 import { inCleanContext } from '../../../platform/async-context.js'
 import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import { backoffMs } from '../../../time/delays.js'
 import { withTimeout } from '../../../time/with-timeout.js'
 import { turnEnds } from '../../snapshots/changes/slices.js'
 import type { Snapshot, SnapshotClaim } from '../../snapshots/snapshot-store.js'
@@ -517,7 +518,7 @@ export class UnitSupervisor {
 
   #pause(): Promise<void> {
     const { retryMs, retryMaxMs } = UNIT_LIMITS
-    const delayMs = Math.min(retryMaxMs, retryMs * 2 ** Math.min(this.#failures - 1, 16))
+    const delayMs = backoffMs(retryMs, retryMaxMs, this.#failures - 1)
     return new Promise((resolve) => {
       const timer = this.#ports.runtime.clock.schedule(delayMs, resolve)
       this.#endPause = () => {

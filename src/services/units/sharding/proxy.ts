@@ -5,6 +5,7 @@ import { integer, text } from '../../../options/checks.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { spellingOf } from '../../../options/spelling.js'
 import type { ShellClock } from '../../../time/clock.js'
+import { sleep } from '../../../time/delays.js'
 import { shardOf } from '../allocation/offer.js'
 import { hashOf } from '../allocation/placement.js'
 import type { Unit } from '../delivery/unit-proxy.js'
@@ -81,7 +82,7 @@ export async function openProxy(
     if (given !== undefined && given !== shards)
       throw new InvalidOptionError('shards', given, `${shards}, as on the hosts of ${name}`)
     if (shards !== undefined) return proxyOf(ports.post, name, shards)
-    await new Promise<void>((resolve) => void clock.schedule(POLL_MS, resolve))
+    await sleep(clock, POLL_MS)
   }
   throw new SkeinError(
     'ERR_SKEIN_TIMEOUT',
