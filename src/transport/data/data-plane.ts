@@ -256,6 +256,8 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       if (association.uid === this.selfUid) continue
       for (const lane of association.lanes()) lane.isMuted = true
     }
+    // Without the delayed acks, peers would wait for delivered frames, and then report them as lost.
+    if (!this.inBatch) this.maintenance.sendAcks()
     this.flushDirty()
     this.stopIfDrained()
   }

@@ -47,7 +47,7 @@ export class LaneMaintenance<T, C> {
     if (trimDeadline.index < 0) ports.set(trimDeadline, ports.nowMs() + DATA_LIMITS.segmentPoolTrimMs)
   }
 
-  private sendAcks(): void {
+  sendAcks(): void {
     const lanes = this.owing
     this.owing = []
     for (const lane of lanes) {

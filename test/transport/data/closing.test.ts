@@ -45,6 +45,17 @@ describe('closing', () => {
     expect(a.received).toEqual([])
   })
 
+  it('acknowledges what it has just received, so that the sender neither waits nor reports a loss', () => {
+    const onDrained = vi.fn()
+    a.send(b, 1, BODY)
+    pass(10)
+    b.plane.close(() => {})
+    a.plane.close(onDrained)
+    pass(10)
+    expect(onDrained).toHaveBeenCalledOnce()
+    expect([b.correlations, a.letters]).toEqual([[1], []])
+  })
+
   it('leaves no timer', () => {
     deliver()
     a.plane.stop()
