@@ -64,6 +64,7 @@ export default defineConfig({
   test: {
     server: { deps: { external: isBuilt ? [/\/dist\/.+\.js$/] : [] } },
     pool: 'forks',
+    setupFiles: ['test/support/setup.ts'],
     // A worker loads the library once and runs many files, so tests must clean up global state.
     isolate: false,
     projects: PROJECTS.map((project, groupOrder) => ({

@@ -1,11 +1,11 @@
 /** Tests discovery with real nodes that were members of an earlier cluster. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { type Cluster, type JoinOptions, joinCluster, keepMajority } from '../../src/index.js'
 import { freePorts } from '../../src/lab/live/free-ports.js'
 import { QUICK, recordingLogger, statuses, waitFor } from '../cluster/support.js'
+import { folderForFile } from '../support/folders.js'
 
 const FAST = { probeIntervalMs: 100, stableMarginMs: 500, lookupIntervalMs: 100, probeTimeoutMs: 2000 }
 const FOUNDS = /^founds a cluster:/
@@ -22,7 +22,7 @@ class Fleet {
   readonly nodes: Cluster[] = []
   readonly log = recordingLogger()
   readonly #ports = ports.splice(0, PORTS_OF_FLEET)
-  readonly #dir = mkdtempSync(join(tmpdir(), 'skein-remembering-'))
+  readonly #dir = folderForFile()
   readonly #ended = new AbortController()
   isDiscoveryDown = false
   hasMoved = false
@@ -88,7 +88,6 @@ class Fleet {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#ended.abort()
     await this.close([0, 1, 2])
-    rmSync(this.#dir, { recursive: true })
   }
 }
 

@@ -1,14 +1,13 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { InOrder } from '../../src/cli/accuracy/in-order.js'
 import { resultLines } from '../../src/cli/accuracy/results-table.js'
 import { RESULTS, result } from '../lab/accuracy/fixed-results.js'
+import { folderForFile } from '../support/folders.js'
 import { SkeinProcess } from './process.js'
 
-const folder = mkdtempSync(join(tmpdir(), 'skein-accuracy-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = folderForFile()
 
 async function accuracy(...flags: string[]) {
   const skein = new SkeinProcess(['accuracy', ...flags])

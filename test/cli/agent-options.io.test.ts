@@ -1,13 +1,13 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import { type AgentFlags, agentCommand } from '../../src/cli/agent-command.js'
 import { whole } from '../../src/cli/whole.js'
 import { resolveOptions } from '../../src/cluster/options/resolve.js'
 import { misplacedFlag } from '../../src/node/settings/downing.js'
 import { managementFault } from '../../src/node/settings/management.js'
 import { joinOptions } from '../../src/node/settings/settings.js'
+import { folderForFile } from '../support/folders.js'
 
 const BASE: AgentFlags = { cluster: 'orders', listen: '127.0.0.1:7355', transport: 'net', json: false }
 
@@ -121,12 +121,10 @@ describe('argument parsing of skein agent', () => {
   let folder: string
 
   beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), 'skein-flags-'))
+    folder = folderForFile()
     writeFileSync(join(folder, 'secrets'), 'the new secret of all\nthe old secret of all\n')
     writeFileSync(join(folder, 'empty'), '\n')
   })
-
-  afterAll(() => rmSync(folder, { recursive: true }))
 
   /** Returns the parsed result, or the error message. */
   function read(...words: string[]): AgentFlags | string {

@@ -16,7 +16,7 @@ import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { checkTls } from '../../src/transport/tls-options.js'
 import type { TlsOptions } from '../../src/transport/transport.js'
 import { WAIT_MS } from '../cluster/support.js'
-import { folderForSuite } from '../support/folders.js'
+import { folderForFile } from '../support/folders.js'
 import { Authority } from '../transport/tls-certificates.js'
 import { environment, SkeinProcess } from './process.js'
 
@@ -25,7 +25,7 @@ const DAY_MS = 86_400_000
 const ours = new Authority('ours')
 const [first, second] = [ours.issue({ hosts: [HOST], days: 5 }), ours.issue({ hosts: [HOST], days: 5 })]
 const serialOf = ({ cert }: TlsOptions) => new X509Certificate(cert).serialNumber
-const home = folderForSuite()
+const home = folderForFile()
 const running: SkeinProcess[] = []
 
 afterEach(() => Promise.all(running.splice(0).map((one) => one.kill())))

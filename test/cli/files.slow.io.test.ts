@@ -14,12 +14,12 @@ import { readTraceFile } from '../../src/lab/accuracy/trace/trace-file.js'
 import { joinOptions } from '../../src/node/settings/settings.js'
 import { PlainBytes, readTextFile } from '../../src/options/text-file.js'
 import { testCluster } from '../../src/subpaths/testing.js'
-import { folderForSuite } from '../support/folders.js'
+import { folderForFile } from '../support/folders.js'
 import { Authority } from '../transport/tls-certificates.js'
 import { SkeinProcess } from './process.js'
 import { SAVED_FORMS } from './saved-forms.js'
 
-const folder = folderForSuite()
+const folder = folderForFile()
 
 let files = 0
 function saved(content: Buffer | string): string {

@@ -1,23 +1,25 @@
 /** Runs the built command as a child process, and collects its output. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { afterAll } from 'vitest'
+import { folderForFile, isFolderOfFile } from '../support/folders.js'
 
 export const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 
+let currentHome: string | undefined
+
 /** Isolates the control sockets and member files of each test file. */
-const HOME = mkdtempSync(join(tmpdir(), 'skein-cli-'))
-// The first hook of the file, and therefore the last to run: its processes have ended by then.
-afterAll(() => rmSync(HOME, { recursive: true, force: true }))
+function homeOfFile(): string {
+  if (currentHome === undefined || !isFolderOfFile(currentHome)) currentHome = folderForFile()
+  return currentHome
+}
 
 /** The environment of a child process. `home` overrides the test file's directory. */
-export function environment(home: string = HOME): NodeJS.ProcessEnv {
+export function environment(home = homeOfFile()): NodeJS.ProcessEnv {
   const { XDG_RUNTIME_DIR: _, ...others } = process.env
   return { ...others, TMPDIR: home, XDG_STATE_HOME: join(home, 'state') }
 }

@@ -8,7 +8,7 @@ import type { Membership } from '../../src/cluster/membership.js'
 import { serveControl } from '../../src/index.js'
 import { serveManagement } from '../../src/operate/management/index.js'
 import { Nodes, waitFor } from '../cluster/support.js'
-import { temporaryFolder } from '../operate/control-socket/support.js'
+import { folderForFile } from '../support/folders.js'
 
 const TOKEN = 'a-token-of-this-test'
 
@@ -19,7 +19,7 @@ let remote: AgentClient
 let local: AgentClient
 
 beforeEach(async () => {
-  folder = temporaryFolder()
+  folder = folderForFile()
   nodes = new Nodes('memory')
   cluster = await nodes.form(3)
   const first = cluster[0]!

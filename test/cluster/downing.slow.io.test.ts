@@ -1,6 +1,4 @@
 /** The runtime's support for downing strategies, on real nodes. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import type { ShellEvent } from '../../src/cluster/events/events.js'
@@ -8,20 +6,18 @@ import { fileLease } from '../../src/cluster/lease/file-lease.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { leaseMajority } from '../../src/cluster/options/lease-majority.js'
 import { unsafeAutoDown } from '../../src/core/downing/strategies/unsafe-auto-down.js'
+import { folderForFile } from '../support/folders.js'
 import { Nodes, nodeIds, waitFor } from './support.js'
 
 let nodes: Nodes
-let folder: string | undefined
 
 afterEach(async () => {
   await nodes?.end()
-  if (folder !== undefined) rmSync(folder, { recursive: true, force: true })
 })
 
 it('leaseMajority acquires, uses and releases its lease', async () => {
   nodes = new Nodes('net')
-  folder = mkdtempSync(join(tmpdir(), 'skein-lease-'))
-  const path = join(folder, 'lease')
+  const path = join(folderForFile(), 'lease')
   const lease = fileLease(path, { ttlMs: 900 })
   const downing = leaseMajority({ lease, stableAfterMs: 1000, releaseAfterMs: 1000 })
   const [a, b, c] = (await nodes.form(3, { downing })) as [Membership, Membership, Membership]

@@ -11,10 +11,10 @@ import {
   keepMajority,
   type StreamItem,
 } from '../../src/index.js'
-import { folderForSuite } from '../support/folders.js'
+import { folderForFile } from '../support/folders.js'
 import { QUICK, waitFor } from './support.js'
 
-const folder = folderForSuite()
+const folder = folderForFile()
 const nodes: Cluster[] = []
 let clusters = 0
 let name = ''

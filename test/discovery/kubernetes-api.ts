@@ -1,13 +1,14 @@
 /** A fake Kubernetes API that serves EndpointSlices over TLS, with token authentication. */
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import type { AddressInfo } from 'node:net'
-import { networkInterfaces, tmpdir } from 'node:os'
+import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { formatAddress } from '../../src/core/model/address.js'
 import type { TlsOptions } from '../../src/transport/transport.js'
+import { folderForFile } from '../support/folders.js'
 
 export const NAMESPACE = 'shop'
 
@@ -18,7 +19,7 @@ export const HAS_IPV6 = Object.values(networkInterfaces()).some((all) =>
 
 export class KubernetesApi {
   /** The folder that a pod would have mounted. */
-  readonly account = mkdtempSync(join(tmpdir(), 'skein-account-'))
+  readonly account = folderForFile()
   /** EndpointSlices by service name. */
   readonly slices = new Map<string, readonly object[]>()
   /** The service account's permissions, as `verb resource`. */
@@ -66,7 +67,6 @@ export class KubernetesApi {
   close(): void {
     this.#server.close()
     this.#server.closeAllConnections()
-    rmSync(this.account, { recursive: true, force: true })
   }
 
   #answer(request: IncomingMessage, response: ServerResponse): void {

@@ -14,7 +14,8 @@ import { collectCluster } from '../../src/operate/metrics/prometheus.js'
 import { meterCluster } from '../../src/operate/otel/index.js'
 import { SkeinProcess } from '../cli/process.js'
 import { DISKS, deploy } from '../services/authority/deployment.js'
-import { request, temporaryFolder } from './control-socket/support.js'
+import { folderForFile } from '../support/folders.js'
+import { request } from './control-socket/support.js'
 import { figure, scrape } from './metrics/scrape.js'
 import { memoryMetrics } from './otel/support.js'
 
@@ -24,7 +25,7 @@ const api = readFileSync(new URL('../../src/operate/management/openapi.json', im
 const ajv = new Ajv2020({ strict: false }).addSchema(JSON.parse(api), 'api')
 
 async function operate(node: Cluster) {
-  const folder = temporaryFolder()
+  const folder = folderForFile()
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const { path } = await serveControl(node, { path: join(folder, 'control') })
   const { url } = await serveManagement(node, { listen: '127.0.0.1:0', host: 'http', token: TOKEN })

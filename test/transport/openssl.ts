@@ -1,23 +1,19 @@
 /** Uses the `openssl` command for fixtures that node-forge cannot make: PKCS #12 files and CRLs. */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TlsOptions } from '../../src/transport/transport.js'
+import { folderForFile } from '../support/folders.js'
 import type { Authority } from './tls-certificates.js'
 
 export const hasOpenssl = spawnSync('openssl', ['version']).status === 0
 
 /** Runs the commands in a folder that holds the files, and gives what the last one prints. */
 function openssl(files: Readonly<Record<string, string>>, ...commands: readonly string[]): Buffer {
-  const cwd = mkdtempSync(join(tmpdir(), 'skein-openssl-'))
-  try {
-    for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text)
-    const run = (command: string) => execFileSync('openssl', command.split(' '), { cwd, stdio: 'pipe' })
-    return commands.map(run).at(-1)!
-  } finally {
-    rmSync(cwd, { recursive: true })
-  }
+  const cwd = folderForFile()
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text)
+  const run = (command: string) => execFileSync('openssl', command.split(' '), { cwd, stdio: 'pipe' })
+  return commands.map(run).at(-1)!
 }
 
 export function pfxOf({ cert, key, ca }: TlsOptions, passphrase: string, flags = ''): Buffer {

@@ -1,8 +1,7 @@
 /** Runs an example's processes around a test member, which is their seed and observes their removal. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
@@ -10,6 +9,7 @@ import ts from 'typescript'
 import { expect, onTestFinished } from 'vitest'
 import { formatAddress } from '../../../src/core/model/address.js'
 import { type Cluster, joinCluster, keepMajority } from '../../../src/index.js'
+import { folderForFile } from '../../support/folders.js'
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
 
@@ -29,7 +29,7 @@ export interface Service {
 
 /** Compiles the example once into a temporary project, which is cheaper than compiling in each process. */
 function projectOf(example: string): string {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-example-'))
+  const folder = folderForFile()
   mkdirSync(join(folder, 'node_modules'))
   symlinkSync(ROOT, join(folder, 'node_modules', 'skein'))
   for (const name of ['node-cron', 'ws', 'zod', 'socket.io', '@nestjs', 'rxjs', 'moleculer'])
@@ -50,7 +50,6 @@ export async function servicesOf(example: string, name: string) {
   const ends: (() => Promise<unknown>)[] = []
   onTestFinished(async () => {
     await Promise.all([seed.close(), ...ends.map((end) => end())])
-    rmSync(cwd, { recursive: true })
   })
   async function start(variables: Record<string, string> = {}): Promise<Service> {
     const SEEDS = formatAddress(seed.self.address)

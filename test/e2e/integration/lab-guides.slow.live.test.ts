@@ -1,10 +1,10 @@
 /** Runs the examples of the lab guides: each file that a guide says to save, with the command below it. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { SkeinProcess } from '../../cli/process.js'
+import { folderForFile } from '../../support/folders.js'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 const EXAMPLE = /Save this as `(\S+)`.*?```\w+\n(.*?)```\s+```sh\nnpx skein ([^\n]+)/gs
@@ -12,8 +12,7 @@ const EXAMPLE = /Save this as `(\S+)`.*?```\w+\n(.*?)```\s+```sh\nnpx skein ([^\
 it.each(['custom-detectors', 'load-test'])(
   'the examples of the %s guide succeed',
   async (guide) => {
-    const folder = mkdtempSync(join(tmpdir(), 'skein-guide-'))
-    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const folder = folderForFile()
     mkdirSync(join(folder, 'node_modules'))
     symlinkSync(ROOT, join(folder, 'node_modules/skein'), 'junction')
     const examples = [...readFileSync(join(ROOT, `docs/guides/${guide}.md`), 'utf8').matchAll(EXAMPLE)]

@@ -1,16 +1,15 @@
 /** Runs `skein load` with a program, settings, limits and multiple hosts. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterAll, it } from 'vitest'
+import { it } from 'vitest'
 import { HostNetwork, noHostNetwork } from '../../../src/lab/live/host-network.js'
 import type { LoadReport } from '../../../src/lab/load/report/report-data.js'
 import { SkeinProcess, type Wrap } from '../../cli/process.js'
+import { folderForFile } from '../../support/folders.js'
 
 const SERVICE = fileURLToPath(new URL('../../lab/load/service.mjs', import.meta.url))
-const root = mkdtempSync(join(tmpdir(), 'skein-load-'))
-afterAll(() => rmSync(root, { recursive: true }))
+const root = folderForFile()
 
 function file(name: string, content: string | Buffer): string {
   writeFileSync(join(root, name), content)

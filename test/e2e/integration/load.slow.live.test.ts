@@ -1,13 +1,13 @@
 /** Checks the output format of `skein load` on real nodes, and that it always cleans up. */
 import { existsSync, readFileSync } from 'node:fs'
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { noCpuQuota } from '../../../src/lab/live/cpu-quota.js'
 import { noHostNetwork } from '../../../src/lab/live/host-network.js'
 import { SkeinProcess } from '../../cli/process.js'
+import { folderForFile } from '../../support/folders.js'
 
 /** Scripts may rely on this order. */
 const KEYS = [
@@ -53,32 +53,28 @@ async function untilGone(pids: readonly number[]): Promise<void> {
 }
 
 it('prints one line per scenario and writes the report and results', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'skein-load-'))
+  const folder = folderForFile()
   const page = join(folder, 'report.html')
-  try {
-    const run = load('crash:2,add:2,leave:2', '--json', '--report', page, '--results', folder)
-    expect(await run.ended, run.stderr.join('\n')).toBe(0)
-    expect(run.json.map((line) => Object.keys(line))).toEqual(new Array(4).fill(KEYS))
-    const seen = run.json.map(({ scenario, nodes, ok }) => [scenario, nodes, ok])
-    expect(seen).toEqual([
-      ['form', 12, true],
-      ['crash:2', 12, true],
-      ['add:2', 14, true],
-      ['leave:2', 12, true],
-    ])
-    expect(readFileSync(page, 'utf8')).toContain('<h1>Load test</h1>')
-    const [file = ''] = (await readdir(folder)).filter((name) => name.endsWith('.json'))
-    const kept = JSON.parse(readFileSync(join(folder, file), 'utf8'))
-    expect(kept.results.map(({ line }: { line: object }) => line)).toEqual(run.json)
-    const [formed, crashed] = kept.results.map(({ line }: { line: { work: object } }) => line.work)
-    expect(formed.messagesByType.welcome).toBeGreaterThan(0)
-    expect(crashed.messagesByType.welcome).toBe(0)
-    expect(crashed.handleMs).toBeGreaterThan(0)
-    expect(crashed.copiesPerUpdate).toBeGreaterThanOrEqual(1)
-    expect(kept.run.machine).toContain('cores')
-  } finally {
-    await rm(folder, { recursive: true })
-  }
+  const run = load('crash:2,add:2,leave:2', '--json', '--report', page, '--results', folder)
+  expect(await run.ended, run.stderr.join('\n')).toBe(0)
+  expect(run.json.map((line) => Object.keys(line))).toEqual(new Array(4).fill(KEYS))
+  const seen = run.json.map(({ scenario, nodes, ok }) => [scenario, nodes, ok])
+  expect(seen).toEqual([
+    ['form', 12, true],
+    ['crash:2', 12, true],
+    ['add:2', 14, true],
+    ['leave:2', 12, true],
+  ])
+  expect(readFileSync(page, 'utf8')).toContain('<h1>Load test</h1>')
+  const [file = ''] = (await readdir(folder)).filter((name) => name.endsWith('.json'))
+  const kept = JSON.parse(readFileSync(join(folder, file), 'utf8'))
+  expect(kept.results.map(({ line }: { line: object }) => line)).toEqual(run.json)
+  const [formed, crashed] = kept.results.map(({ line }: { line: { work: object } }) => line.work)
+  expect(formed.messagesByType.welcome).toBeGreaterThan(0)
+  expect(crashed.messagesByType.welcome).toBe(0)
+  expect(crashed.handleMs).toBeGreaterThan(0)
+  expect(crashed.copiesPerUpdate).toBeGreaterThanOrEqual(1)
+  expect(kept.run.machine).toContain('cores')
 }, 180_000)
 
 it.skipIf(noHostNetwork() !== undefined)(

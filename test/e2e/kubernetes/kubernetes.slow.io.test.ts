@@ -1,6 +1,5 @@
 /** Checks the Kubernetes manifests against the CLI, the management server and discovery. */
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type AgentFlags, agentCommand } from '../../../src/cli/agent-command.js'
@@ -11,6 +10,7 @@ import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { type ManagementServer, openManagement } from '../../../src/operate/management/index.js'
 import { HAS_IPV6, KubernetesApi } from '../../discovery/kubernetes-api.js'
 import { ROOT } from '../../repo/source/tree.js'
+import { folderForFile } from '../../support/folders.js'
 import { Authority } from '../../transport/tls-certificates.js'
 import { documents, FOLDER, type Manifest, one, persistentDocuments } from './manifests.js'
 
@@ -24,8 +24,7 @@ const [container] = pod.spec.containers
 /** Expands the container's arguments like the kubelet, and parses them like `skein agent`. */
 function flags(ip = '10.0.0.1', given: string[] = container.args): AgentFlags {
   const values: Readonly<Record<string, string>> = { POD_NAME: 'orders-0', POD_NAMESPACE: 'shop', POD_IP: ip }
-  const mount = mkdtempSync(join(tmpdir(), 'skein-secret-'))
-  onTestFinished(() => rmSync(mount, { recursive: true }))
+  const mount = folderForFile()
   writeFileSync(join(mount, 'secret'), SECRET)
   const volume = pod.spec.volumes.find(({ secret }: Manifest) => secret !== undefined)
   const { mountPath } = container.volumeMounts.find(({ name }: Manifest) => name === volume.name)

@@ -1,17 +1,16 @@
 /** Traces as spreadsheets and other programs write them. */
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, unlinkSync, writeFileSync } from 'node:fs'
+import { unlinkSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { constants, gzipSync } from 'node:zlib'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { traceCsv } from '../../../src/lab/accuracy/trace/trace-csv.js'
 import { readTraceFile } from '../../../src/lab/accuracy/trace/trace-file.js'
+import { folderForFile } from '../../support/folders.js'
 
-const folder = mkdtempSync(join(tmpdir(), 'skein-csv-'))
+const folder = folderForFile()
 const path = join(folder, 'own.csv')
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 async function read(content: Buffer | string, allowTruncated = false) {
   writeFileSync(path, content)

@@ -1,17 +1,16 @@
 /** Custom detector modules and scenario files. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { readScenarioFile } from '../../../src/lab/accuracy/custom/scenario-file.js'
 import { protocolEngine } from '../../../src/lab/accuracy/protocols/engine.js'
 import { replayEngine } from '../../../src/lab/accuracy/replay/engine.js'
 import type { AccuracyResult, Engine, EngineOptions } from '../../../src/lab/accuracy/result.js'
 import { resultsCsv } from '../../../src/lab/accuracy/result-csv.js'
+import { folderForFile } from '../../support/folders.js'
 import { result } from './fixed-results.js'
 
-const folder = mkdtempSync(join(tmpdir(), 'skein-own-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = folderForFile()
 let files = 0
 
 function fileOf(ending: string, text: string): string {

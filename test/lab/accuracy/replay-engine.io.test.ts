@@ -1,7 +1,6 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { detectorNamed } from '../../../src/detectors/catalogue.js'
 import { acceptedBeats } from '../../../src/lab/accuracy/replay/beats.js'
 import {
@@ -20,6 +19,7 @@ import { synthesise } from '../../../src/lab/accuracy/trace/synthesise.js'
 import { TraceWriter } from '../../../src/lab/accuracy/trace/trace-file.js'
 import { createRandom } from '../../../src/time/random.js'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
+import { folderForTest } from '../../support/folders.js'
 
 function collector() {
   const results: AccuracyResult[] = []
@@ -87,12 +87,10 @@ describe("a user's own trace", () => {
   let folder: string
   let path: string
 
-  beforeEach(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'skein-replay-'))
+  beforeEach(() => {
+    folder = folderForTest()
     path = join(folder, 'own.trace.gz')
   })
-
-  afterEach(() => rm(folder, { recursive: true, force: true }))
 
   async function replay(options: Partial<ReplayTraceOptions>): Promise<AccuracyResult[]> {
     const { results, reporter } = collector()

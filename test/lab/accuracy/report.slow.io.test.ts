@@ -1,10 +1,10 @@
 /** Checks the HTML report in a browser, without a network. */
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { folderForFile } from '../../support/folders.js'
 import { RESULTS } from './fixed-results.js'
 
 const BUILT = new URL('../../../dist/lab/accuracy/report/accuracy-report.js', import.meta.url)
@@ -20,7 +20,7 @@ const RUN = {
 }
 
 describe.skipIf(executablePath === undefined)('the report, in Chromium (skipped where there is none)', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-report-'))
+  const folder = folderForFile()
   const file = join(folder, 'report.html')
   let browser: Browser
   let page: Page
@@ -36,7 +36,6 @@ describe.skipIf(executablePath === undefined)('the report, in Chromium (skipped 
 
   afterAll(async () => {
     await browser?.close()
-    rmSync(folder, { recursive: true })
   })
 
   /** No test may cause a console message or a network request. */

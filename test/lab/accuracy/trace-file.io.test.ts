@@ -1,15 +1,15 @@
-import { appendFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { appendFile, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import fc from 'fast-check'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { isSkeinError } from '../../../src/errors.js'
 import { TraceDecoder } from '../../../src/lab/accuracy/trace/decode-trace.js'
 import { TraceEncoder } from '../../../src/lab/accuracy/trace/encode-trace.js'
 import { TRACE_LIMITS } from '../../../src/lab/accuracy/trace/limits.js'
 import type { Trace } from '../../../src/lab/accuracy/trace/trace.js'
 import { readTraceFile, TraceWriter } from '../../../src/lab/accuracy/trace/trace-file.js'
+import { folderForTest } from '../../support/folders.js'
 
 const HEADER = { title: 'test', recordedBy: 'skein', recordedAt: '2026-01-01T00:00:00Z' }
 const LINK = { observer: 'a', subject: 'b', intervalMs: 100, oneClock: true }
@@ -18,12 +18,10 @@ const LOST = Number.POSITIVE_INFINITY
 let folder: string
 let path: string
 
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'skein-trace-'))
+beforeEach(() => {
+  folder = folderForTest()
   path = join(folder, 'test.trace.gz')
 })
-
-afterEach(() => rm(folder, { recursive: true, force: true }))
 
 function decode(text: string, allowTruncated = false): Trace {
   const decoder = new TraceDecoder()

@@ -1,20 +1,17 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import type { BeatEvent } from '../../../src/cluster/diagnostics/heartbeat-recorder.js'
 import { readTraceFile, TraceWriter } from '../../../src/lab/accuracy/trace/trace-file.js'
 import { type BeatBatch, TraceRecorder } from '../../../src/lab/accuracy/trace/trace-recorder.js'
+import { folderForTest } from '../../support/folders.js'
 
 const HEADER = { title: 'test', recordedBy: 'skein', recordedAt: '2026-01-01T00:00:00Z' }
 
 let folder: string
 
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'skein-recorder-'))
+beforeEach(() => {
+  folder = folderForTest()
 })
-
-afterEach(() => rm(folder, { recursive: true, force: true }))
 
 function beat(uid: string, session: number, sequence: number, arrivedMs: number): BeatEvent {
   return { type: 'beat', uid, session, sequence, sentMs: arrivedMs - 1, arrivedMs }

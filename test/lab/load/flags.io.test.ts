@@ -1,13 +1,12 @@
 /** Flag validation of `skein load`. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { configOf, type LoadConfig, type LoadFlags } from '../../../src/cli/load/flags.js'
 import { loadCommand } from '../../../src/cli/load/load-command.js'
+import { folderForFile } from '../../support/folders.js'
 
-const folder = mkdtempSync(join(tmpdir(), 'skein-load-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = folderForFile()
 
 function file(name: string, content: string): string {
   writeFileSync(join(folder, name), content)

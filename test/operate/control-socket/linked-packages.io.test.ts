@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { temporaryFolder } from './support.js'
+import { folderForFile } from '../../support/folders.js'
 
 const SERVER = new URL('../../../dist/operate/control-socket/server.js', import.meta.url)
 
@@ -17,7 +17,7 @@ const PROGRAM = `
 `
 
 it('imports follow links when a control socket has just been opened, or closed', () => {
-  const home = realpathSync(temporaryFolder())
+  const home = realpathSync(folderForFile())
   onTestFinished(() => rmSync(home, { recursive: true, force: true }))
   mkdirSync(join(home, 'real'))
   writeFileSync(join(home, 'real/index.mjs'), '')

@@ -5,14 +5,15 @@ import { serveControl } from '../../../src/index.js'
 import { ask, follow } from '../../../src/operate/control-socket/client.js'
 import { socketPaths } from '../../../src/operate/control-socket/socket-file.js'
 import { Nodes, waitFor } from '../../cluster/support.js'
-import { temporaryFolder, useFolder } from './support.js'
+import { folderForFile } from '../../support/folders.js'
+import { useFolder } from './support.js'
 
 let home: string
 let restore: () => void
 let nodes: Nodes
 
 beforeEach(() => {
-  home = temporaryFolder()
+  home = folderForFile()
   restore = useFolder(home)
   nodes = new Nodes('memory')
 })

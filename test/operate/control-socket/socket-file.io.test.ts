@@ -18,7 +18,8 @@ import { ask } from '../../../src/operate/control-socket/client.js'
 import type { Controlled } from '../../../src/operate/control-socket/commands.js'
 import { type OpenedControl, openControl } from '../../../src/operate/control-socket/server.js'
 import { controlFolders, faultOf, socketPaths } from '../../../src/operate/control-socket/socket-file.js'
-import { temporaryFolder, useFolder } from './support.js'
+import { folderForFile } from '../../support/folders.js'
+import { useFolder } from './support.js'
 
 const OTHER_UID = 12_345
 
@@ -27,7 +28,7 @@ let restore: () => void
 const open: OpenedControl[] = []
 
 beforeEach(() => {
-  home = temporaryFolder()
+  home = folderForFile()
   restore = useFolder(home)
 })
 

@@ -1,17 +1,12 @@
 /** Test helpers: an isolated control socket and a raw client. */
-import { mkdtempSync, rmSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Membership } from '../../../src/cluster/membership.js'
 import type { Controlled } from '../../../src/operate/control-socket/commands.js'
 import { CONTROL_LIMITS, type ServerLimits } from '../../../src/operate/control-socket/limits.js'
 import type { ControlReply } from '../../../src/operate/control-socket/protocol.js'
 import { type OpenedControl, openControl } from '../../../src/operate/control-socket/server.js'
-
-export function temporaryFolder(): string {
-  return mkdtempSync(join(tmpdir(), 'skein-control-'))
-}
+import { folderForFile } from '../../support/folders.js'
 
 /** Makes `controlFolders` look into `folder` only, until the function that it returns is called. */
 export function useFolder(folder: string): () => void {
@@ -69,7 +64,7 @@ export class RawClient {
 
 /** Servers and folders of one test; `end` removes them. */
 export class ControlServers {
-  readonly folder = temporaryFolder()
+  readonly folder = folderForFile()
   readonly #open: OpenedControl[] = []
   readonly #clients: RawClient[] = []
 
@@ -97,7 +92,6 @@ export class ControlServers {
   end(): void {
     for (const { socket } of this.#clients) socket.destroy()
     for (const opened of this.#open) opened.close()
-    rmSync(this.folder, { recursive: true, force: true })
   }
 }
 

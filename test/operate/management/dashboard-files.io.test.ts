@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
-import { folderForSuite } from '../../support/folders.js'
+import { folderForFile } from '../../support/folders.js'
 import { Servers } from './support.js'
 
 const SCRIPT = 'console.log("here")'
-const folder = folderForSuite()
+const folder = folderForFile()
 const servers = new Servers('http')
 let server: ManagementServer
 

@@ -11,9 +11,9 @@ import {
 } from '../../../src/index.js'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { QUICK, waitFor } from '../../cluster/support.js'
-import { folderForSuite } from '../../support/folders.js'
+import { folderForFile } from '../../support/folders.js'
 
-const folder = folderForSuite()
+const folder = folderForFile()
 const nodes: Cluster[] = []
 
 afterAll(async () => {

@@ -13,7 +13,7 @@ import { loadUws } from '../../../src/operate/management/hosts/uws-api.js'
 import { ROUTES } from '../../../src/operate/management/routes.js'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
 import { Nodes, waitFor } from '../../cluster/support.js'
-import { folderForSuite } from '../../support/folders.js'
+import { folderForFile } from '../../support/folders.js'
 import { Authority } from '../../transport/tls-certificates.js'
 import { Follower, Servers, TOKEN } from './support.js'
 
@@ -26,7 +26,7 @@ const login = (token: string) => ({ authorization: `Basic ${btoa(`anybody:${toke
 const hasUws = await loadUws().then(Boolean, () => false)
 
 const nodes = new Nodes('memory')
-const folder = folderForSuite()
+const folder = folderForFile()
 let node: Membership
 
 beforeAll(async () => {

@@ -1,12 +1,10 @@
 /** Sessions between real nodes: retransmission, restarts and loss reports. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join as joinPath } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { type Cluster, type JoinOptions, joinCluster, manual } from '../../../src/index.js'
 import type { DeadLetter } from '../../../src/messaging/messaging.js'
 import { memoryNetwork } from '../../../src/subpaths/testing.js'
 import { NATIVE_MISSING, QUICK, waitFor } from '../../cluster/support.js'
+import { folderForFile } from '../../support/folders.js'
 import { numbered, numberOf, upTo } from './world.js'
 
 const open: Cluster[] = []
@@ -78,7 +76,7 @@ describe('a live session', () => {
   })
 
   it('resumes from disk after the sender restarts', async () => {
-    const dataDir = mkdtempSync(joinPath(tmpdir(), 'skein-sessions-'))
+    const dataDir = folderForFile()
     try {
       const b = await join({ nodeId: 'b' })
       const seeds = [b.self.address]
@@ -104,12 +102,11 @@ describe('a live session', () => {
       expect([seen, c.seen]).toEqual([upTo(101), upTo(200).slice(100)])
     } finally {
       await Promise.all(open.splice(0).map((node) => node.close()))
-      rmSync(dataDir, { recursive: true })
     }
   })
 
   it('is fully persisted when its node has closed', async () => {
-    const dataDir = mkdtempSync(joinPath(tmpdir(), 'skein-sessions-'))
+    const dataDir = folderForFile()
     try {
       const a = await join({ nodeId: 'a', dataDir })
       const names = ['jobs', 'closed before']
@@ -126,7 +123,6 @@ describe('a live session', () => {
         expect((await again.session('nobody', { durable })).sequence, durable).toBe(2)
     } finally {
       await Promise.all(open.splice(0).map((node) => node.close()))
-      rmSync(dataDir, { recursive: true })
     }
   })
 

@@ -1,13 +1,12 @@
 /** The preallocated file that holds a voter's record. */
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { RegisterFile } from '../../../src/services/storage/register-file.js'
+import { folderForTest } from '../../support/folders.js'
 
 async function written(...values: readonly string[]) {
-  const folder = await mkdtemp(join(tmpdir(), 'skein-register-'))
-  onTestFinished(() => rm(folder, { recursive: true }))
+  const folder = folderForTest()
   const [path, onFault] = [join(folder, 'register'), vi.fn()]
   const register = new RegisterFile(path, onFault)
   expect(await register.read()).toBeUndefined()

@@ -1,7 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -11,6 +10,7 @@ import { NATIVE_LIMITS } from '../../../src/transport/limits.js'
 import { loadAddon } from '../../../src/transport/native/load.js'
 import { Lane } from '../../../src/wire/frame.js'
 import { NATIVE_MISSING } from '../../cluster/support.js'
+import { folderForFile } from '../../support/folders.js'
 import { FakePeer } from '../contract/fake-peer.js'
 import {
   closeNodes,
@@ -247,7 +247,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
   it('wait for a blocked event loop, up to a limit', async () => {
     const { node, uid, lines } = await linkedToProcess()
     const { handOversMax } = NATIVE_LIMITS
-    const directory = mkdtempSync(join(tmpdir(), 'skein-lanes-'))
+    const directory = folderForFile()
     const release = join(directory, 'release')
     child!.stdin!.write(release)
     await waitFor(() => lines.some((line) => line['type'] === 'blocked'), 'the loop to be blocked')
@@ -268,7 +268,6 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
       'echoes',
     )
     await waitFor(() => lines.some((line) => line['type'] === 'turned'), 'the loop to turn')
-    rmSync(directory, { recursive: true })
     expect(lines.find((line) => line['type'] === 'turned')).toMatchObject({ acceptsFailed: 3 })
   }, 30_000)
 

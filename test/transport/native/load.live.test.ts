@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process'
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { beforeEach, describe, expect, it } from 'vitest'
 import { NATIVE_MISSING } from '../../cluster/support.js'
+import { folderForTest } from '../../support/folders.js'
 import { BINARY } from './support.js'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
@@ -17,7 +17,7 @@ describe('the loader', () => {
   let prebuild: string
 
   beforeEach(async () => {
-    root = mkdtempSync(join(tmpdir(), 'skein-load-'))
+    root = folderForTest()
     const { default: typescript } = await import('typescript')
     writeFileSync(join(root, 'package.json'), '{ "name": "skein", "type": "module" }')
     for (const name of LOADER) {
@@ -29,9 +29,6 @@ describe('the loader', () => {
       prebuildPath(root: string): string
     }
     prebuild = prebuildPath('')
-  })
-  afterEach(() => {
-    rmSync(root, { recursive: true })
   })
 
   function put(path: string, content: string | { copyOf: string }): void {

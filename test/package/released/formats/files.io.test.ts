@@ -1,17 +1,16 @@
 /** Files as 0.2.0 wrote them. Stored data depends on these bytes, so never edit a sample. */
-import { mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { open, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { fileLease } from '../../../../src/cluster/lease/file-lease.js'
 import { appendRecord, LEASE_RECORD } from '../../../../src/cluster/lease/lease-log.js'
 import { MembersFile } from '../../../../src/services/storage/members-file.js'
+import { folderForFile } from '../../../support/folders.js'
 
 const SAMPLES: Record<'membersFile' | 'leaseLogLine', string[]> = JSON.parse(
   await readFile(new URL('0.2.0.json', import.meta.url), 'utf8'),
 )
-const folder = await mkdtemp(join(tmpdir(), 'skein-formats-'))
-afterAll(() => rm(folder, { recursive: true }))
+const folder = folderForFile()
 
 /** Hints for the founding rules of 0.2.0. They are accepted and ignored. */
 const RETIRED = /,\s+"(isJoining|isRemoved|missedForMs|laterFounder)": [^,\n]+/g

@@ -1,13 +1,13 @@
 /** Upgrades three processes of a release one by one and rolls them back, while they do exclusive work. */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'vitest'
 import { freePorts } from '../../../../src/lab/live/free-ports.js'
 import { ROOT } from '../../../repo/source/tree.js'
+import { folderForFile } from '../../../support/folders.js'
 import { buildRelease, hasCommit } from './build-release.js'
 
 /** Version 0.1.0 has neither locks nor `save()` for entities. */
@@ -32,7 +32,7 @@ interface Entry {
 }
 
 class Service {
-  readonly #folder = mkdtempSync(join(tmpdir(), 'skein-upgrade-'))
+  readonly #folder = folderForFile()
   readonly #journal = join(this.#folder, 'journal')
   readonly #processes = new Map<string, { readonly label: string; readonly child: ChildProcess }>()
   #starts = 0
@@ -105,7 +105,6 @@ class Service {
   async close(): Promise<void> {
     const children = [...this.#processes.values()].map(({ child }) => child)
     await Promise.all(children.map((child) => child.kill('SIGKILL') && once(child, 'exit')))
-    rmSync(this.#folder, { recursive: true, force: true })
   }
 }
 
