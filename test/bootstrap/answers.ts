@@ -1,10 +1,10 @@
 /** Numbered nodes and the responses of their contact points. */
 import type { ContactAnswer } from '../../src/bootstrap/contact.js'
 import type { Address } from '../../src/core/model/address.js'
+import { uidOf } from '../support/members.js'
 
 export const point = (number: number): Address => ({ host: `10.0.0.${number}`, port: 7626 })
 export const addressOf = (number: number): Address => ({ ...point(number), port: 7355 })
-export const uidOf = (number: number): string => number.toString(16).padStart(16, '0')
 export const nodeOf = (number: number) => ({
   uid: uidOf(number),
   nodeId: `n${number}`,

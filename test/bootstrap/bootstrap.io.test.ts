@@ -12,9 +12,9 @@ import { PeriodicDiscovery } from '../../src/bootstrap/periodic-discovery.js'
 import { type Address, formatAddress } from '../../src/core/model/address.js'
 import type { Discovery } from '../../src/discovery/discovery.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
-import { waitFor } from '../cluster/support.js'
-import { aMember, aState } from '../cluster/views.js'
-import { addressOf, answerOf, nodeOf, uidOf } from './answers.js'
+import { aMember, aState, uidOf } from '../support/members.js'
+import { waitFor } from '../support/wait.js'
+import { addressOf, answerOf, nodeOf } from './answers.js'
 
 const host = '127.0.0.1'
 

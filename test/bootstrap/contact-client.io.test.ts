@@ -8,7 +8,7 @@ import { PeriodicDiscovery } from '../../src/bootstrap/periodic-discovery.js'
 import type { Address } from '../../src/core/model/address.js'
 import type { ClusterState } from '../../src/core/model/model.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
-import { waitFor } from '../cluster/support.js'
+import { waitFor } from '../support/wait.js'
 
 const self = { uid: '0000000000000001', nodeId: 'n1', address: { host: '127.0.0.1', port: 1 } }
 const other = { uid: '0000000000000002', nodeId: 'n2', address: '127.0.0.1:2' }

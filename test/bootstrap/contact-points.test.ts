@@ -3,11 +3,12 @@ import { expect, it } from 'vitest'
 import type { ContactAnswer } from '../../src/bootstrap/contact.js'
 import { type ContactPoint, ContactPoints } from '../../src/bootstrap/contact-points.js'
 import { BOOTSTRAP_LIMITS } from '../../src/bootstrap/limits.js'
+import { uidOf } from '../support/members.js'
 
 const at = (number: number) => ({ host: `10.0.0.${number}`, port: 7626 })
 const times = { probeIntervalMs: 1000, probeTimeoutMs: 3000, random: () => 1 }
 const answerOf = (number: number): ContactAnswer => ({
-  ...{ cluster: 'w', uid: number.toString(16).padStart(16, '0'), nodeId: `n${number}`, address: at(number) },
+  ...{ cluster: 'w', uid: uidOf(number), nodeId: `n${number}`, address: at(number) },
   ...{ members: [], mayFound: true, founder: undefined },
 })
 

@@ -3,8 +3,8 @@
 import { describe, expect, it } from 'vitest'
 import { askerText, contactJson, memberContact, readAsker, readContact } from '../../src/bootstrap/contact.js'
 import { resolveBootstrapOptions } from '../../src/bootstrap/options.js'
-import { aMember, aState } from '../cluster/views.js'
-import { addressOf, answerOf, uidOf } from './answers.js'
+import { aMember, aState, uidOf } from '../support/members.js'
+import { addressOf, answerOf } from './answers.js'
 
 it('a member lists five admitting members, itself first', () => {
   const members = [

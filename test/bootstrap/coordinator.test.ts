@@ -5,10 +5,10 @@ import { Coordinator, type CoordinatorSettings } from '../../src/bootstrap/coord
 import type { BootstrapEffect, BootstrapInput } from '../../src/bootstrap/coordinator-io.js'
 import { BOOTSTRAP_LIMITS } from '../../src/bootstrap/limits.js'
 import type { Address } from '../../src/core/model/address.js'
+import { uidOf } from '../support/members.js'
 import { DEFAULTS } from './world.js'
 
 const point = (number: number): Address => ({ host: `10.0.0.${number}`, port: 7626 })
-const uidOf = (number: number): string => number.toString(16).padStart(16, '0')
 
 /** Node 1 among others; each `at` is one call. */
 class Alone {

@@ -9,7 +9,8 @@ import type { Discovery } from '../../src/discovery/discovery.js'
 import { staticDiscovery } from '../../src/discovery/static.js'
 import { freePorts } from '../../src/lab/live/free-ports.js'
 import { type JoinOptions, joinCluster } from '../../src/node/join-cluster.js'
-import { QUICK, waitFor } from '../cluster/support.js'
+import { QUICK } from '../cluster/support.js'
+import { waitFor } from '../support/wait.js'
 
 const TOKEN = 'a-token-of-the-test'
 const FAST = { probeIntervalMs: 100, stableMarginMs: 200, lookupIntervalMs: 100, probeTimeoutMs: 500 }

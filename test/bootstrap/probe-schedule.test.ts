@@ -2,7 +2,8 @@
 
 import { expect, it } from 'vitest'
 import { ContactPoints } from '../../src/bootstrap/contact-points.js'
-import { answerOf, point, uidOf } from './answers.js'
+import { uidOf } from '../support/members.js'
+import { answerOf, point } from './answers.js'
 
 function rig(count: number, probeIntervalMs = 1000) {
   const points = new ContactPoints({

@@ -4,8 +4,9 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { type Cluster, type JoinOptions, joinCluster, keepMajority } from '../../src/index.js'
 import { freePorts } from '../../src/lab/live/free-ports.js'
-import { QUICK, recordingLogger, statuses, waitFor } from '../cluster/support.js'
+import { QUICK, recordingLogger, statuses } from '../cluster/support.js'
 import { folderForFile } from '../support/folders.js'
+import { waitFor } from '../support/wait.js'
 
 const FAST = { probeIntervalMs: 100, stableMarginMs: 500, lookupIntervalMs: 100, probeTimeoutMs: 2000 }
 const FOUNDS = /^founds a cluster:/
@@ -65,7 +66,9 @@ class Fleet {
   areOne(numbers: readonly number[]): Promise<void> {
     const states = () => numbers.map((i) => this.nodes[i]!.state)
     const up = numbers.map(() => 'up').join()
-    return waitFor(() => states().every((state) => state.converged && statuses(state) === up), 90_000)
+    return waitFor(() => states().every((state) => state.converged && statuses(state) === up), {
+      timeoutMs: 90_000,
+    })
   }
 
   said(words: RegExp): number {

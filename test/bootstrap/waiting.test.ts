@@ -6,7 +6,8 @@ import { Coordinator, type CoordinatorSettings } from '../../src/bootstrap/coord
 import type { BootstrapInput } from '../../src/bootstrap/coordinator-io.js'
 import { waitingText } from '../../src/bootstrap/waiting.js'
 import { formatAddress } from '../../src/core/model/address.js'
-import { addressOf, answerOf, nodeOf, point, uidOf } from './answers.js'
+import { uidOf } from '../support/members.js'
+import { addressOf, answerOf, nodeOf, point } from './answers.js'
 import { DEFAULTS } from './world.js'
 
 const found = (...numbers: number[]): BootstrapInput => ({ type: 'found', contactPoints: numbers.map(point) })

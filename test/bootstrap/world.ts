@@ -7,6 +7,7 @@ import type { Address, UniqueAddress } from '../../src/core/model/address.js'
 import { formatAddress } from '../../src/core/model/address.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 import type { Timer, VirtualClock } from '../../src/time/virtual-clock.js'
+import { uidOf } from '../support/members.js'
 
 export interface NodePlan {
   readonly startMs: number
@@ -62,7 +63,7 @@ export class World {
     this.clock = this.sim.clock
     for (const [number, { startMs }] of plans.entries()) {
       const self = {
-        uid: (number + 1).toString(16).padStart(16, '0'),
+        uid: uidOf(number + 1),
         nodeId: `n${number}`,
         address: { host: `10.0.0.${number}`, port: 7355 },
       }

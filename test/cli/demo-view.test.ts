@@ -7,7 +7,7 @@ import { jsonReporter, type Summary } from '../../src/cli/demo/report.js'
 import { summaryLines } from '../../src/cli/demo/summary-table.js'
 import { type Screen, Timeline } from '../../src/cli/demo/timeline.js'
 import type { ClusterState, Member, RowStatus } from '../../src/core/model/model.js'
-import { aMember, aState } from '../cluster/views.js'
+import { aMember, aState } from '../support/members.js'
 
 function member(n: number, reachability: RowStatus = 'reachable'): Member {
   return aMember(n, { reachability })

@@ -4,7 +4,7 @@ import { membersLines, type TableSpace } from '../../src/cli/operate/members-tab
 import { membersView } from '../../src/cli/operate/members-view.js'
 import { makeUid } from '../../src/core/model/address.js'
 import type { ClusterState, Member } from '../../src/core/model/model.js'
-import { aMember, aState } from '../cluster/views.js'
+import { aMember, aState } from '../support/members.js'
 
 const STARTED_MS = 1_700_000_000_000
 const NOW_MS = STARTED_MS + 90_000

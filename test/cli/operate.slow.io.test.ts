@@ -3,13 +3,11 @@ import { once } from 'node:events'
 import { chmodSync, readdirSync, statSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { freePorts } from '../../src/lab/live/free-ports.js'
 import { folderForTest } from '../support/folders.js'
+import { waitFor } from '../support/wait.js'
 import { environment, SkeinProcess } from './process.js'
-
-const WAIT_MS = 20_000
 
 let home: string
 const running: SkeinProcess[] = []
@@ -63,13 +61,7 @@ async function seenFrom(nodeId: string): Promise<string> {
   return text.sort().join(' ')
 }
 
-async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  const endMs = performance.now() + WAIT_MS
-  while (!(await holds())) {
-    if (performance.now() > endMs) throw new Error(`not within ${WAIT_MS} ms: ${what}`)
-    await sleep(50)
-  }
-}
+const until = (what: string, holds: () => Promise<boolean>) => waitFor(holds, { what, intervalMs: 50 })
 
 /** Three agents, n1 to n3, all up. */
 async function three(...args: string[]): Promise<readonly [SkeinProcess, SkeinProcess, SkeinProcess]> {

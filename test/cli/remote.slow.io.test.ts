@@ -7,8 +7,9 @@ import { connectAgent, views } from '../../src/cli/operate/connect.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { serveControl } from '../../src/index.js'
 import { serveManagement } from '../../src/operate/management/index.js'
-import { Nodes, waitFor } from '../cluster/support.js'
+import { Nodes } from '../cluster/support.js'
 import { folderForFile } from '../support/folders.js'
+import { waitFor } from '../support/wait.js'
 
 const TOKEN = 'a-token-of-this-test'
 

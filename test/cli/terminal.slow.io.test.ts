@@ -2,7 +2,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { waitFor } from '../cluster/support.js'
+import { waitFor } from '../support/wait.js'
 import { CLI, environment, SkeinProcess } from './process.js'
 
 let agent: SkeinProcess

@@ -14,7 +14,7 @@ import {
 import type { ClusterExplanation } from '../../src/cluster/diagnostics/explanation.js'
 import { makeUid } from '../../src/core/model/address.js'
 import type { Member } from '../../src/core/model/model.js'
-import { aMember, aState } from '../cluster/views.js'
+import { aMember, aState } from '../support/members.js'
 
 const NOW_MS = 1_700_000_090_000
 const KEYS: Readonly<Record<string, Key>> = Object.fromEntries(

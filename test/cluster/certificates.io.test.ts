@@ -3,8 +3,8 @@ import { X509Certificate } from 'node:crypto'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { connectCluster, type EventOf, type JoinOptions, joinCluster } from '../../src/index.js'
 import { silent } from '../../src/options/network.js'
+import { waitFor } from '../support/wait.js'
 import { Authority } from '../transport/tls-certificates.js'
-import { waitFor } from './support.js'
 
 const authority = new Authority('ours')
 const hosts = ['127.0.0.1']

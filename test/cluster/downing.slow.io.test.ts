@@ -7,7 +7,8 @@ import type { Membership } from '../../src/cluster/membership.js'
 import { leaseMajority } from '../../src/cluster/options/lease-majority.js'
 import { unsafeAutoDown } from '../../src/core/downing/strategies/unsafe-auto-down.js'
 import { folderForFile } from '../support/folders.js'
-import { Nodes, nodeIds, waitFor } from './support.js'
+import { waitFor } from '../support/wait.js'
+import { Nodes, nodeIds } from './support.js'
 
 let nodes: Nodes
 

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { HandlerFailure, withOwnTopic } from '../../src/cluster/events/handler-failure.js'
 import { eventJson } from '../../src/cluster/events/json.js'
-import { aMember } from './views.js'
+import { aMember } from '../support/members.js'
 
 it.each([
   [new RangeError('far'), 'RangeError: far'],

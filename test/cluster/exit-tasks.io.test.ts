@@ -1,7 +1,8 @@
 /** Exit tasks, and the shutdown of a whole cluster. */
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
-import { Nodes, nodeIds, recordingLogger, waitFor } from './support.js'
+import { waitFor } from '../support/wait.js'
+import { Nodes, nodeIds, recordingLogger } from './support.js'
 
 let nodes: Nodes
 

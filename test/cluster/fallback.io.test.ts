@@ -2,7 +2,8 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { joinAsMember } from '../../src/cluster/join-as-member.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { SkeinError } from '../../src/errors.js'
-import { recordingLogger, waitFor } from './support.js'
+import { waitFor } from '../support/wait.js'
+import { recordingLogger } from './support.js'
 
 const noBinary = {
   loadAddon: () => {

@@ -2,8 +2,9 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { manual } from '../../src/core/downing/strategies/manual.js'
 import { testCluster } from '../../src/subpaths/testing.js'
+import { waitFor } from '../support/wait.js'
 import { DetectionWorld } from './detection/world.js'
-import { eventTypes, Nodes, nodeIds, recordingLogger, statuses, waitFor } from './support.js'
+import { eventTypes, Nodes, nodeIds, recordingLogger, statuses } from './support.js'
 
 let nodes: Nodes
 

@@ -6,9 +6,9 @@ import type { FindSeeds } from '../../src/cluster/lifecycle/supervisor.js'
 import { leaseMajority } from '../../src/cluster/options/lease-majority.js'
 import type { Address } from '../../src/core/model/address.js'
 import { Deferred } from '../../src/time/deferred.js'
+import { aMember } from '../support/members.js'
 import { joining, member, OTHER, OWN, starting } from './scripted-node.js'
 import { nextUncaught } from './support.js'
-import { aMember } from './views.js'
 
 const { uid } = aMember(1)
 const seeds = [OTHER.address]

@@ -6,9 +6,9 @@ import type { LastMember } from '../../src/core/model/settings.js'
 import { Deferred } from '../../src/time/deferred.js'
 import { checkTls } from '../../src/transport/tls-options.js'
 import type { PeerStatus } from '../../src/transport/transport.js'
+import { aMember } from '../support/members.js'
 import { Authority } from '../transport/tls-certificates.js'
 import { joining, member, OTHER, OWN } from './scripted-node.js'
-import { aMember } from './views.js'
 
 const rejoin = { rejoin: true }
 const NOTHING = new Uint8Array(0)

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest'
 import { attemptText, joinFailure, SeedOutcomes } from '../../src/cluster/lifecycle/join-failure.js'
 import type { TransportEvent } from '../../src/transport/transport.js'
-import { aMember } from './views.js'
+import { aMember } from '../support/members.js'
 
 const [own, a, b] = [aMember(1), aMember(2), aMember(3)]
 const attempt = { cluster: 'c', ...own, joinTimeoutMs: 100, outcomes: new SeedOutcomes([]), blockers: [] }

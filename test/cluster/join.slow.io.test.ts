@@ -5,16 +5,8 @@ import { joinAsMember } from '../../src/cluster/join-as-member.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { manual } from '../../src/core/downing/strategies/manual.js'
-import {
-  at,
-  eventTypes,
-  NATIVE_MISSING,
-  Nodes,
-  nodeIds,
-  statuses,
-  type TransportName,
-  waitFor,
-} from './support.js'
+import { waitFor } from '../support/wait.js'
+import { at, eventTypes, NATIVE_MISSING, Nodes, nodeIds, statuses, type TransportName } from './support.js'
 
 let nodes: Nodes
 

@@ -3,8 +3,8 @@
 import { describe, expect, it, vi } from 'vitest'
 import { EventHub } from '../../src/cluster/events/hub.js'
 import { silent } from '../../src/options/network.js'
+import { aMember, aState } from '../support/members.js'
 import { nextUncaught } from './support.js'
-import { aMember, aState } from './views.js'
 
 const paused = { type: 'selfPaused', gapMs: 1 } as const
 const state = () => aState([aMember(1)])

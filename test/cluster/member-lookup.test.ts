@@ -1,7 +1,7 @@
 /** Finding a member by a reference. */
 import { expect, it } from 'vitest'
 import { findMember } from '../../src/cluster/messaging/member-lookup.js'
-import { aMember } from './views.js'
+import { aMember } from '../support/members.js'
 
 it('a reference resolves to one member, or the error lists up to twelve', () => {
   const members = Array.from({ length: 13 }, (_, i) => aMember(i + 1))

@@ -1,7 +1,7 @@
 /** `sendToAll` when sending to one member fails. */
 import { describe, expect, it } from 'vitest'
 import { MemberMessaging } from '../../src/cluster/messaging/member-messaging.js'
-import type { ClusterState, Member } from '../../src/core/model/model.js'
+import type { ClusterState } from '../../src/core/model/model.js'
 import {
   addEndpoint,
   bytesOf,
@@ -9,11 +9,11 @@ import {
   endpointsOf,
   eventsOf,
 } from '../messaging/endpoint-world.js'
+import { aMember } from '../support/members.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 
 const OUTBOX_FRAMES = 10
-const memberOf = ({ node }: EndpointNode) =>
-  ({ ...node.hello, status: 'up', reachability: 'reachable', roles: [] }) as unknown as Member
+const memberOf = ({ node }: EndpointNode) => aMember(1, node.hello)
 
 function three() {
   const world = new LaneWorld()

@@ -12,7 +12,8 @@ import { RealClock } from '../../src/time/virtual-clock.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { TransportEvent } from '../../src/transport/transport.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
-import { nextUncaught, recordingLogger, waitFor } from './support.js'
+import { waitFor } from '../support/wait.js'
+import { nextUncaught, recordingLogger } from './support.js'
 
 const opened: MemberNode[] = []
 

@@ -10,7 +10,8 @@ import {
   keepMajority,
 } from '../../src/index.js'
 import { freePorts } from '../../src/lab/live/free-ports.js'
-import { QUICK, waitFor } from './support.js'
+import { waitFor } from '../support/wait.js'
+import { QUICK } from './support.js'
 
 const nodes: Cluster[] = []
 

@@ -4,25 +4,15 @@ import type { Membership } from '../../src/cluster/membership.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { manual } from '../../src/core/downing/strategies/manual.js'
 import type { Member } from '../../src/core/model/model.js'
-import type { SkeinErrorCode } from '../../src/errors.js'
-import { isSkeinError } from '../../src/errors.js'
 import type { Handler } from '../../src/messaging/messaging.js'
 import { nativeAvailable } from '../../src/transport/native/load.js'
-import { Nodes, statuses, type TransportName, waitFor } from './support.js'
+import { codeOf } from '../support/errors.js'
+import { waitFor } from '../support/wait.js'
+import { Nodes, statuses, type TransportName } from './support.js'
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 const text = (given: Uint8Array) => new TextDecoder().decode(given)
 const echo: Handler = (given) => given
-
-async function codeOf(promise: Promise<unknown>): Promise<SkeinErrorCode | 'resolved'> {
-  try {
-    await promise
-    return 'resolved'
-  } catch (error) {
-    if (isSkeinError(error)) return error.code
-    throw error
-  }
-}
 
 const TRANSPORTS: readonly TransportName[] = nativeAvailable()
   ? ['native', 'net', 'memory']

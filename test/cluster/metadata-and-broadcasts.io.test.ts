@@ -2,7 +2,8 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
 import { CORE_LIMITS } from '../../src/core/model/limits.js'
-import { eventTypes, Nodes, waitFor } from './support.js'
+import { waitFor } from '../support/wait.js'
+import { eventTypes, Nodes } from './support.js'
 
 let nodes: Nodes
 

@@ -15,13 +15,9 @@ import {
   text,
 } from '../../src/index.js'
 import { memoryNetwork, testCluster } from '../../src/subpaths/testing.js'
+import { codeOf } from '../support/errors.js'
 
 const alone = () => ({ name: 'daily', listen: '10.0.0.1:1', transport: memoryNetwork().transport })
-const codeOf = (promise: Promise<unknown>) =>
-  promise.then(
-    () => 'resolved',
-    (error) => error.code,
-  )
 
 describe('setup', () => {
   it("receives events before the join, and can read the node's identity", async () => {

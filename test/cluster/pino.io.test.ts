@@ -3,7 +3,8 @@ import { Writable } from 'node:stream'
 import { pino } from 'pino'
 import { afterEach, expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
-import { Nodes, nextUncaught, waitFor } from './support.js'
+import { waitFor } from '../support/wait.js'
+import { Nodes, nextUncaught } from './support.js'
 
 let nodes: Nodes
 

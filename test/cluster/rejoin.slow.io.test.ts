@@ -12,7 +12,8 @@ import {
   type StreamItem,
 } from '../../src/index.js'
 import { folderForFile } from '../support/folders.js'
-import { QUICK, waitFor } from './support.js'
+import { waitFor } from '../support/wait.js'
+import { QUICK } from './support.js'
 
 const folder = folderForFile()
 const nodes: Cluster[] = []
@@ -224,7 +225,7 @@ describe('a member that is downed', () => {
       const uids = all.map(({ self }) => self.uid)
       for (const node of all) node.down(node.self)
       await waitFor(() => all.every(({ self }, i) => self.uid > uids[i]! && self.status === 'up'))
-      await waitFor(areUp, 30_000)
+      await waitFor(areUp, { timeoutMs: 30_000 })
     }
   })
 

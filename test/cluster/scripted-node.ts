@@ -15,7 +15,7 @@ import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { Transport, TransportEvent } from '../../src/transport/transport.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
-import { aMember, aState } from './views.js'
+import { aMember, aState } from '../support/members.js'
 
 export const OTHER = aMember(200)
 export const OWN = aMember(1).address

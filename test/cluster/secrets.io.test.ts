@@ -4,7 +4,8 @@ import type { EventOf } from '../../src/cluster/events/events.js'
 import { eventText } from '../../src/cluster/text/events.js'
 import { formatAddress } from '../../src/core/model/address.js'
 import type { SecretMismatch } from '../../src/transport/transport.js'
-import { Nodes, type TransportName, waitFor } from './support.js'
+import { waitFor } from '../support/wait.js'
+import { Nodes, type TransportName } from './support.js'
 
 const SECRET = 'correct horse battery staple'
 

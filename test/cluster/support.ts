@@ -1,5 +1,4 @@
-/** Helpers for real nodes in one process: fast timings, generous waits and cleanup. */
-import { setTimeout as sleep } from 'node:timers/promises'
+/** Helpers for real nodes in one process: fast timings and cleanup. */
 import type { ShellEventType } from '../../src/cluster/events/events.js'
 import { joinAsMember } from '../../src/cluster/join-as-member.js'
 import type { Membership } from '../../src/cluster/membership.js'
@@ -10,16 +9,9 @@ import type { Logger, TransportFactory } from '../../src/options/types.js'
 import { RealClock } from '../../src/time/virtual-clock.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import { nativeAvailable } from '../../src/transport/native/load.js'
+import { waitFor } from '../support/wait.js'
 
 export const WAIT_MS = 15_000
-
-export async function waitFor(holds: () => boolean, timeoutMs = WAIT_MS): Promise<void> {
-  const untilMs = performance.now() + timeoutMs
-  while (!holds()) {
-    if (performance.now() > untilMs) throw new Error(`not within ${timeoutMs} ms: ${holds}`)
-    await sleep(5)
-  }
-}
 
 /** Ten heartbeats per second, for fast failure detection. */
 export const QUICK = {

@@ -2,9 +2,9 @@
 
 import { expect, it, vi } from 'vitest'
 import { manual } from '../../src/core/downing/strategies/manual.js'
+import { aMember } from '../support/members.js'
 import { DetectionWorld } from './detection/world.js'
 import { joining, member, OTHER } from './scripted-node.js'
-import { aMember } from './views.js'
 
 const NOTHING = new Uint8Array(0)
 

@@ -4,7 +4,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { RejoinPolicy } from '../../src/cluster/lifecycle/rejoin-policy.js'
 import type { Membership } from '../../src/cluster/membership.js'
-import { Nodes, waitFor } from './support.js'
+import { waitFor } from '../support/wait.js'
+import { Nodes } from './support.js'
 
 const HOUR_MS = 3_600_000
 

@@ -6,7 +6,8 @@ import { Message } from '../../src/wire/generated/message.js'
 import { MessageKind } from '../../src/wire/generated/message-kind.js'
 import { MESSAGE_IDENTIFIER, MESSAGE_SHAPE } from '../../src/wire/message-shape.js'
 import { verifyBuffer } from '../../src/wire/verify.js'
-import { errorOf, Loopback } from './codec-support.js'
+import { errorOf } from '../support/errors.js'
+import { Loopback } from './codec-support.js'
 
 /** Any schema would do; the project's own is at hand, with its verifier. */
 const shared = {

@@ -4,7 +4,8 @@ import { CodecError } from '../../src/messaging/codecs/codec.js'
 import { withCodec } from '../../src/messaging/codecs/codec-messaging.js'
 import { jsonCodec } from '../../src/messaging/codecs/json.js'
 import { createTransport, type MessageTransport } from '../../src/messaging/standalone.js'
-import { all, errorOf, stream } from './codec-support.js'
+import { errorOf } from '../support/errors.js'
+import { all, stream } from './codec-support.js'
 
 const open: MessageTransport[] = []
 

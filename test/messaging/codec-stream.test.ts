@@ -5,7 +5,8 @@ import { withCodec } from '../../src/messaging/codecs/codec-messaging.js'
 import { jsonCodec } from '../../src/messaging/codecs/json.js'
 import { decodeStream, encodeStream } from '../../src/messaging/codecs/value-stream.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import { all, errorOf, Loopback, stream } from './codec-support.js'
+import { errorOf } from '../support/errors.js'
+import { all, Loopback, stream } from './codec-support.js'
 
 const raw: Codec<Uint8Array> = { name: 'raw', encode: (value) => value, decode: (bytes) => bytes.slice() }
 const json = jsonCodec<unknown>()

@@ -1,5 +1,4 @@
 /** A loopback `ByteMessaging` that lends its bytes and overwrites them when the handler returns. */
-import type { SkeinError } from '../../src/errors.js'
 import type {
   BorrowedBytes,
   ByteHandler as Handler,
@@ -106,14 +105,4 @@ export async function all<T>(values: AsyncIterable<T>): Promise<T[]> {
   const list: T[] = []
   for await (const value of values) list.push(value)
   return list
-}
-
-/** What `run` throws or rejects with; fails the test when it does neither. */
-export async function errorOf(run: () => unknown): Promise<SkeinError> {
-  try {
-    await run()
-  } catch (error) {
-    return error as SkeinError
-  }
-  throw new Error('nothing was thrown')
 }

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { type Codec, CodecError } from '../../src/messaging/codecs/codec.js'
 import { withCodec } from '../../src/messaging/codecs/codec-messaging.js'
 import { jsonCodec } from '../../src/messaging/codecs/json.js'
-import { errorOf, Loopback } from './codec-support.js'
+import { errorOf } from '../support/errors.js'
+import { Loopback } from './codec-support.js'
 
 interface Order {
   readonly id: number

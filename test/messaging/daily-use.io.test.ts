@@ -6,7 +6,8 @@ import { json, text } from '../../src/messaging/bytes.js'
 import { message } from '../../src/messaging/codecs/message-type.js'
 import { copyBytes } from '../../src/messaging/messaging.js'
 import { createTransport } from '../../src/messaging/standalone.js'
-import { all, errorOf, stream } from './codec-support.js'
+import { errorOf } from '../support/errors.js'
+import { all, stream } from './codec-support.js'
 import { ends, gate, nextEvent, WAYS } from './live-ends.js'
 
 const NO_HANDLER = { code: 'ERR_SKEIN_NO_HANDLER' }

@@ -6,9 +6,10 @@ import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { LiveEndpoint } from '../../src/messaging/live-endpoint.js'
 import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
 import { DataKind, encodeTimeout } from '../../src/wire/data-frame.js'
+import { errorOf } from '../support/errors.js'
 import { LaneWorld, turn } from '../transport/data/lane-world.js'
 import { addEndpoint, type EndpointNode, OPTIONS } from './endpoint-world.js'
-import { failure, handle } from './stream-support.js'
+import { handle } from './stream-support.js'
 
 const BODY = Uint8Array.of(1, 2, 3)
 
@@ -30,7 +31,7 @@ describe('a node that leaves', () => {
     const controller = new AbortController()
     for (const topic of ['t', UNIT_TOPIC, 'skein:own']) {
       b.endpoint.topics.handle(topic, never)
-      void failure(a.to(b).request(topic, BODY, controller))
+      void errorOf(a.to(b).request(topic, BODY, controller))
     }
     for (const topic of ['s', 'skein:own']) {
       handle(b, topic, never)
@@ -53,7 +54,7 @@ describe('a node that leaves', () => {
     }
     b.endpoint.refuses = 'all'
     await begin('skein:own')
-    expect(await failure(begin('t'))).toMatchObject({
+    expect(await errorOf(begin('t'))).toMatchObject({
       code: 'ERR_SKEIN_NO_HANDLER',
       message: expect.stringContaining('it is leaving the cluster'),
     })

@@ -6,7 +6,8 @@ import { text } from '../../src/messaging/bytes.js'
 import { message } from '../../src/messaging/codecs/message-type.js'
 import type { Interceptor } from '../../src/messaging/dispatch/interceptors.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import { all, errorOf, stream } from './codec-support.js'
+import { errorOf } from '../support/errors.js'
+import { all, stream } from './codec-support.js'
 import { type End, ends, gate, nextEvent, WAYS } from './live-ends.js'
 
 const INVALID_OPTION = expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' })

@@ -1,7 +1,7 @@
 /** The requests that a leaving node still accepts. */
 import { expect, onTestFinished, test } from 'vitest'
 import { joinCluster, manual } from '../../src/index.js'
-import { waitFor } from '../cluster/support.js'
+import { waitFor } from '../support/wait.js'
 
 const ONE = Uint8Array.of(1)
 

@@ -7,9 +7,10 @@ import { Messenger } from '../../src/messaging/messenger.js'
 import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
 import { DeadLetterBox } from '../../src/messaging/peers/dead-letters.js'
 import { DATA_OVERHEAD_BYTES, DataKind, FailureCode } from '../../src/wire/data-frame.js'
+import { errorOf } from '../support/errors.js'
 import { LaneWorld, turn } from '../transport/data/lane-world.js'
 import { addEndpoint, type EndpointNode } from './endpoint-world.js'
-import { failure, handle } from './stream-support.js'
+import { handle } from './stream-support.js'
 
 const BODY = Uint8Array.of(1, 2, 3)
 
@@ -77,7 +78,7 @@ describe('dead letters', () => {
     a.to(b).send('first', BODY, LARGE)
     await world.pass(500)
     a.to(b).send('second', BODY, LARGE)
-    const asked = [3, 100_000, MIB].map((bytes) => failure(a.to(b).request('asked', new Uint8Array(bytes))))
+    const asked = [3, 100_000, MIB].map((bytes) => errorOf(a.to(b).request('asked', new Uint8Array(bytes))))
     a.endpoint.plane.endPeer(b.node.uid, 'left')
     await Promise.all(asked)
     expect(a.events).toMatchObject([
@@ -106,7 +107,7 @@ describe('a peer', () => {
       signals.push(signal)
       return never()
     })
-    void failure(b.to(a).request('t', BODY))
+    void errorOf(b.to(a).request('t', BODY))
     await world.pass(100)
     const link = a.to(b)
     a.endpoint.plane.endPeer(b.node.uid, 'left')
@@ -119,8 +120,8 @@ describe('a peer', () => {
 
   it('that resets ends the pending requests in both directions', async () => {
     for (const node of [a, b]) node.endpoint.topics.handle('t', never)
-    const asked = failure(a.to(b).request('t', BODY, LARGE))
-    void failure(b.to(a).request('t', BODY))
+    const asked = errorOf(a.to(b).request('t', BODY, LARGE))
+    void errorOf(b.to(a).request('t', BODY))
     await world.pass(100)
     b.endpoint.plane.end(b.to(a).association, 'closed')
     b.to(a).send('other', BODY)
@@ -158,7 +159,7 @@ describe('a peer', () => {
   it('is waited for while a request or a stream is open', async () => {
     const link = a.to(b)
     for (const begin of [() => link.request('t', BODY), () => link.stream('t').sent]) {
-      const over = failure(begin())
+      const over = errorOf(begin())
       expect(link.isWaiting).toBe(true)
       await world.settle(over)
       expect(link.isWaiting).toBe(false)
@@ -168,7 +169,7 @@ describe('a peer', () => {
 
 describe('a request', () => {
   it('that could not be queued holds no slot and is not counted', async () => {
-    await failure(a.to(b).request('', BODY))
+    await errorOf(a.to(b).request('', BODY))
     expect([a.to(b).isWaiting, a.endpoint.counters.requestsOut]).toEqual([false, 0])
   })
 
@@ -186,7 +187,7 @@ describe('a request', () => {
     a.node.onEvent({ type: 'gated', address: b.node.address, reason: 'timeout', attempts: 1, retryInMs: 70 })
     for (const leftMs of [30, 0]) {
       await world.pass(40)
-      expect(await failure(link.request('t', BODY))).toMatchObject({
+      expect(await errorOf(link.request('t', BODY))).toMatchObject({
         retryable: true,
         message: expect.stringContaining(`in ${leftMs} ms`),
       })
@@ -195,7 +196,7 @@ describe('a request', () => {
 
   it('times out in one sweep with others that have close deadlines', async () => {
     b.endpoint.topics.handle('t', never)
-    for (const timeoutMs of [102, 100, 104]) void failure(a.to(b).request('t', BODY, { timeoutMs }))
+    for (const timeoutMs of [102, 100, 104]) void errorOf(a.to(b).request('t', BODY, { timeoutMs }))
     await world.pass(109)
     expect(a.endpoint.counters).toMatchObject({ requestsOut: 3, requestsTimedOut: 1 })
     await world.pass(2)
@@ -204,14 +205,14 @@ describe('a request', () => {
 
   it('leaves no timer when its association ends', async () => {
     world.cut(a.node, b.node)
-    void failure(a.to(b).request('t', BODY, { timeoutMs: 500_000 }))
+    void errorOf(a.to(b).request('t', BODY, { timeoutMs: 500_000 }))
     await world.pass(11_000)
     expect(world.clock.nextEventMs()).toBeUndefined()
   })
 
   it('opens no lane to send its cancellation', async () => {
     b.endpoint.topics.handle('t', never)
-    void failure(a.to(b).request('t', BODY, { timeoutMs: 200 }))
+    void errorOf(a.to(b).request('t', BODY, { timeoutMs: 200 }))
     await world.pass(100)
     world.killLanes()
     await world.pass(500)
@@ -253,7 +254,7 @@ describe('a request', () => {
             fail = reject
           }),
       )
-      void failure(a.to(b).request('t', BODY, { signal: controller.signal }))
+      void errorOf(a.to(b).request('t', BODY, { signal: controller.signal }))
       await world.pass(100)
       controller.abort()
       if (isKnown) await world.pass(100)
@@ -297,7 +298,7 @@ describe('a Peer handle', () => {
     a.endpoint.plane.endPeer(b.node.uid, 'left')
     await peer.drain()
     expect(peer.writableNeedDrain).toBe(false)
-    for (const asked of [peer.request('t', BODY), named.request(b, 't', BODY)].map(failure))
+    for (const asked of [peer.request('t', BODY), named.request(b, 't', BODY)].map(errorOf))
       expect((await asked).code).toBe('ERR_SKEIN_QUARANTINED')
   })
 })

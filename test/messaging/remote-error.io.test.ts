@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 import { expect, it } from 'vitest'
 import { remoteCause } from '../../src/messaging/remote-error.js'
 import { nodesOf } from '../frameworks/support.js'
-import { errorOf } from './codec-support.js'
+import { errorOf } from '../support/errors.js'
 import { ends } from './live-ends.js'
 
 const IDENTITY = { name: 'StockError', code: 'SOLD_OUT', message: 'no pears left' }

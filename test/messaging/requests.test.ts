@@ -5,6 +5,7 @@ import { UnsentError } from '../../src/messaging/failures.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { copyBytes, type Handler } from '../../src/messaging/messaging.js'
 import { DataFlag, DataKind, FailureCode } from '../../src/wire/data-frame.js'
+import { errorOf } from '../support/errors.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addPlane } from '../transport/data/plane-world.js'
 import { addEndpoint, bytesOf, type EndpointNode, eventsOf, pattern, textOf } from './endpoint-world.js'
@@ -18,17 +19,6 @@ function pair(options = {}) {
 
 const handle = (node: EndpointNode, topic: string, handler: Handler) =>
   node.endpoint.topics.handle(topic, handler)
-
-async function failure(
-  promise: Promise<unknown>,
-): Promise<{ code: string; message: string; retryable: boolean }> {
-  return promise.then(
-    (value) => {
-      throw new Error(`expected a failure, got ${String(value)}`)
-    },
-    (error) => error,
-  )
-}
 
 /** Registers a handler that the test resolves manually. */
 function later(node: EndpointNode, topic = 't') {
@@ -96,7 +86,7 @@ describe('a request', () => {
 
   it('rejects if there is no handler', async () => {
     const { world, a, b } = pair()
-    expect(await failure(world.settle(a.to(b).request('nobody', NO_BYTES)))).toMatchObject({
+    expect(await errorOf(world.settle(a.to(b).request('nobody', NO_BYTES)))).toMatchObject({
       code: 'ERR_SKEIN_NO_HANDLER',
       retryable: false,
     })
@@ -115,7 +105,7 @@ describe('a request', () => {
   it.each(Object.keys(failing))('whose handler fails %s gets the error message', async (how) => {
     const { world, a, b } = pair()
     handle(b, 't', failing[how]!)
-    const error = await failure(world.settle(a.to(b).request('t', NO_BYTES)))
+    const error = await errorOf(world.settle(a.to(b).request('t', NO_BYTES)))
     expect(error.code).toBe('ERR_SKEIN_REMOTE_ERROR')
     expect(error.message).toContain('no luck')
     expect(eventsOf(b, 'handlerFailed')).toMatchObject([{ topic: 't', error: { message: 'no luck' } }])
@@ -130,11 +120,11 @@ describe('a request', () => {
     handle(b, 'none', async () => {
       throw Object.create(null)
     })
-    const long = await failure(world.settle(a.to(b).request('long', NO_BYTES)))
+    const long = await errorOf(world.settle(a.to(b).request('long', NO_BYTES)))
     expect(long.message).toContain('日'.repeat(Math.floor(MESSAGING_LIMITS.errorTextBytesMax / 3)))
     expect(long.message).not.toContain('日'.repeat(342))
     expect(long.message).not.toContain('\ufffd')
-    expect((await failure(world.settle(a.to(b).request('none', NO_BYTES)))).code).toBe(
+    expect((await errorOf(world.settle(a.to(b).request('none', NO_BYTES)))).code).toBe(
       'ERR_SKEIN_REMOTE_ERROR',
     )
   })
@@ -148,7 +138,7 @@ describe('a request', () => {
     handle(b, 'wrong later', async () => value as unknown as Uint8Array)
     handle(b, 'right', () => bytesOf('right'))
     for (const topic of ['wrong', 'wrong later'])
-      expect((await failure(world.settle(a.to(b).request(topic, NO_BYTES)))).code).toBe(
+      expect((await errorOf(world.settle(a.to(b).request(topic, NO_BYTES)))).code).toBe(
         'ERR_SKEIN_REMOTE_ERROR',
       )
     expect(textOf(await world.settle(a.to(b).request('right', NO_BYTES)))).toBe('right')
@@ -158,11 +148,11 @@ describe('a request', () => {
     const { world, a, b } = pair()
     const codes: string[] = []
     for (const bytes of [undefined, null, 7, { length: 3 }, [1]])
-      codes.push((await failure(a.to(b).request('t', bytes as unknown as Uint8Array))).code)
+      codes.push((await errorOf(a.to(b).request('t', bytes as unknown as Uint8Array))).code)
     for (const topic of ['', 'x'.repeat(256), undefined as unknown as string])
-      codes.push((await failure(a.to(b).request(topic, NO_BYTES))).code)
+      codes.push((await errorOf(a.to(b).request(topic, NO_BYTES))).code)
     for (const timeoutMs of [0, -1, 1.5, Number.NaN, 2 ** 31])
-      codes.push((await failure(a.to(b).request('t', NO_BYTES, { timeoutMs }))).code)
+      codes.push((await errorOf(a.to(b).request('t', NO_BYTES, { timeoutMs }))).code)
     expect(new Set(codes)).toEqual(new Set(['ERR_SKEIN_INVALID_OPTION']))
     await world.pass(100)
     expect(b.endpoint.counters.requestsIn).toBe(0)
@@ -174,7 +164,7 @@ describe('a request without an answer', () => {
     const { world, a, b } = pair()
     const calls = later(b)
     const startMs = world.clock.nowMs()
-    const error = await failure(world.settle(a.to(b).request('t', NO_BYTES, { timeoutMs: 500 })))
+    const error = await errorOf(world.settle(a.to(b).request('t', NO_BYTES, { timeoutMs: 500 })))
     expect(error).toMatchObject({ code: 'ERR_SKEIN_TIMEOUT', retryable: true })
     const tookMs = world.clock.nowMs() - startMs
     expect(tookMs).toBeGreaterThanOrEqual(500)
@@ -188,7 +178,7 @@ describe('a request without an answer', () => {
     const { world, a, b } = pair({ requestTimeoutMs: 300 })
     later(b)
     const startMs = world.clock.nowMs()
-    expect((await failure(world.settle(a.to(b).request('t', NO_BYTES)))).code).toBe('ERR_SKEIN_TIMEOUT')
+    expect((await errorOf(world.settle(a.to(b).request('t', NO_BYTES)))).code).toBe('ERR_SKEIN_TIMEOUT')
     expect(world.clock.nowMs() - startMs).toBeLessThanOrEqual(300 + MESSAGING_LIMITS.sweepMs)
   })
 
@@ -210,7 +200,7 @@ describe('a request without an answer', () => {
     const { world, a, b } = pair()
     const calls = later(b)
     const given = a.to(b).request('t', NO_BYTES, { timeoutMs: 100 })
-    await failure(world.settle(given))
+    await errorOf(world.settle(given))
     // Respond while the cancel frame is still in transit.
     calls[0]!.answer(bytesOf('late'))
     const next = a.to(b).request('t', NO_BYTES)
@@ -223,7 +213,7 @@ describe('a request without an answer', () => {
   it('gets no response from a handler that finishes after the abort', async () => {
     const { world, a, b } = pair()
     const calls = later(b)
-    await failure(world.settle(a.to(b).request('t', NO_BYTES, { timeoutMs: 100 })))
+    await errorOf(world.settle(a.to(b).request('t', NO_BYTES, { timeoutMs: 100 })))
     await world.pass(50)
     calls[0]!.answer(bytesOf('late'))
     await world.pass(50)
@@ -239,7 +229,7 @@ describe('a request with a signal', () => {
     const asked = a.to(b).request('t', NO_BYTES, { signal: controller.signal })
     await world.pass(10)
     controller.abort()
-    expect((await failure(asked)).code).toBe('ERR_SKEIN_ABORTED')
+    expect((await errorOf(asked)).code).toBe('ERR_SKEIN_ABORTED')
     expect(calls[0]!.signal.aborted).toBe(false)
     await world.pass(10)
     expect(calls[0]!.signal.aborted).toBe(true)
@@ -249,7 +239,7 @@ describe('a request with a signal', () => {
     const { world, a, b } = pair()
     const calls = later(b)
     const asked = a.to(b).request('t', NO_BYTES, { signal: AbortSignal.abort() })
-    expect((await failure(asked)).code).toBe('ERR_SKEIN_ABORTED')
+    expect((await errorOf(asked)).code).toBe('ERR_SKEIN_ABORTED')
     await world.pass(100)
     expect(calls.length).toBe(0)
   })
@@ -259,8 +249,8 @@ describe('a request with a signal', () => {
     handle(b, 't', () => NO_BYTES)
     const { signal } = new AbortController()
     await world.settle(a.to(b).request('t', NO_BYTES, { signal }))
-    await failure(world.settle(a.to(b).request('nobody', NO_BYTES, { signal })))
-    await failure(a.to(b).request('t', 7 as unknown as Uint8Array, { signal }))
+    await errorOf(world.settle(a.to(b).request('nobody', NO_BYTES, { signal })))
+    await errorOf(a.to(b).request('t', 7 as unknown as Uint8Array, { signal }))
     expect(getEventListeners(signal, 'abort')).toEqual([])
   })
 
@@ -275,7 +265,7 @@ describe('a request with a signal', () => {
     const asked = a.to(b).request('t', NO_BYTES, { signal: controller.signal })
     await world.pass(10)
     controller.abort()
-    await failure(asked)
+    await errorOf(asked)
     await world.pass(200)
     expect(isAborted).toBe(true)
   })
@@ -289,7 +279,7 @@ describe('requests to a peer that cannot answer', () => {
     for (const round of [1, 2]) {
       handled.length = 0
       world.cut(a.node, b.node)
-      const asked = failure(a.to(b).request('ask', bytesOf('round'), { timeoutMs: 60_000 }))
+      const asked = errorOf(a.to(b).request('ask', bytesOf('round'), { timeoutMs: 60_000 }))
       a.to(b).send('note', NO_BYTES)
       await world.pass(10)
       expect(await asked, `round ${round}`).toBeInstanceOf(UnsentError)
@@ -303,10 +293,10 @@ describe('requests to a peer that cannot answer', () => {
   it('are refused immediately while dials fail, including pending ones', async () => {
     const { world, a, b } = pair()
     world.cut(a.node, b.node)
-    const first = failure(a.to(b).request('t', NO_BYTES))
+    const first = errorOf(a.to(b).request('t', NO_BYTES))
     await world.pass(10)
     expect(await first).toMatchObject({ code: 'ERR_SKEIN_UNREACHABLE', retryable: true })
-    const second = await failure(a.to(b).request('t', NO_BYTES))
+    const second = await errorOf(a.to(b).request('t', NO_BYTES))
     expect(second).toBeInstanceOf(UnsentError)
     expect(second).toMatchObject({ code: 'ERR_SKEIN_UNREACHABLE', retryable: true })
     expect(second.message).toMatch(/was not sent/)
@@ -325,11 +315,11 @@ describe('requests to a peer that cannot answer', () => {
     const { world, a, b } = pair()
     const calls = later(b)
     const link = a.to(b)
-    const asked = failure(link.request('t', NO_BYTES))
+    const asked = errorOf(link.request('t', NO_BYTES))
     await world.pass(10)
     a.endpoint.plane.end(link.association, reason)
     expect((await asked).code).toBe(code)
-    expect((await failure(link.request('t', NO_BYTES))).code).toBe(code)
+    expect((await errorOf(link.request('t', NO_BYTES))).code).toBe(code)
     expect(calls[0]!.signal.aborted).toBe(false)
     // The peer learns that the caller is gone.
     b.endpoint.plane.end(b.to(a).association, reason)
@@ -342,7 +332,7 @@ describe('requests to a peer that cannot answer', () => {
   it('because it has reset are rejected, and old responses match no new request', async () => {
     const { world, a, b } = pair()
     const calls = later(b)
-    const asked = failure(a.to(b).request('t', bytesOf('old')))
+    const asked = errorOf(a.to(b).request('t', bytesOf('old')))
     await world.pass(10)
     // The response stays queued at the peer while the caller starts a new association.
     world.cut(a.node, b.node)
@@ -360,7 +350,7 @@ describe('requests to a peer that cannot answer', () => {
     handle(b, 't', () => NO_BYTES)
     await world.settle(a.to(b).request('t', NO_BYTES))
     a.endpoint.plane.close(() => {})
-    expect((await failure(a.to(b).request('t', NO_BYTES))).code).toBe('ERR_SKEIN_CLOSED')
+    expect((await errorOf(a.to(b).request('t', NO_BYTES))).code).toBe('ERR_SKEIN_CLOSED')
     const closed = expect.objectContaining({ code: 'ERR_SKEIN_CLOSED' })
     expect(() => a.to(b).send('t', NO_BYTES)).toThrow(closed)
     expect(() => a.to(b).stream('t')).toThrow(closed)
@@ -379,7 +369,7 @@ describe('requests at their limits', () => {
           .request('t', NO_BYTES)
           .catch(() => {}),
       )
-    expect(await failure(a.to(b).request('t', NO_BYTES))).toMatchObject({
+    expect(await errorOf(a.to(b).request('t', NO_BYTES))).toMatchObject({
       code: 'ERR_SKEIN_OUTBOX_FULL',
       retryable: true,
     })

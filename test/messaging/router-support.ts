@@ -8,6 +8,7 @@ import { Routee } from '../../src/messaging/routing/routee.js'
 import { createRouter, type Router } from '../../src/messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../src/messaging/routing/router-options.js'
 import { createRandom } from '../../src/time/random.js'
+import { aMember } from '../support/members.js'
 
 export interface MemberTraits {
   readonly status?: MemberStatus
@@ -17,18 +18,9 @@ export interface MemberTraits {
 
 /** Member number `n`, from 1: nodeId, address and uid all rise with it. */
 export function member(n: number, traits: MemberTraits = {}): Member {
-  return {
-    uid: makeUid(1_700_000_000_000 + n, n),
-    nodeId: `n${n}`,
-    address: { host: '10.0.0.1', port: 7000 + n },
-    roles: traits.roles ?? ['db'],
-    appVersion: '',
-    metadata: {},
-    metadataVersion: 0,
-    status: traits.status ?? 'up',
-    upNumber: n,
-    reachability: traits.reachability ?? 'reachable',
-  }
+  const { roles = ['db'], status = 'up', reachability = 'reachable' } = traits
+  const address = { host: '10.0.0.1', port: 7000 + n }
+  return aMember(n, { uid: makeUid(1_700_000_000_000 + n, n), address, roles, status, reachability })
 }
 
 /** Builds a state in which this node is not a member, unless `self` is given. */

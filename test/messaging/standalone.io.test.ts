@@ -12,7 +12,7 @@ import {
 import { systemClock } from '../../src/time/clock.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { TransportOptions } from '../../src/transport/transport.js'
-import { failure } from './stream-support.js'
+import { errorOf } from '../support/errors.js'
 
 const BODY = Uint8Array.of(1, 2, 3)
 
@@ -85,7 +85,7 @@ describe('a standalone transport', () => {
   it('quarantines for both ends', async () => {
     await settled(a.request(b, 'echo', BODY))
     a.quarantine(b.uid)
-    expect((await settled(failure(a.request(b, 'echo', BODY)))).code).toBe('ERR_SKEIN_QUARANTINED')
+    expect((await settled(errorOf(a.request(b, 'echo', BODY)))).code).toBe('ERR_SKEIN_QUARANTINED')
     expect(() => b.send(a, 't', BODY)).toThrow(/quarantined/)
   })
 

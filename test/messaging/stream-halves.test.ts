@@ -4,9 +4,10 @@ import { describe, expect, it, vi } from 'vitest'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { IncomingHalf } from '../../src/messaging/streams/incoming.js'
 import { OutgoingHalf } from '../../src/messaging/streams/outgoing.js'
+import { errorOf } from '../support/errors.js'
 import { turn } from '../transport/data/lane-world.js'
 import { addEndpoint, bytesOf } from './endpoint-world.js'
-import { collect, failure, handle, pair, Source, source } from './stream-support.js'
+import { collect, handle, pair, Source, source } from './stream-support.js'
 
 const WINDOW = MESSAGING_LIMITS.streamWindowBytes
 const DONE = { done: true, value: undefined }
@@ -181,7 +182,7 @@ describe('a stream', () => {
     const stream = a.to(b).stream('t', undefined, controller)
     await world.pass(100)
     controller.abort()
-    expect((await failure(stream[Symbol.asyncIterator]().next())).code).toBe('ERR_SKEIN_ABORTED')
+    expect((await errorOf(stream[Symbol.asyncIterator]().next())).code).toBe('ERR_SKEIN_ABORTED')
   })
 
   it('flows after a peer reset has ended one that filled the lane', async () => {
@@ -194,7 +195,7 @@ describe('a stream', () => {
     from.give(new Uint8Array(WINDOW))
     await world.pass(1)
     b.endpoint.plane.end(b.to(a).association, 'closed')
-    await world.settle(failure(lost.sent))
+    await world.settle(errorOf(lost.sent))
     expect(await world.settle(collect(a.to(b).stream('t', source('again'))))).toBe('again')
   })
 

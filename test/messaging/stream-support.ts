@@ -58,13 +58,3 @@ export async function collect(from: AsyncIterable<Uint8Array>): Promise<string> 
   for await (const chunk of from) all += textOf(chunk)
   return all
 }
-
-/** Returns the rejection of a promise that must fail. */
-export async function failure(promise: Promise<unknown>): Promise<{ code?: string; message: string }> {
-  return promise.then(
-    (value) => {
-      throw new Error(`expected a failure, got ${String(value)}`)
-    },
-    (error) => error,
-  )
-}

@@ -2,8 +2,9 @@
 import { getEventListeners } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import type { StreamHandler } from '../../src/messaging/messaging.js'
+import { errorOf } from '../support/errors.js'
 import { addEndpoint, bytesOf, eventsOf, textOf } from './endpoint-world.js'
-import { collect, failure, handle, pair, Source, source } from './stream-support.js'
+import { collect, handle, pair, Source, source } from './stream-support.js'
 
 describe('a handler that fails', () => {
   const throwing: Record<string, StreamHandler> = {
@@ -28,10 +29,10 @@ describe('a handler that fails', () => {
     handle(b, 't', throwing[how]!)
     const given = new Source([bytesOf('a')], true)
     const stream = a.to(b).stream('t', given)
-    const error = await failure(world.settle(collect(stream)))
+    const error = await errorOf(world.settle(collect(stream)))
     expect(error.code).toBe('ERR_SKEIN_REMOTE_ERROR')
     expect(error.message).toContain('no luck')
-    expect(await failure(stream.sent)).toBe(error)
+    expect(await errorOf(stream.sent)).toBe(error)
     expect(eventsOf(b, 'handlerFailed')).toMatchObject([{ topic: 't', error: { message: 'no luck' } }])
     expect(b.endpoint.counters.handlersFailed).toBe(1)
     // The source was closed.
@@ -43,7 +44,7 @@ describe('a handler that fails', () => {
     handle(b, 't', async () => {
       throw Object.create(null)
     })
-    const error = await failure(world.settle(collect(a.to(b).stream('t'))))
+    const error = await errorOf(world.settle(collect(a.to(b).stream('t'))))
     expect(error.code).toBe('ERR_SKEIN_REMOTE_ERROR')
     expect(b.endpoint.counters.handlersFailed).toBe(1)
   })
@@ -58,8 +59,8 @@ describe('a handler that fails', () => {
     await world.pass(100)
     const reader = stream[Symbol.asyncIterator]()
     expect(textOf((await reader.next()).value)).toBe('half')
-    expect((await failure(reader.next())).code).toBe('ERR_SKEIN_REMOTE_ERROR')
-    expect((await failure(reader.next())).code).toBe('ERR_SKEIN_REMOTE_ERROR')
+    expect((await errorOf(reader.next())).code).toBe('ERR_SKEIN_REMOTE_ERROR')
+    expect((await errorOf(reader.next())).code).toBe('ERR_SKEIN_REMOTE_ERROR')
   })
 
   it('is not reported if it only rethrows the stream error', async () => {
@@ -93,7 +94,7 @@ describe('data received before a stream failed', () => {
         next: () => new Promise((_, reject) => world.clock.schedule(100, () => reject(thrown))),
       }),
     })
-    expect(await failure(world.settle(stream.sent))).toBe(thrown)
+    expect(await errorOf(world.settle(stream.sent))).toBe(thrown)
     expect(await collect(stream)).toBe('all of it')
   })
 
@@ -104,7 +105,7 @@ describe('data received before a stream failed', () => {
     await world.pass(100)
     stream.cancel()
     const reader = stream[Symbol.asyncIterator]()
-    expect((await failure(reader.next())).code).toBe('ERR_SKEIN_ABORTED')
+    expect((await errorOf(reader.next())).code).toBe('ERR_SKEIN_ABORTED')
   })
 })
 
@@ -122,8 +123,8 @@ describe('a source that fails', () => {
       throw thrown
     }
     const stream = a.to(b).stream('t', broken())
-    expect(await failure(world.settle(stream.sent))).toBe(thrown)
-    expect(await failure(collect(stream))).toBe(thrown)
+    expect(await errorOf(world.settle(stream.sent))).toBe(thrown)
+    expect(await errorOf(collect(stream))).toBe(thrown)
     await world.pass(10)
     expect(told).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
     expect(told[0]!.message).toContain('disk is gone')
@@ -145,7 +146,7 @@ describe('a source that fails', () => {
         next: async () => ({ done: false, value: value as unknown as Uint8Array }),
       }),
     })
-    expect((await failure(world.settle(stream.sent))).code).toBe('ERR_SKEIN_INVALID_OPTION')
+    expect((await errorOf(world.settle(stream.sent))).code).toBe('ERR_SKEIN_INVALID_OPTION')
     expect(given.returned).toBe(1)
   })
 
@@ -163,7 +164,7 @@ describe('a source that fails', () => {
     }
     for (const iterator of [nothing, throwing]) {
       const stream = a.to(b).stream('t', { [Symbol.asyncIterator]: () => iterator })
-      await failure(world.settle(stream.sent))
+      await errorOf(world.settle(stream.sent))
     }
     expect(await world.settle(a.to(b).stream('t').sent)).toBeUndefined()
   })
@@ -187,8 +188,8 @@ describe('a stream is canceled', () => {
     const all = collect(stream)
     await world.pass(10)
     controller.abort()
-    expect((await failure(world.settle(all))).code).toBe('ERR_SKEIN_ABORTED')
-    expect((await failure(stream.sent)).code).toBe('ERR_SKEIN_ABORTED')
+    expect((await errorOf(world.settle(all))).code).toBe('ERR_SKEIN_ABORTED')
+    expect((await errorOf(stream.sent)).code).toBe('ERR_SKEIN_ABORTED')
     expect(given.returned).toBe(1)
     await world.pass(10)
     expect(told).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
@@ -222,7 +223,7 @@ describe('a stream is canceled', () => {
     await world.pass(10)
     stream.cancel('enough is known')
     stream.cancel('twice')
-    expect((await failure(world.settle(all))).code).toBe('ERR_SKEIN_ABORTED')
+    expect((await errorOf(world.settle(all))).code).toBe('ERR_SKEIN_ABORTED')
     await world.pass(10)
     expect(told).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
     expect(told[0]!.message).toContain('enough is known')
@@ -247,11 +248,11 @@ describe('a stream with a peer that is', () => {
     const { world, a, b } = pair()
     const there: Promise<{ code?: string }>[] = []
     handle(b, 't', (incoming) => {
-      there.push(failure(collect(incoming)))
+      there.push(errorOf(collect(incoming)))
       return new Source([bytesOf('1')], true)
     })
     const stream = a.to(b).stream('t', new Source([bytesOf('a')], true))
-    const here = failure(collect(stream))
+    const here = errorOf(collect(stream))
     await world.pass(100)
     return { world, a, b, stream, here, there }
   }
@@ -261,7 +262,7 @@ describe('a stream with a peer that is', () => {
     a.endpoint.plane.end(a.to(b).association, 'quarantined')
     b.endpoint.plane.end(b.to(a).association, 'quarantined')
     expect((await world.settle(here)).code).toBe('ERR_SKEIN_QUARANTINED')
-    expect((await failure(stream.sent)).code).toBe('ERR_SKEIN_QUARANTINED')
+    expect((await errorOf(stream.sent)).code).toBe('ERR_SKEIN_QUARANTINED')
     expect((await world.settle(there[0]!)).code).toBe('ERR_SKEIN_QUARANTINED')
   })
 
@@ -325,7 +326,7 @@ describe('a stream with a peer that is', () => {
     const stream = a.to(b).stream('t', new Source([], true))
     b.endpoint.plane.end(b.to(a).association, 'left')
     world.heal(a.node, b.node)
-    expect((await failure(world.settle(stream.sent))).code).toBe('ERR_SKEIN_UNREACHABLE')
+    expect((await errorOf(world.settle(stream.sent))).code).toBe('ERR_SKEIN_UNREACHABLE')
     await world.pass(1000)
     expect(b.endpoint.counters.streamsOpened).toBe(1)
     expect(b.to(a).association.large!.held).toBe(0)

@@ -1,8 +1,9 @@
 /** Stream guarantees: byte order, independent directions and early exit. */
 import { describe, expect, it } from 'vitest'
 import type { MessageContext } from '../../src/messaging/messaging.js'
+import { errorOf } from '../support/errors.js'
 import { bytesOf, pattern, textOf } from './endpoint-world.js'
-import { collect, failure, handle, pair, Source, source } from './stream-support.js'
+import { collect, handle, pair, Source, source } from './stream-support.js'
 
 describe('a stream', () => {
   it('carries chunks both ways', async () => {
@@ -63,13 +64,13 @@ describe('a stream', () => {
 
   it('finds a handler that came after its topic was first used', async () => {
     const { world, a, b } = pair()
-    expect((await failure(world.settle(collect(a.to(b).stream('late'))))).code).toBe('ERR_SKEIN_NO_HANDLER')
+    expect((await errorOf(world.settle(collect(a.to(b).stream('late'))))).code).toBe('ERR_SKEIN_NO_HANDLER')
     const remove = handle(b, 'late', async function* () {
       yield bytesOf('here')
     })
     expect(await world.settle(collect(a.to(b).stream('late')))).toBe('here')
     remove()
-    expect((await failure(world.settle(collect(a.to(b).stream('late'))))).code).toBe('ERR_SKEIN_NO_HANDLER')
+    expect((await errorOf(world.settle(collect(a.to(b).stream('late'))))).code).toBe('ERR_SKEIN_NO_HANDLER')
   })
 
   it('yields chunks that the receiver can retain', async () => {
@@ -152,7 +153,7 @@ describe('either side may end first:', () => {
       late = incoming
     })
     await world.settle(a.to(b).stream('late', new Source([bytesOf('a')], true)).sent)
-    expect((await failure(collect(late!))).code).toBe('ERR_SKEIN_STREAM_RESET')
+    expect((await errorOf(collect(late!))).code).toBe('ERR_SKEIN_STREAM_RESET')
   })
 })
 
@@ -181,7 +182,7 @@ describe('`sent`', () => {
   it('waits for the other end to accept, though there is nothing to send', async () => {
     const { world, a, b } = pair()
     const stream = a.to(b).stream('nobody')
-    expect((await failure(world.settle(stream.sent))).code).toBe('ERR_SKEIN_NO_HANDLER')
+    expect((await errorOf(world.settle(stream.sent))).code).toBe('ERR_SKEIN_NO_HANDLER')
   })
 
   it('may be ignored when it rejects', async () => {
@@ -209,7 +210,7 @@ describe('breaking out of the read loop', () => {
       for await (const chunk of stream) return textOf(chunk)
     }
     expect(await world.settle(leave())).toBe('1')
-    expect((await failure(stream.sent)).code).toBe('ERR_SKEIN_ABORTED')
+    expect((await errorOf(stream.sent)).code).toBe('ERR_SKEIN_ABORTED')
     expect(given.returned).toBe(1)
     await world.pass(10)
     expect(told).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
@@ -230,8 +231,8 @@ describe('breaking out of the read loop', () => {
     })
     const given = new Source([bytesOf('a'), bytesOf('b')], true)
     const stream = a.to(b).stream('t', given)
-    expect((await failure(world.settle(collect(stream)))).code).toBe('ERR_SKEIN_STREAM_RESET')
-    expect((await failure(stream.sent)).code).toBe('ERR_SKEIN_STREAM_RESET')
+    expect((await errorOf(world.settle(collect(stream)))).code).toBe('ERR_SKEIN_STREAM_RESET')
+    expect((await errorOf(stream.sent)).code).toBe('ERR_SKEIN_STREAM_RESET')
     expect(given.returned).toBe(1)
     expect(b.endpoint.counters.handlersFailed).toBe(0)
   })
@@ -274,7 +275,7 @@ describe('breaking out of the read loop', () => {
       void incoming[Symbol.asyncIterator]().return!()
       return answers
     })
-    expect((await failure(world.settle(collect(a.to(b).stream('t'))))).code).toBe('ERR_SKEIN_STREAM_RESET')
+    expect((await errorOf(world.settle(collect(a.to(b).stream('t'))))).code).toBe('ERR_SKEIN_STREAM_RESET')
     expect([answers.asked, answers.returned]).toEqual([0, 1])
   })
 
@@ -318,7 +319,7 @@ describe('concurrent reads', () => {
       throw new Error('no luck')
     })
     const reader = a.to(b).stream('t')[Symbol.asyncIterator]()
-    const reads = [0, 1, 2].map(() => failure(reader.next()))
+    const reads = [0, 1, 2].map(() => errorOf(reader.next()))
     const codes = (await world.settle(Promise.all(reads))).map(({ code }) => code)
     expect(codes).toEqual(['ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_REMOTE_ERROR'])
   })

@@ -15,7 +15,7 @@ import { message } from '../../src/messaging/codecs/message-type.js'
 import type { Shape } from '../../src/messaging/codecs/shape.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { Nodes } from '../cluster/support.js'
-import { errorOf } from './codec-support.js'
+import { errorOf } from '../support/errors.js'
 import { ends, gate, nextEvent, WAYS } from './live-ends.js'
 
 interface Basket {

@@ -2,7 +2,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { connectCluster } from '../../src/client/connect-cluster.js'
 import { type Cluster, joinCluster, jsonCodec, text, withCodec } from '../../src/index.js'
-import { at, NATIVE_MISSING, Nodes, waitFor } from '../cluster/support.js'
+import { at, NATIVE_MISSING, Nodes } from '../cluster/support.js'
+import { waitFor } from '../support/wait.js'
 import { ends, gate, WAYS } from './live-ends.js'
 
 const COUNT = 60

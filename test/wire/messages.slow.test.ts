@@ -19,6 +19,7 @@ import { WIRE_LIMITS } from '../../src/wire/limits.js'
 import { MESSAGE_SHAPE } from '../../src/wire/message-shape.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
 import type { FieldShape } from '../../src/wire/verify.js'
+import { uidOf } from '../support/members.js'
 import { messages } from './message-arbitraries.js'
 
 const EMPTY: Delta = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }
@@ -75,7 +76,7 @@ function refusedFor(...configuration: string[]): Message {
 }
 
 function distinctUids(count: number): string[] {
-  return Array.from({ length: count }, (_, i) => (i + 1).toString(16).padStart(16, '0'))
+  return Array.from({ length: count }, (_, i) => uidOf(i + 1))
 }
 
 function roundTrip(message: Message): void {

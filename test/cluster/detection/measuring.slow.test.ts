@@ -13,7 +13,7 @@ import { resolveOptions } from '../../../src/cluster/options/resolve.js'
 import { configure, type Network, type Terms } from '../../../src/detectors/quality/configurator.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import type { HeartbeatOptions, PeerStatus } from '../../../src/transport/transport.js'
-import { aMember } from '../views.js'
+import { aMember } from '../../support/members.js'
 import { FakeLink } from './beats.js'
 
 const resolve = (given: Partial<MemberOptions>) =>

@@ -1,7 +1,7 @@
 /** References that keep a link open. */
 import { expect, it, vi } from 'vitest'
 import { LinkRefs } from '../../../src/cluster/lifecycle/link-refs.js'
-import { aMember } from '../views.js'
+import { aMember } from '../../support/members.js'
 
 it('a released link reference does not keep a later link open', () => {
   const disconnect = vi.fn()

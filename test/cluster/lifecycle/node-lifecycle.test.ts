@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import type { StoredMember } from '../../../src/cluster/founding/last-members.js'
 import { NodeLifecycle } from '../../../src/cluster/lifecycle/node-lifecycle.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
-import { aMember, aState } from '../views.js'
+import { aMember, aState } from '../../support/members.js'
 
 const at = (n: number) => aMember(n).address
 

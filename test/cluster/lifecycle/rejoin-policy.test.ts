@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest'
 import { lastMembersOf, othersOf } from '../../../src/cluster/founding/last-members.js'
 import { RejoinPolicy } from '../../../src/cluster/lifecycle/rejoin-policy.js'
-import { aMember, aState } from '../views.js'
+import { aMember, aState } from '../../support/members.js'
 
 const member = { memberForMs: 0, hasJoined: true }
 const outside = { memberForMs: undefined, hasJoined: true }

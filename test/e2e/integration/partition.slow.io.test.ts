@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, describe, expect, it } from 'vitest'
 import { HostNetwork, noHostNetwork } from '../../../src/lab/live/host-network.js'
 import { type JsonLine, SkeinProcess, type Wrap } from '../../cli/process.js'
+import { waitFor } from '../../support/wait.js'
 
 const SIZE = 5
 const LEFT = [0, 1, 2]
@@ -56,15 +57,10 @@ function nodeIdsIn(host: number, type: string): Set<string> {
 
 const ids = (numbers: readonly number[]): Set<string> => new Set(numbers.map((host) => `host-${host}`))
 
-async function until(holds: () => boolean, timeoutMs = 90_000): Promise<void> {
-  const untilMs = performance.now() + timeoutMs
-  while (!holds()) {
-    if (performance.now() > untilMs)
-      throw new Error(
-        agents.map((a, i) => `host-${i}:\n${a.lines.join('\n')}${a.stderr.join('\n')}`).join('\n'),
-      )
-    await sleep(50)
-  }
+function until(holds: () => boolean, timeoutMs = 90_000): Promise<void> {
+  const what = () =>
+    agents.map((a, i) => `host-${i}:\n${a.lines.join('\n')}${a.stderr.join('\n')}`).join('\n')
+  return waitFor(holds, { what, timeoutMs, intervalMs: 50 })
 }
 
 describe.skipIf(missing !== undefined)('a switch between 3 and 2 of 5 hosts fails', () => {

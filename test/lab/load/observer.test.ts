@@ -3,10 +3,11 @@ import { beforeEach, describe, expect, it } from 'vitest'
 import type { ShellEvent } from '../../../src/cluster/events/events.js'
 import type { Member } from '../../../src/core/model/model.js'
 import { Observer } from '../../../src/lab/load/observer.js'
+import { aMember } from '../../support/members.js'
 
 const [A, B, C] = ['a', 'b', 'c'].map((digit) => digit.repeat(16)) as [string, string, string]
 
-const member = (uid: string): Member => ({ uid, nodeId: `node-${uid[0]}` }) as Member
+const member = (uid: string): Member => aMember(1, { uid, nodeId: `node-${uid[0]}` })
 const listening = (uid: string): ShellEvent => ({ type: 'listening', self: member(uid), transport: 'net' })
 const up = (uid: string): ShellEvent => ({ type: 'memberUp', member: member(uid) })
 const told = (type: 'unreachable' | 'reachable', ...uids: string[]): ShellEvent => ({

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { EventHub } from '../../../src/cluster/events/hub.js'
 import { follow } from '../../../src/operate/control-socket/client.js'
 import { SocketEventFeed } from '../../../src/operate/control-socket/event-feed.js'
-import { aMember, aState } from '../../cluster/views.js'
+import { aMember, aState } from '../../support/members.js'
 import { ControlServers } from './support.js'
 
 const self = aMember(1)

@@ -2,8 +2,8 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { BeatEvent, BeatListener } from '../../../src/cluster/diagnostics/heartbeat-recorder.js'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { record } from '../../../src/operate/control-socket/client.js'
-import { waitFor } from '../../cluster/support.js'
-import { aMember, aState } from '../../cluster/views.js'
+import { aMember, aState } from '../../support/members.js'
+import { waitFor } from '../../support/wait.js'
 import { ControlServers, request } from './support.js'
 
 let controls: ControlServers

@@ -4,8 +4,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { serveControl } from '../../../src/index.js'
 import { ask, follow } from '../../../src/operate/control-socket/client.js'
 import { socketPaths } from '../../../src/operate/control-socket/socket-file.js'
-import { Nodes, waitFor } from '../../cluster/support.js'
+import { Nodes } from '../../cluster/support.js'
 import { folderForFile } from '../../support/folders.js'
+import { waitFor } from '../../support/wait.js'
 import { useFolder } from './support.js'
 
 let home: string

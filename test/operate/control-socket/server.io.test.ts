@@ -4,8 +4,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { ClusterState } from '../../../src/core/model/model.js'
 import { ask, follow } from '../../../src/operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../../src/operate/control-socket/limits.js'
-import { waitFor } from '../../cluster/support.js'
-import { aMember, aState } from '../../cluster/views.js'
+import { aMember, aState } from '../../support/members.js'
+import { waitFor } from '../../support/wait.js'
 import { ControlServers, request } from './support.js'
 
 let controls: ControlServers

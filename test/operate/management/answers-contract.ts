@@ -4,7 +4,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { formatAddress } from '../../../src/core/model/address.js'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
-import { Nodes, recordingLogger, waitFor } from '../../cluster/support.js'
+import { Nodes, recordingLogger } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { type HostChoice, requester, Servers, TOKEN } from './support.js'
 
 export function describeAnswers(host: HostChoice): void {

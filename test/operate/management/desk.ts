@@ -14,7 +14,7 @@ import { Metrics } from '../../../src/operate/management/metrics.js'
 import { RequestRouter } from '../../../src/operate/management/router.js'
 import { TokenAuth } from '../../../src/operate/management/token-auth.js'
 import { recordingLogger } from '../../cluster/support.js'
-import { aMember, aState } from '../../cluster/views.js'
+import { aMember, aState } from '../../support/members.js'
 import { TOKEN } from './support.js'
 
 export const ALLOWED = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' }

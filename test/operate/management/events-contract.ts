@@ -3,7 +3,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import type { Membership } from '../../../src/cluster/membership.js'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
-import { Nodes, waitFor } from '../../cluster/support.js'
+import { Nodes } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { type HostChoice, Servers, tellAs } from './support.js'
 
 export function describeEvents(host: HostChoice): void {

@@ -3,7 +3,8 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
-import { Nodes, waitFor } from '../../cluster/support.js'
+import { Nodes } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { Servers } from './support.js'
 
 const nodes = new Nodes('memory')

@@ -7,7 +7,8 @@ import { expect, test } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { WebSocketSubscriber } from '../../../src/operate/management/hosts/http-subscribers.js'
 import { MANAGEMENT_LIMITS } from '../../../src/operate/management/limits.js'
-import { Nodes, waitFor } from '../../cluster/support.js'
+import { Nodes } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { Servers } from './support.js'
 
 test('a client that answers pings stays, and one that misses four is disconnected', async () => {

@@ -7,7 +7,8 @@ import { EVENT_TYPES } from '../../../src/cluster/events/types.js'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { ROUTES } from '../../../src/operate/management/routes.js'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
-import { Nodes, waitFor } from '../../cluster/support.js'
+import { Nodes } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { Servers, TOKEN } from './support.js'
 
 const file = new URL('../../../src/operate/management/openapi.json', import.meta.url)

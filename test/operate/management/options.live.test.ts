@@ -3,7 +3,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { type ManagementServer, serveManagement } from '../../../src/operate/management/index.js'
 import { resolveManagementOptions } from '../../../src/operate/management/options.js'
-import { Nodes, waitFor } from '../../cluster/support.js'
+import { Nodes } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 
 // The package then brings JavaScript instead of its binary, as it does on a Node.js that it has none for.
 process.env['UWS_USE_FALLBACK'] = '1'

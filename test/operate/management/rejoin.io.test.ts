@@ -10,8 +10,9 @@ import {
   serveControl,
 } from '../../../src/index.js'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
-import { QUICK, waitFor } from '../../cluster/support.js'
+import { QUICK } from '../../cluster/support.js'
 import { folderForFile } from '../../support/folders.js'
+import { waitFor } from '../../support/wait.js'
 
 const folder = folderForFile()
 const nodes: Cluster[] = []

@@ -4,7 +4,8 @@ import type { Membership } from '../../../src/cluster/membership.js'
 import { METRICS } from '../../../src/operate/metrics/catalogue.js'
 import { prometheusName } from '../../../src/operate/metrics/collecting.js'
 import { collectCluster } from '../../../src/operate/metrics/prometheus.js'
-import { at, Nodes, waitFor } from '../../cluster/support.js'
+import { at, Nodes } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { figure, type Sample, scrape } from './scrape.js'
 
 let nodes: Nodes

@@ -5,7 +5,8 @@ import { keepMajority } from '../../../src/core/downing/strategies/keep-majority
 import { METRICS } from '../../../src/operate/metrics/catalogue.js'
 import { meterCluster, type Traced, traceClusters } from '../../../src/operate/otel/index.js'
 import { Deferred } from '../../../src/time/deferred.js'
-import { Nodes, waitFor } from '../../cluster/support.js'
+import { Nodes } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { AsyncContexts, memoryMetrics, memorySpans } from './support.js'
 
 let nodes: Nodes

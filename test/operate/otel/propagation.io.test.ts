@@ -8,8 +8,8 @@ import { FOR_NEW_NODES } from '../../../src/messaging/dispatch/interceptors.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
 import { type Traced, traceClusters } from '../../../src/operate/otel/index.js'
 import { Deferred } from '../../../src/time/deferred.js'
-import { waitFor } from '../../cluster/support.js'
 import { ToolNodes } from '../../services/topics/support.js'
+import { waitFor } from '../../support/wait.js'
 import { memorySpans } from './support.js'
 
 const nodes = new ToolNodes()

@@ -26,6 +26,7 @@ import {
 } from '../../../src/services/authority/protocol/record.js'
 import { createRandom } from '../../../src/time/random.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { uidOf } from '../../support/members.js'
 
 const LEASE_MS = 1000
 
@@ -118,7 +119,7 @@ class World {
       isOwnCluster: () => true,
     }
     const identity = {
-      uid: upNumber.toString(16).padStart(16, '0'),
+      uid: uidOf(upNumber),
       nodeId: `n${index}`,
       address: { host: 'h', port: index + 1 },
     }

@@ -12,7 +12,8 @@ import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
 import { testCluster } from '../../../src/subpaths/testing.js'
 import { sharedPresence } from '../../../src/wire/entry-cache.js'
-import { memberOf, stagedNode, uidOf } from './staged-node.js'
+import { uidOf } from '../../support/members.js'
+import { memberOf, stagedNode } from './staged-node.js'
 
 it('does not accumulate incarnations over rejoins', async () => {
   await using test = await testCluster(2, { rejoin: true })

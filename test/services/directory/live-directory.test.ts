@@ -5,10 +5,11 @@ import { decodeMessage, encodeMessage } from '../../../src/services/directory/co
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
 import { RecordMap } from '../../../src/services/directory/record-map.js'
 import type { DirectoryMessage } from '../../../src/services/directory/replica-io.js'
+import { uidOf } from '../../support/members.js'
 import { isSettled, turnstile } from '../sessions/promises.js'
 import { MemoryStorage } from '../sessions/world.js'
 import { carried, compare, DAY_MS, records } from './records.js'
-import { memberOf, stagedNode, throwing, uidOf } from './staged-node.js'
+import { memberOf, stagedNode, throwing } from './staged-node.js'
 
 const TOPIC = 'skein:directory'
 

@@ -2,8 +2,9 @@
 import { afterEach, expect, test } from 'vitest'
 import { type Cluster, createTransport, type JoinOptions, joinCluster } from '../../../src/index.js'
 import { encodeMessage } from '../../../src/services/directory/codec.js'
-import { QUICK, waitFor } from '../../cluster/support.js'
+import { QUICK } from '../../cluster/support.js'
 import { folderForTest } from '../../support/folders.js'
+import { waitFor } from '../../support/wait.js'
 
 const open: Cluster[] = []
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { ringPosition } from '../../../src/core/model/hash.js'
 import { neighboursOf } from '../../../src/services/directory/neighbours.js'
 import { SyncSchedule } from '../../../src/services/directory/sync-schedule.js'
-import { uidOf } from './staged-node.js'
+import { uidOf } from '../../support/members.js'
 
 it.each([9, 10, 40])(
   'of %i members: all others up to eight, else those on either side on four rings',

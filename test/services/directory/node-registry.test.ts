@@ -3,7 +3,8 @@ import { afterEach, describe, expect, it, vi } from 'vitest'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
 import { isProven, proofOf } from '../../../src/services/directory/node-key.js'
 import { NodeRegistry, type RegistrySettings } from '../../../src/services/directory/node-registry.js'
-import { memberOf, stagedNode, uidOf } from './staged-node.js'
+import { uidOf } from '../../support/members.js'
+import { memberOf, stagedNode } from './staged-node.js'
 
 const SECRET = Buffer.from('a secret of this test')
 const noteOf = (number: number, seenAtMs: number) => ({

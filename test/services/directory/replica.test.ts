@@ -10,8 +10,8 @@ import type {
   ReplicaEffect,
   ReplicaInput,
 } from '../../../src/services/directory/replica-io.js'
+import { uidOf } from '../../support/members.js'
 import { carried, compare, DAY_MS, records } from './records.js'
-import { uidOf } from './staged-node.js'
 
 function lineOf(effect: ReplicaEffect): string {
   if (effect.type === 'changed') return `changed ${effect.entry.record.key} ${effect.entry.record.version}`

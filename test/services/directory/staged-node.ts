@@ -1,8 +1,7 @@
 /** A scripted node among numbered members. */
 import type { Member } from '../../../src/core/model/model.js'
+import { uidOf } from '../../support/members.js'
 import { member, ScriptedNode } from '../units/scripted-node.js'
-
-export const uidOf = (number: number): string => number.toString(16).padStart(16, '0')
 
 /** `n1` is the node itself. */
 export function memberOf(number: number, rest: Partial<Member> = {}): Member {

@@ -7,6 +7,7 @@ import { Replica } from '../../../src/services/directory/replica.js'
 import type { ReplicaEffect, ReplicaInput, WireRecord } from '../../../src/services/directory/replica-io.js'
 import { createRandom } from '../../../src/time/random.js'
 import { type Timer, VirtualClock } from '../../../src/time/virtual-clock.js'
+import { uidOf } from '../../support/members.js'
 
 interface Node {
   readonly uid: Uid
@@ -45,7 +46,7 @@ export class World {
 
   #start(name: string, kept: readonly WireRecord[]): void {
     this.#uids += 1
-    const uid = this.#uids.toString(16).padStart(16, '0')
+    const uid = uidOf(this.#uids)
     const replica = new Replica({ self: uid, author: name, random: this.#random })
     const node: Node = { uid, name, replica, side: this.nodes.get(name)?.side ?? 0, timer: undefined }
     this.nodes.get(name)?.timer?.cancel()

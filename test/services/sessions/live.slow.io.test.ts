@@ -3,8 +3,9 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { type Cluster, type JoinOptions, joinCluster, manual } from '../../../src/index.js'
 import type { DeadLetter } from '../../../src/messaging/messaging.js'
 import { memoryNetwork } from '../../../src/subpaths/testing.js'
-import { NATIVE_MISSING, QUICK, waitFor } from '../../cluster/support.js'
+import { NATIVE_MISSING, QUICK } from '../../cluster/support.js'
 import { folderForFile } from '../../support/folders.js'
+import { waitFor } from '../../support/wait.js'
 import { numbered, numberOf, upTo } from './world.js'
 
 const open: Cluster[] = []

@@ -1,7 +1,7 @@
 /** Replica placement, and claims that a partitioned owner has missed. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Member, MemberStatus } from '../../../src/core/model/model.js'
+import type { MemberStatus } from '../../../src/core/model/model.js'
 import { DiskBackend } from '../../../src/services/snapshots/disk/disk-backend.js'
 import { AvoidedDisks } from '../../../src/services/snapshots/replication/avoided-disks.js'
 import { inOrder } from '../../../src/services/snapshots/replication/placement.js'
@@ -10,12 +10,13 @@ import {
   ReplicatedBackend,
   type ReplicatedParts,
 } from '../../../src/services/snapshots/replication/replicated-backend.js'
+import { aMember } from '../../support/members.js'
 import { makeFolder } from '../storage/folder.js'
 import { ScriptedNode } from '../units/scripted-node.js'
 import { bytes, owner } from './store-contract.js'
 
 const memberOf = (uid: string, status: MemberStatus = 'up') =>
-  ({ uid, nodeId: uid, status, reachability: 'reachable', address: { host: uid, port: 1 } }) as Member
+  aMember(1, { uid, nodeId: uid, status, address: { host: uid, port: 1 } })
 
 test('copies go to members that stay', () => {
   const statuses = ['up', 'weaklyUp', 'leaving', 'exiting', 'down'] as const

@@ -1,8 +1,8 @@
 /** The contract of every `SnapshotStore`. */
 import { describe, expect, test } from 'vitest'
 import type { SnapshotOwner, SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
+import { uidOf } from '../../support/members.js'
 
-export const uidOf = (n: number) => n.toString(16).padStart(16, '0')
 export const owner = (nodeId: string, n: number): SnapshotOwner => ({ nodeId, uid: uidOf(n) })
 export const bytes = (text: string) => new TextEncoder().encode(text)
 export const textOf = (given: Uint8Array | undefined) => given && new TextDecoder().decode(given)

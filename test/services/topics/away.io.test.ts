@@ -1,7 +1,7 @@
 /** A briefly unreachable member misses no message. */
 import { afterAll, expect, it } from 'vitest'
 import type { Cluster } from '../../../src/node/skein-node.js'
-import { waitFor } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { bytesOf, ToolNodes, textOf } from './support.js'
 
 const nodes = new ToolNodes()

@@ -3,7 +3,8 @@ import { describe, expect, it, vi } from 'vitest'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
 import { MemberEntries } from '../../../src/services/topics/member-entries.js'
-import { memberOf, throwing, uidOf } from '../directory/staged-node.js'
+import { uidOf } from '../../support/members.js'
+import { memberOf, throwing } from '../directory/staged-node.js'
 import { stagedServices } from './staged-services.js'
 
 const { entriesMax, entriesBytesMax } = SERVICE_LIMITS

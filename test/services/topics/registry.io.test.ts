@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Cluster } from '../../../src/node/skein-node.js'
 import type { Offer } from '../../../src/services/topics/registry.js'
-import { waitFor } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { bytesOf, ToolNodes, textOf } from './support.js'
 
 const named = (offers: readonly Offer[]) =>

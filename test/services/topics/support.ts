@@ -1,7 +1,8 @@
 /** Starts complete nodes in one process. */
 import { joinCluster } from '../../../src/node/join-cluster.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
-import { Nodes, statuses, waitFor } from '../../cluster/support.js'
+import { Nodes, statuses } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 
 export const bytesOf = (text: string) => new TextEncoder().encode(text)
 export const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes)

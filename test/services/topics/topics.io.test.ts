@@ -9,7 +9,7 @@ import {
   topicFrame,
   topicHead,
 } from '../../../src/services/topics/topic-frame.js'
-import { waitFor } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { bytesOf, ToolNodes, textOf } from './support.js'
 
 describe('a message to a topic on the wire', () => {

@@ -11,7 +11,7 @@ import type { Cluster } from '../../../src/node/skein-node.js'
 import type { Undelivered } from '../../../src/services/sessions/ports.js'
 import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
 import { Deferred } from '../../../src/time/deferred.js'
-import { waitFor } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { ToolNodes } from './support.js'
 
 const Line = z.object({ says: z.string(), loud: z.boolean().default(false) })

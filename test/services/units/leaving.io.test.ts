@@ -2,7 +2,7 @@
 import { afterEach, test } from 'vitest'
 import { type Cluster, joinCluster, manual } from '../../../src/index.js'
 import type { Sharded } from '../../../src/services/units/sharding/sharded.js'
-import { waitFor } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 
 /** A tenth of the wait for a member that was removed while it still ran units. */
 const AT_ONCE_MS = 1000
@@ -33,7 +33,7 @@ test('two members leave at once, including the coordinator', async () => {
     all.reduce((sum, { carts }) => sum + carts.shardsHere, 0) === SHARDS
   await waitFor(isSpread)
   await Promise.all([a.node.leave(), b.node.leave()])
-  await waitFor(() => c.carts.shardsHere + d.carts.shardsHere === SHARDS, AT_ONCE_MS)
+  await waitFor(() => c.carts.shardsHere + d.carts.shardsHere === SHARDS, { timeoutMs: AT_ONCE_MS })
   await c.node.leave()
-  await waitFor(() => d.carts.shardsHere === SHARDS, AT_ONCE_MS)
+  await waitFor(() => d.carts.shardsHere === SHARDS, { timeoutMs: AT_ONCE_MS })
 })

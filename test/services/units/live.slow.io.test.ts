@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { type Cluster, keepMajority } from '../../../src/index.js'
 import type { HostOptions } from '../../../src/services/units/host.js'
-import { waitFor } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { realNodes } from './real-nodes.js'
 
 // Of two nodes, one may be the tie-breaker. Its restart counts only within a quarter of `stableAfterMs`.

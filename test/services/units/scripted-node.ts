@@ -35,25 +35,15 @@ import type {
   SyncedDirectory,
 } from '../../../src/services/directory/directory.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { aMember } from '../../support/members.js'
 
 /** For `a` to `f`. */
 export const uidOf = (nodeId: string) => nodeId.padStart(16, '0')
 
 /** `a` is the oldest. */
 export function member(nodeId: string, given: Partial<Member> = {}): Member {
-  return {
-    nodeId,
-    uid: uidOf(nodeId),
-    address: { host: nodeId, port: 7000 },
-    roles: [],
-    appVersion: '',
-    status: 'up',
-    upNumber: Number.parseInt(nodeId, 16) - 9,
-    metadata: {},
-    metadataVersion: 0,
-    reachability: 'reachable',
-    ...given,
-  }
+  const address = { host: nodeId, port: 7000 }
+  return aMember(Number.parseInt(nodeId, 16) - 9, { nodeId, uid: uidOf(nodeId), address, ...given })
 }
 
 /** Waits for all work that needs no timer. A write takes one event loop turn, and may trigger another. */

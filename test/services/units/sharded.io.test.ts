@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { EventOf } from '../../../src/cluster/events/events.js'
 import { type Cluster, type Entity, manual, type Sharded } from '../../../src/index.js'
-import { waitFor } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { realNodes } from './real-nodes.js'
 
 const start = realNodes('sharded', manual)

@@ -8,7 +8,7 @@ import { UnitMessages } from '../../../src/services/units/delivery/unit-proxy.js
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { type Singleton, singleton } from '../../../src/services/units/singleton.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
-import { waitFor } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { realNodes } from './real-nodes.js'
 import { gate, outcome, settled } from './scripted-node.js'
 import { working } from './scripted-service.js'

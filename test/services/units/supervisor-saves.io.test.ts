@@ -6,7 +6,7 @@ import type { Snapshot } from '../../../src/services/snapshots/snapshot-store.js
 import { UnitSupervisor } from '../../../src/services/units/lifecycle/supervisor.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { RunningUnit, UnitContext } from '../../../src/services/units/unit.js'
-import { waitFor } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { ScriptedNode } from './scripted-node.js'
 
 const ask = async (supervisor: UnitSupervisor, bytes: Uint8Array) => supervisor.handle(bytes)

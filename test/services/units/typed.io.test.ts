@@ -13,7 +13,7 @@ import {
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import { dispatch, on } from '../../../src/services/units/dispatch.js'
 import type { UnitAnswer, UnitContext } from '../../../src/services/units/unit.js'
-import { waitFor } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { realNodes } from './real-nodes.js'
 import { gate } from './scripted-node.js'
 

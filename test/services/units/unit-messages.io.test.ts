@@ -4,7 +4,7 @@ import { isSkeinError } from '../../../src/errors.js'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
 import type { Handler } from '../../../src/messaging/messaging.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
-import { waitFor } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { bytesOf, ToolNodes, textOf } from '../topics/support.js'
 
 /** A minimal unit host: strips the name prefix, and declines messages for units that it does not run. */

@@ -2,7 +2,8 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
-import { at, eventTypes, NATIVE_MISSING, Nodes, nodeIds, statuses, waitFor } from '../../cluster/support.js'
+import { at, eventTypes, NATIVE_MISSING, Nodes, nodeIds, statuses } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 
 let nodes: Nodes
 

@@ -1,6 +1,7 @@
 /** What the pool of lanes may hold at most, and how it closes. */
 import { describe, expect, it } from 'vitest'
 import { DATA_LIMITS } from '../../../src/transport/limits.js'
+import { uidOf } from '../../support/members.js'
 import { LaneWorld } from './lane-world.js'
 import { addPlane, type PlaneNode, socketOf } from './plane-world.js'
 
@@ -14,7 +15,7 @@ function pair(options: Parameters<typeof addPlane>[2] = {}) {
 /** Creates associations with non-existent peers, optionally with queued data. */
 function remember(node: PlaneNode, from: number, to: number, isBusy: boolean): void {
   for (let index = from; index < to; index += 1) {
-    const uid = (0x1000_0000 + index).toString(16).padStart(16, '0')
+    const uid = uidOf(0x1000_0000 + index)
     const association = node.plane.ensure(uid, { host: 'h', port: 1 + index }, 'n')
     if (isBusy) node.sendOn(association, index, BODY)
   }

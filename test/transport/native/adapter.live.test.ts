@@ -3,8 +3,9 @@ import type { NativeHandle } from '../../../src/transport/native/addon.js'
 import { createNativeTransport } from '../../../src/transport/native/native-transport.js'
 import type { Transport, TransportEvent } from '../../../src/transport/transport.js'
 import { NATIVE_MISSING } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { eventsOf, freshUid, isLinked, linkedPair, startNode, transportOptions } from '../contract/harness.js'
-import { type Bench, makeBench, waitFor } from './support.js'
+import { type Bench, makeBench } from './support.js'
 
 describe.skipIf(NATIVE_MISSING)('the native adapter', () => {
   let bench: Bench
@@ -32,7 +33,7 @@ describe.skipIf(NATIVE_MISSING)('the native adapter', () => {
       const early = make({ listen: { host, port: 0 } }, uid)
       early.connect(peer.address, peer.uid)
       await early.start(() => {})
-      await waitFor(() => isLinked(peer, uid), `the link from ${host}`)
+      await waitFor(() => isLinked(peer, uid), { what: `the link from ${host}` })
     }
   })
 
@@ -113,10 +114,10 @@ describe.skipIf(NATIVE_MISSING)('the native adapter', () => {
       depth -= 1
     })
     sender.transport.connect(address, uid)
-    await waitFor(() => isLinked(sender, uid), 'the link')
+    await waitFor(() => isLinked(sender, uid), { what: 'the link' })
     for (let index = 0; index < 500; index += 1) sender.transport.send(uid, Uint8Array.of(index & 0xff))
     const messages = () => seen.filter((event) => event.type === 'message')
-    await waitFor(() => messages().length === 500, 'all messages')
+    await waitFor(() => messages().length === 500, { what: 'all messages' })
     expect(messages().map((event) => event.bytes[0])).toEqual(
       Array.from({ length: 500 }, (_, index) => index & 0xff),
     )
@@ -129,7 +130,7 @@ describe.skipIf(NATIVE_MISSING)('the native adapter', () => {
     // Block the event loop, so that the messages stay in the ring.
     for (let tries = 0; a.transport.counters()['messagesIn']! < 200 && tries < 10_000_000; tries += 1);
     a.transport.quarantine(b.uid, 'operator')
-    await waitFor(() => eventsOf(a, 'linkDown').length === 1, 'linkDown')
+    await waitFor(() => eventsOf(a, 'linkDown').length === 1, { what: 'linkDown' })
     expect(eventsOf(a, 'message')).toEqual([])
     expect(a.transport.counters()['quarantinedFramesDropped']).toBeGreaterThanOrEqual(200)
   })

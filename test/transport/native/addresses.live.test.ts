@@ -2,8 +2,9 @@ import { readdirSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { NATIVE_MISSING } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { counter, eventsOf, freshUid, isLinked, startNode } from '../contract/harness.js'
-import { type Bench, makeBench, waitFor } from './support.js'
+import { type Bench, makeBench } from './support.js'
 
 const HAS_IPV6 = Object.values(networkInterfaces()).some((list) =>
   list?.some(({ address }) => address === '::1'),
@@ -25,7 +26,7 @@ describe.skipIf(NATIVE_MISSING)('addresses', () => {
     const b = await listenOn('127.0.0.3', a.address.port)
     expect([a, b].map((node) => node.address.host)).toEqual(['127.0.0.2', '127.0.0.3'])
     a.transport.connect(b.address, b.uid)
-    await waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
+    await waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), { what: 'the link' })
   })
 
   it.skipIf(!HAS_IPV6)('IPv6 literals', async () => {
@@ -33,7 +34,7 @@ describe.skipIf(NATIVE_MISSING)('addresses', () => {
     const b = await listenOn('::1')
     expect(a.address.host).toBe('::1')
     a.transport.connect(b.address, b.uid)
-    await waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
+    await waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), { what: 'the link' })
   })
 
   it('a name is resolved, and every address it has is tried', async () => {
@@ -41,10 +42,10 @@ describe.skipIf(NATIVE_MISSING)('addresses', () => {
     // A name with an IPv6 address in front of the one that listens.
     const b = await listenOn('127.0.0.1')
     a.transport.connect({ host: 'localhost', port: b.address.port }, b.uid)
-    await waitFor(() => isLinked(a, b.uid), 'the link')
+    await waitFor(() => isLinked(a, b.uid), { what: 'the link' })
     // The link to the advertised address also satisfies the connect by name.
     a.transport.watch(b.uid, b.address)
-    await waitFor(() => counter(a, 'beatsIn') > 5, 'beats over it')
+    await waitFor(() => counter(a, 'beatsIn') > 5, { what: 'beats over it' })
     expect(a.transport.counters()['linksUp']).toBe(1)
     expect(eventsOf(a, 'gated')).toEqual([])
   })
@@ -52,7 +53,7 @@ describe.skipIf(NATIVE_MISSING)('addresses', () => {
   it('a name that does not exist is unreachable', async () => {
     const a = await listenOn('127.0.0.1')
     a.transport.connect({ host: 'no-such-host.invalid', port: 7000 })
-    await waitFor(() => eventsOf(a, 'gated').length > 0, 'gated')
+    await waitFor(() => eventsOf(a, 'gated').length > 0, { what: 'gated' })
     expect(['unreachable', 'timeout']).toContain(eventsOf(a, 'gated')[0]!.reason)
   })
 
@@ -60,7 +61,7 @@ describe.skipIf(NATIVE_MISSING)('addresses', () => {
     const a = await listenOn('127.0.0.1')
     a.transport.connect({ host: '', port: 7000 })
     a.transport.watch(freshUid(), { host: 'x'.repeat(256), port: 7000 })
-    await waitFor(() => a.transport.counters()['wantedRefused'] === 2, 'both to be counted')
+    await waitFor(() => a.transport.counters()['wantedRefused'] === 2, { what: 'both to be counted' })
   })
 
   it('one node with four links takes at most 16 descriptors', async () => {
@@ -69,7 +70,7 @@ describe.skipIf(NATIVE_MISSING)('addresses', () => {
     for (let index = 0; index < 5; index += 1) nodes.push(await listenOn('127.0.0.1'))
     const [hub, ...others] = nodes
     for (const other of others) hub!.transport.watch(other.uid, other.address)
-    await waitFor(() => others.every((other) => isLinked(hub!, other.uid)), 'four links')
+    await waitFor(() => others.every((other) => isLinked(hub!, other.uid)), { what: 'four links' })
     // The four others live in this process too: their listeners and their ends of the links do not count.
     const taken = readdirSync('/proc/self/fd').length - before - 2 * others.length
     expect(taken).toBeLessThanOrEqual(16)

@@ -2,8 +2,9 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { NATIVE_MISSING } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { freshUid, isLinked, type RawStream, startNode } from '../contract/harness.js'
-import { type Bench, BINARY, fixture, jsonLines, makeBench, waitFor } from './support.js'
+import { type Bench, BINARY, fixture, jsonLines, makeBench } from './support.js'
 
 /** Changes the resource limits of a running process. */
 const PRLIMIT = '/usr/bin/prlimit'
@@ -23,7 +24,7 @@ describe.skipIf(NATIVE_MISSING || !existsSync(PRLIMIT))('a process out of descri
       stdio: ['pipe', 'pipe', 'inherit'],
     })
     lines = jsonLines(child)
-    await waitFor(() => lines.length > 0, 'the process to start')
+    await waitFor(() => lines.length > 0, { what: 'the process to start' })
   })
   afterEach(async () => {
     child.kill('SIGKILL')
@@ -51,20 +52,20 @@ describe.skipIf(NATIVE_MISSING || !existsSync(PRLIMIT))('a process out of descri
     const before = lines.length
     child.stdin!.write('\n')
     const find = () => lines.slice(before).find((line) => line['type'] === 'counters')
-    await waitFor(() => find() !== undefined, 'the counters')
+    await waitFor(() => find() !== undefined, { what: 'the counters' })
     return find() as Record<string, number>
   }
 
   async function dial(count: number): Promise<RawStream[]> {
     const streams = Array.from({ length: count }, () => bench.harness.dialRaw(address()))
-    await waitFor(() => streams.every((stream) => stream.opened), 'the connections')
+    await waitFor(() => streams.every((stream) => stream.opened), { what: 'the connections' })
     return streams
   }
 
   async function expectLinkable(): Promise<void> {
     const node = await startNode(bench.harness, bench.open, { cluster: 'raw' })
     node.transport.connect(address(), uid)
-    await waitFor(() => isLinked(node, uid), 'a link')
+    await waitFor(() => isLinked(node, uid), { what: 'a link' })
     await node.transport.close()
   }
 
@@ -73,12 +74,12 @@ describe.skipIf(NATIVE_MISSING || !existsSync(PRLIMIT))('a process out of descri
     allow(10)
     const streams = await dial(60)
     const closed = () => streams.filter((stream) => stream.ended || stream.closed).length
-    await waitFor(() => closed() >= 50, 'what is too much to be closed')
+    await waitFor(() => closed() >= 50, { what: 'what is too much to be closed' })
     const { acceptsFailed, accepts } = await counters()
     expect(acceptsFailed).toBeGreaterThanOrEqual(50)
     // Each counted once: nothing spins.
     expect(acceptsFailed! + accepts!).toBeLessThanOrEqual(62)
-    await waitFor(() => news().length > 0, 'the news')
+    await waitFor(() => news().length > 0, { what: 'the news' })
     expect(news().length).toBeLessThan(10)
     for (const stream of streams) stream.destroy()
     await expectLinkable()
@@ -89,7 +90,7 @@ describe.skipIf(NATIVE_MISSING || !existsSync(PRLIMIT))('a process out of descri
     // With this limit, even the spare descriptor cannot be reopened.
     setLimit(3)
     const [stream] = await dial(1)
-    await waitFor(() => news().length > 0, 'the news')
+    await waitFor(() => news().length > 0, { what: 'the news' })
     const before = (await counters())['acceptsFailed']!
     await bench.harness.advance(500)
     let after = before
@@ -103,6 +104,6 @@ describe.skipIf(NATIVE_MISSING || !existsSync(PRLIMIT))('a process out of descri
     expect([stream!.ended, stream!.closed]).toEqual([false, false])
     allow(50)
     await expectLinkable()
-    await waitFor(() => stream!.ended || stream!.closed, 'the one that waited to be timed out')
+    await waitFor(() => stream!.ended || stream!.closed, { what: 'the one that waited to be timed out' })
   })
 })

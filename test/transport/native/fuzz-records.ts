@@ -7,10 +7,10 @@ import type { SecureContext } from 'node:tls'
 import type { Address } from '../../../src/core/model/address.js'
 import { createRandom, pick, type Random, randomInteger } from '../../../src/time/random.js'
 import { encodeFrame, FrameKind, Lane } from '../../../src/wire/frame.js'
+import { waitFor } from '../../support/wait.js'
 import { fakeHelloBody } from '../contract/fake-peer.js'
 import { freshUid } from '../contract/harness.js'
 import { LINK_FRAMES, mutate, mutateFrame, READY } from './fuzz-mutations.js'
-import { waitFor } from './support.js'
 import { CLOSE_NOTIFY, Content, TrickClient } from './trick-client.js'
 
 /** A key update, a ticket and a request for a certificate. */
@@ -37,7 +37,7 @@ export async function damageRecords(address: Address, context: SecureContext, se
   })
   let count = 1
   if (damagedPiece === 0) {
-    await waitFor(() => client.isOpen || client.isOver, `the handshake of seed ${seed}`)
+    await waitFor(() => client.isOpen || client.isOver, { what: `the handshake of seed ${seed}` })
     count = randomInteger(random, 1, 16)
     const ready = client.seal(READY)
     const records = Array.from({ length: count }, (_, index) =>
@@ -45,7 +45,7 @@ export async function damageRecords(address: Address, context: SecureContext, se
     )
     client.socket.end(Buffer.concat([ready, ...records]))
   }
-  await waitFor(() => client.isOver, `the node to close the connection of seed ${seed}`)
+  await waitFor(() => client.isOver, { what: `the node to close the connection of seed ${seed}` })
   return count
 }
 

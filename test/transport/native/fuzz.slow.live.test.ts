@@ -16,8 +16,9 @@ import {
 } from '../../../src/wire/frame.js'
 import { encodeHello } from '../../../src/wire/hello.js'
 import { NATIVE_MISSING } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { counter, eventsOf, freshUid, isLinked, linkedPair, type Node } from '../contract/harness.js'
-import { type Bench, makeBench, waitFor } from './support.js'
+import { type Bench, makeBench } from './support.js'
 
 const ROUNDS = 150
 const uid = freshUid()
@@ -83,7 +84,7 @@ describe.skipIf(NATIVE_MISSING)('a live listener with corrupted input', () => {
     const before = eventsOf(b, 'message').filter((event) => event.uid === a.uid).length
     expect(a.transport.send(b.uid, Buffer.from('still here'))).toBe('sent')
     const count = () => eventsOf(b, 'message').filter((event) => event.uid === a.uid).length
-    await waitFor(() => count() === before + 1, 'a message between the healthy')
+    await waitFor(() => count() === before + 1, { what: 'a message between the healthy' })
     expect(eventsOf(b, 'linkDown').filter((event) => event.uid === a.uid)).toEqual([])
     expect(isLinked(a, b.uid)).toBe(true)
     const counted = BAD_INPUT_REASONS.reduce((sum, reason) => sum + counter(b, `badInput.${reason}`), 0)

@@ -1,8 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { CONTROL_LINK_LIMITS } from '../../../src/transport/limits.js'
 import { NATIVE_MISSING } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { counter, eventsOf, linkedPair, type Node } from '../contract/harness.js'
-import { type Bench, makeBench, waitFor } from './support.js'
+import { type Bench, makeBench } from './support.js'
 
 const MIB = 1024 * 1024
 
@@ -36,7 +37,7 @@ describe.skipIf(NATIVE_MISSING)('messages for a blocked event loop', () => {
   ])('%s overflow the ring, and all arrive in order', async (_, count, bytesEach) => {
     const [a, b] = await linkedPair(bench.harness, bench.open)
     expect(sendBlocking(a, b, count, bytesEach, () => false)).toBe(count)
-    await waitFor(() => eventsOf(b, 'message').length === count, 'all messages')
+    await waitFor(() => eventsOf(b, 'message').length === count, { what: 'all messages' })
     expect(numbersAt(b)).toEqual(Array.from({ length: count }, (_, index) => index))
     expect(eventsOf(b, 'message').every((event, index) => event.bytes.at(-1) === (index & 0xff))).toBe(true)
     expect(eventsOf(b, 'linkDown')).toEqual([])
@@ -58,13 +59,13 @@ describe.skipIf(NATIVE_MISSING)('messages for a blocked event loop', () => {
     const taken = sendBlocking(a, b, count, MIB, isFull)
     expect(taken).toBeLessThan(count)
     expect(isFull()).toBe(true)
-    await waitFor(() => eventsOf(b, 'linkDown').length > 0, 'the link to close')
+    await waitFor(() => eventsOf(b, 'linkDown').length > 0, { what: 'the link to close' })
     expect(eventsOf(b, 'linkDown')[0]).toMatchObject({ uid: a.uid, reason: 'ioError' })
     const first = numbersAt(b)
     // A prefix: nothing is lost in the middle.
     expect(first).toEqual(Array.from({ length: first.length }, (_, index) => index))
     expect(first.length * MIB).toBeGreaterThanOrEqual(CONTROL_LINK_LIMITS.inboxBytesMax - 2 * MIB)
     // Once the inbox has room, the sender reconnects.
-    await waitFor(() => eventsOf(b, 'linkUp').length > 1, 'a new link')
+    await waitFor(() => eventsOf(b, 'linkUp').length > 1, { what: 'a new link' })
   })
 })

@@ -11,6 +11,7 @@ import { loadAddon } from '../../../src/transport/native/load.js'
 import { Lane } from '../../../src/wire/frame.js'
 import { NATIVE_MISSING } from '../../cluster/support.js'
 import { folderForFile } from '../../support/folders.js'
+import { waitFor } from '../../support/wait.js'
 import { FakePeer } from '../contract/fake-peer.js'
 import {
   closeNodes,
@@ -24,7 +25,7 @@ import {
   WAIT_MS_MAX,
 } from '../contract/harness.js'
 import { isSame, LaneProbe, lanesAt, openLane, pattern } from '../contract/lane-probe.js'
-import { type Bench, BINARY, fixture, jsonLines, makeBench, runNode, waitFor } from './support.js'
+import { type Bench, BINARY, fixture, jsonLines, makeBench, runNode } from './support.js'
 
 const KIB = 1024
 const MIB = 1024 * KIB
@@ -64,15 +65,17 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
       stdio: ['pipe', 'pipe', 'inherit'],
     })
     const lines = jsonLines(child)
-    await waitFor(() => lines.length > 0, 'the process to start')
+    await waitFor(() => lines.length > 0, { what: 'the process to start' })
     node.transport.connect({ host: '127.0.0.1', port: Number(lines[0]!['port']) }, uid)
-    await waitFor(() => isLinked(node, uid), 'the link')
+    await waitFor(() => isLinked(node, uid), { what: 'the link' })
     return { node, uid, lines }
   }
 
   async function laneTo(node: Node, uid: string, dial: number): Promise<LaneProbe> {
     node.transport.openLane(uid, 'ordinary', dial)
-    await waitFor(() => lanesAt(node, 'ordinary').some((lane) => lane.dial === dial), `lane ${dial}`)
+    await waitFor(() => lanesAt(node, 'ordinary').some((lane) => lane.dial === dial), {
+      what: `lane ${dial}`,
+    })
     return new LaneProbe(lanesAt(node, 'ordinary').find((lane) => lane.dial === dial)!.socket)
   }
 
@@ -111,8 +114,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
         there.socket.setReading(true)
         return taken === 64 * MIB
       },
-      'all bytes',
-      60_000,
+      { what: 'all bytes', timeoutMs: 60_000 },
     )
     expect(received.digest('hex')).toBe(sent.digest('hex'))
     expect(pauses).toBeGreaterThan(0)
@@ -129,16 +131,16 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     const { laneReceiveBytes } = NATIVE_LIMITS
     const sent = pattern(laneReceiveBytes, 3)
     here.send(sent.slice(0, -1))
-    await waitFor(() => offered === laneReceiveBytes - 1, 'all but one byte')
+    await waitFor(() => offered === laneReceiveBytes - 1, { what: 'all but one byte' })
     await bench.harness.advance(50)
     expect(there.ends).toEqual([])
     there.take = (count) => count
     here.send(sent.slice(-1))
-    await waitFor(() => there.receivedBytes === laneReceiveBytes, 'the whole')
+    await waitFor(() => there.receivedBytes === laneReceiveBytes, { what: 'the whole' })
     expect(isSame(there.received, sent)).toBe(true)
     there.take = () => 0
     here.send(sent.slice())
-    await waitFor(() => there.ends.length === 1, 'the end')
+    await waitFor(() => there.ends.length === 1, { what: 'the end' })
     expect(there.ends).toEqual(['error'])
   })
 
@@ -149,11 +151,11 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
       return Math.min(count, 10)
     }
     here.send(pattern(100))
-    await waitFor(() => there.receivedBytes === 10, 'the first ten')
+    await waitFor(() => there.receivedBytes === 10, { what: 'the first ten' })
     for (let rounds = 2; rounds <= 10; rounds += 1) {
       there.socket.setReading(true)
       expect(there.receivedBytes).toBe((rounds - 1) * 10)
-      await waitFor(() => there.receivedBytes === rounds * 10, 'ten more')
+      await waitFor(() => there.receivedBytes === rounds * 10, { what: 'ten more' })
     }
     expect(isSame(there.received, pattern(100))).toBe(true)
   })
@@ -171,7 +173,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     structuredClone(detached.buffer, { transfer: [detached.buffer] })
     expect(socket.write(detached, 0, 10)).toBe(0)
     expect(socket.write(bytes, 90, 200)).toBe(10)
-    await waitFor(() => there.receivedBytes === 10, 'the ten that there are')
+    await waitFor(() => there.receivedBytes === 10, { what: 'the ten that there are' })
     expect(isSame(there.received, bytes.subarray(90))).toBe(true)
   })
 
@@ -194,7 +196,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     }
     second.send(pattern(20))
     there.send(pattern(30))
-    await waitFor(() => there.receivedBytes === 20 && second.receivedBytes === 30, 'the bytes')
+    await waitFor(() => there.receivedBytes === 20 && second.receivedBytes === 30, { what: 'the bytes' })
     expect(() => lanes.start(new ArrayBuffer(NATIVE_LIMITS.laneReceiveBytes), () => 0)).toThrow(TypeError)
   })
 
@@ -206,11 +208,11 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
       closed ??= a.transport.close()
     }
     there.attach().send(pattern(10))
-    await waitFor(() => closed !== undefined, 'the first bytes')
+    await waitFor(() => closed !== undefined, { what: 'the first bytes' })
     await closed
     here.send(pattern(1000))
     there.send(pattern(1000))
-    await waitFor(() => here.receivedBytes === 1010 && there.receivedBytes === 1000, 'the bytes')
+    await waitFor(() => here.receivedBytes === 1010 && there.receivedBytes === 1000, { what: 'the bytes' })
   })
 
   it('are closed if their peer is quarantined before adoption', async () => {
@@ -220,19 +222,19 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     // Block the event loop meanwhile.
     blockUntil(() => counter(a, 'lanesOpened') === 2)
     a.transport.quarantine(b.uid, 'operator')
-    await waitFor(() => eventsOf(a, 'laneFailed').length === 1, 'the failure')
+    await waitFor(() => eventsOf(a, 'laneFailed').length === 1, { what: 'the failure' })
     expect(eventsOf(a, 'laneFailed')).toMatchObject([{ uid: b.uid, lane: 'ordinary', reason: 'handshake' }])
     expect(eventsOf(a, 'laneOpened')).toEqual([])
-    await waitFor(() => eventsOf(b, 'laneOpened').length > 0, 'the lane on the other side')
+    await waitFor(() => eventsOf(b, 'laneOpened').length > 0, { what: 'the lane on the other side' })
     const probe = new LaneProbe(eventsOf(b, 'laneOpened')[0]!.socket).attach()
-    await waitFor(() => probe.ends.length === 1, 'its end')
+    await waitFor(() => probe.ends.length === 1, { what: 'its end' })
   })
 
   it('that were not adopted are closed with the transport', async () => {
     const { node, uid } = await linkedToProcess()
     const probe = (await laneTo(node, uid, 1)).attach()
     probe.send(pattern(10))
-    await waitFor(() => probe.receivedBytes === 10, 'the echo')
+    await waitFor(() => probe.receivedBytes === 10, { what: 'the echo' })
     const before = bench.harness.openDescriptors()!
     for (let dial = 2; dial <= 20; dial += 1) node.transport.openLane(uid, 'ordinary', dial)
     blockUntil(() => counter(node, 'lanesOpened') === 20)
@@ -241,7 +243,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     expect(eventsOf(node, 'laneOpened')).toHaveLength(1)
     expect(bench.harness.openDescriptors()!).toBeLessThan(before)
     probe.send(pattern(10))
-    await waitFor(() => probe.receivedBytes === 20, 'the echo of the one that was taken over')
+    await waitFor(() => probe.receivedBytes === 20, { what: 'the echo of the one that was taken over' })
   })
 
   it('wait for a blocked event loop, up to a limit', async () => {
@@ -250,24 +252,25 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     const directory = folderForFile()
     const release = join(directory, 'release')
     child!.stdin!.write(release)
-    await waitFor(() => lines.some((line) => line['type'] === 'blocked'), 'the loop to be blocked')
+    await waitFor(() => lines.some((line) => line['type'] === 'blocked'), { what: 'the loop to be blocked' })
     const opened = () => lanesAt(node, 'ordinary').length
     for (let dial = 1; dial <= handOversMax + 3; dial += 1) {
       node.transport.openLane(uid, 'ordinary', dial)
       // Stay below the acceptor's limit of pending handshakes.
-      if (dial % 100 === 0) await waitFor(() => opened() === dial, 'a hundred lanes')
+      if (dial % 100 === 0) await waitFor(() => opened() === dial, { what: 'a hundred lanes' })
     }
-    await waitFor(() => opened() === handOversMax + 3, 'all lanes')
+    await waitFor(() => opened() === handOversMax + 3, { what: 'all lanes' })
     const probes = lanesAt(node, 'ordinary').map(({ socket }) => new LaneProbe(socket).attach())
     for (const probe of probes) probe.send(pattern(50))
-    await waitFor(() => probes.filter((probe) => probe.ends.length === 1).length === 3, 'three ends')
+    await waitFor(() => probes.filter((probe) => probe.ends.length === 1).length === 3, {
+      what: 'three ends',
+    })
     expect(lines.filter((line) => line['type'] === 'turned')).toEqual([])
     writeFileSync(release, '')
-    await waitFor(
-      () => probes.filter((probe) => probe.receivedBytes === 50).length === handOversMax,
-      'echoes',
-    )
-    await waitFor(() => lines.some((line) => line['type'] === 'turned'), 'the loop to turn')
+    await waitFor(() => probes.filter((probe) => probe.receivedBytes === 50).length === handOversMax, {
+      what: 'echoes',
+    })
+    await waitFor(() => lines.some((line) => line['type'] === 'turned'), { what: 'the loop to turn' })
     expect(lines.find((line) => line['type'] === 'turned')).toMatchObject({ acceptsFailed: 3 })
   }, 30_000)
 
@@ -276,10 +279,10 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     const probes = await Promise.all([1, 2, 3, 4].map((dial) => laneTo(node, uid, dial)))
     for (const probe of probes.slice(1)) probe.attach()
     for (const probe of probes) probe.send(pattern(8 * MIB))
-    await waitFor(() => lines.some((line) => line['type'] === 'echoing'), 'bytes to flow')
+    await waitFor(() => lines.some((line) => line['type'] === 'echoing'), { what: 'bytes to flow' })
     child!.kill('SIGKILL')
     probes[0]!.attach()
-    await waitFor(() => probes.every((probe) => probe.ends.length === 1), 'all ends')
+    await waitFor(() => probes.every((probe) => probe.ends.length === 1), { what: 'all ends' })
     for (const probe of probes) expect(['reset', 'ended']).toContain(probe.ends[0])
   })
 
@@ -291,21 +294,21 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
       const worker = new Worker(fixture('lane-peer.mjs'), { workerData: [BINARY, uid] })
       const lines: Record<string, unknown>[] = []
       worker.on('message', (line) => lines.push(line))
-      await waitFor(() => lines.length > 0, 'the worker to start')
+      await waitFor(() => lines.length > 0, { what: 'the worker to start' })
       node.transport.connect({ host: '127.0.0.1', port: Number(lines[0]!['port']) }, uid)
-      await waitFor(() => isLinked(node, uid), 'the link')
+      await waitFor(() => isLinked(node, uid), { what: 'the link' })
       const probes = await Promise.all([1, 2, 3].map((dial) => laneTo(node, uid, round * 10 + dial)))
       for (const probe of probes) {
         probe.attach().afterData = () => probe.unsentBytes < MIB && probe.send(pattern(MIB))
         probe.send(pattern(MIB))
       }
-      await waitFor(() => lines.some((line) => line['type'] === 'echoing'), 'bytes to flow')
+      await waitFor(() => lines.some((line) => line['type'] === 'echoing'), { what: 'bytes to flow' })
       await worker.terminate()
-      await waitFor(() => probes.every((probe) => probe.ends.length === 1), 'all ends')
+      await waitFor(() => probes.every((probe) => probe.ends.length === 1), { what: 'all ends' })
       for (const probe of probes) probe.destroy()
       node.transport.disconnect({ host: '127.0.0.1', port: Number(lines[0]!['port']) })
     }
-    await waitFor(() => bench.harness.openDescriptors()! <= before, 'no descriptor to be left')
+    await waitFor(() => bench.harness.openDescriptors()! <= before, { what: 'no descriptor to be left' })
   }, 60_000)
 
   it.each([
@@ -325,7 +328,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
       return Math.min(count, 10)
     }
     here.send(pattern(100))
-    await waitFor(() => there.receivedBytes === 100, 'all bytes')
+    await waitFor(() => there.receivedBytes === 100, { what: 'all bytes' })
     expect(isSame(there.received, pattern(100))).toBe(true)
   })
 
@@ -337,7 +340,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
       // Use one segment, so that the data is read with the handshake.
       peer.send(Buffer.concat([peer.ready(), pattern(10, dial)]))
       peer.stream.end()
-      await waitFor(() => lanesAt(node, 'ordinary').length === dial, 'the lane')
+      await waitFor(() => lanesAt(node, 'ordinary').length === dial, { what: 'the lane' })
       probes.push(new LaneProbe(lanesAt(node, 'ordinary')[dial - 1]!.socket))
     }
     const [first, second] = probes as [LaneProbe, LaneProbe]
@@ -345,7 +348,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     await bench.harness.advance(50)
     first.afterData = () => second.attach()
     first.attach()
-    await waitFor(() => second.ends.length === 1, 'the end')
+    await waitFor(() => second.ends.length === 1, { what: 'the end' })
     expect([second.receivedBytes, second.ends]).toEqual([10, ['ended']])
   })
 })

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { createNativeTransport } from '../../../src/transport/native/native-transport.js'
 import type { TlsOptions } from '../../../src/transport/transport.js'
-import { type Harness, type Node, WAIT_MS_MAX } from '../contract/harness.js'
+import type { Harness, Node } from '../contract/harness.js'
 import { realHarness } from '../contract/real-harness.js'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
@@ -59,14 +59,6 @@ export function jsonLines(child: ChildProcess): Record<string, unknown>[] {
     lines.push(...parts.map((line) => JSON.parse(line)))
   })
   return lines
-}
-
-export async function waitFor(condition: () => boolean, what: string, boundMs = WAIT_MS_MAX): Promise<void> {
-  const untilMs = performance.now() + boundMs
-  while (!condition()) {
-    if (performance.now() > untilMs) throw new Error(`waited ${boundMs} ms for ${what}`)
-    await new Promise((resolve) => setTimeout(resolve, 5))
-  }
 }
 
 export interface Bench {

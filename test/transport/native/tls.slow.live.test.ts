@@ -11,6 +11,7 @@ import { createNetTransport } from '../../../src/transport/net/net-transport.js'
 import type { TlsOptions } from '../../../src/transport/transport.js'
 import { FrameKind } from '../../../src/wire/frame.js'
 import { NATIVE_MISSING } from '../../cluster/support.js'
+import { waitFor } from '../../support/wait.js'
 import { FakePeer } from '../contract/fake-peer.js'
 import {
   closeNodes,
@@ -25,7 +26,7 @@ import {
 import { isSame, openLane, pattern } from '../contract/lane-probe.js'
 import { realHarness } from '../contract/real-harness.js'
 import { Authority } from '../tls-certificates.js'
-import { type Bench, BINARY, fixture, jsonLines, makeBench, runNode, waitFor } from './support.js'
+import { type Bench, BINARY, fixture, jsonLines, makeBench, runNode } from './support.js'
 
 const LOCAL = '127.0.0.1'
 const authority = new Authority('native')
@@ -119,21 +120,22 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     const child = spawn(process.execPath, [fixture('subject.mjs'), BINARY, uid], { env })
     onTestFinished(() => void child.kill('SIGKILL'))
     const lines = jsonLines(child)
-    await waitFor(() => lines.length > 0, 'the subject to start')
+    await waitFor(() => lines.length > 0, { what: 'the subject to start' })
     const address = { host: LOCAL, port: Number(lines[0]!['port']) }
     observer.transport.watch(uid, address)
-    await waitFor(() => counter(observer, 'beatsIn') > 3, 'beats')
+    await waitFor(() => counter(observer, 'beatsIn') > 3, { what: 'beats' })
     const hasTurned = () => lines.some((line) => line['type'] === 'turned')
     child.stdin.write('5000\n')
-    await waitFor(() => eventsOf(observer, 'stalled').at(-1)?.stalled === true, 'stalled')
+    await waitFor(() => eventsOf(observer, 'stalled').at(-1)?.stalled === true, { what: 'stalled' })
     const beats = counter(observer, 'beatsIn')
     late.transport.connect(address, uid)
-    await waitFor(
-      () => isLinked(late, uid) && counter(observer, 'beatsIn') > beats + 10,
-      'a new link, and beats',
-    )
+    await waitFor(() => isLinked(late, uid) && counter(observer, 'beatsIn') > beats + 10, {
+      what: 'a new link, and beats',
+    })
     expect(hasTurned()).toBe(false)
-    await waitFor(() => hasTurned() && !eventsOf(observer, 'stalled').at(-1)!.stalled, 'the end of the stall')
+    await waitFor(() => hasTurned() && !eventsOf(observer, 'stalled').at(-1)!.stalled, {
+      what: 'the end of the stall',
+    })
     expect([...eventsOf(observer, 'suspicion'), ...eventsOf(observer, 'linkDown')]).toEqual([])
   })
 
@@ -149,14 +151,14 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     const handle = Reflect.get(a.transport, 'native') as NativeHandle
     expect(handle.setTls({ ...tls, recordsPerKey: 16 })).toBeUndefined()
     a.transport.connect(b.address, b.uid)
-    await waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
+    await waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), { what: 'the link' })
     const [here, there] = await openLane(bench.harness, a, b)
     const bytes = pattern(64 * 16_384)
     here.attach().send(bytes)
     there.attach()
-    await waitFor(() => there.receivedBytes === bytes.length, 'the bytes')
+    await waitFor(() => there.receivedBytes === bytes.length, { what: 'the bytes' })
     there.send(bytes)
-    await waitFor(() => here.receivedBytes === bytes.length, 'the bytes that come back')
+    await waitFor(() => here.receivedBytes === bytes.length, { what: 'the bytes that come back' })
     expect([isSame(there.received, bytes), isSame(here.received, bytes)]).toEqual([true, true])
     // Behind its content a record has a byte of type and 16 of tag; a key update is 5 bytes.
     const records = (content: number) => relay.lengths.filter((length) => length === content + 17).length
@@ -168,7 +170,7 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     const [a, b] = await linkedPair(bench.harness, bench.open, { dial: { connectTimeoutMs: 300 } })
     for (let dial = 1; dial <= 100; dial += 1) a.transport.openLane(b.uid, 'ordinary', dial)
     const outcomes = () => eventsOf(a, 'laneOpened').length + eventsOf(a, 'laneFailed').length
-    await waitFor(() => outcomes() === 100, 'all outcomes', 50_000)
+    await waitFor(() => outcomes() === 100, { what: 'all outcomes', timeoutMs: 50_000 })
     expect([...eventsOf(a, 'laneFailed'), ...eventsOf(b, 'badInput')]).toEqual([])
   })
 
@@ -179,7 +181,9 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     for (const host of hosts) {
       const peer = await FakePeer.connect(harness, node.address, { address: { host, port: 1 } })
       peer.sendHello()
-      await waitFor(() => peer.count(FrameKind.helloAck) + peer.count(FrameKind.refusal) > 0, 'an answer')
+      await waitFor(() => peer.count(FrameKind.helloAck) + peer.count(FrameKind.refusal) > 0, {
+        what: 'an answer',
+      })
       if (peer.count(FrameKind.helloAck) > 0) admitted.push(host)
       peer.stream.destroy()
     }
@@ -214,7 +218,7 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     expect(handle.setTls({ ...tls, key: authority.issue({ hosts: [LOCAL] }).key })).toMatch(/mismatch/)
     expect(createPrivateKey(tls.key).type).toBe('private')
     here.attach().send(pattern(1_000_000))
-    await waitFor(() => there.receivedBytes === 1_000_000, 'the bytes')
+    await waitFor(() => there.receivedBytes === 1_000_000, { what: 'the bytes' })
     expect(there.ends).toEqual([])
   })
 
@@ -226,7 +230,7 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     await linkedPair(bench.harness, bench.open)
     expect(threadsCalled('skein-tls')).not.toEqual([])
     await closeNodes(bench.harness, bench.open)
-    await waitFor(() => threadsCalled('skein-tls').length === 0, 'the threads to end')
+    await waitFor(() => threadsCalled('skein-tls').length === 0, { what: 'the threads to end' })
   })
 
   // The exit time is random, so several rounds are needed to hit a race.

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { afterEach, expect, it } from 'vitest'
 import { SkeinProcess } from '../../../cli/process.js'
-import { waitFor } from '../../../cluster/support.js'
+import { waitFor } from '../../../support/wait.js'
 
 const PATIENCE_MS = 100_000
 let running: SkeinProcess | undefined
@@ -49,8 +49,10 @@ it('leaves nothing behind when it is killed, not even processes that are stopped
 }, async () => {
   const benchmark = run('--scenarios', 'S6')
   const children = () => processes('--ppid', String(benchmark.pid))
-  await waitFor(() => children().some(({ state }) => state.startsWith('T')), PATIENCE_MS)
+  await waitFor(() => children().some(({ state }) => state.startsWith('T')), { timeoutMs: PATIENCE_MS })
   const pids = children().map(({ pid }) => pid)
   await benchmark.kill()
-  await waitFor(() => processes('-p', pids.join()).every(({ state }) => state.startsWith('Z')), PATIENCE_MS)
+  await waitFor(() => processes('-p', pids.join()).every(({ state }) => state.startsWith('Z')), {
+    timeoutMs: PATIENCE_MS,
+  })
 })

@@ -6,7 +6,7 @@ import { type SimNode, Simulation } from '../../../../src/lab/sim/simulation.js'
 import { ClusterView, nodesOf } from '../../../../src/operate/management/dashboard/view/cluster-view.js'
 import { findings } from '../../../../src/operate/management/dashboard/view/findings.js'
 import { headline } from '../../../../src/operate/management/dashboard/view/headline.js'
-import { aMember, aState } from '../../../cluster/views.js'
+import { aMember, aState } from '../../../support/members.js'
 
 function summaryOf({ members, leader, shutdown }: Pick<ClusterState, 'members' | 'leader' | 'shutdown'>) {
   return { members, leader: leader?.uid, shutdown }

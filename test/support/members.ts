@@ -1,10 +1,12 @@
 /** Fixtures for members and cluster states. */
 import type { ClusterState, Member } from '../../src/core/model/model.js'
 
+export const uidOf = (number: number): string => number.toString(16).padStart(16, '0')
+
 /** `n<number>`, up and reachable. */
 export function aMember(number: number, change: Partial<Member> = {}): Member {
   return {
-    uid: number.toString(16).padStart(16, '0'),
+    uid: uidOf(number),
     nodeId: `n${number}`,
     address: { host: '127.0.0.1', port: 7000 + number },
     roles: [],

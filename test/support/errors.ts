@@ -1,0 +1,21 @@
+/** Catches the error that a test expects. */
+import type { SkeinError } from '../../src/errors.js'
+
+/** Resolves with what `task` throws or rejects with. Rejects if it succeeds. */
+export async function errorOf(task: Promise<unknown> | (() => unknown)): Promise<SkeinError> {
+  let value: unknown
+  try {
+    value = await (typeof task === 'function' ? task() : task)
+  } catch (error) {
+    return error as SkeinError
+  }
+  throw new Error(`expected an error, got ${String(value)}`)
+}
+
+/** Resolves with the code of the rejection, or with 'resolved'. */
+export function codeOf(task: Promise<unknown>): Promise<string> {
+  return task.then(
+    () => 'resolved',
+    (error) => error.code ?? Promise.reject(error),
+  )
+}
