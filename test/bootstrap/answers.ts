@@ -11,6 +11,6 @@ export const nodeOf = (number: number) => ({
   address: addressOf(number),
 })
 
-export function answerOf(number: number, said: Partial<ContactAnswer> = {}): ContactAnswer {
-  return { cluster: 'w', ...nodeOf(number), members: [], mayFound: true, founder: undefined, ...said }
+export function answerOf(number: number, fields: Partial<ContactAnswer> = {}): ContactAnswer {
+  return { cluster: 'w', ...nodeOf(number), members: [], mayFound: true, founder: undefined, ...fields }
 }

@@ -30,7 +30,7 @@ class Alone {
   }
 }
 
-function answered(number: number, said: Partial<ContactAnswer> = {}): BootstrapInput {
+function answered(number: number, fields: Partial<ContactAnswer> = {}): BootstrapInput {
   const address = { host: `10.0.0.${number}`, port: 7355 }
   const answer = {
     cluster: 'w',
@@ -40,7 +40,7 @@ function answered(number: number, said: Partial<ContactAnswer> = {}): BootstrapI
     members: [],
     mayFound: true,
     founder: undefined,
-    ...said,
+    ...fields,
   }
   return { type: 'answered', contactPoint: point(number), answer }
 }

@@ -57,10 +57,10 @@ class Fleet {
 
   /** Starts these nodes and expects exactly one to found a cluster. */
   async form(numbers: readonly number[], bootstrapOf = (_: number): Bootstrap => ({})): Promise<void> {
-    const before = this.said(FOUNDS)
+    const before = this.countLogs(FOUNDS)
     await Promise.all(numbers.map((i) => this.start(i, bootstrapOf(i))))
     await this.areOne(numbers)
-    expect(this.said(FOUNDS) - before).toBe(1)
+    expect(this.countLogs(FOUNDS) - before).toBe(1)
   }
 
   areOne(numbers: readonly number[]): Promise<void> {
@@ -71,7 +71,7 @@ class Fleet {
     })
   }
 
-  said(words: RegExp): number {
+  countLogs(words: RegExp): number {
     return this.log.lines.filter(({ message }) => words.test(message)).length
   }
 
@@ -99,7 +99,7 @@ describe.concurrent('with discovery', () => {
     await using fleet = await Fleet.formed()
     await fleet.close([0, 1])
     await fleet.areOne([2])
-    expect(fleet.said(/missing: n0, n1.*skein found/)).toBe(1)
+    expect(fleet.countLogs(/missing: n0, n1.*skein found/)).toBe(1)
     await Promise.all([fleet.start(0), fleet.start(1)])
     await fleet.areOne([0, 1, 2])
   })
@@ -107,7 +107,7 @@ describe.concurrent('with discovery', () => {
   test('`found` ends the wait and stops the search', async () => {
     await using fleet = await Fleet.formed()
     await fleet.close([0, 1])
-    await waitFor(() => fleet.said(/missing: n0, n1/) > 0)
+    await waitFor(() => fleet.countLogs(/missing: n0, n1/) > 0)
     expect(await fleet.waitsFor(2)).toBe('lastMembers')
     expect(fleet.nodes[2]!.found()).toBe(true)
     await fleet.areOne([2])
@@ -135,7 +135,7 @@ describe.concurrent('with discovery', () => {
     await fleet.form([1, 2], few(2))
     await fleet.start(0)
     await fleet.areOne([0, 1, 2])
-    expect(fleet.said(FOUNDS)).toBe(2)
+    expect(fleet.countLogs(FOUNDS)).toBe(2)
   })
 
   test.each(['as they were', 'elsewhere', 'one without its disk', 'one that founds nothing'])(

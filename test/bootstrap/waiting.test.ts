@@ -11,10 +11,10 @@ import { addressOf, answerOf, nodeOf, point } from './answers.js'
 import { DEFAULTS } from './world.js'
 
 const found = (...numbers: number[]): BootstrapInput => ({ type: 'found', contactPoints: numbers.map(point) })
-const answered = (n: number, said: Partial<ContactAnswer> = {}): BootstrapInput => ({
+const answered = (n: number, fields: Partial<ContactAnswer> = {}): BootstrapInput => ({
   type: 'answered',
   contactPoint: point(n),
-  answer: answerOf(n, said),
+  answer: answerOf(n, fields),
 })
 const silent = (n: number): BootstrapInput => ({ type: 'silent', contactPoint: point(n), fault: 'refused' })
 const asked = (n: number, isMember = false, from = n): BootstrapInput => ({

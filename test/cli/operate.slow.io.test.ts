@@ -318,7 +318,7 @@ describe('the control socket of an agent', () => {
 
 it('another cluster of the same name appears in `members`, `explain` and a metric', async () => {
   const [first, second, management] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
-  const tells = ['--on-other-cluster', 'tell']
+  const reportOnly = ['--on-other-cluster', 'tell']
   const one = agent(
     'n1',
     '--listen',
@@ -327,10 +327,10 @@ it('another cluster of the same name appears in `members`, `explain` and a metri
     `${first},${second}`,
     '--management',
     management!,
-    ...tells,
+    ...reportOnly,
   )
   await one.event('clusterFounded')
-  const other = agent('n2', '--listen', second!, ...tells)
+  const other = agent('n2', '--listen', second!, ...reportOnly)
   await Promise.all([one, other].map((node) => node.event('otherCluster')))
   expect((await skein('members', '--agent', 'n1')).out).toContain('another cluster of this name')
   expect((await skein('explain', '--agent', 'n2')).out).toMatch(/^other cluster +met through n1/m)

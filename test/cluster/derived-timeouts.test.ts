@@ -9,7 +9,7 @@ it('a node is watched with the shortest failAfterMs of its active watches', asyn
   const inputs: Input[] = []
   const watches = new DeathWatches((input) => inputs.push(input))
   const node = { uid: '0000000000000002', nodeId: 'n2', address: { host: 'h', port: 1 } }
-  const patience = () => {
+  const watchTimeout = () => {
     const last = inputs.at(-1)
     return last?.type === 'watchDeath' ? last.failAfterMs : last?.type
   }
@@ -17,13 +17,13 @@ it('a node is watched with the shortest failAfterMs of its active watches', asyn
     const patient = watches.open(node, 5000)
     const hasty = watches.open(node, 1000)
     const forever = watches.open(node, undefined)
-    expect(patience()).toBe(1000)
+    expect(watchTimeout()).toBe(1000)
     hasty.unwatch()
-    expect(patience()).toBe(5000)
+    expect(watchTimeout()).toBe(5000)
     patient.unwatch()
-    expect(patience()).toBeUndefined()
+    expect(watchTimeout()).toBeUndefined()
     forever.unwatch()
-    expect(patience()).toBe('unwatchDeath')
+    expect(watchTimeout()).toBe('unwatchDeath')
     expect(await Promise.all([hasty, patient, forever].map((watch) => watch.terminated))).toEqual(
       Array(3).fill(undefined),
     )

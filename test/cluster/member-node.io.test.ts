@@ -44,7 +44,7 @@ function makeNode(extra: Partial<MemberOptions> = {}, early: readonly TransportE
     return start(given)
   }
   /** Injects a transport event. */
-  const tell = (event: TransportEvent) => sink([event])
+  const emit = (event: TransportEvent) => sink([event])
   const bug = new Error('invariant')
   const flaw = { broken: false }
   const parts: NodeParts = {
@@ -85,7 +85,7 @@ function makeNode(extra: Partial<MemberOptions> = {}, early: readonly TransportE
   }
   const node = new MemberNode(options, identity, parts)
   opened.push(node)
-  return { node, network, lines, bug, flaw, tell }
+  return { node, network, lines, bug, flaw, emit }
 }
 
 describe('a node that is closed while it joins', () => {
@@ -134,19 +134,19 @@ function openedLane() {
 describe('an inbound lane to a closing node', () => {
   it('is closed if the node has not started', async () => {
     const [early, late] = [openedLane(), openedLane()]
-    const { node, tell } = makeNode({}, [early.event])
+    const { node, emit } = makeNode({}, [early.event])
     const joining = node.join().catch((reason) => reason)
     expect(early.socket.destroyed).toBe(false)
     const closing = node.close()
     expect(early.socket.destroyed).toBe(true)
-    tell(late.event)
+    emit(late.event)
     expect(late.socket.destroyed).toBe(true)
     await closing
     expect(await joining).toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
   })
 
   it('is accepted while the node lingers, and closed with the node', async () => {
-    const { node, tell } = makeNode()
+    const { node, emit } = makeNode()
     await node.join()
     const left = node.leave()
     await waitFor(() => {
@@ -158,7 +158,7 @@ describe('an inbound lane to a closing node', () => {
       }
     })
     const { socket, event } = openedLane()
-    tell(event)
+    emit(event)
     expect(socket).toMatchObject({ attached: true, destroyed: false })
     await left
     expect(socket.destroyed).toBe(true)

@@ -80,12 +80,12 @@ const SCRIPT = `
   const errors = []
   const logger = { debug() {}, info() {}, warn() {}, error: (_, text) => errors.push(text) }
   const node = await joinCluster({ name: 'short', listen: '127.0.0.1:0', transport: 'net', dataDir, logger })
-  const told = node.once('shortage')
+  const reported = node.once('shortage')
   try {
     if (what === 'disk') fs.writeFileSync(dataDir + '/other', Buffer.alloc(2 ** 25))
     else for (;;) fs.openSync('/dev/null')
   } catch {}
-  await told
+  await reported
   fs.writeSync(1, JSON.stringify({ errors, explanation: node.explain() }))
   process.exit()`
 

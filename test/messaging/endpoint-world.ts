@@ -37,7 +37,7 @@ export interface EndpointNode {
   readonly endpoint: MessagingEndpoint
   readonly events: MessagingEvent[]
   /** Called for every event, like an application listener. */
-  onTold: (event: MessagingEvent) => void
+  onEmitted: (event: MessagingEvent) => void
   /** Returns the link to another node's incarnation. */
   to(other: EndpointNode): PeerLink
 }
@@ -51,22 +51,22 @@ export function addEndpoint(
 ): EndpointNode {
   const node = world.addNode(index, generation)
   const events: MessagingEvent[] = []
-  const tell = (event: MessagingEvent) => {
+  const emit = (event: MessagingEvent) => {
     events.push(event)
-    made.onTold(event)
+    made.onEmitted(event)
   }
   const { clock } = world
   // The node's clock advances while handlers are busy; the world's clock does not.
   const loop: EventLoop = { nextTurn: (task) => clock.schedule(TURN_MS, task) }
   const ports = { ...node.ports, loop }
-  const endpoint = new MessagingEndpoint({ ...OPTIONS, ...options }, ports, node, tell, topics)
+  const endpoint = new MessagingEndpoint({ ...OPTIONS, ...options }, ports, node, emit, topics)
   node.onEvent = (event) => endpoint.plane.onTransportEvent(event)
   node.onDeadline = () => endpoint.plane.onDeadline()
   const made: EndpointNode = {
     node,
     endpoint,
     events,
-    onTold: () => {},
+    onEmitted: () => {},
     to: (other) => endpoint.plane.ensure(other.node.uid, other.node.address, other.node.hello.nodeId).client,
   }
   return made

@@ -253,33 +253,33 @@ describe('topics', () => {
 describe('a message to itself from a node with reading paused', () => {
   async function held() {
     const { clock } = world
-    const [handler, told] = [vi.fn(), vi.fn()]
+    const [handler, listener] = [vi.fn(), vi.fn()]
     const environment = { clock, defer: (run: () => void) => void clock.schedule(0, run), random: () => 0 }
-    const live = new LiveEndpoint(OPTIONS, environment, a.node, told)
+    const live = new LiveEndpoint(OPTIONS, environment, a.node, listener)
     live.introduce(a.node.hello)
     const { plane, topics } = live.endpoint
     topics.handle('t', handler)
     plane.hold(true)
     plane.ensure(a.node.uid, a.node.address, 'a').client.send('t', BODY)
     await world.pass(100)
-    return { plane, handler, told }
+    return { plane, handler, listener }
   }
 
   it('waits, however long it takes', async () => {
-    const { plane, handler, told } = await held()
+    const { plane, handler, listener } = await held()
     world.clock.runFor(600_000)
     expect(handler).not.toHaveBeenCalled()
     plane.hold(false)
     await world.pass(100)
-    expect([handler.mock.calls.length, told.mock.calls, plane.counters.lanesStuck]).toEqual([1, [], 0])
+    expect([handler.mock.calls.length, listener.mock.calls, plane.counters.lanesStuck]).toEqual([1, [], 0])
   })
 
   it('does not delay closing, and becomes a dead letter', async () => {
-    const { plane, told } = await held()
+    const { plane, listener } = await held()
     const drained = vi.fn()
     plane.close(drained)
     expect(drained).toHaveBeenCalledOnce()
     await world.pass(100)
-    expect(told.mock.calls).toMatchObject([[{ type: 'deadLetter', reason: 'closed' }]])
+    expect(listener.mock.calls).toMatchObject([[{ type: 'deadLetter', reason: 'closed' }]])
   })
 })

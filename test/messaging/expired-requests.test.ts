@@ -48,8 +48,8 @@ describe('a burst of requests that time out', () => {
         ])
         expect(await world.settle(ask(1000))).toBe('answered')
       }
-      const told = eventsOf(b, 'deadLetter').reduce((sum, { count }) => sum + count, 0)
-      expect(b.endpoint.counters.requestsExpired).toBe(told)
+      const reported = eventsOf(b, 'deadLetter').reduce((sum, { count }) => sum + count, 0)
+      expect(b.endpoint.counters.requestsExpired).toBe(reported)
     },
   )
 

@@ -315,7 +315,7 @@ describe('dead letters', () => {
     const { world, a, b } = pair()
     const heard = texts(b)
     world.cut(a.node, b.node)
-    a.onTold = (event) => {
+    a.onEmitted = (event) => {
       if (event.type !== 'deadLetter' || event.reason !== 'unreachable') return
       world.heal(a.node, b.node)
       a.to(b).send('t', bytesOf('again'))

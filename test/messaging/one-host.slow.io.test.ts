@@ -90,10 +90,14 @@ describe.runIf(process.platform === 'linux')('on one host', () => {
 
   it.runIf(noHostNetwork() === undefined)('another network namespace is another host', async () => {
     const module = JSON.stringify(path('../../dist/transport/unix/same-host.js'))
-    const tell = [process.execPath, '-e', `import(${module}).then(({ hostTag }) => console.log(hostTag()))`]
+    const printTag = [
+      process.execPath,
+      '-e',
+      `import(${module}).then(({ hostTag }) => console.log(hostTag()))`,
+    ]
     const user = process.getuid!() === 0 ? [] : ['--user', '--map-root-user']
     const [here, there] = await Promise.all(
-      [[], ['--net']].map((net) => run('unshare', [...user, ...net, ...tell])),
+      [[], ['--net']].map((net) => run('unshare', [...user, ...net, ...printTag])),
     )
     expect(here!.stdout.trim()).toBe(hostTag())
     expect(there!.stdout.trim()).toMatch(new RegExp(`^(?!${hostTag()})[0-9a-f]{16}$`))

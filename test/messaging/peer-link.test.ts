@@ -349,7 +349,7 @@ describe('a message to a topic that was used before', () => {
     const link = used()
     link.send('other', BODY)
     const codes: unknown[] = []
-    a.onTold = () => {
+    a.onEmitted = () => {
       try {
         link.send('t', BODY)
       } catch (error) {

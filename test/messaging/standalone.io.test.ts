@@ -63,12 +63,12 @@ describe('a standalone transport', () => {
   })
 
   it('emits link and dead-letter events until the listener is removed', async () => {
-    const told: string[] = []
-    const hear = ({ type }: MessageTransportEvent) => told.push(type)
+    const reported: string[] = []
+    const hear = ({ type }: MessageTransportEvent) => reported.push(type)
     b.on('linkUp', hear).on('deadLetter', hear).on('linkDown', hear).off('linkDown', hear)
     a.send(b, 'nobody', BODY)
     await settled(a.close())
-    expect(told).toEqual(['linkUp', 'deadLetter'])
+    expect(reported).toEqual(['linkUp', 'deadLetter'])
   })
 
   it('calls the other listeners if one throws, and rethrows later', () => {

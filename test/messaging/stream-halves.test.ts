@@ -14,25 +14,28 @@ const DONE = { done: true, value: undefined }
 
 describe('the receiving half', () => {
   function receiving() {
-    const told: (number | 'left')[] = []
-    const half = new IncomingHalf({ grant: (bytes) => told.push(bytes), onLeft: () => told.push('left') })
-    return { half, told, take: (bytes: number) => half.take(new Uint8Array(bytes), 0, bytes) }
+    const feedback: (number | 'left')[] = []
+    const half = new IncomingHalf({
+      grant: (bytes) => feedback.push(bytes),
+      onLeft: () => feedback.push('left'),
+    })
+    return { half, feedback, take: (bytes: number) => half.take(new Uint8Array(bytes), 0, bytes) }
   }
 
   it('gives credit by quarters of the window, and the rest at the end', () => {
-    const { half, told, take } = receiving()
+    const { half, feedback, take } = receiving()
     for (const bytes of [WINDOW / 4 - 1, 1, WINDOW / 4, 5]) {
       void half.next()
       take(bytes)
     }
     expect(take(WINDOW - 4)).toBe(false)
     half.end()
-    expect(told).toEqual([WINDOW / 4, WINDOW / 4, 5])
+    expect(feedback).toEqual([WINDOW / 4, WINDOW / 4, 5])
     expect(half.isClaimed).toBe(true)
   })
 
   it('after the end gives credit once, when all is read', () => {
-    const { half, told, take } = receiving()
+    const { half, feedback, take } = receiving()
     take(1)
     void half.next()
     take(WINDOW / 2)
@@ -40,33 +43,33 @@ describe('the receiving half', () => {
     half.end()
     void half.next()
     void half.next()
-    expect(told).toEqual([1 + 0.75 * WINDOW])
+    expect(feedback).toEqual([1 + 0.75 * WINDOW])
   })
 
   it('is claimed by creating its iterator, and never grants zero credit', () => {
-    const { half, told } = receiving()
+    const { half, feedback } = receiving()
     half[Symbol.asyncIterator]()
     half.end()
-    expect([half.isClaimed, told]).toEqual([true, []])
+    expect([half.isClaimed, feedback]).toEqual([true, []])
   })
 
   it.each([false, true])(
     'reports an early return once and yields nothing more (ended: %s)',
     async (isEnded) => {
-      const { half, told, take } = receiving()
+      const { half, feedback, take } = receiving()
       take(1)
       if (isEnded) half.end()
       await half.return()
       await half.return()
-      expect([await half.next(), told]).toEqual([DONE, ['left']])
+      expect([await half.next(), feedback]).toEqual([DONE, ['left']])
     },
   )
 
   it('does not report a return after a failure', async () => {
-    const { half, told } = receiving()
+    const { half, feedback } = receiving()
     half.fail(new Error('broken'), false)
     await half.return()
-    expect([await half.next(), told]).toEqual([DONE, []])
+    expect([await half.next(), feedback]).toEqual([DONE, []])
   })
 })
 

@@ -112,9 +112,9 @@ describe('data received before a stream failed', () => {
 describe('a source that fails', () => {
   it('rejects `sent` with the same error and resets the other end', async () => {
     const { world, a, b } = pair()
-    const told: { code?: string; message: string }[] = []
+    const handlerErrors: { code?: string; message: string }[] = []
     handle(b, 't', async (incoming, { signal }) => {
-      await collect(incoming).catch((error) => told.push(error))
+      await collect(incoming).catch((error) => handlerErrors.push(error))
       expect(signal.aborted).toBe(true)
     })
     const thrown = new Error('disk is gone')
@@ -126,8 +126,8 @@ describe('a source that fails', () => {
     expect(await errorOf(world.settle(stream.sent))).toBe(thrown)
     expect(await errorOf(collect(stream))).toBe(thrown)
     await world.pass(10)
-    expect(told).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
-    expect(told[0]!.message).toContain('disk is gone')
+    expect(handlerErrors).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
+    expect(handlerErrors[0]!.message).toContain('disk is gone')
     expect(a.endpoint.counters.handlersFailed + b.endpoint.counters.handlersFailed).toBe(0)
   })
 
@@ -180,8 +180,12 @@ describe('a source that fails', () => {
 describe('a stream is canceled', () => {
   it('by its signal', async () => {
     const { world, a, b } = pair()
-    const told: { code?: string }[] = []
-    handle(b, 't', async (incoming) => void (await collect(incoming).catch((error) => told.push(error))))
+    const handlerErrors: { code?: string }[] = []
+    handle(
+      b,
+      't',
+      async (incoming) => void (await collect(incoming).catch((error) => handlerErrors.push(error))),
+    )
     const controller = new AbortController()
     const given = new Source([bytesOf('a')], true)
     const stream = a.to(b).stream('t', given, { signal: controller.signal })
@@ -192,7 +196,7 @@ describe('a stream is canceled', () => {
     expect((await errorOf(stream.sent)).code).toBe('ERR_SKEIN_ABORTED')
     expect(given.returned).toBe(1)
     await world.pass(10)
-    expect(told).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
+    expect(handlerErrors).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
   })
 
   it('by a signal that had fired before it was opened', () => {
@@ -216,8 +220,12 @@ describe('a stream is canceled', () => {
 
   it('by `cancel`, whose reason reaches the other end', async () => {
     const { world, a, b } = pair()
-    const told: { code?: string; message: string }[] = []
-    handle(b, 't', async (incoming) => void (await collect(incoming).catch((error) => told.push(error))))
+    const handlerErrors: { code?: string; message: string }[] = []
+    handle(
+      b,
+      't',
+      async (incoming) => void (await collect(incoming).catch((error) => handlerErrors.push(error))),
+    )
     const stream = a.to(b).stream('t', new Source([], true))
     const all = collect(stream)
     await world.pass(10)
@@ -225,8 +233,8 @@ describe('a stream is canceled', () => {
     stream.cancel('twice')
     expect((await errorOf(world.settle(all))).code).toBe('ERR_SKEIN_ABORTED')
     await world.pass(10)
-    expect(told).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
-    expect(told[0]!.message).toContain('enough is known')
+    expect(handlerErrors).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
+    expect(handlerErrors[0]!.message).toContain('enough is known')
     expect(a.endpoint.counters.streamsReset).toBe(1)
   })
 

@@ -62,11 +62,11 @@ describe.each(PAIRS)('between %s and %s', (from, to) => {
 
   it('end at both ends when one of them is closed', async () => {
     const [a, b] = await Promise.all([end(from), end(to)])
-    let told: unknown
+    let handlerError: unknown
     const heard = new Promise<void>((resolve) => {
       b.handleStream('t', async (incoming) => {
         await digest(incoming).catch((error) => {
-          told = error
+          handlerError = error
         })
         resolve()
       })
@@ -82,6 +82,6 @@ describe.each(PAIRS)('between %s and %s', (from, to) => {
     await expect(digest(stream)).rejects.toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
     await b.close()
     await heard
-    expect(told).toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
+    expect(handlerError).toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
   })
 })

@@ -196,12 +196,12 @@ describe('`sent`', () => {
 describe('breaking out of the read loop', () => {
   it('by the opener cancels both directions', async () => {
     const { world, a, b } = pair()
-    const told: unknown[] = []
+    const handlerErrors: unknown[] = []
     const signals: AbortSignal[] = []
     const answers = new Source([bytesOf('1'), bytesOf('2')], true)
     handle(b, 't', (incoming, { signal }) => {
       signals.push(signal)
-      void collect(incoming).catch((error) => told.push(error))
+      void collect(incoming).catch((error) => handlerErrors.push(error))
       return answers
     })
     const given = new Source([bytesOf('a')], true)
@@ -213,7 +213,7 @@ describe('breaking out of the read loop', () => {
     expect((await errorOf(stream.sent)).code).toBe('ERR_SKEIN_ABORTED')
     expect(given.returned).toBe(1)
     await world.pass(10)
-    expect(told).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
+    expect(handlerErrors).toMatchObject([{ code: 'ERR_SKEIN_STREAM_RESET' }])
     expect(answers.returned).toBe(1)
     expect(signals[0]!.aborted).toBe(true)
     expect([a.endpoint.counters.streamsReset, b.endpoint.counters.streamsReset]).toEqual([1, 1])

@@ -46,7 +46,7 @@ describe('more large messages than a peer reassembles at once', () => {
     const kept: number[] = []
     b.endpoint.topics.handle('t', ({ length }) => void kept.push(length))
     const events: MessagingEvent[] = []
-    a.onTold = (event) => void events.push(event)
+    a.onEmitted = (event) => void events.push(event)
     await sendAll(world, a, b, sizes)
     await world.until(() => kept.length + eventsOf(b, 'deadLetter').length >= sizes.length, 'all of them')
     expect(kept.toSorted((x, y) => x - y)).toEqual(sizes.toSorted((x, y) => x - y))

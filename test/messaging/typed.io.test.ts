@@ -209,15 +209,15 @@ describe('validation issues sent to the caller', () => {
 
   it('are truncated to fit a failure frame', () => {
     const long = '\u0001'.repeat(1000)
-    const told = encodeIssues([{ message: long, path: Array(100).fill(long) }])
-    expect(Buffer.byteLength(told)).toBeLessThanOrEqual(MESSAGING_LIMITS.errorTextBytesMax)
-    expect(decodeIssues(told)).toEqual([{ message: `${long.slice(0, 120)}…`, path: [] }])
+    const encoded = encodeIssues([{ message: long, path: Array(100).fill(long) }])
+    expect(Buffer.byteLength(encoded)).toBeLessThanOrEqual(MESSAGING_LIMITS.errorTextBytesMax)
+    expect(decodeIssues(encoded)).toEqual([{ message: `${long.slice(0, 120)}…`, path: [] }])
   })
 
   it.each(['no JSON', 'null', '[null]', '[{"message":1,"path":[]}]'])(
     'are passed on as text if malformed: %s',
-    (told) => {
-      expect(decodeIssues(told)).toEqual([{ message: told, path: [] }])
+    (encoded) => {
+      expect(decodeIssues(encoded)).toEqual([{ message: encoded, path: [] }])
     },
   )
 })

@@ -85,8 +85,8 @@ describe('an acceptor with secrets', () => {
     expect(rig.eventsOf('linkUp')).toHaveLength(1)
   })
 
-  type Said = ReturnType<typeof inbound>
-  const WRONG: [string, (said: Said) => Uint8Array][] = [
+  type Exchange = ReturnType<typeof inbound>
+  const WRONG: [string, (exchange: Exchange) => Uint8Array][] = [
     ['none', () => new Uint8Array(0)],
     ['one cut short', ({ hello, ack }) => proofOf('dialler', 'a', hello, ack).slice(1)],
     ['by another secret', ({ hello, ack }) => proofOf('dialler', 'b', hello, ack)],
@@ -99,11 +99,11 @@ describe('an acceptor with secrets', () => {
     'refuses a ready with a proof that is wrong: %s (%s)',
     (_, lane, make) => {
       const rig = rigWith('a')
-      const said = inbound(rig, lane)
-      rig.data(said.connection, encodeFrame(FrameKind.ready, make(said)))
-      const refusal = decodeRefusal(rig.framesTo(said.connection)[1]!.body)
+      const exchange = inbound(rig, lane)
+      rig.data(exchange.connection, encodeFrame(FrameKind.ready, make(exchange)))
+      const refusal = decodeRefusal(rig.framesTo(exchange.connection)[1]!.body)
       expect(refusal).toMatchObject({ uid: OWN_UID, reason: RefusalReason.unauthenticated })
-      expect(rig.effects.at(-1)).toEqual({ type: 'closeGracefully', connection: said.connection })
+      expect(rig.effects.at(-1)).toEqual({ type: 'closeGracefully', connection: exchange.connection })
       expect(rig.events.map((event) => event.type)).toEqual(['badInput'])
       expect(badInputs(rig)).toEqual(['unauthenticated'])
       expect(rig.plane.counters()['badInput.unauthenticated']).toBe(1)
@@ -149,7 +149,7 @@ describe('an acceptor with secrets', () => {
 
   it('asks for a fresh proof on every connection', () => {
     const rig = rigWith('a')
-    const nonceOf = ({ ack }: Said) => ack.slice(-TRANSPORT_LIMITS.nonceBytes)
+    const nonceOf = ({ ack }: Exchange) => ack.slice(-TRANSPORT_LIMITS.nonceBytes)
     expect(nonceOf(inbound(rig))).not.toEqual(nonceOf(inbound(rig)))
   })
 })
@@ -306,8 +306,10 @@ describe('secrets of the engine', () => {
     for (const given of [secret('a'), Buffer.from(secret('a'))]) {
       const admission = new Authenticator(countingAuth(), [given])
       given.fill(0)
-      const said = { hello: Uint8Array.of(1), ack: Uint8Array.of(2) }
-      expect(admission.acceptorProofs(said)).toEqual([proofOf('acceptor', 'a', said.hello, said.ack)])
+      const exchange = { hello: Uint8Array.of(1), ack: Uint8Array.of(2) }
+      expect(admission.acceptorProofs(exchange)).toEqual([
+        proofOf('acceptor', 'a', exchange.hello, exchange.ack),
+      ])
     }
   })
 

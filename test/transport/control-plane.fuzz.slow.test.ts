@@ -289,9 +289,9 @@ function answerDial(
   const hello = rig.framesTo(connection)[0]?.body
   if (hello === undefined) return
   const nonce = admission === undefined ? {} : { nonce: admission.newNonce() }
-  const said = decodeHello(hello)!
-  const ofLane = said.lane === undefined ? {} : { lane: said.lane }
-  const ack = encodeHelloBody({ ...rig.hello(from, said.dial), ...ofLane, ...nonce })
+  const decoded = decodeHello(hello)!
+  const ofLane = decoded.lane === undefined ? {} : { lane: decoded.lane }
+  const ack = encodeHelloBody({ ...rig.hello(from, decoded.dial), ...ofLane, ...nonce })
   const proofs = admission?.acceptorProofs({ hello, ack })
   rig.data(
     connection,

@@ -18,15 +18,15 @@ function accepted(allowHalfOpen = true) {
     },
   })
   const raw = Object.assign(stream, { setNoDelay: vi.fn(), resetAndDestroy: vi.fn(() => stream.destroy()) })
-  const tell = (what: string | number) => void reported.push(what)
+  const report = (what: string | number) => void reported.push(what)
   const socket = NetSocket.accepted(raw as unknown as Socket, {
     onOpened() {},
-    onFailed: tell,
-    onRejected: tell,
-    onData: () => tell('data'),
-    onEnded: () => tell('ended'),
-    onClosed: tell,
-    onWritten: tell,
+    onFailed: report,
+    onRejected: report,
+    onData: () => report('data'),
+    onEnded: () => report('ended'),
+    onClosed: report,
+    onWritten: report,
   })
   onTestFinished(() => socket.destroy())
   return { socket, raw, written, reported }

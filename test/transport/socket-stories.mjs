@@ -278,15 +278,15 @@ async function descriptors() {
     for (;;) held.push(openSync('/dev/null'))
   }, /EMFILE/)
 
-  const told = { message: /no file descriptors left.*ulimit -n/ }
-  for (const { address } of callees.slice(0, 2)) await assert.rejects(who(caller, address), told)
+  const shortage = { message: /no file descriptors left.*ulimit -n/ }
+  for (const { address } of callees.slice(0, 2)) await assert.rejects(who(caller, address), shortage)
   assert.deepEqual([...reasons], ['noDescriptors'])
   // The link is up, but this lane is not open yet.
   await assert.rejects(
     caller.request(callees[2].address, 'who', '', { lane: 'large', timeoutMs: 1000 }),
-    told,
+    shortage,
   )
-  await assert.rejects(start('127.0.0.1:0'), told)
+  await assert.rejects(start('127.0.0.1:0'), shortage)
   assert.match(errors.join('\n'), /^this process has no file descriptors left.*$/)
 
   for (const fd of held) closeSync(fd)

@@ -11,7 +11,7 @@ const BUILT = new URL('../../dist/entries/index.js', import.meta.url).href
 const APART = [...(process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']), '--net', '--mount']
 const TRANSPORTS = NATIVE_MISSING ? ['net'] : ['native', 'net']
 
-const tell = (story: string, transport: string) =>
+const runStory = (story: string, transport: string) =>
   promisify(execFile)('unshare', [...APART, process.execPath, STORIES, BUILT, transport, story], {
     timeout: 110_000,
   })
@@ -26,7 +26,7 @@ describe.skipIf(noHostNetwork() !== undefined).each(TRANSPORTS)('sockets of %s',
     ['reboot', 'a host that rebooted silently is reached, and every socket is kept alive'],
     ['descriptors', 'a process without descriptors says so, and goes on when it has some'],
   ])('%s: %s', { timeout: 120_000 }, async ([story]) => {
-    await tell(story!, transport)
+    await runStory(story!, transport)
   })
 
   // It waits for half a minute.
@@ -34,7 +34,7 @@ describe.skipIf(noHostNetwork() !== undefined).each(TRANSPORTS)('sockets of %s',
     'the sockets to a vanished host are closed',
     { timeout: 120_000 },
     async () => {
-      await tell('vanish', transport)
+      await runStory('vanish', transport)
     },
   )
 })

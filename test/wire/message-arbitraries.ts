@@ -132,7 +132,13 @@ function presence(uid: Uid, pool: readonly Uid[]): fc.Arbitrary<PresenceEntry> {
       optional('isVoteless', fc.constant(true as const)),
       optional('hasRecord', fc.constant(true as const)),
     )
-    .map(([own, reported, told, vote, record]) => ({ ...own, ...reported, ...told, ...vote, ...record }))
+    .map(([own, reported, announced, vote, record]) => ({
+      ...own,
+      ...reported,
+      ...announced,
+      ...vote,
+      ...record,
+    }))
 }
 
 function metadata(uid: Uid): fc.Arbitrary<MetadataEntry> {

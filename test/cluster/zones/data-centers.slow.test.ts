@@ -121,15 +121,15 @@ describe('data centres', () => {
       },
     })
     const [a, , , d] = test.nodes as [Cluster, Cluster, Cluster, Cluster]
-    const said = async (answer: Promise<Uint8Array>) => text(await test.advanceUntil(answer))
-    expect(await said(a.request('node-3', 'who', ''))).toBe('node-3')
+    const replyText = async (answer: Promise<Uint8Array>) => text(await test.advanceUntil(answer))
+    expect(await replyText(a.request('node-3', 'who', ''))).toBe('node-3')
     const abroad = a.router('api', { dataCenter: 'b' })
-    expect(await said(abroad.request('who', ''))).toMatch(/node-[23]/)
-    expect(await said(a.router('api').request('who', ''))).toBe('node-1')
-    expect([await said(a.unit('boss').request('')), await said(d.unit('boss').request(''))]).toEqual([
-      'node-0',
-      'node-2',
-    ])
+    expect(await replyText(abroad.request('who', ''))).toMatch(/node-[23]/)
+    expect(await replyText(a.router('api').request('who', ''))).toBe('node-1')
+    expect([
+      await replyText(a.unit('boss').request('')),
+      await replyText(d.unit('boss').request('')),
+    ]).toEqual(['node-0', 'node-2'])
     d.setMetadata({ load: '3' })
     await test.advanceUntil(() => a.state.dataCenters?.[0]?.members[1]?.metadata['load'] === '3')
     await test.advanceUntil(d.leave())

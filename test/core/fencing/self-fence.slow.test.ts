@@ -60,8 +60,8 @@ describe('a paused node', () => {
       ...sleeper.machine.handle([{ type: 'paused', gapMs: 60_000 }], net.nowMs),
       ...sleeper.machine.handle([{ type: 'deadline' }], net.nowMs + 50),
     ]
-    const said = effects.flatMap((effect) => (effect.type === 'send' ? [effect.message] : []))
-    expect(said).toMatchObject([
+    const messages = effects.flatMap((effect) => (effect.type === 'send' ? [effect.message] : []))
+    expect(messages).toMatchObject([
       { type: 'digest', asks: 1 },
       { type: 'digest', asks: 1 },
     ])
@@ -77,9 +77,9 @@ describe('a paused node', () => {
       net.run(20)
     }
     const nothing = { members: [], rows: [], metadata: [], broadcasts: [], vector: [] }
-    const said = { rollCall: 0, cut: 0, exitConfirmed: false, shuttingDown: false }
+    const fields = { rollCall: 0, cut: 0, exitConfirmed: false, shuttingDown: false }
     const report = { reportNumber: 1, reportLeader: sleeper.self.uid, view: undefined }
-    const presence = { uid: peer.self.uid, seq: 1000, floor: NO_UID, ...said, ...report }
+    const presence = { uid: peer.self.uid, seq: 1000, floor: NO_UID, ...fields, ...report }
     hear({ type: 'gossip', delta: { ...nothing, presences: [presence] } })
     net.input(sleeper, { type: 'paused', gapMs: 60_000 })
     for (const [seq, fenced] of [

@@ -106,8 +106,8 @@ describe('a member that cannot expand the summary', () => {
     for (const round of [1, 2]) {
       net.nowMs += 1000
       const seq = 1000 * round
-      const said = sentTo(n2, n1, net, { type: 'gossip', delta: { ...rename(seq), settledTo: strange } })
-      const asked = said.find((message) => message.type === 'vector')
+      const replies = sentTo(n2, n1, net, { type: 'gossip', delta: { ...rename(seq), settledTo: strange } })
+      const asked = replies.find((message) => message.type === 'vector')
       expect(asked).toMatchObject({ insists: true })
       sentTo(n2, n1, net, { type: 'gossip', delta: rename(seq + 1) })
       expect(colour()).toBe(round === 1 ? undefined : '1002')

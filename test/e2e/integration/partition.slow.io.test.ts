@@ -14,7 +14,7 @@ const RIGHT = [3, 4]
 const missing = noHostNetwork()
 if (missing !== undefined && process.env['SKEIN_CI'] === '1') throw new Error(missing)
 
-interface Told extends JsonLine {
+interface MemberEventLine extends JsonLine {
   readonly member?: { readonly nodeId: string }
   readonly members?: readonly { readonly nodeId: string }[]
 }
@@ -49,7 +49,7 @@ async function form(stableAfterMs: number): Promise<HostNetwork> {
 
 /** nodeIds that events of this type named on one host. */
 function nodeIdsIn(host: number, type: string): Set<string> {
-  const events = (agents[host] as SkeinProcess).json.filter((line) => line.type === type) as Told[]
+  const events = (agents[host] as SkeinProcess).json.filter((line) => line.type === type) as MemberEventLine[]
   return new Set(
     events.flatMap((e) => e.members ?? (e.member === undefined ? [] : [e.member])).map((m) => m.nodeId),
   )

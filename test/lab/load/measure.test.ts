@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import type { Collected } from '../../../src/lab/load/host-protocol.js'
 import { resultOf } from '../../../src/lab/load/measure.js'
 
-function told(
+function hostReport(
   ...suspicions: readonly (readonly [uid: string, firstMs: number])[]
 ): Collected & { isVictim: boolean } {
   const counts = { disagreeing: 0, disagreedMs: 0, flaps: 0, falseUnreachable: suspicions.length }
@@ -25,7 +25,7 @@ it('ignores reports about downed members and restarted fault targets', () => {
       targeted: new Set(['d']),
       downedMs: new Map(Object.entries({ a1: 500, b1: 500 })),
     },
-    [told(['a1', 600], ['b1', 600], ['d2', 100]), told(['b1', 400], ['c1', 700])],
+    [hostReport(['a1', 600], ['b1', 600], ['d2', 100]), hostReport(['b1', 400], ['c1', 700])],
   )
   expect(suspected).toEqual([
     { nodeId: 'b', reports: 4 },
@@ -44,6 +44,8 @@ it('counts nodes without measurements as not converged', () => {
     timeWait: 0,
     beatIntervalMs: 1000,
   }
-  const { line } = resultOf({ ...outcome, unmeasured: 1, targeted: new Set(), downedMs: new Map() }, [told()])
+  const { line } = resultOf({ ...outcome, unmeasured: 1, targeted: new Set(), downedMs: new Map() }, [
+    hostReport(),
+  ])
   expect(line).toMatchObject({ firstMs: 0, p50Ms: 0, lastMs: null, cpuMsPerNodeSecond: 1 })
 })

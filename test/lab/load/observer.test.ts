@@ -10,7 +10,7 @@ const [A, B, C] = ['a', 'b', 'c'].map((digit) => digit.repeat(16)) as [string, s
 const member = (uid: string): Member => aMember(1, { uid, nodeId: `node-${uid[0]}` })
 const listening = (uid: string): ShellEvent => ({ type: 'listening', self: member(uid), transport: 'net' })
 const up = (uid: string): ShellEvent => ({ type: 'memberUp', member: member(uid) })
-const told = (type: 'unreachable' | 'reachable', ...uids: string[]): ShellEvent => ({
+const eventOf = (type: 'unreachable' | 'reachable', ...uids: string[]): ShellEvent => ({
   type,
   members: uids.map(member),
 })
@@ -53,8 +53,8 @@ describe('convergence', () => {
   it('persists when failed members are downed and removed', () => {
     formed()
     observer.expect({ up: [A, B, C], unreachable: [C], excused: [C] })
-    see(A, 1400, told('unreachable', C))
-    see(B, 1500, told('unreachable', C))
+    see(A, 1400, eventOf('unreachable', C))
+    see(B, 1500, eventOf('unreachable', C))
     see(A, 5000, { type: 'memberDowned', member: member(C), reason: 'strategy' })
     observer.sample(5500)
     expect(observer.observed(5500).sizes).toEqual([{ atMs: 5500, members: 2, nodes: 2 }])
@@ -69,10 +69,10 @@ describe('convergence', () => {
     const agreed = observer.agreed().then(() => {
       isAgreed = true
     })
-    see(A, 1400, told('unreachable', C))
+    see(A, 1400, eventOf('unreachable', C))
     await Promise.resolve()
     expect([isAgreed, observer.share()]).toEqual([false, { nodes: 2, agreeing: 1 }])
-    see(B, 1500, told('unreachable', C))
+    see(B, 1500, eventOf('unreachable', C))
     await agreed
     expect(observer.observed(1600).agreedMs).toEqual([1400, 1500])
   })
@@ -96,8 +96,8 @@ describe('convergence', () => {
     formed()
     observer.begin(2000)
     observer.expect(all)
-    see(A, 2100, told('unreachable', C))
-    see(A, 2400, told('reachable', C))
+    see(A, 2100, eventOf('unreachable', C))
+    see(A, 2400, eventOf('reachable', C))
     expect(observer.observed(3000)).toMatchObject({ agreedMs: [2400, 2000], disagreedMs: 300 })
   })
 })
@@ -106,19 +106,19 @@ describe('false positives', () => {
   it('count once per observer and exclude fault targets', () => {
     formed()
     observer.expect({ ...all, excused: [B] })
-    see(A, 1400, told('unreachable', B, C))
-    see(B, 1400, told('unreachable', C))
+    see(A, 1400, eventOf('unreachable', B, C))
+    see(B, 1400, eventOf('unreachable', C))
     const { falseUnreachable, falseReports } = observer.observed(1500)
     expect(falseUnreachable).toBe(2)
     expect(falseReports[0]).toEqual({ atMs: 1400, observer: 'node-a', subject: 'node-c' })
     observer.excuse([C])
-    see(A, 1600, told('reachable', C), told('unreachable', C))
+    see(A, 1600, eventOf('reachable', C), eventOf('unreachable', C))
     expect(observer.observed(1700).falseUnreachable).toBe(2)
   })
 
   it('count as flaps when repeated within a scenario', () => {
     formed()
-    const away = [told('unreachable', C), told('reachable', C)]
+    const away = [eventOf('unreachable', C), eventOf('reachable', C)]
     see(A, 1400, ...away)
     expect(observer.observed(1500).flaps).toBe(0)
     see(A, 1600, ...away)
@@ -132,13 +132,13 @@ describe('false positives', () => {
 it('changes in one batch count as one view', () => {
   formed()
   observer.begin(2000)
-  see(A, 2100, told('unreachable', B), told('unreachable', C))
+  see(A, 2100, eventOf('unreachable', B), eventOf('unreachable', C))
   expect(observer.observed(2200).views).toHaveLength(2)
 })
 
 it('samples count the nodes per reachable cluster size', () => {
   formed()
-  see(A, 1400, told('unreachable', C))
+  see(A, 1400, eventOf('unreachable', C))
   observer.sample(1500)
   expect(observer.observed(1600).sizes).toEqual([
     { atMs: 1500, members: 2, nodes: 1 },

@@ -9,7 +9,7 @@ import type { ManagementServer } from '../../../src/operate/management/server.js
 import { Nodes, recordingLogger } from '../../cluster/support.js'
 import { waitFor } from '../../support/wait.js'
 import { ALLOWED } from './desk.js'
-import { type HostChoice, Servers, tellAs } from './support.js'
+import { emitAs, type HostChoice, Servers } from './support.js'
 
 const STREAM = { accept: 'text/event-stream' }
 const KEY = { 'sec-websocket-version': '13', 'sec-websocket-key': `${'A'.repeat(22)}==` }
@@ -134,7 +134,7 @@ function describeStreams(): void {
       { limits: QUIET },
     )
     const answer = await ask(own, '/events?type=closed', STREAM)
-    tellAs(node, { type: 'closed' })
+    emitAs(node, { type: 'closed' })
     await waitFor(() => own.counters()['eventsTold']! > 0)
     let heard = ''
     let isWhole = false
@@ -188,7 +188,7 @@ function describeLines(): void {
     const { client, messages } = await follow(own)
     const single = servers.follow(own, '?type=closed')
     await waitFor(() => single.items.length === 1)
-    for (const reason of [1, 2, 3]) tellAs(node, { type: 'closed', reason, detail: 'x'.repeat(bytes) })
+    for (const reason of [1, 2, 3]) emitAs(node, { type: 'closed', reason, detail: 'x'.repeat(bytes) })
     await waitFor(() => messages.length > 0 && single.items.length === 4)
     void own.close()
     expect([(await once(client, 'close'))[0], messages]).toEqual([1001, [[1, 2, 3]]])
@@ -216,7 +216,7 @@ function describeErrors(): void {
     const circle: Record<string, unknown> = {}
     circle['detail'] = circle
     // The servers of other tests follow this node too, and meet the same.
-    tellAs(node, { type: 'closed', circle })
+    emitAs(node, { type: 'closed', circle })
     await waitFor(() => follower.closed !== undefined)
     expect(follower.closed).toMatchObject({ code: 1011 })
   })

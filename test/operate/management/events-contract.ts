@@ -5,7 +5,7 @@ import type { Membership } from '../../../src/cluster/membership.js'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
 import { Nodes } from '../../cluster/support.js'
 import { waitFor } from '../../support/wait.js'
-import { type HostChoice, Servers, tellAs } from './support.js'
+import { emitAs, type HostChoice, Servers } from './support.js'
 
 export function describeEvents(host: HostChoice): void {
   const nodes = new Nodes('memory')
@@ -106,7 +106,7 @@ export function describeEvents(host: HostChoice): void {
     const detail = 'x'.repeat(200_000)
     let reported = 0
     while (small.counters()['subscribersCutOff'] === 0 && reported < 1000) {
-      tellAs(node, { type: 'closed', reason: reported, detail })
+      emitAs(node, { type: 'closed', reason: reported, detail })
       reported += 1
       await waitFor(() => quick.items.length === reported + 1)
     }
@@ -125,7 +125,7 @@ export function describeEvents(host: HostChoice): void {
     await waitFor(() => slow.items.length > 0)
     slow.client.pause()
     await waitFor(() => {
-      tellAs(node, { type: 'closed', detail: 'x'.repeat(1_000_000) })
+      emitAs(node, { type: 'closed', detail: 'x'.repeat(1_000_000) })
       return small.counters()['subscribersCutOff'] === 1
     })
     // In the same process: the server's timer is the earlier one.

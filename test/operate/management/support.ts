@@ -79,7 +79,7 @@ export class Follower {
 }
 
 /** Publishes an event in the node's name, bypassing its limits. */
-export function tellAs({ self }: Membership, event: object): void {
+export function emitAs({ self }: Membership, event: object): void {
   diagnostics.channel(EVENT_CHANNEL).publish({ uid: self.uid, event })
 }
 

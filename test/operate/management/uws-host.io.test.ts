@@ -15,13 +15,13 @@ import type {
 } from '../../../src/operate/management/hosts/uws-api.js'
 import { UwsStreamSubscriber } from '../../../src/operate/management/hosts/uws-subscribers.js'
 import { ALLOWED, desk } from './desk.js'
-import { tellAs } from './support.js'
+import { emitAs } from './support.js'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
 class Response implements UwsResponse {
-  readonly said: string[] = []
+  readonly sent: string[] = []
   takes = true
   userData = {}
   body: unknown
@@ -50,7 +50,7 @@ class Response implements UwsResponse {
   }
 
   #say(text: string): this {
-    this.said.push(text)
+    this.sent.push(text)
     return this
   }
 }
@@ -121,7 +121,7 @@ it('copies body chunks, and rejects an oversized body', () => {
     const chunk = new Uint8Array(1)
     for (const [at, byte] of Buffer.from(text).entries())
       response.receive(chunk.fill(byte).buffer, at === text.length - 1)
-    return response.said
+    return response.sent
   }
   expect([post('{}'), post('{}  ')]).toEqual([
     ['202 Accepted', 'end'],
@@ -142,7 +142,7 @@ it('sends an asynchronous response only if the client is still connected', async
     ask('get', '/events', { upgrade: 'websocket' }),
   )
   await vi.advanceTimersByTimeAsync(0)
-  expect(responses.map(({ said }) => said.join())).toEqual([
+  expect(responses.map(({ sent }) => sent.join())).toEqual([
     '',
     '500 Internal Server Error,end',
     '304 Not Modified,no body of undefined',
@@ -162,7 +162,7 @@ it('forgets subscribers that have gone, and touches them no more', () => {
   feed.end('over')
   blocked.abort()
   vi.runAllTimers()
-  expect(blocked.said).not.toContain('close')
+  expect(blocked.sent).not.toContain('close')
 })
 
 it('ends a WebSocket when it has drained, or gives it up', () => {
@@ -208,7 +208,7 @@ it('sends a batch of lines in one write, and disconnects if a message may be los
   behind.getBufferedAmount.mockReturnValue(11)
   lost.getBufferedAmount.mockReturnValue(4)
   for (let i = 0; i < 100; i++)
-    tellAs(node as unknown as Membership, { type: 'closed', detail: 'x'.repeat(200) })
+    emitAs(node as unknown as Membership, { type: 'closed', detail: 'x'.repeat(200) })
   vi.advanceTimersByTime(0)
   expect([behind.send, behind.subscribe, app.publish, behind.close, lost.close].map(calls)).toEqual([
     1, 0, 0, 0, 1,
@@ -239,9 +239,9 @@ it('contains all errors in callbacks and timers', async () => {
   app.publish.mockImplementation(invalid)
   reported.getBufferedAmount.mockReturnValue(0)
   reported.close.mockImplementation(invalid)
-  tellAs(node as unknown as Membership, { type: 'closed' })
+  emitAs(node as unknown as Membership, { type: 'closed' })
   await vi.runAllTimersAsync()
-  expect([late, order, writable, beaten].map(({ said }) => said.at(-1))).toEqual(Array(4).fill('close'))
+  expect([late, order, writable, beaten].map(({ sent }) => sent.at(-1))).toEqual(Array(4).fill('close'))
   expect([calls(speaker.close), reported.end.mock.lastCall?.[0], feed.size]).toEqual([1, 1011, 0])
   expect(router.counters()['faults']).toBe(7)
 })
@@ -255,13 +255,13 @@ describe('an event stream that is blocked', () => {
     const subscription = { topic: '', types: undefined, medium: 'eventStream' } as const
     const subscriber = new UwsStreamSubscriber(subscription, response, { limits, boundary: router.boundary })
     subscriber.begin('{}')
-    expect(response.said.splice(0)).toEqual(['data: {}\n\n'])
+    expect(response.sent.splice(0)).toEqual(['data: {}\n\n'])
     return { response, subscriber }
   }
 
   it('buffers events until earlier data has drained', () => {
     const { response, subscriber } = blocked()
-    const drain = () => [response.drain(0), subscriber.backlogBytes(), response.said.splice(0)]
+    const drain = () => [response.drain(0), subscriber.backlogBytes(), response.sent.splice(0)]
     for (const text of ['a', 'b']) subscriber.write(Buffer.from(text))
     subscriber.beat()
     expect(drain()).toEqual([true, 2, [COMMENT]])
@@ -280,12 +280,12 @@ describe('an event stream that is blocked', () => {
   it.each([
     [true, [COMMENT, 'a', 'end']],
     [false, [COMMENT, 'close']],
-  ])('ends after what waits, or without it (drains: %s)', (takes, said) => {
+  ])('ends after what waits, or without it (drains: %s)', (takes, sent) => {
     const { response, subscriber } = blocked()
     subscriber.write(Buffer.from('a'))
     subscriber.end(1001, 'over')
     Object.assign(response, { takes }).drain(0)
     vi.advanceTimersByTime(50)
-    expect(response.said).toEqual(said)
+    expect(response.sent).toEqual(sent)
   })
 })

@@ -31,12 +31,12 @@ describe('metrics', () => {
       exiting: 0,
       down: 0,
     })
-    const told = exporter
+    const exported = exporter
       .getMetrics()
       .flatMap(({ scopeMetrics }) => scopeMetrics)
       .flatMap(({ metrics }) => metrics)
     const known = new Map(METRICS.map(({ name, unit, help }) => [name, { unit: unit ?? '', help }]))
-    for (const { descriptor } of told)
+    for (const { descriptor } of exported)
       expect({ unit: descriptor.unit, help: descriptor.description }).toEqual(known.get(descriptor.name))
     b.handle('echo', (bytes) => bytes.slice())
     await a.request(b.self, 'echo', new Uint8Array(1))
@@ -156,8 +156,8 @@ describe('spans', () => {
     const outageOf = (node: Membership) =>
       named('skein.unreachable').find(({ attributes }) => attributes['skein.uid'] === node.self.uid)
     await waitFor(() => outageOf(a) !== undefined && outageOf(b) !== undefined)
-    const told = [a, b].flatMap((node) => outageOf(node)!.events)
-    expect(told.find(({ name }) => name === 'downingDecision')?.attributes).toEqual({
+    const exported = [a, b].flatMap((node) => outageOf(node)!.events)
+    expect(exported.find(({ name }) => name === 'downingDecision')?.attributes).toEqual({
       message: expect.stringContaining('keepMajority decides downUnreachable: n3'),
     })
     expect(outageOf(a)?.events[0]?.name).toBe('unreachable')

@@ -8,7 +8,7 @@ import { member, ScriptedNode } from '../units/scripted-node.js'
 const MARGIN_MS = 10_000
 const LIMIT_MS = MARGIN_MS + PAUSE_ALLOWANCE_MS
 /** Longer than the confirmation timeout. */
-const PATIENCE_MS = 4000
+const TIMEOUT_MS = 4000
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
@@ -95,7 +95,7 @@ describe('an owner that was paused for longer than the removal margin', () => {
       await node.loop.turn(1000)
       expect(await kept).toBe('kept')
       expect(node.permit.isValid).toBe(true)
-      await node.loop.turn(PATIENCE_MS)
+      await node.loop.turn(TIMEOUT_MS)
       expect(node.stops).toBe(0)
     }
   })
@@ -106,7 +106,7 @@ describe('an owner that was paused for longer than the removal margin', () => {
       node.word = word
       node.loop.stall(LIMIT_MS + 1000)
       const kept = outcome(node.permit.require('job', never))
-      await node.loop.turn(PATIENCE_MS)
+      await node.loop.turn(TIMEOUT_MS)
       expect(await kept).toBe('ERR_SKEIN_FENCED')
       expect(node.stops).toBe(stops + 1)
       node.word = Uint8Array.of(1)
@@ -129,7 +129,7 @@ describe('an owner that was paused for longer than the removal margin', () => {
     }
     const kept = outcome(node.permit.guard('job', () => claim.save(Uint8Array.of(7)), never))
     await settled()
-    await node.loop.turn(PATIENCE_MS)
+    await node.loop.turn(TIMEOUT_MS)
     expect(written).toEqual([7])
     expect(await kept).toBe('ERR_SKEIN_FENCED')
   })
@@ -161,7 +161,7 @@ test('a lone member needs no confirmation', async () => {
   const node = running()
   node.members = [member('a')]
   node.loop.stall(LIMIT_MS + 1000)
-  await node.loop.turn(PATIENCE_MS)
+  await node.loop.turn(TIMEOUT_MS)
   expect([node.stops, node.permit.isValid]).toEqual([0, true])
 })
 

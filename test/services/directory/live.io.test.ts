@@ -68,12 +68,12 @@ test('a non-member cannot write', async () => {
 
 /** Collects the reported refusals, with reporter and impostor. */
 function refusals(clusters: readonly Cluster[]): string[] {
-  const told: string[] = []
+  const reported: string[] = []
   for (const cluster of clusters)
     cluster.on('impostorRefused', ({ node, by }) =>
-      told.push(`${cluster.self.nodeId}: ${node.nodeId} by ${by.nodeId}`),
+      reported.push(`${cluster.self.nodeId}: ${node.nodeId} by ${by.nodeId}`),
     )
-  return told
+  return reported
 }
 
 test('an impostor is refused even if the owner is down, and the owner can change address', async () => {
@@ -82,7 +82,7 @@ test('an impostor is refused even if the owner is down, and the owner can change
   const b = await join('b', [a])
   const x = await join('x', [a], { nodeSecret })
   await waitFor(() => b.knownNodes().some(({ nodeId, isBound }) => nodeId === 'x' && isBound))
-  const told = refusals([a, b, x])
+  const reported = refusals([a, b, x])
   const disturbed: string[] = []
   for (const cluster of [a, b])
     for (const type of ['unreachable', 'memberDowned', 'memberRemoved'] as const)
@@ -91,8 +91,8 @@ test('an impostor is refused even if the owner is down, and the owner can change
   await expect(join('x', [a], { nodeSecret: 'the secret of somebody' })).rejects.toMatchObject({
     code: 'ERR_SKEIN_IDENTITY',
   })
-  await waitFor(() => told.length === 3)
-  expect(told.sort()).toEqual(['a: x by a', 'b: x by a', 'x: x by a'])
+  await waitFor(() => reported.length === 3)
+  expect(reported.sort()).toEqual(['a: x by a', 'b: x by a', 'x: x by a'])
   expect(disturbed).toEqual([])
 
   // The owner has stopped, and the contacted member has only just joined.

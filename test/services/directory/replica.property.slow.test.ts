@@ -39,12 +39,12 @@ function play(world: World, what: typeof action extends fc.Arbitrary<infer T> ? 
   else world.start(what.at, what.hasDisk ? world.kept(what.at) : [])
 }
 
-function told({ key, version, author, value }: DirectoryRecord): string {
+function recordText({ key, version, author, value }: DirectoryRecord): string {
   return JSON.stringify([key, version, author, value])
 }
 
 function pictures(world: World): Set<string> {
-  return new Set([...world.nodes.values()].map(({ replica }) => replica.list('').map(told).join()))
+  return new Set([...world.nodes.values()].map(({ replica }) => replica.list('').map(recordText).join()))
 }
 
 describe('the directory', () => {

@@ -234,7 +234,7 @@ describe('records are sent', () => {
   ])('among %i others at least %i ms after the last push', (count, atMs) => {
     const others = Array.from({ length: count }, (_, at) => uidOf(at + 2))
     const { at } = replicaAfter(FOUNDED, members(...others), write('j', 1))
-    const news = (said: readonly string[]) => said.filter((one) => one.includes('news'))
+    const news = (lines: readonly string[]) => lines.filter((one) => one.includes('news'))
     expect(news(at(1))).not.toEqual([])
     at(1, write('k', 1), write('l', 1))
     expect(news(at(atMs - 1))).toEqual([])

@@ -92,12 +92,12 @@ it('each change is pushed to each neighbour once', () => {
     0,
   )
   for (const [round, nowMs] of [10, 20, 30].entries()) {
-    const told: string[] = []
+    const pushed: string[] = []
     replica.handle([{ type: 'write', key: `${round}`, value: round, text: `${round}` }], nowMs)
     for (let laterMs = 1; laterMs < 10; laterMs += 1)
       for (const effect of replica.handle([], nowMs + laterMs))
         if (effect.type === 'send' && effect.message.type === 'records')
-          told.push(`${effect.to.at(-1)} ${effect.message.records.map(({ record }) => record.key)}`)
-    expect(told).toEqual([`2 ${round}`, `3 ${round}`])
+          pushed.push(`${effect.to.at(-1)} ${effect.message.records.map(({ record }) => record.key)}`)
+    expect(pushed).toEqual([`2 ${round}`, `3 ${round}`])
   }
 })

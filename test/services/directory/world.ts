@@ -36,12 +36,12 @@ export class World {
   /** Starts or restarts `name` with the persisted records `kept`. */
   start(name: string, kept: readonly WireRecord[] = []): void {
     this.#start(name, kept)
-    this.#tellMembers()
+    this.#publishMembers()
   }
 
   startAll(names: readonly string[]): void {
     for (const name of names) this.#start(name, [])
-    this.#tellMembers()
+    this.#publishMembers()
   }
 
   #start(name: string, kept: readonly WireRecord[]): void {
@@ -77,7 +77,7 @@ export class World {
 
   cut(sides: ReadonlyMap<string, number>): void {
     for (const node of this.nodes.values()) node.side = sides.get(node.name) ?? 0
-    this.#tellMembers()
+    this.#publishMembers()
   }
 
   /** True if nothing is pending except the expiry of tombstones. */
@@ -97,7 +97,7 @@ export class World {
         : this.clock.schedule(atMs - this.clock.nowMs(), () => this.submit(node, []))
   }
 
-  #tellMembers(): void {
+  #publishMembers(): void {
     for (const node of this.nodes.values()) {
       const others = [...this.nodes.values()].filter((other) => other !== node && other.side === node.side)
       this.submit(node, [{ type: 'members', others: others.map(({ uid }) => uid) }])

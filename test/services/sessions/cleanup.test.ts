@@ -135,7 +135,7 @@ it('the back-off resets for a new or responding peer', () => {
   )
   let nowMs = 0
   /** The timeout after this input. */
-  const patienceMs = (input: OutgoingInput) => {
+  const resendDelayMs = (input: OutgoingInput) => {
     machine.handle([input], nowMs)
     return machine.nextDeadline()! - nowMs
   }
@@ -143,13 +143,15 @@ it('the back-off resets for a new or responding peer', () => {
     const endMs = nowMs + 60_000
     for (; nowMs < endMs; nowMs = machine.nextDeadline()!) machine.handle([], nowMs)
   }
-  const greeted = patienceMs({ type: 'peer', uid: 'a1' })
-  const welcomed = patienceMs({ type: 'welcome', from: 'a1', epoch: 1, handled: 0 })
+  const afterHello = resendDelayMs({ type: 'peer', uid: 'a1' })
+  const afterWelcome = resendDelayMs({ type: 'welcome', from: 'a1', epoch: 1, handled: 0 })
   for (const uid of ['a2', 'a3']) {
     isSilent()
-    expect(patienceMs({ type: 'peer', uid })).toBeLessThan(1.5 * greeted)
+    expect(resendDelayMs({ type: 'peer', uid })).toBeLessThan(1.5 * afterHello)
     isSilent()
-    expect(patienceMs({ type: 'welcome', from: uid, epoch: 1, handled: 0 })).toBeLessThan(1.5 * welcomed)
+    expect(resendDelayMs({ type: 'welcome', from: uid, epoch: 1, handled: 0 })).toBeLessThan(
+      1.5 * afterWelcome,
+    )
   }
 })
 

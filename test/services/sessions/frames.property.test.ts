@@ -179,10 +179,10 @@ function attempt(send: () => boolean): string {
 
 test('no input causes a throw, directly or in a timer', async () => {
   const id = '0'.repeat(16)
-  const said = fc.tuple(anyFrame(id), fc.boolean(), fc.constantFrom(0, 0, 0, 7, 200))
+  const arrival = fc.tuple(anyFrame(id), fc.boolean(), fc.constantFrom(0, 0, 0, 7, 200))
   await fc.assert(
     fc.asyncProperty(
-      fc.array(said, { minLength: 1, maxLength: 40 }),
+      fc.array(arrival, { minLength: 1, maxLength: 40 }),
       fc.boolean(),
       async (frames, isDurable) => {
         const world = new World()

@@ -280,11 +280,11 @@ describe('the resume position', () => {
 })
 
 it('pending acks for a removed incarnation are dropped', () => {
-  const { hear, sessions, said } = greeted({ isDurable: true })
+  const { hear, sessions, takeSent } = greeted({ isDurable: true })
   hear(batchOf(1, 't'))
   sessions.removed('b1', 'b', 'left')
   sessions.send('b1', batchOf(1, 't'))
-  expect(said()).toMatchObject([{ ack: undefined }])
+  expect(takeSent()).toMatchObject([{ ack: undefined }])
 })
 
 it('delivery pauses whenever the node fences itself between messages', async () => {

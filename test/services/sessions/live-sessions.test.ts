@@ -19,23 +19,23 @@ function staged(storage?: MemoryStorage) {
     messageBytesMax: 100_000,
     rejoins: true,
   })
-  const said = () =>
+  const takeSent = () =>
     cluster.send.mock.calls.splice(0).map(([{ uid }, , frame]) => ({ uid, ...readFrame(Buffer.from(frame)) }))
   const hear = (...frames: Buffer[]) => {
     for (const frame of frames) cluster.deliver(SESSION_TOPIC, frame, memberOf(2))
   }
-  return { ...node, sessions, said, hear }
+  return { ...node, sessions, takeSent, hear }
 }
 
 it.each(['memberJoined', 'memberWeaklyUp', 'memberUp', 'reachable'])(
   'the newest incarnation gets a hello on %s',
   async (type) => {
-    const { sessions, cluster, said } = staged()
+    const { sessions, cluster, takeSent } = staged()
     const { id } = await sessions.open('n4')
     const members = [memberOf(9), ...[65, 67, 66].map((uid) => memberOf(4, { uid: uidOf(uid) }))]
     cluster.setState({ members })
     cluster.emit(type, { member: members[1], members: members.slice(0, 2) })
-    expect(said()).toMatchObject([{ kind: 'hello', uid: uidOf(67), isDurable: true, session: id }])
+    expect(takeSent()).toMatchObject([{ kind: 'hello', uid: uidOf(67), isDurable: true, session: id }])
   },
 )
 
@@ -56,13 +56,13 @@ it.each([
 })
 
 it('sessions pause during a rejoin, resume after it, and end on close', async () => {
-  const { sessions, cluster, clock, said } = staged()
+  const { sessions, cluster, clock, takeSent } = staged()
   const session = await sessions.open('n2', { onNewIncarnation: 'fail' })
   cluster.emit('rejoining')
   clock.runFor(1000)
-  expect(said()).toHaveLength(1)
+  expect(takeSent()).toHaveLength(1)
   cluster.emit('rejoined')
-  expect(said()).toMatchObject([{ kind: 'hello' }])
+  expect(takeSent()).toMatchObject([{ kind: 'hello' }])
   cluster.emit('closed')
   await expect(session.flushed()).rejects.toThrow('it was closed')
 })
@@ -126,5 +126,5 @@ it.each([
   first.cluster.setState({ self: memberOf(1, { nodeId }) })
   await (await first.sessions.open('n2', { durable: 'jobs' })).close()
   await next.sessions.open('n2', { durable: 'jobs' })
-  expect(next.said()).toHaveLength(greetings)
+  expect(next.takeSent()).toHaveLength(greetings)
 })

@@ -90,18 +90,18 @@ export function loneNode({ storage = new MemoryStorage(), rejoins = false } = {}
   } satisfies SessionPorts
   const sessions = new Sessions(ports, storage, 100_000)
   /** Takes the frames sent since the last call. */
-  const said = () => frames.splice(0)
+  const takeSent = () => frames.splice(0)
   const hear = (frame: Buffer, from = senderOf('b')) => {
     sessions.onFrame(from, frame)
     // Overwrite the borrowed bytes.
     frame.fill(0xdb)
-    return said()
+    return takeSent()
   }
   const runFor = (ms: number) => {
     clock.runFor(ms)
-    return said()
+    return takeSent()
   }
-  return { clock, members, handlers, ports, sessions, storage, said, hear, runFor }
+  return { clock, members, handlers, ports, sessions, storage, takeSent, hear, runFor }
 }
 
 /** Welcomed by `b`. */

@@ -120,10 +120,10 @@ describe('a copy of an outbox', () => {
     expect(await world.runUntil(() => session.waiting.messages === 0, 1000)).toBe(true)
     const copy = copyOf(storage)
     for (const round of [1, 2]) {
-      const told: Undelivered[] = []
+      const undelivered: Undelivered[] = []
       const cloned = await world
         .start('clone', copy)
-        .sessions.open('b', { ...options, onUndelivered: (message) => told.push(message) })
+        .sessions.open('b', { ...options, onUndelivered: (message) => undelivered.push(message) })
       cloned.send('work', numbered(100 + round))
       const flushed = cloned.flushed().catch((error) => error)
       await world.runUntil(() => false, 1000)
@@ -132,7 +132,7 @@ describe('a copy of an outbox', () => {
         message: expect.stringMatching(/another nodeId.*copy.*stay on disk/),
       })
       expect(() => cloned.send('work', numbered(0))).toThrow(/another nodeId/)
-      expect([told, cloned.waiting.messages]).toEqual([[], 0])
+      expect([undelivered, cloned.waiting.messages]).toEqual([[], 0])
     }
     const [, batch] = [...copy.sessions.records.keys()].sort()
     expect(batch, 'it is still on disk').toMatch(/batch/)

@@ -72,10 +72,10 @@ describe('a message', () => {
   })
 
   it('waits for the end of the turn unless its batch is full', async () => {
-    const { session, said, runFor, ports } = await opened()
+    const { session, takeSent, runFor, ports } = await opened()
     const defer = vi.spyOn(ports, 'defer')
     for (const length of [20_000, 20_000, 1]) session.send('t', new Uint8Array(length))
-    expect([said(), runFor(0)]).toMatchObject([[{ first: 1, count: 1 }], [{ first: 2, count: 2 }]])
+    expect([takeSent(), runFor(0)]).toMatchObject([[{ first: 1, count: 1 }], [{ first: 2, count: 2 }]])
     expect(defer).toHaveBeenCalledOnce()
   })
 
@@ -187,40 +187,40 @@ describe('members', () => {
     [true, {}, true],
     [false, DURABLE, true],
   ])('learn whether a session can be resumed: rejoin %s, %j', async (rejoins, options, isDurable) => {
-    const { sessions, said } = loneNode({ rejoins })
+    const { sessions, takeSent } = loneNode({ rejoins })
     await sessions.open({ nodeId: 'b' }, options)
-    expect(said()).toMatchObject([{ kind: 'hello', to: 'b1', isDurable }])
+    expect(takeSent()).toMatchObject([{ kind: 'hello', to: 'b1', isDurable }])
   })
 
   it('affect only their own sessions, which switch to the next incarnation', async () => {
-    const { session, sessions, members, send, said, ports } = await opened()
+    const { session, sessions, members, send, takeSent, ports } = await opened()
     send()
     members.set('b', senderOf('b', 2))
     sessions.changed('c')
-    expect(said()).toMatchObject([{ kind: 'batch' }])
+    expect(takeSent()).toMatchObject([{ kind: 'batch' }])
     sessions.removed('b1', 'b', 'left')
-    expect(said()).toMatchObject([{ kind: 'hello', to: 'b2' }])
+    expect(takeSent()).toMatchObject([{ kind: 'hello', to: 'b2' }])
     await session.close()
     expect(ports.undelivered.mock.calls[0]![0]).toEqual(senderOf('b', 2))
   })
 
   it('get a new hello after a rejoin, unless they were removed', async () => {
-    const { sessions, members, said } = await opened({ onNewIncarnation: 'fail' })
+    const { sessions, members, takeSent } = await opened({ onNewIncarnation: 'fail' })
     const toC = await sessions.open('c', { onNewIncarnation: 'fail' })
     const toNobody = await sessions.open('nobody', { onNewIncarnation: 'fail' })
-    said()
+    takeSent()
     sessions.left()
     members.delete('c')
     sessions.returned()
-    expect(said()).toMatchObject([{ kind: 'hello', to: 'b1' }])
+    expect(takeSent()).toMatchObject([{ kind: 'hello', to: 'b1' }])
     await expect(toC.flushed()).rejects.toThrow('was removed')
     await toNobody.flushed()
   })
 
   it('see no move to themselves, and later losses name the new receiver', async () => {
-    const { session, send, said, ports } = await opened()
+    const { session, send, takeSent, ports } = await opened()
     await session.moveTo('b')
-    expect(said()).toEqual([])
+    expect(takeSent()).toEqual([])
     send()
     await session.moveTo('nobody')
     await session.close()

@@ -11,7 +11,7 @@ interface Rig {
   readonly a: TestNode
   readonly b: TestNode
   readonly ledger: Ledger
-  readonly told: Undelivered[]
+  readonly undelivered: Undelivered[]
   readonly session: Session
 }
 
@@ -20,16 +20,19 @@ async function rig(options: SessionOptions = {}, storage?: MemoryStorage): Promi
   const [b, a] = [world.start('b'), world.start('a', storage)]
   const ledger = new Ledger()
   b.handle('work', (bytes, context) => ledger.take(bytes, context))
-  const told: Undelivered[] = []
-  const session = await a.sessions.open('b', { onUndelivered: (message) => told.push(message), ...options })
-  return { world, a, b, ledger, told, session }
+  const undelivered: Undelivered[] = []
+  const session = await a.sessions.open('b', {
+    onUndelivered: (message) => undelivered.push(message),
+    ...options,
+  })
+  return { world, a, b, ledger, undelivered, session }
 }
 
 function sendAll(session: Session, from: number, to: number, length = 4): void {
   for (let number = from; number < to; number += 1) session.send('work', numbered(number, length))
 }
 
-const numbersOf = (told: readonly Undelivered[]) => told.map(({ bytes }) => numberOf(bytes))
+const numbersOf = (undelivered: readonly Undelivered[]) => undelivered.map(({ bytes }) => numberOf(bytes))
 
 describe('a session', () => {
   it('carries many small messages in few frames, and says when all are handled', async () => {
@@ -126,17 +129,17 @@ describe('a session', () => {
 
 describe('a topic without a handler', () => {
   it('is waited for: a node that has just started may not have registered it yet', async () => {
-    const { world, b, session, told } = await rig()
+    const { world, b, session, undelivered } = await rig()
     const seen: number[] = []
     session.send('late', numbered(1))
     await world.runUntil(() => false, SESSION_LIMITS.handlerWaitMs - 500)
     b.handle('late', (bytes) => void seen.push(numberOf(bytes)))
     expect(await world.runUntil(() => session.waiting.messages === 0, 1000)).toBe(true)
-    expect([seen, told]).toEqual([[1], []])
+    expect([seen, undelivered]).toEqual([[1], []])
   })
 
   it('is skipped after one timeout, which both ends report', async () => {
-    const { world, b, ledger, session, told } = await rig()
+    const { world, b, ledger, session, undelivered } = await rig()
     for (let number = 0; number < 20; number += 1)
       session.send(number % 2 === 0 ? 'nobody' : 'work', numbered(number))
     const maxMs = SESSION_LIMITS.handlerWaitMs + 2000
@@ -146,8 +149,8 @@ describe('a topic without a handler', () => {
     })
     expect(await world.runUntil(() => isFlushed, maxMs)).toBe(true)
     expect(ledger.seen).toEqual(upTo(20).filter((number) => number % 2 === 1))
-    expect(numbersOf(told)).toEqual(upTo(20).filter((number) => number % 2 === 0))
-    expect(told[0]).toMatchObject({ topic: 'nobody', reason: 'unhandled', sequence: 1 })
+    expect(numbersOf(undelivered)).toEqual(upTo(20).filter((number) => number % 2 === 0))
+    expect(undelivered[0]).toMatchObject({ topic: 'nobody', reason: 'unhandled', sequence: 1 })
     expect(b.notHandled).toHaveLength(10)
   })
 })
@@ -170,28 +173,28 @@ describe('bounds', () => {
   })
 
   it('drops the oldest messages with dropOldest', async () => {
-    const { world, ledger, session, told, a } = await rig({ messagesMax: 5, overflow: 'dropOldest' })
+    const { world, ledger, session, undelivered, a } = await rig({ messagesMax: 5, overflow: 'dropOldest' })
     sendAll(session, 0, 12)
     expect(await world.runUntil(() => session.waiting.messages === 0, 1000)).toBe(true)
     expect(ledger.seen).toEqual([7, 8, 9, 10, 11])
-    expect(numbersOf(told)).toEqual(upTo(7))
-    expect(told[0]).toMatchObject({ reason: 'outboxFull', maybeDelivered: false })
-    expect(a.undelivered).toEqual(told)
+    expect(numbersOf(undelivered)).toEqual(upTo(7))
+    expect(undelivered[0]).toMatchObject({ reason: 'outboxFull', maybeDelivered: false })
+    expect(a.undelivered).toEqual(undelivered)
   })
 
   it('drops expired messages, and delivers the rest', async () => {
-    const { world, ledger, session, told } = await rig({ ageMsMax: 16_000 })
+    const { world, ledger, session, undelivered } = await rig({ ageMsMax: 16_000 })
     world.isCut = true
     sendAll(session, 0, 3)
     await world.runUntil(() => false, 10_000)
     sendAll(session, 3, 6)
-    await world.runUntil(() => told.length > 0, 60_000)
+    await world.runUntil(() => undelivered.length > 0, 60_000)
     expect(world.clock.nowMs()).toBeGreaterThanOrEqual(16_000)
     expect(world.clock.nowMs()).toBeLessThanOrEqual(17_000)
     world.isCut = false
     expect(await world.runUntil(() => session.waiting.messages === 0, 8000)).toBe(true)
-    expect(numbersOf(told)).toEqual(upTo(3))
-    expect(told[0]!.reason).toBe('expired')
+    expect(numbersOf(undelivered)).toEqual(upTo(3))
+    expect(undelivered[0]!.reason).toBe('expired')
     expect(ledger.seen).toEqual([3, 4, 5])
   })
 
@@ -258,7 +261,7 @@ describe('a new incarnation of the receiver', () => {
   })
 
   it('ends the session with onNewIncarnation: fail', async () => {
-    const { world, session, told } = await rig({ onNewIncarnation: 'fail' })
+    const { world, session, undelivered } = await rig({ onNewIncarnation: 'fail' })
     sendAll(session, 0, 3)
     await world.runUntil(() => session.waiting.messages === 0, 1000)
     world.isCut = true
@@ -266,7 +269,7 @@ describe('a new incarnation of the receiver', () => {
     const flushed = session.flushed().catch((error) => error)
     world.start('b')
     expect(await flushed).toMatchObject({ code: 'ERR_SKEIN_SESSION_ENDED' })
-    expect(numbersOf(told)).toEqual([3, 4, 5])
+    expect(numbersOf(undelivered)).toEqual([3, 4, 5])
     expect(() => session.send('work', numbered(6))).toThrow(/new incarnation|removed/)
   })
 
@@ -356,19 +359,19 @@ describe('a durable outbox', () => {
 
   it('sends nothing that is not on disk, and ends when it cannot be written', async () => {
     const storage = new MemoryStorage()
-    const { world, session, ledger, told } = await rig(options, storage)
+    const { world, session, ledger, undelivered } = await rig(options, storage)
     storage.sessions.fault = new Error('the disk is full')
     sendAll(session, 0, 3)
     const flushed = session.flushed().catch((error) => error)
     await world.runUntil(() => false, 1000)
     expect(await flushed).toMatchObject({ code: 'ERR_SKEIN_STORAGE' })
     expect(ledger.seen).toEqual([])
-    expect(numbersOf(told)).toEqual(upTo(3))
+    expect(numbersOf(undelivered)).toEqual(upTo(3))
   })
 
   it('continues after a message is dropped before its write', async () => {
     const storage = new MemoryStorage()
-    const { world, session, ledger, told } = await rig({ ...options, ageMsMax: 160 }, storage)
+    const { world, session, ledger, undelivered } = await rig({ ...options, ageMsMax: 160 }, storage)
     sendAll(session, 0, 1)
     await world.runUntil(() => session.waiting.messages === 0, 1000)
     let release = () => {}
@@ -383,12 +386,12 @@ describe('a durable outbox', () => {
     // What is acknowledged is taken off the disk.
     expect(await world.runUntil(() => isWriting, 1000)).toBe(true)
     sendAll(session, 1, 2)
-    expect(await world.runUntil(() => told.length > 0, 1000)).toBe(true)
+    expect(await world.runUntil(() => undelivered.length > 0, 1000)).toBe(true)
     release()
     await world.settle()
     sendAll(session, 2, 3)
     expect(await world.runUntil(() => session.waiting.messages === 0, 100)).toBe(true)
-    expect([ledger.seen, numbersOf(told)]).toEqual([[0, 2], [1]])
+    expect([ledger.seen, numbersOf(undelivered)]).toEqual([[0, 2], [1]])
   })
 
   it('rejects a message that exceeds a disk record, and continues', async () => {
@@ -418,15 +421,15 @@ describe('a durable outbox', () => {
       if (from === 0)
         for (const [key, value] of storage.sessions.records) copy.sessions.records.set(key, value)
     }
-    const told: Undelivered[] = []
+    const undelivered: Undelivered[] = []
     const again = await world
       .start('a', copy)
-      .sessions.open('b', { ...options, onUndelivered: (message) => told.push(message) })
+      .sessions.open('b', { ...options, onUndelivered: (message) => undelivered.push(message) })
     sendAll(again, 100, 120)
     const flushed = again.flushed().catch((error) => error)
-    await world.runUntil(() => told.length > 0, 1000)
+    await world.runUntil(() => undelivered.length > 0, 1000)
     expect(await flushed).toMatchObject({ code: 'ERR_SKEIN_SESSION_ENDED' })
-    expect(numbersOf(told).slice(-20)).toEqual(upTo(120).slice(100))
+    expect(numbersOf(undelivered).slice(-20)).toEqual(upTo(120).slice(100))
     expect(ledger.seen).toEqual(upTo(20))
     await world.runUntil(() => false, 100)
     expect(copy.sessions.records.size).toBe(0)
@@ -434,12 +437,12 @@ describe('a durable outbox', () => {
 
   it('keeps pending messages on close, and allows one session at a time', async () => {
     const storage = new MemoryStorage()
-    const { world, a, session, told } = await rig(options, storage)
+    const { world, a, session, undelivered } = await rig(options, storage)
     world.isCut = true
     sendAll(session, 0, 3)
     await expect(a.sessions.open('b', options)).rejects.toThrow(/no open session has/)
     await session.close()
-    expect(told).toEqual([])
+    expect(undelivered).toEqual([])
     await expect(a.sessions.open('c', options)).rejects.toThrow(/holds 3 messages for b/)
     expect((await a.sessions.open('b', options)).waiting.messages).toBe(3)
   })
@@ -447,13 +450,13 @@ describe('a durable outbox', () => {
   it('restores no dropped messages when reopened at once', async () => {
     const storage = new MemoryStorage()
     const ending = { ...options, onNewIncarnation: 'fail' } as const
-    const { world, a, session, told } = await rig(ending, storage)
+    const { world, a, session, undelivered } = await rig(ending, storage)
     world.isCut = true
     sendAll(session, 0, 3)
     await world.runUntil(() => false, 100)
     storage.sessions.delay = () => world.settle()
     world.start('b')
-    expect(numbersOf(told)).toEqual(upTo(3))
+    expect(numbersOf(undelivered)).toEqual(upTo(3))
     const again = await a.sessions.open('b', ending)
     expect([again.waiting.messages, again.id === session.id]).toEqual([0, false])
   })
@@ -483,7 +486,7 @@ describe('a durable outbox', () => {
 
 describe('the end', () => {
   it('reports pending messages, and deletes the session at the receiver', async () => {
-    const { world, b, session, told } = await rig()
+    const { world, b, session, undelivered } = await rig()
     sendAll(session, 0, 2)
     await world.runUntil(() => session.waiting.messages === 0, 1000)
     expect(b.sessions.received).toBe(1)
@@ -492,8 +495,8 @@ describe('the end', () => {
     world.isCut = false
     await session.close()
     await world.runUntil(() => false, 100)
-    expect(numbersOf(told)).toEqual([2, 3])
-    expect(told[0]!.reason).toBe('closed')
+    expect(numbersOf(undelivered)).toEqual([2, 3])
+    expect(undelivered[0]!.reason).toBe('closed')
     expect(b.sessions.received).toBe(0)
     expect(() => session.send('work', numbered(4))).toThrow(/closed/)
   })

@@ -94,15 +94,15 @@ describe('the disk', () => {
   })
 
   it('is awaited by a repeated move, and before the hello', async () => {
-    const { session, sessions, pass, said } = await onSlowDisk()
+    const { session, sessions, pass, takeSent } = await onSlowDisk()
     const moves = [session.moveTo('c'), session.moveTo('c')]
     sessions.changed('c')
-    expect([await Promise.all(moves.map(isSettled)), said()]).toMatchObject([
+    expect([await Promise.all(moves.map(isSettled)), takeSent()]).toMatchObject([
       [false, false],
       [{ kind: 'end' }],
     ])
     await pass()
-    expect(said()).toMatchObject([{ kind: 'hello', to: 'c1' }])
+    expect(takeSent()).toMatchObject([{ kind: 'hello', to: 'c1' }])
   })
 
   it('reports a failure to current and later callers, and keeps its data', async () => {
@@ -220,12 +220,12 @@ it('a failed write releases all waiters, and no other write follows', async () =
 })
 
 it('of two consecutive moves, only the last sends a hello, once persisted', async () => {
-  const { session, pass, said, disk } = await onSlowDisk()
+  const { session, pass, takeSent, disk } = await onSlowDisk()
   const moves = Promise.all([session.moveTo('nobody'), session.moveTo('c')])
   await pass()
-  expect([await isSettled(moves), said()]).toMatchObject([false, [{ kind: 'end' }]])
+  expect([await isSettled(moves), takeSent()]).toMatchObject([false, [{ kind: 'end' }]])
   await pass()
-  expect([await readOutbox(disk, 'box'), said()]).toMatchObject([
+  expect([await readOutbox(disk, 'box'), takeSent()]).toMatchObject([
     { record: { to: 'c' } },
     [{ kind: 'hello', to: 'c1' }],
   ])

@@ -16,7 +16,7 @@ const fencedBy = (nodeId: string) => ({
 const most: Partial<DowningStrategy> = {
   isEnough: (members) => 2 * members.filter(({ reachable }) => reachable).length > members.length,
 }
-const told = (node: LinkedNode) => node.heard.filter((type) => type === 'holders').length
+const indexUpdates = (node: LinkedNode) => node.heard.filter((type) => type === 'holders').length
 
 describe('a claim', () => {
   test.each([0, 1, 2])('is retried above one that member %i accepted meanwhile', async (at) => {
@@ -249,7 +249,7 @@ describe('witnesses', () => {
     lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
     const { a, b } = linked('ab')
     const claim = await a.claim()
-    const save = () => claim.save(BYTES).then(() => told(b))
+    const save = () => claim.save(BYTES).then(() => indexUpdates(b))
     expect([await save(), await save()]).toEqual([1, 1])
     a.believe(markOf('a'), 'ab')
     expect(await save()).toBe(2)
@@ -290,7 +290,7 @@ describe('witnesses', () => {
     for (const _ of [1, 2]) {
       a.emit('memberUp', { member: c.self })
       await claim.save(BYTES)
-      expect(all.map(told)).toEqual([0, 1, 2, 1, 1])
+      expect(all.map(indexUpdates)).toEqual([0, 1, 2, 1, 1])
     }
   })
 
@@ -316,7 +316,7 @@ describe('witnesses', () => {
       const claim = await a.claim()
       const saved = claim.save(BYTES).catch((error) => error)
       await a.pass(11_000)
-      expect([await outcome(saved), told(b)]).toMatchObject([
+      expect([await outcome(saved), indexUpdates(b)]).toMatchObject([
         { ...STORAGE, message: expect.stringContaining('too few') },
         55,
       ])

@@ -100,13 +100,13 @@ test('acknowledged writes survive a kill', async () => {
   for (const writes of [1, 20, 50]) {
     const args = ['--input-type=module', '-e', script, built, folder, `${last}`]
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-    let said = ''
+    let output = ''
     child.stdout.on('data', (text) => {
-      said += text
-      if (said.split(' ').length > writes) child.kill('SIGKILL')
+      output += text
+      if (output.split(' ').length > writes) child.kill('SIGKILL')
     })
     await once(child, 'close')
-    const acknowledged = Number(said.trim().split(' ').at(-1))
+    const acknowledged = Number(output.trim().split(' ').at(-1))
     const { faults, values } = await valuesIn(folder)
     expect(faults).toEqual([])
     expect(values.get('a')).toBe(values.get('b'))

@@ -63,10 +63,10 @@ test('an interrupted recovery is repeated or discarded', async () => {
 
 test('a buffered fault is reported once', () => {
   const feed = new FaultFeed()
-  const told: string[] = []
+  const reported: string[] = []
   const fault = { path: 'store', fault: 'damaged', setAside: undefined }
   feed.note(fault)
-  for (const listener of ['first', 'second']) feed.listen(({ path }) => told.push(`${listener} ${path}`))
+  for (const listener of ['first', 'second']) feed.listen(({ path }) => reported.push(`${listener} ${path}`))
   feed.note({ ...fault, path: 'later' })
-  expect(told).toEqual(['first store', 'second later'])
+  expect(reported).toEqual(['first store', 'second later'])
 })

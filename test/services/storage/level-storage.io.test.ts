@@ -137,10 +137,10 @@ test('a disk fault is reported again after a recovery', async () => {
   const onFault = vi.fn()
   const watch = new WriteMonitor('data', onFault)
   watch.suppressNextReport()
-  for (const told of [0, 1, 2]) {
+  for (const reports of [0, 1, 2]) {
     for (const error of [cause, 'a text'])
       await expect(watch.over(() => Promise.reject(error))).rejects.toBe(error)
-    expect([watch.reason, onFault.mock.calls.length]).toEqual(['a text', told])
+    expect([watch.reason, onFault.mock.calls.length]).toEqual(['a text', reports])
     expect([await watch.over(async () => 7), watch.reason]).toEqual([7, undefined])
   }
 })

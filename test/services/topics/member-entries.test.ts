@@ -10,14 +10,14 @@ import { stagedServices } from './staged-services.js'
 const { entriesMax, entriesBytesMax } = SERVICE_LIMITS
 const TOO_MUCH = expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' })
 
-function staged(node = stagedServices('said/')) {
-  const entries = new MemberEntries(node.runtime, node.directory, 'said/', (value) =>
+function staged(node = stagedServices('entries/')) {
+  const entries = new MemberEntries(node.runtime, node.directory, 'entries/', (value) =>
     typeof value === 'string' ? value : undefined,
   )
   const of = (name: string) => entries.of(name).map(({ member, value }) => `${member.nodeId} ${value}`)
   const written = () => {
     node.clock.runFor(0)
-    return node.directory.get('said/n1')?.value
+    return node.directory.get('entries/n1')?.value
   }
   return { ...node, entries, of, written }
 }
@@ -38,7 +38,7 @@ describe('a local entry', () => {
           ],
         },
       ])
-      entries.delete('never said')
+      entries.delete('never set')
       written()
       for (const name of 'ab') entries.delete(name)
       expect([of('a'), written(), put.mock.calls.length]).toEqual([[], undefined, round])
@@ -104,20 +104,20 @@ describe('a local entry', () => {
 
   it('is logged where the directory refuses it, unless that is closed', async () => {
     const { entries, written, directory, logger } = staged()
-    const err = new InvalidOptionError('key', 'said/n1', 'room')
+    const err = new InvalidOptionError('key', 'entries/n1', 'room')
     vi.spyOn(directory, 'put').mockImplementationOnce(throwing(err))
     for (const name of 'ab') {
       entries.set(name, 'x')
       written()
       await directory.close()
     }
-    expect(logger.error.mock.calls).toEqual([[{ err, key: 'said/n1' }, expect.any(String)]])
+    expect(logger.error.mock.calls).toEqual([[{ err, key: 'entries/n1' }, expect.any(String)]])
   })
 })
 
 describe('a remote entry', () => {
   it('is valid until it changes or its member restarts', () => {
-    const node = stagedServices('said/')
+    const node = stagedServices('entries/')
     node.says(3, { a: 'x' })
     const { entries, says, of, cluster, directory } = staged(node)
     says(2, { a: 'y', b: 'y' })
@@ -128,8 +128,8 @@ describe('a remote entry', () => {
     expect([of('a'), of('b')]).toEqual([['n3 x'], ['n2 z']])
     cluster.setState({ members: [memberOf(2), memberOf(3, { uid: uidOf(49) })] })
     expect(of('a')).toEqual([])
-    directory.remove('said/n2')
-    expect(entries.of('b')).toBe(entries.of('never said'))
+    directory.remove('entries/n2')
+    expect(entries.of('b')).toBe(entries.of('never set'))
     expect(entries.malformed).toBe(0)
   })
 
@@ -156,10 +156,10 @@ describe('a remote entry', () => {
       const before = entries.malformed
       says(2, { b: 1, a: 'x' })
       expect([of('a'), of('b')]).toEqual([['n2 x'], []])
-      directory.put('said/n2', value)
+      directory.put('entries/n2', value)
       expect([of('a'), entries.malformed - before]).toEqual([[], 2])
     }
-    directory.put('said/n2', { uid, entries: Array(entriesMax).fill(sound) })
+    directory.put('entries/n2', { uid, entries: Array(entriesMax).fill(sound) })
     expect(of('a')).toEqual(['n2 x'])
   })
 
@@ -176,6 +176,6 @@ describe('a remote entry', () => {
     says(4, {})
     cluster.setState({ members: [first, cluster.self] })
     cluster.emit('memberRemoved', { member: gone })
-    expect(directory.get('said/n3') === undefined).toBe(isTidied)
+    expect(directory.get('entries/n3') === undefined).toBe(isTidied)
   })
 })

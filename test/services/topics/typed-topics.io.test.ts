@@ -29,7 +29,7 @@ const known = (topic: string, count = 1) => waitFor(() => a.topic(topic).members
 /** Resolves once `b` has delivered the earlier messages of `a`. */
 const arrived = () => a.request(b.self, 'ping', '')
 
-function told<T extends 'handlerFailed' | 'deadLetter'>(type: T): EventOf<T>[] {
+function collectEvents<T extends 'handlerFailed' | 'deadLetter'>(type: T): EventOf<T>[] {
   const events: EventOf<T>[] = []
   const listener = (event: EventOf<T>) => void events.push(event)
   b.on(type, listener)
@@ -53,7 +53,7 @@ describe('a topic of values', () => {
   })
 
   it('reports and skips invalid values', async () => {
-    const failed = told('handlerFailed')
+    const failed = collectEvents('handlerFailed')
     const heard: string[] = []
     using _ = b.topic('strict', Line).subscribe(({ says }) => heard.push(says))
     using lines = b.topic('strict', Line).messages()
@@ -70,7 +70,7 @@ describe('a topic of values', () => {
   })
 
   it('preserves order under an asynchronous schema, with a bounded queue', async () => {
-    const failed = told('handlerFailed')
+    const failed = collectEvents('handlerFailed')
     const first = new Deferred<boolean>()
     const Slow = z.number().refine(async (number) => (number === 0 ? first.promise : number !== 2))
     const heard: number[] = []
@@ -87,7 +87,7 @@ describe('a topic of values', () => {
   })
 
   it('reports a subscriber that returns a rejecting thenable', async () => {
-    const failed = told('handlerFailed')
+    const failed = collectEvents('handlerFailed')
     // biome-ignore lint/suspicious/noThenProperty: the promise of another library
     const foreign = { then: (_: unknown, no: (why: string) => void) => no('no') }
     using _ = b.topic('fails').subscribe(() => foreign)
@@ -156,7 +156,7 @@ describe('a loop over a topic', () => {
   })
 
   it('in a group reports its unread messages', async () => {
-    const letters = told('deadLetter')
+    const letters = collectEvents('deadLetter')
     const messages = b.topic('jobs').messages({ group: 'workers' })
     await known('jobs')
     for (const job of ['1', '2', '3']) a.topic('jobs').publish(job)
@@ -227,7 +227,7 @@ describe('a direct message to a topic', () => {
   })
 
   it('prefers the handler, is lost without subscribers, and is never answered by them', async () => {
-    const letters = told('deadLetter')
+    const letters = collectEvents('deadLetter')
     const heard: string[] = []
     const unsubscribe = b.topic('both').subscribe((bytes) => heard.push(`subscriber ${text(bytes)}`))
     await expect(a.request(b.self, 'both', '')).rejects.toMatchObject({ code: 'ERR_SKEIN_NO_HANDLER' })
@@ -241,7 +241,7 @@ describe('a direct message to a topic', () => {
   })
 
   it('by a session waits for all subscribers, and is rejected if none accepts it', async () => {
-    const failed = told('handlerFailed')
+    const failed = collectEvents('handlerFailed')
     const back: Undelivered[] = []
     const steps: string[] = []
     using _ = b.topic('orders', z.number()).subscribe(async (number, { session }) => {

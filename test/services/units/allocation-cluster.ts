@@ -40,7 +40,7 @@ export class AllocationCluster {
     } as Member
     const machine = new AllocationMachine(member.uid, this.nowMs)
     this.#places.push({ member, machine })
-    this.tell(
+    this.submit(
       member,
       offers.map((offer) => ({ type: 'offer', offer }) as const),
     )
@@ -51,7 +51,7 @@ export class AllocationCluster {
   /** Stops the member's units, and then removes it. */
   leave(member: Member): void {
     for (const group of new Set([...this.owners.keys()].map((unit) => unit.replace(/#.*/, ''))))
-      this.tell(member, [{ type: 'withdraw', group }])
+      this.submit(member, [{ type: 'withdraw', group }])
     this.#remove(member, { type: 'memberRemoved', member, cause: 'left' })
   }
 
@@ -77,7 +77,7 @@ export class AllocationCluster {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
       this.nowMs = Math.min(endMs, this.nowMs + STEP_MS)
       for (const { member, machine } of [...this.#places])
-        if (machine.nextDeadline() <= this.nowMs) this.tell(member, [{ type: 'deadline' }])
+        if (machine.nextDeadline() <= this.nowMs) this.submit(member, [{ type: 'deadline' }])
     }
   }
 
@@ -94,10 +94,10 @@ export class AllocationCluster {
       owners.filter((owner) => owner !== nodeId),
     )
     const place = this.#places.find(({ member }) => member.uid === uid)
-    if (place !== undefined) this.tell(place.member, [{ type: 'stopped', unit }])
+    if (place !== undefined) this.submit(place.member, [{ type: 'stopped', unit }])
   }
 
-  tell(member: Member, inputs: readonly AllocationInput[]): void {
+  submit(member: Member, inputs: readonly AllocationInput[]): void {
     const effects = this.#placeOf(member)?.machine.handle(inputs, this.nowMs) ?? []
     for (const effect of effects) this.#apply(member, effect)
   }
@@ -123,7 +123,7 @@ export class AllocationCluster {
     const members = this.#places.map(({ member }) => ({ ...member }))
     for (const { member } of [...this.#places]) {
       const state = { members, self: member, fenced: false } as unknown as ClusterState
-      this.tell(member, [...events, { type: 'state', state }])
+      this.submit(member, [...events, { type: 'state', state }])
     }
   }
 
@@ -132,7 +132,7 @@ export class AllocationCluster {
       const to = this.#places.find((place) => place.member.uid === effect.to)?.member
       const isCut = member.reachability === 'unreachable' || to?.reachability === 'unreachable'
       if (to !== undefined && !isCut)
-        this.tell(to, [{ type: 'message', from: member.uid, message: effect.message }])
+        this.submit(to, [{ type: 'message', from: member.uid, message: effect.message }])
     } else if (effect.type === 'start') {
       const { unit, fence } = effect
       this.owners.set(unit, [...(this.owners.get(unit) ?? []), member.nodeId])

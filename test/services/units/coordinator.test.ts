@@ -33,8 +33,8 @@ test('starts above the stored terms of an earlier cluster', () => {
   const cluster = new AllocationCluster()
   const a = cluster.add('a', [])
   const number = 4e9
-  cluster.tell(a, [{ type: 'termSeen', number }])
-  cluster.tell(a, [{ type: 'offer', offer: ONE }])
+  cluster.submit(a, [{ type: 'termSeen', number }])
+  cluster.submit(a, [{ type: 'offer', offer: ONE }])
   cluster.pass(1000)
   expect(cluster.fences.get('one')).toBeGreaterThan((number + 1) * 2 ** 16)
 })
@@ -134,7 +134,7 @@ test('after a cluster merge, one of two owners stops', () => {
   })) as [Member, Member, Member]
   const coordinator = new AllocationMachine(a.uid, 0)
   const state = { members: [a, b, c], self: a, fenced: false } as unknown as ClusterState
-  const tell = (from: Member, term: Term, number: number) =>
+  const submit = (from: Member, term: Term, number: number) =>
     coordinator.handle(
       [
         { type: 'state', state },
@@ -148,9 +148,9 @@ test('after a cluster merge, one of two owners stops', () => {
     )
   const sent = (effects: readonly AllocationEffect[]) =>
     effects.flatMap((effect) => (effect.type === 'send' ? [effect] : []))
-  const [ask] = sent(tell(b, { number: 0, coordinator: '' }, 1))
+  const [ask] = sent(submit(b, { number: 0, coordinator: '' }, 1))
   const term = ask?.message.term as Term
-  const assignment = [...sent(tell(b, term, 2)), ...sent(tell(c, term, 2))]
+  const assignment = [...sent(submit(b, term, 2)), ...sent(submit(c, term, 2))]
   const last = new Map(assignment.map(({ to, message }) => [to, message.type === 'orders' && message.units]))
   expect([...last.values()].flat()).toEqual(['one'])
 })

@@ -103,16 +103,16 @@ describe('the state of a shard', () => {
 describe('a passivating entity', () => {
   /** Records the starts and stops of entities. */
   function witnessed(make: (context: EntityContext, kept: Uint8Array | undefined) => Entity) {
-    const told: string[] = []
+    const lifecycle: string[] = []
     const factory: EntityFactory = (id, context, kept) => {
-      told.push(`${id} begins with ${kept?.[0] ?? 'nothing'}`)
-      return { ...make(context, kept), stop: () => void told.push(`${id} ends`) }
+      lifecycle.push(`${id} begins with ${kept?.[0] ?? 'nothing'}`)
+      return { ...make(context, kept), stop: () => void lifecycle.push(`${id} ends`) }
     }
-    return { told, factory }
+    return { lifecycle, factory }
   }
 
   test('resumes from its state after each idle timeout', async () => {
-    const { told, factory } = witnessed((_context, kept) => counter(kept))
+    const { lifecycle, factory } = witnessed((_context, kept) => counter(kept))
     const { entities, add, clock, list } = shard(factory, undefined, 1000)
     expect(await add('one')).toBe(1)
     clock.runFor(999)
@@ -128,16 +128,16 @@ describe('a passivating entity', () => {
     await settled()
     clock.runFor(1000)
     await settled()
-    expect(told).toEqual(['one begins with nothing', 'one ends', 'one begins with 2', 'one ends'])
+    expect(lifecycle).toEqual(['one begins with nothing', 'one ends', 'one begins with 2', 'one ends'])
     await add('one')
     await entities.stop()
-    expect([told.at(-1), clock.nextEventMs()]).toEqual(['one ends', undefined])
+    expect([lifecycle.at(-1), clock.nextEventMs()]).toEqual(['one ends', undefined])
   })
 
   test('stays while it handles a message or its snapshot fails', async () => {
     let finish = () => {}
     let isBad = false
-    const { told, factory } = witnessed((_context, kept) => ({
+    const { lifecycle, factory } = witnessed((_context, kept) => ({
       handle: () => new Promise<void>((resolve) => (finish = resolve)),
       snapshot: () => (isBad ? Promise.reject(new Error('no state')) : counter(kept).snapshot()),
     }))
@@ -145,21 +145,21 @@ describe('a passivating entity', () => {
     const slow = ask('one')
     clock.runFor(5000)
     await settled()
-    expect(told).toEqual(['one begins with nothing'])
+    expect(lifecycle).toEqual(['one begins with nothing'])
     finish()
     await slow
     isBad = true
     clock.runFor(1000)
     await settled()
-    expect([told.length, failures]).toEqual([1, ['one: no state']])
+    expect([lifecycle.length, failures]).toEqual([1, ['one: no state']])
     isBad = false
     clock.runFor(1000)
     await settled()
-    expect(told.at(-1)).toBe('one ends')
+    expect(lifecycle.at(-1)).toBe('one ends')
   })
 
   test('is not kept alive by periodic snapshots', async () => {
-    const { told, factory } = witnessed((_context, kept) => {
+    const { lifecycle, factory } = witnessed((_context, kept) => {
       const { handle, snapshot } = counter(kept)
       return { handle, snapshot: async () => snapshot() }
     })
@@ -171,11 +171,11 @@ describe('a passivating entity', () => {
       await keep()
     }
     await settled()
-    expect(told.at(-1)).toBe('one ends')
+    expect(lifecycle.at(-1)).toBe('one ends')
   })
 
   test('finishes its current message, and leaves queued ones to the next instance', async () => {
-    const { told, factory } = witnessed((context, kept) => {
+    const { lifecycle, factory } = witnessed((context, kept) => {
       const { handle, snapshot } = counter(kept)
       return {
         snapshot,
@@ -189,11 +189,11 @@ describe('a passivating entity', () => {
     const { add } = shard(factory)
     expect(await Promise.all([add('one'), add('one')])).toEqual([1, 2])
     await settled()
-    expect(told).toEqual(['one begins with nothing', 'one ends', 'one begins with 1', 'one ends'])
+    expect(lifecycle).toEqual(['one begins with nothing', 'one ends', 'one begins with 1', 'one ends'])
   })
 
   test('with a null snapshot is not restored', async () => {
-    const { told, factory } = witnessed((_context, kept) => {
+    const { lifecycle, factory } = witnessed((_context, kept) => {
       const { handle, snapshot } = counter(kept)
       return { handle, snapshot: () => (snapshot()[0] === 2 ? null : snapshot()) }
     })
@@ -204,7 +204,7 @@ describe('a passivating entity', () => {
     const after = await keep()
     await settled()
     expect(await list()).toEqual({ count: 1, running: ['two'], resting: [] })
-    expect(told.at(-1)).toBe('one ends')
+    expect(lifecycle.at(-1)).toBe('one ends')
     expect(await add('one')).toBe(1)
     for (const [kept, ids] of [
       [before, ['one', 'two']],
@@ -217,7 +217,7 @@ describe('a passivating entity', () => {
   })
 
   test('stays passive after a restart, while running entities resume', async () => {
-    const { told, factory } = witnessed((context, kept) => {
+    const { lifecycle, factory } = witnessed((context, kept) => {
       const { handle, snapshot } = counter(kept)
       return {
         snapshot,
@@ -232,10 +232,10 @@ describe('a passivating entity', () => {
     await settled()
     expect(await add('b')).toBe(2)
     const kept = await keep()
-    told.length = 0
+    lifecycle.length = 0
     const next = shard(factory, kept)
     await next.entities.ready()
-    expect(told).toEqual(['b begins with 2'])
+    expect(lifecycle).toEqual(['b begins with 2'])
     expect(await next.list()).toEqual({ count: 3, running: ['b'], resting: ['a', 'c'] })
     expect(await next.keep()).toEqual(kept)
     expect(await Promise.all(['a', 'b', 'c'].map(next.add))).toEqual([2, 3, 2])

@@ -59,19 +59,19 @@ async function carts(
     ...options,
   })
   await settled()
-  const tell = (id = 'x') => group.entity(id).request(ONE)
-  return { ...made, group, contexts, tell, shard: made.work.supervisor('carts#0')! }
+  const increment = (id = 'x') => group.entity(id).request(ONE)
+  return { ...made, group, contexts, increment, shard: made.work.supervisor('carts#0')! }
 }
 
 describe('entities', () => {
   test('are all stopped after their messages, whatever one throws, and leave no timer', async () => {
     const [slow, stop] = [gate(), vi.fn(fail)]
-    const { node, group, tell } = await carts(
+    const { node, group, increment } = await carts(
       (_, id) => ({ stop, handle: () => (id === 'slow' ? slow.passed : undefined) }),
       { remember: false, passivateAfterMs: 1000 },
     )
-    await tell()
-    const [first, second] = [tell('slow'), tell('slow')]
+    await increment()
+    const [first, second] = [increment('slow'), increment('slow')]
     await settled()
     expect(await outcome(Promise.resolve(group[Symbol.asyncDispose]()))).toBe('pending')
     await node.pass(UNIT_LIMITS.drainMs)
@@ -84,8 +84,8 @@ describe('entities', () => {
 
   test('that are remembered give no answer after their shard was lost', async () => {
     const slow = gate()
-    const { shard, tell } = await carts(() => ({ handle: () => slow.passed }))
-    const answer = tell()
+    const { shard, increment } = await carts(() => ({ handle: () => slow.passed }))
+    const answer = increment()
     await settled()
     shard.stop('fenced')
     await settled()
@@ -98,8 +98,8 @@ describe('entities', () => {
 
   test('that are not remembered are never asked for their state', async () => {
     const snapshot = vi.fn(() => ONE)
-    const { shard, group, tell, contexts } = await carts(() => ({ snapshot }), { remember: false })
-    await tell()
+    const { shard, group, increment, contexts } = await carts(() => ({ snapshot }), { remember: false })
+    await increment()
     expect([await contexts[0]?.save(), await shard.save()]).toEqual([undefined, undefined])
     contexts[0]?.passivate()
     await settled()
@@ -127,9 +127,9 @@ describe('entities', () => {
 
   test('are idle from their last message, and passivate once', async () => {
     const stop = vi.fn(fail)
-    const { node, tell, failures, contexts } = await carts(() => ({ stop }), { passivateAfterMs: 1000 })
+    const { node, increment, failures, contexts } = await carts(() => ({ stop }), { passivateAfterMs: 1000 })
     for (const _ of [1, 2]) {
-      await tell()
+      await increment()
       await node.pass(999)
     }
     expect(stop).not.toHaveBeenCalled()
@@ -141,11 +141,11 @@ describe('entities', () => {
   })
 
   test('may call passivate in their factory', async () => {
-    const { tell, contexts, group } = await carts(({ passivate }) => {
+    const { increment, contexts, group } = await carts(({ passivate }) => {
       passivate()
       return { snapshot: () => ONE }
     })
-    await Promise.all([tell(), tell()])
+    await Promise.all([increment(), increment()])
     await settled()
     expect([contexts.length, await group.entities().count()]).toEqual([2, 1])
   })
@@ -153,25 +153,25 @@ describe('entities', () => {
   test('with a slow snapshot are asked once, and get no message meanwhile', async () => {
     const state = gate<Uint8Array>()
     const snapshot = vi.fn(() => state.passed)
-    const { shard, tell, store } = await carts(() => ({ snapshot }))
-    await tell()
+    const { shard, increment, store } = await carts(() => ({ snapshot }))
+    await increment()
     const saved = shard.save()
-    expect(await outcome(tell())).toBe('pending')
+    expect(await outcome(increment())).toBe('pending')
     state.open(ONE)
     expect([await saved, snapshot.mock.calls.length, statesIn(store.kept[0]).of('x')?.[0]]).toEqual([1, 1, 1])
   })
 
   test('have names of up to 256 bytes', async () => {
-    const { tell } = await carts(() => ({}))
-    await tell('é'.repeat(128))
-    expect(() => tell('x'.repeat(257))).toThrow(InvalidOptionError)
+    const { increment } = await carts(() => ({}))
+    await increment('é'.repeat(128))
+    expect(() => increment('x'.repeat(257))).toThrow(InvalidOptionError)
     for (const bytes of [entityHead(''), entityHead('x'.repeat(257)), entityHead('xy').subarray(0, 3)])
       expect(() => readEntityMessage(bytes)).toThrow('names no entity')
   })
 
   test('hash to the same shard as in earlier releases', async () => {
-    const { group, tell, contexts, ask } = await carts(() => ({}), { shards: undefined })
-    await tell('a')
+    const { group, increment, contexts, ask } = await carts(() => ({}), { shards: undefined })
+    await increment('a')
     expect([group.shardsHere, contexts[0]?.name]).toEqual([64, `carts#${0xe40c292c % 64}`])
     await expect(ask('carts#0', entityHead('a'))).rejects.toThrow('another shard')
   })

@@ -30,14 +30,14 @@ describe('a save between messages', () => {
   })
 
   test('that is overtaken by a later one does not undo it', async () => {
-    const tells: (() => void)[] = []
+    const pendingSnapshots: (() => void)[] = []
     const { context, change, written } = await one(
-      (state) => new Promise((resolve) => void tells.push(() => resolve(state))),
+      (state) => new Promise((resolve) => void pendingSnapshots.push(() => resolve(state))),
     )
     const first = context.save()
     change()
     for (const save of [context.save(), first]) {
-      tells.pop()!()
+      pendingSnapshots.pop()!()
       await save
       expect(await countIn(written(), 'one')).toBe(2)
     }

@@ -49,7 +49,7 @@ describe('a unit of a downed member', () => {
       const [, , lost] = members
       const { address } = lost
       cluster.change(lost, { reachability: 'unreachable' })
-      cluster.tell(members[finder], [{ type: 'dialFailed', address, isRefused: true }])
+      cluster.submit(members[finder], [{ type: 'dialFailed', address, isRefused: true }])
       cluster.pass(3000)
       cluster.lose(lost, MARGIN_MS)
       cluster.pass(UNIT_LIMITS.refusedMs - 3200)
@@ -65,8 +65,8 @@ describe('a unit of a downed member', () => {
       const [a, , lost] = members
       const { address } = lost
       if (isMissed) cluster.change(lost, { reachability: 'unreachable' })
-      cluster.tell(a, [{ type: 'dialFailed', address, isRefused: true }])
-      if (isMissed) cluster.tell(a, [{ type: 'dialFailed', address, isRefused: false }])
+      cluster.submit(a, [{ type: 'dialFailed', address, isRefused: true }])
+      if (isMissed) cluster.submit(a, [{ type: 'dialFailed', address, isRefused: false }])
       else cluster.change(lost, { reachability: 'unreachable' })
       cluster.pass(UNIT_LIMITS.refusedMs)
       cluster.lose(lost, MARGIN_MS)
@@ -79,7 +79,7 @@ describe('a unit of a downed member', () => {
     const { cluster, members } = crewOfThree()
     const [a, , lost] = members
     cluster.change(lost, { reachability: 'unreachable' })
-    cluster.tell(a, [{ type: 'dialFailed', address: lost.address, isRefused: true }])
+    cluster.submit(a, [{ type: 'dialFailed', address: lost.address, isRefused: true }])
     cluster.change(lost, { reachability: 'reachable' })
     cluster.change(lost, { reachability: 'unreachable' })
     cluster.pass(UNIT_LIMITS.refusedMs)

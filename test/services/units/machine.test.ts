@@ -23,16 +23,16 @@ const term = { number: 5, coordinator: uidOf('a') }
 function machineOf(self: string, offers = [JOB]) {
   const node = new ScriptedNode('abc', self)
   const machine = new AllocationMachine(uidOf(self), 0)
-  const tell = (...inputs: AllocationInput[]) => machine.handle(inputs, node.clock.nowMs())
+  const submit = (...inputs: AllocationInput[]) => machine.handle(inputs, node.clock.nowMs())
   const receive = (message: AllocationMessage, from = 'a') =>
-    tell({ type: 'message', from: uidOf(from), message })
+    submit({ type: 'message', from: uidOf(from), message })
   const see = (nodeIds = '', changes: Partial<Member> = {}) => {
     for (const nodeId of nodeIds) node.change(nodeId, changes)
-    return tell({ type: 'state', state: node.state })
+    return submit({ type: 'state', state: node.state })
   }
   const pass = (ms: number) => {
     node.clock.runFor(ms)
-    return tell({ type: 'deadline' })
+    return submit({ type: 'deadline' })
   }
   const ask = () => receive({ type: 'ask', term })
   const order = (number: number, units: string[], given: Partial<Message<'orders'>> = {}) =>
@@ -49,7 +49,7 @@ function machineOf(self: string, offers = [JOB]) {
   const report = (downed: DownedEntry[] = []) =>
     receive({ type: 'report', term, number: 1, order: 0, offers: [], holds: [], downed }, 'c')
   const remove = (nodeId: string, cause: 'downed' | 'left' = 'downed', mayRunOn = cause === 'downed') =>
-    tell({
+    submit({
       type: 'event',
       event: {
         type: 'memberRemoved',
@@ -58,10 +58,10 @@ function machineOf(self: string, offers = [JOB]) {
         ...(mayRunOn && { downRemovalMarginMs: 1000 }),
       },
     })
-  const told = () => (ask()[0] as { message: Message<'report'> }).message
-  tell(...offers.map((offer) => ({ type: 'offer', offer }) as const))
+  const ownReport = () => (ask()[0] as { message: Message<'report'> }).message
+  submit(...offers.map((offer) => ({ type: 'offer', offer }) as const))
   const first = see()
-  return { node, machine, first, tell, receive, see, pass, ask, order, report, remove, told }
+  return { node, machine, first, submit, receive, see, pass, ask, order, report, remove, ownReport }
 }
 const asks = (number: number) => Array(2).fill({ message: { type: 'ask', term: { number } } })
 
@@ -138,16 +138,16 @@ describe('a member', () => {
   })
 
   test('stops a withdrawn unit once, and does not restart it', () => {
-    const { ask, order, tell, machine } = machineOf('b')
+    const { ask, order, submit, machine } = machineOf('b')
     ask()
     for (const [at, units] of [['job'], [], ['job']].entries()) order(at + 1, units)
     order(3, [])
     expect(machine.isReleased).toBe(false)
-    expect(tell({ type: 'withdraw', group: 'job' })).toMatchObject([
+    expect(submit({ type: 'withdraw', group: 'job' })).toMatchObject([
       { message: { offers: [], holds: ['job'] } },
     ])
-    expect(tell({ type: 'stopped', unit: 'job' })).toMatchObject([{ message: { holds: [] } }])
-    expect(tell({ type: 'stopped', unit: 'job' }, { type: 'withdraw', group: 'job' })).toEqual([])
+    expect(submit({ type: 'stopped', unit: 'job' })).toMatchObject([{ message: { holds: [] } }])
+    expect(submit({ type: 'stopped', unit: 'job' }, { type: 'withdraw', group: 'job' })).toEqual([])
   })
 
   test('reports each new offer conflict once', () => {
@@ -161,17 +161,17 @@ describe('a member', () => {
   })
 
   test.each(['offers', 'holds', 'nothing'])('with %s reports to a new coordinator if needed', (what) => {
-    const { see, tell } = machineOf('c', what === 'offers' ? [JOB] : [])
-    if (what === 'holds') expect(tell({ type: 'held', unit: 'job' })).toHaveLength(1)
+    const { see, submit } = machineOf('c', what === 'offers' ? [JOB] : [])
+    if (what === 'holds') expect(submit({ type: 'held', unit: 'job' })).toHaveLength(1)
     expect(see()).toEqual([])
     expect(see('a', { status: 'leaving' })).toMatchObject(what === 'nothing' ? [] : [{ to: uidOf('b') }])
   })
 
   test('without a coordinator waits only for its own units', () => {
-    const { see, machine, tell } = machineOf('b')
+    const { see, machine, submit } = machineOf('b')
     see('abc', { status: 'leaving' })
     expect([machine.isReleased, machine.nextDeadline()]).toEqual([true, NEVER])
-    tell({ type: 'held', unit: 'job' })
+    submit({ type: 'held', unit: 'job' })
     expect(machine.isReleased).toBe(false)
   })
 })
@@ -191,12 +191,12 @@ describe('a term', () => {
   })
 
   test('ends when units have run in a later term, but not in the same term', () => {
-    const { node, see, tell, machine } = machineOf('a')
+    const { node, see, submit, machine } = machineOf('a')
     node.members = [node.self]
     see()
-    tell({ type: 'termSeen', number: 1 })
+    submit({ type: 'termSeen', number: 1 })
     expect(machine.nextDeadline()).toBe(NEVER)
-    tell({ type: 'termSeen', number: 2 })
+    submit({ type: 'termSeen', number: 2 })
     expect(machine.nextDeadline()).toBe(500)
   })
 
@@ -215,12 +215,12 @@ describe('a term', () => {
 describe('fencing tokens of the previous cluster', () => {
   function founder() {
     const made = machineOf('a', [])
-    const { node, see, tell } = made
+    const { node, see, submit } = made
     const all = node.members
     node.members = [node.self]
     see()
-    tell({ type: 'event', event: { type: 'clusterFounded', why: '', returning: ['b'] } })
-    expect(tell({ type: 'offer', offer: JOB })).toEqual([])
+    submit({ type: 'event', event: { type: 'clusterFounded', why: '', returning: ['b'] } })
+    expect(submit({ type: 'offer', offer: JOB })).toEqual([])
     return { ...made, all }
   }
 
@@ -239,40 +239,40 @@ describe('fencing tokens of the previous cluster', () => {
   })
 
   test('are reported to a coordinator whose term is lower', () => {
-    const { tell, ask } = machineOf('b')
-    tell({ type: 'termSeen', number: 9 })
+    const { submit, ask } = machineOf('b')
+    submit({ type: 'termSeen', number: 9 })
     expect(ask()).toMatchObject([{ message: { type: 'stale', term: { number: 9 } } }])
   })
 })
 
 describe('the tracking of downed members', () => {
   test('includes a member that fell silent while leaving', () => {
-    const { remove, told } = machineOf('b')
+    const { remove, ownReport } = machineOf('b')
     remove('e', 'left', true)
-    expect(told().downed).toMatchObject([{ nodeId: 'e', forMs: 11_000 }])
+    expect(ownReport().downed).toMatchObject([{ nodeId: 'e', forMs: 11_000 }])
   })
 
   test('excludes local pauses from the margin, and leaves no deadline', () => {
-    const { remove, pass, told, order, machine } = machineOf('b')
+    const { remove, pass, ownReport, order, machine } = machineOf('b')
     remove('e', 'left')
     remove('f')
     pass(2000)
-    expect(told().downed).toEqual([{ uid: uidOf('f'), nodeId: 'f', host: 'f', forMs: 9000 }])
+    expect(ownReport().downed).toEqual([{ uid: uidOf('f'), nodeId: 'f', host: 'f', forMs: 9000 }])
     pass(2001)
     pass(0.5)
-    expect(told().downed).toMatchObject([{ forMs: 8000 }])
+    expect(ownReport().downed).toMatchObject([{ forMs: 8000 }])
     order(0, [])
     expect(machine.nextDeadline()).toBe(5001.5)
     for (const ms of [2000, 2000, 2000, 1999.5]) pass(ms)
-    expect([machine.nextDeadline(), told().downed]).toEqual([NEVER, []])
+    expect([machine.nextDeadline(), ownReport().downed]).toEqual([NEVER, []])
   })
 
   test('accepts reports, except about current members and recently expired entries', () => {
-    const { remove, pass, told, report } = machineOf('b')
+    const { remove, pass, ownReport, report } = machineOf('b')
     const reminded = () => {
       remove('e', 'left')
       report([...'cf'].map((nodeId) => ({ uid: uidOf(nodeId), nodeId, host: 'h', forMs: 100 })))
-      return told().downed
+      return ownReport().downed
     }
     expect(reminded()).toMatchObject([{ nodeId: 'f', host: 'h', forMs: 100 }])
     pass(100)
@@ -285,25 +285,26 @@ describe('the tracking of downed members', () => {
   test.each<Partial<Member>>([{ status: 'down' }, { reachability: 'unreachable' }])(
     'records refusals of a member with %j until it is reachable',
     (changes) => {
-      const { see, tell, pass, told } = machineOf('b')
+      const { see, submit, pass, ownReport } = machineOf('b')
       const refused = (nodeId: string) =>
-        tell({ type: 'dialFailed', address: member(nodeId).address, isRefused: true }).length
+        submit({ type: 'dialFailed', address: member(nodeId).address, isRefused: true }).length
       see('c', changes)
       expect([refused('a'), refused('c')]).toEqual([0, 1])
       pass(100.5)
-      expect([refused('c'), see(), told().refusals]).toEqual([0, [], [{ uid: uidOf('c'), forMs: 100 }]])
+      expect([refused('c'), see(), ownReport().refusals]).toEqual([0, [], [{ uid: uidOf('c'), forMs: 100 }]])
       pass(UNIT_LIMITS.downedMsMax)
-      expect(told().refusals).toMatchObject([{ forMs: UNIT_LIMITS.downedMsMax }])
+      expect(ownReport().refusals).toMatchObject([{ forMs: UNIT_LIMITS.downedMsMax }])
       expect(see('c', member('c'))).toMatchObject([{ message: { refusals: [] } }])
     },
   )
 
   test('reports only the latest refusals, within the codec limit', () => {
     lower(UNIT_LIMITS, { downedMax: 1 })
-    const { see, tell, told } = machineOf('b')
+    const { see, submit, ownReport } = machineOf('b')
     see('ac', { reachability: 'unreachable' })
-    for (const nodeId of 'ac') tell({ type: 'dialFailed', address: member(nodeId).address, isRefused: true })
-    expect(told().refusals).toMatchObject([{ uid: uidOf('c') }])
+    for (const nodeId of 'ac')
+      submit({ type: 'dialFailed', address: member(nodeId).address, isRefused: true })
+    expect(ownReport().refusals).toMatchObject([{ uid: uidOf('c') }])
   })
 })
 

@@ -17,7 +17,7 @@ const away = (uid: string, mark = 1): UnitLocation => ({ isOpen: false, obstacle
 function bufferOf() {
   const room = new MessageBuffer()
   let nowMs = 0
-  const told = (inputs: readonly BufferInput[] = []) =>
+  const effectsOf = (inputs: readonly BufferInput[] = []) =>
     room.handle(inputs, nowMs).map((effect) => {
       if (effect.type === 'send') return `${effect.id} to ${effect.uid}`
       return `${effect.id} ${effect.type}${effect.type === 'expired' ? ` ${effect.obstacle}` : ''}`
@@ -26,29 +26,33 @@ function bufferOf() {
   const handOver = (place: UnitLocation, rest: Partial<UnitMessage> = {}) => {
     lastId += 1
     const message = { id: lastId, unit: 'u', bytes: 1, deadlineMs: 60_000, idempotent: false, ...rest }
-    return told([{ type: 'handedOver', message, place }])
+    return effectsOf([{ type: 'handedOver', message, place }])
   }
   const pass = (ms: number) => {
     nowMs += ms
-    return told()
+    return effectsOf()
   }
-  return { room, told, handOver, pass }
+  return { room, effectsOf, handOver, pass }
 }
 
 describe('a message to a unit', () => {
   it('goes at once to an owner that can be reached, and leaves no timer behind', () => {
-    const { room, told, handOver } = bufferOf()
+    const { room, effectsOf, handOver } = bufferOf()
     expect(handOver(at('a'))).toEqual(['1 to a'])
     expect(room.nextDeadline()).toBeUndefined()
-    expect(told([{ type: 'answered', id: 1 }])).toEqual([])
+    expect(effectsOf([{ type: 'answered', id: 1 }])).toEqual([])
     expect([room.size, [...room.units()]]).toEqual([0, []])
   })
 
   it('waits while the owner is unreachable, then goes to the next owner in order', () => {
-    const { told, handOver } = bufferOf()
+    const { effectsOf, handOver } = bufferOf()
     expect([handOver(away('a')), handOver(away('a')), handOver(away('a'))]).toEqual([[], [], []])
-    expect(told([{ type: 'moved', unit: 'other', place: at('b', 2) }])).toEqual([])
-    expect(told([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual(['1 to b', '2 to b', '3 to b'])
+    expect(effectsOf([{ type: 'moved', unit: 'other', place: at('b', 2) }])).toEqual([])
+    expect(effectsOf([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual([
+      '1 to b',
+      '2 to b',
+      '3 to b',
+    ])
   })
 
   it('fails at its deadline, and reports what it was waiting for', () => {
@@ -64,38 +68,38 @@ describe('a message to a unit', () => {
   })
 
   it('that may have been handled is sent again only if it is idempotent', () => {
-    const { room, told, handOver } = bufferOf()
+    const { room, effectsOf, handOver } = bufferOf()
     handOver(at('a'))
     handOver(at('a'), { idempotent: true })
     const broken = [1, 2].map((id) => ({ type: 'broken', id }) as const)
-    expect(told([{ type: 'moved', unit: 'u', place: away('a') }, ...broken])).toEqual(['1 broken'])
+    expect(effectsOf([{ type: 'moved', unit: 'u', place: away('a') }, ...broken])).toEqual(['1 broken'])
     expect(room.nextDeadline()).toBe(60_000)
-    expect(told([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual(['2 to b'])
+    expect(effectsOf([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual(['2 to b'])
   })
 
   it('refused by the old owner goes to the new one at once', () => {
-    const { told, handOver } = bufferOf()
+    const { effectsOf, handOver } = bufferOf()
     handOver(at('a'))
-    expect(told([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual([])
-    expect(told([{ type: 'refused', id: 1 }])).toEqual(['1 to b'])
+    expect(effectsOf([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual([])
+    expect(effectsOf([{ type: 'refused', id: 1 }])).toEqual(['1 to b'])
   })
 
   it('refused by the owner is retried alone with backoff, and the others follow once it is accepted', () => {
-    const { told, handOver, pass } = bufferOf()
+    const { effectsOf, handOver, pass } = bufferOf()
     for (let count = 0; count < 3; count += 1) handOver(at('a'))
-    expect(told([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))).toEqual([])
+    expect(effectsOf([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))).toEqual([])
     expect(handOver(at('a'))).toEqual([])
     expect([pass(99), pass(1)]).toEqual([[], ['1 to a']])
-    expect(told([{ type: 'refused', id: 1 }])).toEqual([])
+    expect(effectsOf([{ type: 'refused', id: 1 }])).toEqual([])
     expect([pass(199), pass(1)]).toEqual([[], ['1 to a']])
-    expect(told([{ type: 'answered', id: 1 }])).toEqual(['2 to a', '3 to a', '4 to a'])
+    expect(effectsOf([{ type: 'answered', id: 1 }])).toEqual(['2 to a', '3 to a', '4 to a'])
   })
 
   it('sent as a trial unblocks the others if it is neither refused nor answered', () => {
-    const { told, handOver, pass } = bufferOf()
+    const { effectsOf, handOver, pass } = bufferOf()
     handOver(at('a'))
     handOver(at('a'))
-    told([
+    effectsOf([
       { type: 'refused', id: 1 },
       { type: 'refused', id: 2 },
     ])
@@ -104,11 +108,11 @@ describe('a message to a unit', () => {
   })
 
   it('on trial that is cancelled is followed by the next trial', () => {
-    const { told, handOver, pass } = bufferOf()
+    const { effectsOf, handOver, pass } = bufferOf()
     for (let count = 0; count < 3; count += 1) handOver(at('a'))
-    told([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))
+    effectsOf([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))
     pass(DELIVERY_LIMITS.retryMinMs)
-    expect(told([{ type: 'givenUp', id: 1 }])).toEqual(['2 to a'])
+    expect(effectsOf([{ type: 'givenUp', id: 1 }])).toEqual(['2 to a'])
   })
 })
 
@@ -116,12 +120,12 @@ describe('the capacity', () => {
   const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = DELIVERY_LIMITS
 
   it('of one unit counts queued and in-flight messages, and is freed by a response', () => {
-    const { told, handOver } = bufferOf()
+    const { effectsOf, handOver } = bufferOf()
     const sent = Array.from({ length: unitMessagesMax }, () => handOver(at('a'))).flat()
     expect(sent.at(-1)).toBe(`${unitMessagesMax} to a`)
     expect(handOver(at('a'))).toEqual([`${unitMessagesMax + 1} full`])
     expect(handOver(at('a'), { unit: 'v' })).toEqual([`${unitMessagesMax + 2} to a`])
-    told([{ type: 'answered', id: 1 }])
+    effectsOf([{ type: 'answered', id: 1 }])
     expect(handOver(at('a'))).toEqual([`${unitMessagesMax + 3} to a`])
   })
 
@@ -149,11 +153,11 @@ describe('entities of one shard', () => {
   const { ownerMessagesMax, ownerShareMin } = UNIT_LIMITS
 
   it('have separate queues, and move together', () => {
-    const { told, handOver } = bufferOf()
+    const { effectsOf, handOver } = bufferOf()
     for (let count = 0; count < unitMessagesMax; count += 1) handOver(away('a'), { entity: 'slow' })
     expect(handOver(away('a'), { entity: 'slow' })).toEqual([`${unitMessagesMax + 1} full`])
     expect(handOver(away('a'), { entity: 'quick' })).toEqual([])
-    const moved = told([{ type: 'moved', unit: 'u', place: at('b', 2) }])
+    const moved = effectsOf([{ type: 'moved', unit: 'u', place: at('b', 2) }])
     expect([moved.length, moved.at(-1)]).toEqual([unitMessagesMax + 1, `${unitMessagesMax + 2} to b`])
   })
 
@@ -174,15 +178,15 @@ describe('entities of one shard', () => {
   })
 
   it('are not delayed when another entity declines', () => {
-    const { told, handOver } = bufferOf()
+    const { effectsOf, handOver } = bufferOf()
     handOver(at('a'), { entity: 'full' })
-    told([{ type: 'refused', id: 1 }])
+    effectsOf([{ type: 'refused', id: 1 }])
     expect(handOver(at('a'), { entity: 'full' })).toEqual([])
     expect(handOver(at('a'), { entity: 'quick' })).toEqual(['3 to a'])
   })
 
   it('share the in-flight limit of their owner', () => {
-    const { room, told, handOver } = bufferOf()
+    const { room, effectsOf, handOver } = bufferOf()
     let lastId = 0
     for (let round = 0; round < 2; round += 1) {
       const under: number[] = []
@@ -198,7 +202,7 @@ describe('entities of one shard', () => {
       // Each response frees room for the next message, until all are answered.
       const answered = [lastId, ...under]
       for (const id of answered)
-        for (const effect of told([{ type: 'answered', id }])) answered.push(Number.parseInt(effect, 10))
+        for (const effect of effectsOf([{ type: 'answered', id }])) answered.push(Number.parseInt(effect, 10))
       expect(answered).toHaveLength(4 * unitMessagesMax + 1)
       expect([room.size, room.nextDeadline()]).toEqual([0, undefined])
     }

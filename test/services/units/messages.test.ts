@@ -272,37 +272,37 @@ describe('the message buffer', () => {
         ],
         0,
       )
-    const tell = (type: 'refused' | 'answered' | 'broken', id: number, nowMs = 0) =>
+    const submit = (type: 'refused' | 'answered' | 'broken', id: number, nowMs = 0) =>
       room.handle([{ type, id }], nowMs)
     for (let id = 1; id <= count; id++) hand(id)
-    return { room, hand, tell }
+    return { room, hand, submit }
   }
 
   test('backs off up to a limit, and resets after an answered trial', () => {
-    const { room, tell } = waiting(2)
+    const { room, submit } = waiting(2)
     let nowMs = 0
     for (const pauseMs of [100, 200, 400, 800, 1600, 2000, 2000]) {
-      tell('refused', 1, nowMs)
+      submit('refused', 1, nowMs)
       nowMs += pauseMs
       expect(room.nextDeadline()).toBe(nowMs)
       room.handle([], nowMs)
     }
-    tell('answered', 1, nowMs)
+    submit('answered', 1, nowMs)
     expect(room.nextDeadline()).toBeUndefined()
-    tell('refused', 2, nowMs)
+    submit('refused', 2, nowMs)
     expect(room.nextDeadline()).toBe(nowMs + 100)
   })
 
   test('sends one new trial after a connection failure', () => {
-    const { room, tell } = waiting(3)
-    for (const id of [3, 1, 2]) tell('refused', id)
+    const { room, submit } = waiting(3)
+    for (const id of [3, 1, 2]) submit('refused', id)
     room.handle([], 100)
-    expect(tell('broken', 1, 100)).toMatchObject([{ type: 'broken' }, { type: 'send', id: 2 }])
+    expect(submit('broken', 1, 100)).toMatchObject([{ type: 'broken' }, { type: 'send', id: 2 }])
   })
 
   test('keeps its backoff at one location, and learns of a move from a new message', () => {
-    const { hand, tell } = waiting(1)
-    tell('refused', 1)
+    const { hand, submit } = waiting(1)
+    submit('refused', 1)
     expect(hand(2)).toEqual([])
     expect(hand(3, { deadlineMs: 0 }, { ...OPEN, uid: uidOf('c') })).toMatchObject([
       { id: 1 },
@@ -321,26 +321,26 @@ describe('the message buffer', () => {
   })
 
   test('forgets a unit and its backoff with the last message', () => {
-    const { room, tell } = waiting(1)
-    tell('refused', 1)
+    const { room, submit } = waiting(1)
+    submit('refused', 1)
     room.handle([{ type: 'givenUp', id: 1 }], 0)
     expect([room.size, [...room.units()], room.nextDeadline()]).toEqual([0, [], undefined])
   })
 
   test.each([undefined, 'x'])('regains its capacity after each response (entity: %s)', (entity) => {
     lower(DELIVERY_LIMITS, { unitMessagesMax: 2, heldMessagesMax: 2, unitBytesMax: 10, heldBytesMax: 10 })
-    const { hand, tell } = waiting(0)
+    const { hand, submit } = waiting(0)
     hand(1, { entity })
     for (let id = 2; id < 9; id++) {
       expect(hand(id, { entity, bytes: 9 })).toMatchObject([{ type: 'send' }])
-      tell('answered', id)
+      submit('answered', id)
     }
   })
 
   test('counts nothing against an owner that has answered all', () => {
     lower(UNIT_LIMITS, { ownerMessagesMax: 3, ownerShareMin: 1 })
-    const { hand, tell } = waiting(2)
-    for (const id of [1, 2]) tell('answered', id)
+    const { hand, submit } = waiting(2)
+    for (const id of [1, 2]) submit('answered', id)
     expect([3, 4, 5].map((id) => hand(id).length)).toEqual([1, 1, 0])
   })
 

@@ -20,22 +20,22 @@ const termBy = (coordinator: string, number: number): Term => ({ number, coordin
 
 function machineOf(self: string, ...first: AllocationInput[]) {
   const machine = new AllocationMachine(uidOf(self), 0, true)
-  const tell = (...inputs: AllocationInput[]) => machine.handle(inputs, 0)
+  const submit = (...inputs: AllocationInput[]) => machine.handle(inputs, 0)
   const receive = (from: string, message: AllocationMessage) =>
-    tell({ type: 'message', from: uidOf(from), message })
-  tell(...first, { type: 'state', state: new ScriptedNode('abc', self).state })
-  return { machine, tell, receive, ask: (term: Term) => receive('a', { type: 'ask', term }) }
+    submit({ type: 'message', from: uidOf(from), message })
+  submit(...first, { type: 'state', state: new ScriptedNode('abc', self).state })
+  return { machine, submit, receive, ask: (term: Term) => receive('a', { type: 'ask', term }) }
 }
 
 describe('a member with a disk', () => {
   test('reports once that exact term is stored', () => {
-    const { tell, ask } = machineOf('b')
+    const { submit, ask } = machineOf('b')
     for (const number of [5, 6]) {
       const term = termBy('a', number)
       expect(ask(term)).toEqual([{ type: 'storeTerm', term }])
       expect(ask(term)).toEqual([])
-      expect(tell({ type: 'termStored', term: termBy('a', number - 1) })).toEqual([])
-      expect(tell({ type: 'termStored', term })).toMatchObject([{ message: { type: 'report', term } }])
+      expect(submit({ type: 'termStored', term: termBy('a', number - 1) })).toEqual([])
+      expect(submit({ type: 'termStored', term })).toMatchObject([{ message: { type: 'report', term } }])
     }
   })
 
@@ -66,13 +66,13 @@ describe('a member with a disk', () => {
 
   test('as coordinator compares no offers before its own report', () => {
     const shardsOf = (shards: number): Offer => ({ ...JOB, placement: 'spread', shards })
-    const { machine, tell, receive } = machineOf('a', { type: 'offer', offer: shardsOf(8) })
+    const { machine, submit, receive } = machineOf('a', { type: 'offer', offer: shardsOf(8) })
     const { term } = machine
     const report = { type: 'report', term, number: 1, order: 0, holds: [], downed: [] } as const
     const refused = [
       ...receive('b', { ...report, offers: [shardsOf(16)] }),
       ...receive('c', { ...report, offers: [shardsOf(8)] }),
-      ...tell({ type: 'termStored', term }),
+      ...submit({ type: 'termStored', term }),
     ].filter(
       (one) => one.type === 'send' && one.message.type === 'orders' && one.message.mismatched.length > 0,
     )
@@ -94,27 +94,32 @@ test('each restart on one disk begins in a later term, even with no record and t
 
 describe('the store', () => {
   function opened() {
-    const [node, part, told] = [new ScriptedNode(), new MemoryPart(), [] as number[]]
-    return { node, part, told, store: new TermStore(part, node.runtime, ({ number }) => told.push(number)) }
+    const [node, part, confirmed] = [new ScriptedNode(), new MemoryPart(), [] as number[]]
+    return {
+      node,
+      part,
+      confirmed,
+      store: new TermStore(part, node.runtime, ({ number }) => confirmed.push(number)),
+    }
   }
 
   test('writes only the last term that arrives during a write', async () => {
-    const { part, told, store } = opened()
+    const { part, confirmed, store } = opened()
     const { passed, open } = gate()
     part.delay = () => passed
     for (const number of [1, 2, 3]) store.store(termBy('a', number))
     open()
     await store.close()
-    expect([told, await store.load()]).toEqual([[1, 3], termBy('a', 3)])
+    expect([confirmed, await store.load()]).toEqual([[1, 3], termBy('a', 3)])
   })
 
   test('does not block on a full disk, warns once, and retries', async () => {
-    const { node, part, told, store } = opened()
+    const { node, part, confirmed, store } = opened()
     for (const number of [1, 2]) {
       part.fault = new Error('full')
       store.store(termBy('a', number))
       await settled()
-      expect(told).toContain(number)
+      expect(confirmed).toContain(number)
       await node.pass(20_000)
       part.fault = undefined
       await node.pass(5000)

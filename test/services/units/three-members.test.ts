@@ -34,7 +34,7 @@ class Trio extends ScriptedNode {
     this.work = new UnitService({ runtime, directory, authority, snapshots: undefined }, this.self)
     this.work.offer(OFFER, { isPersisted: false, intervalMs: 1000, start: () => ({ stop }) })
     for (const uid of this.others.keys())
-      this.tell(uid, [
+      this.submit(uid, [
         { type: 'offer', offer: OFFER },
         { type: 'state', state: this.state },
       ])
@@ -44,17 +44,17 @@ class Trio extends ScriptedNode {
     const message = decodeAllocation(bytesFor(topic, payload))
     if (message?.type === 'report') this.holds = message.holds
     const from = members[0]?.uid ?? ''
-    if (message !== undefined) queueMicrotask(() => this.tell(uid, [{ type: 'message', from, message }]))
+    if (message !== undefined) queueMicrotask(() => this.submit(uid, [{ type: 'message', from, message }]))
     return new Uint8Array()
   }
 
-  tell(uid: string, inputs: readonly AllocationInput[]): void {
+  submit(uid: string, inputs: readonly AllocationInput[]): void {
     for (const effect of this.others.get(uid)?.handle(inputs, this.clock.nowMs()) ?? []) {
       if (effect.type === 'send')
         this.deliver('skein:work', encodeAllocation(effect.message), member('b', { uid }))
       if (effect.type === 'differs') this.differing.push(effect.group)
       if (effect.type === 'stop')
-        queueMicrotask(() => this.tell(uid, [{ type: 'stopped', unit: effect.unit }]))
+        queueMicrotask(() => this.submit(uid, [{ type: 'stopped', unit: effect.unit }]))
     }
   }
 
@@ -82,7 +82,7 @@ test('waits for a member that left with units still running', async () => {
 test('a member with a conflicting offer gets no unit, and is notified', async () => {
   const trio = new Trio()
   const [, , { uid }] = members as [Member, Member, Member]
-  trio.tell(uid, [{ type: 'offer', offer: { ...OFFER, shards: 4 } }])
+  trio.submit(uid, [{ type: 'offer', offer: { ...OFFER, shards: 4 } }])
   await trio.pass(10_000)
   expect(trio.others.get(uid)?.holds).toEqual([])
   expect(trio.differing).toEqual(['shards'])

@@ -91,10 +91,10 @@ const CARTS: Record<string, (owner: Cluster, asker: Cluster) => Unit> = {
 test.each(Object.keys(CARTS))('%s accepts values, rejects invalid ones, and keeps running', async (kind) => {
   const a = await start('a')
   const b = await start('b', a)
-  const told: unknown[] = []
+  const events: unknown[] = []
   for (const node of [a, b])
     for (const type of ['unitFailed', 'unitStopped', 'deadLetter'] as const)
-      node.on(type, (event) => void told.push(event))
+      node.on(type, (event) => void events.push(event))
   const cart = CARTS[kind]!(a, b)
   cart.send(add, { item: 'pear' })
   const count = await cart.request(add, { item: 'fig', count: 2 }, { idempotent: true })
@@ -117,9 +117,9 @@ test.each(Object.keys(CARTS))('%s accepts values, rejects invalid ones, and keep
   )
   await expect(cart.request('pear')).rejects.toThrow('no handler for plain bytes')
   cart.send(add, { item: 7 } as never)
-  await waitFor(() => told.length > 0)
+  await waitFor(() => events.length > 0)
   expect(await cart.request(list, undefined)).toEqual(['pear', 'fig', 'fig'])
-  expect(told).toMatchObject([{ type: 'deadLetter', reason: 'refused', maybeDelivered: false }])
+  expect(events).toMatchObject([{ type: 'deadLetter', reason: 'refused', maybeDelivered: false }])
 })
 
 test('an invalid response, or an invalid message sent by the handler, counts as handled', async () => {

@@ -20,10 +20,10 @@ function host(node: Cluster) {
   }
   node.handle('skein:unit', handler)
   return {
-    start(name: string, run: (text: string) => string | Promise<string>, isTold = true) {
+    start(name: string, run: (text: string) => string | Promise<string>, isNotified = true) {
       units.set(name, run)
       const { nodeId, uid } = node.self
-      if (isTold) node.directory.put(`unit/${name}`, { nodeId, uid, fence: 1 })
+      if (isNotified) node.directory.put(`unit/${name}`, { nodeId, uid, fence: 1 })
     },
     stop: (name: string) => units.delete(name),
   }

@@ -18,7 +18,7 @@ const nothing = () => {}
 const other = (fence: number | string) => ({ nodeId: 'f', uid: uidOf('f'), fence })
 const say = (node: ScriptedNode, message: AllocationMessage, from = 'a') =>
   node.receive(from, 'skein:work', encodeAllocation(message))
-const said = (node: ScriptedNode) => decodeAllocation(node.calls.at(-1)!.bytes)
+const lastSent = (node: ScriptedNode) => decodeAllocation(node.calls.at(-1)!.bytes)
 const assignment = (number: number, units: string[], mismatched: string[] = []): AllocationMessage => ({
   type: 'orders',
   term,
@@ -157,9 +157,9 @@ describe('the fencing token of a unit', () => {
     node.directory.put('unit/job', other(fencingToken(1, 1) + 1))
     await node.pass(UNIT_LIMITS.fencedMs - 1)
     expect(stops()).toEqual(['fenced'])
-    expect(said(node)).toMatchObject({ holds: ['job'] })
+    expect(lastSent(node)).toMatchObject({ holds: ['job'] })
     await node.pass(1)
-    expect(said(node)).toMatchObject({ holds: [] })
+    expect(lastSent(node)).toMatchObject({ holds: [] })
   })
 
   test('yields to a token that arrived during the start, even if directory writes fail', async () => {
@@ -230,7 +230,7 @@ describe('other members', () => {
     node.emit('memberRemoved', { type: 'memberRemoved', member: member('c'), cause: 'downed' })
     await settled()
     await say(node, { type: 'ask', term })
-    expect(said(node)).toMatchObject({ type: 'report', downed: [{ nodeId: 'c' }] })
+    expect(lastSent(node)).toMatchObject({ type: 'report', downed: [{ nodeId: 'c' }] })
     expect(node.calls).toMatchObject([{ timeoutMs: UNIT_LIMITS.repeatMs }])
   })
 
@@ -262,7 +262,7 @@ describe('other members', () => {
     await settled()
     for (const reason of ['refused', 'handshake', 'timeout']) {
       node.emit('gated', { address: member('c').address, reason })
-      expect(said(node)).toMatchObject({ refusals: reason === 'timeout' ? [] : [{ uid: uidOf('c') }] })
+      expect(lastSent(node)).toMatchObject({ refusals: reason === 'timeout' ? [] : [{ uid: uidOf('c') }] })
     }
   })
 

@@ -111,11 +111,11 @@ describe('#26 events lead from one state to the next', () => {
     sim.runFor(2000)
     expect(sim.agree(5)).toBe(true)
     for (const node of nodes) {
-      const said = (['unreachable', 'reachable', 'stalled', 'recovered'] as const).flatMap((type) =>
+      const reported = (['unreachable', 'reachable', 'stalled', 'recovered'] as const).flatMap((type) =>
         node.eventsOf(type),
       )
-      expect(said.length).toBeGreaterThan(0)
-      expect(said.flatMap((e) => e.members.map((m) => m.uid))).not.toContain(node.uid)
+      expect(reported.length).toBeGreaterThan(0)
+      expect(reported.flatMap((e) => e.members.map((m) => m.uid))).not.toContain(node.uid)
     }
   })
 
@@ -143,8 +143,8 @@ describe('#26 events lead from one state to the next', () => {
     sim.partition([leader, n2, n3], nodes.slice(3))
     const watcher = nodes[3] as SimNode
     sim.runUntil(() => watcher.state.members.length === 4, 15_000, 'three are removed')
-    const said = watcher.eventsOf('unreachable').flatMap((e) => e.members.map((m) => m.nodeId))
-    expect(said.sort()).toEqual(['n1', 'n2', 'n3'])
+    const reported = watcher.eventsOf('unreachable').flatMap((e) => e.members.map((m) => m.nodeId))
+    expect(reported.sort()).toEqual(['n1', 'n2', 'n3'])
     const removedMs = watcher.events.find(({ event }) => event.type === 'memberRemoved')?.atMs
     const batch = watcher.events.filter(({ atMs }) => atMs === removedMs).map(({ event }) => event.type)
     expect(batch.filter((type) => type !== 'quarantined').slice(0, 3)).toEqual([

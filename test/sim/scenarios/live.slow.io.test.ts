@@ -29,15 +29,15 @@ it('#27 the last events of a node are its own removal and its closing', async ()
 it('#41 a node joins only once its version is known, and then all members see it', async () => {
   nodes = new Nodes('memory')
   const first = await nodes.join({ nodeId: 'n1', appVersion: '1.0.0' })
-  let tell: (version: string) => void = () => {}
+  let provideVersion: (version: string) => void = () => {}
   const appVersion = new Promise<string>((resolve) => {
-    tell = resolve
+    provideVersion = resolve
   })
   const joining = nodes.join({ nodeId: 'n2', appVersion }, [first])
   // A node that knows its version starts later and joins first.
   await nodes.join({ nodeId: 'n3', appVersion: '1.0.0' }, [first])
   expect(nodeIds(first.state)).toBe('n1,n3')
-  tell('2.0.0-rc.1')
+  provideVersion('2.0.0-rc.1')
   const second = await joining
   await waitFor(() => statuses(first.state) === 'up,up,up')
   for (const { state } of [first, second])

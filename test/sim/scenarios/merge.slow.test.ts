@@ -34,7 +34,7 @@ function accuse(state: ReplicatedState, ...names: string[]): void {
 }
 
 /** As on a link: one side receives the other's version vector, and sends what is missing. */
-function tell(from: ReplicatedState, to: ReplicatedState): void {
+function gossip(from: ReplicatedState, to: ReplicatedState): void {
   to.merge(deltaFor(from, to.vector, to.floor), from.self)
 }
 
@@ -72,8 +72,8 @@ it('#6 the later status wins, in either merge order', () => {
     add(a, name, here)
     add(b, name, there)
   }
-  tell(a, b)
-  tell(b, a)
+  gossip(a, b)
+  gossip(b, a)
   for (const state of [a, b]) expect(members(state)).toBe('x:up y:leaving z:up')
 })
 
@@ -83,15 +83,15 @@ it('#7 a removed member is dropped with its rows where it was still exiting; one
   const [a, b] = [stateOf('a'), stateOf('b')]
   add(a, 'a', 'up')
   add(a, 'c', 'exiting')
-  tell(a, b)
+  gossip(a, b)
   const c = stateOf('c')
-  tell(a, c)
+  gossip(a, c)
   accuse(c, 'a')
   accuse(a, 'c')
-  tell(c, a)
+  gossip(c, a)
   expect([members(b), rows(a)]).toEqual(['a:up c:exiting', 'a>c c>a'])
   b.changeMember(uidOf('c'), { status: 'removed', cause: 'left' })
-  tell(b, a)
+  gossip(b, a)
   expect([members(a), rows(a)]).toEqual(['a:up', 'a>c'])
 })
 
@@ -100,12 +100,12 @@ it('#8 merging creates no acknowledgements', () => {
   const [a, b] = [stateOf('a'), stateOf('b')]
   add(a, 'a', 'up')
   add(a, 'b', 'up')
-  tell(a, b)
+  gossip(a, b)
   const report = { rollCall: 0, cut: 0, exitConfirmed: false, shuttingDown: false }
   a.putPresence({ ...report, cut: 5, reportNumber: 5, reportLeader: a.self })
   b.putPresence({ ...report, reportNumber: 4, reportLeader: a.self })
-  tell(a, b)
-  tell(b, a)
+  gossip(a, b)
+  gossip(b, a)
   for (const state of [a, b]) expect(state.presences.get(b.self)?.reportNumber).toBe(4)
 })
 
@@ -113,15 +113,15 @@ it('#13 stale gossip does not revive a removed member, and its next incarnation 
   const [a, b] = [stateOf('a'), stateOf('b')]
   add(a, 'a', 'up')
   add(a, 'd', 'up')
-  tell(a, b)
+  gossip(a, b)
   a.changeMember(uidOf('d'), { status: 'removed', cause: 'downed' })
   b.changeMember(uidOf('d'), { status: 'leaving' })
   const again = makeUid(1_800_000_000_000, 1)
   const { nodeId, address } = a.members.get(uidOf('d'))!
   const same = { nodeId, address, roles: [], appVersion: '', cause: 'none', downReason: 'none' } as const
   b.addMember({ ...same, uid: again, status: 'joining', upNumber: 0 })
-  tell(b, a)
-  tell(a, b)
+  gossip(b, a)
+  gossip(a, b)
   for (const state of [a, b]) {
     expect(members(state)).toBe('a:up d:joining')
     expect(state.currentMember(again)?.nodeId).toBe('d')
@@ -149,20 +149,20 @@ describe('#17 the rows of one observer are one entry, and its newest wins', () =
       ReplicatedState,
     ]
     for (const name of 'abcd') add(states[0], name, 'up')
-    for (const state of states.slice(1)) tell(states[0], state)
+    for (const state of states.slice(1)) gossip(states[0], state)
     return states
   }
 
   it('in either order', () => {
     const [a, b, c, d] = world()
     accuse(b, 'a', 'c')
-    tell(b, a)
+    gossip(b, a)
     accuse(b, 'd')
     accuse(c, 'a')
-    tell(b, c)
-    tell(a, d)
-    tell(c, d)
-    tell(c, a)
+    gossip(b, c)
+    gossip(a, d)
+    gossip(c, d)
+    gossip(c, a)
     for (const state of [a, d]) expect(rows(state)).toBe('b>d c>a')
   })
 
@@ -170,7 +170,7 @@ describe('#17 the rows of one observer are one entry, and its newest wins', () =
     const [a, b, c] = world()
     accuse(b, 'a')
     c.changeMember(b.self, { status: 'removed', cause: 'left' })
-    tell(b, c)
+    gossip(b, c)
     expect(rows(c)).toBe('')
     expect(a.rows.size).toBe(0)
   })
@@ -179,14 +179,14 @@ describe('#17 the rows of one observer are one entry, and its newest wins', () =
 it('#18 an older copy does not restore a retracted suspicion', () => {
   const [a, b, c] = [stateOf('a'), stateOf('b'), stateOf('c')]
   for (const name of 'abc') add(a, name, 'up')
-  tell(a, b)
-  tell(a, c)
+  gossip(a, b)
+  gossip(a, c)
   accuse(b, 'a')
-  tell(b, c)
+  gossip(b, c)
   accuse(b)
-  tell(b, a)
-  tell(c, a)
-  tell(a, c)
+  gossip(b, a)
+  gossip(c, a)
+  gossip(a, c)
   for (const state of [a, c]) expect(rows(state)).toBe('')
 })
 
@@ -202,14 +202,14 @@ describe('#19 version vectors identify missing entries', () => {
     expect(compare(a, b)).toBe('same')
     add(a, 'a', 'up')
     expect([compare(a, b), compare(b, a)]).toEqual(['after', 'before'])
-    tell(a, b)
+    gossip(a, b)
     expect(compare(a, b)).toBe('same')
     add(a, 'c', 'up')
     add(b, 'd', 'up')
     expect([compare(a, b), compare(b, a)]).toEqual(['concurrent', 'concurrent'])
-    tell(a, b)
+    gossip(a, b)
     expect(compare(a, b)).toBe('before')
-    tell(b, a)
+    gossip(b, a)
     expect(compare(a, b)).toBe('same')
   })
 
@@ -217,7 +217,7 @@ describe('#19 version vectors identify missing entries', () => {
     const [a, b] = [stateOf('a'), stateOf('b')]
     add(a, 'a', 'up')
     add(a, 'b', 'up')
-    tell(a, b)
+    gossip(a, b)
     b.putPresence({
       rollCall: 0,
       cut: 0,
@@ -226,7 +226,7 @@ describe('#19 version vectors identify missing entries', () => {
       exitConfirmed: false,
       shuttingDown: false,
     })
-    tell(b, a)
+    gossip(b, a)
     a.changeMember(b.self, { status: 'removed', cause: 'left' })
     expect(a.vector.size).toBe(2)
     a.raiseFloor(b.self)

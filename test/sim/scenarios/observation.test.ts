@@ -53,10 +53,10 @@ it('#15 a quarantined member stays unreachable despite its heartbeats', () => {
   quarantine.add(identity('a'), 'operator')
   observation.updateRows()
   expect(entry()?.rows).toEqual([{ subject: uidOf('a'), status: 'unreachable', quarantine: 'operator' }])
-  const said = entry()
+  const published = entry()
   suspect('a', true)
   suspect('a', false)
-  expect(entry()).toBe(said)
+  expect(entry()).toBe(published)
   expect(accused()).toBe('a')
 })
 
@@ -151,11 +151,11 @@ describe('#24 a node gossips to the members that it reaches, whatever others rep
     sim.network.cut(a.address, b.address)
     sim.network.cut(b.address, c.address)
     sim.runFor(6000)
-    const saidMs = sim.nowMs
+    const publishedMs = sim.nowMs
     sim.command(a, { type: 'broadcast', name: 'news', bytes: new Uint8Array(1) })
     sim.runFor(100)
     const heardMs = (node: SimNode) =>
-      (node.events.find(({ event }) => event.type === 'broadcast')?.atMs ?? Number.NaN) - saidMs
+      (node.events.find(({ event }) => event.type === 'broadcast')?.atMs ?? Number.NaN) - publishedMs
     expect(heardMs(c)).toBeLessThan(2)
     expect(heardMs(b)).toBeGreaterThanOrEqual(2)
   })

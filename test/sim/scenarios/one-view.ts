@@ -52,10 +52,10 @@ export function epochsOf(view: OneView): Epochs {
       })),
       rows: all.map(([name]) => {
         const accused = rows.filter((row) => row.startsWith(name)).map((row) => uidOf(row.charAt(2)))
-        const said = accused.map(
+        const accusations = accused.map(
           (subject) => ({ subject, status: 'unreachable', quarantine: 'none' }) as const,
         )
-        return { observer: uidOf(name), seq: 2, rollCall: 0, rows: said }
+        return { observer: uidOf(name), seq: 2, rollCall: 0, rows: accusations }
       }),
       presences: all.map(([name]) => ({
         uid: uidOf(name),

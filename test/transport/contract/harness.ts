@@ -37,7 +37,7 @@ export interface RawListener {
 export interface Harness {
   readonly reportsStalls: boolean
   /** Factor on the contract's timings: 1 in virtual time, more where a loaded machine has to keep up. */
-  readonly patience: number
+  readonly timeoutFactor: number
   createTransport(options: TransportOptions): Transport
   /** Where a transport under test may listen; port 0 where the adapter draws one. */
   listenAddress(): Address
@@ -92,7 +92,7 @@ export function freshUid(): Uid {
 }
 
 export function transportOptions(harness: Harness, uid: Uid, options: NodeOptions = {}): TransportOptions {
-  const { patience } = harness
+  const { timeoutFactor } = harness
   return {
     identity: { cluster: options.cluster ?? 'contract', nodeId: `node-${uid}`, uid },
     listen: options.listen ?? harness.listenAddress(),
@@ -102,14 +102,14 @@ export function transportOptions(harness: Harness, uid: Uid, options: NodeOption
       intervalMs: 50,
       echoEvery: 3,
       phiThreshold: 8,
-      acceptablePauseMs: 300 * patience,
+      acceptablePauseMs: 300 * timeoutFactor,
       minStdDeviationMs: 20,
       windowSize: 50,
       stalledAfterMs: 200,
       ...options.heartbeat,
     },
     dial: {
-      connectTimeoutMs: 500 * patience,
+      connectTimeoutMs: 500 * timeoutFactor,
       backoffMinMs: 20,
       backoffMaxMs: 400,
       backoffWatchedMaxMs: 100,

@@ -84,7 +84,7 @@ export function memoryHarness(
     clock,
     network,
     reportsStalls: true,
-    patience: 1,
+    timeoutFactor: 1,
     createTransport: (options) => {
       transports += 1
       return network.createTransport(options, { engine: engines[transports % engines.length]! })

@@ -108,7 +108,7 @@ export function realHarness(
   }
   return {
     reportsStalls,
-    patience: 3,
+    timeoutFactor: 3,
     createTransport: (options) =>
       createTransport(secured === undefined ? options : { tls: secured, ...options }),
     listenAddress: () => ({ host: '127.0.0.1', port: 0 }),

@@ -292,12 +292,12 @@ describe('a peer', () => {
     expect(a.to(b).gatedUntilMs).toBeUndefined()
     world.cutSilently(a.node, b.node)
     gate()
-    expect([a.to(b).gatedUntilMs, a.told]).toEqual([world.clock.nowMs() + 70, []])
+    expect([a.to(b).gatedUntilMs, a.callbacks]).toEqual([world.clock.nowMs() + 70, []])
     world.killLanes()
     pass(1)
     gate()
     world.link(a.node, b.node)
-    expect([a.to(b).gatedUntilMs, a.told]).toEqual([undefined, ['unreachable']])
+    expect([a.to(b).gatedUntilMs, a.callbacks]).toEqual([undefined, ['unreachable']])
   })
 
   it('ends once, and does not disconnect a link that it never requested', () => {

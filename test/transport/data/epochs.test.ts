@@ -41,5 +41,5 @@ it('a peer that repeatedly restarts its stream is received and acknowledged each
   }
   expect(b.received.map(({ topic }) => topic)).toEqual(['t', 'u', 'v'])
   expect([...a.letters, ...a.faults, ...b.faults]).toEqual([])
-  expect(b.told).toEqual(['peerReset ordinary', 'peerReset ordinary'])
+  expect(b.callbacks).toEqual(['peerReset ordinary', 'peerReset ordinary'])
 })

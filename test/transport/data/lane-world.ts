@@ -62,7 +62,7 @@ export class FakeSocket implements LaneSocket {
     this.writtenBytes += taken
     if (taken < to - from) {
       this.isShort = true
-      if (this.flyingBytes === 0) this.tellRoom()
+      if (this.flyingBytes === 0) this.notifyWritable()
     }
     this.move()
     return taken
@@ -122,7 +122,7 @@ export class FakeSocket implements LaneSocket {
     if (this.flyingBytes > 0) {
       const count = Math.max(1, this.pieces(this.flyingBytes))
       peer.receive(this.takeFlying(Math.min(count, this.flyingBytes)))
-      if (this.isShort) this.tellRoom()
+      if (this.isShort) this.notifyWritable()
       return this.move()
     }
     if (this.isShut && peer.ending === undefined) {
@@ -158,7 +158,7 @@ export class FakeSocket implements LaneSocket {
     whole.fill(POISON)
   }
 
-  private tellRoom(): void {
+  private notifyWritable(): void {
     this.clock.schedule(LATENCY_MS, () => {
       if (!this.isShort || this.destroyed || this.isOver) return
       this.isShort = false

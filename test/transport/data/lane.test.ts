@@ -212,7 +212,7 @@ describe('the frames of a lane', () => {
     rig.reopen()
     await rig.say(resume(5), frame({ topic: 1, sequence: 3, correlation: 2 }))
     expect(rig.node.correlations).toEqual([1, 2])
-    expect(rig.node.told).toEqual([])
+    expect(rig.node.callbacks).toEqual([])
   })
 })
 
@@ -280,7 +280,7 @@ describe('a socket that dies', () => {
     world.killLanes()
     await world.pass(200)
     expect([b.correlations, a.correlations]).toEqual([[1, 2], [3]])
-    expect([a.letters, b.letters, a.told, b.told]).toEqual([[], [], [], []])
+    expect([a.letters, b.letters, a.callbacks, b.callbacks]).toEqual([[], [], [], []])
   })
 
   it('is not replaced while nothing is queued', async () => {
@@ -387,7 +387,7 @@ describe('a peer that has lost its state', () => {
     await world.pass(500)
     // The unacknowledged frames become dead letters.
     expect(a.letters).toMatchObject([{ correlation: 3, sent: true, reason: 'peerReset' }])
-    expect(a.told).toContain('peerReset ordinary')
+    expect(a.callbacks).toContain('peerReset ordinary')
     await exchange(world, a, b, 4)
     await exchange(world, b, a, 5)
     expect([b.correlations, a.correlations]).toEqual([
@@ -430,7 +430,7 @@ describe('a peer that has lost its state', () => {
     rig.reopen()
     await rig.say(resume(5, lane.outbox.epoch, 1000, 3))
     expect(rig.node.faults).toEqual(['badPosition'])
-    expect(rig.node.told).toEqual(['abandoned ordinary peerReset'])
+    expect(rig.node.callbacks).toEqual(['abandoned ordinary peerReset'])
     expect(lane.outbox.isFresh).toBe(true)
   })
 })

@@ -11,21 +11,21 @@ beforeEach(() => {
 
 describe('a lane to this node itself', () => {
   function loop() {
-    const told: (number | string)[] = []
+    const callbacks: (number | string)[] = []
     const socket = new LoopSocket((run) => clock.schedule(0, run))
     socket.attach({
       onData: (_, from, to) => {
-        told.push(to - from)
+        callbacks.push(to - from)
         return to - from
       },
-      onWritable: () => told.push('room'),
-      onEnd: (how) => told.push(how),
+      onWritable: () => callbacks.push('room'),
+      onEnd: (how) => callbacks.push(how),
     })
-    return { socket, told, write: (bytes: number) => socket.write(new Uint8Array(bytes), 0, bytes) }
+    return { socket, callbacks, write: (bytes: number) => socket.write(new Uint8Array(bytes), 0, bytes) }
   }
 
   it('frees its buffer on delivery, and calls onWritable only after a refused write', () => {
-    const { socket, told, write } = loop()
+    const { socket, callbacks, write } = loop()
     expect([2 ** 20 - 1, 1, 1].map(write)).toEqual([2 ** 20 - 1, 1, 0])
     clock.runFor(1)
     write(2)
@@ -35,18 +35,18 @@ describe('a lane to this node itself', () => {
     socket.shutdown()
     socket.destroy()
     clock.runFor(1)
-    expect(told).toEqual([2 ** 20, 'room', 5, 'ended'])
+    expect(callbacks).toEqual([2 ** 20, 'room', 5, 'ended'])
   })
 
   it('keeps what is written while reading is off', () => {
-    const { socket, told, write } = loop()
+    const { socket, callbacks, write } = loop()
     socket.setReading(false)
     clock.runFor(1)
     write(1)
     clock.runFor(1)
-    expect(told).toEqual([])
+    expect(callbacks).toEqual([])
     socket.setReading(true)
     clock.runFor(1)
-    expect(told).toEqual([1])
+    expect(callbacks).toEqual([1])
   })
 })

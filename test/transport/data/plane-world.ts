@@ -48,7 +48,7 @@ export class PlaneNode implements DataPlaneUser<string, Client> {
   readonly faults: LaneFault[] = []
   readonly ends: AssociationEnd[] = []
   /** What happened, in order, by name. */
-  readonly told: string[] = []
+  readonly callbacks: string[] = []
   rooms = 0
   /** Replaced by tests of what a handler does. */
   onReceived: (frame: Received, association: Peer, lane: Lane<string>) => void = () => {}
@@ -130,14 +130,14 @@ export class PlaneNode implements DataPlaneUser<string, Client> {
         this.rooms += 1
         this.onRoomOf(association, lane)
       },
-      onPeerReset: (lane) => this.told.push(`peerReset ${lane.name}`),
-      onUnreachable: () => this.told.push('unreachable'),
+      onPeerReset: (lane) => this.callbacks.push(`peerReset ${lane.name}`),
+      onUnreachable: () => this.callbacks.push('unreachable'),
       onUnacked: ({ kind, correlation, from, to, sent }, topic, reason, lane) => {
         if (kind !== DataKind.message) return
         this.letters.push({ lane: lane.name, topic, correlation, bytes: to - from, sent, reason })
         this.onLetter()
       },
-      onAbandoned: (lane, reason) => this.told.push(`abandoned ${lane.name} ${reason}`),
+      onAbandoned: (lane, reason) => this.callbacks.push(`abandoned ${lane.name} ${reason}`),
       onEnded: (reason) => this.ends.push(reason),
       onFault: (_lane, fault) => this.faults.push(fault),
     }

@@ -170,9 +170,9 @@ describe('frames between two planes', () => {
             )
             expect(isInOrder).toBe(true)
             const lost = letters.filter((letter) => letter.lane === lane)
-            const told = lost.map(({ correlation }) => correlation)
-            expect(new Set(told).size).toBe(told.length)
-            const known = new Set([...received, ...told])
+            const reported = lost.map(({ correlation }) => correlation)
+            expect(new Set(reported).size).toBe(reported.length)
+            const known = new Set([...received, ...reported])
             expect(run.listOf(from, lane).filter((correlation) => !known.has(correlation))).toEqual([])
             // What was never given to a socket has not arrived.
             const unsent = lost.filter(({ sent }) => !sent).map(({ correlation }) => correlation)

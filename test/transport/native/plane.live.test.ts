@@ -49,13 +49,13 @@ describe.skipIf(NATIVE_MISSING)('the C++ control plane without sockets', () => {
   it('works with a clock that starts at zero', () => {
     const runFrom = (startMs: number) => {
       const plane = makePlane()
-      const told: string[] = typesOf(plane.handle(START, startMs))
+      const emitted: string[] = typesOf(plane.handle(START, startMs))
       plane.handle({ type: 'watch', uid: PEER_UID, address: PEER_ADDRESS }, startMs)
       for (let nowMs = startMs; nowMs < startMs + 20_000; nowMs = plane.nextDeadline()!) {
         const effects = plane.handle({ type: 'deadline' }, nowMs)
-        told.push(...typesOf(effects).map((type) => `${Math.round(nowMs - startMs)} ${type}`))
+        emitted.push(...typesOf(effects).map((type) => `${Math.round(nowMs - startMs)} ${type}`))
       }
-      return told
+      return emitted
     }
     expect(runFrom(0)).toEqual(runFrom(123_456))
     expect(runFrom(0).length).toBeGreaterThan(10)

@@ -4,7 +4,7 @@ import { afterEach, expect, it } from 'vitest'
 import { SkeinProcess } from '../../../cli/process.js'
 import { waitFor } from '../../../support/wait.js'
 
-const PATIENCE_MS = 100_000
+const TIMEOUT_MS = 100_000
 let running: SkeinProcess | undefined
 
 afterEach(() => running?.kill())
@@ -30,7 +30,7 @@ function processes(...which: string[]): Child[] {
 }
 
 it('detects a kill after the second refused connection, first on one link and then everywhere', {
-  timeout: PATIENCE_MS,
+  timeout: TIMEOUT_MS,
 }, async () => {
   const benchmark = run('--quick', '--scenarios', 'S12')
   expect(await benchmark.ended).toBe(0)
@@ -45,14 +45,14 @@ it('detects a kill after the second refused connection, first on one link and th
 })
 
 it('leaves nothing behind when it is killed, not even processes that are stopped', {
-  timeout: PATIENCE_MS,
+  timeout: TIMEOUT_MS,
 }, async () => {
   const benchmark = run('--scenarios', 'S6')
   const children = () => processes('--ppid', String(benchmark.pid))
-  await waitFor(() => children().some(({ state }) => state.startsWith('T')), { timeoutMs: PATIENCE_MS })
+  await waitFor(() => children().some(({ state }) => state.startsWith('T')), { timeoutMs: TIMEOUT_MS })
   const pids = children().map(({ pid }) => pid)
   await benchmark.kill()
   await waitFor(() => processes('-p', pids.join()).every(({ state }) => state.startsWith('Z')), {
-    timeoutMs: PATIENCE_MS,
+    timeoutMs: TIMEOUT_MS,
   })
 })
