@@ -9,7 +9,8 @@ import { type JoinOptions, joinCluster } from '../../src/node/join-cluster.js'
 import type { Cluster } from '../../src/node/skein-node.js'
 import { loadUws } from '../../src/operate/management/hosts/uws-api.js'
 import type { ManagementOptions } from '../../src/operate/management/options.js'
-import { QUICK, WAIT_MS } from '../cluster/support.js'
+import { QUICK } from '../cluster/support.js'
+import { WAIT_MS } from '../support/wait.js'
 import { Authority } from '../transport/tls-certificates.js'
 
 const [OLD, NEW] = ['the-token-of-before', 'the-token-from-now-on']

@@ -1,5 +1,4 @@
 /** The HTTP client behaves like the control socket client. */
-import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { AgentClient } from '../../src/cli/operate/agent-client.js'
@@ -33,7 +32,6 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await nodes.end()
-  rmSync(folder, { recursive: true, force: true })
 })
 
 it('answers as the socket does, and refuses with the same codes', async () => {

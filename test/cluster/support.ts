@@ -11,8 +11,6 @@ import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import { nativeAvailable } from '../../src/transport/native/load.js'
 import { waitFor } from '../support/wait.js'
 
-export const WAIT_MS = 15_000
-
 /** Ten heartbeats per second, for fast failure detection. */
 export const QUICK = {
   heartbeat: { intervalMs: 100, acceptablePauseMs: 800, stalledAfterMs: 500 },

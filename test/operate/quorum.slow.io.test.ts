@@ -1,5 +1,5 @@
 /** What an operator sees of ownership and of a lost quorum, and the commands that override the wait. */
-import { readFileSync, rmSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -26,7 +26,6 @@ const ajv = new Ajv2020({ strict: false }).addSchema(JSON.parse(api), 'api')
 
 async function operate(node: Cluster) {
   const folder = folderForFile()
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const { path } = await serveControl(node, { path: join(folder, 'control') })
   const { url } = await serveManagement(node, { listen: '127.0.0.1:0', host: 'http', token: TOKEN })
   const headers = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' }

@@ -1,7 +1,7 @@
 /** Waits for a condition in real time. */
 import { setTimeout as sleep } from 'node:timers/promises'
 
-const WAIT_MS = 20_000
+export const WAIT_MS = 20_000
 
 interface WaitOptions {
   /** Describes the condition, or the state at the timeout. Default: the source of `holds`. */

@@ -1,8 +1,8 @@
 /** Inspecting a socket must not break imports of symlinked packages, as pnpm installs them. */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { folderForFile } from '../../support/folders.js'
 
 const SERVER = new URL('../../../dist/operate/control-socket/server.js', import.meta.url)
@@ -18,7 +18,6 @@ const PROGRAM = `
 
 it('imports follow links when a control socket has just been opened, or closed', () => {
   const home = realpathSync(folderForFile())
-  onTestFinished(() => rmSync(home, { recursive: true, force: true }))
   mkdirSync(join(home, 'real'))
   writeFileSync(join(home, 'real/index.mjs'), '')
   for (const link of ['first', 'second']) symlinkSync(join(home, 'real'), join(home, link))

@@ -1,5 +1,5 @@
 /** `serveControl` makes an embedded node available to the command line. */
-import { existsSync, rmSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { serveControl } from '../../../src/index.js'
 import { ask, follow } from '../../../src/operate/control-socket/client.js'
@@ -22,7 +22,6 @@ beforeEach(() => {
 afterEach(async () => {
   await nodes.end()
   restore()
-  rmSync(home, { recursive: true, force: true })
 })
 
 describe('serveControl', () => {

@@ -35,7 +35,6 @@ beforeEach(() => {
 afterEach(() => {
   for (const control of open.splice(0)) control.close()
   restore()
-  rmSync(home, { recursive: true, force: true })
 })
 
 async function control(path?: string, nodeId = 'n1'): Promise<OpenedControl> {

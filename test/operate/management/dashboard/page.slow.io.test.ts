@@ -10,7 +10,8 @@ import type { Membership } from '../../../../src/cluster/membership.js'
 import type { ManagementOptions } from '../../../../src/operate/management/options.js'
 import { type ManagementServer, openManagement } from '../../../../src/operate/management/server.js'
 import { testCluster } from '../../../../src/subpaths/testing.js'
-import { Nodes, WAIT_MS } from '../../../cluster/support.js'
+import { Nodes } from '../../../cluster/support.js'
+import { WAIT_MS } from '../../../support/wait.js'
 import { Authority } from '../../../transport/tls-certificates.js'
 
 const FOLDER = fileURLToPath(new URL('../../../../dist/operate/management/dashboard/', import.meta.url))
