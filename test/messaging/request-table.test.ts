@@ -66,9 +66,7 @@ describe('a table of requests', () => {
     const table = new RequestTable()
     let last = 0
     for (let index = 0; index < MESSAGING_LIMITS.requestsInFlightMax; index += 1) {
-      const correlation = table.add(request())
-      expect(correlation).toBeDefined()
-      last = correlation!
+      last = table.add(request()) ?? expect.fail(`request ${index} was refused`)
     }
     expect(table.add(request())).toBeUndefined()
     table.take(last)

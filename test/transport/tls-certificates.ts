@@ -1,5 +1,5 @@
 /** Authorities and certificates of tests, made as they are needed. */
-import { generateKeyPairSync } from 'node:crypto'
+import { generateKeyPairSync, privateEncrypt } from 'node:crypto'
 import { isIP } from 'node:net'
 import forge from 'node-forge'
 import type { TlsOptions } from '../../src/transport/transport.js'
@@ -7,6 +7,8 @@ import type { TlsOptions } from '../../src/transport/transport.js'
 const DAY_MS = 24 * 60 * 60 * 1000
 const SUBJECT_DNS = 2
 const SUBJECT_IP = 7
+/** What precedes a SHA-256 digest in a PKCS #1 v1.5 signature. */
+const SHA256_DIGEST_INFO = '3031300d060960864801650304020105000420'
 
 export interface Leaf {
   /** Names and literal addresses that it is for. */
@@ -23,10 +25,17 @@ function newKey(): forge.pki.rsa.KeyPair {
   // Node draws a key in a tenth of the time.
   const { privateKey } = generateKeyPairSync('rsa', {
     modulusLength: 2048,
+    // With a small exponent, OpenSSL uses a prime search that is three times faster.
+    publicExponent: 257,
     publicKeyEncoding: { type: 'spki', format: 'pem' },
     privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
   })
   const key = forge.pki.privateKeyFromPem(privateKey)
+  // forge needs a quarter of a second for each signature.
+  key.sign = (sha256: forge.md.MessageDigest) =>
+    privateEncrypt(privateKey, Buffer.from(SHA256_DIGEST_INFO + sha256.digest().toHex(), 'hex')).toString(
+      'binary',
+    )
   return { privateKey: key, publicKey: forge.pki.setRsaPublicKey(key.n, key.e) }
 }
 

@@ -33,7 +33,8 @@ describe('corruption', () => {
       fc.property(messages, (message) => {
         const bytes = encodeMessage(message).slice()
         for (let length = 0; length < bytes.length; length++) {
-          expect(decodeMessage(bytes.subarray(0, length)).ok).toBe(false)
+          if (decodeMessage(bytes.subarray(0, length)).ok)
+            expect.fail(`the first ${length} bytes were accepted`)
         }
       }),
       { numRuns: 80 },

@@ -125,16 +125,18 @@ describe('round trip', () => {
 
 describe('limits: the maximum is encoded, and one more is rejected', () => {
   const many = (count: number): string[] => distinctUids(count)
+  // Shared, because the worker keeps these tables for all later files, and a large heap slows them down.
+  const fullRows = rowsAgainst(CORE_LIMITS.rowsPerObserverMax)
   const accepted: readonly (readonly [string, Message])[] = [
     ['entries', gossip({ members: many(WIRE_LIMITS.entriesMax).map((uid) => ({ ...member, uid })) })],
     ['presences', gossip({ presences: many(WIRE_LIMITS.entriesMax).map((uid) => ({ ...presence, uid })) })],
     ['observers', gossip({ rows: many(WIRE_LIMITS.entriesMax).map((observer) => ({ ...rows, observer })) })],
-    ['rows of one observer', gossip({ rows: [rowsAgainst(CORE_LIMITS.rowsPerObserverMax)] })],
+    ['rows of one observer', gossip({ rows: [fullRows] })],
     [
       'rows of all',
       gossip({
         rows: many(100).map((observer) => ({
-          ...rowsAgainst(CORE_LIMITS.rowsPerObserverMax),
+          ...fullRows,
           observer: `f${observer.slice(1)}`,
         })),
       }),
@@ -182,10 +184,7 @@ describe('limits: the maximum is encoded, and one more is rejected', () => {
     [
       'rows of all',
       gossip({
-        rows: [
-          ...many(100).map((observer) => ({ ...rowsAgainst(CORE_LIMITS.rowsPerObserverMax), observer })),
-          rowsAgainst(1),
-        ],
+        rows: [...many(100).map((observer) => ({ ...fullRows, observer })), rowsAgainst(1)],
       }),
     ],
     [

@@ -18,13 +18,8 @@ describe('the loader', () => {
 
   beforeEach(async () => {
     root = folderForTest()
-    const { default: typescript } = await import('typescript')
     writeFileSync(join(root, 'package.json'), '{ "name": "skein", "type": "module" }')
-    for (const name of LOADER) {
-      const source = typescript.sys.readFile(join(ROOT, 'src', `${name}.ts`))!
-      const compilerOptions = { module: typescript.ModuleKind.ESNext, target: typescript.ScriptTarget.ES2023 }
-      put(`dist/${name}.js`, typescript.transpileModule(source, { compilerOptions }).outputText)
-    }
+    for (const name of LOADER) put(`dist/${name}.js`, { copyOf: join(ROOT, `dist/${name}.js`) })
     const { prebuildPath } = (await import(join(ROOT, 'scripts/native/paths.mjs'))) as {
       prebuildPath(root: string): string
     }
