@@ -7,6 +7,7 @@ import { message } from '../../src/messaging/codecs/message-type.js'
 import type { Interceptor } from '../../src/messaging/dispatch/interceptors.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { errorOf } from '../support/errors.js'
+import { waitFor } from '../support/wait.js'
 import { all, stream } from './codec-support.js'
 import { type End, ends, gate, nextEvent, WAYS } from './live-ends.js'
 
@@ -60,12 +61,13 @@ describe.each(WAYS)('interceptors, %s', (way) => {
     const calls = {
       request: () => a.request(to, message('t'), 1, { headers }),
       stream: () => all(a.stream(to, 't', undefined, { headers })),
-      // The refusal of the following request proves that the message has arrived.
+      // The request is not intercepted. It uses a system lane, so it may overtake the message.
       message: () => a.send(to, 't', '', { headers }) && errorOf(() => a.request(to, 'skein:none', '')),
     }
     for (const [kind, call] of Object.entries(calls)) {
       await call()
       const lines = ['1 out', '2 out', '3 in', '4 in'].map((who) => `${who} ${kind} t`)
+      await waitFor(() => seen.length > lines.length)
       expect(seen.splice(0)).toEqual([...lines, '01234 from a'])
     }
   })
