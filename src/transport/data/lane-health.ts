@@ -93,7 +93,7 @@ export class LaneHealth<T, C> {
 
   private onQuiet(association: Association<T, C>, lane: Lane<T>): void {
     const { progress } = lane
-    progress.onQuietTick()
+    progress.onQuietTick(lane.isOpen)
     if (progress.quietTicks <= DATA_LIMITS.redialTicks)
       progress.owesRedial = progress.quietTicks === DATA_LIMITS.redialTicks
     progress.owesRedial &&= lane.isOpen

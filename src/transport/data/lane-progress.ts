@@ -8,8 +8,10 @@ export class LaneProgress {
   stall: StallCause | undefined
   /** The ticks for which data has waited since the last ack frame. */
   quietTicks = 0
-  /** Whether the peer has answered on a new socket during those ticks. */
-  hasResumed = false
+  /** Whether the peer has answered promptly on a new socket during those ticks. */
+  private hasResumed = false
+  /** The ticks for which the lane has waited for that answer. */
+  private closedTicks = 0
   /** The lane has been quiet for long enough, and waits for its turn to get a new connection. */
   owesRedial = false
   /** The acknowledged position at the first of those ticks. */
@@ -17,12 +19,20 @@ export class LaneProgress {
 
   constructor(private readonly outbox: Outbox) {}
 
-  onQuietTick(): void {
+  onQuietTick(isOpen: boolean): void {
     if (this.quietTicks === 0) {
       this.hasResumed = false
+      this.closedTicks = 0
       this.quietAt = this.outbox.ackedPosition
     }
     this.quietTicks += 1
+    if (!isOpen) this.closedTicks += 1
+  }
+
+  /** A `resume` is small. If it is slow too, the peer is overloaded, and packet size explains nothing. */
+  onResumed(): void {
+    this.hasResumed ||= this.closedTicks <= 1
+    this.closedTicks = 0
   }
 
   likelyCause(hasSocket: boolean): StallCause {

@@ -511,7 +511,7 @@ export class Lane<T> implements LaneSocketHandler {
     const { outbox, inEpoch } = this
     const hasPeerRestarted = inEpoch !== 0 && resume.epoch !== inEpoch
     if (resume.epoch !== inEpoch) this.beginPeerEpoch(resume.epoch)
-    this.progress.hasResumed = true
+    this.progress.onResumed()
     this.reassignsTopics = (view.getUint8(at - BODY_AT + FLAGS_AT) & DataFlag.reassignsTopics) !== 0
     const isUnreadable = !this.reassignsTopics && this.topicsOut?.hasReassigned === true
     if (resume.seenEpoch === outbox.epoch && !isUnreadable) {

@@ -50,3 +50,14 @@ it('100 quiet lanes get one new connection each, and at most 32 per check', () =
   expect(totals).toEqual([0, 0, 0, 32, 64, 96, 100, 100])
   expect(new Set(redialled).size).toBe(100)
 })
+
+it.each([
+  { ticks: 1, cause: 'largePackets' },
+  { ticks: 4, cause: 'noResponse' },
+])('the cause is $cause if a new connection takes $ticks ticks', ({ ticks, cause }) => {
+  const progress = new LaneProgress({ unackedBytes: 10_000, ackedPosition: 0 } as Outbox)
+  progress.onQuietTick(true)
+  for (let i = 0; i < ticks; i++) progress.onQuietTick(false)
+  progress.onResumed()
+  expect(progress.likelyCause(true)).toBe(cause)
+})
