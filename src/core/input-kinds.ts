@@ -32,6 +32,11 @@ export function isDetectorEvent({ type }: Input): boolean {
   return type === 'suspicion' || type === 'stalled'
 }
 
+/** All members start to vote at once. That can only postpone a termination, so it needs no evaluation. */
+export function startsVoting(input: Input): boolean {
+  return input.type === 'voting' && input.isVoting
+}
+
 /** A command of this node's application or operator. */
 export type Command = Extract<
   Input,

@@ -16,7 +16,7 @@ import { Components } from './components.js'
 import { type Context, earliest } from './context/context.js'
 import { applyInput } from './dispatch.js'
 import type { FormationTracker } from './founding/formation-facts.js'
-import { isDeferrable, isDetectorEvent, isGossipOrDeadline } from './input-kinds.js'
+import { isDeferrable, isDetectorEvent, isGossipOrDeadline, startsVoting } from './input-kinds.js'
 import type { Uid } from './model/address.js'
 import type { Observation as DowningObservation } from './model/downing-strategy.js'
 import type { Effect, Input } from './model/machine-io.js'
@@ -148,7 +148,8 @@ export class Machine {
       if (components.centers?.intercept(input) === true) continue
       if (!isGossipOrDeadline(input)) components.scheduler.hasOtherInput = true
       // In a large cluster, the scheduler may batch detector events while there are many suspicions.
-      if (!isDetectorEvent(input) || !context.isLarge) isUrgent ||= !isDeferrable(input)
+      if (!context.isLarge || !(isDetectorEvent(input) || startsVoting(input)))
+        isUrgent ||= !isDeferrable(input)
       else if (input.type === 'suspicion') components.scheduler.requestBy(context.nowMs)
       applyInput(components, input)
     }

@@ -3,9 +3,11 @@
  * members with disks that continued. They may have saved newer state. So a new cluster that contains this
  * node restores no persisted unit until one of them is a member, or the user overrides the wait (A7c).
  */
+
 import type { AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isUid } from '../../core/model/address.js'
+import { contextNeutral } from '../../platform/async-context.js'
 import type { Directory, DirectoryRecord } from '../directory/directory.js'
 import { fieldsOf, NODE } from '../directory/known-node.js'
 import type { StoragePart } from '../storage/storage.js'
@@ -43,9 +45,11 @@ export class StaleStart {
     cluster.on('memberUp', ({ member }) => {
       if (this.#successors.some(({ nodeId }) => nodeId === member.nodeId)) this.#store([])
     })
-    directory.onChange((record) => {
-      if (this.#successors.length > 0 && this.#endsWait(record)) this.#store([])
-    })
+    directory.onChange(
+      contextNeutral((record) => {
+        if (this.#successors.length > 0 && this.#endsWait(record)) this.#store([])
+      }),
+    )
   }
 
   /** What this node tells a member that is about to restore a unit. */

@@ -46,7 +46,8 @@ export function encodeMessage(message: DirectoryMessage): Uint8Array {
 
 /** The nodes of one process share the latest broadcasts. Those carry no records of the application. */
 const broadcasts: { readonly bytes: Buffer; readonly message: DirectoryMessage }[] = []
-const BROADCASTS_MAX = 8
+/** A lagging process reads all waiting broadcasts of one node before the next. Answers to lookups count too. */
+const BROADCASTS_MAX = 64
 
 export function decodeMessage(bytes: Uint8Array): DirectoryMessage | undefined {
   if (bytes.length > messageBytesMax) return undefined

@@ -123,7 +123,7 @@ export class LiveDirectory implements SyncedDirectory {
       this.#asking = undefined
       if (this.isWhole) return
       this.#isStale = false
-      this.#submit([{ type: 'members', others: this.#others() }, { type: 'ask' }])
+      this.#submit([this.#members(), { type: 'ask' }])
     })
   }
 
@@ -223,7 +223,7 @@ export class LiveDirectory implements SyncedDirectory {
     // Optimisation: an empty replica sends nothing, so it does not need the member list.
     if (this.#isStale && this.#isListening && !this.#replica.isEmpty) {
       this.#isStale = false
-      effects.push(...this.#replica.handle([{ type: 'members', others: this.#others() }], nowMs))
+      effects.push(...this.#replica.handle([this.#members()], nowMs))
     }
     for (const effect of effects) this.#apply(effect)
     this.#timer.arm(this.#replica.nextDeadline())
@@ -239,7 +239,7 @@ export class LiveDirectory implements SyncedDirectory {
     if (!inputs.some(({ type }) => type === 'write' || type === 'message' || type === 'lookUp')) return inputs
     if (this.#runtime.cluster.state.members.length <= DENSE_MAX) return inputs
     this.#isStale = false
-    return [{ type: 'members', others: this.#others() }, ...inputs]
+    return [this.#members(), ...inputs]
   }
 
   /** Accepts messages only from members. Before this node has joined, it accepts `compare` from any node. */
@@ -249,11 +249,11 @@ export class LiveDirectory implements SyncedDirectory {
     return isKnown(from) || (type === 'compare' && !isKnown(self.uid))
   }
 
-  #others(): readonly Uid[] {
+  #members(): ReplicaInput {
     const { members, self } = this.#runtime.cluster.state
     const uids = reachableUids(members)
     const own = uids.indexOf(self.uid)
-    return own < 0 ? uids : uids.toSpliced(own, 1)
+    return { type: 'members', others: own < 0 ? uids : uids.toSpliced(own, 1), shared: uids }
   }
 
   #apply(effect: ReplicaEffect): void {

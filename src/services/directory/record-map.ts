@@ -69,10 +69,13 @@ export class RecordMap {
 
   merge(entry: Entry): 'changed' | 'known' | 'full' {
     const { key } = entry.record
-    if (this.knows(entry)) return 'known'
+    const before = this.#remembered(key)
+    if (before !== undefined && precedence(entry, before) <= 0) return 'known'
     if (!this.hasRoom(key, entry.bytes)) return 'full'
-    this.#drop(key)
-    this.#forgotten.delete(key)
+    if (before !== undefined) {
+      this.#drop(key)
+      this.#forgotten.delete(key)
+    }
     this.#entries.set(key, entry)
     this.#count(entry, 1)
     if (entry.removedAtMs !== undefined) {

@@ -40,8 +40,8 @@ export type DirectoryMessage =
     }
 
 export type ReplicaInput =
-  /** The other members that can be reached now. */
-  | { readonly type: 'members'; readonly others: readonly Uid[] }
+  /** The other members that can be reached now. See `neighboursOf` for `shared`. */
+  | { readonly type: 'members'; readonly others: readonly Uid[]; readonly shared?: readonly Uid[] }
   | { readonly type: 'message'; readonly from: Uid; readonly message: DirectoryMessage }
   /** A local write. An empty `text` removes the key. */
   | {

@@ -151,7 +151,7 @@ export class Replica {
   #take(input: ReplicaInput): void {
     switch (input.type) {
       case 'members':
-        return this.#setMembers(input.others)
+        return this.#setMembers(input.others, input.shared)
       case 'write':
         return this.#write(input)
       case 'joined':
@@ -169,8 +169,8 @@ export class Replica {
     }
   }
 
-  #setMembers(others: readonly Uid[]): void {
-    const { all, downstream } = neighboursOf(this.#settings.self, others)
+  #setMembers(others: readonly Uid[], shared = others): void {
+    const { all, downstream } = neighboursOf(this.#settings.self, others, shared)
     this.#forwards = others.length > NEIGHBOURS_MAX
     this.#isSparse = others.length > DENSE_MAX
     const [[before], [successor]] = [this.#downstream, downstream]

@@ -55,3 +55,11 @@ it('continuous changes cause one comparison every five seconds', () => {
   })
   expect(times).toEqual([5000, 10_000])
 })
+
+it('a shared list that includes the node itself gives the same neighbours', () => {
+  const all = Array.from({ length: 200 }, (_, i) => (i + 1).toString(16).padStart(16, '0'))
+  for (const [at, self] of all.entries()) {
+    const others = all.toSpliced(at, 1)
+    expect(neighboursOf(self, others, all)).toEqual(neighboursOf(self, others))
+  }
+})

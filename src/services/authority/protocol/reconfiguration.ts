@@ -1,5 +1,7 @@
 /** Which holders and voters the next record has (A4, A6, V1, V2). */
+
 import { compareAddress, sameAddress } from '../../../core/model/address.js'
+import { memoized } from '../../../core/model/memoized.js'
 import { type AnsweredPeer, isInReach, type Peer, type Peers } from './peers.js'
 import type { Voter } from './record.js'
 
@@ -26,7 +28,7 @@ export interface HolderFacts {
 /** Returns the same list if nothing changes. */
 export function nextHolders(holders: readonly Voter[], facts: HolderFacts): readonly Voter[] {
   const { term, followers, loserTerm } = facts
-  const idOf = new Map(holders.map(({ uid, id }) => [uid, id]))
+  const idOf = idsByUid(holders)
   const added = followers
     .filter((peer) => mayBecomeHolder(peer) && idOf.get(peer.member.uid) !== peer.status.id)
     .map((peer) => voterOf(peer, term))
@@ -48,7 +50,7 @@ export function countedVoters(
   holders: readonly Voter[],
   peers: Peers,
 ): readonly Voter[] {
-  const voting = new Set(voters)
+  const voting = setOf(voters)
   const joining = holders.filter((holder) => {
     const peer = voting.has(holder) ? undefined : peers.get(holder.uid)
     return keepsVote(peer) && peer.member.status === 'up'
@@ -102,3 +104,7 @@ function indexOfSuccessors(voters: readonly Voter[]): (next: Voter) => readonly 
 function isSuccessor(next: Voter, voter: Voter): boolean {
   return next.id === voter.id || (next.nodeId === voter.nodeId && sameAddress(next.address, voter.address))
 }
+
+/** Speed: the coordinator reads these in every step, and the lists seldom change. */
+const idsByUid = memoized((voters: readonly Voter[]) => new Map(voters.map(({ uid, id }) => [uid, id])))
+const setOf = memoized((voters: readonly Voter[]) => new Set(voters))

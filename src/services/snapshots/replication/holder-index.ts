@@ -6,6 +6,7 @@
  * The entry of a discarded unit is a tombstone, written here as a holding without holders. It has other JSON
  * keys, so that releases before 0.4.0 see no entry.
  */
+import { contextNeutral } from '../../../platform/async-context.js'
 import { HOLDERS_PREFIX } from '../../authority/quorum-index.js'
 import type { Directory, DirectoryRecord, SyncedDirectory } from '../../directory/directory.js'
 import { UNIT } from '../../directory/known-node.js'
@@ -57,14 +58,16 @@ export class HolderIndex {
     this.#directory = directory
     this.#affiliationOf = affiliationOf
     this.#onFailure = onFailure
-    directory.onChange((record) => {
-      if (!record.key.startsWith(KEPT)) return
-      const unit = record.key.slice(KEPT.length)
-      const holding = holdingIn(record)
-      this.#prefer(record)
-      if (holding === undefined) this.#own.delete(unit)
-      else if (this.#isOwn(holding)) this.#own.set(unit, holding)
-    })
+    directory.onChange(
+      contextNeutral((record) => {
+        if (!record.key.startsWith(KEPT)) return
+        const unit = record.key.slice(KEPT.length)
+        const holding = holdingIn(record)
+        this.#prefer(record)
+        if (holding === undefined) this.#own.delete(unit)
+        else if (this.#isOwn(holding)) this.#own.set(unit, holding)
+      }),
+    )
   }
 
   /** True once this node has received the entries written before it joined. */
