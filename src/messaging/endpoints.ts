@@ -109,8 +109,11 @@ export class Endpoints {
 
   /** Returns the monotonic counters, summed over both endpoints. */
   allCounters(): Record<string, number> {
-    const sums = this.user.allCounters()
-    for (const [name, count] of Object.entries(this.system.allCounters())) sums[name] = sums[name]! + count
+    // Speed: without a prototype this is a hash table from the start, and spreading so many keys is slow.
+    const sums: Record<string, number> = Object.create(null)
+    for (const { counters, plane } of this.both)
+      for (const part of [counters, plane.counters])
+        for (const [name, count] of Object.entries(part)) sums[name] = (sums[name] ?? 0) + count
     return sums
   }
 

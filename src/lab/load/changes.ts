@@ -1,7 +1,9 @@
 /** Load scenarios for routine operation: joins, leaves, restarts, churn, traffic and idling. */
+
 import type { Uid } from '../../core/model/address.js'
 import { LiveFailure } from '../live/live-failure.js'
 import { sharedClockMs } from '../live/shared-clock.js'
+import { LARGE_TEST_NODES } from './bounds.js'
 import type { LoadHost } from './load-cluster.js'
 import { allUp, type LoadTest } from './load-test.js'
 import type { ViewResult } from './result.js'
@@ -16,10 +18,22 @@ const SPARED = 'seeds and fault targets are excluded'
 export function start(test: LoadTest, hosts: readonly LoadHost[]): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {
-    const atMs = await cluster.startNodes(hosts)
+    const late = lateStarters(hosts)
+    const atMs = await cluster.startNodes(hosts.filter((host) => !late.includes(host)))
+    await cluster.startNodes(late)
     await cluster.expect(() => allUp(cluster.uids))
     return { atMs }
   })
+}
+
+/**
+ * A process needs seconds to start hundreds of nodes. If the first node has its own, it and the few victims would
+ * come up meanwhile in some runs, and `form` would measure a mass join instead. So the victims start last.
+ */
+function lateStarters(hosts: readonly LoadHost[]): readonly LoadHost[] {
+  const nodes = hosts.reduce((sum, { places }) => sum + places.length, 0)
+  const isFirstApart = nodes >= LARGE_TEST_NODES && hosts[0]?.places.length === 1
+  return isFirstApart ? hosts.filter(({ victimsOf }) => victimsOf !== undefined) : []
 }
 
 export async function add(test: LoadTest, { count }: Of<'add'>): Promise<ViewResult> {

@@ -8,6 +8,8 @@ import type { HostCosts, NodeTraffic, Pulse } from './host-protocol.js'
 
 /** Sampling interval for lag. At 10 ms sampling costs as much as three nodes; at 50 ms, a third of one. */
 const LAG_RESOLUTION_MS = { many: 50, few: 250 }
+/** Reading the counters of 1,000 nodes every second would take half a core, so pulses read them in turns. */
+const NODES_PER_PULSE = 32
 /** The baseline before any node starts. */
 const OWN_DESCRIPTORS = openDescriptors()
 const OWN_RSS_KIB = rssKiB()
@@ -21,6 +23,8 @@ export class CostMeter {
   private cpuAtStartMs = cpuMs()
   private descriptorsMax = 0
   private atStart = new Map<Membership, Counters>()
+  private readonly messages = new WeakMap<Membership, number>()
+  private pulses = 0
 
   constructor(private readonly nodes: ReadonlySet<Membership>) {}
 
@@ -62,8 +66,12 @@ export class CostMeter {
   }
 
   pulse(): Omit<Pulse, 'nodes' | 'agreeing'> {
-    let messages = 0
-    for (const node of this.nodes) messages += trafficBetween({}, node.counters()).messages
+    const turns = Math.ceil(this.nodes.size / NODES_PER_PULSE)
+    let [messages, turn] = [0, this.pulses++]
+    for (const node of this.nodes) {
+      if (turn++ % turns === 0) this.messages.set(node, trafficBetween({}, node.counters()).messages)
+      messages += this.messages.get(node) ?? 0
+    }
     return { cpuMs: cpuMs(), rssKiB: rssKiB(), messages, loopLagP99Ms: this.loopLagP99Ms() }
   }
 

@@ -26,8 +26,9 @@ export function sumWork(all: readonly WorkCounters[]): WorkCounters {
 
 /** Returns the work done between two readings, without any other counters that they hold. */
 export function workBetween(before: WorkCounters, after: WorkCounters): WorkCounters {
-  const counts = Object.entries(after).filter(([name]) => name.startsWith('work.'))
-  return Object.fromEntries(counts.map(([name, count]) => [name, count - (before[name] ?? 0)]))
+  const work: Record<string, number> = {}
+  for (const name in after) if (name.startsWith('work.')) work[name] = after[name]! - (before[name] ?? 0)
+  return work
 }
 
 export function workPerNode(total: WorkCounters, nodes: number): WorkPerNode {

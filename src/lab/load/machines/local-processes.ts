@@ -7,6 +7,11 @@ import type { HostAnswer, HostCommand } from '../host-protocol.js'
 import type { NodeProcess } from './environment.js'
 
 const PROGRAM = new URL('../host.js', import.meta.url)
+/**
+ * Hundreds of nodes allocate more in one event loop turn than the default young generation holds, so their
+ * temporary objects would be copied and promoted. It grows only on demand, and a flag on the command line wins.
+ */
+const HEAP_FLAG = '--max-semi-space-size=64'
 
 export class LocalProcesses {
   readonly #running = new Set<NodeProcess>()
@@ -24,8 +29,9 @@ export class LocalProcesses {
   }
 
   /** `wrap` can prefix the command, for example to enter a network namespace. */
-  start(name: string, wrap?: (words: readonly string[]) => readonly string[]): NodeProcess {
-    const child = new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, wrap, (warning) =>
+  start(name: string, wrap = (words: readonly string[]) => words): NodeProcess {
+    const command = (words: readonly string[]) => wrap(words.toSpliced(1, 0, HEAP_FLAG))
+    const child = new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, command, (warning) =>
       this.#warnings.add(warning),
     )
     const started: NodeProcess = {
