@@ -11,6 +11,7 @@ const FIGURES = {
   lastMs: ({ lastMs }) => lastMs ?? NEVER,
   p50Ms: ({ p50Ms }) => p50Ms ?? NEVER,
   loopLagP99Ms: ({ loopLagP99Ms }) => loopLagP99Ms,
+  cpuMsPerNodeSecond: ({ cpuMsPerNodeSecond }) => cpuMsPerNodeSecond,
   steps: ({ work }) => work?.steps,
   copiesPerUpdate: ({ work }) => work?.copiesPerUpdate ?? undefined,
   failedCalls: ({ during, after }) => after && during.failed + during.lost + after.failed + after.lost,

@@ -10,6 +10,7 @@ const FIGURES = {
   lastMs: ['last node converged, s', seconds],
   p50Ms: ['p50 converged, s', seconds],
   loopLagP99Ms: ['p99 loop lag, s', seconds],
+  cpuMsPerNodeSecond: ['CPU per node, ms/s', plain],
   steps: ['steps per node', plain],
   copiesPerUpdate: ['copies per update', plain],
   failedCalls: ['failed or lost calls', String],
