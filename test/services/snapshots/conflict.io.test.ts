@@ -2,11 +2,11 @@ import { cp, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { diskSnapshots } from '../../../src/services/snapshots/disk/disk-snapshots.js'
-import { makeFolder } from '../storage/folder.js'
+import { folderForTest } from '../../support/folders.js'
 import { bytes, owner, textOf } from './store-contract.js'
 
 test('of two concurrent writers the later claim wins, and both snapshots are retained', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const [here, there] = [join(folder, 'here'), join(folder, 'there')]
   const first = diskSnapshots(here)
   const stale = await first.claim('job', owner('a', 1))

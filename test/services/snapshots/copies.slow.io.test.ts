@@ -7,7 +7,7 @@ import { folderOf, snapshotFile } from '../../../src/services/snapshots/format/f
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import type { SnapshotClaim } from '../../../src/services/snapshots/snapshot-store.js'
 import { UNFINISHED } from '../../../src/services/storage/durable-file.js'
-import { makeFolder } from '../storage/folder.js'
+import { folderForTest } from '../../support/folders.js'
 import { type KeepingNode, ownerOf, start, stateIn } from './nodes.js'
 import { bytes, textOf } from './store-contract.js'
 
@@ -46,7 +46,7 @@ const holdersOf = async (folder: string, state: string) => {
 }
 
 test('a snapshot has two replicas, and a failed disk is replaced by another', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const [owner] = await startMany(folder, 5)
   const { snapshots, self } = owner!
   expect(snapshots.holders?.('job')).toBeUndefined()
@@ -69,7 +69,7 @@ test('a snapshot has two replicas, and a failed disk is replaced by another', as
 })
 
 test("if the owner's disk fails, the next owner restores from replicas", async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const [owner, next] = await startMany(folder, 4)
   const faults: EventOf<'storageFault'>[] = []
   owner!.on('storageFault', (fault) => faults.push(fault))
@@ -97,7 +97,7 @@ test("if the owner's disk fails, the next owner restores from replicas", async (
 })
 
 test('copies are on other hosts as soon as there are any, and never only on that of the owner', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const [owner] = await startMany(folder, 3)
   const claim = await owner!.snapshots.claim('job', ownerOf(owner!))
   await claim.save(bytes('state'))
@@ -115,7 +115,7 @@ test('copies are on other hosts as soon as there are any, and never only on that
 
 test('a member that leaves waits for others that do not answer at once', async () => {
   const { answerTimeoutMs } = SNAPSHOT_LIMITS
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const owner = await start({ nodeId: 'n0', dataDir: join(folder, 'n0') })
   const claim = await owner.snapshots.claim('job', ownerOf(owner))
   await claim.save(bytes('state'))
@@ -133,7 +133,7 @@ test('a member that leaves waits for others that do not answer at once', async (
 })
 
 test('a discarded unit has no holders', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const [owner, other] = await startMany(folder, 2)
   for (const node of [owner!, other!, owner!]) {
     const claim = await node.snapshots.claim('job', ownerOf(node))
@@ -146,7 +146,7 @@ test('a discarded unit has no holders', async () => {
 })
 
 test('a save fails if no disk accepts it', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const [owner, other] = await startMany(folder, 2)
   const claim = await owner!.snapshots.claim('job', ownerOf(owner!))
   await claim.save(bytes('kept'))
@@ -161,7 +161,7 @@ test('a member keeps accepting replicas after refusing one', async () => {
   onTestFinished(() => {
     SNAPSHOT_LIMITS.incomingBytesMax = incomingBytesMax
   })
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const owner = await start({ nodeId: 'n0', dataDir: join(folder, 'n0') })
   const claim = await owner.snapshots.claim('job', ownerOf(owner))
   await claim.save(bytes('alone'))
@@ -179,7 +179,7 @@ test('a member keeps accepting replicas after refusing one', async () => {
 })
 
 test('a new owner waits for the latest state unless older snapshots are allowed', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   // This member has the index, but no snapshots.
   const witness = await start({ nodeId: 'witness' })
   const place = (nodeId: string) => ({ nodeId, dataDir: join(folder, nodeId), seed: witness })
@@ -224,7 +224,7 @@ test('a new owner waits for the latest state unless older snapshots are allowed'
 })
 
 test('a unit whose disks are all lost starts empty when allowed', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const witness = await start({ nodeId: 'witness' })
   const first = await start({ nodeId: 'n0', dataDir: join(folder, 'lost'), seed: witness })
   await (await first.snapshots.claim('job', ownerOf(first))).save(bytes('lost'))

@@ -13,7 +13,7 @@ import { snapshotHeader } from '../../../src/services/snapshots/format/snapshot-
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import type { SnapshotMeta } from '../../../src/services/snapshots/model/backend.js'
 import type { StorageFault } from '../../../src/services/storage/faults.js'
-import { makeFolder } from '../storage/folder.js'
+import { folderForTest } from '../../support/folders.js'
 import { lower, uidOf } from '../units/scripted-node.js'
 import { BYTES, markOf, ownerOf, STORAGE } from './backends.js'
 
@@ -23,7 +23,7 @@ const claimOf = (mark: SnapshotMeta) => claimFile({ ...mark, ...mark.owner })
 
 /** With these files of `job`, as an earlier process has left them. */
 async function disk(claims: SnapshotMeta[] = [], marks: SnapshotMeta[] = []) {
-  const parent = await makeFolder()
+  const parent = folderForTest()
   const root = join(parent, 'snapshots')
   const path = (name = '') => join(root, folderOf('job'), name)
   const write = async (name: string, mark: SnapshotMeta, unit = 'job') => {

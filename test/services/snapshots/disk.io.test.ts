@@ -7,18 +7,18 @@ import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
 import { UNFINISHED } from '../../../src/services/storage/durable-file.js'
 import type { StorageFault } from '../../../src/services/storage/faults.js'
-import { makeFolder } from '../storage/folder.js'
+import { folderForTest } from '../../support/folders.js'
 import { bytes, owner, storeContract, textOf } from './store-contract.js'
 
 storeContract('a disk', async () => {
   // One process has one store on it.
-  const store = diskSnapshots(await makeFolder())
+  const store = diskSnapshots(folderForTest())
   onTestFinished(() => store.close())
   return async () => store
 })
 
 test('a failing disk is reported once until it recovers', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const faults: StorageFault[] = []
   const store = diskSnapshots(folder, { onFault: (fault) => faults.push(fault) })
   onTestFinished(() => store.close())
@@ -42,7 +42,7 @@ test('a failing disk is reported once until it recovers', async () => {
 })
 
 test('a folder that another process had can be used as soon as that has gone', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const [first, second] = [diskSnapshots(folder), diskSnapshots(folder)]
   onTestFinished(() => second.close())
   await first.claim('job', owner('a', 1))
@@ -54,7 +54,7 @@ test('a folder that another process had can be used as soon as that has gone', a
 })
 
 test('a discarded unit is deleted after a week, and a live one never', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const units = ['done', 'done lately', 'stands', 'idle']
   const use = async (task: (store: SnapshotStore) => Promise<void>) => {
     const store = diskSnapshots(folder)

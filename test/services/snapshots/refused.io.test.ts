@@ -10,8 +10,8 @@ import {
   ReplicatedBackend,
   type ReplicatedParts,
 } from '../../../src/services/snapshots/replication/replicated-backend.js'
+import { folderForTest } from '../../support/folders.js'
 import { aMember } from '../../support/members.js'
-import { makeFolder } from '../storage/folder.js'
 import { ScriptedNode } from '../units/scripted-node.js'
 import { bytes, owner } from './store-contract.js'
 
@@ -40,7 +40,7 @@ test('no copy is on the host of its owner while others have members for it', () 
 })
 
 test('an owner fenced by a replica is then fenced by its own disk', async () => {
-  const local = new DiskBackend(join(await makeFolder(), 'snapshots'), () => {})
+  const local = new DiskBackend(join(folderForTest(), 'snapshots'), () => {})
   onTestFinished(() => local.close())
   const later = { fence: 5, owner: owner('b', 2), from: 0 }
   // Another node has claimed the unit during a partition.

@@ -1,12 +1,12 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { diskSnapshots } from '../../../src/services/snapshots/disk/disk-snapshots.js'
-import { makeFolder } from '../storage/folder.js'
+import { folderForTest } from '../../support/folders.js'
 import { ownerOf, start, stateIn } from './nodes.js'
 import { bytes, storeContract, textOf } from './store-contract.js'
 
 storeContract('copies on several members', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const first = await start({ nodeId: 'n0', dataDir: join(folder, 'n0') })
   const nodes = [first, await start({ nodeId: 'n1', dataDir: join(folder, 'n1'), seed: first })]
   let opened = 0
@@ -14,7 +14,7 @@ storeContract('copies on several members', async () => {
 })
 
 test('a returning member does not resurrect discarded state', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const seed = await start({ nodeId: 'seed', dataDir: join(folder, 'seed') })
   const other = { nodeId: 'other', dataDir: join(folder, 'other'), seed }
   const away = await start(other)
@@ -37,7 +37,7 @@ test('a returning member does not resurrect discarded state', async () => {
 })
 
 test('restarting a discarded unit clears the old state of a returning member', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const seed = await start({ nodeId: 'seed', dataDir: join(folder, 'seed') })
   const other = { nodeId: 'other', dataDir: join(folder, 'other'), seed }
   const away = await start(other)
@@ -54,7 +54,7 @@ test('restarting a discarded unit clears the old state of a returning member', a
 })
 
 test('a new machine with an empty disk resumes from the replicas', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const seed = await start({ nodeId: 'seed', dataDir: join(folder, 'seed') })
   const other = await start({ nodeId: 'other', dataDir: join(folder, 'other'), seed })
   const before = await start({ nodeId: 'worker', dataDir: join(folder, 'old'), seed })
@@ -77,7 +77,7 @@ test('a new machine with an empty disk resumes from the replicas', async () => {
 test.each(['by others of the same names', 'by others of other names'])(
   'state saved once survives the replacement of all machines %s',
   async (how) => {
-    const folder = await makeFolder()
+    const folder = folderForTest()
     const place = (nodeId: string, life: number) => ({
       nodeId: how.includes('same') ? nodeId : `${nodeId}-${life}`,
       dataDir: join(folder, `${nodeId}-${life}`),
@@ -104,7 +104,7 @@ test.each(['by others of the same names', 'by others of other names'])(
 )
 
 test('a joiner gets replicas, except of discarded units', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const seed = await start({ nodeId: 'seed', dataDir: join(folder, 'seed') })
   for (const unit of ['stands', 'done']) {
     const claim = await seed.snapshots.claim(unit, ownerOf(seed))

@@ -4,7 +4,7 @@ import { diskBackendIn } from '../../../src/services/snapshots/disk/disk-backend
 import type { SnapshotBackend } from '../../../src/services/snapshots/model/backend.js'
 import { ObjectBackend } from '../../../src/services/snapshots/object/object-backend.js'
 import type { StoredObject } from '../../../src/services/snapshots/object/object-store.js'
-import { makeFolder } from '../storage/folder.js'
+import { folderForTest } from '../../support/folders.js'
 import { BYTES, linked, markOf } from './backends.js'
 
 function inObjects(): SnapshotBackend {
@@ -20,7 +20,7 @@ function inObjects(): SnapshotBackend {
 }
 
 test.each(['objects', 'files'])('an earlier owner can do nothing to the %s of the next one', async (kind) => {
-  const backend = kind === 'objects' ? inObjects() : diskBackendIn(await makeFolder(), () => {})
+  const backend = kind === 'objects' ? inObjects() : diskBackendIn(folderForTest(), () => {})
   onTestFinished(() => backend.close())
   const [stale, next] = [markOf('a', 2), markOf('b', 2)]
   await backend.claim('job', next)

@@ -4,12 +4,12 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { keepMajority } from '../../../src/index.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
-import { makeFolder } from '../storage/folder.js'
+import { folderForTest } from '../../support/folders.js'
 import { ownerOf, start } from './nodes.js'
 import { bytes, textOf } from './store-contract.js'
 
 async function three(stableAfterMs: number) {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const place = (nodeId: string) => ({
     nodeId,
     dataDir: join(folder, nodeId),
@@ -45,7 +45,7 @@ test('a minority can neither save nor claim', async () => {
 })
 
 test('a disk stays a holder across changes of nodeId', async () => {
-  const dataDir = await makeFolder()
+  const dataDir = folderForTest()
   const lives = SNAPSHOT_LIMITS.formerNames + 3
   let port = 0
   for (let life = 0; life < lives; life++) {
@@ -63,7 +63,7 @@ test('a disk stays a holder across changes of nodeId', async () => {
 
 test('members without a disk store the index, and count only if they answer', async () => {
   const downing = () => keepMajority({ stableAfterMs: 1000 })
-  const a = await start({ nodeId: 'a', dataDir: await makeFolder(), downing: downing() })
+  const a = await start({ nodeId: 'a', dataDir: folderForTest(), downing: downing() })
   const others = await Promise.all(['b', 'c'].map((nodeId) => start({ nodeId, seed: a, downing: downing() })))
   await expect.poll(() => a.state.members.map(({ status }) => status).join()).toBe('up,up,up')
   const [job, other] = await Promise.all(['job', 'other'].map((unit) => a.snapshots.claim(unit, ownerOf(a))))

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import type { StorageFault } from '../../../src/services/storage/faults.js'
 import { readLog } from '../../../src/services/storage/level-log.js'
 import { openStorage } from '../../../src/services/storage/open-storage.js'
-import { makeFolder } from './folder.js'
+import { folderForTest } from '../../support/folders.js'
 
 const KEYS = ['a', 'b', 'c', 'd']
 const valueIn = (key: string, round: number) => new TextEncoder().encode(`${key}${round}`.repeat(5))
@@ -32,7 +32,7 @@ async function valuesIn(folder: string): Promise<{ faults: StorageFault[]; value
 }
 
 test('any changed byte is detected, and loses only the affected data', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const whole = join(folder, 'whole')
   await makeStore(whole)
   const last = new Map(KEYS.map((key) => [key, new TextDecoder().decode(valueIn(key, 2))]))
@@ -59,7 +59,7 @@ test('any changed byte is detected, and loses only the affected data', async () 
 })
 
 test('a torn last write is lost atomically, and nothing else is', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const whole = join(folder, 'whole')
   const storage = await openStorage(whole, () => expect.fail('a fault'))
   const part = storage.part('p')
@@ -85,7 +85,7 @@ test('a torn last write is lost atomically, and nothing else is', async () => {
 })
 
 test('acknowledged writes survive a kill', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const script = `
     const { writeSync } = await import('node:fs')
     const { openStorage } = await import(process.argv[1])
@@ -120,7 +120,7 @@ test('acknowledged writes survive a kill', async () => {
 })
 
 test('an unfinished compaction is not damage', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   // Enough for tables to be merged meanwhile.
   for (let round = 0; round < 3; round += 1) {
     const storage = await openStorage(folder, ({ fault }) => expect.fail(fault))
@@ -136,7 +136,7 @@ test('an unfinished compaction is not damage', async () => {
 })
 
 test('a manifest with an unfinished last record is not damaged', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const whole = join(folder, 'whole')
   const storage = await openStorage(whole, () => expect.fail('a fault'))
   const store = join(whole, 'store')
@@ -174,7 +174,7 @@ test('a manifest with an unfinished last record is not damaged', async () => {
 })
 
 test.each([0, 255])('a manifest that ends in bytes of %i is not damaged', async (byte) => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   await makeStore(folder)
   const store = join(folder, 'store')
   const name = (await readdir(store)).find((other) => other.startsWith('MANIFEST'))!
@@ -184,7 +184,7 @@ test.each([0, 255])('a manifest that ends in bytes of %i is not damaged', async 
 })
 
 test('the loss of an applied manifest record is detected', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   await makeStore(folder)
   const store = join(folder, 'store')
   const name = (await readdir(store)).find((other) => other.startsWith('MANIFEST'))!
@@ -196,7 +196,7 @@ test('the loss of an applied manifest record is detected', async () => {
 })
 
 test('a CURRENT file without a newline is damaged', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   await makeStore(folder)
   const current = join(folder, 'store', 'CURRENT')
   for (const _ of ['once', 'again']) {

@@ -4,13 +4,13 @@ import { expect, onTestFinished, test } from 'vitest'
 import { Database, type Level, type Operation } from '../../../src/services/storage/database.js'
 import { LevelStorage } from '../../../src/services/storage/level-storage.js'
 import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
-import { makeFolder } from './folder.js'
+import { folderForTest } from '../../support/folders.js'
 
 const put = (key: string, value: number): Operation => ({ type: 'put', key, value: Uint8Array.of(value) })
 
 /** If `fails` returns true, the write reaches the log but its sync fails. It reappears on reopening. */
 async function makeDatabase(fails: () => boolean) {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   let opened = 0
   const open = async (): Promise<Level> => {
     opened += 1

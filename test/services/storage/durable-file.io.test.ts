@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { describe, expect, test, vi } from 'vitest'
 import { makeFolder as makeDurably, writeDurably } from '../../../src/services/storage/durable-file.js'
 import { MembersFile } from '../../../src/services/storage/members-file.js'
-import { makeFolder } from './folder.js'
+import { folderForTest } from '../../support/folders.js'
 import { watchFiles } from './watched-files.js'
 
 async function watched() {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   return { folder, path: join(folder, 'file'), ...(await watchFiles()) }
 }
 
@@ -111,7 +111,7 @@ describe('the file of members', () => {
     { members: [{ address: 'b:1' }] },
     { members: [{ nodeId: 'b', address: ['b:1'] }] },
   ])('is damaged as a whole with %j', async (fields) => {
-    const path = join(await makeFolder(), 'file')
+    const path = join(folderForTest(), 'file')
     await writeFile(
       path,
       JSON.stringify({ format: 1, cluster: 'c', members: [{ nodeId: 'b', address: 'b:1' }], ...fields }),

@@ -1,7 +1,7 @@
 /** A write that fails half way, as on a full disk: here files may have 1 MiB, and no more. */
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { makeFolder } from './folder.js'
+import { folderForTest } from '../../support/folders.js'
 
 const SCRIPT = `
   process.on('SIGXFSZ', () => {})
@@ -43,7 +43,7 @@ test('a write that fails changes nothing, and the next one finds room', async ()
   const limited = 'ulimit -f 1024 && exec "$@"'
   const { stdout, stderr } = spawnSync(
     'bash',
-    ['-c', limited, '-', process.execPath, '--input-type=module', '-e', SCRIPT, built, await makeFolder()],
+    ['-c', limited, '-', process.execPath, '--input-type=module', '-e', SCRIPT, built, folderForTest()],
     { encoding: 'utf8', timeout: 30_000 },
   )
   expect(stderr).toBe('')

@@ -3,13 +3,13 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { joinCluster } from '../../../src/node/join-cluster.js'
 import { openStorage } from '../../../src/services/storage/open-storage.js'
-import { makeFolder } from './folder.js'
+import { folderForTest } from '../../support/folders.js'
 
 const LISTEN = { name: 'data', listen: '127.0.0.1:0' }
 const noFault = () => expect.fail('a fault')
 
 test('a node locks its folder from before the join until it has closed', async () => {
-  const dataDir = join(await makeFolder(), 'made', 'here')
+  const dataDir = join(folderForTest(), 'made', 'here')
   const node = await joinCluster({ ...LISTEN, dataDir })
   await expect(joinCluster({ ...LISTEN, dataDir })).rejects.toMatchObject({ code: 'ERR_SKEIN_STORAGE' })
   await node.close()
@@ -18,7 +18,7 @@ test('a node locks its folder from before the join until it has closed', async (
 })
 
 test('a failed join releases the folder', async () => {
-  const dataDir = await makeFolder()
+  const dataDir = folderForTest()
   const aborted = joinCluster({ ...LISTEN, dataDir, signal: AbortSignal.abort() })
   await expect(aborted).rejects.toMatchObject({ code: 'ERR_SKEIN_ABORTED' })
   const taken = await joinCluster({ ...LISTEN, dataDir })
@@ -27,7 +27,7 @@ test('a failed join releases the folder', async () => {
 })
 
 test('invalid options create nothing on disk', async () => {
-  const dataDir = join(await makeFolder(), 'none')
+  const dataDir = join(folderForTest(), 'none')
   const invalid = { code: 'ERR_SKEIN_INVALID_OPTION' }
   await expect(joinCluster({ ...LISTEN, dataDir, observersMax: 0 })).rejects.toMatchObject(invalid)
   await expect(joinCluster({ ...LISTEN, dataDir: '' })).rejects.toMatchObject(invalid)

@@ -8,13 +8,13 @@ import { UNFINISHED, writeDurably } from '../../../src/services/storage/durable-
 import { FaultFeed, type StorageFault } from '../../../src/services/storage/faults.js'
 import { lockFolder } from '../../../src/services/storage/folder-lock.js'
 import { openStorage } from '../../../src/services/storage/open-storage.js'
+import { folderForTest } from '../../support/folders.js'
 import { bytes, owner } from '../snapshots/store-contract.js'
-import { makeFolder } from './folder.js'
 
 const noFault = ({ fault }: StorageFault) => expect.fail(fault)
 
 test('a failed rename leaves no temporary file', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   await mkdir(join(folder, 'taken'))
   for (const _ of ['once', 'again'])
     await expect(writeDurably(join(folder, 'taken'), [bytes('new')])).rejects.toThrow()
@@ -22,7 +22,7 @@ test('a failed rename leaves no temporary file', async () => {
 })
 
 test('the next save deletes the temporary file of a killed writer', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const store = diskSnapshots(folder)
   const claim = await store.claim('job', owner('a', 1))
   const unit = join(folder, folderOf('job'))
@@ -35,7 +35,7 @@ test('the next save deletes the temporary file of a killed writer', async () => 
 })
 
 test('a damaged lock is recreated', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   for (const _ of ['once', 'again']) {
     await (await lockFolder(folder)).release()
     await writeFile(join(folder, 'lock', 'CURRENT'), 'damaged')
@@ -46,7 +46,7 @@ test('a damaged lock is recreated', async () => {
 })
 
 test('an interrupted recovery is repeated or discarded', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const write = async (value: string) => {
     const storage = await openStorage(folder, noFault)
     await storage.part('p').write([{ key: value, value: bytes(value) }])

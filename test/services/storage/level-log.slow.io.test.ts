@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readBatch } from '../../../src/services/storage/level-batch.js'
 import { readLog } from '../../../src/services/storage/level-log.js'
-import { makeFolder } from './folder.js'
+import { folderForTest } from '../../support/folders.js'
 
 /** Each byte would do as a type, and four of them as a large number. */
 const VALUES = [10, 40_000, 0, 100_000, 300, 70_000, 20].map((length, i) =>
@@ -17,7 +17,7 @@ const BLOCK_BYTES = 32 * 1024
 
 /** `ends` has the length of the log after each record. */
 async function makeLog(values: readonly Uint8Array[]): Promise<{ log: Buffer; ends: readonly number[] }> {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const level = new ClassicLevel<string, Uint8Array>(folder, { valueEncoding: 'view' })
   await level.open()
   const path = join(folder, (await readdir(folder)).find((name) => name.endsWith('.log'))!)

@@ -7,7 +7,7 @@ import { Database, type Level } from '../../../src/services/storage/database.js'
 import { FaultFeed, type StorageFault, WriteMonitor } from '../../../src/services/storage/faults.js'
 import { LevelStorage } from '../../../src/services/storage/level-storage.js'
 import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
-import { makeFolder } from './folder.js'
+import { folderForTest } from '../../support/folders.js'
 
 const cause = new Error('wrapped', { cause: new Error('no room') })
 const REFUSED = { code: 'ERR_SKEIN_STORAGE', retryable: true }
@@ -16,7 +16,7 @@ async function makeStorage(limits: Partial<typeof STORAGE_LIMITS> = {}) {
   const before = { ...STORAGE_LIMITS }
   Object.assign(STORAGE_LIMITS, limits)
   onTestFinished(() => void Object.assign(STORAGE_LIMITS, before))
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const open = vi.fn(async () => {
     const level: Level = new ClassicLevel(folder, { keyEncoding: 'utf8', valueEncoding: 'view' })
     await level.open()

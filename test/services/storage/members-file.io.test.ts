@@ -5,19 +5,19 @@ import { basename, join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { StorageFault } from '../../../src/services/storage/faults.js'
 import { MembersFile } from '../../../src/services/storage/members-file.js'
-import { makeFolder } from './folder.js'
+import { folderForTest } from '../../support/folders.js'
 
 const B = { nodeId: 'b', address: { host: '10.0.0.6', port: 7355 } }
 const C = { nodeId: '../c', address: { host: 'fd00::7', port: 7355 } }
 
 async function fileIn(folder?: string, cluster = 'orders') {
-  const path = join(folder ?? (await makeFolder()), 'last-members.json')
+  const path = join(folder ?? folderForTest(), 'last-members.json')
   const faults: StorageFault[] = []
   return { path, faults, file: new MembersFile(path, cluster, (fault) => faults.push(fault)) }
 }
 
 test('a node remembers its last members, or none if none remained', async () => {
-  const folder = join(await makeFolder(), 'made', 'here')
+  const folder = join(folderForTest(), 'made', 'here')
   const first = await fileIn(folder)
   expect(await first.file.read()).toEqual([])
   first.file.write([B])
@@ -122,7 +122,7 @@ test.each([
 })
 
 test('an unwritable folder is reported once, and used again when it recovers', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const { file, path, faults } = await fileIn(join(folder, 'state'))
   await writeFile(join(folder, 'state'), 'in the way')
   for (const members of [[B], [B, C], [C]]) {
@@ -138,7 +138,7 @@ test('an unwritable folder is reported once, and used again when it recovers', a
 })
 
 test('catchUp retries a failed write, and deletes nothing before the first write', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const { file } = await fileIn(join(folder, 'state'))
   await writeFile(join(folder, 'state'), '')
   file.write([B])

@@ -7,7 +7,7 @@ import type { Level, Operation } from '../../../src/services/storage/database.js
 import type { StorageFault } from '../../../src/services/storage/faults.js'
 import { openStorage } from '../../../src/services/storage/open-storage.js'
 import { recover } from '../../../src/services/storage/recovery.js'
-import { makeFolder } from './folder.js'
+import { folderForTest } from '../../support/folders.js'
 import { changedAt, loggedBatch, logRecord, tableEntry, tableOf } from './level-files.js'
 import { watchFiles } from './watched-files.js'
 
@@ -26,7 +26,7 @@ const WHOLE: Files = {
 }
 
 async function storeOf(files: Files) {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const path = join(folder, 'store')
   await mkdir(path)
   for (const [name, bytes] of Object.entries(files))
@@ -109,7 +109,7 @@ test.each([
   ['data/lock/held-by/file', 'cannot be written to'],
   ['data/store', 'cannot be opened; nothing was changed: ENOTDIR'],
 ])('with a file at %s the folder %s, and is free afterwards', async (name, why) => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const file = join(folder, name)
   await mkdir(join(file, '..'), { recursive: true })
   await writeFile(file, '')
@@ -123,7 +123,7 @@ test.each([
 })
 
 test('a folder whose holder has left no name is in use all the same', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const storage = await openStorage(folder, () => {})
   await rm(join(folder, 'lock', 'held-by'))
   const second = openStorage(folder, () => {}).finally(() => storage.close())

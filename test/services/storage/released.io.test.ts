@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { formatAddress } from '../../../src/core/model/address.js'
 import { joinCluster } from '../../../src/node/join-cluster.js'
-import { makeFolder } from './folder.js'
+import { folderForTest } from '../../support/folders.js'
 
 const RELEASED = fileURLToPath(new URL('./released/data-dir.tar.gz', import.meta.url))
 
@@ -21,7 +21,7 @@ const counter = {
 }
 
 test('data of 0.1.0 opens, and survives another restart', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   execFileSync('tar', ['-xzf', RELEASED, '-C', folder])
   const common = { name: 'kept', listen: '127.0.0.1:0', downing: manual() }
   const jobs: number[] = []

@@ -10,7 +10,7 @@ import type { StorageFault } from '../../../src/services/storage/faults.js'
 import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
 import { openStorage } from '../../../src/services/storage/open-storage.js'
 import type { Storage, StoragePart } from '../../../src/services/storage/storage.js'
-import { makeFolder } from './folder.js'
+import { folderForTest } from '../../support/folders.js'
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 const noFault = (fault: StorageFault) => expect.fail(fault.fault)
@@ -43,7 +43,7 @@ function patchFs(patch: Partial<typeof fs>): void {
 
 describe('a store', () => {
   test('isolates and orders its parts, across a restart', async () => {
-    const folder = await makeFolder()
+    const folder = folderForTest()
     await within(folder, async (storage) => {
       const [a, ab] = [storage.part('a'), storage.part('ab')]
       expect(storage.part('a')).toBe(a)
@@ -71,7 +71,7 @@ describe('a store', () => {
   })
 
   test('takes writes of one turn, of later ones, and those under way when it closes', async () => {
-    const folder = await makeFolder()
+    const folder = folderForTest()
     const storage = await openStorage(folder, noFault)
     const part = storage.part('p')
     const write = (key: string) => part.write([{ key, value: bytes(key) }])
@@ -88,7 +88,7 @@ describe('a store', () => {
   })
 
   test('enforces its size limits exactly', async () => {
-    const folder = await makeFolder()
+    const folder = folderForTest()
     await within(folder, async (storage) => {
       const { keyBytesMax, valueBytesMax, partNameBytesMax } = STORAGE_LIMITS
       const part = storage.part('p'.repeat(partNameBytesMax))
@@ -105,7 +105,7 @@ describe('a store', () => {
 })
 
 test('a store may be larger than the memory that its start takes', async () => {
-  const folder = await makeFolder()
+  const folder = folderForTest()
   const value = new Uint8Array(1_000_000).fill(1)
   await within(folder, async (storage) => {
     for (let i = 0; i < 40; i += 1) await storage.part('p').write([{ key: `k${i}`, value }])
@@ -127,7 +127,7 @@ test('a store may be larger than the memory that its start takes', async () => {
 
 describe('its folder', () => {
   test('is on disk with those above it that were made, and with its store', async () => {
-    const above = await makeFolder()
+    const above = folderForTest()
     const synced: unknown[] = []
     const { open } = fs
     patchFs({
@@ -147,7 +147,7 @@ describe('its folder', () => {
   })
 
   test('cannot be opened twice in one process', async () => {
-    const folder = await makeFolder()
+    const folder = folderForTest()
     await within(folder, () =>
       expect(openStorage(folder, noFault)).rejects.toMatchObject({
         code: 'ERR_SKEIN_STORAGE',
@@ -158,8 +158,8 @@ describe('its folder', () => {
   })
 
   test('stays locked for other processes when this one has asked for it again, by whatever name', async () => {
-    const folder = await makeFolder()
-    const link = join(await makeFolder(), 'link')
+    const folder = folderForTest()
+    const link = join(folderForTest(), 'link')
     await fs.symlink(folder, link)
     const script = `
       const { ClassicLevel } = require('classic-level')
@@ -173,7 +173,7 @@ describe('its folder', () => {
   })
 
   test('belongs to another process until that is gone, however it ends', async () => {
-    const folder = await makeFolder()
+    const folder = folderForTest()
     const script = `
       const { openStorage } = await import(process.argv[1])
       await openStorage(process.argv[2], console.error)

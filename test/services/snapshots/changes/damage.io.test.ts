@@ -8,7 +8,7 @@ import { folderOf } from '../../../../src/services/snapshots/format/file-names.j
 import type { OnFault } from '../../../../src/services/storage/faults.js'
 import { openStorage } from '../../../../src/services/storage/open-storage.js'
 import { BARRIER } from '../../../../src/services/storage/release-barrier.js'
-import { makeFolder } from '../../storage/folder.js'
+import { folderForTest } from '../../../support/folders.js'
 import { changedAt } from '../../storage/level-files.js'
 import { failure } from '../../units/scripted-node.js'
 import { linked, ownerOf, STORAGE } from '../backends.js'
@@ -26,7 +26,7 @@ async function open(folder: string, owner: string) {
 
 /** The folder of a killed node. The versions 1 and 2 are files, and 3 to 6 are changes. */
 async function killed() {
-  const [folder, work] = [await makeFolder(), new Workload()]
+  const [folder, work] = [folderForTest(), new Workload()]
   await using node = await open(folder, 'a')
   const versions = [{}, work.contents]
   await node.claim.save(await work.states.checkpoint().bytes())
@@ -35,7 +35,7 @@ async function killed() {
 }
 
 async function damaged(folder: string, within: string, name: RegExp, damage: (bytes: Buffer) => Buffer) {
-  const copy = await makeFolder()
+  const copy = folderForTest()
   await cp(folder, copy, { recursive: true })
   const path = join(copy, within, (await readdir(join(copy, within))).find((one) => name.test(one))!)
   await writeFile(path, damage(await readFile(path)))
@@ -59,7 +59,7 @@ test('a torn record ends the log, and damage is reported and leaves the last int
 
 /** `a` has the changes up to version 6 on a damaged base. `b` has only the file of version 2, or everything. */
 async function damagedAndIntact(copied: 'snapshots' | '.') {
-  const [{ folder, versions }, copy] = [await killed(), await makeFolder()]
+  const [{ folder, versions }, copy] = [await killed(), folderForTest()]
   await cp(join(folder, copied), join(copy, copied), { recursive: true })
   const path = join(folder, 'snapshots', folderOf('shard'), `1.${ownerOf('a').uid}.2.snapshot`)
   const file = await readFile(path)
