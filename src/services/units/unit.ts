@@ -57,6 +57,11 @@ export interface RunningUnit {
   /** The background work. It should resolve soon after the signal aborts. */
   readonly work?: Promise<void> | undefined
   readonly stop?: (() => void | Promise<void>) | undefined
+  /**
+   * Shortens the second interval between periodic snapshots to this share. Units that have started together
+   * then take turns at the disks.
+   */
+  readonly snapshotPhase?: number
 }
 
 export interface UnitProgram {

@@ -443,7 +443,12 @@ export class UnitSupervisor {
       else signal.addEventListener('abort', () => resolve(), { once: true })
     })
     const broken = new Promise<void>((_resolve, reject) =>
-      this.#scheduleSnapshot(reject, this.#ports.runtime.clock.nowMs()),
+      this.#scheduleSnapshot(
+        reject,
+        this.#ports.runtime.clock.nowMs() + this.#program.intervalMs,
+        0,
+        incarnation.unit.snapshotPhase,
+      ),
     )
     const { work } = incarnation.unit
     // The unit keeps handling messages after its background work has returned.
@@ -460,11 +465,9 @@ export class UnitSupervisor {
   }
 
   /** Schedules the next periodic snapshot, which goes ahead of queued messages. */
-  #scheduleSnapshot(reject: (error: unknown) => void, sinceMs: number, takesMs = 0): void {
+  #scheduleSnapshot(reject: (error: unknown) => void, dueMs: number, tookMs: number, phase = 1): void {
     const { clock } = this.#ports.runtime
     const { intervalMs } = this.#program
-    // Start early enough to finish within the interval, even if the write takes twice as long as before.
-    const dueMs = sinceMs + Math.max(intervalMs / 2, intervalMs - 2 * takesMs)
     this.#timer = clock.schedule(Math.max(0, dueMs - clock.nowMs()), async () => {
       const startedMs = clock.nowMs()
       try {
@@ -476,8 +479,10 @@ export class UnitSupervisor {
           this.#warn(error, 'the snapshot failed; the previous one remains')
         else return reject(error)
       }
-      if (this.isRunning)
-        this.#scheduleSnapshot(reject, startedMs, Math.max(DURATION_DECAY * takesMs, clock.nowMs() - dueMs))
+      const takesMs = Math.max(DURATION_DECAY * tookMs, clock.nowMs() - dueMs)
+      // Start early enough to finish within the interval, even if the write takes twice as long as before.
+      const gapMs = Math.max(intervalMs / 2, intervalMs - 2 * takesMs)
+      if (this.isRunning) this.#scheduleSnapshot(reject, startedMs + Math.ceil(phase * gapMs), takesMs)
     })
   }
 

@@ -147,9 +147,11 @@ export class Entities {
       !isLast && (resident.isAwaited || this.#isOver) ? undefined : this.#collectState(resident, turnMs)
     const { snapshotIdle } = this.#ports
     const asksAll = isLast || (snapshotIdle && this.#residents.size <= UNIT_LIMITS.sliceEntities)
-    const slow = await this.#beginAll(asksAll ? this.#residents.values() : this.#touched!, collect)
+    const asked = new Set(asksAll ? undefined : this.#touched)
+    const slow = await this.#beginAll(asksAll ? this.#residents.values() : asked, collect)
     // Polling all idle entities of a busy node can take long, so the changes of messages do not wait for it.
-    if (snapshotIdle && !asksAll && !this.#isPolling) slow.push(this.#pollIdle(collect))
+    if (snapshotIdle && !asksAll && !this.#isPolling)
+      slow.push(this.#pollIdle((resident) => (asked.has(resident) ? undefined : collect(resident))))
     const hasAll = slow.length === 0 || (await this.#settleSoon(slow))
     // Save each state as it arrives, because the node may exit first. The last save retries failures.
     const save = () => saveState(this.#states, 'automatic')

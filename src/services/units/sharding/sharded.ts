@@ -73,6 +73,9 @@ const KEYS = namesOf<ShardedOptions>({
 const interval = integer(10, 86_400_000)
 const delayCheck = integer(1, TIMER_DELAY_MAX_MS)
 
+/** The fractions of its multiples are evenly spread, also for the few shards of one node. */
+const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2
+
 export function sharded(
   units: UnitService,
   post: UnitSender,
@@ -120,6 +123,7 @@ export function sharded(
       running.set(context.name, entities)
       return {
         isConcurrent: true,
+        snapshotPhase: 1 - ((number * GOLDEN_RATIO) % 1),
         handle: entities.handle.bind(entities),
         save: () => entities.save(),
         stop: () => entities.stop().finally(() => running.delete(context.name)),
