@@ -47,6 +47,8 @@ export const SNAPSHOT_LIMITS = {
   unusedMax: 64,
   /** The size of each per-unit cache. */
   unitsKnownMax: 65_536,
+  /** The size of the cache of placements, as units times members. */
+  placesKnownMax: 262_144,
   /** The key prefix in a shared store. */
   prefixBytesMax: 255,
   /** Default and maximum of a shared store's `timeoutMs`. */

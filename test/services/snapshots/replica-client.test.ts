@@ -88,7 +88,10 @@ describe('another member', () => {
       a.emit(reachability)
       expect(await Promise.all(asked.map(outcome))).toEqual([[undefined, 'failed'], 'pending'])
       expect([await outcome(peers.readAt(B, 'job', MARK)), peers.witnesses.length]).toEqual(['failed', 1])
-      expect(b.signals.map(({ aborted }) => aborted)).toEqual([false, false, true, true])
+      expect(b.signals.slice(2).map(({ aborted }) => aborted)).toEqual([true, true])
+      a.change('b', { reachability: 'reachable' })
+      void ask(B)
+      expect(b.signals.slice(4).map(({ aborted }) => aborted)).toEqual([false, false])
     },
   )
 

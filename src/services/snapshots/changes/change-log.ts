@@ -25,7 +25,7 @@ export class ChangeLog {
   constructor(storage: Storage, loop: EventLoop | undefined) {
     this.#storage = storage
     this.#part = storage.part(CHANGES_PART)
-    this.#groups = new RecordGroups(loop, (records) => this.#commit(records))
+    this.#groups = new RecordGroups(loop, (records) => this.#commit(records), true)
   }
 
   /** Call it first. */

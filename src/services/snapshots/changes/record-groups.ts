@@ -11,11 +11,16 @@ interface Group<Result> {
 
 export class RecordGroups<Result> {
   #open: Group<Result> | undefined
+  #committing: Promise<unknown> | undefined
 
-  /** `commit` resolves with the result of each record. Its calls may overlap. */
+  /**
+   * `commit` resolves with the result of each record. Its calls may overlap. If the target `isSerial`, as a disk
+   * is, a group stays open until the running commit has ended.
+   */
   constructor(
     private readonly loop: EventLoop | undefined,
     private readonly commit: (records: readonly Uint8Array[]) => Promise<readonly Result[]>,
+    private readonly isSerial = false,
   ) {}
 
   add(record: Uint8Array): Promise<Result> {
@@ -30,9 +35,12 @@ export class RecordGroups<Result> {
 
   #begin(): Group<Result> {
     const records: Uint8Array[] = []
-    const results = turnEnds(this.loop).then(() => {
+    const nextTurn = () => turnEnds(this.loop)
+    const results = (this.#committing?.then(nextTurn, nextTurn) ?? nextTurn()).then(() => {
       if (this.#open?.records === records) this.#open = undefined
-      return this.commit(records)
+      const commit = this.commit(records)
+      if (this.isSerial) this.#committing = commit
+      return commit
     })
     this.#open = { records, bytes: 0, results }
     return this.#open

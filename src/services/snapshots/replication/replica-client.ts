@@ -13,6 +13,7 @@ import { isClaim, isSnapshotMeta, readRecord } from '../format/metadata.js'
 import { readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Appended, SnapshotMeta, UnitRecord } from '../model/backend.js'
+import { inOrder } from './placement.js'
 import {
   collect,
   decodeReply,
@@ -43,8 +44,14 @@ export class ReplicaClient {
   /** Incarnations that accept no changes, such as those of earlier releases. */
   readonly #fullOnly = new Set<Uid>()
   readonly #groups = new Map<Uid, RecordGroups<Appended | undefined>>()
-  /** The pending requests, with their targets. */
-  readonly #calls = new Map<AbortController, Uid>()
+  /** The pending streams, with their targets. */
+  readonly #streams = new Map<AbortController, Uid>()
+  /** Aborts all requests to a member. */
+  readonly #requests = new Map<Uid, AbortController>()
+  /** Caches `placesFor`, until the members or their disks change. */
+  #placed:
+    | { readonly members: readonly Member[]; readonly byUnit: Map<string, readonly Member[]> }
+    | undefined
 
   constructor({ cluster, clock }: ServiceRuntime) {
     this.#clock = clock
@@ -55,6 +62,7 @@ export class ReplicaClient {
       this.#refusing.delete(uid)
       this.#fullOnly.delete(uid)
       this.#groups.delete(uid)
+      this.#requests.delete(uid)
     })
   }
 
@@ -80,6 +88,17 @@ export class ReplicaClient {
     const staying = others.filter(({ status }) => !DEPARTING.has(status))
     if (staying.length > 0 || !DEPARTING.has(this.#cluster.state.self.status)) return staying
     return others.filter(({ status }) => status !== 'down')
+  }
+
+  /** `places`, in the order in which the unit's owner prefers them. */
+  placesFor(unit: string): readonly Member[] {
+    const { members, self } = this.#cluster.state
+    if (this.#placed?.members !== members) this.#placed = { members, byUnit: new Map() }
+    const { byUnit } = this.#placed
+    const places = byUnit.get(unit) ?? inOrder(unit, this.places, [self])
+    byUnit.set(unit, places)
+    if (byUnit.size * members.length > SNAPSHOT_LIMITS.placesKnownMax) byUnit.clear()
+    return places
   }
 
   /** Members that stay and may have a disk, but are stalled or unreachable. */
@@ -294,15 +313,10 @@ export class ReplicaClient {
     return decodeReply(await this.#request(uid, topic, encodeRequest(question), timeoutMs))
   }
 
-  async #request(uid: Uid, topic: string, bytes: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    const control = new AbortController()
-    const options = { timeoutMs, signal: control.signal }
-    this.#calls.set(control, uid)
-    try {
-      return await this.#cluster.request({ uid }, topic, bytes, options)
-    } finally {
-      this.#calls.delete(control)
-    }
+  #request(uid: Uid, topic: string, bytes: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+    const control = this.#requests.get(uid) ?? new AbortController()
+    if (memberByUid(this.#cluster.state.members, uid) !== undefined) this.#requests.set(uid, control)
+    return this.#cluster.request({ uid }, topic, bytes, { timeoutMs, signal: control.signal })
   }
 
   async #exchange(
@@ -327,7 +341,7 @@ export class ReplicaClient {
       yield* parts
     }
     const control = new AbortController()
-    this.#calls.set(control, uid)
+    this.#streams.set(control, uid)
     const timer = this.#clock.schedule(timeoutMs, () => control.abort())
     try {
       const { signal } = control
@@ -337,7 +351,7 @@ export class ReplicaClient {
       return await collect(stream, SNAPSHOT_LIMITS.incomingBytesMax)
     } finally {
       timer.cancel()
-      this.#calls.delete(control)
+      this.#streams.delete(control)
     }
   }
 
@@ -347,12 +361,19 @@ export class ReplicaClient {
 
   /** Liveness: aborts requests to unreachable members, because a unit blocks while its save is pending. */
   #abortUnreachable(): void {
-    for (const [control, uid] of this.#calls) if (!this.#isReachable(uid)) control.abort()
+    for (const [control, uid] of this.#streams) if (!this.#isReachable(uid)) control.abort()
+    for (const [uid, control] of this.#requests) {
+      if (this.#isReachable(uid)) continue
+      this.#requests.delete(uid)
+      control.abort()
+    }
   }
 
   #noteFailure(uid: string, error: unknown): void {
     if (!isSkeinError(error)) throw error
-    if (error.code === 'ERR_SKEIN_NO_HANDLER') this.#diskless.add(uid)
+    if (error.code !== 'ERR_SKEIN_NO_HANDLER') return
+    this.#diskless.add(uid)
+    this.#placed = undefined
   }
 }
 

@@ -63,7 +63,9 @@ class ReplicaWrites {
   }
 
   get #awaitedCount(): number {
-    return [...this.#pending].filter(({ isAwaited }) => isAwaited).length
+    let count = 0
+    for (const { isAwaited } of this.#pending) if (isAwaited) count += 1
+    return count
   }
 
   advance(): void {

@@ -32,7 +32,6 @@ import {
 import { compareClaims, isDiscarded, mergeRecords, newestFirst } from '../model/order.js'
 import type { AvoidedDisks } from './avoided-disks.js'
 import { type HolderIndex, type Holding, type Indexed, isLastFound } from './holder-index.js'
-import { inOrder } from './placement.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { Verdict } from './replica-server.js'
 import { writeReplicas } from './replica-writes.js'
@@ -102,10 +101,10 @@ export class ReplicatedBackend implements SnapshotBackend {
   }
 
   takeover(): Takeover {
-    const { peers, witnesses, copies, self } = this.#parts
+    const { peers, witnesses, copies } = this.#parts
     if (!witnesses.usesRelay) return this
     // The future holders get the claim too, so that they can stand in for a failed local disk.
-    const nextHolders = (unit: string) => inOrder(unit, peers.places, [self()]).slice(0, copies)
+    const nextHolders = (unit: string) => peers.placesFor(unit).slice(0, copies)
     let scope: Scope | undefined
     return {
       look: async (unit) => {
@@ -295,7 +294,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     this.#begun.set(unit, mark)
     evictOldest(this.#begun)
     const self = this.#parts.self()
-    const members = [self, ...inOrder(unit, peers.places, [self])]
+    const members = [self, ...peers.placesFor(unit)]
     let ownError: unknown
     const ownFailed = (error: unknown): undefined => {
       if (!isStorageError(error)) throw error
