@@ -5,9 +5,10 @@ import { JSDOM } from 'jsdom'
 const [WIDTH, LABEL_WIDTH, TOP, BOTTOM, ROW_HEIGHT] = [880, 270, 84, 58, 21]
 const [FASTER, SLOWER, MUTED] = ['#2563eb', '#ea580c', '#475569']
 const TICKS = [0.25, 1, 4, 16]
+const NO_RESULT = () => 'not measured'
 const TITLES = { net: 'to plain node:net', nats: 'to NATS' }
 
-export function plot({ rows, rounds, heapMb, machine }) {
+function chartOf(rows) {
   const ratios = rows.flatMap(({ title, ratios }) =>
     Object.keys(TITLES).flatMap((stack) =>
       ratios[stack] ? { title, panel: TITLES[stack], ...ratios[stack] } : [],
@@ -20,13 +21,12 @@ export function plot({ rows, rounds, heapMb, machine }) {
   const groups = [...new Set(rows.map(({ group }) => group))]
   const lines = [...new Set(rows.flatMap(({ group, title }) => [group, title]))]
   const rateOf = (line) => rows.find(({ title }) => title === line)?.perSecond
-  const height = TOP + ROW_HEIGHT * lines.length + BOTTOM
   const place = { y: 'title', fx: 'panel' }
   const labels = { tickSize: 0, tickPadding: 0, textAnchor: 'start', dx: 12 - LABEL_WIDTH }
-  const chart = Plot.plot({
+  return Plot.plot({
     document: new JSDOM('').window.document,
     width: WIDTH,
-    height,
+    height: TOP + ROW_HEIGHT * lines.length + BOTTOM,
     marginTop: TOP,
     marginBottom: BOTTOM,
     marginLeft: LABEL_WIDTH,
@@ -60,14 +60,7 @@ export function plot({ rows, rounds, heapMb, machine }) {
       }),
       Plot.ruleY(ratios, { ...place, x1: 'min', x2: 'max' }),
       Plot.ruleX([1]),
-      Plot.text(gaps, {
-        ...place,
-        x: 1,
-        dx: 5,
-        textAnchor: 'start',
-        fill: MUTED,
-        text: () => 'not measured',
-      }),
+      Plot.text(gaps, { ...place, x: 1, dx: 5, textAnchor: 'start', fill: MUTED, text: NO_RESULT }),
       Plot.text(ratios, {
         ...place,
         x: ({ max }) => Math.max(max, 1),
@@ -77,6 +70,11 @@ export function plot({ rows, rounds, heapMb, machine }) {
       }),
     ],
   })
+}
+
+export function plot({ rows, rounds, heapMb, machine }) {
+  const chart = chartOf(rows)
+  const height = Number(chart.getAttribute('height'))
   // Its rules apply only to the chart's own root element, which is dropped.
   chart.querySelector('style').remove()
   const cpu = machine.cpu.replaceAll('&', '&amp;').replaceAll('<', '&lt;')
