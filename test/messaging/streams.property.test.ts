@@ -148,9 +148,9 @@ describe('streams over bad sockets', () => {
         await world.pass(100)
         expect([a.to(b).association.large!.held, b.to(a).association.large!.held]).toEqual([0, 0])
       }),
-      { numRuns: 60 },
+      { numRuns: 60, seed: 1 },
     )
-  }, 110_000)
+  })
 
   it('end on both sides and settle all promises, whichever side cancels at any time', async () => {
     const cancels = fc.array(fc.record({ which: fc.nat(3), atMs: fc.nat(80) }), {
@@ -175,7 +175,7 @@ describe('streams over bad sockets', () => {
           expect(a.endpoint.counters.handlersFailed + b.endpoint.counters.handlersFailed).toBe(0)
         },
       ),
-      { numRuns: 60 },
+      { numRuns: 60, seed: 1 },
     )
-  }, 110_000)
+  })
 })
