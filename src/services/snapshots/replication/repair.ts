@@ -262,7 +262,9 @@ export class ReplicaRepair {
     const lacking = compared.filter(({ order }) => order > 0)
     const all = [...lacking.map(({ member }) => member), ...taken]
     const missing = copiesMissing(taken, all, copies + 1)
-    const accepted = missing === 0 ? [] : await this.#copy(unit, mark, { missing, lacking, taken })
+    const accepted = await (missing === 0
+      ? this.#checkCopies(unit, mark, taken)
+      : this.#copy(unit, mark, { missing, lacking, taken }))
     if (accepted === undefined) return true
     if (accepted === 'later') {
       this.#scheduleRound(SNAPSHOT_LIMITS.repairAfterMs)
@@ -315,6 +317,17 @@ export class ReplicaRepair {
       }
     }
     return record.missing === undefined ? accepted : undefined
+  }
+
+  /** Like `#copy`, if no copy is needed. Safety: an unindexed one may be a damaged holder's older version (P3). */
+  async #checkCopies(unit: string, mark: SnapshotMeta, taken: readonly Member[]) {
+    const { copied, holders, runtime } = this.#parts
+    const at = holders.of(unit)?.at
+    if (at === undefined || taken.every(({ nodeId }) => at.includes(nodeId))) return []
+    const isOwn = mark.owner.uid === runtime.cluster.self.uid
+    const record = await (isOwn ? copied.look(unit) : copied.lookAsOwner(unit))
+    if (record === undefined) return 'later'
+    return record.missing === undefined ? [] : undefined
   }
 
   /** Sends only the changes that the member has missed. Full copies of all units would make it late again. */

@@ -1,6 +1,6 @@
 import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { compactDataDir } from '../../../../src/services/snapshots/changes/compact-data-dir.js'
 import { diskBackendIn } from '../../../../src/services/snapshots/disk/disk-backend.js'
 import { diskSnapshots } from '../../../../src/services/snapshots/disk/disk-snapshots.js'
@@ -58,7 +58,7 @@ test('a torn record ends the log, and damage is reported and leaves the last int
 })
 
 /** `a` has the changes up to version 6 on a damaged base. `b` has only the file of version 2, or everything. */
-async function damagedAndIntact(copied: 'snapshots' | '.') {
+async function damagedAndIntact(copied: 'snapshots' | '.', nodeIds = 'ab') {
   const [{ folder, versions }, copy] = [await killed(), folderForTest()]
   await cp(join(folder, copied), join(copy, copied), { recursive: true })
   const path = join(folder, 'snapshots', folderOf('shard'), `1.${ownerOf('a').uid}.2.snapshot`)
@@ -74,7 +74,7 @@ async function damagedAndIntact(copied: 'snapshots' | '.') {
     onTestFinished(() => disk.close().then(() => storage.close()))
     return disk
   }
-  return { versions, ...linked('ab', { disks: { a: await diskIn(folder), b: await diskIn(copy) } }) }
+  return { versions, ...linked(nodeIds, { disks: { a: await diskIn(folder), b: await diskIn(copy) } }) }
 }
 
 test.each(['a', 'b'] as const)(
@@ -91,6 +91,24 @@ test('a claim on a damaged holder waits for one that is away', async () => {
   a.directory.put('kept/shard', { fence: 1, version: 1, ...ownerOf('a'), at: ['a', 'b'] })
   b.instead['look'] = failure('ERR_SKEIN_TIMEOUT')
   await expect(a.claim('shard')).rejects.toMatchObject(STORAGE)
+  b.instead = {}
+  expect(contentsOf((await a.claim('shard')).snapshot?.bytes)).toEqual(versions[6])
+})
+
+test("a repair does not index the copy of a damaged holder's older version", async () => {
+  const { a, b, c, all, versions } = await damagedAndIntact('.', 'abc')
+  for (const { directory } of all)
+    directory.put('kept/shard', { fence: 1, version: 1, ...ownerOf('a'), at: ['a', 'b'] })
+  for (const type of ['look', 'newest', 'claim']) b.instead[type] = failure('ERR_SKEIN_TIMEOUT')
+  await expect(a.claim('shard')).rejects.toMatchObject(STORAGE)
+  for (const _ of [1, 2]) {
+    a.emit('reachable', { members: [] })
+    await a.pass(1000)
+    await vi.waitFor(() => expect(a.waitMs).toBeDefined(), 10_000)
+  }
+  expect(c.heard).toContain('copy')
+  const restored = a.claim('shard').then(({ snapshot, damaged }) => ({ version: snapshot?.version, damaged }))
+  await expect(restored).rejects.toMatchObject(STORAGE)
   b.instead = {}
   expect(contentsOf((await a.claim('shard')).snapshot?.bytes)).toEqual(versions[6])
 })
