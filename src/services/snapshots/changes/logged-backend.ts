@@ -245,6 +245,7 @@ export class LoggedBackend implements LocalBackend {
       const links = this.#links.get(unit) ?? []
       if (!links.includes(missing)) return
       links.splice(links.indexOf(missing), 1)
+      if (links.length === 0) this.#links.delete(unit)
       this.#reportLoss(missing)
     })
   }

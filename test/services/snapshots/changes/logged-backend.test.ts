@@ -272,3 +272,11 @@ test('a missing record is reported and never skipped, and the next save repairs 
   await work.save(claim)
   expect(await latest()).toEqual(work.contents)
 })
+
+test("compaction ends if a unit's only record is missing", async () => {
+  const { platter, work, claim, disk } = await begin(new Workload(1, 100))
+  await work.save(claim)
+  expect(platter.log.size).toBe(1)
+  platter.log.clear()
+  expect(await disk.compactAll(1000)).toBe(true)
+})
