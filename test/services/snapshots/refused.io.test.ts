@@ -44,7 +44,7 @@ test('an owner fenced by a replica is then fenced by its own disk', async () => 
   onTestFinished(() => local.close())
   const later = { fence: 5, owner: owner('b', 2), from: 0 }
   // Another node has claimed the unit during a partition.
-  const peers = { places: [memberOf('b')], write: async () => ({ later }) }
+  const peers = { placesFor: () => [memberOf('b')], write: async () => ({ later }) }
   const holders = { note: () => expect.fail('nothing was kept'), of: () => undefined }
   const { runtime } = new ScriptedNode('ab', 'a')
   const [clock, avoided] = [runtime.clock, new AvoidedDisks(runtime)]
