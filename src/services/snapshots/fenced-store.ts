@@ -272,7 +272,7 @@ function olderOnly(unit: string, { missing, snapshots: [found] }: UnitRecord): S
   const here = found === undefined ? 'no snapshot' : `only snapshot ${found.version}`
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
-    `the last state of unit ${unit} is ${last}; the reachable members have ${here}. The unit waits for those holders. If they are lost, allow the older state with acceptOlderSnapshots`,
+    `the last state of unit ${unit} is ${last}; the reachable members have ${here}. The unit waits for those holders. If they or their copies are lost, allow the older state with acceptOlderSnapshots`,
     { retryable: true },
   )
 }

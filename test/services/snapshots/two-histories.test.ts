@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { Authority } from '../../../src/services/authority/authority.js'
 import { ReplicaClient } from '../../../src/services/snapshots/replication/replica-client.js'
 import { failure, member } from '../units/scripted-node.js'
-import { BYTES, type LinkedNode, linked, STORAGE } from './backends.js'
+import { BYTES, type LinkedNode, linked, markOf, STORAGE } from './backends.js'
 
 function clusterOf(nodeIds: string, history: string | undefined) {
   const authority = { history, indexQuorum: () => undefined, isOutdated: () => false }
@@ -108,4 +108,36 @@ test("a disk with the loser's tombstone refuses a copy that it would not keep", 
   const target = { member: member('c'), canRepair: true }
   expect(await new ReplicaClient(a.runtime).copyTo(target, 'job', mark!, BYTES)).toBe(false)
   expect(c.heard).toContain('copy')
+})
+
+test('a unit does not start empty by itself after the loser's discard has reached all holders', async () => {
+  const { a, b, theirs, bring } = await bothSaved()
+  // `a` was on the losing side.
+  await theirs.discard()
+  const discarded = { ...markOf('f', 20), history: 'loser' }
+  await a.disk.discard('job', { ...markOf('f', 20), discarded })
+  bring.index()
+  await expect(b.claim()).rejects.toThrow('acceptOlderSnapshots')
+})
+
+test("after the winner's discard, a claim does not wait for the loser's lost snapshot", async () => {
+  const { a, b, bring } = await bothSaved()
+  await (await a.claim('job', 11)).discard()
+  bring.index()
+  expect((await b.claim()).snapshot).toBeUndefined()
+})
+
+test("a claim waits for the winner's holder if the loser has continued from an unindexed copy", async () => {
+  const [{ a, b, c, all }, loser] = [clusterOf('abc', 'winner'), clusterOf('f', 'loser').a]
+  const ours = await a.claim('job', 10)
+  await ours.save(BYTES)
+  loser.disk.records.set('job', a.disk.records.get('job')!)
+  await (await loser.claim('job', 20)).save(BYTES)
+  await ours.save(BYTES)
+  c.disk.records.set('job', loser.disk.records.get('job')!)
+  for (const { directory } of all) directory.put('kept/job', loser.directory.get('kept/job')!.value!)
+  disconnect(a)
+  await expect(b.claim()).rejects.toMatchObject(STORAGE)
+  a.instead = {}
+  expect((await b.claim()).snapshot).toMatchObject({ fence: 10, version: 2 })
 })

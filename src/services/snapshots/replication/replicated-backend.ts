@@ -199,7 +199,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     )
     // If this history has saved the unit, the new owner needs its holders, and not those of the loser (A8).
     const winning = replaced?.at.length ? replaced : undefined
-    const holding = winning ?? holders.awaited(unit, owns)
+    const holding = replaced ?? holders.awaited(unit, owns)
     const entries = [tombstone && { ...tombstone, at: [] }, foreign, replaced].flatMap((entry) => entry ?? [])
     return { owns, foreign, winning, holding, entries }
   }
@@ -247,16 +247,18 @@ export class ReplicatedBackend implements SnapshotBackend {
     const isOwnHolding =
       holding !== undefined && (owns.includes(holding) || affiliationOf(holding.owner.uid) === 'member')
     const whole = (mark: SnapshotMeta) => snapshots.find((one) => newestFirst(one, mark) === 0) ?? mark
-    const counts = (mark: SnapshotMeta) =>
+    // Safety: an entry does not follow each save, so only a holder knows whether a fork has missed some.
+    const counts = (mark: SnapshotMeta, name: string) =>
       winning
-        ? mark.branch?.history === history || (first && forksAfter(first, winning, history))
+        ? mark.branch?.history === history ||
+          (winning.at.includes(name) && first && forksAfter(first, winning, history))
         : !isOwnHolding ||
           (compareClaims(mark, first ?? mark) <= 0 && !beganWithout(whole(mark), holding, affiliationOf))
     // Safety: a holder that is away may have the version that is damaged on another.
     const haveAllAnswered = holding?.at.every((nodeId) => records.some(({ names }) => names.includes(nodeId)))
     const trusted = haveAllAnswered ? records : records.filter((one) => !damaged.includes(one))
     const found = trusted.flatMap(({ names, record }) =>
-      names.map((name) => [name, record.snapshots.find(counts)] as const),
+      names.map((name) => [name, record.snapshots.find((mark) => counts(mark, name))] as const),
     )
     const isOver = holding !== undefined && isDiscarded(holding, merged.claim?.discarded)
     return isOver || isLastFound(holding, found) ? merged : { ...merged, missing: holding }
