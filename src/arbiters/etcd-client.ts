@@ -48,8 +48,8 @@ export class EtcdClient {
   }
 
   /**
-   * Tries the endpoints in turn until the deadline. Each round uses the next of the equivalent `requests`,
-   * which must be safe to repeat.
+   * Tries the endpoints until one answers, all have failed permanently, or the deadline passes. Slow attempts
+   * overlap. Each round uses the next of the equivalent `requests`, which must be safe to repeat.
    */
   call(
     requests: readonly { readonly path: string; readonly body: object }[],

@@ -1,4 +1,7 @@
-/** The limits of the transport layer. A test checks that `native/core/limits.h` has the same values. */
+/**
+ * The limits of the transport layer. A test compares `TRANSPORT_LIMITS`, `CONTROL_LINK_LIMITS` and the protocol
+ * versions with `native/core/limits.h`.
+ */
 export const TRANSPORT_LIMITS = {
   /** Length field of a control frame: header and body. */
   controlFrameBytesMax: 4 * 1024 * 1024,

@@ -217,10 +217,10 @@ export class ClusterMerge {
   /** Whether a member of this cluster keeps sending the card of a higher-ranking one. */
   private isInHigherCluster(uid: Uid | undefined): boolean {
     const contact = uid === undefined ? undefined : this.contacts.get(uid)
-    return contact !== undefined && this.isOutrankedBy(contact.card) && this.isOld(contact)
+    return contact !== undefined && this.isOutrankedBy(contact.card) && this.hasLasted(contact)
   }
 
-  private isOld({ sinceMs }: Contact): boolean {
+  private hasLasted({ sinceMs }: Contact): boolean {
     return this.context.nowMs >= sinceMs + FOREIGN_AFTER_MS
   }
 
@@ -365,7 +365,7 @@ export class ClusterMerge {
       }
     if (card.lineage === undefined || own === undefined) {
       if (isAlone) return { outcome: 'yields', why: 'this node is alone, and joins it' }
-      if (!this.isOld(contact)) return undefined
+      if (!this.hasLasted(contact)) return undefined
       return {
         outcome: 'stays',
         why: 'one of the two was founded by an older release: restart the members of the smaller one',

@@ -1,4 +1,4 @@
-/** The commands and replies between engine C and its node processes. Times use `sharedClockMs`. */
+/** The commands and replies between the live engine and its node processes. Times use `sharedClockMs`. */
 import type { MemberOptions } from '../../../cluster/options/member-options.js'
 
 export interface NodePlace {

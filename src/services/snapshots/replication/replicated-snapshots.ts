@@ -73,7 +73,7 @@ export function replicatedSnapshots(
     acceptOlder,
   })
   const affiliationOf = affiliationsIn(runtime)
-  const takeoverGuard = witnesses.haveQuorum
+  const takeoverGuard = witnesses.needsQuorum
     ? undefined
     : new TakeoverGuard({ cluster, disk, peers, witnesses })
   serveReplicas(cluster, {

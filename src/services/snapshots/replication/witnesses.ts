@@ -1,7 +1,8 @@
 /**
  * Writes and reads the holder index with a quorum. Safety: the surviving side of a partition must know where
  * each unit's latest snapshot is. So a save that changes the holders completes only when a quorum has the new
- * entry, and a claim reads from a quorum. Any two quorums intersect.
+ * entry, and a claim reads from a quorum. Any two quorums intersect. A witness is any reachable member that
+ * can answer for the index, whether or not it stores snapshots.
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
@@ -105,7 +106,7 @@ export class Witnesses {
   }
 
   /** False if the strategy has no quorum, so that the reachable members suffice. */
-  get haveQuorum(): boolean {
+  get needsQuorum(): boolean {
     return this.#isEnough !== undefined
   }
 
@@ -211,9 +212,9 @@ export class Witnesses {
     return record !== undefined && this.#runtime.affiliationOf(record.history.startedBy) !== 'member'
   }
 
-  /** True if an older member must still answer. New members can form a quorum without storedBefore any entry. */
+  /** True if an older member must still answer. New members can form a quorum without holding any entry. */
   #lacksOlderMember(answered: readonly Member[]): boolean {
-    if (!this.haveQuorum || this.#holders.areHandedOver) return false
+    if (!this.needsQuorum || this.#holders.areHandedOver) return false
     const { members, self } = this.#runtime.cluster.state
     const isOlder = ({ upNumber }: Member) => upNumber > 0 && upNumber < self.upNumber
     return members.some(isOlder) && !answered.some(isOlder)
