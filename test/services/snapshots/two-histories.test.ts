@@ -110,7 +110,7 @@ test("a disk with the loser's tombstone refuses a copy that it would not keep", 
   expect(c.heard).toContain('copy')
 })
 
-test('a unit does not start empty by itself after the loser's discard has reached all holders', async () => {
+test('a unit does not start empty by itself after a losing discard has reached all holders', async () => {
   const { a, b, theirs, bring } = await bothSaved()
   // `a` was on the losing side.
   await theirs.discard()
