@@ -4,7 +4,7 @@
  */
 import type { CustomScenario } from './custom/scenario.js'
 
-/** A replays traces, B simulates protocols, and C runs live processes. */
+/** The benchmark's engines: A replays traces, B simulates protocols, and C runs live processes. */
 export type EngineName = 'A' | 'B' | 'C'
 
 /** Where a suspicion is counted: at one observer, in one node's view, or across the cluster. */
@@ -22,10 +22,10 @@ export interface AccuracyResult {
   readonly scenario: string
   readonly engine: EngineName
   readonly detector: string
-  /** The detector's main tuning parameter, or NaN if it has none. */
+  /** The detector's main tuning parameter, or NaN if it has none. In engine B, the probe interval in ms. */
   readonly threshold: number
   readonly level: Level
-  /** False positives (suspicions of live peers) per node and day. */
+  /** False positives (suspicions of live peers) per node and day. In a replay, per link and day. */
   readonly mistakesPerNodeDay: number
   /** The 95% upper bound of the rate. See `replay/confidence.ts`. */
   readonly mistakesUpper95: number
@@ -94,7 +94,7 @@ export interface EngineOptions {
   readonly seed: number
   /** Scenario ids, such as `S5a`. Default: all. */
   readonly scenarios?: readonly string[] | undefined
-  /** Runs only this condition of S19. */
+  /** Runs only this condition of scenario S19 (systems as shipped). */
   readonly condition?: string | undefined
   /** Detector or protocol names. Default: all. */
   readonly detectors?: readonly string[] | undefined

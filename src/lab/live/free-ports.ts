@@ -1,7 +1,7 @@
 /** Finds free TCP ports for many nodes at once. */
 import { createServer } from 'node:net'
 
-/** The range is below the ephemeral ports, so outgoing connections cannot take a chosen port. */
+/** The range is below the default ephemeral ports, so outgoing connections cannot take a chosen port. */
 const PORT_MIN = 20_000
 const PORT_MAX = 32_000
 /** Attempts per requested port. */

@@ -12,7 +12,7 @@ const HOLD = 'echo held; read -r _'
 /** Addresses of each host: 10.64.0.0/16, 10.65.0.0/16 and so on. */
 const FIRST_NETWORK = 64
 const TABLE = 'skein'
-/** Deletes the table whether it is there or not. */
+/** Deletes the nftables table whether it is there or not. */
 const CLEAR = `add table inet ${TABLE}\ndelete table inet ${TABLE}\n`
 
 /** Returns why network namespaces are unavailable, or undefined if they are available. */

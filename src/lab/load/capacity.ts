@@ -5,7 +5,7 @@ import type { Advice, ViewResult } from './result.js'
 
 /** Resource estimates with headroom. In an idle cluster of 60, a node uses 27 descriptors and 2 MiB. */
 export const NEEDS = {
-  /** Monitoring links, a listener, and lanes to and from four partners. */
+  /** Monitoring links, a listener, and lanes (data connections) to and from four partners. */
   descriptorsPerNode: 36,
   /** Monitoring links, a listener, and the services' connections to the coordinator and four neighbours. */
   descriptorsWithServices: 28,
@@ -21,7 +21,7 @@ export const NEEDS = {
   memoryMiBPerProcess: 80,
 } as const
 
-/** The nodes have used up the CPU from this share of all cores. The mean includes a calm second at the end. */
+/** Nodes that use this share of all cores are CPU-bound. The mean includes a calm second at the end. */
 const CPU_BOUND_SHARE = 0.75
 
 export interface Capacity {

@@ -27,8 +27,9 @@ export function start(test: LoadTest, hosts: readonly LoadHost[]): Promise<ViewR
 }
 
 /**
- * A process needs seconds to start hundreds of nodes. If the first node has its own, it and the few victims would
- * come up meanwhile in some runs, and `form` would measure a mass join instead. So the victims start last.
+ * A process needs seconds to start hundreds of nodes. If the first node has its own process, it and the few
+ * victims (fault targets) would come up meanwhile in some runs, and `form` would measure a mass join instead.
+ * So the victims start last.
  */
 function lateStarters(hosts: readonly LoadHost[]): readonly LoadHost[] {
   const nodes = hosts.reduce((sum, { places }) => sum + places.length, 0)

@@ -48,8 +48,8 @@ export type HostCommand =
   /** Starts generating this share of every flow's calls. */
   | { readonly cmd: 'call'; readonly share: number }
   /**
-   * Drains the journal. With `isLast`, the process then blocks until it is killed, so no event goes
-   * unrecorded.
+   * Drains the journal (`work/journal.ts`). With `isLast`, the process then blocks for up to 30 s while it
+   * waits to be killed or stopped, so no event goes unrecorded.
    */
   | { readonly cmd: 'notes'; readonly offsetMs: number; readonly isLast: boolean }
   /** Returns the current incarnations. */

@@ -39,7 +39,7 @@ export class HostWork {
     this.failure.promise.catch(() => {})
   }
 
-  /** Rejects if a node fails to join or the program throws. */
+  /** Rejects if a node fails its first join or the program throws. */
   get failed(): Promise<never> {
     return this.failure.promise
   }

@@ -19,7 +19,9 @@ export interface Placement {
 
 export interface ProcessPlan extends Placement {
   readonly nodes: number
-  /** The `victimsKey` of the faults that target this process. It then contains only victims. */
+  /**
+   * The `victimsKey` of the faults that target this process. It then contains only victims (fault targets).
+   */
   readonly victimsOf?: string
 }
 

@@ -14,7 +14,7 @@ import type { Expectation } from './observer.js'
 import { hasWork, type SetupFacts } from './setup/node-setup.js'
 import { Ledger } from './work/ledger.js'
 
-/** Minimum timeout of one command. The deadline of the current step usually expires first. */
+/** Minimum default timeout of one command. The deadline of the current step usually expires first. */
 const ANSWER_TIMEOUT_MS = 180_000
 /** Interval at which to check for restarted nodes while waiting for convergence. */
 const ROSTER_EVERY_MS = 1000
@@ -94,7 +94,7 @@ export class LoadCluster {
     return [...this.#hosts]
   }
 
-  /** The incarnations of all members, including those in stopped processes. */
+  /** The current incarnations, including those in stopped processes but not in killed ones. */
   get uids(): readonly Uid[] {
     return this.hosts.flatMap(({ uids }) => uids)
   }
@@ -124,13 +124,13 @@ export class LoadCluster {
     return Math.max(...(await Promise.all(times)))
   }
 
-  /** Resets the measurements in all processes. */
+  /** Resets the measurements in all processes that are not stopped. */
   async begin(): Promise<void> {
     this.#checkpoints = new Map()
     await this.#askAll(({ host }) => ({ cmd: 'begin', offsetMs: this.#environment.offsetMs(host) }))
   }
 
-  /** Sets the view that each process should converge to. Calls `of` again whenever a node restarts. */
+  /** Sets the view that each process should converge to. `agree` calls `of` again after node restarts. */
   async expect(of: (host: LoadHost) => Expectation): Promise<void> {
     this.members = this.uids.length
     this.#expectation = of
@@ -174,7 +174,10 @@ export class LoadCluster {
     await Promise.all(this.#awake.map((host) => this.#takeNotesOf(host, false)))
   }
 
-  /** Drains the journals of processes that are about to be killed. They block afterwards. */
+  /**
+   * Drains the journals of processes that are about to be killed. They block afterwards. Does nothing in a
+   * test without a program or `--traffic`.
+   */
   async takeLastNotes(hosts: readonly LoadHost[]): Promise<void> {
     if (this.#noting === undefined) return
     for (const host of hosts) host.isStopped = true

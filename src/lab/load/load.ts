@@ -22,7 +22,10 @@ import type { Flow } from './work/flows.js'
 
 export interface LoadPlan {
   readonly nodes: number
-  /** Default: one per core, or more if the file descriptor limit requires it. */
+  /**
+   * Default: one per core, or more if the file descriptor limit requires it. Excludes the processes of fault
+   * targets.
+   */
   readonly processes?: number | undefined
   readonly setup: NodeSetup
   readonly scenarios: readonly NamedScenario[]

@@ -29,7 +29,7 @@ export interface Outcome {
   readonly downedMs: ReadonlyMap<Uid, number>
 }
 
-/** `isVictim` marks a process that was a fault target. Its reports about other nodes are ignored. */
+/** `isVictim` marks a process that was a fault target. Its false reports and its lag are ignored. */
 export function resultOf(
   outcome: Outcome,
   collected: readonly (Collected & { readonly isVictim: boolean })[],

@@ -1,6 +1,7 @@
 /**
  * Tracks the membership views of many nodes from their events. A view is the set of up members and the set of
- * unreachable ones. Each event takes constant time, so observing hardly disturbs a large test.
+ * unreachable ones. An event takes constant time per member that it names, so observing hardly disturbs a
+ * large test.
  */
 
 import type { ShellEvent } from '../../cluster/events/events.js'

@@ -18,11 +18,11 @@ export interface LoadLine {
   readonly lastMs: number | null
   /** The number of distinct views seen on any node. */
   readonly views: number
-  /** `unreachable` events about healthy members, summed over all nodes. */
+  /** `unreachable` events about healthy members, summed over the nodes that the scenario did not pause. */
   readonly falseUnreachable: number
   /** Repeated `unreachable` events about a member that had recovered, summed over all nodes. */
   readonly flaps: number
-  /** Bytes sent, excluding TCP and IP headers. */
+  /** Bytes sent on control links, excluding TCP and IP headers. Application messages do not count. */
   readonly bytesPerNodeSecond: number
   readonly cpuMsPerNodeSecond: number
   /** The resident memory of all processes, divided by the node count. */
@@ -30,7 +30,7 @@ export interface LoadLine {
   readonly fdsPerNode: number
   /** The increase in this machine's TIME_WAIT sockets since the test started. */
   readonly timeWait: number
-  /** Event loop lag in the worst process. */
+  /** Event loop lag in the worst process that the scenario did not pause. */
   readonly loopLagP99Ms: number
   /** True if lag exceeded half the heartbeat interval, or a process did not answer by the deadline. */
   readonly overloaded: boolean
@@ -132,7 +132,7 @@ export interface Downed {
   /** The ids of the deciding nodes, or `itself`. Empty if the node ended for another reason. */
   readonly by: readonly string[]
   readonly afterMs: number
-  /** Null if the process was already dead or stopped. */
+  /** When the node shut down. Null if it did not, for example because its process was dead or stopped. */
   readonly endedAfterMs: number | null
   /** Null if the node had not rejoined by the end. */
   readonly backAfterMs: number | null

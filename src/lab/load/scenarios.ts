@@ -27,7 +27,7 @@ export type Scenario =
   | { readonly kind: 'rolling-restart'; readonly count: number }
   /** Nodes continuously leave or crash, and are replaced. */
   | { readonly kind: 'churn'; readonly sharePerMinute: number; readonly forMs: number }
-  /** From here on each node sends application messages to four others. */
+  /** From here on each node sends application messages to up to four others. */
   | { readonly kind: 'traffic'; readonly perSecond: number; readonly forMs: number }
   | { readonly kind: 'leave'; readonly count: number }
 

@@ -1,6 +1,6 @@
 /**
- * Runs the virtual clock for code that uses promises. Like a real event loop, it drains the microtasks of one
- * event before it runs the next.
+ * Runs the virtual clock for code that uses promises. After an event that called `notePromises`, it drains
+ * the microtasks before it runs the next event.
  */
 import type { VirtualClock } from '../../time/virtual-clock.js'
 

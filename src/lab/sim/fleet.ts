@@ -87,7 +87,7 @@ export class SimulatedFleet {
     return this.starts.get(node) ?? this.latest
   }
 
-  /** Whether the node is a seed or a former member (F2). */
+  /** Whether the node is a seed or a former member (F2 in docs/internals/rules.md). */
   mayFound(node: SimNode): boolean {
     const host = this.hostOf(node)
     if (host === undefined) return false
@@ -156,7 +156,7 @@ export class SimulatedFleet {
     if (host !== undefined) host.aheadMs += byMs
   }
 
-  /** An incarnation ends in the current step. Schedules its rejoin, or a restart of its process. */
+  /** An incarnation ends in the current step. Schedules its rejoin or process restart, if any. */
   ending(node: SimNode, ending: Ending): void {
     const host = this.hostOf(node)
     const comeback = host?.lifecycle?.ended(ending)
@@ -205,7 +205,10 @@ export class SimulatedFleet {
     this.started()
   }
 
-  /** Like a live node: from the wall clock, above the uid named in a refusal, and above the previous uid. */
+  /**
+   * Like a live node: from the wall clock, and on a rejoin also above the previous uid and any uid named in a
+   * refusal.
+   */
   private drawUid({ aheadMs, lives }: Host, comeback: Rejoin | undefined): Uid {
     const clockMs = Math.floor(EPOCH_MS + this.sim.nowMs + aheadMs + (comeback?.aheadMs ?? 0))
     const above = comeback?.above

@@ -93,7 +93,10 @@ export class Injector {
     })
   }
 
-  /** Ends all faults: heals the network, and resumes or restarts the affected processes. */
+  /**
+   * Ends the faults in progress: heals the network, and resumes or restarts the affected processes. A node
+   * killed with `forMs` 0 stays dead, and clocks are not reset.
+   */
   healAll(): void {
     this.isOver = true
     for (const fault of this.plan.faults) {

@@ -1,6 +1,7 @@
 /**
- * Tracks the addresses that each node knows: its seeds, its remembered members and every member it has seen.
- * Two groups that know no address of each other cannot merge, so the rules do not require it.
+ * Tracks the addresses that each node knows: its seeds, its remembered members and every member it has seen
+ * join or come up. Two groups that know no address of each other cannot merge, so the rules do not require
+ * it.
  */
 import { type Address, formatAddress } from '../../core/model/address.js'
 import { membersOf } from './rules/lifecycle.js'

@@ -24,7 +24,7 @@ export class SimulatedLease {
   /** The outcomes in order: `n1 granted`, `n4 refused`, `n1 released`, `n1 lost`. */
   readonly log: string[] = []
   private readonly state = new LeaseState()
-  /** The lease's note: every member that was removed under a grant. */
+  /** The lease's note: every member that a holder has recorded for removal. */
   private readonly removed = new Set<Uid>()
   private readonly options: Required<SimulatedLeaseOptions>
 

@@ -34,7 +34,7 @@ export interface RunResult {
   readonly work: WorkCounters
   /** Distinct nodeIds that were started. */
   readonly nodesStarted: number
-  /** Faults that had no effect, each with the reason. */
+  /** Faults that did not happen as written, each with the reason. */
   readonly skippedFaults: readonly string[]
   readonly virtualMs: number
   /** The number of nodes, and of clusters, at the end of the run. */

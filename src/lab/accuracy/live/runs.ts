@@ -1,4 +1,4 @@
-/** Lists the runs of engine C. Each uses a new cluster and takes at most a few minutes. */
+/** Lists the runs of engine C (live processes). Each uses a new cluster and takes at most a few minutes. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '../../../time/random.js'
 import type { DetectionPart } from '../../../transport/transport.js'
@@ -85,7 +85,7 @@ function without(part: DetectionPart): LiveSettings {
   return { heartbeat: { without: [part] } }
 }
 
-/** Returns the non-default settings as result parameters. */
+/** Returns the non-default heartbeat settings as result parameters. */
 function namesOf({ heartbeat }: LiveSettings): Row['parameters'] {
   const { intervalMs, without: parts } = heartbeat ?? {}
   return {

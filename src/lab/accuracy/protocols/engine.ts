@@ -1,6 +1,4 @@
-/**
- * Engine B: runs membership protocols in virtual time. A result depends only on scenario, protocol and seed.
- */
+/** Engine B: runs membership protocols in virtual time. The same options and seed give the same results. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { customExperiments } from '../custom/clusters.js'
 import type { Engine } from '../result.js'
@@ -34,7 +32,10 @@ export const protocolEngine: Engine = async (options, reporter) => {
 /** Detects a silent crash within a second. */
 const FAST_INTERVAL_MS = 200
 
-/** Except in S19, every protocol runs at the common message budget. A quick run does nothing else. */
+/**
+ * Every protocol runs at the common message budget, and a full run adds other settings. The scenario
+ * `SHIPPED` uses only each system's defaults.
+ */
 function settingsOf(
   { scenario, aim = 'accurate', parts = [], fastRuns = 0 }: Experiment,
   quick: boolean,

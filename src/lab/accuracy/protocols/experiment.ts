@@ -1,4 +1,4 @@
-/** Defines an engine B experiment, runs it on one protocol and aggregates the results. */
+/** Defines a simulated experiment (engine B), runs it on one protocol and aggregates the results. */
 import { createRandom, forkRandom, type Random } from '../../../time/random.js'
 import type { DetectionPart } from '../../../transport/transport.js'
 import { blocksOf, detectionFigures, falsePositiveFigures, mistakesOfOneCause } from '../figures.js'
@@ -49,7 +49,7 @@ export interface Setting {
 
 /** Warm-up time, in which every member is heard and startup gossip ends. */
 const SETTLE_MS = 5000
-/** In a smaller cluster skein has fewer than ten observers, and sends less than the budget. */
+/** In a smaller cluster skein has fewer than ten observers, and sends less than the common message budget. */
 const BUDGET_SIZE_MIN = 11
 const DAY_MS = 86_400_000
 

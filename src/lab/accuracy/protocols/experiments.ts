@@ -1,4 +1,4 @@
-/** Lists the experiments of engine B, in their quick or full form. */
+/** Lists the experiments of engine B (simulated protocols), in their quick or full form. */
 import type { Experiment } from './experiment.js'
 import { crashes, deployment, neverReading, quiet, rack, restarts } from './experiments/crashes.js'
 import { badLink, flapping, heavyLoss, randomLoss, wideArea } from './experiments/links.js'

@@ -1,7 +1,7 @@
 /**
- * Lists the protocols that engine B compares. A shorter probe interval buys speed with traffic, so each
- * protocol runs at its published interval and at a common message budget. At the budget it also runs with the
- * tunings that its authors suggest.
+ * Lists the protocols that engine B (simulation) compares. A shorter probe interval buys speed with traffic,
+ * so each protocol runs at its published interval and at a common message budget. At the budget it also runs
+ * with the tunings that its authors suggest.
  */
 import { readHeartbeat } from '../../../options/network.js'
 import { Reader } from '../../../options/reader.js'

@@ -1,6 +1,6 @@
 /**
- * Runs skein's production state machine, driver and control plane in the simulator, as an engine B protocol.
- * Freezing a node also freezes its native thread.
+ * Runs skein's production state machine, driver and control plane in the simulator, behind the `Testbed`
+ * interface. Freezing a node also freezes its native thread.
  */
 
 import { uidIndexOf } from '../../../core/collections/uid-index.js'

@@ -68,6 +68,6 @@ export interface Testbed {
   cut(from: number, to: number): void
   /** Drops packets in one direction with the given probability. */
   lose(from: number, to: number, probability: number): void
-  /** Undoes `cut` or `lose` for this direction. */
+  /** Undoes `cut` or `lose` for this direction. `SkeinTestbed` heals the opposite direction too. */
   heal(from: number, to: number): void
 }

@@ -1,7 +1,7 @@
 import type { LinkTrace } from '../trace/trace.js'
 import { sentOnObserversClock } from './align-clocks.js'
 
-/** Derives the heartbeats that an observer accepts from a trace, in reading order. */
+/** The heartbeats that an observer accepts from a trace, in reading order. */
 export interface Beats {
   readonly intervalMs: number
   readonly count: number

@@ -17,10 +17,10 @@ import { recommend } from './recommend.js'
 import { REPLAY_SCENARIOS, type ReplayCase, type ReplayScenario } from './scenarios.js'
 import { sweep } from './sweep.js'
 
-/** A quick run uses this share of the heartbeats, and every third threshold. */
+/** A quick run uses this share of the heartbeats, and every third threshold of a built-in detector. */
 const QUICK_SHARE = 0.05
 const QUICK_THRESHOLDS_EVERY = 3
-/** The number of independently seeded traces per case. */
+/** The number of independently seeded traces per synthetic case in a full run. */
 const REPLICATES = 4
 
 export const replayEngine: Engine = async (options, reporter) => {

@@ -14,7 +14,8 @@ export interface ObserverClock {
 
 /**
  * `pausesMs` has (from, until) pairs. A deadline within a pause fires at its end, before queued heartbeats
- * are read. With `isSubtracted`, the clock stops during pauses, as in skein's control plane.
+ * are read. With `isSubtracted`, the clock stops during pauses of at least `latenessMinMs`, as in skein's
+ * control plane.
  */
 export function pausingClock(pausesMs: Float64Array, isSubtracted: boolean): ObserverClock {
   const count = pausesMs.length / 2

@@ -1,4 +1,4 @@
-/** Defines the single-link scenarios of engine A. Every detector receives the same heartbeats. */
+/** Defines the single-link scenarios of trace replay. Every detector receives the same heartbeats. */
 import type { Random } from '../../../time/random.js'
 import { acrossZones, detoured, mobile, sameZone, sameZoneWithTail, wideArea } from '../trace/delay.js'
 import {

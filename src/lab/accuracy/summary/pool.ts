@@ -5,8 +5,9 @@ import type { AccuracyResult } from '../result.js'
 const EVENTS_UNSEEN = 3
 
 /**
- * Sums false positives and observed time, merges detection quantiles with equal weight, and averages the rest
- * by time. The confidence interval assumes independent results. Drops `parameters`.
+ * Sums false positives and observed time, merges detection quantiles with equal weight, and averages the
+ * other main metrics. Remaining fields, such as `faults`, come from the first result. The confidence interval
+ * assumes independent results. Drops `parameters`.
  */
 export function pool(results: readonly [AccuracyResult, ...AccuracyResult[]]): AccuracyResult {
   const [first] = results

@@ -83,8 +83,9 @@ export function atBudget({ settings }: Series): AccuracyResult | undefined {
 }
 
 /**
- * Picks a protocol's best run at the budget: by fewest undetected faults, then significantly fewer false
- * positives, then speed.
+ * Picks a protocol's best run at skein's message rate (the budget): by fewest undetected faults, then
+ * significantly fewer false positives, then speed. Without faults, the observed false-positive rate replaces
+ * speed.
  */
 export function bestAtBudget(series: Series): AccuracyResult | undefined {
   const [first, ...others] = allAtBudget(series)

@@ -1,6 +1,7 @@
 /**
  * Parses the numbers of one CSV file. "1,234" is a thousand in one locale and a fraction in another, so the
- * parser learns the file's decimal mark from unambiguous cells and rejects a cell that it cannot decide.
+ * parser learns the file's decimal mark from unambiguous cells and until then presumes a fraction where that
+ * is plausible. It rejects other ambiguous cells.
  */
 import { BadText } from '../../../options/text-file.js'
 
@@ -57,7 +58,7 @@ export class CsvNumbers {
     throw badNumber(cell, column, 'a whole number without separators')
   }
 
-  /** Throws `BadText` unless the cell is a number with only one plausible reading. */
+  /** Throws `BadText` unless the cell is a number. An ambiguous cell may be presumed to be a fraction. */
   decimal(cell: string, column: string): number {
     const mark = AMBIGUOUS.exec(cell)?.[1] as Mark | undefined
     const integers = this.integers.get(column) ?? 0

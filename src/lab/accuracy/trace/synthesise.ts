@@ -19,7 +19,7 @@ export interface LinkPlan {
   readonly subjectStalls?: StallModel
   /** Pauses the observer. The trace records these pauses. */
   readonly observerStalls?: StallModel
-  /** Pauses both ends, as on a shared machine. */
+  /** Pauses both ends, as on a shared machine. If it yields any stall, the two models above are ignored. */
   readonly sharedStalls?: StallModel
   /** After a stall, the sender sends all overdue heartbeats (`catchUp`) or just one (`skip`, like skein). */
   readonly afterStall: 'catchUp' | 'skip'

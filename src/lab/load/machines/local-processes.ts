@@ -1,4 +1,4 @@
-/** Owns the node processes on this machine. They never outlive this process. */
+/** Owns the node processes on this machine. If this process dies, they exit when they notice it. */
 import { rmSync } from 'node:fs'
 import { HostProcess } from '../../live/host-process.js'
 import { RepeatedWarnings } from '../../live/repeated-warnings.js'

@@ -26,7 +26,10 @@ export interface LoadReport extends Measured {
 
 /** The conclusion of a test. */
 export interface Summary {
-  /** True if every scenario converged, every flow had a successful call, and every limit was met. */
+  /**
+   * True if the test was not aborted, every scenario converged, every flow had a successful call, and every
+   * limit was met.
+   */
   readonly hasPassed: boolean
   /** Something went wrong that does not fail the test by itself, such as some failed calls. */
   readonly hasWarnings: boolean

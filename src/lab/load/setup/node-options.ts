@@ -95,7 +95,8 @@ function shownSettings(effective: ReturnType<typeof Skein.describeOptions>, give
 
 function givenOptions(place: NodePlace, terms: ProcessConfig, modules: UserModules): Options {
   const { profile, downing, dataDir } = terms.setup
-  // Separate machines would use TCP, and the move to a Unix socket doubles the turns that a first call needs.
+  // Separate machines would use TCP, and the move to a Unix socket doubles the event loop turns that a first
+  // call needs.
   const transport =
     terms.nodes >= LARGE_TEST_NODES && needsServices(terms.setup) ? { unixSockets: false } : {}
   const layers = [

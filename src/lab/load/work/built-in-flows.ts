@@ -1,5 +1,6 @@
 /**
- * Implements the senders and receivers of built-in flows. Each call carries its due time, number and sender.
+ * Implements the senders and receivers of built-in flows. A call carries a stamp (due time, number and
+ * sender), unless it is a request to a program's handler.
  */
 import type { ClusterState, Member } from '../../../core/model/model.js'
 import type { MessageContext } from '../../../messaging/messaging.js'
@@ -22,7 +23,8 @@ export interface Stamp {
 
 export interface FlowClient {
   /**
-   * Makes a call. A one-way flow returns the number of receivers; other flows return a promise of the reply.
+   * Makes a call. A one-way flow returns the number of receivers, or a promise of it; other flows return a
+   * promise of the reply.
    */
   call(stamp: Stamp): unknown
   /** Resolves when this node has no queued messages of the flow. */

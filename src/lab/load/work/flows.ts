@@ -17,7 +17,7 @@ export interface Flow {
   readonly topic?: string | undefined
   /** A call that takes longer is late. */
   readonly lateMs: number
-  /** How long to wait for a call to complete. */
+  /** How long to wait for a call to complete. A program's call is not cancelled after it. */
   readonly timeoutMs: number
   readonly entities: number
   readonly shards: number

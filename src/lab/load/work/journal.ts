@@ -56,7 +56,7 @@ export interface Notes {
   readonly events: readonly NodeEvent[]
   /** Counts of dead letters by reason, and of other error events. */
   readonly troubles: Readonly<Record<string, number>>
-  /** The program's `context.count` totals. */
+  /** The program's `context.count` sums since the last `take`. */
   readonly counts: Readonly<Record<string, number>>
 }
 

@@ -1,4 +1,7 @@
-/** The coordinator's clock as seen from a node process: the local clock plus the measured offset. */
+/**
+ * The test clock, which is that of the process running `skein load`. In a node process, it is the local clock
+ * plus the measured offset.
+ */
 import { sharedClockMs } from '../../live/shared-clock.js'
 
 let offsetMs = 0

@@ -1,6 +1,7 @@
 /**
- * The scenario `ambush`: one fault, and up to three more that the cluster's reactions trigger. Most last
- * until the end. A swarm rarely hits these moments, and often heals before the damage shows.
+ * The scenario `ambush`: one fault, and up to three more that the cluster's reactions trigger. Most link
+ * faults last until the end. The `swarm` scenario rarely hits these moments, and often heals before the
+ * damage shows.
  */
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import type { Fault, FaultKind, Plan, TriggerEvent } from './plan.js'

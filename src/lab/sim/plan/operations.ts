@@ -1,6 +1,6 @@
 /**
  * The scenario `operations`: what happens to a service on a healthy network, one episode after another. Most
- * episodes have one failing host, so that G4 applies.
+ * episodes have one failing host, so that G4 (docs/guarantees.md) applies.
  */
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'

@@ -1,6 +1,7 @@
 /**
  * A plan describes a simulated run as data, and determines it completely. Scenarios generate plans, shrinking
- * minimises them, and regression tests store them.
+ * minimises them, and regression tests store them. For rule numbers such as A9 and G4, see
+ * docs/internals/rules.md.
  */
 import type { DowningName } from '../../../core/downing/by-name.js'
 import type { AggregationPolicy } from '../../../core/model/settings.js'
@@ -13,7 +14,7 @@ export interface Plan {
   readonly nodes: number
   readonly settings: PlanSettings
   readonly faults: readonly Fault[]
-  /** The length of the fault phase. Then all faults heal, and the cluster must converge. */
+  /** The length of the fault phase. Then the faults in progress end, and the cluster must converge. */
   readonly faultsMs: number
 }
 
@@ -41,7 +42,10 @@ export interface PlanSettings {
   readonly tombstoneKeepMs: number
   /** A supervisor restarts a terminated node after this delay, unless it left. 0: never. */
   readonly restartAfterMs: number
-  /** A downed or quarantined node rejoins in the same process. A node that yields always does. */
+  /**
+   * A downed or quarantined node rejoins in the same process. A node that yields to another cluster always
+   * does.
+   */
   readonly rejoin: boolean
   /** Nodes behave as on loopback: a sole seed founds a cluster without listening first. */
   readonly loopback: boolean

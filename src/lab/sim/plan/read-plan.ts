@@ -69,7 +69,7 @@ export function changeSettings(before: PlanSettings, value: unknown): PlanSettin
   return settings
 }
 
-/** False for settings that a node would refuse. */
+/** Checks the two constraints between settings. It does not check the range of each. */
 export function isConsistent(settings: PlanSettings): boolean {
   return settings.tombstoneKeepMs > settings.joinTimeoutMs && settings.latencyMaxMs >= settings.latencyMinMs
 }

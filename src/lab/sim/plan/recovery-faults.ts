@@ -1,4 +1,7 @@
-/** Adds the conditions that test recovery to a swarm plan: long partitions, lost disks and unsynced writes. */
+/**
+ * Adds the conditions that test recovery to a swarm plan: partitions that outlast `foundAloneAfterMs`, lost
+ * disks and unsynced writes.
+ */
 import { createRandom, pick, randomInteger } from '../../../time/random.js'
 import type { Fault, Plan } from './plan.js'
 

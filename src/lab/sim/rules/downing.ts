@@ -14,7 +14,8 @@ const PUBLISHED_WITHIN_MS = 2000
 /**
  * A strategy decides only after the reachability of all voting members has been stable for `stableAfterMs` on
  * the deciding node. It downs a joiner, or any member at the down-all deadline, only after that one has been
- * unreachable for as long.
+ * unreachable for as long. `unsafeAutoDown`, `downAll` decisions and the side that loses the lease are not
+ * checked.
  */
 export class QuietBeforeDowning implements Rule {
   readonly name = 'quietBeforeDowning'
@@ -82,7 +83,10 @@ export class DecidesOnTruth implements Rule {
   }
 }
 
-/** An incarnation replaces another with the same nodeId or address only if that one is gone. */
+/**
+ * An incarnation replaces another with the same nodeId or address only if that one is gone, or has not been
+ * reachable throughout the last `DETECTED_WITHIN_MS`.
+ */
 export class ReplacesOnlyTheGone implements Rule {
   readonly name = 'replacesOnlyTheGone'
   private readonly seen = new Set<Uid>()
@@ -126,7 +130,7 @@ function replacedIn(event: Step['events'][number]): Member | undefined {
   return isOut && event.reason === 'replaced' ? event.member : undefined
 }
 
-/** A membership ends only through a command, a downing decision, a successor or a merge. */
+/** A membership ends only through a command, a downing decision, a successor, a merge or a failed join. */
 export class EndsHaveCauses implements Rule {
   readonly name = 'endsHaveCauses'
   private readonly expectedToEnd = new Set<Uid>()

@@ -1,6 +1,6 @@
 /**
  * Exemptions: the situations in which membership alone does not promise a single cluster. The time that a run
- * relies on each is reported. The authority rules (G1 to G3) have no exemptions.
+ * relies on each is reported. The checks of G1 to G3 (docs/guarantees.md) in `authority/` do not use them.
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { PlanSettings } from '../plan/plan.js'

@@ -1,6 +1,7 @@
 /**
  * Crashes and pauses of a minority never down another member, however they are timed. Neither does a short
- * pause down its own node. It applies to plans with no other faults, and with the default down-all deadline.
+ * pause down its own node. It applies to plans with no other faults, with the default down-all deadline, and
+ * with a strategy listed in `NEEDS_FIRST_NODE`. Node 1 must be spared if the strategy needs it.
  */
 import type { Fault, Plan } from '../plan/plan.js'
 import { NEEDS_FIRST_NODE } from '../plan/staggered.js'

@@ -1,4 +1,7 @@
-/** Checks that a node which can reach a member joins, and that a new node is never refused as removed. */
+/**
+ * Checks that a node which can reach a seed that is up does not time out joining, and that a new node is
+ * never refused as removed.
+ */
 import { sameAddress } from '../../../core/model/address.js'
 import type { ClusterState } from '../../../core/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'

@@ -1,4 +1,7 @@
-/** Checks that a leader advances a member only after every voting member has seen its previous status. */
+/**
+ * Checks that a leader moves a member to up, exiting or removed only after the voting members have seen its
+ * previous status. A removal noted in the lease of `leaseMajority` is exempt.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
 import { statusRank } from '../../../core/state/entry-order.js'

@@ -1,7 +1,7 @@
 /**
  * Tracks which clusters exist. A second cluster is legal, but connected clusters that know an address of each
- * other must merge within 30 s (`oneCluster`, check 3). Downing must not split one cluster into two that both
- * survive (`oneSideSurvives`).
+ * other must merge within 30 s (`oneCluster`, "check 3" in messages). Downing must not split one cluster into
+ * two that both survive (`oneSideSurvives`), unless an exemption applies (`exemptions.ts`).
  */
 import { type Address, sameAddress, type Uid } from '../../../core/model/address.js'
 import type { SimulatedFleet } from '../fleet.js'

@@ -1,7 +1,7 @@
 /**
  * Checks that the side which the strategy promises survives a clean, lasting partition. It applies if all
- * members had the same healthy view when the partition began. If a partition changes during the decision, no
- * side may survive; `one-cluster.ts` checks that two never do.
+ * members had the same healthy view when the partition began. If a partition changes during the decision, all
+ * sides may end; `one-cluster.ts` checks for two survivors.
  */
 import { type Address, sameAddress } from '../../../core/model/address.js'
 import type { Member } from '../../../core/model/model.js'

@@ -1,6 +1,6 @@
 /**
- * For strategies without a quorum: a new owner restores every acknowledged save, unless an exemption applies.
- * `mustWait` serves all strategies.
+ * For strategies without a quorum: a new owner restores every acknowledged save, unless an exemption applies
+ * or the save was lost with its quorum (`isQuorumLost`). `mustWait` serves all strategies.
  */
 import { compareAddress } from '../../../core/model/address.js'
 import type { Member } from '../../../core/model/model.js'
@@ -34,7 +34,7 @@ export class KeptStateGoesOn implements ServiceRule {
     this.runs.set(run.unit, [...earlier, run])
   }
 
-  /** A replaced owner must not have a save acknowledged. */
+  /** A replaced owner's save may be acknowledged only if the later owners have restored its steps. */
   saved(run: UnitRun): void {
     this.membersAtSave.set(run, run.node.state.members)
     const all = this.runs.get(run.unit) ?? []
@@ -117,7 +117,7 @@ export class KeptStateGoesOn implements ServiceRule {
     return lost.size === members.length || (downing.isEnough?.(members, lost) ?? downing.name === 'manual')
   }
 
-  /** Whether `other` is a member of the node's cluster, or has been reachable long enough to be requests. */
+  /** Whether `other` is a member of the node's cluster, or has been reachable long enough to be asked. */
   private isThere(other: SimNode, node: SimNode): boolean {
     const isMember = node.state.members.some(({ uid, status }) => uid === other.uid && status === 'up')
     const { standing, sinceMs } = this.truth.of(node, other.uid)

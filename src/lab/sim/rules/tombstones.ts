@@ -1,4 +1,6 @@
-/** Checks that a tombstone is pruned only after every member knows of the removal. */
+/**
+ * Checks that a tombstone is pruned only after every running member that is not down knows of the removal.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { type Rule, type Step, Violation } from './rule.js'

@@ -59,7 +59,7 @@ export class UnitRules {
     return this.isolation.violation ?? this.progress.violation
   }
 
-  /** Waits until every unit runs. Called once the cluster has converged. */
+  /** Waits until every unit runs or rightly waits for a snapshot. Called once the cluster has converged. */
   async settle(): Promise<void> {
     const { sim, plan } = this.processes
     const withinMs = OWNED_WITHIN_MS + plan.settings.stableAfterMs + UNIT_LIMITS.detectionSkewMs
@@ -78,7 +78,10 @@ export class UnitRules {
     }
   }
 
-  /** Whether the ground truth says that only A7c can end a wait. Elsewhere an override would hide a bug. */
+  /**
+   * Whether the ground truth says that only an override (A7c in docs/internals/rules.md) can end a wait.
+   * Elsewhere an override would hide a bug.
+   */
   private needsOperator(node: SimNode): boolean {
     const { sim, plan, areVotersDurable } = this.processes
     // Without leases, an override only ends the wait against a stale start.

@@ -5,8 +5,8 @@
  * Every second, a member probes its 9 successors on a ring, evaluates phi (threshold 8, pause 3 s), and
  * gossips, preferably with a member that has not seen its view. It gossips three times as often until half of
  * the members have seen that view. One observer suffices to mark a member unreachable. When the unreachable
- * set has been stable for 20 s, the first reachable member removes it. Waiting for convergence, joining and
- * down-all-when-unstable are not modelled.
+ * set has been stable for 20 s, the first reachable member removes it, if it is a minority and `removes` is
+ * set. Waiting for convergence, joining and down-all-when-unstable are not modelled.
  */
 import { PhiAkkaDetector, type PhiAkkaOptions } from '../../../../detectors/phi-akka.js'
 import { randomInteger } from '../../../../time/random.js'

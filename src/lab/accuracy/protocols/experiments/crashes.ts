@@ -1,4 +1,4 @@
-/** Crash and restart experiments: S0, S12 and S14 to S17. */
+/** Crash and restart experiments: S0, S12 and S14 to S17. `accuracy/scenarios.ts` describes them. */
 import type { Random } from '../../../../time/random.js'
 import { type Experiment, runsOf } from '../experiment.js'
 import { ALL, type Testbed } from '../testbed.js'

@@ -1,6 +1,7 @@
 /**
- * The experiments of S19, which compares the systems as shipped. In each run, a condition disturbs the live
- * nodes, and then one other node fails. All systems get the same disturbances and the same failure.
+ * The experiments of scenario S19, which compares the systems as shipped. In each run, a condition may
+ * disturb the live nodes, and then one other node fails. All systems get the same disturbances and the same
+ * failure.
  */
 import type { Random } from '../../../../time/random.js'
 import { SHIPPED, type ShippedCondition } from '../../scenarios.js'
@@ -10,7 +11,7 @@ import { ALL, type Testbed } from '../testbed.js'
 const FAILING_NODE = SHIPPED.nodes - 1
 /** Adaptive detectors have learned the condition by then. */
 const FAIL_AFTER_MS = 30_000
-/** A run continues for the minimum after the failure, and then until all nodes have detected it. */
+/** A run continues after the failure until all nodes have detected it, within these bounds. */
 const WAIT_MS = { min: 12_000, max: 40_000 }
 const STALLS = { count: 3, everyMs: 10_000, minMs: 1000, maxMs: 8000 }
 

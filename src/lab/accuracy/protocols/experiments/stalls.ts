@@ -1,4 +1,4 @@
-/** Pause and clock experiments: S5 to S8, S13 and S18. */
+/** Pause and clock experiments: S5 to S8, S13 and S18. `accuracy/scenarios.ts` describes them. */
 import type { Random } from '../../../../time/random.js'
 import { type Experiment, runsOf } from '../experiment.js'
 import type { Testbed } from '../testbed.js'
@@ -40,7 +40,10 @@ export function senderStalls(quick: boolean): Experiment[] {
   ]
 }
 
-/** Pauses 10% of the nodes for up to 10 s, twice a minute. Their suspicions are false positives. */
+/**
+ * Pauses 10% of the nodes for up to 10 s, twice a minute. Suspecting them is not a false positive, but their
+ * suspicions of healthy nodes are.
+ */
 export function observerStalls(quick: boolean): Experiment[] {
   return [
     {

@@ -1,6 +1,6 @@
 /**
- * Rapid's multi-process cut detection (section 4.2). It delays a proposal while any member has between L and
- * H alerts, so that members that fail together are removed together.
+ * Rapid's multi-process cut detection (section 4.2). It delays a proposal while any member has at least L but
+ * fewer than H alerts, so that members that fail together are removed together.
  */
 import { type Configuration, OBSERVERS } from './configuration.js'
 

@@ -5,7 +5,8 @@
  * ms, and reinforces alerts about undecided subjects (4.2).
  *
  * Consensus is simplified. Three quarters of identical votes decide, as in Fast Paxos (4.3). Otherwise the
- * first voter picks the most common proposal, without classic Paxos rounds. Removed members do not rejoin.
+ * lowest-numbered voter picks the most common proposal, without classic Paxos rounds. Removed members do not
+ * rejoin.
  */
 import type { Port, Process } from '../datagram-world.js'
 import type { Configuration } from './configuration.js'
@@ -155,9 +156,7 @@ export class RapidNode implements Process<RapidMessage> {
     if (same * 4 >= this.configuration.members.length * 3) this.enter(this.configuration.without(cut))
   }
 
-  /**
-   * Fallback from the fast path: given a majority of votes, the first voter picks the most common proposal.
-   */
+  /** Fallback: given a majority of votes, the lowest-numbered voter picks the most common proposal. */
   private recover(number: number): void {
     const { configuration, port, voters } = this
     if (configuration.number !== number) return

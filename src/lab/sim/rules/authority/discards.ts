@@ -1,4 +1,7 @@
-/** G1 for discards: the next owner restores the last acknowledged write, or one that was attempted after it. */
+/**
+ * G1 (docs/guarantees.md) for discarded snapshots: the next owner restores the last acknowledged write, or
+ * one that was attempted after it.
+ */
 import type { ServiceRule, SimProcesses } from '../../services/processes.js'
 import type { UnitRun } from '../../services/unit-run.js'
 import { Violation } from '../rule.js'

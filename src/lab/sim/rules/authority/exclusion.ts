@@ -1,6 +1,7 @@
 /**
- * G1 and check 1, without exemptions. Within one history, a unit has at most one owner with a valid lease
- * (`oneOwner`), fencing tokens rise (`fencesRise`), and no acknowledged save is lost (`keptStateGoesOn`).
+ * Checks G1 (docs/guarantees.md), without exemptions. Within one history, a unit has at most one owner with a
+ * valid lease (`oneOwner`), fencing tokens rise (`fencesRise`), and no acknowledged save is lost
+ * (`keptStateGoesOn`, "check 1" in messages).
  */
 import type { ServiceRule, SimProcesses } from '../../services/processes.js'
 import type { UnitRun } from '../../services/unit-run.js'

@@ -1,4 +1,7 @@
-/** The ground truth for G4: which hosts have failed lately, and whether a majority of the members is healthy. */
+/**
+ * The ground truth for G4 (docs/guarantees.md): which hosts have failed lately, and whether a majority of the
+ * members is healthy.
+ */
 import type { SimProcesses } from '../../services/processes.js'
 import type { SimNode } from '../../sim-node.js'
 

@@ -1,7 +1,8 @@
 /**
- * G4 (`faultsStayLocal`): while one host at a time fails, and a majority of the members is healthy, their work
- * is not aborted and pauses only briefly. G3 (`failoverIsNotPostponed`): joins, leaves and short stalls do not
- * postpone the failover of the rest. Neither trusts the record, so a quorum that was lost needlessly counts.
+ * G4 (`faultsStayLocal`): while one host at a time fails, and a majority of the members is healthy, their
+ * work is not aborted and pauses only briefly. G3 (`failoverIsNotPostponed`): joins, leaves and short stalls
+ * do not postpone the failover of the rest. Both count the members, not the voters in the authority record,
+ * so a needlessly lost quorum is a violation. See docs/internals/rules.md.
  */
 import type { AuthorityRecord } from '../../../../services/authority/protocol/record.js'
 import type { SimProcess } from '../../services/process.js'
@@ -31,7 +32,9 @@ export class FaultsStayLocal implements ServiceRule {
   private history: string | undefined
   /** There is no history yet, or the majority was lost and nobody has had a lease since. */
   private isInterrupted = true
-  /** From when on the majority must have recovered from an interruption, and also from a second failure. */
+  /**
+   * When the majority must have recovered from an interruption. `isolatedMs` also covers a second failure.
+   */
   private resumedMs = 0
   private isolatedMs = 0
 

@@ -1,4 +1,7 @@
-/** Check 2: the ground truth supports the reason for each new history (A7), and G2 holds. */
+/**
+ * Checks that the ground truth supports the reason for each new history (A7, "check 2" in messages), and that
+ * G2 holds. A history is one unbroken sequence of authority records. See docs/internals/rules.md.
+ */
 import { type Address, sameAddress } from '../../../../core/model/address.js'
 import type { AuthorityRecord, Voter } from '../../../../services/authority/protocol/record.js'
 import type { SimProcess } from '../../services/process.js'
@@ -99,7 +102,7 @@ export class HistoriesHaveReasons implements ServiceRule {
     }
   }
 
-  /** A7a. */
+  /** A7a: most seeds have been members, or at least one has and the others refuse connections. */
   private objectionToSeeds(starter: SimNode, refuses: (address: Address) => boolean): string | undefined {
     const { seeds, nodes } = this.processes.sim
     const members = [

@@ -1,7 +1,7 @@
 /**
  * Liveness under leases. If a quorum stays connected in one cluster, work resumes in time (`workResumes`, G3)
- * and none of its leases expires (`leasesAreRenewed`, check 4). The first violation is thrown only at the end
- * of the run, so that it cannot hide a later safety violation.
+ * and none of its leases expires (`leasesAreRenewed`, "check 4" in messages). The first violation is thrown
+ * only at the end of the run, so that it cannot hide a later safety violation. See docs/guarantees.md.
  */
 import type { AuthorityRecord } from '../../../../services/authority/protocol/record.js'
 import type { SimProcess } from '../../services/process.js'

@@ -1,4 +1,6 @@
-/** Quorums as the documentation defines them. Written apart from the production code, which it checks. */
+/**
+ * Quorums as docs/internals/rules.md defines them. Written apart from the production code, which it checks.
+ */
 import { compareAddress, sameAddress } from '../../../../core/model/address.js'
 import type { AuthorityRecord, Voter } from '../../../../services/authority/protocol/record.js'
 import type { Plan } from '../../plan/plan.js'
@@ -9,7 +11,7 @@ export function usesLeases({ settings }: Plan): boolean {
   return settings.arbiter || !['manual', 'unsafeAutoDown', 'leaseMajority'].includes(settings.strategy)
 }
 
-/** A joint record needs a quorum of both sets. */
+/** A joint record, which lists the old and the new voters, needs a quorum of both sets. */
 export function hasQuorum(
   plan: Plan,
   { voters, rules, previous = [], previousRules }: AuthorityRecord,

@@ -1,4 +1,7 @@
-/** Check 2: the committed records of a history form one chain, and each is on the disks of a quorum. */
+/**
+ * Checks that the committed authority records of a history form one chain and, if voters are durable, that
+ * each is on the disks of a quorum ("check 2" in messages). See docs/internals/rules.md.
+ */
 import type { AuthorityRecord, Voter } from '../../../../services/authority/protocol/record.js'
 import type { SimProcess } from '../../services/process.js'
 import type { ServiceRule, SimProcesses } from '../../services/processes.js'

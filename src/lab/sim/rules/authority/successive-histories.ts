@@ -1,6 +1,7 @@
 /**
- * What holds between two histories. None starts beside a running cluster that its founder can reach
- * (`noSecondHistory`), and on one clock, fencing tokens do not fall (`fencesRiseAcrossHistories`).
+ * What holds between two histories (docs/internals/rules.md). Except by override or timeout, none starts
+ * beside a running cluster that its founder can reach (`noSecondHistory`). If all clocks agree, fencing
+ * tokens exceed those of histories that had ended (`fencesRiseAcrossHistories`).
  */
 import type { AuthorityRecord } from '../../../../services/authority/protocol/record.js'
 import { hasOneClock } from '../../plan/plan.js'
