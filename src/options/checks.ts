@@ -1,5 +1,5 @@
 /**
- * Validators for option values. Each returns a normalized value or throws an error that says what it
+ * Validators for option values. A `Check` returns a normalized value or throws an error that says what it
  * expected.
  */
 import { isIP } from 'node:net'

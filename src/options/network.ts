@@ -92,8 +92,8 @@ export function readHeartbeat(parent: Reader, onLoop: boolean): HeartbeatOptions
 }
 
 /**
- * Reads the dial options. Default backoffs adapt to explicit ones, so that they stay in order. `withinMs` is
- * the deadline for the first connection.
+ * Reads the dial options. Default backoffs adapt to explicit ones, so that they stay in order. If the default
+ * connect timeout is not below the caller's deadline `withinMs`, it becomes half of that deadline.
  */
 export function readDial(parent: Reader, withinMs = Number.POSITIVE_INFINITY): DialOptions {
   const defaults = DIAL_DEFAULTS

@@ -1,4 +1,4 @@
-/** Reads an options object, rejects unknown keys and records the origin of each value. */
+/** Reads an options object, rejects unknown keys and records each value's origin in `origins`, if given. */
 import type { Check } from './checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
 import type { OptionOrigin } from './types.js'

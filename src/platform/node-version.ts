@@ -1,5 +1,6 @@
 /**
- * Rejects an unsupported Node.js version with a clear message. Every entry imports this module first.
+ * Rejects a Node.js without `zlib.crc32` with a clear message. It does not compare version numbers, so some
+ * unsupported versions pass. Every entry imports this module first.
  *
  * Newer Node.js APIs must be accessed through their module's default export, as here. A missing named import
  * is a SyntaxError that is thrown before this check can run.

@@ -1,4 +1,7 @@
-/** Spans for joins, leaves and outages. The node's events are attached to its open spans. */
+/**
+ * Spans for joins, leaves and outages. Except for frequent ones, a node's events are attached to its open
+ * spans.
+ */
 import type { Attributes, Span, Tracer } from '@opentelemetry/api'
 import type { DiagnosticsMessage, ShellEvent, ShellEventType } from '../../cluster/events/events.js'
 import type { JoinTrace } from '../../cluster/events/tracing.js'

@@ -1,4 +1,7 @@
-/** Assembles the services that do exclusive work. Live nodes and the simulator both use it. */
+/**
+ * Assembles the services for exclusive work: units, locks and elections. Live nodes and the simulator both
+ * use it.
+ */
 
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
@@ -50,7 +53,7 @@ export interface ServiceResources {
   readonly downing: DowningStrategy
   /** After how long a silent member is suspected. */
   detectionMs(): number
-  /** Undefined: the node is a volatile voter, and holds no snapshots. */
+  /** Undefined: the node keeps its votes only in memory, and holds no snapshots. */
   readonly disk: ServiceDisk | undefined
   /** An external snapshot store. Undefined: snapshots go to the members' disks. */
   readonly snapshots: SnapshotStore | undefined
@@ -72,7 +75,7 @@ export function createServices(runtime: ServiceRuntime, resources: ServiceResour
 export class Services {
   readonly directory: LiveDirectory
   readonly authority: Authority
-  /** Undefined if no snapshot storage is configured. */
+  /** Undefined without an external store, if the node has no `dataDir` or uses an arbiter. */
   readonly snapshots: SnapshotStore | undefined
   readonly units: UnitService
   readonly locks: Locks

@@ -1,4 +1,7 @@
-/** Runs the machine's reads and writes against the user's arbiter (A9), each with a deadline. */
+/**
+ * Runs the machine's reads and writes against the user's arbiter (A9), each with a deadline.
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import { errorText } from '../../errors.js'
 import type { ShellClock } from '../../time/clock.js'

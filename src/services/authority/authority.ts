@@ -1,6 +1,8 @@
 /**
  * The authority service of a node: the lease that units, locks, elections and saves need. It costs no timer,
- * message or file until one of them is used, or the node finds a record on its disk.
+ * message or file until one of them is used, the node finds a record on its disk, or another member starts
+ * the protocol. With neither a quorum strategy nor an arbiter, removal margins replace leases.
+ * Rule numbers refer to docs/internals/rules.md.
  */
 import type { AuthorityFacts, AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
@@ -32,7 +34,7 @@ export interface AuthorityOptions {
   readonly directory: SyncedDirectory
   readonly clusterName: string
   readonly downing: DowningStrategy
-  /** Undefined: the node is a volatile voter. */
+  /** Undefined: the node keeps its votes only in memory. */
   readonly storage: Storage | undefined
   readonly arbiter?: Arbiter | undefined
   /** The lease time of fast failover. Undefined: work moves only after its member is downed. */
@@ -47,7 +49,7 @@ export interface AuthorityOptions {
 export interface LeaseUser {
   /** The lowest term that is above all fencing tokens which it knows. */
   termMin(): number
-  /** Anything that `Authority` tells may have changed. */
+  /** Any state that `Authority` exposes may have changed. */
   changed(): void
   /** All exclusive work must stop now. Returns false if there was none. */
   lost(): boolean
@@ -60,7 +62,7 @@ export interface IndexQuorum {
 }
 
 export class Authority {
-  /** Exists only under a strategy without a quorum. */
+  /** Exists only with a `dataDir`, no arbiter, and a strategy without a quorum. */
   readonly staleStart: StaleStart | undefined
   readonly #options: AuthorityOptions
   readonly #rule: QuorumRule | undefined
@@ -213,8 +215,9 @@ export class Authority {
   }
 
   /**
-   * B3: the next record of this coordinator's term names these copies of the table. A later call replaces one
-   * that is not written yet. It has no effect under the rules of release 0.3.0.
+   * B3: the next record of this coordinator's term names these members as having a copy of its table of units
+   * and locks. A later call replaces one that is not written yet. It has no effect under the rules of release
+   * 0.3.0.
    */
   proposeCopies(uids: readonly Uid[]): void {
     const term = this.committed?.term
@@ -227,7 +230,7 @@ export class Authority {
     const reason = this.#wait?.reason
     if (this.#machine === undefined || this.protection === 'margins' || this.#options.arbiter !== undefined)
       return false
-    // Just after a founding there is neither a lease nor a reported wait. A commit cancels the override.
+    // A new cluster has neither a lease nor a reported wait yet. A commit cancels the override.
     if (reason === 'members' || reason === 'voterChange' || (reason === undefined && this.hasLease))
       return false
     if (this.#options.runtime.cluster.state.unreachable.length > 0) return false

@@ -1,6 +1,7 @@
 /**
  * The JSON form of authority messages and stored state. The field names below are the keys on the wire and
  * on disk, and never change. Each decoder returns undefined for anything that does not fit.
+ * Rule numbers refer to docs/internals/rules.md.
  */
 import { deflateSync, inflateSync } from 'node:zlib'
 import type { Address } from '../../core/model/address.js'

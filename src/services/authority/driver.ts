@@ -53,7 +53,10 @@ export interface DriverParts {
 export class AuthorityDriver {
   readonly #timer: OneTimer
   readonly #replies = new Map<number, (bytes: Uint8Array | undefined) => void>()
-  /** The members to which such a call is in flight, and whether another one was withheld meanwhile. */
+  /**
+   * The members to which a call that must not overlap is in flight (see `#send`), and whether another one was
+   * withheld meanwhile.
+   */
   readonly #receiving = new Map<Uid, boolean>()
   #lastTicket = 0
   #inputs: AuthorityInput[] = []
@@ -168,7 +171,7 @@ export class AuthorityDriver {
     }
   }
 
-  /** Failures need no handling here: the machine repeats what is not answered. */
+  /** Only a missing handler is reported. The machine repeats calls that are not answered. */
   #send(to: Uid, message: Message): void {
     const { runtime, topic } = this.parts
     const encoded = encodedOnce(message)

@@ -4,7 +4,7 @@ import { isSkeinError } from '../../errors.js'
 
 const TOPIC = 'skein:member'
 const [YES, NO] = [Uint8Array.of(1), Uint8Array.of(0)]
-/** The oldest members are asked, so the coordinator is among them. */
+/** The oldest reachable members are asked, so the coordinator is normally among them. */
 const ASKED_MAX = 3
 const TIMEOUT_MS = 2000
 
@@ -16,7 +16,7 @@ export function serveMembership(cluster: ServiceCluster, isViewCurrent: () => bo
   })
 }
 
-/** Resolves with true if any member confirms, or if this node is the only member. Never rejects. */
+/** Resolves with true if an asked member confirms, or if this node is the only member. Never rejects. */
 export async function askMembership(cluster: ServiceCluster): Promise<boolean> {
   const { members, self } = cluster.state
   const others = members.filter(({ uid }) => uid !== self.uid)

@@ -2,7 +2,9 @@
  * The one answer to "may this node still do exclusive work?". Units, locks, elections and saves ask only
  * here. The permit is valid if the membership has not fenced the node, and
  * - it holds a lease (A5), or
- * - leases do not apply, and it has not been paused for longer than others wait after removing it.
+ * - leases do not apply, and its unconfirmed pauses sum to less than the removal margin plus an allowance.
+ *
+ * Rule numbers refer to docs/internals/rules.md.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
@@ -83,7 +85,10 @@ export class WorkPermit {
     signal.throwIfAborted()
   }
 
-  /** Resolves when the permit is valid. Rejects with `ERR_SKEIN_FENCED` if it is revoked first, or `isOver`. */
+  /**
+   * Resolves when the permit is valid. Rejects with `ERR_SKEIN_FENCED` if it is revoked first, if `isOver`,
+   * or after `WAIT_MS`. The last two are checked only when the permit wakes its waiters.
+   */
   async require(unit: string, isOver: () => boolean): Promise<void> {
     const { clock } = this.runtime
     const [revocations, untilMs] = [this.#revocations, clock.nowMs() + WAIT_MS]

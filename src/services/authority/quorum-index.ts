@@ -2,6 +2,7 @@
  * The directory records that must outlive every change of voters (A4): which members hold the latest
  * snapshot of each unit, and the highest fencing token of locks. The directory gossips them too, but
  * promises no time of arrival. This file reads them from a quorum and writes them to a quorum.
+ * Rule numbers refer to docs/internals/rules.md.
  */
 import { createHash } from 'node:crypto'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'

@@ -2,6 +2,7 @@
  * Rule S1, for strategies without a quorum. A node that left or was downed remembers its *successors*: the
  * members with disks that continued. They may have saved newer state. So a new cluster that contains this
  * node restores no persisted unit until one of them is a member, or the user overrides the wait (A7c).
+ * Rule numbers refer to docs/internals/rules.md.
  */
 
 import type { AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'

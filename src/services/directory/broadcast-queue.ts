@@ -1,4 +1,7 @@
-/** The keys that a hub has yet to send to all members. An isolated update is sent at once. */
+/**
+ * The keys that a hub has yet to send to all members. A hub is a member that already has lanes to all others:
+ * the coordinator. An isolated update is sent at once.
+ */
 import type { Uid } from '../../core/model/address.js'
 
 /** Bounds the hub's load, however often members write. Updates that arrive meanwhile share a batch. */

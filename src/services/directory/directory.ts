@@ -34,7 +34,7 @@ export interface Directory {
   onChange(listener: (record: DirectoryRecord) => void): () => void
 }
 
-/** Lets writers supply their own order. Of two concurrent writes, the higher rank wins. */
+/** Lets writers supply their own order. A rank is the minimum version of the new record. */
 export interface RankedDirectory extends Directory {
   put(key: string, value: JsonValue, rank?: number): void
 }

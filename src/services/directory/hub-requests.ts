@@ -1,6 +1,6 @@
 /**
- * The writes that a hub has not yet sent back. Attempts are counted instead of time, so that local event loop lag
- * is not blamed on the hub.
+ * The writes that this node has asked a hub (see replica.ts) to broadcast, and has not yet received back.
+ * Attempts are counted instead of time, so that local event loop lag is not blamed on the hub.
  */
 import type { Uid } from '../../core/model/address.js'
 

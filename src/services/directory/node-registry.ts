@@ -1,7 +1,7 @@
 /**
- * Records current and former members in the directory, and checks the ownership of nodeIds. A node with a
- * `nodeSecret` binds its nodeId to a key when it comes up. Members then refuse other nodes under that nodeId,
- * even while the owner is not running.
+ * Records current and former members in the directory if they are durable or have a `nodeSecret`, and checks
+ * the ownership of nodeIds. A node with a `nodeSecret` binds its nodeId to a key when it comes up. Members
+ * then refuse other nodes under that nodeId, even while the owner is not running.
  */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'

@@ -3,10 +3,11 @@
  *
  * A replica pushes each update to its neighbours, and in a large cluster they forward it. Anti-entropy
  * repairs losses: neighbours compare digests, and exchange the buckets that differ. Replicas that are in sync
- * or empty send nothing.
+ * or empty start no comparison, unless asked to.
  *
- * In a sparse graph, a write can name a hub, which sends it to all members directly. Hundreds of units start at
- * once, and forwarding their records would cost every member dozens of messages.
+ * In a sparse graph (more than `DENSE_MAX` other members), a write can name a hub: a member that sends it to
+ * all others directly. Hundreds of units start at once, and forwarding their records would cost every member
+ * dozens of messages.
  */
 
 import type { Uid } from '../../core/model/address.js'
@@ -72,7 +73,8 @@ export class Replica {
   #downstream: ReadonlySet<Uid> = new Set()
   #pull: { readonly from: Uid; readonly untilMs: number } | undefined
   /**
-   * Keys written before the first sync. They win over received records of any version. Undefined after it.
+   * Keys written without a rank before the first sync. Each wins once over a received record of any version.
+   * Undefined after that sync.
    */
   #early: Set<string> | undefined = new Set()
   /** When the initial sync counts as finished. */

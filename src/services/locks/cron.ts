@@ -70,7 +70,10 @@ export function cronCoordinator(cluster: CronCluster): CronCoordinator {
   }
 }
 
-/** Resolves when no node can run this time again. A node whose clock is behind asks later, for up to `waitMs`. */
+/**
+ * Resolves when no node within `SKEW_MS` can run this time again, or earlier if the lock is lost. A node
+ * whose clock is behind asks later, for up to `waitMs`.
+ */
 async function outlastLateNodes(
   cluster: CronCluster,
   key: string,

@@ -16,7 +16,10 @@ export interface Tenure {
    * and have the receiver reject lower tokens.
    */
   readonly fence: number
-  /** Aborts when the work must stop: this node has lost its lease, is leaving, or has closed. */
+  /**
+   * Aborts when the work must stop: this node has lost its lease, is leaving, or has closed. Releasing a lock
+   * also aborts it.
+   */
   readonly signal: AbortSignal
   /**
    * Resolves when it is safe to continue. That is immediate, except after a process pause, when the node must
@@ -27,8 +30,9 @@ export interface Tenure {
 
 export interface Lock extends Tenure, AsyncDisposable {
   /**
-   * Passes the lock to the longest-waiting caller. Resolves after the first attempt to notify the lock table;
-   * a failed attempt is retried in the background. It is idempotent and never rejects.
+   * Passes the lock to the longest-waiting caller whose node is not unreachable. Resolves after the first
+   * attempt to notify the lock table; a failed attempt is retried in the background. It is idempotent and
+   * never rejects.
    */
   release(): Promise<void>
 }

@@ -1,6 +1,7 @@
 /**
- * Tracks the locks that this node holds or waits for, and reports changes to the lock table in batches. After
- * a failure, or to a new table, it sends a full report. A node that uses no locks only answers a table that asks.
+ * Tracks the locks that this node holds or waits for, and reports changes in batches to the lock table, which
+ * grants all locks from one node (see table-hosts.ts). After a failure, or to a new table, it sends a full
+ * report. A node that uses no locks only answers a table that asks.
  */
 
 import type { Uid } from '../../core/model/address.js'

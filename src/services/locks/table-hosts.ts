@@ -1,6 +1,7 @@
 /**
  * Where the lock table runs. The coordinator hosts it, and keeps a copy on its standby (B1 to B4). Without
  * leases, or while a release before 0.4.0 is a member, the table is a unit instead.
+ * Rule numbers refer to docs/internals/rules.md.
  */
 import { whenAborted } from '../../options/signals.js'
 import type { ReplicatedTable } from '../standby/replicated-table.js'
@@ -78,7 +79,10 @@ export class TableHosts {
     }
   }
 
-  /** It needs no lease: a successor seals a copy, or else has the promise of each member that has a lease. */
+  /**
+   * It needs no lease: a successor makes a copy refuse this term's updates (B2), or else each member with a
+   * lease promises to ignore this term (B4).
+   */
   #coordinatorHost(shared: ReplicatedTable): TableHost {
     const { exclusive } = this.#parts
     return {

@@ -2,7 +2,7 @@
  * Serves the lock table on this node. The table is not persisted. A new one continues from the previous
  * coordinator's copy (B2), or else asks every member which locks it holds (B4). Safety: it then grants nothing
  * until every possible holder has reported. The unit coordinator says which nodes those are, so locks fail over
- * at the same time as units.
+ * at the same time as units. Rule numbers refer to docs/internals/rules.md.
  */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'

@@ -62,7 +62,7 @@ export class LockTable {
   /** Members with unsent verdicts. */
   readonly withUnsentVerdicts = new Set<Uid>()
 
-  /** All granted fencing tokens are above `lastFence`. */
+  /** `lastFence` is the highest fencing token so far. Each new grant is above it. */
   constructor(
     public lastFence: number,
     private readonly ports: TablePorts = { isAway: () => false, changed: () => {} },

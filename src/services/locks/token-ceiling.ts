@@ -1,8 +1,8 @@
 /**
  * The ceiling of a lock table's fencing tokens (T1 in docs/internals/rules.md).
  * A token counts 1/1024 ms since 1970.
- * The ceiling never passes the wall clock, so a later table with the same clock starts above every token, even
- * if it knows nothing of this one.
+ * The ceiling passes the wall clock only if earlier tokens are too far ahead to wait for (`leadMaxMs`).
+ * Otherwise a later table with the same clock starts above every token, even if it knows nothing of this one.
  */
 import { LOCK_LIMITS } from './limits.js'
 

@@ -76,7 +76,7 @@ export class OwnershipService {
     return mergeOwnership({ prefix, members, inventories, failures, lastOwners, wait: waitText() })
   }
 
-  /** The lock table comes first, whatever the prefix, because it knows the locks of all members. */
+  /** The lock table's unit, if any, comes first whatever the prefix, because it knows all locks. */
   #lastOwners(prefix: string): Map<string, UnitOwner> {
     const owners = new Map<string, UnitOwner>()
     for (const start of [TABLE_UNIT, prefix])

@@ -1,6 +1,6 @@
 /**
  * Tells the other members what only this node knows: its waits and the fault of its disk. The report is a
- * directory record, which exists only during a fault and changes at most once per `shareEveryMs`.
+ * directory record, which exists only during a wait or a fault, and changes at most once per `shareEveryMs`.
  */
 
 import type { WorkWait } from '../../cluster/diagnostics/work-waits.js'

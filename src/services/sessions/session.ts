@@ -57,7 +57,7 @@ export interface Session extends AsyncDisposable {
    */
   flushed(): Promise<void>
   /**
-   * Resolves when every message sent so far is on disk or has been handled. Rejects like `flushed`, and also
+   * Resolves when every message sent so far is on disk, handled or dropped. Rejects like `flushed`, and also
    * if the session is not durable.
    */
   stored(): Promise<void>

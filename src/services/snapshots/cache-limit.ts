@@ -1,7 +1,7 @@
 // Bounds the per-unit caches, because an application can create new units without limit.
 import { SNAPSHOT_LIMITS } from './limits.js'
 
-/** Evicts the oldest entry if the map exceeds `unitsKnownMax`. */
+/** Evicts the entry that was inserted first if the map exceeds `unitsKnownMax`. */
 export function evictOldest(units: Map<string, unknown>): void {
   const [first] = units.keys()
   if (first !== undefined && units.size > SNAPSHOT_LIMITS.unitsKnownMax) units.delete(first)

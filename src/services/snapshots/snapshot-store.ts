@@ -11,7 +11,7 @@ export interface SnapshotOwner {
 
 export interface Snapshot {
   readonly unit: string
-  /** The owner's fencing token. It rises with every claim. */
+  /** The owner's fencing token. It rises with each claim, unless an owner repeats its own `fence`. */
   readonly fence: number
   /** Counts from 1, and continues from the restored snapshot. A failed save uses up its version. */
   readonly version: number

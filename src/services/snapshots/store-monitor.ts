@@ -1,6 +1,7 @@
 /**
- * Reports failed saves and damaged snapshots of a user-supplied store. Units keep running after a failed
- * save, so the fault would otherwise go unnoticed until a node is lost.
+ * Reports failed saves and damaged snapshots of a user-supplied store. For the members' disks, which report
+ * their own faults, it only counts failed saves. Units keep running after a failed save, so the fault would
+ * otherwise go unnoticed until a node is lost.
  */
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import { isSkeinError } from '../../errors.js'

@@ -1,4 +1,7 @@
-/** Connects the coordinator's table of one term to the node: requests, a timer and the authority record. */
+/**
+ * Connects the coordinator's table of units and locks to the node for one term: requests, a timer and the
+ * authority record. Rule numbers refer to docs/internals/rules.md.
+ */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import { OneTimer } from '../../time/clock.js'

@@ -1,6 +1,7 @@
 /**
  * The standby service of a node (B1 to B4). Every member can keep a copy of the coordinator's table. The
  * elected coordinator also has the table itself, into which units and locks write who holds what.
+ * Rule numbers refer to docs/internals/rules.md.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { memberByUid } from '../../core/model/member-index.js'

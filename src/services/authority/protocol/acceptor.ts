@@ -1,4 +1,7 @@
-/** The voting half of a member: it promises terms, accepts records, and stores both (A1, A2, A8). */
+/**
+ * The voting half of a member: it promises terms, accepts records, and stores both (A1, A2, A8).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { Emit, VoterState } from './machine-io.js'
 import type { Accept, Prepare } from './messages.js'
@@ -35,7 +38,7 @@ export class Acceptor {
     return this.#state === this.#stored
   }
 
-  /** Safety (A2): other members learn only of votes that survive a crash. */
+  /** Safety (A2): a voter with a disk reveals only the votes that it has stored. */
   get votes(): VoterState {
     const { id } = this.#state
     return id === this.#stored.id ? this.#stored : { ...this.#stored, id, record: undefined }

@@ -1,4 +1,7 @@
-/** A9: what this node knows of the arbiter's object. One operation is in flight at most. */
+/**
+ * A9: what this node knows of the arbiter's object. One operation is in flight at most.
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { ArbiterResult, ArbiterValue, Emit } from './machine-io.js'
 
 export class ArbiterLink {

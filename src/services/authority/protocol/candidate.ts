@@ -1,6 +1,7 @@
 /**
  * A coordinator before it is elected (A1, A7, A9). It polls the members, and asks for promises only when it
- * can win. So a minority never raises the term, and cannot depose the coordinator when a partition heals.
+ * can win. So without an arbiter, a minority does not raise the term, and cannot depose the coordinator when
+ * a partition heals. Rule numbers refer to docs/internals/rules.md.
  */
 import { type Address, formatAddress } from '../../../core/model/address.js'
 import { ENDED_HISTORIES_MAX } from './acceptor.js'
@@ -217,7 +218,7 @@ function continued({ leaseMs }: Context, base: AuthorityRecord, term: number): V
   return { base, record: { ...base, term, version: 0, leaseMs: Math.max(base.leaseMs, leaseMs) } }
 }
 
-/** A7. Returns undefined if all members have released their leases. */
+/** A7. Returns undefined if no member may become a holder. */
 function firstRecord(
   { peers, self, leaseMs }: Context,
   answered: readonly AnsweredPeer[],

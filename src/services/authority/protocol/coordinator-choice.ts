@@ -1,4 +1,7 @@
-/** Which member this node follows as its coordinator (A1, R3, R4). */
+/**
+ * Which member this node follows as its coordinator (A1, R3, R4).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 
 import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'

@@ -1,4 +1,7 @@
-/** The elected coordinator of one term: it commits records and grants leases (A3, A5). */
+/**
+ * The elected coordinator of one term: it commits records and grants leases (A3, A5).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Victory } from './candidate.js'
 import type { Context } from './context.js'

@@ -1,4 +1,7 @@
-/** What every incarnation does, the coordinator included: it answers calls, and holds a lease. */
+/**
+ * What every incarnation does, the coordinator included: it answers calls, and holds a lease.
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { Acceptor } from './acceptor.js'
 import { HeldLease } from './held-lease.js'
@@ -17,7 +20,7 @@ import { patchOf } from './record-patch.js'
 /**
  * What keeps two nodes from running the same work.
  * - `leases`: the rules A1 to A9.
- * - `margins`: removal margins, because a member does not speak this protocol.
+ * - `margins`: removal margins, because the strategy has no quorum or a member does not speak this protocol.
  * - `both`: this node needs a lease, but other members may still rely on margins.
  */
 export type Protection = 'leases' | 'margins' | 'both'
@@ -149,7 +152,7 @@ export class Follower {
   #statusFor({ round }: Call, isNews: boolean, nowMs: number): Status {
     const { settings, acceptor } = this
     const { id, promisedTerm, promisedTo, record, discarded } = acceptor.votes
-    // A forced founding overrides only the quorum that was missing at that time.
+    // A forced cluster formation overrides only the quorum that was missing at that time.
     const foundedBy = this.#hasSeenCommit ? undefined : settings.formation.firstStart().isForced
     return {
       round,

@@ -1,4 +1,7 @@
-/** The lease of one incarnation, as its holder sees it (A5). */
+/**
+ * The lease of one incarnation, as its holder sees it (A5).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { Emit } from './machine-io.js'
 import type { Grant } from './messages.js'
 import { RENEWAL_TIMEOUT_MS } from './timing.js'

@@ -1,4 +1,7 @@
-/** When a history may start (A7), and which of two histories continues (A8). */
+/**
+ * When a history may start (A7), and which of two histories continues (A8).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import { sameAddress } from '../../../core/model/address.js'
 import type { Context } from './context.js'
 import { type AnsweredPeer, idsOf } from './peers.js'
@@ -47,8 +50,8 @@ export function missingVoters(record: AuthorityRecord, present: ReadonlySet<stri
 }
 
 /**
- * A7. Returns why a new history may start, or undefined. All members have answered, and they have been no
- * quorum of `record` for `waitedMs`. Without a `record`, no member has one.
+ * A7. Returns why a new history may start, or undefined. All members have answered, but have lacked a quorum
+ * of `record` for `waitedMs`. Without a `record`, no member has one.
  */
 export function reasonToStart(
   { settings }: Context,

@@ -1,4 +1,7 @@
-/** The settings, inputs and effects of the authority machine. */
+/**
+ * The settings, inputs and effects of the authority machine.
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { FormationFacts } from '../../../core/founding/formation-facts.js'
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterState } from '../../../core/model/model.js'
@@ -59,7 +62,7 @@ export type AuthorityInput =
   | { readonly type: 'arbiter'; readonly result: ArbiterResult }
   /** The allocator of units cannot use this term any more. */
   | { readonly type: 'endTerm'; readonly term: number }
-  /** The next record of this term is to name these copies of the table (B3). */
+  /** The next record of this term is to name these copies of the coordinator's table (B3). */
   | { readonly type: 'copies'; readonly copies: TableCopies }
   /** This incarnation is leaving, and must give up its vote now (V2). */
   | { readonly type: 'retire' }

@@ -3,7 +3,7 @@
  * deadline. It lives as long as the process, because votes outlive incarnations.
  *
  * Every member is an `Acceptor` and a `Follower`. The member that they choose is also a `Candidate`, and
- * then the `Coordinator`.
+ * then the `Coordinator`. Rule numbers refer to docs/internals/rules.md.
  */
 import type { Address, Uid } from '../../../core/model/address.js'
 import { Acceptor } from './acceptor.js'

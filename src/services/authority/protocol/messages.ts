@@ -1,4 +1,7 @@
-/** What members send each other. The coordinator sends calls, and each member answers with its status. */
+/**
+ * What members send each other. The coordinator sends calls, and each member answers with its status.
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import { type Address, formatAddress, type Uid } from '../../../core/model/address.js'
 import type { Stamp } from './record.js'
 import type { RecordPatch } from './record-patch.js'
@@ -15,7 +18,7 @@ export interface Wait {
     readonly isDurable?: boolean | undefined
   }[]
   readonly missingCount: number
-  /** For `arbiter`: what is wrong with the store. */
+  /** For `arbiter`: what is wrong with the store. For `seeds`: the address of another cluster. */
   readonly detail?: string | undefined
 }
 
@@ -86,7 +89,7 @@ export interface Wake {
 
 export type Message = Call | Grant | Wake
 
-/** The answer to every call. It doubles as a lease request. Votes in it are on disk (A2). */
+/** The answer to every call. It doubles as a lease request. A durable voter's votes are on disk (A2). */
 export interface Status {
   readonly round: number
   readonly sentAtMs: number

@@ -1,4 +1,7 @@
-/** Decides what the coordinator of one term writes next: holders, revocations, voters, rules and copies. */
+/**
+ * Decides what the coordinator of one term writes next: holders, revocations, voters, rules and copies.
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import { basicPart } from './compatibility.js'
 import type { Context } from './context.js'
@@ -37,7 +40,7 @@ export class NextRecord {
   readonly change = new VoterChange()
   /** Incarnations in the record that have released their leases. */
   readonly released = new Set<Uid>()
-  /** The copies of the table that the next record is to name (B3). */
+  /** The copies of the coordinator's table that the next record is to name (B3). */
   copies: TableCopies | undefined
   /** Incarnations that were dropped as holders in this term. */
   readonly #dropped = new Set<Uid>()
@@ -75,8 +78,8 @@ export class NextRecord {
   }
 
   /**
-   * Safety (A5): a holder that was dropped returns only in a later term. It then aborts its suspended work, and
-   * its new lease does not cover assignments from before.
+   * Safety (A6): a holder that was dropped returns only in a later term. It then aborts its suspended work,
+   * and its new lease does not cover assignments from before.
    */
   #mayFollow(record: AuthorityRecord, next: AuthorityRecord): boolean {
     const holders = new Set(holdersOf(next).map(({ uid }) => uid))

@@ -1,4 +1,7 @@
-/** Decides whether some voters are a quorum. Any two quorums of one set of voters intersect. */
+/**
+ * Decides whether some voters are a quorum. Safety: the strategy's rule must make any two quorums of one set
+ * of voters intersect. This file does not check that. Rule numbers refer to docs/internals/rules.md.
+ */
 import { keepMajority } from '../../../core/downing/strategies/keep-majority.js'
 import type { DowningStrategy, ObservedMember } from '../../../core/model/downing-strategy.js'
 import type { AuthorityRecord, Voter } from './record.js'
@@ -7,7 +10,10 @@ export type QuorumRule = NonNullable<DowningStrategy['isEnough']>
 
 export const MAJORITY = keepMajority().isEnough as QuorumRule
 
-/** The strategy's own rule, so that the side that survives downing has the quorum. Undefined: it has none. */
+/**
+ * The strategy's own rule, so that the side that survives downing has the quorum. `downAll` uses a majority.
+ * Undefined: the strategy has no rule, or decides by an external lease.
+ */
 export function quorumRuleOf(strategy: DowningStrategy): QuorumRule | undefined {
   if (strategy.name === 'downAll') return MAJORITY
   return strategy.decidesByLease === true ? undefined : strategy.isEnough?.bind(strategy)

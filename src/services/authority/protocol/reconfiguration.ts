@@ -1,4 +1,7 @@
-/** Which holders and voters the next record has (A4, A6, V1, V2). */
+/**
+ * Which holders and voters the next record has (A4, A6, V1, V2).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 
 import { compareAddress, sameAddress } from '../../../core/model/address.js'
 import { memoized } from '../../../core/model/memoized.js'
@@ -17,7 +20,7 @@ export function mayBecomeHolder({ member, status }: AnsweredPeer): boolean {
 
 export interface HolderFacts {
   readonly term: number
-  /** Members that have accepted a record of this term, and so were running after the election. */
+  /** Members in reach that have answered in this term, and so were running after the election. */
   readonly followers: readonly AnsweredPeer[]
   /** The highest term of a history that has lost against this one. */
   readonly loserTerm: number

@@ -30,7 +30,7 @@ export interface History {
   readonly replaces: readonly string[]
 }
 
-/** Names the rules V1 to V3, R1 to R3 and B1 to B4, which release 0.3.0 does not know. */
+/** Names the rules V1 to V3, R1 to R4 and B1 to B4, which release 0.3.0 does not know. */
 export const ISOLATING_RULES = 2
 
 /** R1: the holder gets no lease. The term and version of the record that first said so identify it. */
@@ -40,7 +40,10 @@ export interface Revocation {
   readonly version: number
 }
 
-/** B1: the incarnations that have a copy of the table, and the term in which they got it. */
+/**
+ * B1: the incarnations that have a copy of the coordinator's table of units and locks, and the term in which
+ * they got it.
+ */
 export interface TableCopies {
   readonly term: number
   readonly uids: readonly Uid[]
@@ -98,7 +101,9 @@ export function holdersOf(record: AuthorityRecord): readonly Voter[] {
   return record.holders ?? allVoters(record)
 }
 
-/** False while a member of release 0.3.0 is present. */
+/**
+ * False under the rules of release 0.3.0, to which the coordinator switches while such a member is present.
+ */
 export function isIsolating({ rules }: AuthorityRecord): boolean {
   return rules === ISOLATING_RULES
 }

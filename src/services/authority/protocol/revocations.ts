@@ -1,4 +1,7 @@
-/** Which holders are revoked (R1), and since when this member knows it (R2). */
+/**
+ * Which holders are revoked (R1), and since when this member knows it (R2).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { AuthorityRecord, Revocation, Voter } from './record.js'
 

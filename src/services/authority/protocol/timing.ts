@@ -1,4 +1,7 @@
-/** The times of the authority protocol. Only `expiryMs` matters for safety. */
+/**
+ * The times of the authority protocol. Only `expiryMs` matters for safety.
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 
 /** A5: how often leases are renewed. */
 export const renewalMs = (leaseMs: number): number => Math.ceil(leaseMs / 10)

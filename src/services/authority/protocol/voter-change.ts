@@ -1,4 +1,7 @@
-/** One change of voters or of their quorum rule: when it may start, its index copy, and why it is stuck (A4). */
+/**
+ * One change of voters or of their quorum rule: when it may start, its index copy, and why it is stuck (A4).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { Context } from './context.js'
 import { type Wait, waitFor } from './messages.js'
 import { type AnsweredPeer, canRead, idsOf } from './peers.js'

@@ -1,6 +1,6 @@
 /**
- * The recent changes of one claim. Without them, a holder that has missed one second would need the full state
- * of every unit, and that load would make it miss more.
+ * The recent changes of one claim. Without them, a holder that has missed one second of saves would need the
+ * full state of every unit, and that load would make it miss more.
  */
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Update } from '../model/backend.js'

@@ -1,6 +1,6 @@
 /**
  * The change records of all units on one disk, in the node's key-value store. Keys are sequence numbers, so that
- * LevelDB rarely has to merge new records with old ones.
+ * LevelDB rarely has to merge new records with old ones. Rule numbers refer to docs/internals/rules.md.
  */
 import { SkeinError } from '../../../errors.js'
 import type { EventLoop } from '../../../time/clock.js'

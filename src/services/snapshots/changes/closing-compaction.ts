@@ -1,4 +1,7 @@
-/** Leaves the `dataDir` in a form that earlier releases can open (P5). No data depends on its success. */
+/**
+ * Leaves the `dataDir` in a form that earlier releases can open (P5). No data depends on its success.
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { LoggedBackend } from './logged-backend.js'

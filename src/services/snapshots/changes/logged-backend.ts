@@ -1,6 +1,7 @@
 /**
  * Adds a change log to a member's disk (P3, P4). To its callers, every version looks like a full snapshot. The
- * files and the log are not updated atomically, so the chains are derived again whenever the files may differ.
+ * files and the log are not updated atomically, so the chains (a full snapshot and the changes after it) are
+ * derived again whenever the files may differ. Rule numbers refer to docs/internals/rules.md.
  */
 import { SkeinError } from '../../../errors.js'
 import type { ShellClock } from '../../../time/clock.js'

@@ -1,6 +1,7 @@
 /**
  * Tells whether every member can read changes from a shared store. Liveness only: a member of an earlier release
  * refuses such a unit, so owners write full snapshots while there is one (P5).
+ * Rule numbers refer to docs/internals/rules.md.
  */
 import type { ServiceCluster } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'

@@ -1,4 +1,7 @@
-/** Puts a member's snapshot disk under the node's watchdog, so that no call waits for a hung disk. */
+/**
+ * Puts a member's snapshot disk under the node's watchdog, so that calls fail if the disk hangs. Only
+ * `prepare` is not watched.
+ */
 import type { DiskWatchdog } from '../../storage/disk-watchdog.js'
 import type { LocalBackend } from '../model/backend.js'
 

@@ -1,7 +1,7 @@
 /**
  * The interface of snapshot backends: a disk, a bucket, or replicated disks. A backend stores data and
  * enforces claims. Claims are ordered by fencing token, and then by the owner's uid, because two sides of a
- * partition can issue the same token.
+ * partition can issue the same token. Rule numbers refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { SnapshotOwner } from '../snapshot-store.js'

@@ -1,4 +1,7 @@
-/** A8: if two histories have saved a unit, the winner's snapshots come first, whatever their tokens. */
+/**
+ * A8: if two histories have saved a unit, the winner's snapshots come first, whatever their tokens.
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Branch, HistoryPosition, SnapshotMeta, SnapshotPosition, UnitRecord } from './backend.js'
 import { isDiscarded, lastDiscarded, mergeRecords } from './order.js'

@@ -59,7 +59,8 @@ export function redisSnapshots(
 
 /**
  * Safety: if Redis evicted a claim, an earlier owner could write again. The policy can change at run time, so
- * each claim checks it. The check is skipped if the client may not run INFO.
+ * each claim checks it. The check is skipped if INFO returns an error, for example because the client may not
+ * run it.
  */
 async function refuseEviction(send: Send, timeoutMs: number): Promise<void> {
   const answer = await timedRequest('INFO', timeoutMs, (signal) =>

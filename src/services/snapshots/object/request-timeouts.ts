@@ -9,7 +9,9 @@ import type { ObjectStore } from './object-store.js'
 
 type Request<T> = (signal: AbortSignal) => Promise<T>
 
-/** The timeouts of one store. Uploads extend all of them, because other requests may queue behind those. */
+/**
+ * The timeouts of one store. Uploads in flight extend those of later requests, which may queue behind them.
+ */
 export class RequestTimer {
   #uploadingBytes = 0
 

@@ -1,4 +1,4 @@
-/** The content of a unit's `unit.json` in a shared store. */
+/** The content of a unit's `unit.json` in a shared store. Rule numbers refer to docs/internals/rules.md. */
 import * as json from '../../../wire/json.js'
 import { CLAIM, isPosition, META_FIELDS } from '../format/metadata.js'
 import type { SnapshotMeta, SnapshotPosition, UnitRecord } from '../model/backend.js'

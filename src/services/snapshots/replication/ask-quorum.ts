@@ -1,4 +1,4 @@
-/** Sends a request to as few members as a quorum needs. */
+/** Asks the shortest prefix of the members that is a quorum, and the rest after a failure or a delay. */
 import type { Uid } from '../../../core/model/address.js'
 import type { ShellClock } from '../../../time/clock.js'
 

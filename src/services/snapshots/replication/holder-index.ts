@@ -1,10 +1,10 @@
 /**
- * The index of the members that hold each unit's latest snapshot. It is stored in the directory, so that no
- * node restores an older snapshot while the holders are away. An entry changes with the owner or the holders,
- * not with each save: every later snapshot goes to the same members.
+ * The index of the members that hold each unit's latest snapshot. It is stored in the directory, so that a
+ * new owner can wait for absent holders instead of restoring an older snapshot. An entry changes with the
+ * owner or the holders, not with each save: every later snapshot goes to the same members.
  *
  * The entry of a discarded unit is a tombstone, written here as a holding without holders. It has other JSON
- * keys, so that releases before 0.4.0 see no entry.
+ * keys, so that releases before 0.4.0 see no entry. Rule numbers refer to docs/internals/rules.md.
  */
 import { contextNeutral } from '../../../platform/async-context.js'
 import { HOLDERS_PREFIX } from '../../authority/quorum-index.js'
@@ -246,7 +246,7 @@ export class HolderIndex {
         this.#change(() => this.#directory.remove(record.key))
   }
 
-  /** Liveness: a full directory is reported, but does not fail the save. */
+  /** Only reports a full directory. `Witnesses.writeQuorum` fails the save if voters need the entry. */
   #change(change: () => void): void {
     try {
       change()

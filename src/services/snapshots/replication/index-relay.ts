@@ -3,7 +3,7 @@
  * the coordinator has a lane to every member already, and serves all units that move with one quorum round.
  *
  * Safety does not depend on which node relays. Each round starts after the requests that it serves, and
- * counts the same quorum of voters as the owner would (A4).
+ * counts the same quorum of voters as the owner would (A4). Rule numbers refer to docs/internals/rules.md.
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
@@ -64,7 +64,7 @@ export class IndexRelay {
     )
   }
 
-  /** Leases apply only if no member runs an earlier release, so all members then know these requests. */
+  /** Leases apply only if no member runs a release before 0.3.0, so all members then know these requests. */
   get isInUse(): boolean {
     const { runtime, authority } = this.#parts
     return (

@@ -1,6 +1,7 @@
 /**
  * Restores the number of replicas after membership changes. A unit may never save again, so a holder of its
  * latest snapshot copies that to members that lack it. A leaving member does so before it exits.
+ * Rule numbers refer to docs/internals/rules.md.
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
@@ -84,19 +85,22 @@ export class ReplicaRepair {
     })
   }
 
-  /** Schedules a repair after an under-replicated save. No other event may ever trigger one. */
+  /** Schedules a repair after an under-replicated save. There may be no membership event to trigger one. */
   refused(): void {
     // After a failed round, a retry with back-off is already scheduled.
     if (!this.#isUnderReplicated && this.#failures === 0) this.#scheduleRound(SNAPSHOT_LIMITS.repairRetryMs)
     this.#isUnderReplicated = true
   }
 
-  /** Resolves when other members have enough copies without this one, or when `signal` aborts. */
+  /**
+   * Resolves when other members have enough copies without this one, or gives up after a round if `signal`
+   * has aborted, the disk hangs or the node has closed.
+   */
   async handOver(signal?: AbortSignal): Promise<void> {
     const { runtime, disk } = this.#parts
     this.unreplicated = new Set(await disk.units().catch(() => this.#heldAlone()))
     while (!(await this.#runRound(true))) {
-      // Liveness: a hung disk gives up nothing. The other holders restore the copies after this node has left.
+      // Liveness: a hung disk cannot be read. The other holders restore the copies after this node has left.
       if (disk.isHung === true) this.unreplicated = new Set(this.#heldAlone())
       if (this.#isClosed || signal?.aborted || disk.isHung === true) return
       await sleep(runtime.clock, SNAPSHOT_LIMITS.handOverAgainMs)

@@ -1,4 +1,7 @@
-/** The replication protocol, and its server side. A malformed request is rejected and changes nothing. */
+/**
+ * The replication protocol, and its server side. A malformed request is rejected and changes nothing.
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 
 import type { ServiceCluster } from '../../../cluster/service-runtime.js'
 import { isSkeinError, SkeinError } from '../../../errors.js'

@@ -1,11 +1,14 @@
-/** Writes one snapshot to enough disks, without waiting for a slow or failed one (P2). */
+/**
+ * Writes one snapshot to enough disks, and stops waiting for a slow one once two have it (P2).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { Member } from '../../../core/model/model.js'
 import type { ShellClock } from '../../../time/clock.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { AvoidedDisks } from './avoided-disks.js'
 import type { Verdict } from './replica-server.js'
 
-/** Safety: a save never stops waiting for a disk while fewer than this many have it. */
+/** Safety: no disk counts as late until this many have the snapshot. If the rest fail, fewer suffice. */
 const DISKS_MIN = 2
 
 export interface ReplicaRound {

@@ -1,7 +1,7 @@
 /**
  * A backend that writes each snapshot to the local disk and to `copies` reachable members, chosen by the
  * unit's name. If the local disk is bad, one more member gets a copy. If both sides of a partition have saved,
- * their versions reveal the conflict afterwards.
+ * their versions reveal the conflict afterwards. Rule numbers refer to docs/internals/rules.md.
  */
 
 import type { Member } from '../../../core/model/model.js'

@@ -61,7 +61,7 @@ export class ReturningMembers {
     runtime.cluster.on('closed', () => this.#stopWaiting())
   }
 
-  /** True if this node has founded a cluster, and knew of former members then. */
+  /** True if this node has formed a cluster, and knew of former members then. */
   get areAwaited(): boolean {
     return this.#awaited.length > 0
   }

@@ -1,4 +1,7 @@
-/** Decides which members a survey must ask about a unit, and which of them its next owner must query. */
+/**
+ * Decides which members a survey must ask about a unit, and which of them its next owner must query. A survey
+ * is the coordinator's read of the holder index on behalf of owners (see index-relay.ts).
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { Member } from '../../../core/model/model.js'
 import { evictOldest } from '../cache-limit.js'

@@ -31,7 +31,8 @@ export class TakeoverGuard {
   }
 
   /**
-   * Runs `claim` for a unit assigned with `fence`. Rejects with `ERR_SKEIN_STORAGE` if a member is silent.
+   * Runs `claim` for a unit assigned with `fence`. Rejects with `ERR_SKEIN_STORAGE` if the last owner, its
+   * next incarnation or the oldest member is silent.
    */
   async follow(unit: string, fence: number, claim: () => Promise<SnapshotClaim>): Promise<SnapshotClaim> {
     const { uid } = this.#parts.cluster.self

@@ -1,4 +1,7 @@
-/** Brings one disk to a new version of a unit, with as little data as that disk needs (P3). */
+/**
+ * Brings one disk to a new version of a unit, with as little data as that disk needs (P3).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { Member } from '../../../core/model/model.js'
 import { encodeRecord } from '../format/change-record.js'
 import { snapshotHeader } from '../format/snapshot-file.js'

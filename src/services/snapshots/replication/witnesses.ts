@@ -1,8 +1,10 @@
 /**
  * Writes and reads the holder index with a quorum. Safety: the surviving side of a partition must know where
  * each unit's latest snapshot is. So a save that changes the holders completes only when a quorum has the new
- * entry, and a claim reads from a quorum. Any two quorums intersect. A witness is any reachable member that
- * can answer for the index, whether or not it stores snapshots.
+ * entry, and a claim reads from a quorum. Any two quorums intersect, but some downing strategies have no
+ * quorum. The reachable members then suffice, and a read can miss an entry (see takeover-guard.ts). A witness
+ * is any reachable member that can answer for the index, whether or not it stores snapshots.
+ * Rule numbers refer to docs/internals/rules.md.
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'

@@ -1,4 +1,7 @@
-/** Which member should be the standby (B3). */
+/**
+ * Which member should be the standby, which keeps a copy of the coordinator's table of units and locks (B3).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import type { Member } from '../../../core/model/model.js'
 import { machineOf } from '../../../core/model/site.js'
 

@@ -1,4 +1,8 @@
-/** The copies of the table that one incarnation has in memory, and the seal that protects them (B2). */
+/**
+ * One incarnation's in-memory copies of the coordinator's table, which says who holds each unit and lock. A
+ * new coordinator *seals* a copy by reading it: the store then refuses all calls of earlier terms (B2).
+ * Rule numbers refer to docs/internals/rules.md.
+ */
 import {
   type Answer,
   type Call,

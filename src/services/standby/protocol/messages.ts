@@ -1,4 +1,7 @@
-/** What the coordinator sends to the copies of its table. Rule numbers refer to docs/internals/rules.md. */
+/**
+ * What the coordinator sends to the copies of its table, which says who holds each unit and lock. Rule
+ * numbers refer to docs/internals/rules.md.
+ */
 import type { Uid } from '../../../core/model/address.js'
 
 export const STANDBY_LIMITS = {
@@ -43,7 +46,7 @@ export interface Update extends TermId {
   readonly changes: readonly Change[]
 }
 
-/** B2. Seals the copy of the term `of`, and reads one page of it. */
+/** B2. Reads one page of the copy of the term `of`, which refuses that term's updates from then on. */
 export interface Seal extends TermId {
   readonly type: 'seal'
   readonly of: number

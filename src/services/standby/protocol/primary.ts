@@ -1,8 +1,9 @@
 /**
- * The coordinator's table in one term, and its replication to a standby (B1 to B3). A pure state machine:
- * call `step` after any other method. It knows nothing of what the entries mean.
+ * The coordinator's table of units and locks in one term, and its replication to a standby (B1 to B3). A pure
+ * state machine: call `step` after any other method. It knows nothing of what the entries mean.
  *
  * Each change has a position. A grant may take effect once `stored` has reached its position.
+ * Rule numbers refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../core/model/address.js'
 import { chooseStandby, drawbackOf, type Place } from './choice.js'
@@ -65,7 +66,7 @@ export class Primary {
     this.#takeover = view.copies && new Takeover(id, view.copies, emit)
   }
 
-  /** True if a later coordinator has sealed this node's own copy. Nothing is stored any more. */
+  /** True if a later coordinator has called this node's `CopyStore`. `stored` then stops advancing. */
   get isSealed(): boolean {
     return this.store.promised > this.id.term
   }

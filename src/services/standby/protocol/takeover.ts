@@ -1,4 +1,8 @@
-/** B2: a new coordinator seals the copies that its first record names, and reads whichever answers first. */
+/**
+ * B2: a new coordinator recovers the table of units and locks. It reads all copies that its first record
+ * names, and uses the first that arrives in full. Reading *seals* a copy: it then refuses updates of earlier
+ * terms. Rule numbers refer to docs/internals/rules.md.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import {
   type Answer,
