@@ -1,4 +1,4 @@
-/** Tells the `handlerFailed` events whose error a caller receives from those that nobody else would notice. */
+/** Marks the `handlerFailed` events of requests and streams, whose errors normally reach the caller too. */
 const ANSWERED = new WeakSet<object>()
 
 export function markAnswered(event: object): void {

@@ -1,7 +1,7 @@
 /** Type checks and conversions for message payloads. */
 import { SkeinError } from '../errors.js'
 
-/** True for a Uint8Array or Buffer, including one from another realm, which `instanceof` would miss. */
+/** True for any typed array of single bytes, including one from another realm, which `instanceof` misses. */
 export function isBytes(value: unknown): value is Uint8Array {
   if (value instanceof Uint8Array) return true
   return ArrayBuffer.isView(value) && (value as Uint8Array).BYTES_PER_ELEMENT === 1

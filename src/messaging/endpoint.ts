@@ -39,7 +39,9 @@ export type MessagingEvent =
   | DeadLetter
   | LaneStalled
   | LaneRecovered
-  /** A handler threw. If the message was a request, the caller has been sent the error. */
+  /**
+   * A handler threw. If the message was a request whose caller still waits, the caller gets the error too.
+   */
   | { readonly type: 'handlerFailed'; readonly topic: string; readonly from: Sender; readonly error: unknown }
   /** A data lane was closed because it received invalid data. It reopens on demand. */
   | {
@@ -245,7 +247,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     return bytes
   }
 
-  /** Lists the topic of each incoming request or stream that application code has not finished. */
+  /** Lists the topics of unfinished incoming requests and streams, and of messages to handle before exit. */
   owed(to: 'others' | 'all' = 'all'): readonly string[] {
     const associations = [...this.plane.associations()].filter(
       ({ uid }) => to === 'all' || uid !== this.self?.uid,

@@ -1,6 +1,7 @@
 /**
  * The two endpoints of a member or client. `user` carries the application's messages, and `system` carries
- * skein's own traffic. They share handlers and control links, but no queue, limit, socket or backlog.
+ * skein's own traffic. They share handlers and control links, but no queue or socket, and system traffic does
+ * not wait in the backlog.
  *
  * The control link's handshake tells whether a peer has system lanes. Until then, system traffic is queued as
  * if it had. If it has none, that traffic moves to the user lanes before any of it is sent.
@@ -36,7 +37,7 @@ export class Endpoints {
   private readonly live: readonly LiveEndpoint[]
   /**
    * Peers whose system traffic uses the user lanes:
-   * - `released`: the linked peer has no system lanes.
+   * - `released`: the linked peer has no system lanes, for example because it runs an earlier release.
    * - `detoured`: the direct route has failed, and no member can relay a system lane.
    */
   private readonly sharing = new Map<Uid, 'released' | 'detoured'>()

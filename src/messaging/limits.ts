@@ -40,7 +40,7 @@ export const MESSAGING_LIMITS = {
   interceptorsMax: 64,
   /** Length of an error message sent to a peer. */
   errorTextBytesMax: 1024,
-  /** Dead letters of one incident that get their own event. One final event sums up the rest. */
+  /** Dead letters of one incident that get their own event. The rest are summed by topic. */
   deadLettersEventsMax: 256,
   /** Messages buffered until an application that has just joined registers its handlers. */
   earlyMessagesMax: 1024,
@@ -82,11 +82,13 @@ export const MESSAGING_LIMITS = {
   /** Default and maximum of a request's `timeoutMs`. */
   requestTimeoutMs: 10_000,
   timeoutMsMax: 2_147_483_647,
-  /** Minimum interval between scans for timed-out requests, and so the most by which a timeout is late. */
+  /** Minimum interval between scans for timed-out requests. */
   sweepMs: 10,
   /** A delay from which request timeouts treat the event loop as having been blocked. */
   lagMs: 20,
-  /** After such a block, requests expire once nothing has arrived from their peer for this long. */
+  /**
+   * After such a block, requests expire once their peer is silent for this long, or sooner (`afterReading`).
+   */
   readQuietMs: 100,
   /** Default of `unreachableTimeoutMs`: how long messages wait for a peer that cannot be reached. */
   unreachableTimeoutMs: 10_000,

@@ -2,9 +2,10 @@
  * The public messaging types, shared by clusters and standalone transports. A string topic carries bytes or
  * strings; a `message()` type carries values.
  *
- * Between two incarnations, messages on the ordinary lane arrive once and in order, even across reconnects.
- * Messages above `largeMessageBytes` are sent in interleaved chunks on the large lane, so any later message
- * can overtake them. A message that cannot be confirmed as delivered is reported as a dead letter.
+ * Between two incarnations, messages on the ordinary lane arrive at most once and in order, even across
+ * reconnects. Messages above `largeMessageBytes` are sent in interleaved chunks on the large lane, so any
+ * later message can overtake them. A message that cannot be confirmed as delivered is reported as a dead
+ * letter.
  */
 import type { Payload } from './bytes.js'
 import type { TypedStream } from './codecs/codec-messaging.js'
@@ -58,7 +59,10 @@ export interface Peer {
   stream(topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream
   /** True while the outbox is above its high-water mark. */
   readonly writableNeedDrain: boolean
-  /** Resolves once the outbox is below its low-water mark, or its messages have become dead letters. */
+  /**
+   * Resolves at once unless `writableNeedDrain` is true. Otherwise resolves when the outbox has fallen to its
+   * low-water mark, or its messages have become dead letters.
+   */
   drain(): Promise<void>
 }
 

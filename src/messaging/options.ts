@@ -44,8 +44,8 @@ export interface MessagingOptions {
   readonly debugPoison?: boolean | undefined
   /**
    * Further properties of a handler's error to send to the caller, for example `['status', 'stack']`. They
-   * appear on the `cause` of `ERR_SKEIN_REMOTE_ERROR`, which always has `name`, `code` and `message`. Values
-   * are sent as JSON, up to 4,000 bytes in total. At most 32 names. Default: none.
+   * appear on the `cause` of `ERR_SKEIN_REMOTE_ERROR`, which has the error's `name`, `message` and any `code`
+   * by default. Values are sent as JSON, up to 4,000 bytes in total. At most 32 names. Default: none.
    */
   readonly errorProperties?: readonly string[] | undefined
   /**

@@ -120,7 +120,7 @@ export interface MessageTransport extends Messaging<PeerAddress>, AsyncDisposabl
   counters(): Readonly<Record<string, number>>
   /** Replaces the certificates for new connections. Requires the `tls` option. */
   setTls(tls: CertificateOptions): void
-  /** Flushes queued messages, notifies the peers and closes. Idempotent. */
+  /** Flushes queued messages for up to 1 s, notifies the peers and closes. Idempotent. */
   close(): Promise<void>
 }
 

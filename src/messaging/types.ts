@@ -113,7 +113,10 @@ export type DeadLetterReason =
 export interface DeadLetter {
   readonly type: 'deadLetter'
   readonly reason: DeadLetterReason
-  /** The intended recipient. For `noHandler` and `refused`, which the receiver reports, it is the sender. */
+  /**
+   * The intended recipient. It is the sender if the receiver reports the loss, as for `noHandler`, `refused`,
+   * an `expired` request, or a message that was still waiting for its handler.
+   */
   readonly peer: Sender
   /** Empty in an event that sums up messages of several topics. */
   readonly topic: string

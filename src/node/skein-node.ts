@@ -77,8 +77,10 @@ export interface Cluster extends TopicSource, Membership {
   /** Lists the current members, and former members that had a `dataDir` or a `nodeSecret`. */
   knownNodes(): readonly KnownNode[]
   /**
-   * Opens a reliable session to a nodeId. Messages arrive once and in order, across disconnects and restarts,
-   * at the same handlers as plain messages. Rejects with `ERR_SKEIN_INVALID_OPTION`, `_STORAGE` or `_CLOSED`.
+   * Opens a reliable session to a nodeId. Messages arrive once and in order, across disconnects, at the same
+   * handlers as plain messages. A restarted receiver gets unacknowledged messages again; see
+   * `resumeSessions`. Only a `durable` session survives a restart of the sender. Rejects with
+   * `ERR_SKEIN_INVALID_OPTION`, `_STORAGE` or `_CLOSED`.
    */
   session(to: SessionTarget, options?: SessionOptions): Promise<Session>
   /**
@@ -97,9 +99,9 @@ export interface Cluster extends TopicSource, Membership {
   /** Runs a job with a persistent, typed `state` on this node. Otherwise like the overload with `snapshot`. */
   host<State extends object>(name: string, options: StatefulHostOptions<State>): HostedUnit & UnitCalls
   /**
-   * Runs a named, persisted unit on this node, from its last snapshot if there is one. The unit does not move
-   * while this node is merely unreachable. By default a standby hands it back when this node returns. Throws
-   * `ERR_SKEIN_INVALID_OPTION` or `_CLOSED`.
+   * Runs a named, persisted unit on this node, from its last snapshot if there is one. Without
+   * `failoverAfterMs`, the unit does not move while this node is merely unreachable. By default a standby
+   * hands it back when this node returns. Throws `ERR_SKEIN_INVALID_OPTION` or `_CLOSED`.
    */
   host<State>(name: string, options: HostOptions<State>): HostedUnit & UnitCalls
   /** Accepts either form. The compiler reports a mistake against the last overload. */

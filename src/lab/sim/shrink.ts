@@ -13,7 +13,7 @@ export const SHRINK_LIMITS = {
   stepsMax: 300_000,
 } as const
 
-/** Durations are not shortened below this. */
+/** A duration is halved only while it exceeds this. */
 const SHORT_MS = 100
 
 export type RunOutcome = Pick<RunResult, 'violation' | 'steps' | 'virtualMs'>
@@ -162,7 +162,7 @@ function withFault(plan: Plan, i: number, fault: Fault): Plan {
   return { ...plan, faults: plan.faults.with(i, fault) }
 }
 
-/** Moves this fault and all later ones forward. */
+/** Moves this fault and all later ones to an earlier time. */
 function withEarlier(plan: Plan, first: number, byMs: number): Plan {
   const faults = plan.faults.map((fault, i) => (i < first ? fault : { ...fault, atMs: fault.atMs - byMs }))
   return { ...plan, faults, faultsMs: plan.faultsMs - byMs }

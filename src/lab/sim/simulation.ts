@@ -1,6 +1,6 @@
 /**
  * A deterministic cluster: the production machine, codec and driver over the memory transport, on one virtual
- * clock. The seed determines the run. Rules check every step of every node.
+ * clock. The seed determines the run. By default, rules check every step of every node.
  */
 
 import { Driver, type MessageCodec } from '../../cluster/lifecycle/driver.js'
@@ -106,7 +106,7 @@ export class Simulation {
     new OneHolder(),
     new EventsTellAll(),
   ]
-  /** Steps of all machines so far. */
+  /** Steps of all machines so far. Stays 0 with `watched: false`. */
   steps = 0
   readonly lease: SimulatedLease
   readonly random: Random

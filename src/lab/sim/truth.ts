@@ -8,8 +8,8 @@ import type { SimNode, Simulation } from './simulation.js'
 
 /**
  * What an observer should conclude about a subject. `sound`: the subject has fault-free links to every node
- * connected to the observer. `stalled`: the same, but its event loop is blocked. `silent`: no traffic from it
- * arrives on any path.
+ * connected to the observer. `stalled`: the same, but its event loop is blocked. `silent`: its process is
+ * paused or has ended, or no traffic from it arrives on any path.
  */
 export type Standing = 'sound' | 'stalled' | 'silent' | 'unclear'
 

@@ -1,5 +1,6 @@
 /**
- * Collects the results of one `requestAll`. Each selected member yields exactly one `Answer` or `Silence`.
+ * Collects the results of one `requestAll`. Each selected member yields one `Answer` or `Silence`, unless the
+ * call is canceled or this node closes first.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'

@@ -1,7 +1,7 @@
 /**
- * The caller's side of a delegated `requestAll`. It hashes n members into about sqrt(n) groups, identically
- * on all callers, and one delegate per group forwards the request. Each node therefore needs a stable set of
- * about sqrt(n) connections.
+ * The caller's side of a delegated `requestAll`. It hashes n members into about sqrt(n) groups by nodeId. One
+ * member of each group, its delegate, forwards the request. Each node therefore needs a stable set of about
+ * sqrt(n) connections.
  *
  * If a delegate fails or stays silent, another is tried in parallel. Members that no delegate reaches get a
  * direct request.
@@ -82,7 +82,7 @@ export class Delegation {
   private readonly assignments: Assignment[] = []
   private unsent: MemberRequest[] = []
   private readonly groups: number
-  /** The longest silence tolerated from a delegate: a third of the timeout, but more than `holdMs`. */
+  /** The upper limit of `silenceThreshold`: a third of the timeout, but more than `holdMs`. */
   private readonly silentTicksMax: number
   /** The longest that a delegate has taken to reply. */
   private slowestTicks = 0
@@ -330,8 +330,9 @@ export class Delegation {
   }
 
   /**
-   * Returns the silent ticks after which a delegate is replaced. It scales with the other delegates' latency,
-   * because extra requests would only add load to a cluster that is slow everywhere.
+   * Returns the silent ticks after which a group's first delegate is replaced; the second gets twice as long.
+   * It scales with the other delegates' latency, because extra requests would only add load to a cluster that
+   * is slow everywhere.
    */
   private silenceThreshold(): number {
     const heard = this.assignments.filter(({ isHeard }) => isHeard).length

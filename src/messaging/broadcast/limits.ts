@@ -15,7 +15,7 @@ export const REQUEST_ALL_LIMITS = {
   holdMs: 150,
   /** Size of one batch of replies. A single larger reply is sent alone. */
   batchBytesMax: 60 * 1024,
-  /** Members per group, and concurrent groups per delegate. Beyond these, the delegate declines. */
+  /** Members per group, and concurrent groups per delegate. Beyond these, the delegate refuses the group. */
   groupMax: 1024,
   groupsMax: 4096,
   /** Capacity of a member's deduplication cache over all callers, in requests and in response bytes. */

@@ -126,7 +126,7 @@ export function answerOf(
   return result === undefined ? undefined : type.output.encode(result)
 }
 
-/** Adapts a typed handler to bytes. The synchronous path allocates no closure or promise per message. */
+/** Adapts a typed handler to bytes. The synchronous path allocates no promise per message. */
 export function handlerOf(type: MessageType, handler: MessageHandler<unknown, unknown>): Handler {
   if (typeof handler !== 'function') throw new InvalidOptionError('handler', handler, 'a function')
   const { topic, input, output } = type

@@ -48,7 +48,7 @@ export function writeStructured(value: unknown): Uint8Array {
 }
 
 export function isError(value: object): value is Error {
-  // A `DOMException` is no native error on Node.js 20.
+  // A `DOMException` is not a native error on Node.js 20.
   return types.isNativeError(value) || value instanceof Error
 }
 

@@ -23,7 +23,7 @@ function read(bytes: Uint8Array): unknown {
   const copy = Buffer.allocUnsafeSlow(bytes.length + 1)
   copy.set(bytes)
   copy[bytes.length] = END
-  // Release 0.3.0 sends the version of its own V8. The next one differs only for buffers above 4 GiB.
+  // Release 0.3.0 sends the version of its own V8. Version 16 differs only for buffers above 4 GiB.
   if (copy[0] === 0xff && copy[1] === FORMAT_VERSION + 1) copy[1] = FORMAT_VERSION
   const deserializer = new DefaultDeserializer(copy)
   deserializer.readHeader()

@@ -1,6 +1,7 @@
 /**
  * Frames values in a byte stream, each as a 4-byte little-endian length followed by its bytes. A length above
- * `messageBytesMax` fails the stream before any memory is allocated for it.
+ * 64 MiB fails the stream before any memory is allocated for it. The `messageBytesMax` option does not change
+ * this limit.
  */
 
 import { MESSAGING_LIMITS } from '../limits.js'

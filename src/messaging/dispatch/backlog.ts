@@ -1,7 +1,8 @@
 /**
  * Limits the time that handlers take in one turn of the event loop, so that timers and other sockets are
- * served during a burst. Work that finds the time spent is listed, and the listed sources then take turns.
- * All nodes on one event loop share one backlog.
+ * served during a burst. Once the time is spent, sources of work are queued ("listed"), and then run in
+ * rotation, one "share" each. A running handler is never interrupted. All nodes on one event loop share one
+ * backlog.
  */
 import { inCleanContext } from '../../platform/async-context.js'
 import type { EventLoop, ShellClock } from '../../time/clock.js'

@@ -1,8 +1,10 @@
 /**
  * Passes the application frames of one lane to their handlers: at once if possible, or else in order from a
- * queue. Waiting frames are not acknowledged, so the lane's send window slows the peer.
+ * queue. Waiting frames are not acknowledged, so the lane's send window slows the peer. See `readsAhead` for
+ * the exceptions.
  *
- * The lane keeps reading meanwhile, because acks, cancellations and skein's own frames must get through.
+ * The lane keeps reading meanwhile, because acks, cancellations and skein's own frames must get through. It
+ * pauses only if the queue exceeds a memory limit.
  */
 import { Deadline } from '../../time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
@@ -123,7 +125,9 @@ export class LaneInbox implements Work {
     }
   }
 
-  /** Yields the topic of each waiting request, and of the messages that this node should handle before it exits. */
+  /**
+   * Yields the topic of each waiting request, and of the oldest message if any must be handled before exit.
+   */
   *owed(): Generator<string> {
     const { waiting } = this
     if (waiting === undefined) return
@@ -138,7 +142,10 @@ export class LaneInbox implements Work {
     this.forgetCalls(lane === this.lane)
   }
 
-  /** The messages of a peer that has left are still handled. After any other end, they are dead letters. */
+  /**
+   * The messages of a peer that has left are still handled, unless this node is closing or its backlog is
+   * full. In all other cases, they become dead letters.
+   */
   end(reason: AssociationEnd): void {
     const { link, backlog } = this
     this.isEnded = true
@@ -191,7 +198,10 @@ export class LaneInbox implements Work {
     return kind !== MESSAGE || this.link.messages.hasRoom ? undefined : 'handlers'
   }
 
-  /** skein's own frames never wait. Nor does a request that a leaving node refuses. */
+  /**
+   * True for frames that skip the queue: internal ones (see `waitsInBacklog`), and requests that a leaving
+   * node refuses.
+   */
   private overtakes(kind: number, flags: number, topic: Topic | undefined, correlation: number): boolean {
     const { link } = this
     const isNamed = kind === MESSAGE || kind === REQUEST || kind === DataKind.streamOpen
@@ -343,7 +353,7 @@ export class LaneInbox implements Work {
     }
   }
 
-  /** Polls, because the oldest request may expire, and the end of a fence is not announced. */
+  /** Polls, because the oldest request may expire, and nothing signals when this node stops being fenced. */
   private checkLater(): void {
     const { plane } = this.link.endpoint
     this.lazyCheck ??= new Deadline(() => this.backlog.add(this))

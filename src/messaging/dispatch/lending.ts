@@ -22,7 +22,7 @@ export function readsAtOnce<T extends object>(handler: T): T {
 /**
  * Wraps a handler so that its bytes stay valid whenever it returns a promise. Its first call gets a copy, and
  * later calls get views for as long as it is synchronous. If it then returns a promise, the receive buffer is
- * retired. From its first promise on, it gets copies.
+ * retired (not reused). From its first promise on, it gets copies.
  */
 export function lendTo<Context, Result>(handler: Borrower<Context, Result>): Borrower<Context, Result> {
   if (READING_AT_ONCE.has(handler)) return handler
@@ -41,7 +41,7 @@ export function lendTo<Context, Result>(handler: Borrower<Context, Result>): Bor
   }
 }
 
-/** A copy that refuses a transfer like the view, but harms no other message if the handler detaches it. */
+/** A copy that is marked as shared, like the view, but harms no other message if the handler detaches it. */
 function trialCopy(bytes: Uint8Array): Uint8Array {
   if (!isShared(bytes.buffer)) return bytes
   const copy = new Uint8Array(bytes)

@@ -10,7 +10,8 @@ import { lendTo, withOwnBytes, withPoison } from './lending.js'
 import { RunningWork } from './running-work.js'
 
 /**
- * The prefix of internal topics. Their services retransmit or report losses, so they produce no dead letters.
+ * The prefix of internal topics. Their services retransmit or report losses, so the sender's link reports no
+ * dead letters for them, except for `PUBLISHED_TOPIC`.
  */
 export const RESERVED_TOPICS = 'skein:'
 /** Carries published messages. These are not retransmitted, so losses do produce dead letters. */

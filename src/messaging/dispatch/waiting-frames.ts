@@ -33,7 +33,7 @@ export class WaitingFrames {
   bytes = 0
   /** One-way messages and stream frames. Their senders learn of a loss only from the missing ack. */
   unanswered = 0
-  /** One-way messages, and those of them that are owed. */
+  /** One-way messages, and those of them that arrived before this node began to leave. */
   messages = 0
   owedMessages = 0
   /** By correlation id. */

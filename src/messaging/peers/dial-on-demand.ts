@@ -2,7 +2,7 @@
  * The dial policy of a standalone transport, which has no membership to tell it that a peer is back or
  * replaced.
  *
- * - A send to a disconnected peer dials promptly instead of waiting out the backoff.
+ * - A send to a disconnected peer dials promptly instead of waiting out the backoff, unless it was refused.
  * - A peer with nothing queued is not redialed.
  * - Messages queued for an address during an outage go to the incarnation that is eventually found there.
  */

@@ -198,7 +198,9 @@ export class PeerLink implements DispatchingLink {
     return this.isWaiting || this.waitingBytes > 0 || this.owed().next().done !== true
   }
 
-  /** Yields the topic of each unfinished request or stream from the peer. */
+  /**
+   * Yields the topics of the peer's unfinished requests and streams, and of messages to handle before exit.
+   */
   *owed(): Generator<string> {
     for (const inbox of this.inboxes()) yield* inbox.owed()
     if (this.lazyInbound !== undefined) yield* this.lazyInbound.owed()

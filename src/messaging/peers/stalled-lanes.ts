@@ -42,7 +42,10 @@ export function stallText(event: LaneStalled | LaneRecovered): string {
   return `${lane} makes no progress: ${STALL_ADVICE[event.cause]}`
 }
 
-/** Logs an event of a client or standalone transport. Only stalled lanes need an operator's attention. */
+/**
+ * Logs an event of a client or standalone transport. Stalled lanes, and handler errors that no caller
+ * receives, are warnings.
+ */
 export function logEvent(log: Logger, nodeId: string, event: { readonly type: string }): void {
   if (event.type === 'laneStalled') log.warn({ nodeId, event }, stallText(event as LaneStalled))
   else if (event.type === 'laneRecovered') log.info({ nodeId, event }, stallText(event as LaneRecovered))

@@ -1,8 +1,8 @@
 /**
- * Sends and reassembles the messages of one peer that exceed one frame. Chunks of several messages are
- * interleaved on the large lane. Reassembly memory is bounded, and the sender stays within that bound by
- * limiting the transfers in progress: frames arrive in order, so these are exactly the ones that the peer
- * holds.
+ * Sends and reassembles one peer's large messages: those above `largeMessageBytes`, or sent with
+ * `lane: 'large'`. Chunks of several messages are interleaved on the large lane. Reassembly memory is
+ * bounded, and the sender stays within that bound by limiting the transfers in progress: frames arrive in
+ * order, so these are exactly the ones that the peer holds.
  */
 
 import type { AssociationEnd } from '../../transport/data/association.js'
@@ -26,7 +26,10 @@ import { OutgoingBody } from './outgoing-body.js'
  * Unsent bytes to keep in the outbox: enough to keep the lane busy, while new messages can still interleave.
  */
 const LANE_BYTES = 8 * DATA_LIMITS.frameBodyBytesMax
-/** Total size of the transfers in progress. It is well below the receiver's limit. */
+/**
+ * Total size of the transfers in progress. It is well below the receiver's limit. A larger message is sent
+ * alone.
+ */
 const BEGUN_BYTES = MESSAGING_LIMITS.assemblyBytesMax / 4
 
 /** A queued message or request. */

@@ -1,6 +1,6 @@
 /**
- * Moves messages that were never sent from one link to another, after a new incarnation is found at the
- * address.
+ * Moves messages that were never sent from one link to another: when a new incarnation is found at the
+ * address, or when system traffic moves to the user lanes.
  */
 
 import { DataKind } from '../../wire/data-frame.js'

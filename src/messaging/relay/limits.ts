@@ -49,8 +49,8 @@ export const RELAY_LIMITS = {
   /** Delay before relaying is logged. A peer that was only busy is back on a direct connection by then. */
   logTicks: 20,
   /**
-   * Concurrent searches. Many silent peers suggest a partition, and each search would make others dial across
-   * it.
+   * Concurrent searches per endpoint. Many silent peers suggest a partition, and each search would make
+   * others dial across it.
    */
   searchesMax: 2,
   /** Members queried per search, and the timeout of a query. */

@@ -20,13 +20,14 @@ import { TunnelSocket } from './tunnel-socket.js'
 const TOPIC = RELAY_TOPIC
 
 /**
- * Queries end only with their association. A timeout would queue a `cancel`, which counts as application
- * traffic.
+ * An unanswered query stays pending, even after `ask` has stopped waiting. A request timeout would queue a
+ * `cancel`, which counts as application traffic.
  */
 const NO_TIMEOUT = { timeoutMs: MESSAGING_LIMITS.timeoutMsMax }
 
 /**
- * Query results. `reaches` means that the target responds, but a node on the path does not support relaying.
+ * Query results. `reaches` means that the target responds, but a node on the path does not relay. `carries`
+ * means that the queried member can tunnel a lane to the target.
  */
 export const REACH = { no: 0, reaches: 1, carries: 2 } as const
 export type ReachResult = (typeof REACH)[keyof typeof REACH]

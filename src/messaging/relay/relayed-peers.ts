@@ -80,7 +80,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     return distance
   }
 
-  /** Clears the state of a removed member. */
+  /** Clears the state of a member that was removed, or whose system traffic has moved to the user lanes. */
   forget(uid: Uid): void {
     this.note(uid, DISTANCE.direct)
     this.ports.log.forget(this, uid)

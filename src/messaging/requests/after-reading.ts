@@ -18,7 +18,7 @@ export interface ReadingPorts {
 
 /**
  * Calls `expire` after the next poll for I/O. If the timer for `dueMs` was late, one poll may not be enough, so
- * it waits until `arrivals` stops changing, for at most as long as the timer was late.
+ * it waits until `arrivals` stops changing, or for about as long as the timer was late.
  */
 export function afterReading(
   { loop, plane }: ReadingPorts,

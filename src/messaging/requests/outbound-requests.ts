@@ -160,7 +160,10 @@ export class OutboundRequests {
       lane.flush()
   }
 
-  /** Requests leave when their task ends. If it blocks the event loop, their timeouts start only then. */
+  /**
+   * Requests are normally written when the current synchronous code (the task) ends. If it blocks the event
+   * loop, their deadlines are postponed by that time.
+   */
   private watchTask(nowMs: number): void {
     const { endpoint } = this.link
     if (endpoint.loop === undefined) return
@@ -281,8 +284,9 @@ export class OutboundRequests {
   }
 
   /**
-   * Keeps a response or failure until `conclude`, or else until the request would fail. Returns false if the
-   * request is not pending, or is one of skein's own.
+   * Keeps a response or failure that must not overtake earlier messages. It settles the request at
+   * `conclude`, or when the request would otherwise fail. Returns false if the request is not pending, or is
+   * one of skein's own.
    */
   keep(
     kind: number,

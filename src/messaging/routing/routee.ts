@@ -32,7 +32,7 @@ export class Routee {
 export interface RoutingStrategy {
   /**
    * True if the key determines the member. The router then preserves that affinity, except to retry a
-   * request.
+   * request, or if it has no route to the member.
    */
   readonly keyed: boolean
   /** `routees` is non-empty, distinct and ordered by address. Only keyed strategies use `key`. */

@@ -42,7 +42,7 @@ export class Routees {
     return this.#eligible
   }
 
-  /** Returns the eligible members that are not `lost`, or all of them if every one is. */
+  /** Returns the eligible members that are not at `DISTANCE.lost`, or all of them if every one is. */
   inReach(state: RoutedState): readonly Routee[] {
     this.eligible(state)
     return this.#inReach

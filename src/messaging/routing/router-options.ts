@@ -27,8 +27,8 @@ export interface RouterOptions {
   /** Additional retries per second, averaged over 10 s. 0 to 1_000_000. Default 10. */
   readonly retryPerSecondMin?: number | undefined
   /**
-   * How long to avoid a member after a failed send, unless its cluster state changes first. Ignored by
-   * `rendezvous`. 0 to 60_000. Default 500.
+   * How long to avoid a member after `ERR_SKEIN_UNREACHABLE` or `_OUTBOX_FULL`, unless its cluster state
+   * changes first. Ignored by `rendezvous`. 0 to 60_000. Default 500.
    */
   readonly setAsideMs?: number | undefined
   /**

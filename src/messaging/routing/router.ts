@@ -46,11 +46,11 @@ import { routingStrategy } from './strategy.js'
 export interface RouterCounters {
   readonly requests: number
   readonly sends: number
-  /** Attempts after the first. */
+  /** Attempts of requests after the first. Sends and streams are not counted. */
   readonly retries: number
   /** Retries skipped because the retry budget was exhausted. */
   readonly retriesOverBudget: number
-  /** Requests and sends that found no eligible member. */
+  /** Requests, sends and streams that found no eligible member. */
   readonly withoutMember: number
 }
 
@@ -196,7 +196,7 @@ class RoleRouter implements Router {
     return this.#toOne(options.key, topic, (to) => this.#ports.messaging.send(to, topic, bytes, sendOptions))
   }
 
-  /** Calls `send` with one member, and with another if it throws without having queued anything. */
+  /** Calls `send` with one member, and with another if it throws and `#afterSend` allows a retry. */
   #toOne<T>(key: string | undefined, topic: string, send: (to: Member) => T): T {
     const failed: Attempt[] = []
     let routee = this.#choose(key, topic)
@@ -309,8 +309,8 @@ class RoleRouter implements Router {
   }
 
   /**
-   * Records a failed attempt, so that the next calls avoid the member. A failure is stale, and ignored, if
-   * the member's state has changed since the attempt began.
+   * Excludes a quarantined member. Sets a member aside if it is unreachable or its outbox is full, unless its
+   * state has changed since the attempt began. Other errors have no effect.
    */
   #recordFailure({ routee, member, error }: Attempt): void {
     const code = isSkeinError(error) ? error.code : undefined

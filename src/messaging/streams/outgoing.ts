@@ -22,7 +22,7 @@ export interface OutgoingOwner {
 export class OutgoingHalf {
   /** True once the end frame has been written. */
   isEnded = false
-  /** True while the stream is in the table's ready queue. */
+  /** True while the stream is in the ready queue of its `StreamTable`. */
   isQueued = false
   private source: AsyncIterator<Payload> | undefined
   /** Runs the source in the async context of its own stream, whichever event has made room for it. */

@@ -19,7 +19,7 @@ import { ReceiveWindow } from './windows.js'
 export interface StreamHost {
   readonly peer: Sender
   readonly isFree: boolean
-  /** Undefined if streams of this topic never yield. */
+  /** Undefined if streams of this topic never pause for the event loop. */
   paceFor(topic: string): LoopPace | undefined
   schedule(stream: Stream): void
   accept(stream: Stream): void

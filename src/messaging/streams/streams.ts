@@ -246,7 +246,7 @@ export class StreamTable implements StreamHost {
     this.write(stream, DataKind.streamReset, body, 0, body.length)
   }
 
-  /** A `change` of the window follows the `Credit`. */
+  /** The body is the credit as a u32, then the `change` of the window as an i32, unless that is 0. */
   private writeCredit(stream: StreamName, kind: DataKind, bytes: number, topic = 0, change = 0): void {
     CREDIT_VIEW.setUint32(0, bytes, true)
     CREDIT_VIEW.setInt32(CREDIT_BYTES, change, true)

@@ -40,7 +40,8 @@ export function settingsFromEnv(env: Environment, explicit: Partial<NodeSettings
 /**
  * Reads the options of `joinCluster` from environment variables. They are named after the flags of
  * `skein agent`: `--node-id` is `SKEIN_NODE_ID`, and `--no-unix-sockets` is `SKEIN_UNIX_SOCKETS=false`.
- * `SKEIN_CLUSTER` and `SKEIN_LISTEN` are required. The result omits options whose variable is unset or empty.
+ * `SKEIN_CLUSTER` and `SKEIN_LISTEN` are required. The result omits options whose variable is unset or empty,
+ * but an empty path for a secret, token or certificate is an error.
  *
  * Secret and certificate files are read once. Throws `ERR_SKEIN_INVALID_OPTION`.
  *

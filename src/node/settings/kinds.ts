@@ -38,7 +38,10 @@ export const duration = (help: string) => parsed('<ms>', help, parseWhole)
 export const offByDefault = (help: string): Setting<boolean> => ({ help, parseVariable: parseBoolean })
 export const onByDefault = (help: string): Setting<boolean> => ({ ...offByDefault(help), isNegated: true })
 
-/** A variable drops empty items. A flag keeps them, so that option validation reports them. */
+/**
+ * A comma-separated list. A variable drops empty items. A flag keeps them, so that option validation reports
+ * them.
+ */
 export function list(
   help: string,
   parseVariable: (text: string) => readonly string[] = splitList,

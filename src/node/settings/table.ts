@@ -1,6 +1,6 @@
 /**
- * Every setting of a node, in the order of `skein agent --help`. A row gives the flag, the variable and the type:
- * `nodeId` is `--node-id` and `SKEIN_NODE_ID`.
+ * The node settings that have both a flag and a variable, in the order of `skein agent --help`. A row gives
+ * the flag, the variable and the type: `nodeId` is `--node-id` and `SKEIN_NODE_ID`.
  */
 import { DOWNING_NAMES } from '../../core/downing/by-name.js'
 import type { Discovery } from '../../discovery/discovery.js'

@@ -48,8 +48,8 @@ export interface Watched {
 }
 
 /**
- * Yields the latest state and all events until the node stops. Rejects with `ControlFailure`, also if
- * `signal` aborts.
+ * Yields the latest state and the events until the node stops. A slow reader can miss events. Rejects with
+ * `ControlFailure`, also if `signal` aborts.
  */
 export async function* follow(path: string, signal?: AbortSignal): AsyncGenerator<Watched, void> {
   const socket = connect({ path: endpointOf(path), ...(signal === undefined ? {} : { signal }) })

@@ -32,7 +32,9 @@ export class Outsider {
     return this.#reason ?? 'it is looking for a cluster'
   }
 
-  /** Returns false if the node is not waiting. */
+  /**
+   * Makes a waiting node form a cluster, or overrides a missing quorum. Returns false if it does not wait.
+   */
   found(): boolean {
     return this.#node.found()
   }

@@ -1,4 +1,4 @@
-/** Explains why `found` does not apply to a member. The command line checks this before it prompts. */
+/** Explains why `skein found` does not apply to a member. The command line checks this before it prompts. */
 import type { AuthorityFacts } from '../../cluster/diagnostics/authority-facts.js'
 import type { Member } from '../../core/model/model.js'
 

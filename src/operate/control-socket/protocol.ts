@@ -87,11 +87,11 @@ export interface RecordedBeats {
   readonly missed: number
 }
 
-/** Exactly one for each request, in order. */
+/** One for each request, in order. The `watch` and `record` subscriptions get further replies. */
 export type ControlReply = ({ readonly id: number; readonly ok: true } & ControlAnswer) | ControlRefusal
 
 export interface ControlRefusal {
-  /** 0 if the request's id could not be read. */
+  /** 0 for the errors that close the connection. */
   readonly id: number
   readonly ok: false
   /** A `SkeinError` code or a `ControlErrorCode`. */

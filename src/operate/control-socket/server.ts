@@ -1,4 +1,4 @@
-/** The control socket of a node: a Unix socket that only its owner can open. */
+/** The control socket of a node: a Unix socket that only its owner can open, or a named pipe on Windows. */
 import { createServer } from 'node:net'
 import type { Closed } from '../../cluster/events/events.js'
 import type { Membership } from '../../cluster/membership.js'

@@ -1,6 +1,7 @@
 /**
  * Checks the Host header against DNS rebinding, in which a web page points its own domain at this machine so
- * that the browser lets it read the responses.
+ * that the browser lets it read the responses. A server that is not on loopback accepts any name, unless
+ * `allowedHosts` is set.
  */
 import { isIP } from 'node:net'
 import { type Check, isLoopback, listOf } from '../../options/checks.js'

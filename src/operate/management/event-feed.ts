@@ -1,7 +1,7 @@
 /**
  * Fans events out to subscribers. Each event is serialized once, and events are sent in batches. A subscriber
- * gets a snapshot and then each later event exactly once, because it is added in the same turn as the
- * snapshot.
+ * gets a snapshot and then each later event that matches its filter once, because it is added in the same
+ * turn as the snapshot. One that reads too slowly is disconnected.
  */
 import diagnostics from 'node:diagnostics_channel'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
@@ -16,7 +16,7 @@ export const ENDED = { goingAway: 1001, policy: 1008, fault: 1011, tooSlow: 1013
 
 const FAULT = 'internal server error: events may be missing; reconnect for a new snapshot'
 
-/** A subscriber's connection, implemented by each host. */
+/** A subscriber's connection, implemented by each HTTP server in `hosts/`. */
 export interface Subscriber {
   readonly subscription: Subscription
   readonly medium: Medium

@@ -91,7 +91,7 @@ export type ErrorCode =
   /** An internal error. */
   | 'unknown'
 
-/** Prevent caching, MIME sniffing and cross-origin embedding of all responses. */
+/** Prevent caching, MIME sniffing and cross-origin embedding. Dashboard files override `cache-control`. */
 const COMMON_HEADERS = {
   'cache-control': 'no-store',
   'x-content-type-options': 'nosniff',

@@ -1,8 +1,8 @@
 /**
  * The limits of the management server.
  *
- * uWebSockets.js also has fixed limits: 4 KiB for the request line and headers, and 10 s for an idle
- * connection or for receiving the headers.
+ * uWebSockets.js has fixed limits instead of the header size and HTTP timeouts below: 4 KiB for the request
+ * line and headers, and 10 s for an idle connection or for receiving the headers.
  */
 export const MANAGEMENT_LIMITS = {
   /** Includes the request line. */

@@ -1,4 +1,4 @@
-/** Routes the requests of both hosts. It applies limits and authorization, cheapest check first. */
+/** Routes the requests of either HTTP server (`hosts/`), and applies limits and authorization. */
 
 import { wallClockMs } from '../../cluster/events/json.js'
 import { errorText } from '../../errors.js'

@@ -1,4 +1,7 @@
-/** An external store with compare-and-swap (A9). Every node reaches it, on both sides of a partition. */
+/**
+ * An external store with compare-and-swap (rule A9 in docs/internals/rules.md). Every node reaches it, on
+ * both sides of a partition.
+ */
 import type { Arbiter } from '../../../cluster/lease/arbiter.js'
 
 export class SimulatedArbiter {

@@ -31,7 +31,7 @@ interface Stored {
   readonly bytes: Uint8Array
 }
 
-/** A disk that is nearly full refuses snapshots. A full one accepts only writes to preallocated files. */
+/** A disk that is nearly full refuses snapshots. A full one accepts only writes to a `Register`. */
 export type SyncResult = 'synced' | 'nearlyFull' | 'full'
 
 /** The contents, which outlive processes. */

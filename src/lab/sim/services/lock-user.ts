@@ -17,7 +17,7 @@ export class LockHold {
   readonly name: string
   readonly fence: number
   readonly node: SimNode
-  /** The history in which it was granted. */
+  /** The lease history in which it was granted. See "history" in docs/reference/glossary.md. */
   readonly history: string | undefined
 
   constructor(

@@ -4,7 +4,10 @@ import type { LinkFault } from '../link-faults.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 
-/** These protocols retransmit, so they also get loss and duplication on healthy links. */
+/**
+ * These protocols retransmit, so they also get loss and duplication on healthy links, unless the plan sets
+ * `isolation`.
+ */
 const REPEATING: ReadonlySet<string> = new Set(['skein:work', 'skein:directory'])
 const LOSS = 0.02
 const DOUBLED = 0.02

@@ -25,7 +25,7 @@ const START_MS = 50
 const SYNC_MS = 10
 /** About two change records, so that faults meet compactions. */
 const COMPACT_BYTES = 600
-/** The share of writes that find the disk full, and the longest time that it stays so. */
+/** The share of writes that make the disk nearly full, and the longest time that it stays so. */
 const FULL = { share: 0.001, forMs: 15_000 }
 
 /** These units save no state, so no disk records their fencing tokens. */

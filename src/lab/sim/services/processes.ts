@@ -46,7 +46,7 @@ export class SimProcesses implements Rule {
   /** In the order of their start. */
   readonly scratchWrites: ScratchWrite[] = []
   rules: readonly ServiceRule[] = []
-  /** The simulated operator has used the override (A7c). */
+  /** The simulated operator has used the override (rule A7c in docs/internals/rules.md). */
   hasOverridden = false
   readonly areVotersDurable: boolean
   readonly units: readonly string[]
@@ -128,7 +128,7 @@ export class SimProcesses implements Rule {
     return this.random() < share && this.sim.nowMs < this.plan.faultsMs && !this.has('isolation')
   }
 
-  /** Calls a hook of each rule, so that the code under test cannot catch the violation. */
+  /** Calls a hook of each rule. A violation goes to the runner, so the code under test cannot catch it. */
   notify(hook: (rule: ServiceRule) => void): void {
     try {
       for (const rule of this.rules) hook(rule)

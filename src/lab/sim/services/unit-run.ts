@@ -34,7 +34,7 @@ export class UnitRun {
   hasSaved = false
   /** Since when it has tried to save without success. */
   unsavedSinceMs: number | undefined
-  /** The history in which it started. Undefined without leases. */
+  /** The lease history (see docs/reference/glossary.md) in which it started. Undefined without leases. */
   readonly history: string | undefined
   /** The lease under which it started has ended. A later lease does not cover it. */
   isRevoked = false

@@ -1,7 +1,7 @@
 /**
  * Checks that data centres are isolated. No node lists a member of another centre as its own, or terminates
- * because of a fault there. A centre is reported as unreachable exactly when it is partitioned. At the end,
- * each node knows the members of every centre.
+ * because of a fault there. Allowing for delays, a partitioned centre is reported as unreachable, and a
+ * connected one is not, unless it is the plan's own. At the end, each node knows the members of every centre.
  */
 import type { Member } from '../../../core/model/model.js'
 import { type Rule, type Step, Violation } from '../rules/rule.js'

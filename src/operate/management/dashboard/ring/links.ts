@@ -13,7 +13,7 @@ export interface Line {
   readonly kind: 'quiet' | 'arrow' | 'broken'
 }
 
-/** Returns the edges of one member, or all edges in a small cluster. Bad links are always included. */
+/** Returns the edges of `uid`, or without it all edges of a small cluster. Bad links are always included. */
 export function linesOf(view: ClusterView, uid: Uid | undefined): readonly Line[] {
   const { explanation, members } = view
   if (explanation === undefined) return []

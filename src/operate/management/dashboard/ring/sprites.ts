@@ -3,7 +3,7 @@ import type { Member, MemberStatus, RowStatus } from '../../../../core/model/mod
 import type { Colours } from './colours.js'
 import { RING_RADIUS, RINGS, SHAPE_STROKE, SHAPES } from './signs.js'
 
-/** From the centre to the edge of a picture, in radii of the shape. */
+/** From the centre to the edge of a sprite, in radii of the shape. */
 const REACH = RING_RADIUS + 0.5
 
 export class Sprites {

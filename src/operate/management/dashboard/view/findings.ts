@@ -16,7 +16,7 @@ export interface Finding {
   readonly uid?: Uid | undefined
 }
 
-/** More members in the same state share one entry. */
+/** Limits the entries of one kind. More members in the same state share one entry. */
 const LISTED_MAX = 4
 
 const ORDER: readonly Severity[] = ['alarm', 'warning', 'change', 'calm']
@@ -41,7 +41,7 @@ export function findings(view: ClusterView): readonly Finding[] {
     .map(({ finding }) => finding)
 }
 
-/** Contention for a lock is no problem. */
+/** Waiting for the holder of a lock is normal, and is not listed. */
 function ofWork({ authority, waits, badDisks = [] }: ClusterExplanation): Finding[] {
   const listed = waits?.listed.filter(({ reason }) => reason !== 'holder') ?? []
   const lines = listed.length === 0 ? [] : waitLines({ listed, omitted: waits?.omitted ?? 0 }, LISTED_MAX)

@@ -1,4 +1,4 @@
-/** Summarises the cluster in one sentence, which names its most severe problem. */
+/** Summarises the cluster in one sentence, which names the first problem found, in a fixed order. */
 
 import { durationText } from '../../../../cluster/text/duration.js'
 import { zonesText } from '../../../../cluster/text/zones.js'

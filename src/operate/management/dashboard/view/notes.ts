@@ -10,7 +10,7 @@ export function ranksOf(view: ClusterView, { uid }: Member): string[] {
   ]
 }
 
-/** Adds an abnormal status or reachability to the ranks. */
+/** Returns an abnormal reachability or status, followed by the labels of `ranksOf`. */
 export function notesOf(view: ClusterView, member: Member): string[] {
   const { status, reachability } = member
   return [
