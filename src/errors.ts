@@ -17,7 +17,7 @@ export type SkeinErrorCode =
   | 'ERR_SKEIN_BOOTSTRAP_TIMEOUT'
   /** The node did not become a member within `joinTimeoutMs`. It is closed. */
   | 'ERR_SKEIN_JOIN_TIMEOUT'
-  /** A seed permanently refused this node. The node is closed. */
+  /** The cluster refused this incarnation. The node is closed. */
   | 'ERR_SKEIN_JOIN_REFUSED'
   /** A running member already has this `nodeId`. That member is unaffected; this node is closed. */
   | 'ERR_SKEIN_DUPLICATE_NODE_ID'
@@ -27,7 +27,10 @@ export type SkeinErrorCode =
    * Storage is unusable, for example because `dataDir` is locked or the disk failed. Existing data is kept.
    */
   | 'ERR_SKEIN_STORAGE'
-  /** Another node has taken over this unit. Nothing was written, and this instance must stop. */
+  /**
+   * Another node may own this unit or lock, so this one must stop that work. A rejected save may still
+   * take effect.
+   */
   | 'ERR_SKEIN_FENCED'
   /** A reliable session ended: its peer restarted, or it was abandoned. Undelivered messages are reported. */
   | 'ERR_SKEIN_SESSION_ENDED'

@@ -1,6 +1,7 @@
 /**
  * The input phase of a step (see `machine.ts`): routes each input and peer message to its components. They
- * record it and may reply. Its wider consequences follow when the rules are evaluated (`rules.ts`).
+ * record it and may reply. The wider consequences follow when the rules are evaluated (`rules.ts`).
+ * Rule numbers such as F5 refer to `docs/internals/rules.md`.
  */
 
 import type { Components } from './components.js'

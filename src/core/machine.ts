@@ -8,7 +8,7 @@
  * 2. Inputs: pass each input to its components (`dispatch.ts`).
  * 3. Rules: derive verdicts, decisions and events (`rules.ts`). After deferrable inputs such as gossip,
  *    this phase may be left to a later step (`rule-scheduler.ts`).
- * 4. Flush: send acks and gossip, so that one message carries all changes of the step.
+ * 4. Flush: send acks and gossip, if due, so that one message carries the changes of the step.
  * 5. Deadline: compute when the next step is due.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Finds out which inputs of the rules have changed, so that `rules.ts` can skip the stages that read none of
- * them. Metadata and broadcasts are no input of any rule: they are only published.
+ * them. Metadata and broadcasts are not inputs of any rule: they are only published.
  */
 import type { ReadonlyContext } from './context/context.js'
 

@@ -20,9 +20,9 @@ const VARIATION_MS_MIN = 0.001
 
 /**
  * Implements Bertier, Marin and Sens, "Implementation and performance evaluation of an adaptable failure
- * detector" (2002): Chen's expected arrival with Jacobson's TCP timeout margin. For each heartbeat, `e = A -
- * EA - delay`, `delay += 0.1 e` and `variation += 0.1 (|e| - variation)`. The peer is suspected at `EA(n + 1)
- * + delay + phi variation`.
+ * detector" (2002): Chen's expected arrival (EA; A is the actual arrival) with Jacobson's TCP timeout margin.
+ * For each heartbeat, `e = A - EA - delay`, `delay += 0.1 e` and `variation += 0.1 (|e| - variation)`. The
+ * peer is suspected at `EA(n + 1) + delay + phi variation`.
  *
  * The level is the lateness past `EA + delay` in units of the variation. All published settings are
  * aggressive.

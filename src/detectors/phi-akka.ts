@@ -38,7 +38,7 @@ export function phiAkkaInverse(phi: number): number {
   return logOddsInverse(phi * Math.LN10 + Math.log1p(-(10 ** -phi)))
 }
 
-/** Each call takes constant time. */
+/** Each call takes amortised constant time. */
 export class PhiAkkaDetector extends IntervalDetector {
   private readonly intervals: SampleWindow
   private readonly yAtThreshold: number

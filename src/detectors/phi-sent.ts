@@ -1,7 +1,8 @@
 /**
  * skein's detector: Akka's phi accrual, corrected with send times. TCP turns a lost segment into a silence
- * followed by a burst. The arrival gaps within a burst say nothing about the peer, so the detector learns the
- * send gaps instead. Keep in sync with `native/core/phi_accrual.h`.
+ * followed by a burst. The arrival gaps within a burst say nothing about the peer, so each sample is the
+ * larger of the arrival gap and the send gap (capped at the expected interval). Keep in sync with
+ * `native/core/phi_accrual.h`.
  */
 
 import { IntervalDetector } from './interval-detector.js'
@@ -23,7 +24,7 @@ const DELAYED_INTERVALS = 1.5
  */
 const YOUNG = { samples: 30, intervalsMax: 3 } as const
 
-/** Each heartbeat takes constant time and allocates nothing. */
+/** Each heartbeat takes amortised constant time and allocates nothing. */
 export class PhiSentDetector extends IntervalDetector {
   private options: PhiSentOptions
   private intervals: SampleWindow

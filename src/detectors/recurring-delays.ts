@@ -2,8 +2,8 @@
  * Detects the end of a period of repeatedly delayed heartbeats. An optimisation of detection time: a detector
  * should wait longer while a switch flaps, but not for a whole window afterwards.
  *
- * The period ends when no delay has occurred for twice the longest gap between delays, so periodic delays
- * never end it. Keep in sync with `native/core/recurring_delays.h`.
+ * The period ends when no delay has occurred for twice the longest gap between delays, and at least 10 s, so
+ * periodic delays never end it. Keep in sync with `native/core/recurring_delays.h`.
  */
 /** Fewer delays show no pattern and hardly affect the deviation. */
 const COUNT_MIN = 3

@@ -18,8 +18,8 @@ const STEP = 0.1
 
 /**
  * Implements SFD from Xiong, Vasilakos, Wu, Yang, Rindos, Zhou, Song and Pan, "A self-tuning failure
- * detection scheme for cloud computing service" (2012). It suspects at `EA(n + 1) + margin`. Every 100
- * heartbeats, the margin:
+ * detection scheme for cloud computing service" (2012). It suspects at `EA(n + 1) + margin`, where EA is the
+ * expected arrival. Every 100 heartbeats, the margin:
  * - grows if there were false positives and detection meets its target;
  * - shrinks if there were none and detection is too slow.
  *

@@ -13,8 +13,9 @@ export interface TwoWindowsOptions {
 
 /**
  * Implements Tomsic, Sens, Garcia, Arantes and Sopena, "2W-FD: a failure detector algorithm with QoS" (2015).
- * It suspects at `max(EA_short, EA_long) + margin`. The short window follows a sudden delay, and the long one
- * ignores a single early heartbeat. The level is the lateness in milliseconds.
+ * It suspects at `max(EA_short, EA_long) + margin`, where EA is the expected arrival. The short window
+ * follows a sudden delay, and the long one ignores a single early heartbeat. The level is the lateness in
+ * milliseconds.
  */
 export class TwoWindowsDetector extends FreshnessDetector {
   private readonly long: ExpectedArrival

@@ -27,13 +27,13 @@ export interface DnsDiscoveryOptions {
   /** The management port of all addresses, for type `'A'` only. Default: this node's management port. */
   readonly port?: number | undefined
   /**
-   * Up to 16 name servers (`'ip'`, `'ip:port'` or `'[v6]:port'`), queried in order until one responds.
-   * Default: the system's name servers.
+   * Up to 16 name servers (`'ip'`, `'ip:port'` or `'[v6]:port'`), queried in order. A slow query stays open
+   * while the next starts, and the first answer wins. Default: the system's name servers.
    */
   readonly servers?: readonly string[] | undefined
   /**
    * How long to wait for a name server before querying the next, from 20 to 60,000 ms. Each server is tried
-   * three times. Default: 1,000.
+   * up to three times. Default: 1,000.
    */
   readonly timeoutMs?: number | undefined
 }

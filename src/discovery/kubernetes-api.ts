@@ -69,7 +69,7 @@ export function readApiSettings(reader: Reader): ApiSettings {
   }
 }
 
-/** `namespace/name`, or only the name if the namespace is the pod's own. */
+/** `namespace/name`, or only the name if no namespace is configured. */
 export function qualifiedName({ namespace }: ApiSettings, name: string): string {
   return namespace === undefined ? name : `${namespace}/${name}`
 }

@@ -47,7 +47,8 @@ const KNOWN = namesOf<KubernetesDiscoveryOptions>({
  * Finds the pods of a Kubernetes service. The pod's service account needs permission to `list` EndpointSlices.
  *
  * Returns one contact point per pod. Unready pods are included, because a node becomes ready only after it
- * has joined. Terminating pods are excluded. A `Retry-After` suspends lookups for up to one minute.
+ * has joined. Terminating pods are excluded. After a `Retry-After`, lookups fail without a request for that
+ * time, up to one minute.
  */
 export function kubernetesDiscovery(options: KubernetesDiscoveryOptions): Discovery {
   const reader = new Reader(options, '', KNOWN, new Map())

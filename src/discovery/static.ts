@@ -8,8 +8,8 @@ import { DISCOVERY_LIMITS } from './limits.js'
 const NAMED_MAX = 3
 
 /**
- * Returns a fixed list of 1 to 12,288 contact points: `'host'`, `'host:port'`, `'[v6]:port'` or `{ host, port
- * }`. Throws `ERR_SKEIN_INVALID_OPTION` for an invalid list.
+ * Returns a fixed list of 1 to 12,288 contact points: `'host'`, `'host:port'`, `'[v6]:port'` or
+ * `{ host, port }`. Throws `ERR_SKEIN_INVALID_OPTION` for an invalid list.
  */
 export function staticDiscovery(addresses: readonly (string | Endpoint)[]): Discovery {
   const check = listOf(endpoint, 1, DISCOVERY_LIMITS.contactPointsMax, formatContactPoint)

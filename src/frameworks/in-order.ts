@@ -1,7 +1,8 @@
 /**
  * Ordered delivery for messages of any size, which frameworks expect from a broker. A large message uses its
  * own lane and can be overtaken. The sender therefore puts a marker on the ordinary lane, and the receiver
- * holds back later messages until the marker's body has arrived.
+ * holds back later messages until the marker's body has arrived. Beyond the `reorder` limits in `limits.ts`,
+ * it stops waiting, and the order may be lost.
  */
 
 import type { Uid } from '../core/model/address.js'

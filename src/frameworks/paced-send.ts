@@ -1,7 +1,8 @@
 /**
  * Sends with back-pressure on behalf of frameworks, whose own APIs cannot pause a sender. While a peer's outbox
- * is above its high-water mark, messages wait in a bounded queue, in order. A burst therefore neither fails at
- * the outbox limit nor takes the outbox away from other traffic.
+ * is above its high-water mark, messages wait in a bounded queue, in order. A burst that fits the queue's
+ * size and time limits therefore neither fails at the outbox limit nor takes the outbox away from other
+ * traffic.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Uid } from '../core/model/address.js'

@@ -1,9 +1,10 @@
 /**
  * Leader selection and convergence. Epochs take the place of Akka's "seen" set.
  *
- * The leader starts an epoch by writing a new number to its presence. Gossip is causal, so a member that sees
- * the number knows everything the leader knew, and acknowledges it. The epoch has converged when all voting
- * members have acknowledged it in the leader's view and form a quorum (`quorum/voting-members.ts`).
+ * The leader starts an epoch by writing a new number to its presence (its own `PresenceEntry`). Gossip is
+ * causal, so a member that sees the number knows everything the leader knew, and acknowledges it. The epoch
+ * has converged when all voting members have acknowledged it in the leader's view and form a quorum
+ * (`quorum/voting-members.ts`).
  *
  * The leader then acts only on the entries that the epoch covers: those it knew at the start. Later changes
  * do not reset the epoch, so a stream of joins cannot starve it.
@@ -199,8 +200,8 @@ export class Epochs {
   }
 
   /**
-   * Whether acks use the tree. In a small cluster gossip is as cheap, and under `any` downing reads the
-   * gossiped acks.
+   * Whether acks use the tree. In a small cluster gossip is as cheap, and under `any` aggregation, downing
+   * reads the gossiped acks.
    */
   private usesAckTree(): boolean {
     return this.context.settings.aggregation === 'quorum' && this.context.isLarge

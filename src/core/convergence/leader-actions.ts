@@ -1,7 +1,7 @@
 /**
  * The leader's status transitions: joining to up, leaving to exiting, and exiting or down to removed. They
- * apply only after an epoch has converged, and only to the entries that it covers. Without convergence, the
- * leader can only make joiners weakly up.
+ * apply only after an epoch has converged, and only to the entries that it covers. Without convergence, this
+ * class only makes joiners weakly up.
  */
 
 import { type Context, nextAfter } from '../context/context.js'

@@ -29,8 +29,8 @@ export const VIEW_MISMATCH_RETRY_MS = 1000
 // leader-actions.ts
 
 /**
- * How long a downed member may stay reachable before it is removed anyway. A member terminates as soon as it
- * learns that it is down, so this one cannot hear this side, or has downed it.
+ * How long a downed member may stay reachable before it is removed anyway. A member terminates soon after it
+ * learns that it is down, so this one probably cannot hear this side, or has downed it.
  */
 export const DOWN_REMOVAL_TIMEOUT_MS = 10_000
 

@@ -3,8 +3,8 @@
  * guarantees of a cluster hold per centre, and no centre can block another or down its members.
  *
  * This component intercepts inputs from nodes of other centres before the rest of the machine sees them,
- * exchanges member lists with them, and publishes the result. The first message on every link names the
- * sender's centre. It precedes any join request, which a remote centre could otherwise accept.
+ * exchanges member lists with those nodes, and publishes the result. The first message on every link names
+ * the sender's centre. It precedes any join request, which a remote centre could otherwise accept.
  */
 
 import { type Context, earliest } from '../context/context.js'

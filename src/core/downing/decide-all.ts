@@ -1,4 +1,7 @@
-/** A dry run of all built-in strategies on one observation, for comparison. No member is downed. */
+/**
+ * A dry run of the built-in strategies on one observation, for comparison. `manual` and `unsafeAutoDown` run
+ * only if active. No member is downed.
+ */
 import { formatAddress } from '../model/address.js'
 import type { DowningStrategy, Observation } from '../model/downing-strategy.js'
 import { counts } from '../state/member-status.js'

@@ -5,8 +5,8 @@
  * side. The winning side's leader downs the others. On a losing side each node downs only itself, so that no
  * decision of that side can spread to the winner. Otherwise, each side's leader decides for the whole side.
  *
- * A node that holds the lease keeps deciding even if another becomes leader. The new leader would find the
- * lease taken, and down its own side.
+ * "The lease" is the external lease of `leaseMajority` (`lease/holder.ts`). Its holder keeps deciding even if
+ * another becomes leader. The new leader would find the lease taken, and down its own side.
  */
 
 import { type Context, earliest, nextAfter } from '../context/context.js'
@@ -223,8 +223,8 @@ export class DowningDriver {
   }
 
   /**
-   * Whether every node evaluates its own side. Under `any`, only the leader knows which members are
-   * indirectly connected.
+   * Whether every node evaluates its own side. Under `any` aggregation, only the leader knows which members
+   * are indirectly connected.
    */
   private get decidesPerNode(): boolean {
     return this.hasQuorumRule && this.context.settings.aggregation === 'quorum'
@@ -523,7 +523,7 @@ export class DowningDriver {
     this.publishDecision({ decision, evidence }, targets)
   }
 
-  /** Downs only this node. The other members of its side reach the same decision by themselves. */
+  /** Downs only this node. The other members of its side decide for themselves. */
   private downSelf(verdict: Pick<Decided, 'decision' | 'evidence'>): void {
     const { context } = this
     context.state.changeMember(context.self, { status: 'down', downReason: 'strategy' })

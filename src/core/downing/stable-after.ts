@@ -107,8 +107,8 @@ export class StableAfterTimer {
   }
 
   /**
-   * Returns what is due for a node in this status. Only a node that `leads` decides, but every node acts on
-   * `downAll`.
+   * Returns what is due for a node in this status. Only a node that `leads` decides, but `downAll` is due in
+   * every status that `mayDecide`.
    *
    * The lease holder is exempt from `downAll`. No other side can survive, and without the holder, restarted
    * nodes would wait for every silent host in case it had the lease.
@@ -141,7 +141,7 @@ export class StableAfterTimer {
     if (acted) this.unstableSinceMs = undefined
   }
 
-  /** Stops the down-all timer, because another member has decided for this side. */
+  /** Stops the down-all timer, because a decision has been made for this side. */
   decided(): void {
     this.unstableSinceMs = undefined
   }

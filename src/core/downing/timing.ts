@@ -1,11 +1,13 @@
 /** Timing constants of downing, grouped by their main user. */
 
-/** Members detect one partition, and so start their downing timers, within this time of each other. */
+/**
+ * Members are assumed to detect a partition, and start their downing timers, within this time of each other.
+ */
 const DETECTION_SKEW_MS = 2000
 
 // driver.ts, unstable-side.ts
 
-/** The down-all deadlines of the members of one side differ by at most this. */
+/** The down-all deadlines of the members of one side are assumed to differ by at most this. */
 export const DOWN_ALL_SKEW_MS = DETECTION_SKEW_MS
 
 // lease/acquire-delay.ts
@@ -26,7 +28,7 @@ export const TIMER_SLACK_MS = 250
 
 // lease/side-confirmation.ts
 
-/** The `stableAfterMs` timers of two sides' leaders expire within this time of each other. */
+/** The `stableAfterMs` timers of two sides' leaders are assumed to expire within this time of each other. */
 export const SIDE_SKEW_MS = DETECTION_SKEW_MS
 
 // strategies/lease-majority.ts
@@ -34,7 +36,7 @@ export const SIDE_SKEW_MS = DETECTION_SKEW_MS
 /** A lease request that is not answered within this time counts as refused. */
 export const LEASE_ANSWER_MS = 5000
 
-/** Added to the default `downAllWhenUnstableMs`, so that it cannot expire during a lease request. */
+/** The default `downAllWhenUnstableMs` exceeds `acquireDelayMs` plus `LEASE_ANSWER_MS` by at least this. */
 export const LEASE_MARGIN_MS = 1000
 
 // strategies/options.ts

@@ -1,6 +1,6 @@
 /**
  * Checks a strategy's decision against its quorum rule. For safety, a side with neither a quorum nor a lease
- * loses, whatever `decide` returned.
+ * loses, even if `decide` says that it wins. `decideForSide` leaves `downNothing` unchanged.
  */
 import type { ReadonlyContext } from '../context/context.js'
 import type { Observation, ObservedMember } from '../model/downing-strategy.js'

@@ -1,7 +1,8 @@
 /**
  * Measures how long this node has been without a quorum, so that it fences itself before the other side takes
  * over its work. A safety rule: the downing strategy waits for stable reachability, which this side may never
- * get while the other side has long removed it. Changes in reachability do not restart this timer.
+ * get while the other side has long removed it. Changes in reachability do not restart this timer unless they
+ * restore the quorum.
  */
 
 import { earliest, type ReadonlyContext } from '../context/context.js'

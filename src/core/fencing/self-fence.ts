@@ -5,12 +5,13 @@
  * - too long without a quorum (`minority-timer.ts`);
  * - a partition while it is leaving (`isolated-leaver.ts`).
  *
- * To resume, the node needs a neighbour's answer to a question asked after the pause (`membership-check.ts`).
- * Messages queued during the pause prove nothing. The check is small and not gossiped, because all nodes on
- * an overloaded host pause repeatedly.
+ * To resume, the node needs a neighbour's answer to a question asked after the pause
+ * (`gossip/membership-check.ts`), unless no other member is left. Messages queued during the pause prove
+ * nothing. The check is small and not gossiped, because all nodes on an overloaded host pause repeatedly.
  *
  * After a pause as long as `stableAfterMs` or the removal margin, and after the other two triggers, the
- * neighbour may have been removed too. A quorum must then also answer a new roll call.
+ * neighbour may have been removed too. If the strategy has a quorum rule (`isEnough`), a quorum must then
+ * also answer a new roll call.
  */
 
 import { type Context, earliest, nextAfter } from '../context/context.js'
@@ -169,7 +170,10 @@ export class SelfFence {
     this.context.publish({ type: 'selfFenced', gapMs, cause })
   }
 
-  /** Whether the pause was long enough for the other members to down and replace this node. */
+  /**
+   * Whether the pause was long enough for the other members to down and replace this node. Always false
+   * without a quorum rule.
+   */
   private isLong(gapMs: number): boolean {
     const { stableAfterMs, downRemovalMarginMs = stableAfterMs, isEnough } = this.context.settings.downing
     return (

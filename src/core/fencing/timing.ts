@@ -11,8 +11,8 @@ export const ISOLATED_LEAVER_GRACE_MS = 2000
 // loop-lag.ts
 
 /**
- * Cap on accumulated lag. A node detects the first silent peer within this time, however rarely its event
- * loop runs.
+ * Cap on accumulated lag. A node is assumed to detect the first silent peer within this time, however rarely
+ * its event loop runs.
  */
 export const ACCUMULATED_LAG_MS_MAX = 15_000
 

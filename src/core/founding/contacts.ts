@@ -1,4 +1,7 @@
-/** Chooses the addresses that a node asks for a cluster (F1), and the contacts whose answers count (F2). */
+/**
+ * Chooses the addresses that a node asks for a cluster (F1), and the contacts whose answers count (F2).
+ * Rule numbers such as F1 refer to `docs/internals/rules.md`.
+ */
 import type { Context } from '../context/context.js'
 import { type Address, addressKey, compareAddress, sameAddress } from '../model/address.js'
 import { mix } from '../model/hash.js'

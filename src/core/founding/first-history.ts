@@ -1,6 +1,8 @@
 /**
- * A7a: delays the first history until a running cluster would have been heard. Seeds that restart without
- * their disks cannot tell a first start from a restart. But their old cluster dials them (F6).
+ * A7a: delays the first history (the sequence of records that grants leases) until a running cluster would
+ * have been heard. Seeds that restart without their disks cannot tell a first start from a restart. But their
+ * old cluster dials them (F6).
+ * Rule numbers such as A7 refer to `docs/internals/rules.md`.
  */
 
 import { type Context, nextAfter } from '../context/context.js'

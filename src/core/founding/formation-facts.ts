@@ -1,4 +1,7 @@
-/** What the authority service needs to know about seeds and absent nodes before it starts a history (A7). */
+/**
+ * What the authority service needs to know about seeds and absent nodes before it starts a history (A7).
+ * Rule numbers such as A7 refer to `docs/internals/rules.md`.
+ */
 import { type Context, earliest } from '../context/context.js'
 import { type Address, addressKey, sameAddress, type UniqueAddress } from '../model/address.js'
 import type { Input } from '../model/machine-io.js'

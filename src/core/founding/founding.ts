@@ -1,6 +1,8 @@
 /**
  * Decides when a node that finds no cluster founds one: rules F1 to F4, for seeds and discovery alike.
- * Founding is best effort. A second cluster is legal and merges; exclusive work is protected by authority.
+ * Founding is best effort. A second cluster is legal and merges; exclusive work is protected by leases
+ * (`services/authority`), if the strategy has a quorum or there is an arbiter.
+ * Rule numbers such as F1 refer to `docs/internals/rules.md`.
  */
 import { type Context, nextAfter } from '../context/context.js'
 import {

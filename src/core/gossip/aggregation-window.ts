@@ -1,6 +1,7 @@
 /**
- * Merges suspicions and roll call answers on their way through the spanning tree (rule D4). An optimisation:
- * an update reaches the root in a few messages, but each push from there costs one message per member.
+ * Merges suspicions and roll call answers on their way through the spanning tree (rule D4 in
+ * `docs/internals/membership-protocol.md`). An optimisation: an update reaches the root in a few messages,
+ * but each push from there costs one message per member.
  *
  * A node sends these updates to its parent at once, but withholds them from its children until the parent
  * pushes. The root pushes as soon as the suspicions decide a verdict. The window bounds both waits.
@@ -55,7 +56,7 @@ export class AggregationWindow {
     return false
   }
 
-  /** Under `any` and with zones, a few suspicions make a verdict. */
+  /** Under `any` aggregation, or with several zones, a few suspicions make a verdict. */
   private mayWait(): boolean {
     const { context } = this
     return (

@@ -2,9 +2,10 @@
  * Finds what pushes have missed, by comparing digests. A mismatch starts a vector exchange.
  *
  * Every node periodically sends its digest to a random linked member. In a large cluster, a node also
- * *announces* its digest after each burst of updates (rule D3). This is the lazy push of Plumtree: it reaches
- * the members below a tree node that has failed but is not suspected yet. The receiver first gives the tree
- * time to deliver, because updates in flight also cause mismatches.
+ * *announces* its digest after each burst of updates (rule D3 in `docs/internals/membership-protocol.md`).
+ * This is the lazy push of Plumtree: it reaches the members below a tree node that has failed but is not
+ * suspected yet. The receiver first gives the tree time to deliver, because updates in flight also cause
+ * mismatches.
  */
 
 import { type Context, earliest } from '../context/context.js'

@@ -1,6 +1,7 @@
 /**
- * Compresses a long list of committed members to 12 bytes: "all members with an `upNumber` up to n", plus a
- * digest of that set. An optimisation: the list would dominate gossip while a large cluster forms.
+ * Compresses a long list of committed members (`state/committed-members.ts`) to 12 bytes: "all members with
+ * an `upNumber` up to n", plus a digest of that set. An optimisation: the list would dominate gossip while a
+ * large cluster forms.
  *
  * The receiver rebuilds the list from its own state. If a concurrent promotion or removal makes the digest
  * differ, it requests the explicit list with a vector exchange.

@@ -1,10 +1,11 @@
 /**
- * Chooses the peers whose updates this node subscribes to (follows). If all 2K monitoring links carried
- * gossip, each change would arrive 2K times.
+ * Chooses the peers whose updates this node subscribes to (follows). If all 2K monitoring links (K is
+ * `observersMax`) carried gossip, each change would arrive 2K times.
  *
  * In a small cluster, a node follows its *ring neighbours*: the nearest linked peer in both directions on a
- * few rings. In a large one it follows only its parent in a spanning tree (`tree-parent.ts`), so that each
- * update arrives once. It adds the ring neighbours while it has no working parent.
+ * few rings. In a large one it normally follows only its parent in a spanning tree (`tree-parent.ts`), so
+ * that each update arrives once. It adds the ring neighbours while it has no working parent, and those in its
+ * own zone if there are several zones.
  */
 
 import { earliest, type ReadonlyContext } from '../context/context.js'

@@ -1,5 +1,6 @@
 /**
- * Chooses this node's parent in the spanning tree of a large cluster (rules D1 and D2).
+ * Chooses this node's parent in the spanning tree of a large cluster (rules D1 and D2 in
+ * `docs/internals/membership-protocol.md`).
  *
  * Members are ranked by their distance from the root in the observer graph, and then by uid. A parent always
  * ranks before its child, so there is no cycle. It is also one of the child's subjects. The child's own failure

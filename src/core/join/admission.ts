@@ -4,6 +4,7 @@
  * A joiner with the nodeId or address of a member replaces it only if the joiner is a higher incarnation and
  * the member is gone: unreachable, refusing connections, or answered for by another uid. For safety, a copied
  * configuration must not remove a healthy member.
+ * Rule numbers such as F5 refer to `docs/internals/rules.md`.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -177,7 +178,7 @@ export class Admission {
     else this.consider(join)
   }
 
-  /** A joiner that does not fit repeats its request, or asks another member. */
+  /** If the queue is full, the joiner repeats its request, or asks another member. */
   private postpone(join: PendingJoin): void {
     if (this.postponed.size < CORE_LIMITS.pendingJoinsMax) this.postponed.set(join.peer.uid, join)
   }

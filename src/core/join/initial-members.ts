@@ -1,6 +1,7 @@
 /**
  * Handles failures before the first members are up (`minMembers`), when only the founder votes. An
- * unreachable joiner is removed after `stableAfterMs`. If the founder is unreachable, the joiners end.
+ * unreachable joiner is removed after `stableAfterMs`, unless downing is manual. If the founder is
+ * unreachable, the joiners end.
  */
 
 import { type Context, earliest } from '../context/context.js'

@@ -2,6 +2,7 @@
  * The joiner's side of a join. It asks seeds and contacts for a cluster, requests admission from the first
  * that answers as a member, and adopts its state (F1). While no member answers, `founding.ts` decides whether
  * to found a cluster.
+ * Rule numbers such as F1 refer to `docs/internals/rules.md`.
  */
 
 import { type Context, earliest } from '../context/context.js'

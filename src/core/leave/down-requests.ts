@@ -1,5 +1,5 @@
 /**
- * Ends the members whose `failAfterMs` has elapsed, if a quorum agrees.
+ * Ends a member after the `failAfterMs` of a death watch (`death-watch.ts`), if this side has a quorum.
  *
  * The watcher's own verdicts cannot show that: it may be the node that is cut off, and it detects a partition
  * and its end member by member. So it opens a roll call, and acts only if a quorum answers and the member does
@@ -112,7 +112,10 @@ export class DownRequests {
     return nowMs >= request.dueAtMs
   }
 
-  /** Waits until this node's row has the quarantine. Every member then knows the cause when it sees the mark. */
+  /**
+   * Waits until this node's row has the quarantine. Every member then knows the cause when it sees the
+   * `down`.
+   */
   private down(uid: Uid): void {
     const { state, self, settings } = this.context
     const row = state.rows.get(self)?.rows.find(({ subject }) => subject === uid)

@@ -1,6 +1,7 @@
 /**
  * Ends this node's membership: confirms its exit and decides when it terminates. Also closes the links to
  * other members that have left.
+ * Rule numbers such as A4 refer to `docs/internals/rules.md`.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -92,8 +93,9 @@ export class Leaving {
   }
 
   /**
-   * Liveness (A4): if the others are no quorum without it, a voter that an operator has downed stays until
-   * they have dropped it from the record. It has stopped its work, and waits `EXIT_WAIT_MS` at most.
+   * Liveness (A4): if the others are not a quorum without it, a voter that an operator has downed stays until
+   * they have dropped it from the authority service's record. It has stopped its work, and waits
+   * `EXIT_WAIT_MS` at most.
    */
   private keepsVoting(): boolean {
     const { selfEntry, voters, state, nowMs } = this.context

@@ -39,8 +39,9 @@ export class SelfQuarantine {
   }
 
   /**
-   * An earlier release quarantines without a quorum. A watcher that had one also downs this node. So the
-   * quarantine alone ends it only if the remaining members are no quorum.
+   * Whether this node survives a quarantine by a death watch: the strategy has a quorum rule, and the members
+   * other than those watchers are a quorum. Earlier releases quarantine without a quorum. A watcher that had
+   * one also downs this node.
    */
   private outlastsWatchOf(watcher: Uid): boolean {
     const { context, watchers } = this

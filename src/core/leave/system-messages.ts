@@ -2,9 +2,9 @@
  * Reliable delivery of system notices. They are numbered per pair of incarnations, resent until acknowledged,
  * and delivered once and in order.
  *
- * Notices are kept for as long as the peer is a member, however long it is unreachable. Memory stays bounded
- * because a new notice supersedes unsent ones of its kind. A sent notice may have been delivered, so it keeps
- * its number.
+ * Notices are kept for as long as the peer is a member and not quarantined, however long it is unreachable.
+ * Memory stays bounded because a new notice supersedes unsent ones of its kind. A sent notice may have been
+ * delivered, so it keeps its number.
  */
 
 import { type EffectContext, earliest } from '../context/context.js'

@@ -20,7 +20,7 @@ export const RECENTLY_HEARD_SHARE = 0.25
 export const RESTART_PROBE_INTERVAL_MS = 1000
 
 /**
- * How long a member must stay unsuspected to count as heard again. Longer than failure detection takes,
- * whatever `stableAfterMs` is.
+ * How long a member must stay unsuspected to count as heard again. Longer than default failure detection
+ * takes, whatever `stableAfterMs` is.
  */
 export const HEARD_AGAIN_AFTER_MS = 10_000

@@ -2,6 +2,7 @@
  * F5: decides whether a member of another cluster belongs to this deployment. Addresses are reused, so having
  * reached it proves nothing. A node joins or merges only if seeds, discovery or a common incarnation connect
  * the two sides. Either side may find the proof; it then vouches for it to the other.
+ * Rule numbers such as F5 refer to `docs/internals/rules.md`.
  */
 import type { Context } from '../context/context.js'
 import { configuredSeeds } from '../founding/contacts.js'

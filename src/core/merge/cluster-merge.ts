@@ -6,6 +6,7 @@
  * A lineage identifies a cluster, and has its peak size. A card has the lineage, a digest of the configuration
  * and the leader's address. Each contact has one of three outcomes: this cluster `yields`, it `waits` for the
  * other to yield, or it `stays` because the two cannot merge.
+ * Rule numbers such as F5 refer to `docs/internals/rules.md`.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -445,8 +446,8 @@ export class ClusterMerge {
   }
 
   /**
-   * A sole member moves at once. Otherwise the leader decides, because only it raises the peak, and all
-   * members move once they know.
+   * A sole member moves at once. Otherwise the leader normally decides, because only it raises the peak, and
+   * all members move once they know.
    */
   private yieldTo(there: readonly (Address | undefined)[], isLeaderLate = false): void {
     const { context } = this

@@ -1,6 +1,7 @@
 /**
  * Dials the addresses at which another cluster of this name may be: seeds, and lost or remembered members
  * that are not members now. `cluster-merge.ts` handles the answers.
+ * Rule numbers such as F6 refer to `docs/internals/rules.md`.
  */
 
 import { type Context, earliest } from '../context/context.js'

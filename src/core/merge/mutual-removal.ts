@@ -1,9 +1,10 @@
 /**
  * Merges two sides that have removed each other, through operators or `unsafeAutoDown`.
  *
- * Each side has quarantined the other, so they cannot exchange cards. But a rejected handshake shows that a
- * removed member is alive. Both sides count the survivors of the original membership, and the smaller side
- * yields. If the counts disagree, both may yield and then found one cluster together.
+ * Each side has quarantined the other, so they cannot exchange cluster cards (`cluster-merge.ts`). But a
+ * rejected handshake shows that a removed member is alive. Both sides count the survivors of the original
+ * membership, and the smaller side yields. If the counts disagree, both may yield and then found one cluster
+ * together.
  */
 
 import { type Context, earliest } from '../context/context.js'

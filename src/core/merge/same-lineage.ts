@@ -13,7 +13,7 @@ const SEPARATE_AFTER_MS = 9000
 /** The younger leader waits for one more card, so that the two do not both raise their generation. */
 const YOUNGER_WAITS_MS = 5000
 
-/** The side that raises it first survives, so the smaller side waits for the larger one. */
+/** The side that raises its generation first survives, so the smaller side waits for the larger one. */
 const SMALLER_WAITS_MS = 15_000
 
 export class SameLineage {

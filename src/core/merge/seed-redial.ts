@@ -2,6 +2,7 @@
  * F6: redials absent seeds for as long as this cluster runs. A seed that restarts may know no other running
  * node. It waits only briefly to hear from a cluster (`founding/first-history.ts`), whereas the transport backs
  * off for up to ten seconds.
+ * Rule numbers such as F6 refer to `docs/internals/rules.md`.
  */
 
 import type { Context } from '../context/context.js'

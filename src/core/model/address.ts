@@ -3,7 +3,7 @@
  *
  * A `uid` identifies one incarnation. It is 64 bits, written as 16 lower-case hex digits: the start time in
  * Unix milliseconds (high 42 bits) and a random number (low 22). String order thus equals numeric order, and
- * a later start gives a higher uid. A `nodeId` stays the same across restarts.
+ * a later start on the same clock gives a higher uid. A `nodeId` stays the same across restarts.
  */
 
 /** Identifies one incarnation of a node: 16 lower-case hex digits, comparable as strings. */

@@ -25,14 +25,20 @@ export interface ObservedAccusation {
 export interface Observation {
   /** The node that runs the strategy. */
   readonly self: Uid
-  /** Every member that is not removed, ordered by address. */
+  /**
+   * The members that are not removed, ordered by address. With `isEnough`, voting members appear as `up`, and
+   * others appear as joiners or are omitted.
+   */
   readonly members: readonly ObservedMember[]
   /**
    * The current suspicions. Under `aggregation: 'quorum'`, only those of unreachable members by reachable
    * ones.
    */
   readonly accusations: readonly ObservedAccusation[]
-  /** Members known to have been alive, directly or through others, since reachability last changed. */
+  /**
+   * Members known to have been alive, directly or through others, since reachability last changed. Under
+   * `aggregation: 'quorum'`, the reachable members.
+   */
   readonly seenBy: ReadonlySet<Uid>
 }
 
@@ -114,7 +120,8 @@ export interface DowningStrategy {
    * members, ordered by address; at least one is not reached.
    *
    * Two disjoint sets must never both be a quorum. At most one side then survives, whatever happens during a
-   * partition. On a side without a quorum, each node downs only itself.
+   * partition. Under `aggregation: 'quorum'`, each node of a side without a quorum downs only itself. Must
+   * not throw: downing counts an exception as true.
    *
    * Without this method there is no such guarantee: any side may remove members, and one node decides for its
    * whole side.

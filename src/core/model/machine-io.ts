@@ -1,6 +1,7 @@
 /**
  * The machine's inputs and effects. They are plain data, so that a live node, the simulator and tests drive
  * the same code.
+ * Rule numbers such as A7 refer to `docs/internals/rules.md`.
  */
 import type { Address, Uid, UniqueAddress } from './address.js'
 import type { Message } from './messages.js'

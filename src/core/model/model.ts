@@ -5,6 +5,7 @@
  * Every entry carries a *stamp* `(origin, seq)`: the node that changed it and that node's sequence number.
  * Entries merge as a join-semilattice (`state/replicated-state.ts`), so replicas converge despite reordering,
  * loss and duplication.
+ * Rule numbers such as A7 refer to `docs/internals/rules.md`.
  */
 
 import type { Address, Uid, UniqueAddress } from './address.js'
@@ -341,7 +342,7 @@ export type TerminationReason =
   | 'quarantined'
   /** No seed admitted the node in time. */
   | 'joinTimeout'
-  /** A seed refused the node permanently. */
+  /** A member refused this incarnation. */
   | 'joinRefused'
   /** The cluster yielded to another of the same name. The node can join that one as a new incarnation. */
   | 'yielded'
@@ -396,8 +397,8 @@ export type ClusterEvent =
       readonly why: string
     }
   /**
-   * This node cannot form a cluster because too few of its peers answer. Published at once and then every 10
-   * s. `foundsInMs` is undefined if it never forms one without them.
+   * This node cannot form a cluster because too few of its peers answer. Published after 1 s and then every
+   * 10 s. `foundsInMs` is undefined if it never forms one without them.
    */
   | {
       readonly type: 'foundingWaits'

@@ -2,8 +2,8 @@
  * Delays that scale with cluster size, in milliseconds per member unless stated otherwise.
  *
  * A cluster-wide change makes N members each send an update and receive N. Batching deferrable work for a
- * time proportional to N keeps the load per node about constant. An isolated change is not delayed. Fixed
- * times are in each folder's `timing.ts`.
+ * time proportional to N keeps the load per node about constant. An isolated change is not delayed. Most
+ * fixed times are in each folder's `timing.ts`.
  */
 export const PACE = {
   /** Between two rule evaluations caused by gossip. Gossip is forwarded meanwhile. */
@@ -59,5 +59,5 @@ export const LARGE_FROM_MEMBERS = 32
 /** A deadline that fires this late counts as a local pause. */
 export const LATE_MS = 500
 
-/** Messages queued during a pause are processed within this time. */
+/** Messages queued during a pause are assumed to be processed within this time. */
 export const BACKLOG_MS = 1000

@@ -1,4 +1,7 @@
-/** The machine's fixed settings. The I/O layer validates the user's options and fills in the defaults. */
+/**
+ * The machine's fixed settings. The I/O layer validates the user's options and fills in the defaults.
+ * Rule numbers such as F5 refer to `docs/internals/rules.md`.
+ */
 
 import type { Address, Uid, UniqueAddress } from './address.js'
 import type { DowningStrategy } from './downing-strategy.js'
@@ -32,7 +35,7 @@ export interface LastMember {
   readonly address: Address
   /** F5: the incarnation that was a member. Files of 0.2.0 have none. */
   readonly uid?: Uid
-  /** It was still joining, or a member earlier: it is dialled, but is no contact (F2). */
+  /** It was still joining, or a member earlier: it is dialled, but does not count as a contact (F2). */
   readonly isFormer?: boolean
 }
 
@@ -52,7 +55,7 @@ export interface MachineSettings extends IdentityRules {
   /** The number of members required before the first ones come up, in total and per role. */
   readonly minMembers: number
   readonly minMembersByRole: Readonly<Record<string, number>>
-  /** The addresses to join through, possibly including this node's. The first seed may form a cluster. */
+  /** The addresses to join through, possibly including this node's. Any seed may form a cluster (F2). */
   readonly seeds: readonly Address[]
   /**
    * The members of this node's previous cluster, including itself. It contacts them before it forms a new

@@ -2,9 +2,9 @@
  * The monitoring overlay: which members (observers) watch which (subjects). Every node derives the same
  * overlay from the member set.
  *
- * Up to K + 1 members form a full mesh. Larger clusters use K pseudo-random rings, as Rapid does: a node
- * watches its successor on each ring, skipping members that it already watches. The graph is an expander, so
- * an update reaches N nodes in O(log N) hops over O(K) links per node.
+ * K is `observersMax`. Up to K + 1 members form a full mesh. Larger clusters use K pseudo-random rings, as
+ * Rapid does: a node watches its successor on each ring, skipping members that it already watches. The graph
+ * is an expander, so an update reaches N nodes in O(log N) hops over O(K) links per node.
  */
 
 import { sameUids, type UidIndex, uidIndexOf } from '../collections/uid-index.js'

@@ -1,6 +1,6 @@
 /**
  * Extra observers for clusters that span zones, in addition to the zone-unaware rings. Each member gets:
- * - its three predecessors in its own zone, which detect its failure without cross-zone traffic;
+ * - up to three predecessors in its own zone, which detect its failure without cross-zone traffic;
  * - one observer in another zone, if the rings give it none, which detects the loss of its whole zone.
  *
  * Every node derives the same assignment. It applies only if all members have a zone, because a member

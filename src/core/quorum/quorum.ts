@@ -14,7 +14,7 @@ export class Quorum {
     private readonly strategy: DowningStrategy,
   ) {}
 
-  /** The full set is always a quorum. */
+  /** The full set is always a quorum. If the strategy has no `isEnough`, so is every other set. */
   isMetBy(here: ReadonlySet<Uid>): boolean {
     const { members, strategy } = this
     if (strategy.isEnough === undefined || members.every(({ uid }) => here.has(uid))) return true

@@ -2,8 +2,10 @@
  * Decides which members vote on membership changes, and whether a set of them is a quorum.
  *
  * A member votes from when it is up until it is removed or confirms its exit, even while it is down or
- * unreachable. A set may act without the others if the downing strategy accepts it as a quorum both of all
- * voters and of the committed ones. Two such sets intersect, so two sides never remove each other.
+ * unreachable. A proven restart, or downing by the lease holder, also ends its vote. A set may act without
+ * the others if the downing strategy accepts it as a quorum both of all voters and of the committed ones
+ * (`state/committed-members.ts`). With a quorum rule (`isEnough`), two such sets intersect, so two sides
+ * cannot both remove the other. Without one, any set is accepted.
  *
  * A node's *view* is which members are up, down or have confirmed their exit. Convergence needs equal views.
  */
@@ -103,7 +105,7 @@ export class VotingMembers {
     return status !== 'removed' && !this.hasEnded(member) && !this.isRuledOut(member)
   }
 
-  /** Whether all voters are committed. */
+  /** Whether all voters are committed. Also true while a voter runs 0.1.0. */
   get isSettled(): boolean {
     return this.counting().areAllCommitted || !this.asksSettled()
   }

@@ -3,8 +3,9 @@
  * unreachable. These are pure functions of the state, the overlay and the roll call. They never change a
  * member's status.
  *
- * Under `any`, one suspicion suffices, as in Akka. Under `quorum`, more than half of the counted votes must
- * agree (see `voteCounts`). If no vote counts, the suspecting observers that are confirmed alive decide.
+ * Under `any` aggregation, one suspicion suffices, as in Akka. Under `quorum`, more than half of the counted
+ * votes must agree (see `voteCounts`). If no vote counts, the suspecting observers that are confirmed alive
+ * decide.
  *
  * Two choices protect against a node that has lost its inbound traffic and so suspects all its subjects:
  * - The majority is strict. With "at least half", one such node of three would mark both others unreachable.

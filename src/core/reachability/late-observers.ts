@@ -1,7 +1,8 @@
 /**
  * Tracks members that started monitoring late because a partition lost their welcome message. They were
  * promoted before they knew that they had joined. Until their failure detectors have had time to fire, their
- * lack of a suspicion must not clear a member that is already unreachable.
+ * lack of a suspicion must not clear a member that is already unreachable. Applies only while the cluster has
+ * never been large.
  */
 
 import { earliest, type ReadonlyContext } from '../context/context.js'

@@ -1,6 +1,6 @@
 /**
- * Batches verdicts so that users see a partition as one `unreachable` event, although its members are marked
- * unreachable one by one.
+ * Batches verdicts so that users usually see a partition as one `unreachable` event, although its members are
+ * marked unreachable one by one.
  *
  * If several members are suspected, new verdicts are held until all other members have answered the roll
  * call, or it times out. A verdict on a member that has just recovered is held too, because stale suspicions

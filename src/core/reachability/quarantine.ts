@@ -53,7 +53,8 @@ export class Quarantine {
   }
 
   /**
-   * Quarantines members removed after downing, and drops pruned ones, which the floor keeps out from then on.
+   * Quarantines members removed after downing, and drops pruned ones, which the tombstone watermark keeps out
+   * from then on.
    */
   evaluate(): void {
     const { state } = this.context

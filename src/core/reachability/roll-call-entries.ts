@@ -1,8 +1,8 @@
 /**
- * Writes roll calls and answers to the replicated state (rule D5).
+ * Writes roll calls and answers to the replicated state (rule D5 in `docs/internals/membership-protocol.md`).
  *
- * A small cluster answers in presences, and a large one in bitmaps. Releases before 0.3.0 know only presences.
- * So once any member has answered a roll call in its presence, all members do.
+ * A small cluster answers in presences (`PresenceEntry`), and a large one in bitmaps. Releases before 0.3.0
+ * know only presences. So once any member has answered a roll call in its presence, all members do.
  */
 import type { Context } from '../context/context.js'
 

@@ -1,7 +1,8 @@
 /**
- * Computes how long to wait for roll call answers. A small cluster waits `rollCallTimeoutMs`. In a large one,
- * answers are relayed by members that are busiest during a partition, so the timeout adapts to size, lag and
- * progress. A fixed timeout would mark this node's own side unreachable.
+ * Computes how long to wait for roll call answers. `roll-call.ts` may extend it for unsuspected members. A
+ * small cluster waits `rollCallTimeoutMs`. In a large one, answers are relayed by members that are busiest
+ * during a partition, so the timeout adapts to size, lag and progress. A fixed timeout would mark this node's
+ * own side unreachable.
  */
 
 import type { ReadonlyContext } from '../context/context.js'

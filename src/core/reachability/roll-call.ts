@@ -2,9 +2,10 @@
  * A roll call is a cluster-wide liveness probe. It finds members that no observer on this side suspects,
  * because all their observers are behind the same partition.
  *
- * A new suspicion opens one by raising a counter in the replicated state. Each member answers with that
- * number (`roll-call-entries.ts`). A member's timeout runs from the oldest roll call that it owes, so new ones do
- * not extend it. A roll call continues if its opener fails.
+ * A new suspicion opens one by raising a counter in the replicated state, unless such members are improbable
+ * (`mayHaveUndetectedFailures`). Each member answers with that number (`roll-call-entries.ts`). A member's
+ * timeout runs from the oldest roll call that it owes, so new ones do not extend it. A roll call continues if
+ * its opener fails.
  *
  * Every answer reaches every member, so roll calls are rate-limited, and one serves all waiting suspicions.
  * The roll call for a single process that its host reports gone is delayed too, so that the answers do not
@@ -124,7 +125,8 @@ export class RollCall {
 
   /**
    * Whether a member may have failed together with all its observers, which only a roll call detects. If a
-   * fraction g of N members is missing, the expected number of such members is N * g^(K + 1).
+   * fraction g of N members is missing, the expected number of such members is N * g^(K + 1), where K is
+   * `observersMax`.
    */
   private mayHaveUndetectedFailures(suspectCount: number): boolean {
     const { observersMax } = this.context.settings
@@ -322,9 +324,9 @@ export class RollCall {
 
   /**
    * Acts once if the answer of a linked member is slow. A digest starts a full sync with it. In a large
-   * cluster, only directly probed members get one, and gossip may add a link to the others (D2).
-   * Members published as unreachable are skipped: they all return at once when a partition heals, and gossip
-   * reaches them.
+   * cluster, only directly probed members get one, and gossip may add a link to the others (rule D2 in
+   * `docs/internals/membership-protocol.md`). Members published as unreachable are skipped: they all return
+   * at once when a partition heals, and gossip reaches them.
    */
   ask(uid: Uid): void {
     const { context } = this

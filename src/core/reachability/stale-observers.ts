@@ -1,7 +1,7 @@
 /**
  * Tracks observers that are, or just were, behind a partition. When it heals, their old suspicions of this
- * side arrive, and may form a majority against a healthy member. Their suspicions are therefore ignored until
- * they have had time to reconnect and withdraw them.
+ * side arrive, and may form a majority against a healthy member. Under `quorum` aggregation, their suspicions
+ * are therefore ignored until they have had time to reconnect and withdraw them.
  */
 
 import type { ReadonlyContext } from '../context/context.js'

@@ -3,8 +3,8 @@
  * large clusters: evaluating costs more than forwarding gossip, which continues meanwhile.
  *
  * It waits until each suspect has suspicions from half of `observersMax` and the batch of verdicts could be
- * published. It does not wait if a member already has a verdict, this node is a suspect, aggregation is
- * `any`, or there are several zones.
+ * published, up to `DEBOUNCE_MS_MAX`. It does not wait if a member already has a verdict, this node is a
+ * suspect, aggregation is `any`, or there are several zones.
  */
 
 import type { ReadonlyContext } from '../context/context.js'

@@ -140,7 +140,7 @@ export class SuspicionIndex {
 
   /**
    * Whether the *absence* of a suspicion by `observer` is evidence. It is not if the observer is stalled (it
-   * cannot write rows), has timed out (it may be partitioned away), or has only just joined.
+   * cannot write rows), has timed out (it may be partitioned away), or is still joining or down.
    */
   isCredible(observer: number): boolean {
     return observer === this.self || (this.flags[observer]! & (IS_UP | TIMED_OUT | STALLED)) === IS_UP

@@ -1,6 +1,7 @@
 /**
- * The suspicions of each subject, by slot. A partition creates thousands, and few change between two evaluations.
- * So the table lives as long as the member list, and applies only the entries that have changed.
+ * The suspicions of each subject, by slot (its index in uid order). A partition creates thousands, and few
+ * change between two evaluations. So the table lives as long as the member list, and applies only the entries
+ * that have changed.
  */
 import { memoized } from '../model/memoized.js'
 import type { MemberEntry, RowsEntry } from '../model/model.js'

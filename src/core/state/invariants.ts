@@ -1,6 +1,6 @@
 /**
- * Invariants of the replicated state, checked after each step in tests and simulations. Peer input cannot
- * break them, so a violation is a bug in skein and throws.
+ * Invariants of the replicated state, checked after each rule evaluation in tests and simulations. Peer input
+ * cannot break them, so a violation is a bug in skein and throws.
  */
 import type { Uid } from '../model/address.js'
 import type { ReplicatedState } from './replicated-state.js'

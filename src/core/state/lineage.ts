@@ -3,7 +3,8 @@
  * one with the smaller peak size yields.
  *
  * Current sizes would be unsafe: each cluster could hold a stale size of the other, and both would yield. A
- * peak only rises, and stops rising once its cluster yields, so exactly one of the two does.
+ * peak only rises, and stops rising once its cluster yields, so only one of the two does. `shouldYield`
+ * breaks ties.
  */
 import type { Uid } from '../model/address.js'
 import type { Lineage } from '../model/model.js'

@@ -5,7 +5,10 @@ import type { MemberEntry, MemberStatus } from '../model/model.js'
 
 type WithStatus = { readonly status: MemberStatus }
 
-/** Whether a strategy counts the member. Joiners do not count yet, and exiting members no longer do. */
+/**
+ * Whether a strategy's `decide` counts the member. Joiners do not count yet, and exiting members no longer
+ * do. Voting has its own rule (`quorum/voting-members.ts`).
+ */
 export function counts({ status }: WithStatus): boolean {
   return status === 'up' || status === 'leaving'
 }

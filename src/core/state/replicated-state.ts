@@ -108,7 +108,10 @@ export class ReplicatedState {
   /** The member that decided to yield. */
   yieldsBy: Uid | undefined
   private cachedIdentity: ClusterIdentity = {}
-  /** Incremented on every change. Components use this and the narrower counters below as cache keys. */
+  /**
+   * Incremented on every change except to the cluster identity. Components use this and the narrower counters
+   * below as cache keys.
+   */
   version = 0
   /** Incremented when a member entry changes. */
   membersVersion = 0

@@ -1,6 +1,7 @@
 /**
- * The roll call answers of a large cluster, as one bitmap per roll call (rule D5). Bitmaps merge by OR, so a
- * node forwards the answers of its whole subtree in one bit per member.
+ * The roll call answers of a large cluster, as one bitmap per roll call (rule D5 in
+ * `docs/internals/membership-protocol.md`). Bitmaps merge by OR, so a node forwards the answers of its whole
+ * subtree in one bit per member.
  *
  * Bit i stands for the i-th current member in uid order, so a bitmap is merged only if both nodes have the
  * same members. If they do not, gossip is about to change that. The sender then renumbers its bitmaps and

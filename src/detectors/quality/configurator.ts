@@ -77,7 +77,7 @@ const INTERVALS_MS: readonly number[] = Array.from(
   (_, step) => Math.round(INTERVAL_MIN_MS * 10 ** (step / STEPS_PER_DECADE)),
 ).reverse()
 
-/** Returns the cheapest setting that meets all targets, or else the nearest feasible targets. */
+/** Returns the result of `settingWithin`, or else the nearest feasible targets. */
 export function configure(targets: DetectionTargets, network: Network, terms: Terms): Configuration {
   const setting = settingWithin(targets, network, terms)
   if (setting === undefined) return { feasible: false, nearest: nearestTo(targets, network, terms) }
@@ -136,7 +136,7 @@ function withMoreObservers(
   return setting
 }
 
-/** Yields all settings that meet the detection time, cheapest first. */
+/** Yields the settings with `observersMin` observers that meet the detection time, cheapest first. */
 function* settingsWithin(
   detectWithinMs: number,
   network: Network,

@@ -43,11 +43,12 @@ const CHANGES = [
 
 /**
  * The `transporter` of a moleculer broker. Given `joinCluster` options, it owns a node that joins when the
- * broker starts, rejoins after being downed and leaves when the broker stops. Given an existing node, it
- * leaves that node running. Throws `ERR_SKEIN_INVALID_OPTION`.
+ * broker starts, rejoins by default after being downed, and leaves when the broker stops. Given an existing
+ * node, it leaves that node running. Throws `ERR_SKEIN_INVALID_OPTION`.
  *
  * ```js
- * transporter: new SkeinTransporter({ name: 'shop', listen: '10.0.0.1:7355', seeds, downing: keepMajority()
+ * transporter: new SkeinTransporter({
+ *   name: 'shop', listen: '10.0.0.1:7355', seeds, downing: keepMajority(),
  * })
  * ```
  */

@@ -35,7 +35,8 @@ export class CallReply {
   #resolve!: (bytes: Uint8Array) => void
   #subscription: { unsubscribe(): void } | undefined
   /**
-   * The first value is held for a microtask. Most handlers emit only one, which then travels in the response.
+   * The first value is held for a microtask. Most handlers emit only one, which then travels in the response
+   * if it is short.
    */
   #first: WritePacket | undefined
   #count = 0

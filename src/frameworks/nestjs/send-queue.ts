@@ -1,5 +1,6 @@
 /**
- * Queues a NestJS client's calls or events, in order, while its service is starting, restarting or stalled.
+ * Queues a NestJS client's calls or events, in order, while no instance is available or there is no room to
+ * send.
  */
 
 import { SkeinError } from '../../errors.js'
@@ -22,8 +23,8 @@ export class SendQueue {
   }
 
   /**
-   * Runs `send` once an instance is available, or after `waitMs`, so that it fails. Throws
-   * `ERR_SKEIN_OUTBOX_FULL`.
+   * Runs `send` once there is room and an instance. After `waitMs` it runs without an instance, and so fails.
+   * Throws `ERR_SKEIN_OUTBOX_FULL` if the queue is full.
    */
   add(send: () => void): void {
     const count = this.#waiting.length - this.#next

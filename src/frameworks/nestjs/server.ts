@@ -72,7 +72,10 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
     this.#binding.open((cluster) => this.#offer(cluster)).then(() => callback(), callback)
   }
 
-  /** Unregisters this instance and waits for its running calls and events. The node keeps running. */
+  /**
+   * Unregisters this instance and waits up to `gracePeriodMs` for its running calls and events. The node
+   * keeps running.
+   */
   async close(): Promise<void> {
     this.#binding.close()
     const running = [this.#finishEvents(), ...[...this.#replies].map(({ answer }) => answer)]

@@ -1,5 +1,5 @@
 /**
- * The adapter of one Socket.IO namespace. The base class serves requests from other servers. Outgoing
+ * The adapter of one Socket.IO namespace. The base class serves most requests from other servers. Outgoing
  * requests are implemented here, because the base class only counts responses and would wait for a dead
  * server until the timeout.
  */

@@ -13,7 +13,10 @@ import { decodePacket, encodePacket } from './packet-codec.js'
 import { MessageType } from './protocol.js'
 import { ServerList } from './server-list.js'
 
-/** A message of Socket.IO's cluster adapter. `ADAPTER_CLOSE` also answers a request for a namespace that a server does not have. */
+/**
+ * A message of Socket.IO's cluster adapter. `ADAPTER_CLOSE` also answers a request for a namespace that a
+ * server does not have.
+ */
 export interface AdapterMessage {
   readonly type: MessageType
   readonly data?: { readonly requestId?: string | undefined; readonly [field: string]: unknown } | undefined

@@ -1,7 +1,8 @@
 /**
  * Tracks the other Socket.IO servers with one key. The registry lists them, but it reaches a node only some
  * time after the node has joined. A starting server therefore also greets every member, and treats each as a
- * server until it has replied. Both sides then know each other at once, and early emits are not lost.
+ * server until it has replied or `greetingTimeoutMs` has passed. Both sides then know each other at once, and
+ * early emits are not lost.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { Cluster } from '../../node/skein-node.js'

@@ -1,11 +1,11 @@
 /**
  * This node's state machine for the downing lease: wait for the acquire delay, request, hold, release. The
- * lease is held until the downed members are removed, plus `releaseAfterMs`. The I/O layer performs the
- * requests.
+ * lease is normally held until the downed members are removed, plus `releaseAfterMs`. The I/O layer performs
+ * the requests.
  *
  * A removed member may acquire the released lease before it learns of its removal. For safety, the lease
  * therefore stores a record (its *note*) of removed members. The holder writes it before downing them, and a
- * node that finds itself in it terminates.
+ * node that finds itself in it terminates. `noteless-lease.ts` covers leases that cannot store one.
  */
 
 import type { EffectContext } from '../../context/context.js'

@@ -3,7 +3,8 @@
  * a moment ago would otherwise remove the real majority.
  *
  * The leader acquires the lease, which keeps the minority out, and starts an epoch. It acts once a majority
- * has acknowledged, and otherwise releases the lease. This is for availability, not safety.
+ * has acknowledged, and otherwise releases the lease. The wait for acks is limited (`waitEndsMs`). This is
+ * for availability, not safety.
  */
 
 import { nextAfter, type ReadonlyContext } from '../../context/context.js'

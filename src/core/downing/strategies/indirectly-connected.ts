@@ -33,8 +33,8 @@ export function isIndirect({ suspectedObservers, bothEnds }: IndirectlyConnected
 }
 
 /**
- * Returns `downIndirectlyConnected` if there are such members, or undefined for a clean partition. Strategies
- * call it before counting.
+ * Returns `downIndirectlyConnected` if there are such members, or undefined for a clean partition. Call it in
+ * a strategy before counting.
  */
 export function indirectVerdict(observation: Observation): Verdict | undefined {
   const indirect = indirectlyConnected(observation)

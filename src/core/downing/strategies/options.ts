@@ -1,4 +1,4 @@
-/** The timing options that all automatic strategies share. */
+/** The timing options of all built-in strategies except `manual` and `unsafeAutoDown`. */
 
 import type { DowningStrategy } from '../../model/downing-strategy.js'
 import { STABLE_AFTER_MS, UNSTABLE_MIN_MS } from '../timing.js'
@@ -11,8 +11,9 @@ export interface DowningOptions {
   readonly stableAfterMs?: number | undefined
   /**
    * If reachability keeps changing for `stableAfterMs` plus this time, the wait ends. By default, that is
-   * three quarters of `stableAfterMs`, at least 4_000, and only a side without a quorum goes down. If you set
-   * it, all members except a lease holder go down. 0 or false disables it.
+   * three quarters of `stableAfterMs`, at least 4_000 (more with `leaseMajority`), and a side with a quorum
+   * survives, except with `downAll`. If you set it, all members except a lease holder go down. 0 or false
+   * disables it.
    */
   readonly downAllWhenUnstableMs?: number | false | undefined
   /**

@@ -7,8 +7,8 @@ import { type DowningOptions, roleSetting, timesOf } from './options.js'
 
 export interface StaticQuorumOptions extends DowningOptions {
   /**
-   * The number of members that a side needs to survive, at least 1. The cluster must not exceed `2 *
-   * quorumSize - 1` counted members.
+   * The number of members that a side needs to survive, at least 1. The cluster must not exceed
+   * `2 * quorumSize - 1` counted members.
    */
   readonly quorumSize: number
   /** Count only members with this role. The decision still applies to all members of a side. */

@@ -1,4 +1,4 @@
-/** Converts the clusters of a custom scenario to engine B experiments. */
+/** Converts the clusters of a custom scenario to experiments on simulated clusters (`../protocols/`). */
 
 import type { Experiment } from '../protocols/experiment.js'
 import { ALL, type Testbed } from '../protocols/testbed.js'
@@ -56,7 +56,7 @@ class FaultInjector {
     if (how === 'silent') this.linkFaults.add({ ...SILENCE, from: [node] }).add({ ...SILENCE, to: [node] })
   }
 
-  /** Pauses a node. If it is already paused, the new pause follows the current one. */
+  /** Pauses a node. If it is already paused, the pause is extended to `untilMs`. */
   private stop(kind: 'freeze' | 'blockLoop', node: number, untilMs: number): void {
     const { clock } = this.testbed
     const key = `${kind} ${node}`

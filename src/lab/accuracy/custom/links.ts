@@ -1,4 +1,4 @@
-/** Converts the links of a custom scenario to engine A cases. */
+/** Converts the links of a custom scenario to cases for heartbeat replay (`../replay/`). */
 import { linkCase, type ReplayScenario } from '../replay/scenarios.js'
 import { exponential, lognormal } from '../trace/distributions.js'
 import type { LossModel } from '../trace/loss.js'

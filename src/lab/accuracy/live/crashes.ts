@@ -1,4 +1,6 @@
-/** Scenarios S12 and S17 on live nodes: crashes processes and measures the detection time. */
+/**
+ * Scenarios S12 and S17 (`../scenarios.ts`) on live nodes: crashes processes and measures the detection time.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '../../../time/random.js'
 import { sharedClockMs } from '../../live/shared-clock.js'

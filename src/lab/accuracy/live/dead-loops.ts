@@ -1,5 +1,6 @@
 /**
- * Scenario S18 on live nodes: blocks event loops permanently while native threads keep sending heartbeats.
+ * Scenario S18 (`../scenarios.ts`) on live nodes: blocks event loops for the rest of the run while native
+ * threads keep sending heartbeats.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { sharedClockMs } from '../../live/shared-clock.js'

@@ -1,4 +1,7 @@
-/** Engine C: injects real faults into live processes. Runs one cluster at a time to avoid CPU contention. */
+/**
+ * The live engine (C in `docs/reference/accuracy.md`): injects real faults into live processes. Runs one
+ * cluster at a time to avoid CPU contention.
+ */
 import { mix } from '../../../core/model/hash.js'
 import { createRandom } from '../../../time/random.js'
 import type { Engine } from '../result.js'

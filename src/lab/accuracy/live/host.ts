@@ -1,5 +1,6 @@
 /**
- * The entry point of an engine C node process. It executes its parent's commands and exits with the parent.
+ * The entry point of a process that runs nodes for `live-cluster.ts`. It executes its parent's commands and
+ * exits with the parent.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinAsMember } from '../../../cluster/join-as-member.js'

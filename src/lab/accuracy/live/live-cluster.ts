@@ -133,7 +133,7 @@ export class LiveCluster {
     await sleep(ms)
   }
 
-  /** Blocks the event loop for the rest of the run. Resolves when the block starts. */
+  /** Blocks the event loop for `BLOCK_MS_MAX`, which outlasts the run. Resolves when the block starts. */
   async blockForEver(host: LiveHost): Promise<void> {
     await host.process.ask({ cmd: 'block', ms: BLOCK_MS_MAX }, ANSWER_TIMEOUT_MS)
     this.#hosts.delete(host)
