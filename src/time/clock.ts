@@ -3,7 +3,7 @@
 /** Monotonic milliseconds and one-shot timers. */
 export interface ShellClock {
   nowMs(): number
-  /** `nowMs` without rounding, to time short computations. A virtual clock omits it. */
+  /** `nowMs` without rounding, to time short computations. Virtual clocks and `systemClock` omit it. */
   preciseMs?(): number
   schedule(delayMs: number, task: () => void): { cancel(): void }
   /** Undefined for a virtual clock. */

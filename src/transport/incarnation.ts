@@ -24,7 +24,7 @@ export interface DrawOptions {
   readonly aheadMs?: number | undefined
 }
 
-/** Returns a uid above all that this process made for the cluster, even if the clock goes backwards. */
+/** Returns a uid above the cluster's entry in `lastUids`, even if the clock goes backwards. */
 export function nextUid(cluster: string, { above, aheadMs = 0 }: DrawOptions = {}): Uid {
   const startMs = above === undefined ? 0 : startOf(above) + 1 + randomInt(SPREAD_MS)
   const dateMs = Math.max(Date.now() + aheadMs, startMs)

@@ -17,7 +17,8 @@ export interface TcpEnds {
 export interface LaneSocketHandler {
   /**
    * Receives `bytes[from..to)` and returns the number consumed. The rest is prepended to the next data. The
-   * adapter reuses `bytes` after the call, unless the handler has retired their buffer.
+   * adapter reuses `bytes` after the call, unless the handler has kept their buffer with `retire`
+   * (`platform/shared-buffers.ts`).
    */
   onData(bytes: Uint8Array, from: number, to: number): number
   /** The socket is writable again after a partial `write`. */

@@ -20,7 +20,7 @@ export const TRANSPORT_LIMITS = {
   quarantinedMax: 65_536,
   /** Addresses with a connect, watch or probe. */
   wantedPeersMax: 4096,
-  /** A longer gap between two engine inputs is reported as a local pause. */
+  /** A longer gap between two inputs of the control plane is reported as a local pause. */
   selfPauseMs: 500,
   /** How long a closing socket may take to drain before it is destroyed. */
   drainTimeoutMs: 1000,
@@ -46,9 +46,9 @@ export const TRANSPORT_LIMITS = {
   keepAliveMs: 20_000,
 } as const
 
-/** Timing and memory limits of the control engine. */
+/** Timing and memory limits of the control plane. */
 export const CONTROL_LINK_LIMITS = {
-  /** The engine wakes at least this often, so that it can detect local pauses. */
+  /** The control plane wakes at least this often, so that it can detect local pauses. */
   tickMs: 100,
   /** Timer lag below this is normal. Anything longer is discounted as a local pause. */
   latenessMinMs: 10,

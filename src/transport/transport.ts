@@ -169,7 +169,10 @@ export interface HeartbeatOptions {
 
 /** Connection and retry settings. All times are in milliseconds. */
 export interface DialOptions {
-  /** The timeout for the TCP connect and the handshake together. Default 1000. */
+  /**
+   * The initial timeout for the TCP connect and the handshake together. It grows for slow peers. Default
+   * 1000.
+   */
   readonly connectTimeoutMs: number
   /** The initial backoff. It doubles after each failure, with full jitter. Default 100. */
   readonly backoffMinMs: number
@@ -418,8 +421,8 @@ export interface Transport {
   /** False if heartbeats depend on the event loop. `stalled` is then never reported. */
   readonly reportsStalls: boolean
   /**
-   * Binds and listens. Resolves with the advertised address. Rejects with `ERR_SKEIN_BIND`.
-   * `sink` is called with every batch until `close` resolves.
+   * Binds and listens. Resolves with the advertised address. Rejects with `ERR_SKEIN_BIND`. `sink` is called
+   * with every batch until `close` is called.
    */
   start(sink: (batch: readonly TransportEvent[]) => void): Promise<Address>
   /** Maintains a link to `address`, redialling as needed. `uid` is the expected incarnation, if known. */
@@ -436,7 +439,8 @@ export interface Transport {
   send(uid: Uid, bytes: Uint8Array, hasMore?: boolean): SendResult
   /**
    * Dials a data lane to a linked peer's advertised address. Exactly one `laneOpened` or `laneFailed`
-   * follows. On success, the peer also gets a `laneOpened`.
+   * follows, unless the transport closes or the peer is quarantined first. On success, the peer also gets a
+   * `laneOpened`.
    */
   openLane(uid: Uid, lane: LaneName, dial: number): void
   /** Starts monitoring a peer: maintains a link, requests heartbeats and reports suspicion. Idempotent. */

@@ -1,6 +1,7 @@
 /**
- * Encodes membership messages as FlatBuffers. It enforces the decoder's limits, so that a peer never closes a
- * link over a message from this node. It skips the duplicate checks, because the core keys entries by uid.
+ * Encodes membership messages as FlatBuffers. It checks most of the decoder's limits, so that an invalid
+ * message fails here instead of at the peer. It skips the duplicate checks, because the core keys entries by
+ * uid.
  */
 
 import { Builder, type Offset } from 'flatbuffers'

@@ -49,7 +49,7 @@ export class EncodeTables {
     return this.uids.add(uid, halvesOf)
   }
 
-  /** Reference to a string of 1 to `bytesMax` bytes. */
+  /** Reference to a string of 1 to `bytesMax` bytes. The length is checked only on its first use. */
   string(text: string, bytesMax: number): number {
     const known = this.strings.get(text)
     if (known !== undefined) return known

@@ -1,6 +1,6 @@
 /**
- * The frames of the control link: `u32 length | FrameHeader | body`. Encoders return whole frames. Decoders
- * take a body, never throw, and return undefined if it is too short. They ignore trailing bytes, so that
+ * The frames of the control link: `u32 length | FrameHeader | body`. Encoders return whole frames. Body
+ * decoders never throw, and return undefined if the body is too short. They ignore trailing bytes, so that
  * later versions can append fields.
  *
  * Encoders and frequent decoders use literal offsets for speed. A test checks them against the schema.

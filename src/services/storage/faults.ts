@@ -43,7 +43,7 @@ export class WriteMonitor {
     return this.#reason
   }
 
-  /** Suppresses the next report, because another fault of this path has just been reported. */
+  /** Suppresses reports until a write succeeds, because another fault of this path was just reported. */
   suppressNextReport(): void {
     this.#isFailing = true
   }

@@ -1,6 +1,6 @@
 /**
- * Parses LevelDB's table files to verify every block, which LevelDB does not do by default. The 48-byte
- * footer locates two index blocks, which locate all other blocks.
+ * Parses LevelDB's table files (SSTables) to verify every block, which LevelDB does not do by default. The
+ * 48-byte footer locates two index blocks, which locate all other blocks.
  */
 import { maskedSum } from './level-log.js'
 

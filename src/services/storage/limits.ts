@@ -11,7 +11,7 @@ export const STORAGE_LIMITS = {
   queuedBytesMax: 256 * 1024 * 1024,
   /** The free space needed to reopen the database after a failed write: twice the size of its log. */
   reopenBytesMin: 16 * 1024 * 1024,
-  /** A disk hangs if it finishes no call for this long; or for the second time, if it reads an unknown amount. */
+  /** A disk hangs if it finishes no call for `hungMs`, or for `hungReadMs` in a read of unknown size. */
   hungMs: 5000,
   hungReadMs: 15_000,
   /** Each pending call, and its data at this rate, extend that time. */

@@ -91,7 +91,7 @@ export class MembersFile {
         await this.#monitor.over(() => this.#put(text))
         this.#written = text
       } catch {
-        // The watch has reported it. The next change or `catchUp` retries.
+        // `#monitor` has reported it. The next change or `catchUp` retries.
         if (this.#wanted === text) break
       }
     }

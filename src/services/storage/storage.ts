@@ -22,7 +22,7 @@ export interface Change {
 
 export interface StoragePart {
   get(key: string): Promise<Uint8Array | undefined>
-  /** Faster than a `get` for each key. Use `getAll`. */
+  /** Faster than a `get` for each key. Optional, so call it through `getAll`. */
   getMany?(keys: readonly string[]): Promise<readonly (Uint8Array | undefined)[]>
   /** Iterates in the byte order of the keys, starting at `from`. */
   entries(from?: string): AsyncIterable<readonly [key: string, value: Uint8Array]>
@@ -44,7 +44,7 @@ export interface Register {
   write(value: Uint8Array): Promise<void>
 }
 
-/** A storage in memory has no files, and keeps the value in the part of that name. */
+/** Returns the named register. A storage without `register` keeps the value in the part of that name. */
 export function registerIn(storage: Storage, name: string): Register {
   const key = 'register'
   return (

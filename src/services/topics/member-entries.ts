@@ -120,7 +120,7 @@ export class MemberEntries<T extends JsonValue> {
     return answer
   }
 
-  /** Calls the listener when any member's entries change. */
+  /** Calls the listener when any member's entries may have changed. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)

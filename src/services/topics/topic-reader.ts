@@ -10,7 +10,7 @@ export interface Unread<Value> {
   readonly from: Sender
   /** Acknowledges or rejects a session message. The session waits for this call. */
   readonly release: ((isRead: boolean) => void) | undefined
-  /** Set while a loop owes the processing of this message. */
+  /** Stops counting this message as running work. Set only if a `for await` loop reads it. */
   finish?: (() => void) | undefined
 }
 
@@ -46,7 +46,7 @@ export class TopicReader<Value> implements TopicMessages<Value> {
   #isFinished = false
   /** Thrown after the buffered messages have been read. */
   #failure: SkeinError | undefined
-  /** Set by `for await`, which always comes back for the next message. A caller of `next` may never do so. */
+  /** Set by `for await`, which calls `next` or `return` after each message. Other callers may not. */
   #isLoop = false
   /** Ends the work of the message that the loop has now. */
   #finishCurrent: (() => void) | undefined

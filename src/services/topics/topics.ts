@@ -53,7 +53,7 @@ export class Topics {
   readonly #inbox: TopicInbox
   readonly #readers: TopicReaders
   readonly #congestion: Congestion
-  /** The plans whose latest publication went to all subscribers of each group. */
+  /** The plans whose latest publication during congestion went to all subscribers of each group. */
   readonly #wide = new WeakSet<TopicPlan>()
   /** A cache, keyed by the array from `MemberEntries.of`. */
   readonly #plans = new WeakMap<object, TopicPlan>()

@@ -1,4 +1,7 @@
-/** Connects the allocation of units to the replicated table (B1 to B4 in docs/internals/rules.md). */
+/**
+ * Connects the allocation of units to the replicated table, the coordinator's list of the units and locks
+ * that each lease holder may have (B1 to B4 in docs/internals/rules.md).
+ */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Authority } from '../authority/authority.js'
 import { isIsolating } from '../authority/protocol/record.js'
@@ -24,7 +27,7 @@ export class CoordinatorTable {
     this.standby = new Standby(runtime, authority, onRecovered)
   }
 
-  /** The table, once it has all units. The locks then complete it. */
+  /** The table, once it has all units. The lock service then adds its entries. */
   get withAllUnits(): ReplicatedTable | undefined {
     return this.#completed
   }

@@ -1,5 +1,6 @@
 /**
  * Gives locks and elections the same ownership rules as units: when they must stop, and when they may move.
+ * Rules B1 to B4, the coordinator's table and its standby are described in docs/internals/rules.md.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'

@@ -18,7 +18,7 @@ export class LeaseViews {
     private readonly takeoverDelayMs: number,
   ) {}
 
-  /** True once after each change. Renewals of the lease are no change. */
+  /** True once after each change. A renewal of the lease does not count. */
   hasChanged(): boolean {
     const { protection, coordinator, record, leaseTerm } = this.authority
     const rules = record && isIsolating(record)

@@ -25,7 +25,10 @@ export const UNIT_LIMITS = {
    * they are up to 7 s apart.
    */
   detectionSkewMs: 10_000,
-  /** How long an address must refuse connections. A node closes its port before its units have stopped. */
+  /**
+   * How long an address must refuse connections before its process counts as ended. A node closes its port
+   * before its units have stopped.
+   */
   refusedMs: 5000,
   /** How long the lock table waits for an answer of the coordinator. */
   requestTimeoutMs: 2000,
@@ -44,7 +47,7 @@ export const UNIT_LIMITS = {
   repeatMs: 500,
   /** All members together repeat their reports at most this often, because one coordinator gets them all. */
   repeatedReportsPerSecond: 100,
-  /** The request timeout grows by `repeatMs` for each `repeatMembers` members, up to `underWayMsMax`. */
+  /** The request timeout grows by `repeatMs` for each `repeatMembers` members, up to `inFlightMsMax`. */
   repeatMembers: 10,
   inFlightMsMax: 10_000,
   /** The initial and maximum delay of the exponential restart backoff. */
@@ -52,7 +55,10 @@ export const UNIT_LIMITS = {
   retryMaxMs: 30_000,
   /** The delay before a unit that another owner has fenced can be reassigned. */
   fencedMs: 5000,
-  /** How long a snapshot waits for a handler, and a closing node for its units. */
+  /**
+   * How long a snapshot waits for a handler, a closing node for its units, rebalancing for a member that
+   * releases shards, and by default a stopping shard for its entities.
+   */
   turnMs: 10_000,
   /** How long a periodic snapshot waits for an entity's handler. */
   entityTurnMs: 5000,

@@ -1,4 +1,7 @@
-/** Passes incoming messages to the units of this node, and withholds responses while its permit is not valid. */
+/**
+ * Passes incoming messages to the units of this node, and withholds responses while the node's `WorkPermit`
+ * is not valid.
+ */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Payload } from '../../messaging/bytes.js'
 import { InterceptedContext } from '../../messaging/dispatch/message-context.js'

@@ -1,4 +1,7 @@
-/** The entries that units have in the coordinator's replicated table. The keys and values are a wire format. */
+/**
+ * The entries that units have in the coordinator's replicated table (see `coordinator-table.ts`). The keys
+ * and values are a wire format.
+ */
 import type { Uid } from '../../core/model/address.js'
 import type { RecoveredTable, ReplicatedTable } from '../standby/replicated-table.js'
 import type { AllocationEffect, RecoveredUnits } from './allocation/machine-io.js'

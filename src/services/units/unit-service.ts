@@ -96,7 +96,7 @@ export class UnitService {
   readonly #records: OwnerRecords
   /** Inputs that wait for the end of the current membership step. */
   readonly #pendingInputs: AllocationInput[] = []
-  /** Called when the coordinator has acknowledged that no unit runs here. */
+  /** Called once `AllocationMachine.isReleased` holds, or the node has closed. */
   readonly #released: (() => void)[] = []
   /** Units that have stopped without their last snapshot while this node was leaving. */
   readonly #unsaved = new Set<string>()
@@ -286,7 +286,7 @@ export class UnitService {
     this.exclusive.leaseChanged()
   }
 
-  /** Returns false if this node does no exclusive work. */
+  /** Returns false if this node offers no units. */
   #onLeaseLost(): boolean {
     this.#leasesLost += 1
     this.#permit.revoke()

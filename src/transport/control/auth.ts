@@ -1,6 +1,7 @@
 /**
  * Mutual challenge-response authentication with shared secrets. Each proof is an HMAC over both hellos and
- * their nonces. It is therefore bound to these incarnations, this dial and this lane, and cannot be replayed.
+ * their nonces, or over a hello and its refusal. It is therefore bound to these incarnations, this dial and
+ * this lane, and cannot be replayed.
  */
 import { TRANSPORT_LIMITS } from '../limits.js'
 

@@ -1,4 +1,4 @@
-/** Creates, looks up and destroys the connections of one engine. Iterates in creation order. */
+/** Creates, looks up and destroys the connections of one `ControlPlane`. Iterates in creation order. */
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'

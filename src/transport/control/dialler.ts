@@ -1,7 +1,7 @@
 /**
  * Decides which addresses to dial, and when. Each address has at most one dial in flight, and retries use
- * exponential backoff with full jitter. A dial's outcome also shows whether the incarnations expected at the
- * address are alive or gone.
+ * exponential backoff with full jitter. A dial's outcome can also show whether the incarnations expected at
+ * the address are alive or gone.
  */
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
@@ -141,7 +141,7 @@ export class Dialler {
   /**
    * Redials all silent peers early after one has recovered, because a partition may have healed. Resets their
    * backoff and restarts connects whose SYN was probably lost. This is for speed only. Every recovery calls
-   * it, so it runs at most once per `backoffWatchedMaxMs`.
+   * it, so it is limited to one run per `backoffWatchedMaxMs`.
    */
   redialSilentPeers(): void {
     const { nowMs, options } = this.context
@@ -319,7 +319,7 @@ export class Dialler {
 
   private nextDialPlan(target: Target): DialPlan | undefined {
     const probe = target.probes.entries().next().value as [Uid, Probe] | undefined
-    // A probe is an explicit, one-off request. It ignores the backoff and `blockedBy`.
+    // A pending probe ignores the backoff and `blockedBy`. `probe` refuses new ones while blocked.
     if (probe !== undefined) return { expected: probe[0], notBeforeMs: probe[1].notBeforeMs }
     if (target.blockedBy !== undefined) return undefined
     const { notBeforeMs } = target

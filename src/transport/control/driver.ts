@@ -1,6 +1,7 @@
 /**
- * Runs a control engine for an adapter: applies its effects in order, batches events for the sink, and keeps
- * one timer armed. The adapter supplies the sockets and the clock through `DriverPorts`.
+ * Runs a `ControlEngine` for an adapter (the `net` or `memory` transport): applies its effects in order,
+ * batches events for the sink, and keeps one timer armed. The adapter supplies the sockets and the clock
+ * through `DriverPorts`.
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import type { LaneSocket } from '../lane-socket.js'

@@ -1,6 +1,6 @@
 /**
- * The inputs and effects of the control engine, as plain data. An adapter turns socket events, a timer and
- * `Transport` commands into inputs, and applies the effects in order.
+ * The inputs and effects of a `ControlEngine`, as plain data. An adapter (the `net` or `memory` transport)
+ * turns socket events, a timer and `Transport` commands into inputs, and applies the effects in order.
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import type {

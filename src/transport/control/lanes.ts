@@ -1,6 +1,6 @@
 /**
- * Dials data lanes and hands their sockets to the data plane after the handshake. The outcome of a lane never
- * affects control links, backoff or suspicion.
+ * Dials data lanes and hands their sockets to the data plane after the handshake. The outcome of a lane does
+ * not affect the control link, its backoff or suspicion. Lanes and links do share the adaptive dial timeouts.
  */
 import type { Uid } from '../../core/model/address.js'
 import { encodeFrame, FrameKind } from '../../wire/frame.js'

@@ -1,6 +1,7 @@
 /**
  * Per-incarnation state: the link, session and dial numbers, and quarantine. At most `pairsMax` inactive
- * records are retained. Evicting one only restarts its numbers.
+ * records are retained. Evicting one restarts its numbers and resets `wasEverLinked`, but keeps its
+ * quarantine.
  */
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'

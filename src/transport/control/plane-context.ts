@@ -1,4 +1,6 @@
-/** State shared by the parts of one engine: options, current time, deadlines, counters and effects. */
+/**
+ * State shared by the parts of one `ControlPlane`: options, current time, deadlines, counters and effects.
+ */
 import { type Address, formatAddress } from '../../core/model/address.js'
 import { LocalHealth } from '../../detectors/local-health.js'
 import { DeadlineHeap } from '../../time/deadlines.js'

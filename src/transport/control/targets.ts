@@ -22,7 +22,7 @@ export class Target {
   readonly probes = new Map<Uid, Probe>()
 
   dialing: Connection | undefined
-  /** The uid that refused permanently. Dials stop until a command names a different uid. */
+  /** The uid that refused permanently. Only pending probes dial until a command names a different uid. */
   blockedBy: Uid | undefined
   backoffMs = 0
   attempts = 0

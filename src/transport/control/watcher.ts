@@ -116,7 +116,7 @@ export class Watcher {
     this.context.emit({ type: 'stalled', uid: watch.uid, stalled, loopAgeMs })
   }
 
-  /** Reports that the peer's process is gone, once per link loss. */
+  /** Reports that the peer's process is gone, at most once until the next link, if `refusals` is on. */
   onGone(watch: Watch): void {
     if (watch.goneRaised || !this.context.uses('refusals')) return
     watch.goneRaised = true

@@ -194,7 +194,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     this.stopIfDrained()
   }
 
-  /** Ends the association with an incarnation, and prevents new ones. */
+  /** Ends the association with an incarnation, and prevents new ones while it stays in `gone`. */
   endPeer(uid: Uid, reason: 'quarantined' | 'left'): void {
     this.gone.add(uid)
     const association = this.table.get(uid)

@@ -1,9 +1,10 @@
 /**
- * Watches the lanes that wait for an ack. Only an ack frame counts as progress: handshakes and `resume` frames
- * are small, and also pass a network that drops large packets.
+ * Watches the lanes that wait for an ack. Only an ack frame counts as progress: handshakes and `resume`
+ * frames are small, and also pass a network that drops large packets.
  *
  * A quiet lane first gets a new connection, which repairs a dead one and shows whether the peer responds. If
- * it stays quiet, it is reported as stalled. Time is counted in ticks, so a local pause is not blamed on a peer.
+ * it stays quiet, it is reported as stalled. For a peer that `isExcused`, only lost large packets are
+ * reported. Time is counted in ticks, so a local pause is not blamed on a peer.
  */
 import type { Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'

@@ -1,6 +1,6 @@
 /**
- * The topic numbers of a lane. Once all are in use, they are reassigned in turn, so both ends
- * hold at most `topicsMax` names.
+ * The topic numbers of a lane. Once all are in use, they are reassigned round-robin if the peer supports
+ * that, so both ends hold at most `topicsMax` names.
  */
 import { DataKind } from '../../wire/data-frame.js'
 import { DATA_LIMITS } from '../limits.js'

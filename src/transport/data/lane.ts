@@ -236,7 +236,10 @@ export class Lane<T> implements LaneSocketHandler {
     this.beginPeerEpoch(0)
   }
 
-  /** Switches to `socket` if it outranks the current one. On false, the caller must destroy it. */
+  /**
+   * Switches to `socket` if it outranks the current one, or if that is absent or may be half-open. On false,
+   * the caller must destroy it.
+   */
   adopt(socket: LaneSocket, dial: number, dialler: string): boolean {
     const higher = dial > this.dial || (dial === this.dial && dialler > this.dialler)
     if (this.socket !== undefined && !higher && !this.mayBeHalfOpen) return false

@@ -27,7 +27,7 @@ const TRICKLE_BYTES = DATA_LIMITS.segmentBytes[0]
 const LOOP_BYTES_MAX = 16
 
 export class Outbox {
-  /** The send window: the most bytes that are sent but not acknowledged. */
+  /** The send window for unacknowledged bytes. It is checked per segment, so a write can overshoot it. */
   windowBytes: number = DATA_LIMITS.unackedBytesMax
   /** The number of frames appended in this epoch. */
   frames = 0

@@ -3,7 +3,10 @@ import { type Deadline, DeadlineHeap } from '../../time/deadlines.js'
 import { DATA_LIMITS } from '../limits.js'
 
 export class PlaneTimer {
-  /** The total lag. Timeouts subtract it, so that peers are not blamed for local pauses. */
+  /**
+   * The sum of all lags of at least `DATA_LIMITS.lateMs`. Only the unreachable timeout is extended by it
+   * (`lane-dials.ts`). `relayed-peers.ts` reads it to detect that this process is busy.
+   */
   lateMs = 0
   private readonly deadlines = new DeadlineHeap()
   private armedMs: number | undefined

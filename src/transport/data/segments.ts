@@ -24,7 +24,7 @@ export class Segment {
 
 export class SegmentPool {
   private readonly free: Segment[][] = segmentBytes.map(() => [])
-  /** The fewest free segments of each class since the last `trim`. So many were not needed. */
+  /** The fewest free segments of each class since the last `trim`. That many were not needed. */
   private readonly unneeded: number[] = segmentBytes.map(() => 0)
   freeBytes = 0
 

@@ -1,7 +1,7 @@
 /**
- * A `Transport` on a `MemoryNetwork`, using either control engine. Its process can be paused or killed. Its
- * event loop can be blocked, which stalls lanes but not heartbeats. With a virtual clock, `close` resolves
- * only if the clock advances.
+ * A `Transport` on a `MemoryNetwork`, using the TypeScript or the C++ control plane. Its process can be
+ * paused or killed. Its event loop can be blocked, which stalls lanes but not heartbeats. With a virtual
+ * clock, `close` resolves only if the clock advances.
  */
 import type { Address } from '../../core/model/address.js'
 import type { Random } from '../../time/random.js'

@@ -16,7 +16,7 @@ const { keepAliveMs, nextAddressMs, lookupWaitMs, lookupTimeoutMs } = TRANSPORT_
 /** All connections use TCP keepalive, because an unwatched link has no heartbeats to detect a dead peer. */
 export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: keepAliveMs } as const
 
-/** One of the two is called, once, and never from the constructor. */
+/** At most one of the two is called, once, and never from the constructor. */
 export interface ConnectorEvents {
   onConnected(socket: Socket): void
   onFailed(reason: DialFailure): void

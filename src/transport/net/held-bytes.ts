@@ -10,7 +10,7 @@ const SPARE_BYTES_MAX = 256 * 1024
 const NONE = new Uint8Array(0)
 let spare = NONE
 
-/** False once a handler has retired or detached the buffer. */
+/** False once a handler has detached the buffer, or kept it with `retire` (`shared-buffers.ts`). */
 function isReusable(bytes: Uint8Array): boolean {
   return bytes.length > 0 && isReused(bytes.buffer)
 }

@@ -1,6 +1,6 @@
 /**
- * The `net` transport, which needs no binary. Its engine runs on the event loop, so a blocked loop sends no
- * heartbeats and looks like a process pause. It cannot report stalls.
+ * The `net` transport, which needs no binary. Its control plane runs on the event loop, so a blocked loop
+ * sends no heartbeats and looks like a process pause. It cannot report stalls.
  */
 import { createServer, type Server, type Socket } from 'node:net'
 import { type Address, sameAddress, type Uid } from '../../core/model/address.js'

@@ -66,7 +66,7 @@ export class Resolver {
     return this.nowMs() - name.askedAtMs >= lookupWaitMs && !this.isFresh(host) ? 'ETIMEOUT' : undefined
   }
 
-  /** A node with this name has connected from `ip`. An answer without that address may be outdated. */
+  /** A node with this name has connected from `ip`. Discards an answer that lacks that address. */
   noteSeenAt(host: string, ip: string): void {
     const name = this.names.get(host)
     if (name?.addresses.includes(ip) === false) name.addresses = []

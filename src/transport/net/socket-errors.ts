@@ -17,7 +17,7 @@ export function dialFailure(error: NodeJS.ErrnoException | undefined): DialFailu
   const has = (code: string): boolean => errors.some((each) => each?.code === code)
   if (has('EMFILE') || has('ENFILE')) return 'noDescriptors'
   if (has('ETIMEDOUT')) return 'timeout'
-  // `refused` implies that the process is gone, so do not report it if another address was unreachable.
+  // `refused` implies that the process is gone, so do not report it if another address had EHOSTUNREACH.
   return has('ECONNREFUSED') && !has('EHOSTUNREACH') ? 'refused' : 'unreachable'
 }
 

@@ -1,7 +1,7 @@
 /**
  * Negotiates the move of one lane from TCP to a Unix socket. The dialler listens and sends an offer. The
- * acceptor connects and sends the decision. Every step that can fail comes before the decision, so a lane
- * that cannot move continues on TCP.
+ * acceptor connects and sends the decision. If the Unix socket cannot be set up, the lane continues on TCP. A
+ * timeout or a malformed message closes the lane.
  */
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'

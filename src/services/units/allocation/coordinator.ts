@@ -2,8 +2,8 @@
  * The coordinator assigns units to members (rule A6 in docs/internals/rules.md).
  *
  * Safety: it assigns a unit only if no node can hold it. It knows that from the previous coordinator's table
- * (B2), or else every member must first report its units, and promise to ignore earlier terms (B4). A member
- * keeps its units until its lease and any removal margin have expired.
+ * of who holds what (B2), or else every member that may hold units must first report its units, and promise
+ * to ignore earlier terms (B4). A member keeps its units until its lease and any removal margin have expired.
  */
 
 import type { Uid } from '../../../core/model/address.js'
@@ -431,8 +431,8 @@ export class Coordinator {
   }
 
   /**
-   * The time from which the process is known to have ended: its successor on the same host has reported, or
-   * its address has refused connections for `refusedMs`.
+   * The time from which the process counts as ended: its successor on the same host has reported, or its
+   * address has refused connections for `refusedMs`.
    */
   #endedMs(uid: Uid, { nodeId, host }: DownedMember): number {
     let endedMs = Number.POSITIVE_INFINITY
@@ -445,7 +445,7 @@ export class Coordinator {
     return endedMs
   }
 
-  /** Revokes the unit if another member should have it. Returns true if it did. */
+  /** Revokes duplicates. Also revokes the unit, and returns true, if another member should have it. */
   #move(
     unit: string,
     holders: readonly MemberRecord[],

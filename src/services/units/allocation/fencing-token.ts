@@ -21,7 +21,8 @@ export interface TermStart {
 
 /**
  * Derives a term from the wall clock. The second is the term, and its fraction maps to the lower half of the
- * assignment numbers. Tokens thus keep rising even if the whole cluster is lost with its disks.
+ * assignment numbers. Tokens thus keep rising even if the whole cluster is lost with its disks, unless the
+ * wall clock has gone back.
  */
 export function termAt(dateMs: number): TermStart {
   const second = Math.floor(dateMs / 1000)
@@ -37,8 +38,8 @@ export function termStart(number: number, today: TermStart): TermStart {
 }
 
 /**
- * Returns an owner's first fencing token. `assignment` is 0 if the owner already ran the unit when the term
- * began. Both arguments saturate.
+ * Returns an owner's first fencing token. `assignmentNumber` is 0 if the owner already ran the unit when the
+ * term began. Both arguments saturate.
  */
 export function fencingToken(term: number, assignmentNumber: number): number {
   return (Math.min(term, TERMS - 1) * ASSIGNMENTS + Math.min(assignmentNumber, ASSIGNMENT_MAX)) * STARTS

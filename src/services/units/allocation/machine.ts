@@ -1,7 +1,8 @@
 /**
  * The sans-IO state machine that decides which member runs each unit. Every member has a `Runner`, and one
  * also acts as `Coordinator`. Leases ensure that a unit has one owner. Where they do not apply, that depends
- * on the downing strategy and its removal margin (see docs/guarantees.md).
+ * on the downing strategy and its removal margin (see docs/guarantees.md). Rules such as A3 and B1 are in
+ * docs/internals/rules.md.
  */
 
 import type { Uid } from '../../../core/model/address.js'
@@ -44,7 +45,7 @@ export class AllocationMachine {
   readonly #refusals = new RefusedMembers()
   #state: ClusterState | undefined
   #leases: LeaseView | undefined
-  /** Assignments that have arrived before the lease. */
+  /** The latest assignment, if it has arrived before a lease that covers it. */
   #earlyAssignment: Extract<AllocationMessage, { readonly type: 'orders' }> | undefined
   /** The coordinator of the leases. Without leases, the oldest member that is up. */
   #coordinatorUid: Uid | undefined
@@ -228,7 +229,7 @@ export class AllocationMachine {
     this.#leases = leases
     // Margins need all reports, and a lock table that outranks the coordinator's. So they need a new term.
     if (wasIsolating && !this.#isIsolating) this.#coordinator.end()
-    // Without a record nothing tracks the leases of removed members, so their whole margin applies.
+    // Without an authority record nothing tracks removed members' leases, so their whole margin applies.
     if (leases === undefined)
       for (const [uid, removal] of this.#downed) this.#downed.set(uid, { ...removal, waivedMs: 0 })
     this.#findCoordinator()

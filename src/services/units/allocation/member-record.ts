@@ -76,7 +76,7 @@ export class MemberRecord {
     this.onClaim(unit, isAssigned ? 'running' : 'stopping')
   }
 
-  /** The member's lease has ended, so it has no unit. */
+  /** Ends all claims, because the member's lease has ended or it was removed. */
   endAll(): void {
     this.#hasChanged ||= this.assigned.size > 0
     this.isKnown = true

@@ -32,7 +32,10 @@ export function chooseOwner(
   return oldest(owners.length > 0 ? owners : farthest(ready, lost))
 }
 
-/** Failures are correlated, so prefer standbys on other hosts, and then those in other zones. */
+/**
+ * Failures are correlated, so prefer standbys on other hosts, and then those in other zones. Only lost
+ * members that named a site count.
+ */
 function farthest(standBys: readonly Candidate[], lost: readonly Sited[]): readonly Candidate[] {
   const named = lost.filter(({ site }) => site !== undefined)
   const nearness = ({ host, site }: Sited): number =>

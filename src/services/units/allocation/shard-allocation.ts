@@ -1,7 +1,6 @@
 /**
- * Balances the shards of one group with as few moves as possible. Ties between equally loaded members are
- * broken by rendezvous hashing (Thaler and Ravishankar 1998), so a restarted node gets many of its shards
- * back.
+ * Balances the shards of one group with few moves. Ties between equally loaded members are broken by
+ * rendezvous hashing (Thaler and Ravishankar 1998), so a restarted node gets many of its shards back.
  */
 
 import type { Uid } from '../../../core/model/address.js'
@@ -9,7 +8,7 @@ import { mix } from '../../../core/model/hash.js'
 import { type Candidate, hashOf } from './placement.js'
 import { zoneQuotas } from './zone-quotas.js'
 
-/** In a rolling upgrade, a node of the new version gets at most this multiple of its even share. */
+/** In a rolling upgrade, a node of the new version is preferred until it has this multiple of its share. */
 const ROLLOUT_SHARE = 2
 
 export class ShardAllocation {

@@ -12,7 +12,7 @@ const TERM_STEP_MAX = 3
 export class UnitTokens {
   /** No token of this term or an earlier one is higher. */
   highest: number
-  /** Above all tokens of earlier terms, whatever is known of them. */
+  /** Above all tokens of earlier terms, even unknown ones. */
   readonly #start: number
   #floor: number
   readonly #last = new Map<string, number>()
@@ -22,8 +22,8 @@ export class UnitTokens {
   }
 
   /**
-   * Terms count seconds, so quick elections take them ahead of the date. Tokens then continue from the highest
-   * one of the previous table instead. To be called before the first assignment.
+   * Terms count seconds, so quick elections take them ahead of the date. Tokens then continue from the
+   * highest one of the previous coordinator instead. To be called before the first assignment.
    */
   continueFrom(previous: { readonly term: number; readonly highest: number }, dateMs: number): void {
     if (this.term.number > Math.max(previous.term, termAt(dateMs).number) + TERM_STEP_MAX) return
@@ -37,7 +37,7 @@ export class UnitTokens {
     return Math.max(this.#last.get(unit) ?? this.#floor, byDate) + STEP
   }
 
-  /** For how long that token is ahead of the date. */
+  /** For how long that token is ahead of the date, or 0 if that exceeds `LEAD_MAX_MS`. */
   waitMs(token: number, dateMs: number): number {
     const leadMs = termOf(token) * 1000 - dateMs
     return leadMs > LEAD_MAX_MS ? 0 : Math.max(0, Math.ceil(leadMs))

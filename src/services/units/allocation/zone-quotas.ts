@@ -1,6 +1,6 @@
 /**
  * Computes shard quotas for members in zones. Zones get equal shares, and so do the members within a zone. No
- * member gets more than twice the mean, which protects a zone with few members.
+ * member gets more than twice the mean (rounded up), which protects a zone with few members.
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { Candidate } from './placement.js'

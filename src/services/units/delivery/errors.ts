@@ -134,7 +134,9 @@ function fate(maybeHandled: boolean): string {
   return maybeHandled ? 'it may have been handled' : 'it was not sent'
 }
 
-/** Classifies a failed attempt: not handled (`refused`), possibly handled (`broken`), or final. */
+/**
+ * Classifies a failed attempt: not handled (`refused`), possibly handled (`broken`), or final (`answered`).
+ */
 export function verdictOf(error: unknown): 'refused' | 'broken' | 'answered' {
   // An owner that other members can reach keeps the unit, so waiting would not help.
   if (!isSkeinError(error) || error instanceof CutOffError) return 'answered'

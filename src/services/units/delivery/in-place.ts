@@ -1,6 +1,7 @@
 /**
- * The handler of a unit owns its bytes, which costs a copy. A handler from `dispatch` also has an in-place variant.
- * That variant decodes borrowed bytes before it returns, and leaves a JSON response as a string.
+ * The handler of a unit owns its bytes, which costs a copy. A handler from `dispatch` also has an in-place
+ * variant, unless one of its codecs may return views of the input. That variant decodes borrowed bytes before
+ * it returns, and leaves a JSON response as a string.
  */
 const IN_PLACE = Symbol('skein.inPlace')
 

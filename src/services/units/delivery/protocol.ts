@@ -82,7 +82,10 @@ const REASONS: Partial<Record<SkeinErrorCode, DeadLetterReason>> = {
 /** The placeholder for an unknown owner address. */
 const NOWHERE: Address = { host: '', port: 0 }
 
-/** The dead letter of a one-way message. Undefined if its handler threw, which the owner reports. */
+/**
+ * The dead letter of a one-way message. Undefined if its handler threw or the unit keeps failing, which the
+ * owner reports.
+ */
 export function undelivered(
   to: Addressee,
   bytes: number,

@@ -5,7 +5,7 @@
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { AllocationInput } from '../allocation/machine-io.js'
 
-/** Reports are collected for one millisecond per so many members. */
+/** Reports are batched for the member count divided by this, in milliseconds. */
 const MEMBERS_PER_BATCH_MS = 20
 
 export class AllocationInbox {

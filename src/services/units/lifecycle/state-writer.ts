@@ -2,8 +2,9 @@
  * Serializes the snapshot writes of one incarnation of a unit. Saves in the same event loop turn, or during
  * another write, are combined into one write.
  *
- * Safety: the first explicit save is written even if the state is unchanged. A failed save of an earlier owner
- * may be on a disk that is away, and only a snapshot with this owner's fencing token outranks it.
+ * Safety: the first explicit save is written even if the state is unchanged. A failed save of an earlier
+ * owner may be on a disk that is unavailable, and only a snapshot with this owner's fencing token outranks
+ * it.
  */
 import { inCleanContext } from '../../../platform/async-context.js'
 import type { EventLoop } from '../../../time/clock.js'
@@ -103,7 +104,8 @@ export class StateWriter {
     const { revision } = state
     const isChanged = revision !== this.#savedRevision
     const claim = this.#claim
-    // In a shared store, the next owner may run a release that reads only full snapshots (P5).
+    // In a shared store, the next owner may run a release that reads only full snapshots (P5 in
+    // docs/internals/rules.md).
     const isBarring = claim.barsEarlierReleases?.()
     const isFull = isBarring !== undefined && (this.stopping?.aborted || claim.hasEarlierReaders?.())
     if (!isChanged && (this.#hasWritten || !isExplicit) && !(isFull && isBarring)) return undefined

@@ -82,7 +82,7 @@ export class UnitSupervisor {
   /** Serializes messages and snapshots. */
   readonly #mailbox: Mailbox
   readonly #drain: Drain
-  /** Why the unit is not running, or an empty string. */
+  /** Why the unit has not started, or an empty string. */
   #trouble = ''
   /** The fencing token of the latest incarnation on this node. */
   #fence: number | undefined
@@ -331,7 +331,7 @@ export class UnitSupervisor {
     const { loop } = this.#ports.runtime.clock
     const lateSnapshots = this.#lateSnapshots
     const ready = () => this.#ready(signal, lateSnapshots)
-    // A unit may save during a graceful handoff, but not after any other kind of stop.
+    // A unit may save during a graceful handoff, but not once it has failed, closed or been fenced.
     const refuseIfLost = () => {
       const isLost = signal !== this.#control.signal || this.#reason === 'closed' || this.#reason === 'fenced'
       if ((isLost || this.#hasEnded) && claim !== undefined) throw saveFenced(this.name, signal.reason)
@@ -368,7 +368,7 @@ export class UnitSupervisor {
     const unit = await (this.#program.mayRunInStart === true ? Promise.race([begun, turnEnds(loop)]) : begun)
     incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer }
     if (incarnation.isStarting) incarnation.unit = { work: this.#finishStart(incarnation, begun) }
-    // Avoid an unhandled rejection before `#work` awaits it.
+    // Avoid an unhandled rejection before `#runUntilStopped` awaits it.
     incarnation.unit.work?.catch(() => {})
     this.#running = incarnation
     if (this.#hasEnded) return
@@ -433,7 +433,10 @@ export class UnitSupervisor {
     }
   }
 
-  /** Waits until the unit must stop, and takes the final snapshot. Rejects if the unit fails. */
+  /**
+   * Waits until the unit must stop, and takes the final snapshot unless it is closed or fenced. Rejects if
+   * the unit fails.
+   */
   async #runUntilStopped(): Promise<void> {
     const incarnation = this.#running
     if (incarnation === undefined) return

@@ -1,4 +1,4 @@
-/** Addresses sharded entities from a member or a client that does not host them. */
+/** Addresses sharded entities from any member or client, whether or not it hosts them. */
 import { SkeinError } from '../../../errors.js'
 import { timeoutCheck } from '../../../messaging/routing/router-options.js'
 import { integer, text } from '../../../options/checks.js'

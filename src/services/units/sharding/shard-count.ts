@@ -2,8 +2,9 @@
  * Checks the configured number of shards against the stored entities. An entity's id and that number decide
  * its shard, so with another number its state would not be found.
  *
- * The number is recorded in the directory, which is on every member's disk, and in an external snapshot
- * store. For data of releases before 0.3.0 it is inferred from the shards in which entities are stored.
+ * The number is recorded in the directory, which members with a `dataDir` persist, and in an external
+ * snapshot store. For data of releases before 0.3.0 it is inferred from the shards in which entities are
+ * stored.
  */
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import type { Directory } from '../../directory/directory.js'
@@ -16,7 +17,7 @@ import { UNIT_PREFIX } from '../delivery/locate.js'
 import { UNIT_LIMITS } from '../limits.js'
 
 export const SHARD_COUNT_PREFIX = 'shards/'
-/** So many stored entities almost surely fit only one number of shards. */
+/** This many stored entities almost surely fit only one number of shards. */
 const SAMPLE_ENTITIES = 32
 const READS_AT_ONCE = 8
 
@@ -110,7 +111,7 @@ export class ShardCount {
     const { name, shards, ports } = this
     if (recorded === shards) return shards
     if (recorded !== undefined) {
-      // Holders of a snapshot may be away, so the index counts as well.
+      // Holders of a snapshot may be unavailable, so the snapshot index counts as well.
       const isIndexed = range(0, recorded).some((shard) => ports.snapshots?.holders?.(shardOf(name, shard)))
       return isIndexed || (await this.#sample(range(0, recorded))).length > 0 ? recorded : undefined
     }

@@ -372,7 +372,7 @@ export class Entities {
     return undefined
   }
 
-  /** Collects the state ahead of queued messages. `told` is a snapshot that is already in progress. */
+  /** Collects the state ahead of queued messages. `pending` is a snapshot that is already in progress. */
   async #collectInTurn(resident: Resident, turnMs: number, pending?: Promise<void>): Promise<void> {
     const { id, mailbox } = resident
     resident.isAwaited = true

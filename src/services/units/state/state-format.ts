@@ -38,7 +38,10 @@ export class StateFormat {
     }
   }
 
-  /** Throws or rejects with `ERR_SKEIN_INVALID_STATE` if `bytes` would not load as `state` again. */
+  /**
+   * Throws or rejects with `ERR_SKEIN_INVALID_STATE` if the schema rejects `bytes`. Without a schema, it
+   * checks only a JSON state, with `lostInJson`.
+   */
   check(state: object, bytes: Uint8Array, owner: string): unknown {
     if (this.#hasSchema) return this.#coding.read(bytes, refusal(`the state of ${owner}`, NOT_SAVED))
     const lost = this.#codec === JSON_CODEC ? lostInJson(state) : undefined
@@ -66,7 +69,10 @@ function refusal(what: string, outcome: string): Refuse {
     invalid(`${what} is invalid: ${issues.map(issueText).join('; ')}. ${outcome}`, cause)
 }
 
-/** Describes the first value that JSON would silently change. `value` has no cycles, since it was encoded. */
+/**
+ * Describes the first non-finite number, function or class instance, which JSON would silently change. It
+ * ignores undefined and symbols. `value` has no cycles, since it was encoded.
+ */
 function lostInJson(value: unknown): string | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? undefined : String(value)
   if (typeof value === 'function') return 'a function'
