@@ -1,5 +1,6 @@
 /**
- * Repeats a request to an arbiter's store until a server answers or the deadline passes.
+ * Repeats a request to an arbiter's store until a server answers, all have failed permanently, or the
+ * deadline passes.
  *
  * A slow attempt is not cancelled when the next one starts. So a slow server has the whole deadline, and a
  * silent server or a dead connection costs only a part of it.

@@ -7,8 +7,8 @@ import { ARBITER_LIMITS, type ArbiterTimeOptions, readTimes } from './limits.js'
 
 export interface EtcdLeaseOptions extends ArbiterTimeOptions {
   /**
-   * 1 to 9 client URLs of one etcd cluster, such as `'https://etcd-0:2379'`. They are tried in turn until
-   * one answers.
+   * 1 to 9 client URLs of one etcd cluster, such as `'https://etcd-0:2379'`. If one fails or is slow, the
+   * next is tried too, and the first answer counts.
    */
   readonly endpoints: readonly string[]
   /** The key to use, unique to this cluster. `leaseMajority` uses a second one, `<key>.downing`. */

@@ -58,7 +58,10 @@ export function leaseOn(store: Arbiter, ttlMs: number): Required<Lease> {
     throw contended(store)
   }
 
-  /** Resolves with false after a conflict or an unknown outcome. The caller then reads the record again. */
+  /**
+   * Resolves with false after a conflict or an unknown outcome, so that the caller reads the record again. On
+   * the last attempt, an unknown outcome rejects.
+   */
   async function write(stored: Stored | undefined, record: LeaseRecord, attempt: number): Promise<boolean> {
     try {
       return (await store.compareAndSwap(stored?.revision, encode(record))) !== undefined

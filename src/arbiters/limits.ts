@@ -14,7 +14,10 @@ export const ARBITER_LIMITS = {
   endpointsMax: 9,
   idleConnectionMs: 30_000,
   timeoutMs: 4000,
-  /** Another attempt starts beside one that is this old. The time doubles once all servers are silent. */
+  /**
+   * Another attempt starts beside one that is this old. The time doubles once all servers are silent, and is
+   * capped at a share of `timeoutMs`.
+   */
   silenceMs: 1000,
   /** While no server responds, a request starts at least this many attempts within `timeoutMs`. */
   silentAttemptsMin: 4,

@@ -108,7 +108,7 @@ export class Bootstrap {
   #handle(...inputs: readonly BootstrapInput[]): void {
     if (this.#ended.signal.aborted) return
     const effects = this.#coordinator.handle(inputs, this.#parts.clock.nowMs())
-    // An effect can make the machine found a cluster, which stops this bootstrap.
+    // An effect can make the membership machine form a cluster, which stops this bootstrap.
     for (const effect of effects) if (!this.#ended.signal.aborted) this.#apply(effect)
     if (!this.#ended.signal.aborted) this.#timer.arm(this.#coordinator.nextDeadline())
   }

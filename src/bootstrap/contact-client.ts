@@ -15,7 +15,7 @@ import { BOOTSTRAP_LIMITS } from './limits.js'
 const MIGRATION_HINT =
   'during a migration to TLS, set bootstrap.allowPlainHttp (agent: --allow-plain-contact-points)'
 
-/** F4: a server answered, and a token or a certificate was not accepted. */
+/** F4 (docs/internals/rules.md): a server answered, and a token or a certificate was not accepted. */
 export class Rejection extends Error {}
 class Unauthorized extends Rejection {}
 

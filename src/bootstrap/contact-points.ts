@@ -23,7 +23,7 @@ export interface ContactPoint {
   /** Consecutive failed probes, and the reason for the latest. */
   failures: number
   fault: string
-  /** F4: the latest probe failed over a token or a certificate. */
+  /** F4 (docs/internals/rules.md): the latest probe failed over a token or a certificate. */
   isRejected?: boolean
   isSelf: boolean
 }
@@ -165,7 +165,7 @@ export class ContactPoints {
 
   /**
    * `probeIntervalMs`, stretched for long lists, because the total number of probes is quadratic. It stays
-   * below the idle timeout of connections unless that would exceed `probesPerSecondMax`.
+   * below the idle timeout of connections unless the probe rate would then exceed `probesPerSecondMax`.
    */
   intervalMs(): number {
     const { probesPerSecondMax: perSecond, probeIntervalMaxMs, silenceMaxMs } = BOOTSTRAP_LIMITS

@@ -1,7 +1,8 @@
 /**
  * Schedules discovery lookups and probes of contact points, without I/O. If a contact point names members,
- * the node joins through them (F1). Otherwise the coordinator passes addresses and preconditions to the
- * membership machine, which decides on founding as it does with seeds (`core/founding/founding.ts`).
+ * the node joins through them (F1 in docs/internals/rules.md). Otherwise the coordinator passes addresses and
+ * preconditions to the membership machine, which decides on founding as it does with seeds
+ * (`core/founding/founding.ts`).
  */
 import {
   type Address,
@@ -274,7 +275,7 @@ export class Coordinator {
     return founder === undefined ? { for: 'cluster' } : { for: 'founder', founder: founder.address }
   }
 
-  /** The lowest node that may found a cluster, once enough nodes answer. */
+  /** The node with the lowest address that may form a cluster, once enough nodes answer. */
   #founder(nowMs: number): UniqueAddress | undefined {
     const { self, newClusterEnabled, requiredContactPoints } = this.#settings
     const others = this.#nonMembers(nowMs)

@@ -20,7 +20,10 @@ export const BOOTSTRAP_LIMITS = {
   lookupBackoffMaxMs: 15_000,
   /** The minimum time between two probes of one contact point. */
   wakeGapMs: 100,
-  /** The leader searches for other clusters once in this many lookup intervals, with this many probes. */
+  /**
+   * The leader searches for other clusters once in this many lookup intervals, or in each while its last
+   * search found no reachable member of its own.
+   */
   searchIntervals: 10,
   searchProbesMax: 16,
 } as const

@@ -22,8 +22,8 @@ export interface BootstrapOptions {
   /** How long the lookup result must be unchanged before a cluster is founded. Default: 5000. */
   readonly stableMarginMs?: number | undefined
   /**
-   * The interval between probes of a contact point, from 100 ms to 30 s. It is capped at 8 s to keep
-   * connections open, and grows with more than 25 contact points. Default: 1000.
+   * The interval between probes of a contact point, from 100 ms to 30 s. Values above about 6.7 s are lowered
+   * to keep connections open. With more than 25 contact points, it can grow to 30 s. Default: 1000.
    */
   readonly probeIntervalMs?: number | undefined
   /** The timeout of one probe. Default: 3000. */

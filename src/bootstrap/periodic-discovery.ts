@@ -27,7 +27,10 @@ export interface PeriodicDiscoveryParts {
   readonly state: () => ClusterState
   /** Members of another cluster of this name. */
   readonly found: (members: readonly Address[]) => void
-  /** A7b: the addresses of missing voters, and those of them that discovery does not list. */
+  /**
+   * A7b (docs/internals/rules.md): the addresses of missing voters. `undiscovered` receives those of them
+   * that discovery does not list.
+   */
   readonly missing: () => readonly Address[]
   readonly undiscovered: (addresses: readonly Address[]) => void
 }

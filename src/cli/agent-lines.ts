@@ -8,7 +8,7 @@ export type Line =
   | Exclude<ShellEvent, { type: 'listening' }>
   /** Replaces repeated events in human-readable output. */
   | ({ readonly type: 'summary' } & EventText)
-  /** The first line. */
+  /** The first line of an agent that gets as far as listening. */
   | {
       readonly type: 'started'
       readonly pid: number

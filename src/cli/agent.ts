@@ -26,7 +26,7 @@ import { Output } from './output.js'
 import { stdoutSink } from './stdout.js'
 
 export interface AgentStyle {
-  /** Whether to persist the member list when there is no `dataDir`. */
+  /** Whether to persist the member list when there is no `dataDir`. Default: true. */
   readonly memory?: boolean | undefined
   readonly json: boolean
   /** The control socket's path, or false for none. Default: where `skein members` looks. */
@@ -123,8 +123,8 @@ function printer(style: AgentStyle): (line: Line) => void {
 }
 
 /**
- * Prints events from the diagnostics channel, which includes those before the join. `log` buffers other
- * lines until `started` has been printed, because that must be the first line.
+ * Prints events from the diagnostics channel, which includes those before the join. `log` holds back its
+ * lines until `started` has been printed; they are lost if the node never listens.
  */
 function printEvents(
   print: (line: Line) => void,

@@ -29,7 +29,7 @@ export async function hostTowards(contacts: readonly Address[]): Promise<string>
 
 /**
  * Members require the advertised host to match the certificate. Returns `host` if it matches, and otherwise
- * the certificate's first name.
+ * the certificate's first alternative name without a wildcard, if it has one.
  */
 export function hostOfCertificate(pem: string, host: string): string {
   const certificate = new X509Certificate(pem)

@@ -4,7 +4,8 @@
  * an old connection would then fail with an unknown outcome, and could not be retried safely.
  *
  * After a pause, the client therefore drops its idle associations before it sends anything, and fetches the
- * member list again. A request that fails unhandled during that time is retried once, with the new list.
+ * member list again. A request made during that time is retried once if it fails with one of
+ * `STALE_VIEW_CODES` and no handler can have run.
  */
 import { isSkeinError } from '../errors.js'
 import { askTyped } from '../messaging/codecs/message-type.js'

@@ -1,6 +1,6 @@
 /**
  * Sends a client's messages straight to the owners of the shards of one name. It caches their locations, and
- * asks the client's contact for new ones only while messages wait.
+ * asks the client's contact for new ones when a proxy opens and while messages wait.
  */
 import type { DeadLetter } from '../messaging/messaging.js'
 import type { Logger } from '../options/types.js'

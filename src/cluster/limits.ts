@@ -10,13 +10,13 @@ export const RUNTIME_LIMITS = {
   leaveTimeoutMs: 30_000,
   /** The default timeout of `shutdown`: above `exitTasksTimeoutMs`, below Kubernetes' 30 s grace period. */
   shutdownTimeoutMs: 20_000,
-  /** How long an exiting node waits for user tasks and requests at least, if its deadline allows. */
+  /** Late shutdown tasks get until this long after the start of the sequence, if its deadline allows. */
   exitTasksTimeoutMs: 10_000,
   /** The warning about unanswered requests names at most this many topics. */
   owedTopicsLogged: 16,
   /** How long a node stays connected after its membership ends, so that its final gossip is delivered. */
   lingerMs: 300,
-  /** A joining node that waits for others before founding a cluster reports this at shorter intervals. */
+  /** After `foundingWaits`, the join timeout extends by at least this. The event repeats more often. */
   foundingSilenceMs: 15_000,
   /** The delay before the first `formingWaits` event. It then repeats every `formingRepeatMs`. */
   formingQuietMs: 1000,

@@ -91,7 +91,7 @@ export class MemberNode extends NodeEvents implements Membership {
   readonly #shutdown: ShutdownSequence
   /** Undefined with a logger. */
   readonly #exceptions: ExceptionWarnings | undefined
-  /** When `shutdown()` closes the node, and until when an explicit timeout of `leave()` waits. */
+  /** When `shutdown()` closes the node at the latest. */
   #closeAtMs: number | undefined
   /** The shutdown sequence of this incarnation, once it has begun. */
   #finishing: Promise<void> | undefined

@@ -79,7 +79,7 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   ): Registration
   /**
    * Calls `listener` for each event of this type, until `off`. If it throws, the error is logged and rethrown
-   * as an uncaught exception. The node and other listeners are unaffected.
+   * as an uncaught exception, which by default ends the process. Other listeners still get the event.
    */
   on<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this
   /** Resolves with the next event of this type. Rejects with `ERR_SKEIN_TIMEOUT`, `_ABORTED` or `_CLOSED`. */
@@ -116,8 +116,8 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
    * A member that waits for a quorum (`authorityWaits`) starts a new history with the present members.
    *
    * Call it only if the missing nodes are stopped for good. Otherwise units and locks can have two owners,
-   * and writes can be lost. Returns false, and does nothing, if the node is not waiting, or if some members
-   * are unreachable: use `goOnWithout` then.
+   * and writes can be lost. Returns false, and does nothing, if the node is in no wait that can be
+   * overridden. If the missing voters are unreachable members, use `goOnWithout`.
    */
   found(): boolean
 
@@ -164,8 +164,9 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   setMetadata(metadata: Readonly<Record<string, string>>): void
 
   /**
-   * Emits one `broadcast` event on every member, including this one. It spreads by gossip, so it needs no
-   * direct connection, but is limited to 512 bytes and to 16 broadcasts in 10 s. Use `sendToAll` for more.
+   * Emits one `broadcast` event on every member that it reaches before it expires, including this one. It
+   * spreads by gossip, so it needs no direct connection, but is limited to 512 bytes and to 16 broadcasts in
+   * 10 s. Use `sendToAll` for more.
    *
    * Throws `ERR_SKEIN_BROADCASTS_FULL`, `ERR_SKEIN_INVALID_OPTION` or `ERR_SKEIN_CLOSED`.
    */
@@ -178,9 +179,9 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   prepareShutdown(): void
 
   /**
-   * Runs `task` when this node exits gracefully. Accepted requests have finished by then, and units and
-   * locks still work. The node waits for it until 55% of the shutdown timeout has passed, 11 s by default.
-   * Returns a function that unregisters the task.
+   * Runs `task` when this node exits gracefully. Accepted requests have finished or are overdue by then, and
+   * units and locks still work. The node waits for it until 55% of the shutdown timeout has passed, 11 s by
+   * default. Returns a function that unregisters the task.
    */
   beforeExit(task: ExitTask): Registration
   /** Runs `task` when this node exits gracefully, and ignores its result. */

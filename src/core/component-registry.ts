@@ -1,6 +1,6 @@
 /**
- * The registry of a machine's components. It combines their deadlines and tells all of them about local
- * pauses.
+ * The registry of a machine's components that have timers. It combines their deadlines and tells all of them
+ * about local pauses.
  */
 /** Both hooks are optional. `constructor` is listed so that TypeScript accepts a class that has neither. */
 interface Component {

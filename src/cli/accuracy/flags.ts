@@ -57,7 +57,7 @@ export function repeats(value: string): number {
 }
 
 export interface DetectorSelection extends Selection {
-  /** The engines that can run at least one selected detector. */
+  /** The engines (see `EngineName`) that can run at least one selected detector. */
   readonly engines: readonly EngineName[]
 }
 

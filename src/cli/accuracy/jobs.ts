@@ -4,7 +4,7 @@ import type { ReplayTraceOptions } from '../../lab/accuracy/replay/engine.js'
 import type { EngineName, EngineOptions } from '../../lab/accuracy/result.js'
 import { SCENARIOS, type ScenarioId, SHIPPED } from '../../lab/accuracy/scenarios.js'
 
-/** One scenario on one engine. */
+/** One scenario on one engine: A replays heartbeats, B simulates clusters, and C runs live processes. */
 export interface ScenarioJob {
   readonly name: string
   readonly engine: EngineName
@@ -28,7 +28,7 @@ export interface JobSelection extends Omit<EngineOptions, 'scenarios'> {
 export function jobsOf({ scenarios, engines, ...options }: JobSelection): ScenarioJob[] {
   const jobs: ScenarioJob[] = SCENARIOS.filter(({ id }) => scenarios.includes(id)).flatMap(
     ({ id, engines: supported }) =>
-      // S19 often runs alone, so its conditions are separate jobs.
+      // A plain `--quick` runs only this scenario, so each condition is a job that can run in parallel.
       (id === SHIPPED.id ? SHIPPED.conditions : [undefined]).flatMap((condition) =>
         supported.map((engine) => ({
           name: id,

@@ -18,7 +18,9 @@ export interface Measured {
   readonly exit: number
 }
 
-/** Calls `onResult` in job order. The first signal stops the jobs; a second one ends the process. */
+/**
+ * Calls `onResult` in job order. SIGINT or SIGTERM stops the jobs; the same signal again ends the process.
+ */
 export async function measure(
   jobs: readonly Job[],
   onResult: (result: AccuracyResult) => void,

@@ -24,7 +24,7 @@ import { tableLines } from '../table.js'
 import { wrapText } from '../wrap-text.js'
 import { overviewLines } from './overview-table.js'
 
-/** With more cases, replay results are condensed into an overview. */
+/** With more cases, the results of engine A (heartbeat replay) are condensed into an overview. */
 const FULL_MAX = 3
 
 const EXPLANATION = [

@@ -1,4 +1,7 @@
-/** Runs one job on its engine. Engines are imported lazily because they are large. */
+/**
+ * Runs one job on its engine: A replays heartbeats, B simulates clusters, and C runs live processes. Engines
+ * are imported lazily because they are large.
+ */
 import type { Engine, EngineName, Reporter } from '../../lab/accuracy/result.js'
 import type { Job } from './jobs.js'
 

@@ -1,4 +1,4 @@
-/** Formats the table of the systems as shipped, and derives from it where skein loses and what to choose. */
+/** Formats the comparison of systems with their default settings: where skein loses and what to choose. */
 import type { AccuracyResult } from '../../lab/accuracy/result.js'
 import { SHIPPED, type ShippedCondition } from '../../lab/accuracy/scenarios.js'
 import { detectionMs } from '../../lab/accuracy/summary/curve.js'

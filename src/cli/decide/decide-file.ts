@@ -16,7 +16,8 @@ export type DecideLine = { readonly id: string } & (
 type Decider = (source: Readonly<Record<string, unknown>>, path: string) => Iterable<Answer>
 
 /**
- * Yields a line per vector, and per timeline tick that downs a member. Throws `BadText` for an invalid file.
+ * Yields a line per vector (one node's view at one moment), and per timeline tick that downs a member. Throws
+ * `BadText` for an invalid file.
  */
 export function decideFile(content: string): Generator<DecideLine> {
   const { vectors, timelines } = readFile(content)

@@ -1,4 +1,4 @@
-/** Replays a timeline of events through the real downing timers, and reports the decision at each tick. */
+/** Replays a timeline of events through the real downing timers, and reports whom they down. */
 import { decide, decideDownAll } from '../../core/downing/decide.js'
 import { countingRule } from '../../core/downing/side-quorum.js'
 import { type Due, StableAfterTimer } from '../../core/downing/stable-after.js'
@@ -119,7 +119,7 @@ class Replay {
   }
 }
 
-/** Yields an answer for each tick that downs a member. `evidence.t` is the time of the tick. */
+/** Yields an answer for each tick or quarantine notice that downs a member. `evidence.t` is its time. */
 export function* playTimeline(source: Readonly<Record<string, unknown>>, path: string): Generator<Answer> {
   const replay = new Replay(readSituation(source, path))
   for (const event of list(timelineEvent)(source['events'], `${path}.events`)) {
@@ -155,7 +155,10 @@ function isSpared({ strategy }: Situation, { members }: Observation): boolean {
   return sparesQuorum(strategy) && countingRule(strategy).isEnough?.(counted, reached) === true
 }
 
-/** At the down-all deadline, the leader of a quorum downs the members that have been unreachable for long. */
+/**
+ * At the down-all deadline, the leader of a quorum downs the members that have been unreachable for over
+ * `stableAfterMs`.
+ */
 function passDeadline({ timing, now }: Replay, observation: Observation, atMs: number): Answer | undefined {
   timing.decided()
   if (now.leader !== now.self) return undefined

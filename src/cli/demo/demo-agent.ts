@@ -20,7 +20,7 @@ export interface DemoAgentOptions {
   readonly name: string
   readonly nodeId: string
   readonly port: number
-  /** Arguments of `skein agent` besides listen, node id and --json. */
+  /** Arguments of `skein agent` besides --listen, --node-id, --json and --no-memory. */
   readonly args: readonly string[]
   /** Called for every line. */
   readonly onLine: (agent: DemoAgent, line: Stamped<Line>) => void
@@ -36,7 +36,7 @@ export class DemoAgent {
   readonly name: string
   readonly nodeId: string
   readonly port: number
-  /** All output in order. The steps assert on it. */
+  /** All JSON lines of stdout, in order. The steps assert on it. */
   readonly lines: Stamped<Line>[] = []
   readonly stderr: string[] = []
   /** Resolves with the code or the signal once its pipes are read to their end. */
@@ -90,7 +90,7 @@ export class DemoAgent {
     return this.lines.filter((line) => line.type === type) as unknown as Stamped<Extract<Line, { type: T }>>[]
   }
 
-  /** Sends a command over IPC. Rejects on a refusal, exit or timeout. */
+  /** Sends a command over IPC. Rejects on a refusal, a failed send or a timeout. */
   async request(command: ControlCommand | BlockCommand): Promise<Extract<ControlReply, { ok: true }>> {
     const id = ++this.#requests
     let timer: NodeJS.Timeout | undefined

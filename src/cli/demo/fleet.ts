@@ -59,7 +59,7 @@ export class DemoFleet {
     this.#lineListeners.push(listener)
   }
 
-  /** The first seed forms the cluster. */
+  /** Makes the first `SEEDS_MAX` ports the seeds of all agents that start later. */
   useSeeds(ports: readonly number[]): void {
     this.#seeds = ports.slice(0, SEEDS_MAX).map((port) => `127.0.0.1:${port}`)
   }

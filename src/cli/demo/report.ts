@@ -40,7 +40,7 @@ export interface Summary {
   pauseDetectMs?: number
   /** From SIGCONT to reachable at every other node. */
   pauseHealMs?: number
-  /** `stalledEvents` as seen by each observer. */
+  /** `stalledEvents` is the highest count at one observer; `unreachableEvents` is the sum over all. */
   stall?: { readonly unreachableEvents: number; readonly stalledEvents: number; readonly skipped?: string }
   /** From SIGTERM to removed at every other node. */
   leaveMs?: number

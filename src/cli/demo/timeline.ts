@@ -23,7 +23,7 @@ export interface Screen {
 /** The quiet period is a pause between the numbered steps. */
 const NUMBERED: readonly StepName[] = STEP_NAMES.filter((name) => name !== 'quiet')
 
-/** The event types shown in the timeline. */
+/** The timeline shows no event of another type. */
 const SHOWN_TYPES: ReadonlySet<Line['type']> = new Set([
   'memberUp',
   'memberWeaklyUp',

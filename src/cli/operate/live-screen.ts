@@ -9,7 +9,7 @@ const CLEAR_BELOW = '\x1b[J'
 
 export class LiveScreen {
   readonly #stream: NodeJS.WriteStream
-  /** Restores the terminal on any exit. */
+  /** Restores the terminal when the process exits, unless a signal kills it. */
   readonly #onExit = () => this.#stream.write(LEAVE)
   #entered = false
 

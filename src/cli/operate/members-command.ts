@@ -37,7 +37,7 @@ async function members(_: string | undefined, flags: MembersFlags, print: Print)
   else await watchChanges(client, print)
 }
 
-/** `at` is when it was read. */
+/** Adds the current time as `at`. */
 function jsonLine(view: MembersView): string {
   return JSON.stringify({ at: wallClockMs(), ...view })
 }

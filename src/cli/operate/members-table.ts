@@ -91,7 +91,7 @@ function mostImportant({ members }: MembersView, room: number): readonly MemberR
   return members.filter((m) => kept.has(m))
 }
 
-/** Selects the non-empty columns that fit the width. */
+/** Drops optional columns that are empty or do not fit. The rest may still exceed the width. */
 function fitting(rows: readonly MemberRow[], width: number, nowMs: number): readonly Column[] {
   let columns = COLUMNS.filter(
     ({ dropOrder, text }) => dropOrder === 0 || rows.some((row) => text(row, nowMs) !== ''),

@@ -67,7 +67,7 @@ export class PlanWorkerPool {
       }
       const fail = (error: Error): void => {
         this.workers.delete(worker)
-        // If the worker crashed while shrinking, the violation is already reported.
+        // If the worker crashed while shrinking, the violation that it found stays the answer.
         if (answer === undefined) {
           answer = crashAnswer(error)
           this.listener.answered(plan, answer, false)

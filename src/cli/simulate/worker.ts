@@ -35,7 +35,7 @@ export interface Answer {
   readonly finding?: Finding
 }
 
-/** A shrunk plan. It is posted after the first violation of each rule. */
+/** A shrunk plan. Only violations of rules that are not in `Job.known` are shrunk. */
 export interface Smaller {
   readonly plan: Plan
   readonly finding: Finding

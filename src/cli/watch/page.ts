@@ -56,7 +56,7 @@ function membersPage(seen: Seen, settings: ViewSettings, look: Look): string[] {
   return [...facts, ...table, '', look.paint('bold', 'recent events'), ...newest(seen.events, left, look)]
 }
 
-/** Events get a third of the lines, or more if there are few members. */
+/** Events get up to a third of the lines, or more if there are few members. */
 const EVENTS_SHARE = 3
 
 /** Longer explanations are truncated. `skein explain` prints them in full. */

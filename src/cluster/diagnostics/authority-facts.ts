@@ -1,4 +1,7 @@
-/** What a node reports about its right to run units, locks and elections. See docs/guarantees.md. */
+/**
+ * What a node reports about its right to run units, locks and elections. See docs/guarantees.md.
+ * docs/internals/rules.md defines voter, record, index, history and term.
+ */
 
 /** A node that exclusive work waits for. */
 export interface MissingNode {
@@ -22,7 +25,7 @@ export interface AuthorityWait {
    * - `voterChange`: new voters cannot store the record or the index. Leases continue, but saves may fail.
    */
   readonly reason: 'voters' | 'seeds' | 'members' | 'formerMembers' | 'arbiter' | 'newerState' | 'voterChange'
-  /** The first 16 of them. */
+  /** The first 16 of the missing nodes. */
   readonly missing: readonly MissingNode[]
   readonly missingCount: number
   /** The arbiter's error, if there is one. */
@@ -62,7 +65,7 @@ export interface AuthorityFacts {
   readonly durableVoters: number
   /** Undefined unless exclusive work waits. */
   readonly wait: AuthorityWait | undefined
-  /** With the 16 oldest waits for a lease. A node of release 0.3.0 does not report it. */
+  /** Of the waits for a lease, it lists only the 16 oldest. A node of release 0.3.0 does not report it. */
   readonly pending?: readonly PendingWait[] | undefined
   /** The state in words, with the remedy if work waits. */
   readonly why: string

@@ -1,11 +1,11 @@
-/** Which units and locks wait, for what and for how long. */
+/** Which units and locks wait, for what and for how long. Rules such as B4 are in docs/internals/rules.md. */
 
 /**
  * - `lease`: a node that needs it has no lease, because the quorum or the arbiter is missing.
  * - `owner`: its owner or holder does not answer or was removed, and may still have a lease.
  * - `holder`: another caller holds the lock. This is ordinary contention.
  * - `reports`: the coordinator has no copy of who holds what, and these members have not reported (B4).
- * - `standby`: the standby has not stored the grant, or the record does not name the copies yet (B1, B2).
+ * - `standby`: the coordinator's backup has not stored the grant, or is not yet appointed (B1, B2).
  * - `coordinator`: the coordinator or the lock table has not decided.
  * - `state`: the unit's owner cannot claim its saved state.
  * - `start`: the unit has an owner, but its code has failed or has not started.

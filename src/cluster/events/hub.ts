@@ -2,8 +2,8 @@
  * Counts each event and delivers it to the log, the diagnostics channel, iterators and listeners, in that
  * order.
  *
- * A listener that throws affects neither the node nor other listeners. Its error is logged and rethrown from
- * a separate task, as an uncaught exception.
+ * A listener that throws does not interrupt the delivery. Its error is logged and rethrown from a separate
+ * task, as an uncaught exception, which by default ends the process.
  */
 
 import diagnostics from 'node:diagnostics_channel'
@@ -79,7 +79,7 @@ export class EventHub {
     }
   }
 
-  /** Delivers an event to all consumers. Errors of listeners and the logger do not propagate. */
+  /** Delivers an event to all consumers. Errors of listeners and the logger are rethrown in a later task. */
   publish(event: ShellEvent): void {
     // Events concern the whole node, so consumers do not inherit the async context of the call that caused one.
     inCleanContext(() => this.#deliver(event))
@@ -179,7 +179,7 @@ export class EventHub {
     this.log({ level: this.#repeats.absorbs(event) ? 'debug' : level, text }, facts)
   }
 
-  /** Writes a log line with the node's identity. Errors of the logger do not propagate. */
+  /** Writes a log line with the node's identity. Errors of the logger are rethrown in a later task. */
   log({ level, text }: EventText, facts: object = {}): void {
     const { logger, cluster, nodeId, uid } = this.#owner
     try {

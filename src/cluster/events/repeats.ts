@@ -12,7 +12,7 @@ import type { ShellEvent } from './events.js'
 const SHARD_WINDOW_MS = 1000
 const DIAL_WINDOW_MS = 30_000
 const LETTER_WINDOW_MS = 10_000
-/** The topics that a summary names. */
+/** A summary names at most this many topics. */
 const SUBJECTS_MAX = 8
 const PROBE_WINDOW_MS = 600_000
 /** Events of further series are logged individually. */
@@ -125,7 +125,7 @@ export class RepeatSummary {
     this.#windows.set(key, { series, count: 0, subjects: new Set(), timer })
   }
 
-  /** A series ends after a window without repeats. */
+  /** A series ends after a window without repeats, unless a longer `laterWindowMs` is still to come. */
   #flush(key: string): void {
     const { series, count, subjects, timer } = this.#windows.get(key)!
     timer.cancel()

@@ -1,4 +1,7 @@
-/** F5: recognises a member list that belongs to another node, such as one in a backup that is being tested. */
+/**
+ * F5 (docs/internals/rules.md): recognises a member list that belongs to another node, such as one in a
+ * backup that is being tested.
+ */
 import { type Address, formatAddress, sameAddress } from '../../core/model/address.js'
 import type { StoredMember } from './last-members.js'
 

@@ -1,8 +1,11 @@
-/** Selects the members that a node remembers. They are its contacts after a restart (F1, F2). */
+/**
+ * Selects the members that a node remembers. They are its contacts after a restart (F1 and F2 in
+ * docs/internals/rules.md).
+ */
 import type { ClusterEvent, ClusterState, Member } from '../../core/model/model.js'
 import type { LastMember } from '../../core/model/settings.js'
 
-/** At most this many joining members, and this many earlier ones, are remembered beside the contacts. */
+/** At most this many joining members, and this many earlier ones, are remembered as `isFormer`. */
 const FORMER_MAX = 15
 
 const CHANGES = new Set(['memberJoined', 'memberWeaklyUp', 'memberUp', 'memberExited', 'memberRemoved'])

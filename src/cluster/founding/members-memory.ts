@@ -7,7 +7,7 @@ export class MembersMemory {
   members: readonly LastMember[] = []
   /** The cluster that the last one yielded to, until this node is a member again. */
   sentTo: readonly Address[] = []
-  /** F5: none of the stored seeds is configured any more. */
+  /** F5 (docs/internals/rules.md): none of the stored seeds is configured any more. */
   hasNewSeeds = false
   #written = '[]'
 

@@ -2,8 +2,8 @@
  * The append-only log behind `fileLease`. The kernel orders the appends, and every process replays them in
  * that order to find the holder. No lock is needed, so a crash cannot leave one behind.
  *
- * Only the sync of a record waits for Node's thread pool, which the application may keep busy. The other
- * calls are synchronous: the file is small, local and in the page cache.
+ * Of a read or an append, only the sync waits for Node's thread pool, which the application may keep busy.
+ * The other calls are synchronous: the file is small, local and in the page cache.
  */
 
 import { closeSync, fdatasync, fstatSync, openSync, readSync, renameSync, statSync, writeSync } from 'node:fs'

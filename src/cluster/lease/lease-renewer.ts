@@ -52,7 +52,10 @@ export class LeaseRenewer {
     }
   }
 
-  /** Exactly one answer follows, within `LEASE_ANSWER_MS`. */
+  /**
+   * Answers `granted` or `refused` within `LEASE_ANSWER_MS`, unless it is released or stopped first. `lost`
+   * may follow a grant.
+   */
   acquire(): void {
     const request = ++this.#request
     const askedAtMs = this.#clock.nowMs()

@@ -103,7 +103,7 @@ export class Driver {
   readonly #codec: MessageCodec
   readonly #clock: ShellClock
   readonly #outlet: DriverOutlet
-  /** The inputs of the next step: at most one transport batch and the failed sends of one step. */
+  /** The inputs of the next step: transport events, commands and failed sends. */
   #queue: Input[] = []
   #running = false
   #stopped = false

@@ -54,7 +54,7 @@ export interface IncarnationParts {
 
 /** How an incarnation ended. */
 export interface Ending extends Closed {
-  /** Why the join failed. Undefined if it became a member. */
+  /** Why the join failed or, with `isFault`, the internal error. */
   readonly error?: unknown
   /** An invariant was violated, so the node must not rejoin. */
   readonly isFault?: boolean
@@ -94,7 +94,10 @@ export interface Seeker {
   found(): void
   /** Calls `listener` when it has been admitted, or has founded a cluster. */
   onceInside(listener: () => void): void
-  /** A7b: the addresses of missing voters, and those of them that discovery does not list. */
+  /**
+   * A7b (docs/internals/rules.md): the addresses of missing voters. `undiscovered` receives those of them
+   * that discovery does not list.
+   */
   missing(): readonly Address[]
   undiscovered(addresses: readonly Address[]): void
 }
@@ -428,7 +431,7 @@ export class Incarnation {
     })
   }
 
-  /** The machine has ended. The transport lingers so that its final messages are delivered. */
+  /** The machine has ended. If it has sent final messages, the transport lingers to deliver them. */
   #terminated(reason: TerminationReason, detail: string, next: NextIncarnation | undefined): void {
     const lingerMs = SENDS_FINAL_MESSAGES.has(reason) ? RUNTIME_LIMITS.lingerMs : 0
     const error = this.#member ? {} : { error: this.#joinDeadline.failure(reason, detail) }

@@ -61,7 +61,7 @@ export class SeedOutcomes {
     }
   }
 
-  /** Every seed that was reached failed authentication, so other advice would mislead. */
+  /** Every seed with a recorded outcome failed authentication, so other advice would mislead. */
   get isLockedOut(): boolean {
     const outcomes = this.#seeds.flatMap((seed) => this.#last.get(formatAddress(seed)) ?? [])
     return outcomes.length > 0 && outcomes.every((outcome) => outcome.locksOut === true)

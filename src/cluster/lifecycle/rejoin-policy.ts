@@ -42,7 +42,10 @@ const PAST: ReadonlySet<JoinRefusal | undefined> = new Set<JoinRefusal>([
   'olderIncarnation',
   'removedIncarnation',
 ])
-/** Even final refusals are retried, because the previous incarnation may briefly look like a duplicate. */
+/**
+ * The node closes only after this many `FINAL` refusals, because the previous incarnation may briefly look
+ * like a duplicate.
+ */
 const FINAL_AFTER = 4
 
 export class RejoinPolicy {

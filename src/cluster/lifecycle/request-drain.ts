@@ -1,7 +1,7 @@
 /**
  * The part of messaging in the shutdown sequence. A leaving node refuses new requests, so that their senders
- * can retry elsewhere. It finishes the requests and messages that it has accepted, and delivers all that it
- * has queued.
+ * can retry elsewhere. As far as the deadline allows, it finishes the requests and messages that it has
+ * accepted, and delivers what it has queued.
  */
 import type { Uid } from '../../core/model/address.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
@@ -31,7 +31,7 @@ export async function pollUntil(
   while (!signal.aborted && !isDone()) await sleep(clock, MESSAGING_LIMITS.drainPollMs)
 }
 
-/** The topics of the unanswered requests and streams. The senders of messages to units retry elsewhere. */
+/** The topics of the unanswered requests and streams, except those to units, whose senders retry. */
 export function unanswered(endpoints: readonly MessagingEndpoint[]): string[] {
   return endpoints.flatMap((endpoint) => endpoint.owed()).filter((topic) => topic !== UNIT_TOPIC)
 }

@@ -36,7 +36,7 @@ export interface NodeParts extends IncarnationParts {
   /** Creates the uid and transport of the next incarnation. Without it the node never rejoins. */
   readonly again?: ((place: NextPlace) => { readonly uid: Uid; readonly transport: Transport }) | undefined
   readonly lastMembers?: LastMembersStore | undefined
-  /** F5: whether the stored members are those of another node. */
+  /** F5 (docs/internals/rules.md): whether the stored members are those of another node. */
   readonly isCopy?: ((stored: readonly StoredMember[]) => boolean) | undefined
 }
 
@@ -118,7 +118,7 @@ export class Supervisor {
     return this.#current
   }
 
-  /** The state for the program. */
+  /** The state for the application, with this node's own copies of the member lists. */
   get state(): ClusterState {
     return this.#copyOf(this.sharedState)
   }

@@ -158,7 +158,7 @@ export class MemberMessaging implements Reach {
     })
   }
 
-  /** Fails pending traffic for members that are removed, quarantined or unreachable. */
+  /** Fails pending traffic for removed or quarantined members. Only `requestAll` reacts to `unreachable`. */
   onClusterEvent(event: ClusterEvent): void {
     if (event.type === 'unreachable') this.#allMembers.onUnreachable(event.members)
     else if (event.type === 'quarantined') this.#end(event.node.uid, 'quarantined')

@@ -71,7 +71,8 @@ export interface MemberOptions {
   readonly minMembersByRole?: Readonly<Record<string, number>> | undefined
   /**
    * Application settings that must be equal on all members. A joining node that differs is refused, with a
-   * list of the differences. `aggregation`, `observersMax` and `downing` are always compared.
+   * list of the differences. `aggregation`, `observersMax`, `dataCenter` and `downing` (without its common
+   * timeouts) are always compared.
    */
   readonly compatibility?: Readonly<Record<string, string>> | undefined
   /**
@@ -127,8 +128,8 @@ export interface MemberOptions {
    */
   readonly seedNodeTimeoutMs?: number | undefined
   /**
-   * The time allowed to become a member, 100 ms to 1 h. Default: 30_000. It limits the wait for `minMembers`
-   * only if set explicitly.
+   * The time allowed to become a member, 100 ms to 1 h. Default: 30_000. It limits the waits for `minMembers`
+   * and for silent peers (see `foundAloneAfterMs`) only if set explicitly.
    */
   readonly joinTimeoutMs?: number | undefined
   /**
@@ -171,7 +172,7 @@ export interface MemberOptions {
   readonly signal?: AbortSignal | undefined
   /**
    * Receives the node's log. Without a logger, the node reports only conditions that need an operator, once
-   * each, through `process.emitWarning`.
+   * each, and exceptions in application code, through `process.emitWarning`.
    */
   readonly logger?: Logger | undefined
 }
@@ -218,7 +219,10 @@ export interface ResolvedOptions
   extends Omit<Resolved<MemberOptions>, keyof ConvertedOptions | 'secret'>,
     ConvertedOptions {
   readonly secrets: readonly Uint8Array[] | undefined
-  /** True if `joinTimeoutMs` was set explicitly, so it also limits the wait for `minMembers`. */
+  /**
+   * True if `joinTimeoutMs` was set explicitly, so it also limits the first join's waits for `minMembers` and
+   * for silent peers.
+   */
   readonly limitsForming: boolean
   /** True if the user set a heartbeat option that affects the failure detection timeout. */
   readonly isSilenceGiven: boolean

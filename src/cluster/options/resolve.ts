@@ -1,6 +1,6 @@
 /**
  * Validates a member's options, applies defaults and records the origin of each value. It has no side
- * effects, so invalid options fail before anything starts. Derived defaults always satisfy `rules.ts`.
+ * effects, so invalid options fail before anything starts. Defaults are checked against `rules.ts` too.
  */
 
 import { manual } from '../../core/downing/strategies/manual.js'

@@ -53,15 +53,19 @@ export function keepMajority(options: KeepMajorityOptions = {}): DowningStrategy
 }
 
 /**
- * In a partition, the side with the oldest member survives, however small it is. Use it if singletons run on
- * that member. If concurrent leaves make the oldest member ambiguous, all members are downed.
+ * In a partition, the side with the oldest member survives, however small it is, unless that member is alone
+ * against two or more (see `downIfAlone`). Use it if singletons run on that member. If concurrent leaves make
+ * the oldest member ambiguous, all members are downed.
  */
 export function keepOldest(options: KeepOldestOptions = {}): DowningStrategy {
   SPELLING.keepOldest(options)
   return keepOldestRule(options)
 }
 
-/** In a partition, the side with the designated member survives. If that member fails, all are downed. */
+/**
+ * In a partition, the side with the designated member survives. If that member fails, or its side is smaller
+ * than `downAllIfLessThanNodes`, all are downed.
+ */
 export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
   SPELLING.keepReferee(options)
   return keepRefereeRule(options)

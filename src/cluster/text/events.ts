@@ -87,7 +87,7 @@ function laneText(event: EventOf<'laneStalled' | 'laneRecovered' | 'laneRejected
   )
 }
 
-/** Returns the log level and message of an event. Repeated connection attempts are logged at debug level. */
+/** Returns the log level and message of an event. Repeated dials are at debug level, unless DNS failed. */
 export function eventText(event: ShellEvent): EventText {
   switch (event.type) {
     case 'listening':

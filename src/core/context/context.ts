@@ -259,7 +259,10 @@ export class Context {
     return digest.high === high && digest.low === low && this.rollCallHash() === rollCallHash
   }
 
-  /** The bitmaps count only while no presence answers the newest roll call. Earlier releases send no hash. */
+  /**
+   * Hashes the bitmaps of roll call answers, or returns 0 once a `PresenceEntry` answers the newest roll
+   * call. Earlier releases send no hash.
+   */
   private rollCallHash(): number {
     const { answers, newest } = this.state
     return answers.newest > newest.rollCallInPresences ? answers.digest() : 0

@@ -74,7 +74,7 @@ export class DialLog {
     return refused && refused.lastMs - refused.sinceMs
   }
 
-  /** F4: the handshake failed, for example over a secret or a certificate. */
+  /** F4 (docs/internals/rules.md): the handshake failed, for example over a secret or a certificate. */
   isRejected(address: Address): boolean {
     return this.get(address)?.isRejected === true
   }

@@ -13,8 +13,8 @@ export interface Verdicts {
   /** The members that are stalled or unreachable. All others are reachable. */
   readonly status: ReadonlyMap<Uid, BadStatus>
   /**
-   * Under `any`, the members at fault for one-way failures. Suspicions by or of them do not indicate a bad
-   * link.
+   * With `aggregation: 'any'`, the members at fault for one-way failures. Suspicions by or of them do not
+   * indicate a bad link.
    */
   readonly faulty: ReadonlySet<Uid>
   /**

@@ -1,7 +1,7 @@
 /**
- * Coordinated shutdown of the whole cluster. Each member that learns of it sets a flag in its presence, and
- * stops admitting and promoting members. Once all have set the flag, they can leave in any order without
- * units being moved between them.
+ * Coordinated shutdown of the whole cluster. Each member that learns of it sets a flag in its
+ * `PresenceEntry`, and stops admitting and promoting members. Once all that are not down, exiting or
+ * unreachable have set it, they can leave in any order.
  */
 import type { Context, ReadonlyContext } from '../context/context.js'
 import type { ClusterState } from '../model/model.js'

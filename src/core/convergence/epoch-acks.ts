@@ -1,6 +1,6 @@
 /**
- * Collects epoch acknowledgements (`report` messages) over a tree. An optimisation for large clusters, where
- * acknowledging by gossip costs O(N²) per epoch.
+ * Collects epoch acknowledgements (`report` messages; `epochs.ts` explains epochs) over a tree. An
+ * optimisation for large clusters, where acknowledging by gossip costs O(N²) per epoch.
  *
  * Each member sends its ack, with those it has received, to the neighbour that delivered the epoch. These
  * edges form a tree rooted at the leader, which announces once that all have acknowledged. If the
@@ -119,7 +119,10 @@ export class EpochAcks {
     this.reroute()
   }
 
-  /** True once the tree has failed twice. Gossip is the last resort: on an overloaded host it makes things worse. */
+  /**
+   * After `resendIfLate`, true once the tree has failed twice. Gossip is the last resort: on an overloaded
+   * host it makes things worse.
+   */
   get isOverdue(): boolean {
     return this.context.nowMs >= this.overdueMs()
   }
