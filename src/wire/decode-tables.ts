@@ -113,18 +113,21 @@ export function sequence(seq: number, path: string): number {
 }
 
 /**
- * An open-addressing hash table that detects duplicate uids. Values below `firstOfMessage` belong to earlier
- * messages and count as empty.
+ * An open-addressing hash table that detects duplicate uids. Each message has its own range of values, and
+ * those of earlier messages count as empty.
  */
 const SLOTS = 2 * (WIRE_LIMITS.referencesMax + 1)
 const slots = new Float64Array(SLOTS)
-let firstOfMessage = 1
+let nextValue = 1
 
 /** Reads the uid table and rejects duplicates, so that later checks can compare references. */
 function readUids(message: Message): Uid[] {
   const uids: Uid[] = []
   const halves = new Halves()
   const count = message.uidsLength()
+  // Liveness: a rejected message must free its slots too, because a probe of a full table never ends.
+  const firstOfMessage = nextValue
+  nextValue += count
   for (let i = 0; i < count; i++) {
     message.uids(i, halves)
     const high = halves.high()
@@ -139,7 +142,6 @@ function readUids(message: Message): Uid[] {
     slots[slot] = firstOfMessage + i
     uids.push(uid)
   }
-  firstOfMessage += count
   return uids
 }
 

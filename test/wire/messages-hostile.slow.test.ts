@@ -247,6 +247,14 @@ describe('a well-formed buffer with invalid values', () => {
     for (const raw of good) expect(decodeMessage(craft(raw))).toMatchObject({ ok: true })
   })
 
+  test('rejected uid lists do not accumulate in the decoder', () => {
+    for (const half of [1, 2, 3]) {
+      const many = Array.from({ length: 60_000 }, (_, i): [number, number] => [i, half])
+      const decoded = decodeMessage(craft({ uids: [...many, [0, 0]] }))
+      expect(decoded).toMatchObject({ ok: false, detail: 'uids: contains 0' })
+    }
+  })
+
   const cases: readonly (readonly [detail: string, raw: Raw])[] = [
     ['kind: 0', { kind: 0 }],
     ['kind: 99', { kind: 99 }],
