@@ -12,7 +12,7 @@ export const LOCK_LIMITS = {
   retryMs: 100,
   /** A table waits at most this long for its wall clock to pass the fencing tokens of its predecessor. */
   leadMaxMs: 250,
-  /** If they are further ahead, it skips this many fencing tokens, and reserves as many at a time. */
+  /** If they are more than `leadMaxMs` ahead, or the wait ends, it skips and reserves this many tokens. */
   fencesAhead: 2 ** 20,
   /** Each table starts its fencing tokens above the wall clock multiplied by this. */
   fencesPerMs: 1024,

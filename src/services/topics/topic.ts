@@ -38,7 +38,8 @@ export interface TypedTopic<Value, Given = Value> {
   readonly name: string
   /**
    * Sends to all subscribers, including local ones. Returns the number of messages sent: one per node with
-   * ungrouped subscribers, and one per group. The publications of one node arrive in order. A lost one emits
+   * ungrouped subscribers, and one per group (with `onePerGroup: false`, one per subscribing node).
+   * The publications of one node arrive in order. A lost one emits
    * `deadLetter`. Throws `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_FRAME_TOO_LARGE` or `ERR_SKEIN_CLOSED`
    * without sending.
    */

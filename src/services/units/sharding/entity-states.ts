@@ -1,6 +1,6 @@
 /**
- * The recorded states of one shard's entities. Running entities restart when the shard moves; passivated
- * (`resting`) ones start with their next message.
+ * The states of one shard's entities, which are recorded only with `remember`. Running entities then restart
+ * when the shard moves; passivated (`resting`) ones start with their next message.
  */
 import { type ShellClock, systemClock } from '../../../time/clock.js'
 import type { Checkpoint } from '../../snapshots/changes/checkpoint.js'

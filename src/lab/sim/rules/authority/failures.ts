@@ -1,6 +1,7 @@
 /**
- * The ground truth for G4 (docs/guarantees.md): which hosts have failed lately, and whether a majority of the
- * members is healthy.
+ * Records which hosts have failed lately, and whether a majority of the members is healthy. The checks of G3
+ * (failover) and G4 (faults stay local) in docs/guarantees.md use it. A stalled member is alive and keeps its
+ * units, so it has not failed.
  */
 import type { SimProcesses } from '../../services/processes.js'
 import type { SimNode } from '../../sim-node.js'
