@@ -10,7 +10,7 @@ import {
   TLS_SETTINGS,
   TRANSPORT_SETTINGS,
 } from '../node/settings/table.js'
-import { sourcesOf } from '../node/settings/tls.js'
+import { sourcesOf, warnOfEmptyTls } from '../node/settings/tls.js'
 import { exitHelp } from './exit.js'
 import { importAgent } from './import-agent.js'
 import { addSettingFlags } from './setting-flags.js'
@@ -53,6 +53,7 @@ SIGTERM or SIGINT leaves the cluster gracefully; a second one exits at once.${ex
       const flags = flagsOf(command)
       const fault = settingsFault(flags, sourcesOf(flags))
       if (fault !== undefined) command.error(`error: ${fault}`)
+      warnOfEmptyTls(flags)
       const { runAgent } = await importAgent()
       process.exitCode = await runAgent(joinOptions(flags), { ...flags, certificates: sourcesOf(flags) })
     })

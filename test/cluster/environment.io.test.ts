@@ -1,7 +1,7 @@
 /** Options as environment variables give them: string values, `optionsFromEnv` and `agent --from-env`. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { agentCommand, flagsOf } from '../../src/cli/agent-command.js'
 import { describeOptions, joinCluster, manual, optionsFromEnv } from '../../src/index.js'
 import { joinOptions } from '../../src/node/settings/settings.js'
@@ -100,4 +100,14 @@ it('starts a node with a secret file and certificates', async () => {
   const node = await joinCluster(options)
   onTestFinished(() => node.close())
   expect(node.health()).toEqual({ ready: true, certificateExpiresAt: expect.any(String) })
+})
+
+it('warns if empty variables leave TLS off', () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  onTestFinished(() => warn.mockRestore())
+  optionsFromEnv(REQUIRED)
+  expect(optionsFromEnv({ ...REQUIRED, SKEIN_TLS_CERT: '', SKEIN_TLS_KEY: '' }).tls).toBeUndefined()
+  expect(warn.mock.calls).toMatchObject([
+    [expect.stringContaining('SKEIN_TLS_CERT, SKEIN_TLS_KEY.'), { code: 'SKEIN_TLS_EMPTY' }],
+  ])
 })

@@ -8,7 +8,7 @@ import { CertificateFiles, type CertificateSources } from './certificate-files.j
 import { variableOf } from './kinds.js'
 import { joinOptions, type NodeSettings, settingsFault } from './settings.js'
 import { SETTINGS } from './table.js'
-import { sourcesOf } from './tls.js'
+import { sourcesOf, warnOfEmptyTls } from './tls.js'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -54,6 +54,7 @@ export function optionsFromEnv(env: Environment = process.env): JoinOptions {
   const sources = sourcesOf(settings, env)
   const fault = settingsFault(settings, sources)
   if (fault !== undefined) throw new SkeinError('ERR_SKEIN_INVALID_OPTION', withVariableNames(fault))
+  warnOfEmptyTls(settings, env)
   const options = { ...joinOptions(settings), tls: sources.node && readCertificates(sources.node, checkTls) }
   if (sources.management !== undefined)
     options.management = { ...options.management, tls: readCertificates(sources.management, checkServerTls) }

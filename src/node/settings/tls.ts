@@ -54,3 +54,13 @@ export function sourcesOf(flags: TlsFlags & { readonly managementTls?: string | 
     management: typeof folder === 'string' ? managementSources(folder) : undefined,
   }
 }
+
+/** Only a warning, because deployments may pass empty variables to run without TLS. */
+export function warnOfEmptyTls(flags: TlsFlags, env = process.env): void {
+  const empty = ['CERT', 'KEY', 'CA'].map((field) => TLS_VARIABLES + field).filter((name) => env[name] === '')
+  if (empty.length === 0 || nodeSources(flags, env) !== undefined) return
+  process.emitWarning(
+    `The environment does not enable TLS, because these variables are empty: ${empty.join(', ')}. Set them to encrypt this node's traffic, or remove them`,
+    { type: 'SkeinWarning', code: 'SKEIN_TLS_EMPTY' },
+  )
+}
