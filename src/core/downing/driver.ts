@@ -44,6 +44,7 @@ export class DowningDriver {
   private observedStatus: Verdicts['status'] | undefined
   private observedVotersVersion = 0
   private warned: string | undefined
+  private hasReportedRuleError = false
   /** The last published decision. One that downs no member is published only once. */
   private publishedDecision: string | undefined
   /** This node found that its side survives, and nothing has changed since. */
@@ -113,6 +114,7 @@ export class DowningDriver {
   /** Feeds changes in membership and reachability to the timers. */
   observe(): void {
     const { context } = this
+    this.reportRuleError()
     this.acquireDelay.observe()
     this.possiblyUp.observe()
     const { status: reachability } = context.verdicts
@@ -502,6 +504,14 @@ export class DowningDriver {
       this.context.publish({ type: 'downingWarning', strategy: downing.name, warning })
     }
     this.warned = warning
+  }
+
+  private reportRuleError(): void {
+    const { voters, settings } = this.context
+    if (voters.ruleError === undefined || this.hasReportedRuleError) return
+    this.hasReportedRuleError = true
+    const warning = `the strategy failed in isEnough(): ${voters.ruleError}. Both sides of a partition may survive until you fix it`
+    this.context.publish({ type: 'downingWarning', strategy: settings.downing.name, warning })
   }
 
   /** Downs the decision's targets, this node last, and publishes the decision. */

@@ -12,6 +12,7 @@ export class Quorum {
   constructor(
     private readonly members: readonly MemberEntry[],
     private readonly strategy: DowningStrategy,
+    private readonly onError?: (error: unknown) => void,
   ) {}
 
   /** The full set is always a quorum. If the strategy has no `isEnough`, so is every other set. */
@@ -23,8 +24,10 @@ export class Quorum {
     )
     try {
       return strategy.isEnough(shown, here) ?? true
-    } catch {
+    } catch (error) {
       // A custom strategy that throws is treated like one without `isEnough`.
+      // False would shut down every member after a single crash.
+      this.onError?.(error)
       return true
     }
   }

@@ -42,6 +42,8 @@ function toggle(digest: VectorDigest, member: MemberEntry, isOver: boolean): voi
 }
 
 export class VotingMembers {
+  /** The first exception of a custom `isEnough`, as text. */
+  ruleError: string | undefined
   private viewed: { readonly version: number; readonly digest: Digest } | undefined
   /** Members that this node has found to be restarted (`restart-detection.ts`). */
   private readonly restarted = new Set<Uid>()
@@ -147,7 +149,10 @@ export class VotingMembers {
   }
 
   private isQuorum(members: readonly MemberEntry[], here: ReadonlySet<Uid>): boolean {
-    return new Quorum(members, this.strategy).isMetBy(here)
+    const onError = (error: unknown) => {
+      this.ruleError ??= String(error)
+    }
+    return new Quorum(members, this.strategy, onError).isMetBy(here)
   }
 
   /** A member downed by the lease holder does not vote: the lease has one holder, and records removals. */

@@ -12,6 +12,7 @@ import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum
 import { decideForSide } from '../../../src/core/downing/verdict-checks.js'
 import type { DowningStrategy } from '../../../src/core/model/downing-strategy.js'
 import { DOWNING_DECISIONS } from '../../../src/core/model/model.js'
+import { Simulation } from '../../../src/lab/sim/simulation.js'
 import { Scene } from '../scene.js'
 import { cleanPartition, observe } from './partitions.js'
 
@@ -142,4 +143,19 @@ it('does not count a local pause against a joiner', () => {
     false,
     true,
   ])
+})
+
+it('warns once of a quorum rule that throws', () => {
+  const isEnough = (): boolean => {
+    throw new Error('broken')
+  }
+  const sim = new Simulation({ seed: 1, downing: { ...keepMajority({ stableAfterMs: 2000 }), isEnough } })
+  const [first, , last] = sim.form(3)
+  sim.crash(last!)
+  sim.runFor(10_000)
+  const warnings = first!.events.filter(
+    ({ event }) => event.type === 'downingWarning' && event.warning.includes('isEnough(): Error: broken'),
+  )
+  expect(warnings).toHaveLength(1)
+  expect(first!.state.members).toHaveLength(2)
 })
