@@ -46,6 +46,8 @@ export interface ClusterClient
   /**
    * Resolves with the members once `predicate` returns true. Rejects with the predicate's error,
    * `ERR_SKEIN_TIMEOUT`, `ERR_SKEIN_ABORTED` or `ERR_SKEIN_CLOSED`.
+   *
+   * The predicate must be synchronous. A promise counts as true, and causes a process warning.
    */
   until(predicate: (members: readonly Member[]) => unknown, options?: WaitOptions): Promise<readonly Member[]>
   /** Calls `listener` for each event of this type. Returns a function that unsubscribes. */

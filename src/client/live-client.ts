@@ -87,6 +87,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   #contact: Uid | undefined
   #starting: Promise<unknown> | undefined
   #closing: Promise<void> | undefined
+  #hasWarnedOfPredicate = false
 
   constructor(parts: PreparedTransport, contacts: readonly Address[], { zone, host, tls }: ClientSettings) {
     super()
@@ -255,7 +256,9 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
             'ERR_SKEIN_ABORTED',
             'the wait of until() was aborted by its signal; the client is still open',
           )
-        if (holds(this.members)) return this.members
+        const answer = holds(this.members)
+        if (answer instanceof Promise) this.#warnOfAsyncPredicate()
+        if (answer) return this.members
         this.#refuseIfClosed()
         if (isLate)
           throw new SkeinError(
@@ -355,6 +358,16 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
 
   #calleesOf({ isSystem }: MessagingEndpoint): OnDemandDialer {
     return isSystem ? this.#systemCallees : this.#callees
+  }
+
+  /** A member rejects such a predicate. A client only warns, because 0.3.0 accepted it. */
+  #warnOfAsyncPredicate(): void {
+    if (this.#hasWarnedOfPredicate) return
+    this.#hasWarnedOfPredicate = true
+    process.emitWarning(
+      'until() did not wait, because its predicate returned a promise; it must be synchronous',
+      { type: 'SkeinWarning', code: 'SKEIN_ASYNC_PREDICATE' },
+    )
   }
 
   #refuseIfClosed(): void {
