@@ -45,6 +45,8 @@ async function departure(client: AgentClient, name: string | undefined, timeoutM
   let view: ClusterState | undefined
   try {
     for await (const item of views(client, late)) {
+      if (member && view && member.uid !== view.self.uid && hasEnded(view.self, item))
+        throw unknownOutcome(member, view.self)
       if ('reason' in item) return hasLeft(member!, item)
       view = item
       if (member === undefined) {
@@ -57,6 +59,17 @@ async function departure(client: AgentClient, name: string | undefined, timeoutM
     throw late.aborted ? new OperatorError(lateText(member, view, timeoutMs), 'ERR_TIMEOUT') : error
   }
   throw disconnectedError(client)
+}
+
+/** A node that rejoins continues under a new uid, and no longer knows the members. */
+function hasEnded(self: Member, next: ClusterState | Closed): boolean {
+  return 'reason' in next || next.self.uid !== self.uid
+}
+
+function unknownOutcome(member: Member, self: Member): OperatorError {
+  return new OperatorError(
+    `${nodeText(member)} may still be leaving: the connected node ${self.nodeId} is no longer a member. Check with "skein members" on another node`,
+  )
 }
 
 /** The connected node's own leave ends with its close message instead. */

@@ -1,6 +1,8 @@
 /** `serveControl` makes an embedded node available to the command line. */
+
 import { existsSync } from 'node:fs'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { leaveCommand } from '../../../src/cli/operate/leave-command.js'
 import { serveControl } from '../../../src/index.js'
 import { ask, follow } from '../../../src/operate/control-socket/client.js'
 import { socketPaths } from '../../../src/operate/control-socket/socket-file.js'
@@ -58,4 +60,22 @@ describe('serveControl', () => {
     await ask(path, { cmd: 'leave' })
     expect(await first!.closed).toMatchObject({ reason: 'left' })
   })
+})
+
+it('skein leave fails if the connected node leaves before the named member', async () => {
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  onTestFinished(() => {
+    stderr.mockRestore()
+    process.exitCode = undefined
+  })
+  const [, connected, slow] = await nodes.form(3)
+  const { path } = await serveControl(connected!)
+  const command = leaveCommand().parseAsync(['n3', '--agent', path], { from: 'user' })
+  slow!.beforeExit(async () => {
+    await connected!.leave()
+    await command
+  })
+  await command
+  expect(process.exitCode).toBe(1)
+  expect(stderr).toHaveBeenCalledWith(expect.stringMatching(/n3.*may still be leaving/))
 })
