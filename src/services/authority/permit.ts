@@ -87,14 +87,14 @@ export class WorkPermit {
 
   /**
    * Resolves when the permit is valid. Rejects with `ERR_SKEIN_FENCED` if it is revoked first, if `isOver`,
-   * or after `WAIT_MS`. The last two are checked only when the permit wakes its waiters.
+   * or after `WAIT_MS`. `isOver` is checked only when the permit wakes its waiters.
    */
   async require(unit: string, isOver: () => boolean): Promise<void> {
     const { clock } = this.runtime
     const [revocations, untilMs] = [this.#revocations, clock.nowMs() + WAIT_MS]
     while (!isOver() && revocations === this.#revocations && clock.nowMs() < untilMs) {
       if (this.isValid) return
-      await this.#change()
+      await this.#change(Math.ceil(untilMs - clock.nowMs()))
     }
     throw this.#fenced(unit)
   }
@@ -122,8 +122,15 @@ export class WorkPermit {
     })
   }
 
-  #change(): Promise<void> {
-    return new Promise((resolve) => void this.#waiters.push(resolve))
+  #change(timeoutMs?: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer =
+        timeoutMs === undefined ? undefined : this.runtime.clock.schedule(Math.max(0, timeoutMs), resolve)
+      this.#waiters.push(() => {
+        timer?.cancel()
+        resolve()
+      })
+    })
   }
 
   readonly #wake = (): void => {

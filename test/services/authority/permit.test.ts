@@ -166,3 +166,13 @@ test.each([
   }
   await expect(permit.guard('job', fail, () => isOver)).rejects.toMatchObject({ code })
 })
+
+test('the wait ends on time even if nothing wakes the permit', async () => {
+  const { node, permit } = owner()
+  permit.setInUse(false)
+  node.fenced = true
+  const required = permit.require('job', () => false)
+  expect(await outcome(required)).toBe('pending')
+  await node.pass(10_000)
+  expect(await outcome(required)).toMatchObject(FENCED)
+})
