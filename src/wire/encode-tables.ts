@@ -49,13 +49,13 @@ export class EncodeTables {
     return this.uids.add(uid, halvesOf)
   }
 
-  /** Reference to a string of 1 to `bytesMax` bytes. The length is checked only on its first use. */
+  /** Reference to a string of 1 to `bytesMax` bytes. */
   string(text: string, bytesMax: number): number {
-    const known = this.strings.get(text)
-    if (known !== undefined) return known
     // A code unit is at most 3 bytes, so most names need no count.
     const fits = text.length * 3 <= bytesMax || Buffer.byteLength(text) <= bytesMax
     if (text === '' || !fits) refuse('string', JSON.stringify(text), `1 to ${bytesMax} bytes`)
+    const known = this.strings.get(text)
+    if (known !== undefined) return known
     const reference = nextReference(this.strings.size, 'string')
     this.strings.set(text, reference)
     return reference

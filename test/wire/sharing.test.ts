@@ -1,8 +1,10 @@
 /** The codec's caches and shared buffers must not change any result. */
+
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { Message } from '../../src/core/model/messages.js'
 import type { Delta, MemberEntry } from '../../src/core/model/model.js'
+import { EncodeTables } from '../../src/wire/encode-tables.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
 import { pooled } from '../../src/wire/pool.js'
 import { clearUidTexts, uidText } from '../../src/wire/uid-text.js'
@@ -151,4 +153,11 @@ it('formats a uid again after the cache was cleared', () => {
   uidText(1, 2)
   clearUidTexts()
   expect(uidText(1, 2)).toBe('0000000100000002')
+})
+
+it('applies the limit of each field to an interned string', () => {
+  const tables = new EncodeTables()
+  const name = 'x'.repeat(65)
+  tables.string(name, 255)
+  expect(() => tables.roles([name])).toThrow('1 to 64 bytes')
 })
