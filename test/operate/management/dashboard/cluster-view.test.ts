@@ -143,3 +143,11 @@ it('finds every node that an event names', () => {
   expect([...nodesOf({ type: 'unreachable', members: [a, b] })]).toEqual([a.uid, b.uid])
   expect([...nodesOf({ type: 'selfPaused', gapMs: 1 })]).toEqual([])
 })
+
+it('lists no members after an empty snapshot', () => {
+  const view = new ClusterView()
+  view.apply({ type: 'snapshot', state: aState([aMember(1)]) }, 0)
+  expect(view.members).toHaveLength(1)
+  view.apply({ type: 'snapshot', state: aState([], { self: aMember(2) }) }, 1)
+  expect(view.members).toEqual([])
+})

@@ -172,6 +172,7 @@ export class ClusterView {
     const before = this.#since
     this.#members = new Map()
     this.#since = new Map()
+    this.#derived = undefined
     for (const member of state.members) {
       this.#put(member, atMs)
       const known = before.get(member.uid)
