@@ -1,12 +1,14 @@
 /** Defines `skein accuracy record`, which saves the heartbeats that a running node receives as a trace. */
+
 import type { Command } from 'commander'
 import { TraceWriter } from '../../lab/accuracy/trace/trace-file.js'
 import { TraceRecorder } from '../../lab/accuracy/trace/trace-recorder.js'
 import { record } from '../../operate/control-socket/client.js'
 import type { RecordedBeats } from '../../operate/control-socket/protocol.js'
+import { TIMER_DELAY_MAX_MS } from '../../time/clock.js'
 import { findAgent } from '../operate/find-agent.js'
 import { localCommand, type OperatorFlags } from '../operate/operator-command.js'
-import { OperatorError } from '../operate/operator-error.js'
+import { OperatorError, wrongUsage } from '../operate/operator-error.js'
 import { operatorError } from '../operate/socket-agent.js'
 import { whole } from '../whole.js'
 
@@ -16,6 +18,8 @@ interface RecordFlags extends OperatorFlags {
 }
 
 type Print = (line: string) => void
+
+const SECONDS_MAX = Math.floor(TIMER_DELAY_MAX_MS / 1000)
 
 export function recordCommand(): Command {
   return localCommand<RecordFlags>(
@@ -28,6 +32,7 @@ export function recordCommand(): Command {
 }
 
 async function recordBeats(_: string | undefined, flags: RecordFlags, print: Print): Promise<void> {
+  if (flags.seconds > SECONDS_MAX) throw wrongUsage(`--seconds must be at most ${SECONDS_MAX} (24 days)`)
   const { place: path, who } = await findAgent(flags.agent)
   const observer = who?.nodeId ?? path
   const writer = await TraceWriter.create(flags.out, {
