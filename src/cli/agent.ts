@@ -55,7 +55,7 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
   const parent = serveParent(controlled)
   let control: ControlResult | undefined
   let certificates: AgentCertificates | undefined
-  const { log, unsubscribe } = printEvents(print, style)
+  const { log, flush, unsubscribe } = printEvents(print, style)
   try {
     certificates = new AgentCertificates(style.certificates)
     control = await openControlSocket(controlled, style.control)
@@ -72,6 +72,7 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
     control.socket?.closeWith(closed)
     return exitCode(closed)
   } catch (error) {
+    flush()
     print(failureLine(error))
     return isUsageError(error) ? EXIT.notBegun : EXIT.failed
   } finally {
@@ -124,16 +125,21 @@ function printer(style: AgentStyle): (line: Line) => void {
 
 /**
  * Prints events from the diagnostics channel, which includes those before the join. `log` holds back its
- * lines until `started` has been printed; they are lost if the node never listens.
+ * lines until `started` has been printed, or until `flush`.
  */
 function printEvents(
   print: (line: Line) => void,
   { json }: AgentStyle,
 ): {
   readonly log: (line: Line) => void
+  readonly flush: () => void
   readonly unsubscribe: () => void
 } {
   let early: Line[] | undefined = []
+  const flush = () => {
+    early?.forEach(print)
+    early = undefined
+  }
   const repeats = new RepeatSummary(systemClock, (summary) => print({ type: 'summary', ...summary }))
   const listener = (message: unknown) => {
     const { event, cluster, uid, nodeId } = message as DiagnosticsMessage
@@ -143,8 +149,7 @@ function printEvents(
     }
     const address = formatAddress(event.self.address)
     print({ type: 'started', pid: process.pid, cluster, nodeId, uid, address, transport: event.transport })
-    early?.forEach(print)
-    early = undefined
+    flush()
   }
   diagnostics.subscribe(EVENT_CHANNEL, listener)
   return {
@@ -152,6 +157,7 @@ function printEvents(
       if (early === undefined) print(line)
       else early.push(line)
     },
+    flush,
     unsubscribe: () => {
       diagnostics.unsubscribe(EVENT_CHANNEL, listener)
     },

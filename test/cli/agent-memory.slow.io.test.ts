@@ -112,3 +112,12 @@ describe('skein agent', () => {
     expect(seed.json[0]).toMatchObject({ type: 'started' })
   })
 })
+
+it('an agent that never listens prints its warnings before the failure', async () => {
+  const [port] = await freePorts(1)
+  const words = `agent --cluster orders --listen 127.0.0.1:${port} --join-timeout-ms 1 --json`.split(' ')
+  const agent = new SkeinProcess(words, { env: { ...environment(home), HOME: '', XDG_STATE_HOME: '' } })
+  running.push(agent)
+  await agent.event('failed')
+  expect(agent.json.map(({ type }) => type)).toEqual(['memoryFault', 'failed'])
+})
