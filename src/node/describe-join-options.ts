@@ -30,7 +30,7 @@ export function describeOptions(options: JoinOptions): Readonly<Record<string, O
   }
   add('', options, Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined)))
   if (management !== undefined) {
-    const { listen, tokens, readTokens, tls, host, dashboard } = resolveManagementOptions(
+    const { listen, tokens, readTokens, tls, allowedHosts, host, dashboard } = resolveManagementOptions(
       management,
       'management.',
     )
@@ -42,6 +42,7 @@ export function describeOptions(options: JoinOptions): Readonly<Record<string, O
       token,
       readToken,
       tls: tls !== undefined,
+      allowedHosts,
       host,
       dashboard,
     })

@@ -328,3 +328,10 @@ describe('names', () => {
     )
   })
 })
+
+it('describes management.allowedHosts', () => {
+  const management = { allowedHosts: ['ops.example'] }
+  expect(describeOptions({ name: 'shop', listen: '127.0.0.1:0', management })).toMatchObject({
+    'management.allowedHosts': { value: ['ops.example'], origin: 'given' },
+  })
+})
