@@ -139,6 +139,7 @@ export class Services {
       runtime,
       directory,
       inventory: (prefix) => localInventory(this.units, this.locks, prefix),
+      coordinator: () => authority.coordinator,
       waitText: () => authority.waitText,
     })
     recordFailures(runtime, directory, (unit) => this.units.supervisor(unit) !== undefined)

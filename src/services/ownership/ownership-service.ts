@@ -23,6 +23,7 @@ export interface OwnershipSources {
   readonly runtime: ServiceRuntime
   readonly directory: Directory
   inventory(prefix: string): Inventory
+  coordinator(): Uid | undefined
   waitText(): string | undefined
 }
 
@@ -57,7 +58,7 @@ export class OwnershipService {
   }
 
   async #survey(prefix: string): Promise<Ownership> {
-    const { runtime, inventory, waitText } = this.#sources
+    const { runtime, inventory, coordinator, waitText } = this.#sources
     const { cluster } = runtime
     const { self, members: all } = cluster.state
     const members = new Map([...all, self].map((member) => [member.uid, member]))
@@ -72,7 +73,7 @@ export class OwnershipService {
         failures.set(uid, failureText(error))
       }
     }
-    await Promise.all(targetsOf(self.uid, members, lastOwners).map(ask))
+    await Promise.all(targetsOf(self.uid, members, lastOwners, coordinator()).map(ask))
     return mergeOwnership({ prefix, members, inventories, failures, lastOwners, wait: waitText() })
   }
 
@@ -88,10 +89,15 @@ export class OwnershipService {
   }
 }
 
-/** Selects the reachable members to query, known owners first. */
-function targetsOf(self: Uid, members: Map<Uid, Member>, lastOwners: Map<string, UnitOwner>): Uid[] {
-  const uids = new Set([...lastOwners.values(), ...members.values()].map(({ uid }) => uid))
-  return [...uids]
+/** Selects the reachable members to query: first the coordinator for its lock table, then known owners. */
+function targetsOf(
+  self: Uid,
+  members: Map<Uid, Member>,
+  lastOwners: Map<string, UnitOwner>,
+  coordinator: Uid | undefined,
+): Uid[] {
+  const uids = [...lastOwners.values(), ...members.values()].map(({ uid }) => uid)
+  return [...new Set([coordinator ?? self, ...uids])]
     .filter((uid) => uid !== self && members.get(uid)?.reachability === 'reachable')
     .slice(0, LIMITS.membersMax)
 }

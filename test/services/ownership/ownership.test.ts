@@ -1,7 +1,9 @@
 /** `cluster.operator.ownership()` on real nodes in virtual time. */
-import { expect, test } from 'vitest'
+
+import { expect, onTestFinished, test } from 'vitest'
 import type { Cluster } from '../../../src/index.js'
 import { decodeInventory } from '../../../src/services/ownership/inventory.js'
+import { OWNERSHIP_LIMITS } from '../../../src/services/ownership/limits.js'
 import { type TestCluster, testCluster } from '../../../src/subpaths/testing.js'
 
 const query = (run: Pick<TestCluster, 'advanceUntil'>, node: Cluster, prefix = '') =>
@@ -93,4 +95,16 @@ test('the inventory format of 0.3.0 decodes, and malformed ones do not', () => {
   expect(decodeInventory(Buffer.from(sample))).toEqual(JSON.parse(sample))
   for (const text of ['', 'null', '{}', sample.replace('4', '4e9'), sample.replace('"c#0"', '0')])
     expect(() => decodeInventory(Buffer.from(text))).toThrow()
+})
+
+test('all locks are listed even if there are too many members to query', async () => {
+  const { membersMax } = OWNERSHIP_LIMITS
+  Object.assign(OWNERSHIP_LIMITS, { membersMax: 1 })
+  onTestFinished(() => void Object.assign(OWNERSHIP_LIMITS, { membersMax }))
+  await using run = await testCluster(4)
+  const [, b, c, d] = run.nodes
+  b.singleton('job', { run: () => {} })
+  await run.advance(5000)
+  await run.advanceUntil(c.lock('order'))
+  expect((await query(run, d)).locks).toMatchObject([{ name: 'order', holder: 'node-2' }])
 })
