@@ -3,7 +3,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SkeinError } from '../../errors.js'
-import { type Growth, growthOf } from '../../lab/load/growth.js'
+import { comparableRuns, type Growth, growthOf } from '../../lab/load/growth.js'
 import { describeLoad, type LoadListener, runLoad } from '../../lab/load/load.js'
 import { HostCoordinator } from '../../lab/load/machines/coordinator.js'
 import { THIS_MACHINE } from '../../lab/load/machines/this-machine.js'
@@ -171,10 +171,8 @@ function quoted(argument: string): string {
   return /^[\w%+,./:=@-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`
 }
 
-/** Compares cluster sizes in the last scenario, which is `quiet` in a sweep. */
 function growthAmong(results: readonly LoadResult[]): Growth | undefined {
-  const last = results.at(-1)?.line.scenario
-  const comparable = results.filter(({ line }) => line.scenario === last && line.ok)
+  const comparable = comparableRuns(results)
   return new Set(comparable.map(({ line }) => line.nodes)).size < 2 ? undefined : growthOf(comparable)
 }
 

@@ -16,6 +16,12 @@ export const COSTS = {
 
 export type CostName = keyof typeof COSTS
 
+/** Selects the successful runs of the last scenario, which is `quiet` in a sweep. */
+export function comparableRuns(results: readonly LoadResult[]): LoadResult[] {
+  const last = results.at(-1)?.line.scenario
+  return results.filter(({ line }) => line.scenario === last && line.ok)
+}
+
 /** `results` has one result of the same scenario per cluster size. */
 export function growthOf(results: readonly LoadResult[]): Growth {
   const nodes = results.map(({ line }) => line.nodes)

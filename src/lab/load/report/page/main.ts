@@ -2,7 +2,7 @@
 import { type Drawing, show } from '../../../report/page/drawing.js'
 import { embeddedData } from '../../../report/page/embedded-data.js'
 import { fillPage } from '../../../report/page/fill-page.js'
-import { COSTS, type CostName } from '../../growth.js'
+import { COSTS, type CostName, comparableRuns } from '../../growth.js'
 import type { LoadResult } from '../../result.js'
 import type { LoadReport } from '../report-data.js'
 import { COST_LABELS, drawAgreement, drawCost, drawSizes } from './plots.js'
@@ -42,7 +42,7 @@ export function main(): void {
 
   function costs(): Drawing[] {
     if (growth === undefined) return []
-    const last = results.filter(({ line }) => line.scenario === results.at(-1)!.line.scenario)
+    const last = comparableRuns(results)
     return (Object.keys(COSTS) as CostName[]).map((name) => ({
       title: COST_LABELS[name],
       text: `growth exponent ${growth.exponents[name]}`,
