@@ -145,8 +145,10 @@ export class Meter {
     this.faults = this.faults.filter(({ subject }) => subject !== node)
     for (let other = 0; other < this.size; other++)
       for (const level of ['link', 'node'] as const)
-        for (const pair of [node * this.size + other, other * this.size + node])
+        for (const pair of [node * this.size + other, other * this.size + node]) {
+          this.suspicions[level].endMistake(pair, this.nowMs())
           this.suspicions[level].sinceMs[pair] = TRUSTS
+        }
     this.suspicions.cluster.sinceMs[node] = TRUSTS
   }
 

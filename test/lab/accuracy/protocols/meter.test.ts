@@ -118,3 +118,14 @@ test('simultaneous updates count as one view change', () => {
   everybodyMisses(4, true, [2])
   expect(meter.viewChanges()).toBeCloseTo(4 / 3)
 })
+
+test('a false positive ends when its observer restarts', () => {
+  nowMs = 100
+  meter.suspects(0, 1, true)
+  nowMs = 130
+  meter.markFailed(0)
+  meter.replace(0)
+  nowMs = 1000
+  meter.finish()
+  expect(meter.mistakes('link').totalMs).toBe(30)
+})
