@@ -58,6 +58,14 @@ describe('pooled results', () => {
     expect(pool([clean, clean, clean]).mistakesUpper95).toBeCloseTo(0.1)
   })
 
+  it('have the faults and message rates of all results', () => {
+    const both = pool([
+      result({ mistakes: 0, faults: 4, undetected: 0, messagesPerNodeSecond: 10 }),
+      result({ mistakes: 0, faults: 4, undetected: 3, messagesPerNodeSecond: 30 }),
+    ])
+    expect(both).toMatchObject({ faults: 8, undetected: 3, messagesPerNodeSecond: 20 })
+  })
+
   it('have the detection times of all crashes', () => {
     const both = pool([result({ mistakes: 0 }, 100), result({ mistakes: 0 }, 10_000)])
     expect(both.tdQuantilesMs?.[0]).toBe(50)

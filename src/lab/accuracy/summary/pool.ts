@@ -5,8 +5,8 @@ import type { AccuracyResult } from '../result.js'
 const EVENTS_UNSEEN = 3
 
 /**
- * Sums false positives and observed time, merges detection quantiles with equal weight, and averages the
- * other main metrics. Remaining fields, such as `faults`, come from the first result. The confidence interval
+ * Sums false positives, faults and observed time, merges detection quantiles with equal weight, and averages
+ * the other main metrics. Remaining fields come from the first result. The confidence interval
  * assumes independent results. Drops `parameters`.
  */
 export function pool(results: readonly [AccuracyResult, ...AccuracyResult[]]): AccuracyResult {
@@ -45,6 +45,13 @@ export function pool(results: readonly [AccuracyResult, ...AccuracyResult[]]): A
     ),
     pA: mean(({ pA }) => pA),
     bytesPerNodeSecond: mean(({ bytesPerNodeSecond }) => bytesPerNodeSecond),
+    ...(first.messagesPerNodeSecond !== undefined && {
+      messagesPerNodeSecond: mean(({ messagesPerNodeSecond }) => messagesPerNodeSecond),
+    }),
+    ...(results.some(({ faults }) => faults !== undefined) && {
+      faults: sum(results.map(({ faults = 0 }) => faults)),
+      undetected: sum(results.map(({ undetected = 0 }) => undetected)),
+    }),
     ...(quantiles === undefined ? {} : { tdQuantilesMs: quantiles }),
   }
 }
