@@ -19,7 +19,7 @@ export interface Measured {
 }
 
 /**
- * Calls `onResult` in job order. SIGINT or SIGTERM stops the jobs; the same signal again ends the process.
+ * Calls `onResult` in job order. SIGINT or SIGTERM stops the jobs; a second signal ends the process.
  */
 export async function measure(
   jobs: readonly Job[],
@@ -60,13 +60,17 @@ export async function measure(
       inOrder.end(job)
     },
   })
+  const unhook = (): void => {
+    for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
+  }
   const onSignal = (signal: NodeJS.Signals): void => {
     exit = EXIT[signal as EndingSignal]
+    unhook()
     pool.stop()
   }
   for (const signal of ENDING_SIGNALS) process.once(signal, onSignal)
   const left = await pool.run(jobs, availableParallelism())
-  for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
+  unhook()
   for (const job of left) inOrder.end(job)
   progress.close()
   if (left.length > 0) {
