@@ -6,7 +6,7 @@ import type { LookupFunction } from 'node:net'
 import type { SecureContext } from 'node:tls'
 import { ARBITER_LIMITS } from './limits.js'
 
-/** Use one agent per server. */
+/** Use one agent per server, because its DNS cache holds the addresses of only one host. */
 export function agentFor(protocol: string, secureContext?: SecureContext): HttpAgent {
   const options = { keepAlive: true, timeout: ARBITER_LIMITS.idleConnectionMs, lookup: cachedLookup() }
   return protocol === 'https:'
@@ -19,24 +19,24 @@ export function agentFor(protocol: string, secureContext?: SecureContext): HttpA
  * waits for Node's thread pool and for the name server, and a lease must not.
  */
 function cachedLookup(): LookupFunction {
-  let known: Promise<LookupAddress[]> | undefined
-  let running: Promise<LookupAddress[]> | undefined
+  let lastResolved: Promise<LookupAddress[]> | undefined
+  let pendingLookup: Promise<LookupAddress[]> | undefined
   return (host, options, callback) => {
-    if (running === undefined) {
+    if (pendingLookup === undefined) {
       const started = new Promise<LookupAddress[]>((resolve, reject) =>
         lookup(host, { ...options, all: true }, (error, all) => (error ? reject(error) : resolve(all))),
       )
-      running = started
+      pendingLookup = started
       void started
         .then(() => {
-          known = started
+          lastResolved = started
         })
         .catch(() => {})
         .finally(() => {
-          running = undefined
+          pendingLookup = undefined
         })
     }
-    ;(known ?? running).then(
+    ;(lastResolved ?? pendingLookup).then(
       (all) => (options.all ? callback(null, all) : callback(null, all[0]!.address, all[0]!.family)),
       (error) => callback(error, []),
     )

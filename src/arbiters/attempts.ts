@@ -41,10 +41,10 @@ class Attempts<T> {
   readonly #controller = new AbortController()
   readonly #failures: (FailedAttempt | undefined)[]
   readonly #deadlineMs: number
-  readonly #deadline: NodeJS.Timeout
-  #next: NodeJS.Timeout | undefined
-  #started = 0
-  #running = 0
+  readonly #deadlineTimer: NodeJS.Timeout
+  #nextAttemptTimer: NodeJS.Timeout | undefined
+  #startedCount = 0
+  #inFlightCount = 0
   #mayBeApplied = false
 
   constructor(
@@ -56,17 +56,18 @@ class Attempts<T> {
     setMaxListeners(0, this.#controller.signal)
     this.#failures = Array.from({ length: request.servers })
     this.#deadlineMs = performance.now() + request.timeoutMs
-    this.#deadline = setTimeout(() => this.#fail(request.explain(this.#failures)), request.timeoutMs)
+    this.#deadlineTimer = setTimeout(() => this.#fail(request.explain(this.#failures)), request.timeoutMs)
     whenAborted(signal, this.#abort)
   }
 
+  /** Starts an attempt, and schedules the next one in case this one gets no response. */
   start(): void {
     const { servers, timeoutMs } = this.request
     const { silenceMs, silentAttemptsMin } = ARBITER_LIMITS
-    const server = this.#started++ % servers
+    const server = this.#startedCount++ % servers
     const shareMs = timeoutMs / Math.max(servers, silentAttemptsMin)
-    this.#startAfter(backoffMs(silenceMs, shareMs, Math.floor(this.#running / servers)))
-    this.#running += 1
+    this.#startAfter(backoffMs(silenceMs, shareMs, Math.floor(this.#inFlightCount / servers)))
+    this.#inFlightCount += 1
     this.request.attempt(server, this.#controller.signal).then(
       (outcome) => this.#receive(server, outcome),
       (error) => this.#fail(error),
@@ -75,26 +76,26 @@ class Attempts<T> {
 
   #receive(server: number, outcome: T | FailedAttempt): void {
     if (this.#controller.signal.aborted) return
-    this.#running -= 1
+    this.#inFlightCount -= 1
     if (!(outcome instanceof FailedAttempt)) {
       this.#end()
-      return this.resolve({ value: outcome, mayBeRepeated: this.#mayBeApplied || this.#running > 0 })
+      return this.resolve({ value: outcome, mayBeRepeated: this.#mayBeApplied || this.#inFlightCount > 0 })
     }
     this.#failures[server] = outcome
     this.#mayBeApplied ||= outcome.mayBeApplied
     const { retryMinMs, retryMaxMs } = ARBITER_LIMITS
-    const rounds = Math.floor(this.#started / this.request.servers)
+    const rounds = Math.floor(this.#startedCount / this.request.servers)
     const waitMs = Math.max(outcome.retryAfterMs, backoffMs(retryMinMs, retryMaxMs, rounds))
     const isPermanent = this.#failures.every((failure) => failure?.isTransient === false)
-    const isTooLate = this.#running === 0 && performance.now() + waitMs >= this.#deadlineMs
+    const isTooLate = this.#inFlightCount === 0 && performance.now() + waitMs >= this.#deadlineMs
     if (isPermanent || isTooLate) this.#fail(this.request.explain(this.#failures))
     else this.#startAfter(waitMs)
   }
 
   #startAfter(waitMs: number): void {
-    clearTimeout(this.#next)
+    clearTimeout(this.#nextAttemptTimer)
     if (performance.now() + waitMs < this.#deadlineMs)
-      this.#next = setTimeout(() => this.start(), Math.ceil(waitMs))
+      this.#nextAttemptTimer = setTimeout(() => this.start(), Math.ceil(waitMs))
   }
 
   /** A caller with a shorter deadline still learns why the attempts failed. */
@@ -111,8 +112,8 @@ class Attempts<T> {
   }
 
   #end(): void {
-    clearTimeout(this.#next)
-    clearTimeout(this.#deadline)
+    clearTimeout(this.#nextAttemptTimer)
+    clearTimeout(this.#deadlineTimer)
     forgetAbort(this.signal, this.#abort)
     this.#controller.abort()
   }

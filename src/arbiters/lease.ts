@@ -25,6 +25,7 @@ interface LeaseRecord {
   /** Identifies the granting client, because tokens start again at 1 if the object is deleted. */
   readonly client: string
   readonly ttlMs: number
+  /** The latest uids that holders have recorded with `Lease.note`. Each new grant inherits them. */
   readonly removed: readonly string[]
 }
 

@@ -1,4 +1,8 @@
-/** Runs the bootstrap coordinator: performs its lookups and HTTP probes, and reports its results. */
+/**
+ * Finds the cluster of a node that uses discovery instead of seeds. The `Coordinator` decides without I/O.
+ * This class runs its timer, its discovery lookups and its HTTP probes of contact points (the management
+ * servers that discovery lists), and reports its results through the callbacks of `BootstrapParts`.
+ */
 import { type Address, formatAddress, type UniqueAddress } from '../core/model/address.js'
 import type { Discovered } from '../core/model/model.js'
 import { errorText, SkeinError } from '../errors.js'
@@ -35,6 +39,7 @@ export interface BootstrapParts {
   readonly credentials?: Credentials
   readonly clock: ShellClock
   readonly random: () => number
+  /** The nodeIds of the members of this node's last cluster. */
   readonly remembered?: readonly string[]
   readonly discovered: (discovered: Discovered) => void
   readonly waits: (waiting: Waiting) => void
@@ -119,7 +124,7 @@ export class Bootstrap {
         void this.#lookUp()
         return
       case 'ask':
-        void this.#ask(effect.contactPoint)
+        void this.#probe(effect.contactPoint)
         return
       case 'disconnect':
         return this.#client.disconnect(effect.contactPoint)
@@ -130,7 +135,7 @@ export class Bootstrap {
       case 'discovered':
         return this.#parts.discovered(effect.discovered)
       case 'gaveUp':
-        return this.#parts.gaveUp(this.#timeout(effect.waiting))
+        return this.#parts.gaveUp(this.#timeoutError(effect.waiting))
       case 'over':
         return this.stop()
     }
@@ -153,7 +158,7 @@ export class Bootstrap {
     }
   }
 
-  async #ask(contactPoint: Address): Promise<void> {
+  async #probe(contactPoint: Address): Promise<void> {
     const asker = askerText({
       contactPoint: formatAddress(this.#parts.contactPoint),
       uid: this.#parts.self.uid,
@@ -172,7 +177,7 @@ export class Bootstrap {
     }
   }
 
-  #timeout(waiting: Waiting): SkeinError {
+  #timeoutError(waiting: Waiting): SkeinError {
     return new SkeinError(
       'ERR_SKEIN_BOOTSTRAP_TIMEOUT',
       `node ${this.#parts.self.nodeId} found no cluster and founded none within ${this.#options.timeoutMs} ms: ${waitingText(waiting)}. It is closed; fix the cause and restart it`,

@@ -15,14 +15,17 @@ import { BOOTSTRAP_LIMITS } from './limits.js'
 const MIGRATION_HINT =
   'during a migration to TLS, set bootstrap.allowPlainHttp (agent: --allow-plain-contact-points)'
 
-/** F4 (docs/internals/rules.md): a server answered, and a token or a certificate was not accepted. */
+/**
+ * A server answered, and a token or a certificate was not accepted. Unlike a silent contact point, it is not
+ * passed over after `foundAloneAfterMs` (F4 in docs/internals/rules.md).
+ */
 export class Rejection extends Error {}
 class Unauthorized extends Rejection {}
 
 export class ContactClient {
   readonly #timeoutMs: number
   readonly #credentials: Credentials
-  readonly #lines = new Map<string, Connection>()
+  readonly #connections = new Map<string, Connection>()
 
   constructor(timeoutMs: number, credentials = new Credentials()) {
     this.#timeoutMs = timeoutMs
@@ -32,10 +35,10 @@ export class ContactClient {
   /** If the probe fails, closes the connection and rejects with the reason. */
   async ask(contactPoint: Address, asker: string): Promise<ContactAnswer> {
     const key = formatAddress(contactPoint)
-    const line = this.#lines.get(key) ?? new Connection(this.#credentials)
-    this.#lines.set(key, line)
+    const connection = this.#connections.get(key) ?? new Connection(this.#credentials)
+    this.#connections.set(key, connection)
     try {
-      return await line.ask(contactPoint, asker, this.#timeoutMs)
+      return await connection.ask(contactPoint, asker, this.#timeoutMs)
     } catch (error) {
       this.disconnect(contactPoint)
       throw error
@@ -44,13 +47,13 @@ export class ContactClient {
 
   disconnect(contactPoint: Address): void {
     const key = formatAddress(contactPoint)
-    this.#lines.get(key)?.close()
-    this.#lines.delete(key)
+    this.#connections.get(key)?.close()
+    this.#connections.delete(key)
   }
 
   close(): void {
-    for (const line of this.#lines.values()) line.close()
-    this.#lines.clear()
+    for (const connection of this.#connections.values()) connection.close()
+    this.#connections.clear()
   }
 }
 
@@ -64,7 +67,7 @@ class Connection {
    * With `allowPlainHttp`, `perhapsPlain` is tried first, without a token. A TLS server drops HTTP at once,
    * whereas a plain uWebSockets.js server would hang on a TLS hello.
    */
-  #way: 'plain' | 'perhapsPlain' | 'secure'
+  #protocol: 'plain' | 'perhapsPlain' | 'secure'
   #tokenIndex = 0
   /** The peer certificate of the current connection. Node.js returns it only once. */
   #certificate: X509Certificate | undefined
@@ -74,10 +77,10 @@ class Connection {
   constructor(credentials: Credentials) {
     this.#credentials = credentials
     const withTls = credentials.allowsPlainHttp ? 'perhapsPlain' : 'secure'
-    this.#way = credentials.context === undefined ? 'plain' : withTls
+    this.#protocol = credentials.context === undefined ? 'plain' : withTls
     this.#agent.createConnection = (given) => {
       const options = given as TcpNetConnectOpts
-      const socket = this.#way === 'secure' ? this.#dialTls(options) : connect(options)
+      const socket = this.#protocol === 'secure' ? this.#dialTls(options) : connect(options)
       this.#sockets.add(socket)
       socket.once('close', () => this.#sockets.delete(socket))
       return socket
@@ -85,10 +88,10 @@ class Connection {
   }
 
   async ask(point: Address, asker: string, timeoutMs: number): Promise<ContactAnswer> {
-    const question = { point, asker, timeoutMs, untilMs: performance.now() + timeoutMs }
+    const probe = { point, asker, timeoutMs, untilMs: performance.now() + timeoutMs }
     for (;;) {
       try {
-        return await this.#askOnce(question)
+        return await this.#probeOnce(probe)
       } catch (error) {
         if (!this.#isClosed && this.#tryNextOption(error as Error)) continue
         const { code, message } = error as NodeJS.ErrnoException
@@ -107,9 +110,9 @@ class Connection {
   /** Switches to the next protocol or token. Returns false if none is left. */
   #tryNextOption(error: NodeJS.ErrnoException): boolean {
     const isUnauthorized = error instanceof Unauthorized
-    if (this.#way !== 'perhapsPlain')
+    if (this.#protocol !== 'perhapsPlain')
       return isUnauthorized && ++this.#tokenIndex < this.#credentials.tokens.length
-    this.#way = isUnauthorized ? 'plain' : 'secure'
+    this.#protocol = isUnauthorized ? 'plain' : 'secure'
     return isUnauthorized || /^(ECONNRESET|HPE_)/.test(error.code ?? '')
   }
 
@@ -128,10 +131,10 @@ class Connection {
     })
   }
 
-  #askOnce({ point, asker, timeoutMs, untilMs }: Probe): Promise<ContactAnswer> {
+  #probeOnce({ point, asker, timeoutMs, untilMs }: Probe): Promise<ContactAnswer> {
     return new Promise((resolve, reject) => {
       const path = `/bootstrap/contact?from=${encodeURIComponent(asker)}`
-      const token = this.#way === 'perhapsPlain' ? undefined : this.#credentials.tokens[this.#tokenIndex]
+      const token = this.#protocol === 'perhapsPlain' ? undefined : this.#credentials.tokens[this.#tokenIndex]
       const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
       const fail = (error: Error): void => {
         clearTimeout(timer)
@@ -146,7 +149,10 @@ class Connection {
           // Discovery often returns an IP address, while the certificate has a DNS name.
           const hosts = [...new Set([point.host, answer.address.host])]
           const certificate = this.#certificate
-          if (this.#way === 'secure' && !hosts.some((host) => certificate && isForHost(certificate, host)))
+          if (
+            this.#protocol === 'secure' &&
+            !hosts.some((host) => certificate && isForHost(certificate, host))
+          )
             return fail(new Rejection(`its certificate is not for ${hosts.join(', nor for ')}`))
           clearTimeout(timer)
           resolve(answer)

@@ -23,7 +23,10 @@ export interface ContactPoint {
   /** Consecutive failed probes, and the reason for the latest. */
   failures: number
   fault: string
-  /** F4 (docs/internals/rules.md): the latest probe failed over a token or a certificate. */
+  /**
+   * The latest probe failed over a token or a certificate. `foundAloneAfterMs` does not pass over such a
+   * contact point (F4 in docs/internals/rules.md).
+   */
   isRejected?: boolean
   isSelf: boolean
 }
@@ -44,7 +47,7 @@ const BYSTANDER_INTERVALS = 4
 export class ContactPoints {
   readonly #times: ProbeTimes
   readonly #points = new Map<string, ContactPoint>()
-  #founder: Uid | undefined
+  #expectedFounder: Uid | undefined
 
   constructor(times: ProbeTimes) {
     this.#times = times
@@ -71,14 +74,14 @@ export class ContactPoints {
     const listed = new Map(addresses.map((address) => [formatAddress(address), address]))
     const gone = [...this.#points].filter(([key]) => !listed.has(key))
     for (const [key] of gone) this.#points.delete(key)
-    const fresh = [...listed].filter(([key]) => !this.#points.has(key))
-    for (const [key, address] of fresh) this.#points.set(key, newPoint(address, nowMs))
-    return { gone: gone.map(([, point]) => point), hasChanged: gone.length + fresh.length > 0 }
+    const added = [...listed].filter(([key]) => !this.#points.has(key))
+    for (const [key, address] of added) this.#points.set(key, newPoint(address, nowMs))
+    return { gone: gone.map(([, point]) => point), hasChanged: gone.length + added.length > 0 }
   }
 
   /** The contact points to probe now. At most `dialsMax` new connections are opened at a time. */
   due(nowMs: number): readonly ContactPoint[] {
-    let dials = this.#dials()
+    let dials = this.#pendingDials()
     return this.all()
       .filter((point) => !point.isAsked && !point.isSelf && point.dueMs - point.slackMs <= nowMs)
       .sort((a, b) => a.dueMs - b.dueMs)
@@ -87,7 +90,7 @@ export class ContactPoints {
 
   /** When the next probe is due, not counting those that wait for a free dial slot. */
   nextDueMs(): number {
-    const canDial = this.#dials() < BOOTSTRAP_LIMITS.dialsMax
+    const canDial = this.#pendingDials() < BOOTSTRAP_LIMITS.dialsMax
     let firstMs = Number.POSITIVE_INFINITY
     for (const { isAsked, isSelf, isOpen, dueMs } of this.#points.values())
       if (!isAsked && !isSelf && (isOpen || canDial) && dueMs < firstMs) firstMs = dueMs
@@ -100,7 +103,7 @@ export class ContactPoints {
   }
 
   answered(point: ContactPoint, answer: ContactAnswer, nowMs: number): void {
-    const isBystander = this.#founder !== undefined && this.#founder !== answer.uid
+    const isBystander = this.#expectedFounder !== undefined && this.#expectedFounder !== answer.uid
     const intervals = (isBystander ? BYSTANDER_INTERVALS : 1) * (1 + JITTER * this.#times.random())
     const waitMs = Math.min(this.intervalMs() * intervals, BOOTSTRAP_LIMITS.probeIntervalMaxMs)
     point.isAsked = false
@@ -138,8 +141,8 @@ export class ContactPoints {
 
   /** Sets the other node that is expected to found the cluster. Only that one is then probed often. */
   expectFounder(founder: Uid | undefined): void {
-    if (founder === this.#founder) return
-    this.#founder = founder
+    if (founder === this.#expectedFounder) return
+    this.#expectedFounder = founder
     if (founder === undefined)
       for (const point of this.#points.values()) this.hasten(point, this.intervalMs())
   }
@@ -169,13 +172,13 @@ export class ContactPoints {
    */
   intervalMs(): number {
     const { probesPerSecondMax: perSecond, probeIntervalMaxMs, silenceMaxMs } = BOOTSTRAP_LIMITS
-    const share = this.#points.size / perSecond
-    const wantedMs = Math.max(this.#times.probeIntervalMs, 1000 * share ** 2)
-    const keptMs = Math.min(wantedMs, silenceMaxMs / (1 + JITTER))
-    return Math.min(probeIntervalMaxMs, Math.max(keptMs, 1000 * share))
+    const roundSeconds = this.#points.size / perSecond
+    const wantedMs = Math.max(this.#times.probeIntervalMs, 1000 * roundSeconds ** 2)
+    const withinIdleTimeoutMs = Math.min(wantedMs, silenceMaxMs / (1 + JITTER))
+    return Math.min(probeIntervalMaxMs, Math.max(withinIdleTimeoutMs, 1000 * roundSeconds))
   }
 
-  #dials(): number {
+  #pendingDials(): number {
     return this.all().filter((point) => point.isAsked && !point.isOpen).length
   }
 }

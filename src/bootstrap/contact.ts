@@ -1,4 +1,7 @@
-/** The request and response formats of a contact point. */
+/**
+ * The request and response formats of a probe. A node that uses discovery probes contact points (the
+ * management servers of other nodes) to learn whether they know a cluster to join.
+ */
 import { type Address, formatAddress, isUid, parseAddress, type Uid } from '../core/model/address.js'
 import type { ClusterState, MemberStatus } from '../core/model/model.js'
 import * as json from '../wire/json.js'
@@ -21,23 +24,23 @@ export interface ContactAnswer {
 /** The answer of a member, else undefined. It lists itself first, to spread joiners over the members. */
 export function memberContact({ cluster, self, members }: ClusterState): ContactAnswer | undefined {
   if (!members.includes(self)) return undefined
-  const welcoming = members.filter(
-    ({ status, reachability }) => reachability === 'reachable' && WELCOMING.has(status),
+  const admitting = members.filter(
+    ({ status, reachability }) => reachability === 'reachable' && ADMITTING_STATUSES.has(status),
   )
-  const named = welcoming.includes(self) ? [self, ...welcoming.filter((m) => m !== self)] : welcoming
+  const selfFirst = admitting.includes(self) ? [self, ...admitting.filter((m) => m !== self)] : admitting
   const { nodeId, uid, address } = self
   return {
     cluster,
     nodeId,
     uid,
     address,
-    members: named.slice(0, BOOTSTRAP_LIMITS.membersNamedMax).map((member) => member.address),
+    members: selfFirst.slice(0, BOOTSTRAP_LIMITS.membersNamedMax).map((member) => member.address),
     mayFound: false,
     founder: undefined,
   }
 }
 
-const WELCOMING: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'])
+const ADMITTING_STATUSES: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'])
 
 const ADDRESS = json.where(json.converted(json.text, parseAddress, formatAddress), ({ port }) => port !== 0)
 const ANSWER = json.object<ContactAnswer>({

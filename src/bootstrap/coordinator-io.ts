@@ -5,6 +5,7 @@ import type { Asker, ContactAnswer } from './contact.js'
 import type { Waiting } from './waiting.js'
 
 export type BootstrapInput =
+  /** The result of a discovery lookup. In `decided`, by contrast, `found` means to form a new cluster. */
   | { readonly type: 'found'; readonly contactPoints: readonly Address[] }
   | { readonly type: 'lookupFailed'; readonly fault: string }
   | { readonly type: 'discoveryChanged' }

@@ -42,19 +42,20 @@ export class Coordinator {
   readonly #settings: CoordinatorSettings
   readonly #points: ContactPoints
   #isOver = false
-  #published = ''
+  #publishedJson = ''
   #startedMs: number | undefined
-  #changedMs = 0
-  #decidedMs = Number.POSITIVE_INFINITY
+  #listChangedMs = 0
+  #evaluatedMs = Number.POSITIVE_INFINITY
   #isLookingUp = false
   /** Discovery has reported a change since the latest lookup began. */
   #isLookupStale = false
   #lookupDueMs = 0
   #lookedUpMs = Number.NEGATIVE_INFINITY
   #lookupFailures = 0
+  /** Empty if the latest lookup succeeded. */
   #lookupFault = 'not looked up yet'
   #waiting: Waiting = { for: 'discovery', fault: 'not looked up yet' }
-  #reported: Waiting['for'] | undefined
+  #reportedWait: Waiting['for'] | undefined
   #effects: BootstrapEffect[] = []
 
   constructor(settings: CoordinatorSettings) {
@@ -65,11 +66,11 @@ export class Coordinator {
   /** Applies the inputs and does what is due. Call it without inputs at `nextDeadline`. */
   handle(inputs: readonly BootstrapInput[], nowMs: number): readonly BootstrapEffect[] {
     if (this.#startedMs === undefined) this.#start(nowMs)
-    for (const input of inputs) this.#take(input, nowMs)
+    for (const input of inputs) this.#applyInput(input, nowMs)
     // Incoming probes are the most frequent input, and cannot change the decision.
     const hasChanges = nowMs >= this.#decisionDueMs() || inputs.some(({ type }) => type !== 'asked')
     if (!this.#isOver && hasChanges) this.#decide(nowMs)
-    if (!this.#isOver) this.#ask(nowMs)
+    if (!this.#isOver) this.#startDueRequests(nowMs)
     const effects = this.#effects
     this.#effects = []
     return effects
@@ -96,33 +97,33 @@ export class Coordinator {
   /** This node's answer to a probe while it is no member. */
   answer(nowMs: number): ContactAnswer {
     const { cluster, self, newClusterEnabled } = this.#settings
-    const founder = this.#isOver ? undefined : this.#founder(nowMs)?.uid
+    const founder = this.#isOver ? undefined : this.#expectedFounder(nowMs)?.uid
     return { cluster, ...self, members: [], mayFound: newClusterEnabled && !this.#isOver, founder }
   }
 
   #start(nowMs: number): void {
     this.#startedMs = nowMs
     this.#lookupDueMs = nowMs
-    this.#changedMs = nowMs
+    this.#listChangedMs = nowMs
     this.#publish(nowMs)
   }
 
   /** When the stable margin or the timeout ends. */
   #decisionDueMs(): number {
     const { stableMarginMs, timeoutMs } = this.#settings
-    const stableAtMs = this.#changedMs + stableMarginMs
+    const stableAtMs = this.#listChangedMs + stableMarginMs
     const endMs = (this.#startedMs as number) + timeoutMs
     return Math.min(
-      this.#decidedMs < stableAtMs ? stableAtMs : Number.POSITIVE_INFINITY,
+      this.#evaluatedMs < stableAtMs ? stableAtMs : Number.POSITIVE_INFINITY,
       timeoutMs === 0 ? Number.POSITIVE_INFINITY : endMs,
     )
   }
 
-  #take(input: BootstrapInput, nowMs: number): void {
+  #applyInput(input: BootstrapInput, nowMs: number): void {
     if (this.#isOver) return
     switch (input.type) {
       case 'found':
-        return this.#found(input.contactPoints, nowMs)
+        return this.#lookupSucceeded(input.contactPoints, nowMs)
       case 'lookupFailed':
         return this.#lookupFailed(input.fault, nowMs)
       case 'discoveryChanged':
@@ -137,7 +138,7 @@ export class Coordinator {
         return
       }
       case 'asked':
-        return this.#asked(input.by)
+        return this.#probedBy(input.by)
       case 'seedsGiven': {
         const { address } = this.#settings.self
         const isOwn = input.seeds.every((seed) => sameAddress(seed, address))
@@ -146,14 +147,14 @@ export class Coordinator {
     }
   }
 
-  #found(contactPoints: readonly Address[], nowMs: number): void {
+  #lookupSucceeded(contactPoints: readonly Address[], nowMs: number): void {
     const { random, lookupIntervalMs } = this.#settings
     this.#isLookingUp = false
     this.#lookupFailures = 0
     this.#lookupFault = ''
     this.#planLookup(nowMs + Math.max(lookupIntervalMs, this.#points.intervalMs()) * (1 + 0.2 * random()))
     const { gone, hasChanged } = this.#points.replace(contactPoints, nowMs)
-    if (hasChanged) this.#changedMs = nowMs
+    if (hasChanged) this.#listChangedMs = nowMs
     for (const { address } of gone) this.#effects.push({ type: 'disconnect', contactPoint: address })
   }
 
@@ -187,7 +188,7 @@ export class Coordinator {
   }
 
   /** Probes the sender soon. For an unknown sender, retries the silent contact points and the lookup. */
-  #asked(by: Asker | undefined): void {
+  #probedBy(by: Asker | undefined): void {
     const { lookupIntervalMs, self } = this.#settings
     if (by === undefined || by.uid === self.uid) return
     const others = this.#points.others()
@@ -205,14 +206,14 @@ export class Coordinator {
   }
 
   #decide(nowMs: number): void {
-    const members = this.#members(nowMs)
+    const members = this.#seedsFromAnswers(nowMs)
     if (members.length > 0) return this.#conclude('join', members, nowMs)
     const { timeoutMs, stableMarginMs } = this.#settings
-    this.#decidedMs = nowMs
-    const founder = this.#founder(nowMs)
+    this.#evaluatedMs = nowMs
+    const founder = this.#expectedFounder(nowMs)
     this.#points.expectFounder(founder === this.#settings.self ? undefined : founder?.uid)
-    const waiting = this.#obstacle(founder, nowMs)
-    const isStable = this.#lookupFault === '' && nowMs >= this.#changedMs + stableMarginMs
+    const waiting = this.#unmetPrecondition(founder, nowMs)
+    const isStable = this.#lookupFault === '' && nowMs >= this.#listChangedMs + stableMarginMs
     this.#publish(nowMs, isStable, waiting.for)
     this.#waiting = waiting
     if (timeoutMs > 0 && nowMs >= (this.#startedMs as number) + timeoutMs) {
@@ -222,7 +223,7 @@ export class Coordinator {
   }
 
   /** Seeds from all answers, round robin. An earlier incarnation may still be listed at the own address. */
-  #members(nowMs: number): readonly Address[] {
+  #seedsFromAnswers(nowMs: number): readonly Address[] {
     const lists = this.#points.fresh(nowMs).map(({ members }) => members)
     const named = new Map<string, Address>()
     for (let rank = 0; rank < BOOTSTRAP_LIMITS.membersNamedMax; rank++)
@@ -247,18 +248,18 @@ export class Coordinator {
     const discovered = {
       candidates,
       isStable: isStable && newClusterEnabled,
-      isCandidate: waitsFor === 'stability' && this.#founder(nowMs) === this.#settings.self,
+      isCandidate: waitsFor === 'stability' && this.#expectedFounder(nowMs) === this.#settings.self,
       isComplete: waitsFor === 'founder',
       isRejected,
       stableMarginMs,
     }
     const text = JSON.stringify(discovered)
-    if (text !== this.#published) this.#effects.push({ type: 'discovered', discovered })
-    this.#published = text
+    if (text !== this.#publishedJson) this.#effects.push({ type: 'discovered', discovered })
+    this.#publishedJson = text
   }
 
   /** The first precondition that is not met; `founder` if all are. */
-  #obstacle(founder: UniqueAddress | undefined, nowMs: number): Waiting {
+  #unmetPrecondition(founder: UniqueAddress | undefined, nowMs: number): Waiting {
     const { requiredContactPoints: required, stableMarginMs, contactAllPoints, self } = this.#settings
     if (this.#lookupFault !== '') return { for: 'discovery', fault: this.#lookupFault }
     const nodes = [self, ...this.#nonMembers(nowMs)]
@@ -269,14 +270,14 @@ export class Coordinator {
       if (missing.length > 0 && this.#settings.newClusterEnabled) return { for: 'lastMembers', missing }
       return { for: 'contactPoints', answering: nodes.length, required, silent }
     }
-    const remainingMs = Math.ceil(this.#changedMs + stableMarginMs - nowMs)
+    const remainingMs = Math.ceil(this.#listChangedMs + stableMarginMs - nowMs)
     if (remainingMs > 0) return { for: 'stability', remainingMs }
     if (contactAllPoints && silent.length > 0) return { for: 'silent', silent }
     return founder === undefined ? { for: 'cluster' } : { for: 'founder', founder: founder.address }
   }
 
   /** The node with the lowest address that may form a cluster, once enough nodes answer. */
-  #founder(nowMs: number): UniqueAddress | undefined {
+  #expectedFounder(nowMs: number): UniqueAddress | undefined {
     const { self, newClusterEnabled, requiredContactPoints } = this.#settings
     const others = this.#nonMembers(nowMs)
     if (others.length + 1 < requiredContactPoints) return undefined
@@ -288,7 +289,7 @@ export class Coordinator {
     return this.#points.fresh(nowMs).filter(({ members }) => members.length === 0)
   }
 
-  #ask(nowMs: number): void {
+  #startDueRequests(nowMs: number): void {
     if (!this.#isLookingUp && nowMs >= this.#lookupDueMs) {
       this.#isLookingUp = true
       this.#isLookupStale = false
@@ -309,12 +310,12 @@ export class Coordinator {
 
   /** Reports each new kind of wait, but not the wait for the first lookup or the first probes. */
   #report(waiting: Waiting): void {
-    if (this.#reported === waiting.for) return
+    if (this.#reportedWait === waiting.for) return
     const wantsAnswers = waiting.for === 'contactPoints' || waiting.for === 'lastMembers'
     if (wantsAnswers && this.#points.hasUnasked()) return
     if (waiting.for === 'discovery' && this.#lookupFailures === 0) return
     if (waiting.for === 'founder' && waiting.founder === this.#settings.self.address) return
-    this.#reported = waiting.for
+    this.#reportedWait = waiting.for
     this.#effects.push({ type: 'waits', waiting })
   }
 

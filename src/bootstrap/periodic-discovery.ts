@@ -1,3 +1,10 @@
+/**
+ * Keeps using discovery after this node has joined, for two purposes. The leader probes a sample of the
+ * contact points to find another cluster of this name, so that the two can merge (F6 in
+ * docs/internals/rules.md). A node that misses voters reports those that discovery no longer lists, which
+ * then count as gone (A7b).
+ */
+
 import {
   type Address,
   formatAddress,
@@ -44,12 +51,12 @@ export class PeriodicDiscovery {
   readonly #probes = new Map<string, Promise<ContactAnswer | undefined>>()
   #rounds = 0
   /** A member of this cluster that discovery listed at the last search. */
-  #listed: Uid | undefined
+  #listedMember: Uid | undefined
 
   constructor(parts: PeriodicDiscoveryParts) {
     this.#parts = parts
     this.#client = new ContactClient(parts.probeTimeoutMs, parts.credentials)
-    this.#timer = new OneTimer(parts.clock, () => void this.#look())
+    this.#timer = new OneTimer(parts.clock, () => void this.#runRound())
   }
 
   start(): void {
@@ -65,11 +72,11 @@ export class PeriodicDiscovery {
     this.#client.close()
   }
 
-  async #look(): Promise<void> {
+  async #runRound(): Promise<void> {
     const { state, self, undiscovered } = this.#parts
     const isDue = ++this.#rounds % BOOTSTRAP_LIMITS.searchIntervals === 0
     // F6: unless discovery lists a member, nodes that restart cannot find this cluster by themselves.
-    const searches = state().leader?.uid === self.uid && (isDue || !this.#isReachable(this.#listed))
+    const searches = state().leader?.uid === self.uid && (isDue || !this.#isReachable(this.#listedMember))
     const missing = this.#parts.missing()
     const points = searches || missing.length > 0 ? await this.#lookUp() : []
     if (searches) this.#search(points)
@@ -86,19 +93,21 @@ export class PeriodicDiscovery {
    * Safety (F6): a silent contact point must delay neither the other answers nor the next search.
    */
   #search(points: readonly Address[]): void {
-    const keyed = points.map((point) => ({ point, key: this.#parts.random() })).sort((a, b) => a.key - b.key)
+    const shuffled = points
+      .map((point) => ({ point, key: this.#parts.random() }))
+      .sort((a, b) => a.key - b.key)
     const others = new Map<string, Address>()
     const receive = (answer: ContactAnswer | undefined) => {
       if (answer === undefined || this.#ended.signal.aborted) return
-      if (this.#isReachable(answer.uid)) this.#listed = answer.uid
+      if (this.#isReachable(answer.uid)) this.#listedMember = answer.uid
       const before = others.size
       for (const address of this.#foreignMembersIn(answer))
         if (others.size < BOOTSTRAP_LIMITS.membersNamedMax) others.set(formatAddress(address), address)
       if (others.size > before) this.#parts.found([...others.values()])
     }
-    this.#listed = undefined
-    for (const { point } of keyed.slice(0, BOOTSTRAP_LIMITS.searchProbesMax))
-      void this.#ask(point).then(receive)
+    this.#listedMember = undefined
+    for (const { point } of shuffled.slice(0, BOOTSTRAP_LIMITS.searchProbesMax))
+      void this.#sharedProbe(point).then(receive)
   }
 
   /**
@@ -113,7 +122,7 @@ export class PeriodicDiscovery {
     for (const point of points) {
       const possible = unlisted.filter((node) => !comparesHosts || isOnHost(point, node))
       if (possible.length === 0 || this.#ended.signal.aborted) continue
-      const answer = await this.#ask(point)
+      const answer = await this.#sharedProbe(point)
       const listed = answer ? possible.filter((node) => sameAddress(node, answer.address)) : possible
       unlisted = unlisted.filter((node) => !listed.includes(node))
     }
@@ -127,7 +136,7 @@ export class PeriodicDiscovery {
     return points.map(({ host, port }) => ({ host, port: port ?? contactPoint.port }))
   }
 
-  #ask(point: Address): Promise<ContactAnswer | undefined> {
+  #sharedProbe(point: Address): Promise<ContactAnswer | undefined> {
     const key = formatAddress(point)
     const probe = this.#probes.get(key) ?? this.#probe(point).finally(() => this.#probes.delete(key))
     this.#probes.set(key, probe)
@@ -151,7 +160,7 @@ export class PeriodicDiscovery {
   #foreignMembersIn({ cluster, uid, members }: ContactAnswer): readonly Address[] {
     const state = this.#parts.state()
     const known = new Set(state.members.map((member) => formatAddress(member.address)))
-    const isStrange = cluster === state.cluster && !state.members.some((member) => member.uid === uid)
-    return isStrange && members.every((address) => !known.has(formatAddress(address))) ? members : []
+    const isUnknownNode = cluster === state.cluster && !state.members.some((member) => member.uid === uid)
+    return isUnknownNode && members.every((address) => !known.has(formatAddress(address))) ? members : []
   }
 }

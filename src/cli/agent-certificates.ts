@@ -15,7 +15,7 @@ type Owner = RenewalParts['of']
 export type AgentSources = Readonly<Partial<Record<Owner, CertificateSources | undefined>>>
 
 export class AgentCertificates {
-  readonly #first = new Map<Owner, { readonly files: CertificateFiles; readonly tls: TlsOptions }>()
+  readonly #initial = new Map<Owner, { readonly files: CertificateFiles; readonly tls: TlsOptions }>()
   #stop = (): void => {}
 
   /** Throws `ERR_SKEIN_INVALID_OPTION`. */
@@ -24,12 +24,12 @@ export class AgentCertificates {
       const sources = all[of]
       if (sources === undefined) continue
       const files = new CertificateFiles(sources, of === 'node' ? checkTls : checkServerTls)
-      this.#first.set(of, { files, tls: files.certificatesIn(files.first) })
+      this.#initial.set(of, { files, tls: files.certificatesIn(files.first) })
     }
   }
 
   addTo(options: JoinOptions): JoinOptions {
-    const [node, management] = [this.#first.get('node'), this.#first.get('management')]
+    const [node, management] = [this.#initial.get('node'), this.#initial.get('management')]
     return {
       ...options,
       ...(node && { tls: node.tls }),
@@ -41,32 +41,32 @@ export class AgentCertificates {
    * Starts reloading. Without certificates it installs no handler, so SIGHUP still terminates the process.
    */
   renewFor(node: Cluster, log: (line: Line) => void): void {
-    if (this.#first.size === 0) return
-    const renewals = [...this.#first].map(([of, { files, tls }]) => {
+    if (this.#initial.size === 0) return
+    const renewals = [...this.#initial].map(([of, { files, tls }]) => {
       const use = (next: TlsOptions) => node.setTls(next, of)
       return new CertificateRenewal(files, tls, { of, use, log })
     })
-    let isAsked = false
+    let isReloadRequested = false
     let isPolling = false
     // Polls must not overlap, or older contents could be applied after newer ones.
-    const look = async () => {
+    const poll = async () => {
       if (isPolling) return
       isPolling = true
-      const wasAsked = isAsked
-      isAsked = false
-      for (const renewal of renewals) await renewal.look(wasAsked)
+      const isForced = isReloadRequested
+      isReloadRequested = false
+      for (const renewal of renewals) await renewal.look(isForced)
       isPolling = false
-      if (isAsked) void look()
+      if (isReloadRequested) void poll()
     }
-    const ask = () => {
-      isAsked = true
-      void look()
+    const requestReload = () => {
+      isReloadRequested = true
+      void poll()
     }
-    const timer = setInterval(look, POLL_INTERVAL_MS).unref()
-    process.on('SIGHUP', ask)
+    const timer = setInterval(poll, POLL_INTERVAL_MS).unref()
+    process.on('SIGHUP', requestReload)
     this.#stop = () => {
       clearInterval(timer)
-      process.off('SIGHUP', ask)
+      process.off('SIGHUP', requestReload)
     }
   }
 

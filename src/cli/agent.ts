@@ -39,6 +39,7 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
   const print = printer(style)
   const joining = new AbortController()
   let cluster: Membership | undefined
+  // Serves the control commands while the node has not joined yet.
   let outsider: Outsider | undefined
   const onLeave = () => {
     if (cluster === undefined) joining.abort()
@@ -60,14 +61,14 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
     certificates = new AgentCertificates(style.certificates)
     control = await openControlSocket(controlled, style.control)
     if (control.fault !== undefined) log({ type: 'uncontrolled', message: control.fault })
-    const made = (node: Membership) => {
+    const onNodeCreated = (node: Membership) => {
       outsider = new Outsider(node, { hasStarted: false })
     }
     const lastMembers = memoryFor(options, style, log)
     const setup = (node: Cluster) => certificates?.renewFor(node, log)
     // The agent prints all events itself. An explicit logger prevents duplicates as process warnings.
     const all = { ...certificates.addTo(options), setup, signal: joining.signal, logger: silent }
-    cluster = await joinWithDependencies(all, lastMembers, made)
+    cluster = await joinWithDependencies(all, lastMembers, onNodeCreated)
     const closed = await cluster.closed
     control.socket?.closeWith(closed)
     return exitCode(closed)
@@ -135,10 +136,10 @@ function printEvents(
   readonly flush: () => void
   readonly unsubscribe: () => void
 } {
-  let early: Line[] | undefined = []
+  let heldLines: Line[] | undefined = []
   const flush = () => {
-    early?.forEach(print)
-    early = undefined
+    heldLines?.forEach(print)
+    heldLines = undefined
   }
   const repeats = new RepeatSummary(systemClock, (summary) => print({ type: 'summary', ...summary }))
   const listener = (message: unknown) => {
@@ -154,8 +155,8 @@ function printEvents(
   diagnostics.subscribe(EVENT_CHANNEL, listener)
   return {
     log: (line) => {
-      if (early === undefined) print(line)
-      else early.push(line)
+      if (heldLines === undefined) print(line)
+      else heldLines.push(line)
     },
     flush,
     unsubscribe: () => {
@@ -192,10 +193,10 @@ function failureLine(error: unknown): Line {
 
 /** The first signal calls `onFirst`. The second exits the process. */
 function hookSignals(onFirst: () => void): () => void {
-  let asked = false
+  let hasBeenSignalled = false
   const onSignal = (signal: NodeJS.Signals) => {
-    if (asked) process.exit(EXIT[signal as EndingSignal])
-    asked = true
+    if (hasBeenSignalled) process.exit(EXIT[signal as EndingSignal])
+    hasBeenSignalled = true
     onFirst()
   }
   for (const signal of ENDING_SIGNALS) process.on(signal, onSignal)

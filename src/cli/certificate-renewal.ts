@@ -19,51 +19,51 @@ export interface RenewalParts {
 export class CertificateRenewal {
   readonly #files: CertificateFiles
   readonly #parts: RenewalParts
-  #used: Contents
-  #seen: Contents
+  #inUse: Contents
+  #lastRead: Contents
   #validUntil = ''
   /** The last error, so that it is reported only once. */
-  #refusal: string | undefined
+  #lastError: string | undefined
 
   /** `tls` is what the node was started with. */
   constructor(files: CertificateFiles, tls: TlsOptions, parts: RenewalParts) {
     this.#files = files
     this.#parts = parts
-    this.#used = files.first
-    this.#seen = files.first
+    this.#inUse = files.first
+    this.#lastRead = files.first
     this.#loaded(tls)
   }
 
   /**
-   * Applies a change once two reads agree, because files are written one by one. `isAsked` applies it now.
+   * Applies a change once two reads agree, because files are written one by one. `isForced` applies it now.
    */
-  async look(isAsked = false): Promise<void> {
+  async look(isForced = false): Promise<void> {
     const contents = await this.#files.read()
-    const isSettled = isSame(contents, this.#seen)
-    this.#seen = contents
-    const isInUse = isSame(contents, this.#used)
-    if (isAsked || isInUse) this.#refusal = undefined
-    if (isAsked || (isSettled && !isInUse)) this.#take(contents)
+    const isSameAsLastRead = isSame(contents, this.#lastRead)
+    this.#lastRead = contents
+    const isInUse = isSame(contents, this.#inUse)
+    if (isForced || isInUse) this.#lastError = undefined
+    if (isForced || (isSameAsLastRead && !isInUse)) this.#tryApply(contents)
   }
 
   /** Retried on each poll, because a certificate may become valid later. */
-  #take(contents: Contents): void {
+  #tryApply(contents: Contents): void {
     try {
       const tls = this.#files.certificatesIn(contents)
       this.#parts.use(tls)
       this.#loaded(tls)
     } catch (error) {
       const { message } = error as Error
-      if (message === this.#refusal) return
-      this.#refusal = message
+      if (message === this.#lastError) return
+      this.#lastError = message
       const kept = `The old ones stay in use, and are valid until ${this.#validUntil}`
       this.#warn(
         `new certificates cannot be used: ${message}. ${kept}; correct the files, and they will be reloaded`,
       )
       return
     }
-    this.#used = contents
-    this.#refusal = undefined
+    this.#inUse = contents
+    this.#lastError = undefined
   }
 
   #loaded(tls: TlsOptions): void {

@@ -19,7 +19,7 @@ export async function addCompletion(program: Command, words: readonly string[]):
   const isAfterAgent = words.at(-2) === '--agent'
   const wanted = isAfterAgent ? agentOption : nodeArgument
   if (wanted === undefined) return
-  const names = await inTime(isAfterAgent ? agentNames() : memberNames(words))
+  const names = await namesOrNone(isAfterAgent ? agentNames() : memberNames(words))
   wanted.handler = (complete: (value: string, description: string) => void) => {
     for (const name of names.slice(0, NAMES_MAX)) complete(name, '')
   }
@@ -36,7 +36,7 @@ async function memberNames(words: readonly string[]): Promise<string[]> {
 }
 
 /** Resolves with no names on an error or timeout, because completion must not print errors. */
-async function inTime(names: Promise<string[]>): Promise<string[]> {
-  const late = new Promise<string[]>((resolve) => setTimeout(resolve, NAMES_WITHIN_MS, []).unref())
-  return Promise.race([names.catch(() => []), late])
+async function namesOrNone(names: Promise<string[]>): Promise<string[]> {
+  const timeout = new Promise<string[]>((resolve) => setTimeout(resolve, NAMES_WITHIN_MS, []).unref())
+  return Promise.race([names.catch(() => []), timeout])
 }

@@ -34,12 +34,13 @@ export async function programFor(words: readonly string[]): Promise<Command> {
     // Otherwise a command would consume the options of its subcommands.
     .enablePositionalOptions()
     .addHelpText('after', exitTable())
-  const asksForWords = words[0] === 'complete'
-  const name = words[asksForWords ? 2 : 0] ?? ''
+  // The shell's completion script runs `skein complete -- <command> ...`.
+  const isCompleting = words[0] === 'complete'
+  const name = words[isCompleting ? 2 : 0] ?? ''
   const wanted = Object.hasOwn(COMMANDS, name) ? [name] : Object.keys(COMMANDS)
   for (const command of await Promise.all(wanted.map((each) => COMMANDS[each]!())))
     program.addCommand(command)
-  if (asksForWords || wanted.length > 1)
-    await (await import('./completion.js')).addCompletion(program, asksForWords ? words.slice(2) : [])
+  if (isCompleting || wanted.length > 1)
+    await (await import('./completion.js')).addCompletion(program, isCompleting ? words.slice(2) : [])
   return withUsageErrors(program)
 }

@@ -57,27 +57,27 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
   const { contacts: _contacts, zone: _zone, timeoutMs: _timeoutMs, signal: _signal, ...rest } = options
   // Use a short backoff, so that the client finds a restarted cluster within a second.
   const dial = options.dial ?? { backoffMaxMs: DIAL_DEFAULTS.backoffWatchedMaxMs }
-  const diary = new SeedOutcomes(contacts)
-  const place = await placeOf(reader, contacts)
-  const client = new LiveClient(prepareTransport({ ...rest, dial, ...place }, true), contacts, {
+  const contactOutcomes = new SeedOutcomes(contacts)
+  const addresses = await ownAddresses(reader, contacts)
+  const client = new LiveClient(prepareTransport({ ...rest, dial, ...addresses }, true), contacts, {
     zone,
-    host: place.advertise.host,
+    host: addresses.advertise.host,
     tls: readAdmission(reader).tls,
   })
   let timer: { cancel(): void } | undefined
-  let giveUp = () => {}
+  let onAbort = () => {}
   try {
     await new Promise<void>((resolve, reject) => {
       const fail = (what: string, retryable: boolean) => {
-        const why = `${what} (${[client.fault, diary].filter(Boolean).join('; ')}). Nothing is connected`
+        const why = `${what} (${[client.fault, contactOutcomes].filter(Boolean).join('; ')}). Nothing is connected`
         reject(new SkeinError('ERR_SKEIN_UNREACHABLE', why, { retryable }))
       }
-      giveUp = () =>
+      onAbort = () =>
         reject(
           new SkeinError('ERR_SKEIN_ABORTED', 'connecting was aborted by its signal. Nothing is connected'),
         )
-      if (signal?.aborted === true) return giveUp()
-      whenAborted(signal, giveUp)
+      if (signal?.aborted === true) return onAbort()
+      whenAborted(signal, onAbort)
       timer = systemClock.schedule(timeoutMs, () =>
         fail(`no member of ${JSON.stringify(name)} has answered within ${timeoutMs} ms`, true),
       )
@@ -85,8 +85,12 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
       client
         .start((event) => {
           // Skip `linkUp`: its diagnostic text applies only to joins.
-          if (event.type !== 'linkUp') diary.note(event)
-          if (event.type === 'gated' && event.reason === 'handshake' && diary.isRefusing(event.address))
+          if (event.type !== 'linkUp') contactOutcomes.note(event)
+          if (
+            event.type === 'gated' &&
+            event.reason === 'handshake' &&
+            contactOutcomes.isRefusing(event.address)
+          )
             refusing.add(formatAddress(event.address))
           if (refusing.size === contacts.length)
             fail(`no contact of ${JSON.stringify(name)} accepts this client`, false)
@@ -99,11 +103,11 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
     throw error
   } finally {
     timer?.cancel()
-    forgetAbort(signal, giveUp)
+    forgetAbort(signal, onAbort)
   }
 }
 
-async function placeOf(
+async function ownAddresses(
   reader: Reader,
   contacts: readonly Address[],
 ): Promise<{ listen: Address; advertise: Address }> {

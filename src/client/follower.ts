@@ -29,8 +29,11 @@ export class Follower {
   contact: Sender | undefined
   /** Why the most recent failed poll failed. */
   fault: string | undefined
+  /**
+   * The peers that are being polled. `refresh` replaces the set, so that an older poll can tell it is stale.
+   */
   private asking = new Set<Uid>()
-  private searching: { cancel(): void } | undefined
+  private searchTimer: { cancel(): void } | undefined
   private isStopped = false
   /** True from `refresh` until a member responds. The first member to respond becomes the contact. */
   private isStale = false
@@ -39,11 +42,12 @@ export class Follower {
 
   /** Polls random members until one qualifies as the contact. */
   search(): void {
-    if (this.searching !== undefined || this.isStopped) return
+    if (this.searchTimer !== undefined || this.isStopped) return
     const round = () => {
-      this.searching = this.ports.clock.schedule(LIMITS.searchMs, round)
+      this.searchTimer = this.ports.clock.schedule(LIMITS.searchMs, round)
       const up = this.view.members.filter(({ status }) => status === 'up')
-      for (const peer of [...this.draw(this.ports.linked()), ...this.draw(up)]) this.consider(peer)
+      for (const peer of [...this.sampleUnpolled(this.ports.linked()), ...this.sampleUnpolled(up)])
+        this.consider(peer)
     }
     this.ports.dialContacts(true)
     round()
@@ -51,7 +55,7 @@ export class Follower {
 
   /** Polls `peer` as a candidate, if a search is in progress. */
   consider(peer: Sender): void {
-    if (this.searching === undefined || this.asking.has(peer.uid)) return
+    if (this.searchTimer === undefined || this.asking.has(peer.uid)) return
     this.startPolling({ ...peer })
   }
 
@@ -62,8 +66,8 @@ export class Follower {
     // Keep the contact until its new poll fails, so that its loss is reported as usual.
     this.contact &&= { ...this.contact }
     if (this.contact !== undefined) this.startPolling(this.contact)
-    this.searching?.cancel()
-    this.searching = undefined
+    this.searchTimer?.cancel()
+    this.searchTimer = undefined
     this.search()
   }
 
@@ -76,11 +80,11 @@ export class Follower {
   stop(): void {
     this.isStopped = true
     this.contact = undefined
-    this.searching?.cancel()
-    this.searching = undefined
+    this.searchTimer?.cancel()
+    this.searchTimer = undefined
   }
 
-  private draw(peers: readonly Sender[]): Sender[] {
+  private sampleUnpolled(peers: readonly Sender[]): Sender[] {
     const rest = peers.filter(({ uid }) => !this.asking.has(uid))
     const count = Math.min(LIMITS.askedMax, rest.length)
     return Array.from(
@@ -89,26 +93,31 @@ export class Follower {
     )
   }
 
+  /**
+   * Fetches the view of `peer`. If `peer` becomes the contact, long-polls it until it fails or is replaced.
+   * Any member that responds is accepted if there is no contact, or after `refresh`. Otherwise only a
+   * reliable member replaces the contact, and only during a search.
+   */
   private async follow(peer: Sender): Promise<void> {
     try {
       const { asking } = this
-      const first = (await this.ask(peer))!
+      const first = (await this.poll(peer))!
       if (asking !== this.asking) return
       if (
         this.isStopped ||
         (this.contact !== undefined &&
           !this.isStale &&
-          (this.searching === undefined || !isSteady(first, peer)))
+          (this.searchTimer === undefined || !isReliableContact(first, peer)))
       )
         return
       this.contact = peer
       this.isStale = false
-      this.take(first, peer)
+      this.applyView(first, peer)
       while (this.contact === peer) {
         await sleep(this.ports.clock, LIMITS.restMs)
         if (this.contact !== peer) return
-        const view = await this.ask(peer, this.view.version)
-        if (view !== undefined && this.contact === peer) this.take(view, peer)
+        const view = await this.poll(peer, this.view.version)
+        if (view !== undefined && this.contact === peer) this.applyView(view, peer)
       }
     } catch (error) {
       const isRefusal = isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER'
@@ -123,7 +132,7 @@ export class Follower {
   }
 
   /** Resolves with undefined if the peer's view still has this version. */
-  private async ask(peer: Sender, version = ''): Promise<View | undefined> {
+  private async poll(peer: Sender, version = ''): Promise<View | undefined> {
     const bytes = await this.ports.request(peer, VIEW_TOPIC, version, { timeoutMs: LIMITS.silentMs })
     if (bytes.length === 0 && version !== '') return undefined
     const view = decode(VIEW, bytes)
@@ -131,19 +140,20 @@ export class Follower {
     return view
   }
 
-  private take(view: View, from: Sender): void {
+  private applyView(view: View, from: Sender): void {
     if (view.version !== this.view.version) this.view = view
-    if (!isSteady(view, from)) this.search()
-    else if (this.searching !== undefined) {
-      this.searching.cancel()
-      this.searching = undefined
+    if (!isReliableContact(view, from)) this.search()
+    else if (this.searchTimer !== undefined) {
+      this.searchTimer.cancel()
+      this.searchTimer = undefined
       this.ports.dialContacts(false)
     }
     this.ports.changed()
   }
 }
 
-function isSteady({ isDoubtful, members }: View, { uid }: Sender): boolean {
+/** True if the sender is up or weakly up, and does not report that it may be on a losing side. */
+function isReliableContact({ isDoubtful, members }: View, { uid }: Sender): boolean {
   const status = members.find((member) => member.uid === uid)?.status
   return !isDoubtful && (status === 'up' || status === 'weaklyUp')
 }

@@ -24,7 +24,7 @@ const STALE_VIEW_CODES: readonly string[] = ['ERR_SKEIN_UNREACHABLE', 'ERR_SKEIN
 type SendRequest = (topic: AnyTopic, value: unknown, options?: RequestOptions) => Promise<unknown>
 
 export class PauseRecovery {
-  #lastMs = Number.POSITIVE_INFINITY
+  #lastCheckMs = Number.POSITIVE_INFINITY
   #timer: { cancel(): void } | undefined
   /** Set from a pause until the member list has been refreshed, or until `untilMs`. */
   #refresh: { readonly done: Deferred<void>; readonly untilMs: number } | undefined
@@ -54,8 +54,8 @@ export class PauseRecovery {
     if (this.#timer === undefined) return
     // A suspended VM stops the monotonic clock, so use the wall clock. A jump is treated like a pause.
     const nowMs = Date.now()
-    const pauseMs = nowMs - this.#lastMs
-    this.#lastMs = nowMs
+    const pauseMs = nowMs - this.#lastCheckMs
+    this.#lastCheckMs = nowMs
     if (pauseMs >= CLIENT_LIMITS.pauseMs) {
       const untilMs = this.#clock.nowMs() + CLIENT_LIMITS.connectMs
       this.#refresh = { done: this.#refresh?.done ?? new Deferred(), untilMs }

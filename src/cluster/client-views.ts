@@ -34,29 +34,29 @@ const CONTENT = json.object<Omit<View, 'version'>>(CONTENT_FIELDS)
 export const VIEW = json.object<View>({ version: json.text, ...CONTENT_FIELDS })
 
 /** Caches the serialized view, which all clients share. */
-const written = new WeakMap<ClusterState, { readonly version: string; readonly bytes: Uint8Array }>()
+const serializedViews = new WeakMap<ClusterState, { readonly version: string; readonly bytes: Uint8Array }>()
 
 function viewOf(state: ClusterState) {
-  const known = written.get(state)
+  const known = serializedViews.get(state)
   if (known !== undefined) return known
   const { members, unreachable, fenced } = state
-  const rest = JSON.stringify(
+  const contentJson = JSON.stringify(
     CONTENT.write({ isDoubtful: fenced || 2 * unreachable.length >= members.length, members }),
   )
-  const version = createHash('sha256').update(rest).digest('base64url')
-  const view = { version, bytes: Buffer.from(`{"version":"${version}",${rest.slice(1)}`) }
-  written.set(state, view)
+  const version = createHash('sha256').update(contentJson).digest('base64url')
+  const view = { version, bytes: Buffer.from(`{"version":"${version}",${contentJson.slice(1)}`) }
+  serializedViews.set(state, view)
   return view
 }
 
 export function serveView(node: Pick<Membership, 'handle' | 'until' | 'state'>): void {
   node.handle(VIEW_TOPIC, async (bytes, { signal }) => {
     const known = Buffer.from(bytes).toString('latin1', 0, 64)
-    const isNews = (state: ClusterState) => viewOf(state).version !== known
+    const differsFromClient = (state: ClusterState) => viewOf(state).version !== known
     // A timeout or abort is not an error: respond with the current state.
-    await node.until(isNews, { timeoutMs: HOLD_MS, signal }).catch(() => {})
+    await node.until(differsFromClient, { timeoutMs: HOLD_MS, signal }).catch(() => {})
     const { state } = node
     if (state.self.status === 'joining' || !state.members.includes(state.self)) throw new RequestDeclined()
-    return isNews(state) ? viewOf(state).bytes : undefined
+    return differsFromClient(state) ? viewOf(state).bytes : undefined
   })
 }

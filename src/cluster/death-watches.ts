@@ -44,19 +44,19 @@ export class DeathWatches {
     const watcher: Watcher = { failAfterMs, end: new Deferred() }
     const watchers = this.#watchers.get(uid) ?? new Set()
     this.#watchers.set(uid, watchers.add(watcher))
-    this.#renew(uid)
+    this.#updateCoreWatch(uid)
     return {
       terminated: watcher.end.promise,
       unwatch: () => {
         if (!watchers.delete(watcher)) return
         watcher.end.resolve(undefined)
-        this.#renew(uid)
+        this.#updateCoreWatch(uid)
       },
     }
   }
 
   fired(node: UniqueAddress, cause: TerminationCause): void {
-    this.#settle(node.uid, { node, cause })
+    this.#resolveWatchers(node.uid, { node, cause })
   }
 
   /**
@@ -66,15 +66,15 @@ export class DeathWatches {
     const current = new Set(members.map(({ uid }) => uid))
     const ended = [...this.#nodes.values()].filter(({ uid }) => !current.has(uid))
     for (const node of ended) this.fired(node, 'downed')
-    for (const uid of this.#watchers.keys()) this.#renew(uid)
+    for (const uid of this.#watchers.keys()) this.#updateCoreWatch(uid)
     return ended
   }
 
   close(): void {
-    for (const uid of [...this.#watchers.keys()]) this.#settle(uid, undefined)
+    for (const uid of [...this.#watchers.keys()]) this.#resolveWatchers(uid, undefined)
   }
 
-  #settle(uid: Uid, termination: Termination | undefined): void {
+  #resolveWatchers(uid: Uid, termination: Termination | undefined): void {
     const watchers = this.#watchers.get(uid)
     this.#watchers.delete(uid)
     this.#nodes.delete(uid)
@@ -82,7 +82,7 @@ export class DeathWatches {
     watchers?.clear()
   }
 
-  #renew(uid: Uid): void {
+  #updateCoreWatch(uid: Uid): void {
     const watchers = [...(this.#watchers.get(uid) ?? [])]
     if (watchers.length === 0) {
       this.#watchers.delete(uid)

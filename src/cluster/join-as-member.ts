@@ -61,12 +61,12 @@ export async function startMember<Node extends MemberNode>(
   given: MemberOptions,
 ): Promise<Node> {
   const load = environment.loadAddon ?? loadAddon
-  const { options } = resolveOptions(given, () => loads(load))
+  const { options } = resolveOptions(given, () => canLoadAddon(load))
   const appVersion = await awaitVersion(options)
   const choice = chooseTransport(options.transport, load)
   const uid = nextUid(options.name)
   const nodeId = options.nodeId ?? `${options.advertise.host}/${uid}`
-  const transportAs = (
+  const createTransport = (
     uid: Uid,
     { listen, advertise, tls }: Pick<ResolvedOptions, 'listen' | 'advertise' | 'tls'>,
   ) =>
@@ -84,22 +84,22 @@ export async function startMember<Node extends MemberNode>(
   const formation = {
     requiredContactPoints,
     isFoundAloneExplicit: Boolean(given.foundAloneAfterMs),
-    mayBeSought: requiredContactPoints === undefined && isKnownElsewhere(options),
+    mayBeSought: requiredContactPoints === undefined && mayBeRemoteSeed(options),
     hasEphemeralPort: options.listen.port === 0 && options.advertise.port === 0,
   }
   const parts: NodeParts = {
     clock: environment.clock ?? cleanClock,
     codec: wireCodec,
-    transport: transportAs(uid, options),
+    transport: createTransport(uid, options),
     defer: (run) => process.nextTick(run),
     random: Math.random,
     findSeeds: environment.findSeeds,
     lastMembers: environment.lastMembers,
     isCopy: (stored) => requiredContactPoints === undefined && isCopy(stored, options),
     setup: environment.setup,
-    again: ({ address, tls, ...draw }) => {
-      const uid = nextUid(options.name, draw)
-      return { uid, transport: transportAs(uid, { ...placeAgain(options, address), tls }) }
+    again: ({ address, tls, ...uidConstraints }) => {
+      const uid = nextUid(options.name, uidConstraints)
+      return { uid, transport: createTransport(uid, { ...rejoinAddresses(options, address), tls }) }
     },
     makeMachine: (self, seeds, facts) =>
       new Machine({ ...machineSettings({ ...options, appVersion }, self, seeds), ...formation, ...facts }),
@@ -116,20 +116,20 @@ export async function startMember<Node extends MemberNode>(
 /**
  * Whether other hosts may use this address as a seed. A custom transport's addresses do not identify hosts.
  */
-function isKnownElsewhere({ listen, advertise, transport }: ResolvedOptions): boolean {
+function mayBeRemoteSeed({ listen, advertise, transport }: ResolvedOptions): boolean {
   if (typeof transport === 'function') return false
   return (listen.port !== 0 || advertise.port !== 0) && !isLoopback(advertise.host)
 }
 
 /** Returns the addresses for a rejoin. The node keeps its address, because its peers know it. */
-function placeAgain(
+function rejoinAddresses(
   { listen, advertise }: ResolvedOptions,
   address: Address | undefined,
 ): Pick<ResolvedOptions, 'listen' | 'advertise'> {
   if (address === undefined) return { listen, advertise }
   // If the port was ephemeral and advertised as such, bind the same port again.
-  const isBound = listen.port === 0 && advertise.port === 0
-  return { listen: isBound ? { host: listen.host, port: address.port } : listen, advertise: address }
+  const isEphemeral = listen.port === 0 && advertise.port === 0
+  return { listen: isEphemeral ? { host: listen.host, port: address.port } : listen, advertise: address }
 }
 
 /** Awaits `appVersion` before anything starts, because the join request contains it. */
@@ -146,7 +146,7 @@ async function awaitVersion({ appVersion, signal }: ResolvedOptions): Promise<st
   }
 }
 
-function loads(load: AddonLoader): boolean {
+function canLoadAddon(load: AddonLoader): boolean {
   try {
     load()
     return true

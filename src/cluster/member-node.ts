@@ -276,13 +276,14 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   async leave(first?: NodeReference | LeaveOptions, second: LeaveOptions = {}): Promise<void> {
-    const named = typeof first === 'string' || (first !== undefined && ('uid' in first || 'host' in first))
-    const options = named ? second : (first ?? {})
+    const hasNodeArgument =
+      typeof first === 'string' || (first !== undefined && ('uid' in first || 'host' in first))
+    const options = hasNodeArgument ? second : (first ?? {})
     METHOD_SPELLING.leave(options)
     const timeoutMs = leaveTimeoutCheck(options.timeoutMs ?? RUNTIME_LIMITS.leaveTimeoutMs, 'timeoutMs')
-    if (this.#supervisor.ending !== undefined && !named) return this.#awaitOwnRemoval(timeoutMs)
+    if (this.#supervisor.ending !== undefined && !hasNodeArgument) return this.#awaitOwnRemoval(timeoutMs)
     this.refuseIfEnded()
-    const subject = named ? findMember(this.state.members, first) : this.self
+    const subject = hasNodeArgument ? findMember(this.state.members, first) : this.self
     if (subject.uid === this.self.uid) this.#leaveByMs = this.#parts.clock.nowMs() + (options.timeoutMs ?? 0)
     const leave = () => {
       if (subject.uid === this.#incarnation.identity.uid) return this.#leaveItself(timeoutMs)
@@ -321,12 +322,12 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   quarantine(node: NodeReference): void {
-    const { uid } = this.#another(node, 'use leave() or close() to stop this node')
+    const { uid } = this.#otherMember(node, 'use leave() or close() to stop this node')
     this.#incarnation.submit({ type: 'quarantine', uid })
   }
 
   watch(node: NodeReference, options: WatchOptions = {}): DeathWatchHandle {
-    const member = this.#another(node, 'use `closed` to watch this node')
+    const member = this.#otherMember(node, 'use `closed` to watch this node')
     METHOD_SPELLING.watch(options)
     const { failAfterMs } = options
     if (failAfterMs !== undefined) failAfterCheck(failAfterMs, 'failAfterMs')
@@ -340,7 +341,7 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   broadcast(name: string, payload: Payload): void {
-    this.#refuseOutside()
+    this.#requireInCluster()
     const bytes = typeof payload === 'string' ? Buffer.from(payload) : payload
     checkBroadcast(name, bytes)
     const roomInMs = this.#incarnation.machine.broadcastRoomInMs(this.#parts.clock.nowMs())
@@ -349,7 +350,7 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   prepareShutdown(): void {
-    this.#refuseOutside()
+    this.#requireInCluster()
     this.#incarnation.submit({ type: 'prepareShutdown' })
   }
 
@@ -367,7 +368,7 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   requestAll<Out>(topic: AnyTopic, value: unknown, options: RequestAllOptions = {}): Answers<Out> {
-    this.#refuseOutside()
+    this.#requireInCluster()
     return this.#messaging.requestAll(topic, value, options) as Answers<Out>
   }
 
@@ -494,7 +495,7 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   /** Looks up a member, and throws if it is this node. */
-  #another(node: NodeReference, instead: string): Member {
+  #otherMember(node: NodeReference, instead: string): Member {
     this.refuseIfEnded()
     const member = findMember(this.state.members, node)
     if (member.uid === this.#incarnation.identity.uid)
@@ -503,7 +504,7 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   /** Throws unless this node is currently in a cluster. */
-  #refuseOutside(): void {
+  #requireInCluster(): void {
     this.refuseIfEnded()
     if (!this.#incarnation.isInside) throw outside()
   }

@@ -90,7 +90,8 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
     if (intendedName(String(given[0]), EVENT_TYPES) !== undefined) refuseUnknownEvent(given[0], EVENT_TYPES)
     this.#target ??= eventTargetOf(this.#hub)
     this.#target.addEventListener(...given)
-    // The hub cannot see the listeners of the target.
+    // The hub cannot see the listeners of the target. An empty listener tells it that the application handles
+    // this event, which suppresses the process warning for a failed handler or unit.
     const type = EVENT_TYPES.find((one) => one === given[0])
     if (type !== undefined && !this.#hub.isHeard(type)) this.#hub.on(type, () => {})
   }

@@ -27,7 +27,7 @@ export class Waits {
   readonly #hub: EventHub
   readonly #clock: ShellClock
   readonly #state: () => ClusterState
-  readonly #giveUps = new Set<(closed: EventOf<'closed'>) => void>()
+  readonly #closeHandlers = new Set<(closed: EventOf<'closed'>) => void>()
   #closed: EventOf<'closed'> | undefined
 
   constructor(hub: EventHub, clock: ShellClock, state: () => ClusterState) {
@@ -38,19 +38,19 @@ export class Waits {
       this.#closed = closed
       // Defer the rejections, so that waits for this event or the final state resolve first.
       queueMicrotask(() => {
-        for (const giveUp of [...this.#giveUps]) giveUp(closed)
+        for (const onClosed of [...this.#closeHandlers]) onClosed(closed)
       })
     })
   }
 
-  async until(holds: (state: ClusterState) => unknown, options: WaitOptions): Promise<ClusterState> {
-    callable()(holds, 'predicate')
+  async until(predicate: (state: ClusterState) => unknown, options: WaitOptions): Promise<ClusterState> {
+    callable()(predicate, 'predicate')
     return this.#wait('the state that until() asks for', options, (resolve, reject) => {
       const check = (): void => {
         try {
           const state = this.#state()
-          const answer = holds(state)
-          if (answer instanceof Promise) throw asynchronous(answer)
+          const answer = predicate(state)
+          if (answer instanceof Promise) throw asyncPredicateError(answer)
           if (answer) resolve(state)
         } catch (error) {
           reject(error)
@@ -74,33 +74,33 @@ export class Waits {
     const reader = new Reader(options, '', ['timeoutMs', 'signal'], new Map())
     const timeoutMs = reader.optional('timeoutMs', timeoutCheck, undefined)
     const signal = reader.optional('signal', abortSignal, undefined)
-    const ends: (() => void)[] = []
+    const cleanups: (() => void)[] = []
     const waited = new Promise<T>((resolve, reject) => {
-      const onAbort = () => reject(aborted(what, signal?.reason))
+      const onAbort = () => reject(abortError(what, signal?.reason))
       if (signal?.aborted === true) return onAbort()
-      ends.push(subscribe(resolve, reject))
-      const giveUp = (closed: EventOf<'closed'>) => reject(closedBefore(what, closed))
-      if (this.#closed !== undefined) return giveUp(this.#closed)
-      this.#giveUps.add(giveUp)
+      cleanups.push(subscribe(resolve, reject))
+      const onClosed = (closed: EventOf<'closed'>) => reject(closedError(what, closed))
+      if (this.#closed !== undefined) return onClosed(this.#closed)
+      this.#closeHandlers.add(onClosed)
       whenAborted(signal, onAbort)
       const timer =
         timeoutMs === undefined
           ? undefined
-          : this.#clock.schedule(timeoutMs, () => reject(late(what, timeoutMs, this.#state())))
-      ends.push(() => {
-        this.#giveUps.delete(giveUp)
+          : this.#clock.schedule(timeoutMs, () => reject(timeoutError(what, timeoutMs, this.#state())))
+      cleanups.push(() => {
+        this.#closeHandlers.delete(onClosed)
         forgetAbort(signal, onAbort)
         timer?.cancel()
       })
     })
     return waited.finally(() => {
-      for (const end of ends) end()
+      for (const cleanup of cleanups) cleanup()
     })
   }
 }
 
 /** Rejects an async predicate, whose promise would always be truthy. */
-function asynchronous(answer: Promise<unknown>): SkeinError {
+function asyncPredicateError(answer: Promise<unknown>): SkeinError {
   answer.catch(() => {})
   return new SkeinError(
     'ERR_SKEIN_INVALID_OPTION',
@@ -108,7 +108,7 @@ function asynchronous(answer: Promise<unknown>): SkeinError {
   )
 }
 
-function late(what: string, timeoutMs: number, { members, unreachable }: ClusterState): SkeinError {
+function timeoutError(what: string, timeoutMs: number, { members, unreachable }: ClusterState): SkeinError {
   const up = members.filter(({ status }) => status === 'up').length
   return new SkeinError(
     'ERR_SKEIN_TIMEOUT',
@@ -117,7 +117,7 @@ function late(what: string, timeoutMs: number, { members, unreachable }: Cluster
   )
 }
 
-function aborted(what: string, cause: unknown): SkeinError {
+function abortError(what: string, cause: unknown): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_ABORTED',
     `the wait for ${what} was aborted by its signal; the node is still running`,
@@ -127,6 +127,6 @@ function aborted(what: string, cause: unknown): SkeinError {
   )
 }
 
-function closedBefore(what: string, { reason }: EventOf<'closed'>): SkeinError {
+function closedError(what: string, { reason }: EventOf<'closed'>): SkeinError {
   return new SkeinError('ERR_SKEIN_CLOSED', `this node has ended (${reason}) before ${what} occurred`)
 }

@@ -74,14 +74,14 @@ export function accuracyCommand(): Command {
       const scenarios = flags.scenarios ?? (showsOnlyShipped(flags) ? [SHIPPED.id] : SCENARIO_IDS)
       const { engines = ENGINES, quick, seed, repeat, json, csv, report } = flags
       expectOutputs(this, flags)
-      const { engines: able, ...chosen } = await detectorsNamed(this, flags.detectors)
+      const { engines: capableEngines, ...chosen } = await detectorsNamed(this, flags.detectors)
       const all = jobsOf({ scenarios, engines, quick, seed, repeat, ...chosen })
       if (all.length === 0)
         this.error('error: the selected engines run none of the selected scenarios. See --list')
-      const jobs = all.filter(({ engine }) => able.includes(engine))
+      const jobs = all.filter(({ engine }) => capableEngines.includes(engine))
       if (jobs.length === 0)
         this.error(
-          `error: only engine ${able.join(', ')} runs these detectors, and none of its scenarios is selected. See --list`,
+          `error: only engine ${capableEngines.join(', ')} runs these detectors, and none of its scenarios is selected. See --list`,
         )
       const origin = { seed, ...(quick ? { isQuick: true } : {}) }
       process.exitCode = await accuracy(jobs, {

@@ -42,10 +42,10 @@ export async function accuracy(
   const startedAt = new Date()
   const machine = machineText(describeMachine())
   const print = linePrinter()
-  const signed = (result: AccuracyResult): AccuracyResult => ({ ...result, ...origin, version })
+  const withOrigin = (result: AccuracyResult): AccuracyResult => ({ ...result, ...origin, version })
   const { results, recommendations, errors, exit } = await measure(jobs, (result) => {
     if (json)
-      print(resultJson(signed(result.isDefault === false ? { ...result, tdQuantilesMs: [] } : result)))
+      print(resultJson(withOrigin(result.isDefault === false ? { ...result, tdQuantilesMs: [] } : result)))
   })
   const notes = [...remarks, ...notesOf(results)]
   const advice = recommendations.map(recommendationLines)
@@ -60,7 +60,7 @@ export async function accuracy(
   }
   if (json) for (const note of [...timingNotes(results), ...advice.flat()]) console.error(note)
   if (csv !== undefined && results.length > 0) {
-    writeFileSync(csv, resultsCsv(results.map(signed)))
+    writeFileSync(csv, resultsCsv(results.map(withOrigin)))
     console.error(`Wrote the results to ${csv}`)
   }
   if (report !== undefined) {

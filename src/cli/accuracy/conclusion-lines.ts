@@ -53,8 +53,8 @@ function headToHeadLines(panels: readonly Panel[]): string[] {
 /** Scenarios with the same outcome share a line. */
 function findings({ overall, scenarios }: Conclusion): string[] {
   const lines = [...groupBy(scenarios, outcomeText)].map(
-    ([outcome, own]) =>
-      `${outcome}: ${own.map(({ scenario: { id, title } }) => (/^S\d/.test(id) ? title : id)).join(', ')}`,
+    ([outcome, group]) =>
+      `${outcome}: ${group.map(({ scenario: { id, title } }) => (/^S\d/.test(id) ? title : id)).join(', ')}`,
   )
   if (scenarios.length === 1) return lines
   return [
@@ -74,8 +74,8 @@ function outcomeText({ leaders, others, cases, leadingCases }: Ranking): string 
 
 function liveLines(panels: readonly Panel[]): string[] {
   const live = widestViews(panels).filter(({ engine }) => engine === 'C')
-  const outcomes = [...groupBy(live, ({ scenario }) => scenario)].map(([{ title }, own]) => {
-    const results = own.map(({ series }) => series[0]!.standard)
+  const outcomes = [...groupBy(live, ({ scenario }) => scenario)].map(([{ title }, group]) => {
+    const results = group.map(({ series }) => series[0]!.standard)
     const times = results.map(({ tdP50Ms }) => tdP50Ms).filter(Number.isFinite)
     const count = results.reduce((sum, { mistakes = 0 }) => sum + mistakes, 0)
     return `${title}: ${times.length > 0 ? `p50 detection ${times.map(timeText).join(' / ')}` : `${count} false positives`}`

@@ -38,7 +38,7 @@ export function exportCommand(): Command {
       expectFolder(this, out, 'trace')
       try {
         const links =
-          trace === undefined ? await drawn(this, flags) : (await readTraceFile(trace, flags)).links
+          trace === undefined ? await generateLinks(this, flags) : (await readTraceFile(trace, flags)).links
         await pipeline(traceCsv(links), createWriteStream(out, { flags: 'wx' }))
         linePrinter()(summaryOf(out, links))
       } catch (error) {
@@ -51,7 +51,10 @@ export function exportCommand(): Command {
 }
 
 /** Generates the same heartbeats that the benchmark uses with this seed. */
-async function drawn(command: Command, { scenario = [], seed, ...flags }: ExportFlags): Promise<LinkTrace[]> {
+async function generateLinks(
+  command: Command,
+  { scenario = [], seed, ...flags }: ExportFlags,
+): Promise<LinkTrace[]> {
   const [wanted] = scenario
   if (wanted === undefined || scenario.length > 1)
     command.error('error: pass --trace or exactly one --scenario')
@@ -64,13 +67,13 @@ async function drawn(command: Command, { scenario = [], seed, ...flags }: Export
   const [{ name, cases } = { name: '', cases: [] }] = scenariosOf(options)
   if (cases.length === 0)
     command.error('error: only engine A scenarios can be exported. See `skein accuracy --list`')
-  const one = cases[(flags.case ?? (cases.length === 1 ? 1 : 0)) - 1]
-  if (one === undefined) {
+  const chosenCase = cases[(flags.case ?? (cases.length === 1 ? 1 : 0)) - 1]
+  if (chosenCase === undefined) {
     const names = cases.map(({ parameters }, i) => `${i + 1} (${caseText(parameters)})`)
     command.error(`error: choose a --case of ${name}: ${names.join(', ')}`)
   }
   // Replicates are independent, so each gets its own observer.
-  return (await linksOf(name, one, options)).map((link, i) => ({
+  return (await linksOf(name, chosenCase, options)).map((link, i) => ({
     ...link,
     observer: `${link.observer}-${i + 1}`,
   }))

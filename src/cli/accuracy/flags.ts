@@ -25,7 +25,7 @@ const FILE = /[./\\]/
 
 /** Returns a parser for a comma-separated, case-insensitive list of known names. */
 export function listOf<T extends string>(known: readonly T[]): (value: string) => T[] {
-  return (value) => namesIn(value).map((name) => existing(name, known))
+  return (value) => namesIn(value).map((name) => matchKnownName(name, known))
 }
 
 export function namesIn(value: string): string[] {
@@ -38,12 +38,12 @@ export function namesIn(value: string): string[] {
 export function scenariosIn(value: string): (ScenarioId | CustomScenario)[] {
   const taken = new Set<string>([...SCENARIO_IDS, 'trace'])
   return [...new Set(namesIn(value))].map((name) => {
-    if (!FILE.test(name)) return existing(name, SCENARIO_IDS)
+    if (!FILE.test(name)) return matchKnownName(name, SCENARIO_IDS)
     try {
-      const own = readScenarioFile(name)
-      if (taken.has(own.name)) throw new Error(`${name}: a scenario named '${own.name}' already exists`)
-      taken.add(own.name)
-      return own
+      const custom = readScenarioFile(name)
+      if (taken.has(custom.name)) throw new Error(`${name}: a scenario named '${custom.name}' already exists`)
+      taken.add(custom.name)
+      return custom
     } catch (error) {
       throw new InvalidArgumentError((error as Error).message)
     }
@@ -74,7 +74,7 @@ export async function detectorsNamed(
   try {
     const files = entries.filter((entry) => FILE.test(entry))
     const names = entries.filter((entry) => !FILE.test(entry))
-    const detectors = names.map((name) => existing(name, [...new Set(Object.values(known).flat())]))
+    const detectors = names.map((name) => matchKnownName(name, [...new Set(Object.values(known).flat())]))
     for (const file of files) accessSync(file)
     const modules = files.map((file) => resolve(file))
     const { candidatesOf } = await import('../../lab/accuracy/replay/candidates.js')
@@ -116,7 +116,7 @@ export function expectOutputs(
   }
 }
 
-function existing<T extends string>(name: string, known: readonly T[]): T {
+function matchKnownName<T extends string>(name: string, known: readonly T[]): T {
   const found = known.find((candidate) => candidate.toLowerCase() === name.toLowerCase())
   if (found !== undefined) return found
   const near = nearest(name, known)

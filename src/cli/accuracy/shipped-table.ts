@@ -115,7 +115,7 @@ function bestOf({ systems }: Row): readonly AccuracyResult[] {
   const detects = ({ faults, undetected }: AccuracyResult) => undetected !== faults
   const detectsMore = (own: AccuracyResult, other: AccuracyResult) => detects(own) && !detects(other)
   return [detectsMore, errsLessByRun, isFasterByRun].reduce<readonly AccuracyResult[]>(
-    (left, beats) => left.filter((own) => !left.some((other) => beats(other, own))),
+    (remaining, isBetter) => remaining.filter((own) => !remaining.some((other) => isBetter(other, own))),
     systems,
   )
 }

@@ -16,15 +16,15 @@ export function answerOf(decided: Decided, observation: Observation): Answer {
   const down = decided.down.map((m) => m.nodeId)
   const name = decisionName(decided)
   if (name === null || lease === undefined) return { decision: name, down, evidence }
-  const without = reverse(decided, observation)
+  const ifLeaseDenied = reverse(decided, observation)
   return {
     decision: name,
     down,
     evidence: {
       ...evidence,
       acquireDelayMs: lease.acquireDelayMs,
-      reverseDecision: nameOf(without.decision),
-      reverseDown: without.down.map((m) => m.nodeId),
+      reverseDecision: nameOf(ifLeaseDenied.decision),
+      reverseDown: ifLeaseDenied.down.map((m) => m.nodeId),
     },
   }
 }

@@ -49,19 +49,19 @@ function* decideOne(value: unknown, path: string, decider: Decider): Generator<D
   }
 }
 
-const fileSpelling = spellingOf({ vectors: true, timelines: true })
+const rejectMisspelledKeys = spellingOf({ vectors: true, timelines: true })
 
 function readFile(content: string): { vectors: readonly unknown[]; timelines: readonly unknown[] } {
   const parsed = parseJson(content)
-  const anything = list((item) => item)
+  const anyList = list((item) => item)
   try {
     const { vectors, timelines } = fields(parsed, 'the file')
-    fileSpelling(parsed)
+    rejectMisspelledKeys(parsed)
     if (vectors === undefined && timelines === undefined)
       throw new BadText('it has neither "vectors" nor "timelines"')
     return {
-      vectors: vectors === undefined ? [] : anything(vectors, 'vectors'),
-      timelines: timelines === undefined ? [] : anything(timelines, 'timelines'),
+      vectors: vectors === undefined ? [] : anyList(vectors, 'vectors'),
+      timelines: timelines === undefined ? [] : anyList(timelines, 'timelines'),
     }
   } catch (error) {
     throw error instanceof InvalidOptionError ? new BadText(faultText(error)) : error

@@ -32,13 +32,16 @@ function statusOf({ members }: Situation, uid: string): MemberStatus | undefined
   return members.find((m) => m.uid === uid)?.status
 }
 
-/** Derives reachability as `aggregation: 'any'` would. */
+/**
+ * Derives reachability as `aggregation: 'any'` would: one suspicion suffices, unless its observer is down.
+ * The file's `unreachable` list applies only to members that no observer suspects.
+ */
 function observationOf(moment: Moment): Observation {
   const { self, accusations, seenBy, unreachable } = moment
   const down = new Set(moment.members.filter((m) => m.status === 'down').map((m) => m.uid))
-  const accused = (heard: readonly ObservedAccusation[]) => new Set(heard.map((a) => a.subject))
-  const suspected = accused(accusations)
-  const suspectedByLive = accused(accusations.filter((a) => !down.has(a.observer)))
+  const subjectsOf = (suspicions: readonly ObservedAccusation[]) => new Set(suspicions.map((a) => a.subject))
+  const suspected = subjectsOf(accusations)
+  const suspectedByLive = subjectsOf(accusations.filter((a) => !down.has(a.observer)))
   const isReachable = (uid: string) => {
     if (uid === self) return true
     if (down.has(uid) || suspectedByLive.has(uid)) return false

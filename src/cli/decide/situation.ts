@@ -42,6 +42,7 @@ export interface QuarantineNotice {
   readonly incarnation: number
 }
 
+/** A parsed vector: a situation with the suspicions (`accusations`) that `self` knows at one instant. */
 export interface Moment extends Situation {
   readonly accusations: readonly ObservedAccusation[]
   readonly seenBy: readonly Uid[]
@@ -70,7 +71,7 @@ const TIMES_MAX_MS = 3_600_000
 
 export const id: Check<string> = text(CORE_LIMITS.nodeIdBytesMax)
 
-const situationSpelling = spellingOf({
+const checkSituationSpelling = spellingOf({
   strategy: true,
   settings: true,
   self: true,
@@ -84,7 +85,7 @@ const situationSpelling = spellingOf({
   event: true,
   events: true,
 })
-const memberSpelling = spellingOf({
+const checkMemberSpelling = spellingOf({
   nodeId: true,
   status: true,
   reachability: true,
@@ -94,7 +95,7 @@ const memberSpelling = spellingOf({
   host: true,
   port: true,
 })
-const settingsSpelling = spellingOf({
+const checkSettingsSpelling = spellingOf({
   role: true,
   quorumSize: true,
   downIfAlone: true,
@@ -109,11 +110,11 @@ export function enumValue<T extends string>(
   words: readonly T[],
   others: Readonly<Record<string, T>> = {},
 ): Check<T> {
-  const bare = (written: string) => written.toLowerCase().replace(/[\s_-]/g, '')
+  const normalize = (written: string) => written.toLowerCase().replace(/[\s_-]/g, '')
   const all = [...words.map((name) => [name, name] as const), ...Object.entries(others)]
-  const meanings = new Map(all.map(([written, meant]) => [bare(written), meant]))
+  const meanings = new Map(all.map(([written, meant]) => [normalize(written), meant]))
   return (value, path) => {
-    const meant = typeof value === 'string' ? meanings.get(bare(value)) : undefined
+    const meant = typeof value === 'string' ? meanings.get(normalize(value)) : undefined
     if (meant === undefined) throw new InvalidOptionError(path, value, `one of ${words.join(', ')}`)
     return meant
   }
@@ -171,22 +172,22 @@ export const quarantineNotice: Check<QuarantineNotice> = (value, path) => {
 }
 
 export function readSituation(source: Fields, path: string): Situation {
-  situationSpelling(source, `${path}.`)
-  const read = list(member)(source['members'], `${path}.members`)
-  const double = read.find((m, i) => read.findIndex((other) => other.uid === m.uid) !== i)
-  if (double !== undefined)
-    throw new InvalidOptionError(`${path}.members`, double.uid, 'a unique id for each member')
-  const self = idOf(read)(source['self'], `${path}.self`)
-  const own = read.find(({ uid }) => uid === self)?.centre
-  const members = read
-    .filter(({ centre }) => centre === own)
+  checkSituationSpelling(source, `${path}.`)
+  const allMembers = list(member)(source['members'], `${path}.members`)
+  const duplicate = allMembers.find((m, i) => allMembers.findIndex((other) => other.uid === m.uid) !== i)
+  if (duplicate !== undefined)
+    throw new InvalidOptionError(`${path}.members`, duplicate.uid, 'a unique id for each member')
+  const self = idOf(allMembers)(source['self'], `${path}.self`)
+  const ownCentre = allMembers.find(({ uid }) => uid === self)?.centre
+  const members = allMembers
+    .filter(({ centre }) => centre === ownCentre)
     .map(({ centre: _, ...rest }) => rest)
     .sort((a, b) => compareAddress(a.address, b.address))
   return {
     self,
     leader: given(source, 'leader', path, idOf(members)),
     members,
-    remoteMembers: read.filter(({ centre }) => centre !== own),
+    remoteMembers: allMembers.filter(({ centre }) => centre !== ownCentre),
     strategy: strategy(source, path, members),
   }
 }
@@ -194,16 +195,16 @@ export function readSituation(source: Fields, path: string): Situation {
 export function readMoment(source: Fields, path: string): Moment {
   const situation = readSituation(source, path)
   const known = idOf([...situation.members, ...situation.remoteMembers])
-  const isHere = (uid: Uid) => situation.members.some((member) => member.uid === uid)
+  const isInOwnCentre = (uid: Uid) => situation.members.some((member) => member.uid === uid)
   const event = given(source, 'event', path, fields)
   return {
     ...situation,
     accusations: (given(source, 'unreachableRecords', path, list(accusation(known))) ?? []).filter(
-      ({ observer, subject }) => isHere(observer) && isHere(subject),
+      ({ observer, subject }) => isInOwnCentre(observer) && isInOwnCentre(subject),
     ),
-    seenBy: (given(source, 'seenBy', path, list(known)) ?? []).filter(isHere),
+    seenBy: (given(source, 'seenBy', path, list(known)) ?? []).filter(isInOwnCentre),
     unreachable: [
-      ...(given(source, 'unreachable', path, list(known)) ?? []).filter(isHere),
+      ...(given(source, 'unreachable', path, list(known)) ?? []).filter(isInOwnCentre),
       ...situation.members.filter((m) => m.isUnreachable).map((m) => m.uid),
     ],
     quarantinedBy: event && quarantineNotice(event['remote'], `${path}.event.remote`),
@@ -212,7 +213,7 @@ export function readMoment(source: Fields, path: string): Moment {
 
 function member(value: unknown, path: string): SituationMember & { readonly centre: string } {
   const source = fields(value, path)
-  memberSpelling(source, `${path}.`)
+  checkMemberSpelling(source, `${path}.`)
   const name = id(source['id'] ?? source['nodeId'], `${path}.id`)
   const printedUid = typeof source['uid'] === 'string' ? source['uid'] : undefined
   const reachability = given(source, 'reachability', path, parseReachability)
@@ -242,22 +243,22 @@ function addressOf(name: string, source: Fields, path: string): Address {
 
 function strategy(source: Fields, path: string, members: readonly SituationMember[]): DowningStrategy {
   const name = parseStrategy(source['strategy'], `${path}.strategy`)
-  const place = `${path}.settings`
+  const settingsPath = `${path}.settings`
   const settings = given(source, 'settings', path, fields) ?? {}
-  settingsSpelling(settings, `${place}.`)
+  checkSettingsSpelling(settings, `${settingsPath}.`)
   const count = integer(1, CORE_LIMITS.membersMax)
   const time = integer(0, TIMES_MAX_MS)
-  const required = <T>(key: string, check: Check<T>) => check(settings[key], `${place}.${key}`)
+  const required = <T>(key: string, check: Check<T>) => check(settings[key], `${settingsPath}.${key}`)
   return strategyOf({
     name,
-    role: given(settings, 'role', place, id),
+    role: given(settings, 'role', settingsPath, id),
     quorumSize: name === 'staticQuorum' ? required('quorumSize', count) : undefined,
-    downIfAlone: given(settings, 'downIfAlone', place, flag),
+    downIfAlone: given(settings, 'downIfAlone', settingsPath, flag),
     referee: name === 'keepReferee' ? refereeOf(members, required('refereeId', id)) : undefined,
-    downAllIfLessThanNodes: given(settings, 'downAllIfLessThanNodes', place, count),
+    downAllIfLessThanNodes: given(settings, 'downAllIfLessThanNodes', settingsPath, count),
     acquireDelayMs:
-      given(settings, 'acquireDelayMs', place, time) ??
-      given(settings, 'acquireLeaseDelayForMinorityMs', place, time),
+      given(settings, 'acquireDelayMs', settingsPath, time) ??
+      given(settings, 'acquireLeaseDelayForMinorityMs', settingsPath, time),
     stableAfterMs: given(source, 'stableAfterMs', path, time),
     downAllWhenUnstableMs: given(source, 'downAllWhenUnstableMs', path, time),
   })

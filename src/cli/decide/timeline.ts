@@ -142,14 +142,14 @@ function step(replay: Replay, event: TimelineEvent): Answer | undefined {
   if (due === undefined) return undefined
   const observation = replay.observation(atMs)
   const { strategy } = replay.situation
-  if (due === 'downAll' && isSpared(replay.situation, observation))
-    return passDeadline(replay, observation, atMs)
+  if (due === 'downAll' && isExemptFromDownAll(replay.situation, observation))
+    return downOverdueMembers(replay, observation, atMs)
   const decided = due === 'downAll' ? decideDownAll(observation) : decide(strategy, observation)
   replay.timing.strategyRan(atMs, decided.down.length > 0)
   return answerOf(decided, observation)
 }
 
-function isSpared({ strategy }: Situation, { members }: Observation): boolean {
+function isExemptFromDownAll({ strategy }: Situation, { members }: Observation): boolean {
   const counted = members.filter(counts)
   const reached = new Set(counted.filter((m) => m.reachable).map((m) => m.uid))
   return sparesQuorum(strategy) && countingRule(strategy).isEnough?.(counted, reached) === true
@@ -159,7 +159,11 @@ function isSpared({ strategy }: Situation, { members }: Observation): boolean {
  * At the down-all deadline, the leader of a quorum downs the members that have been unreachable for over
  * `stableAfterMs`.
  */
-function passDeadline({ timing, now }: Replay, observation: Observation, atMs: number): Answer | undefined {
+function downOverdueMembers(
+  { timing, now }: Replay,
+  observation: Observation,
+  atMs: number,
+): Answer | undefined {
   timing.decided()
   if (now.leader !== now.self) return undefined
   const isOverdue = (uid: string) => atMs > (timing.absentSinceMs(uid) ?? atMs) + now.strategy.stableAfterMs

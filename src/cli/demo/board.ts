@@ -6,7 +6,7 @@ import { type Departed, memberRows } from './member-table.js'
 import type { Reporter } from './report.js'
 
 /** Debounces the events that several agents emit for one change. */
-const SETTLE_MS = 60
+const DEBOUNCE_MS = 60
 
 export class Board {
   readonly #fleet: DemoFleet
@@ -14,9 +14,9 @@ export class Board {
   /** Removed members by uid, because cluster states no longer list them. */
   readonly #departed = new Map<string, Departed>()
   #timer: NodeJS.Timeout | undefined
-  /** Only one refresh runs at a time. `#again` requests another. */
-  #asking = false
-  #again = false
+  /** Only one refresh runs at a time. `#needsRefresh` requests another. */
+  #isRefreshing = false
+  #needsRefresh = false
   #stopped = false
   /** The rows last shown, as text. */
   #shown = ''
@@ -40,19 +40,19 @@ export class Board {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined
       void this.#refresh()
-    }, SETTLE_MS)
+    }, DEBOUNCE_MS)
   }
 
   async #refresh(): Promise<void> {
-    if (this.#asking) {
-      this.#again = true
+    if (this.#isRefreshing) {
+      this.#needsRefresh = true
       return
     }
-    this.#asking = true
+    this.#isRefreshing = true
     await this.show()
-    this.#asking = false
-    if (!this.#again || this.#stopped) return
-    this.#again = false
+    this.#isRefreshing = false
+    if (!this.#needsRefresh || this.#stopped) return
+    this.#needsRefresh = false
     void this.#refresh()
   }
 

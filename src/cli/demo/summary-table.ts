@@ -9,7 +9,7 @@ const TARGETS = {
   pauseDetectMs: 5000,
 } as const
 
-type Row = readonly [what: string, figure: string, bar: string]
+type Row = readonly [what: string, figure: string, target: string]
 
 /** Returns the available measurements, followed by the verdict. */
 export function summaryLines(summary: Summary): string[] {
@@ -53,8 +53,8 @@ function faultRows(s: Summary): Row[] {
   if (s.rejoinMs !== undefined) rows.push(['restarted: up everywhere', ms(s.rejoinMs), ''])
   if (s.pauseDetectMs !== undefined) {
     // The net transport tolerates longer pauses by design.
-    const bar = s.transport === 'native' ? atMost(s.pauseDetectMs, TARGETS.pauseDetectMs, 'ms') : ''
-    rows.push(['paused: unreachable everywhere', ms(s.pauseDetectMs), bar])
+    const target = s.transport === 'native' ? atMost(s.pauseDetectMs, TARGETS.pauseDetectMs, 'ms') : ''
+    rows.push(['paused: unreachable everywhere', ms(s.pauseDetectMs), target])
   }
   if (s.pauseHealMs !== undefined) rows.push(['resumed: reachable everywhere', ms(s.pauseHealMs), ''])
   if (s.stall?.skipped !== undefined) rows.push(['blocked loop', 'skipped', s.stall.skipped])
@@ -80,7 +80,7 @@ function ms(value: number): string {
 }
 
 /** Formats a target, and marks a miss. */
-function atMost(value: number, bar: number, unit: string): string {
-  const text = `at most ${bar} ${unit}`.trimEnd()
-  return value <= bar ? text : `${text}: MISSED`
+function atMost(value: number, target: number, unit: string): string {
+  const text = `at most ${target} ${unit}`.trimEnd()
+  return value <= target ? text : `${text}: MISSED`
 }

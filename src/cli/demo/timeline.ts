@@ -52,7 +52,7 @@ export class Timeline implements Reporter {
   #table: readonly string[] = []
   readonly #style: PaintText
   /** Lines that are on the screen below the timeline, and must be erased before it grows. */
-  #drawn = 0
+  #drawnLines = 0
 
   constructor(screen: Screen, sinceStartMs: () => number, viewpoint: () => DemoAgent | undefined) {
     this.#screen = screen
@@ -109,7 +109,7 @@ export class Timeline implements Reporter {
   /** The table stays where it is, and the verdict is the last line. */
   summary(summary: Summary): void {
     this.#table = []
-    this.#drawn = 0
+    this.#drawnLines = 0
     this.#print('')
     for (const line of summaryLines(summary)) this.#print(line)
   }
@@ -131,8 +131,8 @@ export class Timeline implements Reporter {
   }
 
   #erase(): void {
-    if (this.#drawn > 0) this.#screen.write(`\x1b[${this.#drawn}A\x1b[J`)
-    this.#drawn = 0
+    if (this.#drawnLines > 0) this.#screen.write(`\x1b[${this.#drawnLines}A\x1b[J`)
+    this.#drawnLines = 0
   }
 
   #draw(): void {
@@ -140,7 +140,7 @@ export class Timeline implements Reporter {
     // Wrapped lines would break the line count that `#erase` uses.
     if (this.#table.some((line) => visibleLength(line) > this.#screen.columns())) return
     for (const line of ['', ...this.#table]) this.#screen.write(`${line}\n`)
-    this.#drawn = this.#table.length + 1
+    this.#drawnLines = this.#table.length + 1
   }
 
   readonly #paint: Paint = (text, row, column) => {

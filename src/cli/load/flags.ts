@@ -13,7 +13,7 @@ import { limitLines } from '../../lab/load/verdicts/limits.js'
 import { type DowningFlags, misplacedFlag } from '../../node/settings/downing.js'
 import { parseJson, readTextFile } from '../../options/text-file.js'
 
-/** An unparsed limit, with its file and line if it has one. */
+/** An unparsed pass criterion from `--expect` or `--limits`, with its file and line if it has one. */
 export interface WrittenLimit {
   readonly text: string
   readonly place?: string
@@ -61,19 +61,19 @@ const HOST_FLAGS = ['host', 'listen', 'secretFile', 'allowCuts', 'timeout', 'jso
 /** Exits with a usage error if flags conflict. */
 export function configOf(command: Command, flags: LoadFlags): LoadConfig {
   const limits = [...(flags.limits ?? []), ...(flags.expect ?? []).map((text) => ({ text }))]
-  const wrong =
+  const usageError =
     misplacedFlag(flags) ??
-    wrongHostFlag(flags) ??
-    wrongOutput(flags) ??
+    hostFlagError(flags) ??
+    outputError(flags) ??
     (flags.programOptions !== undefined && flags.program === undefined
       ? '--program-options requires --program'
       : undefined) ??
     (flags.rest < 1 || flags.lateMs < 1 ? '--rest and --late-ms must be 1 or more' : undefined) ??
-    wrongSeconds(flags) ??
+    secondsError(flags) ??
     (limits.length > LOAD_BOUNDS.limitsMax
       ? `at most ${LOAD_BOUNDS.limitsMax} limits are allowed`
       : undefined)
-  if (wrong !== undefined) command.error(`error: ${wrong}`)
+  if (usageError !== undefined) command.error(`error: ${usageError}`)
   const { hosts, listen, secretFile: secret, timeout } = flags
   const coordinator =
     hosts === undefined ? undefined : { hosts, listen: listen!, secret, timeoutMs: 1000 * timeout }
@@ -82,15 +82,15 @@ export function configOf(command: Command, flags: LoadFlags): LoadConfig {
 
 /** Validates the flags of `--host`. Only the coordinator accepts flags that define the test. */
 export function hostConfigOf(command: Command, flags: LoadFlags): HostConfig {
-  const stray = command.options.find((option) => {
+  const coordinatorOnlyFlag = command.options.find((option) => {
     const name = option.attributeName()
     return !HOST_FLAGS.includes(name) && command.getOptionValueSource(name) === 'cli'
   })
-  const wrong =
-    stray === undefined
-      ? wrongAddress(flags, [flags.host, flags.listen])
-      : `${stray.long} cannot be used with --host. Pass it to the coordinator`
-  if (wrong !== undefined) command.error(`error: ${wrong}`)
+  const usageError =
+    coordinatorOnlyFlag === undefined
+      ? addressError(flags, [flags.host, flags.listen])
+      : `${coordinatorOnlyFlag.long} cannot be used with --host. Pass it to the coordinator`
+  if (usageError !== undefined) command.error(`error: ${usageError}`)
   const { host, listen, secretFile: secret, allowCuts = false, timeout } = flags
   return { coordinator: host!, listen, secret, allowsCuts: allowCuts, timeoutMs: 1000 * timeout }
 }
@@ -118,14 +118,14 @@ export function limitsIn(file: string, before: readonly WrittenLimit[] = []): re
   return [...before, ...lines.map(([line, text]) => ({ text, place: `${file}, line ${line}` }))]
 }
 
-function wrongSeconds({ timeout, rest }: LoadFlags): string | undefined {
+function secondsError({ timeout, rest }: LoadFlags): string | undefined {
   const { secondsMax } = LOAD_BOUNDS
   if (Math.max(timeout, rest) <= secondsMax) return undefined
   return `--timeout and --rest are in seconds, up to ${secondsMax}`
 }
 
 /** Checks the output paths before a long run. */
-function wrongOutput({ report, results }: LoadFlags): string | undefined {
+function outputError({ report, results }: LoadFlags): string | undefined {
   if (report !== undefined && existsSync(report) && statSync(report).isDirectory())
     return `the report cannot be written: ${report} is a directory. Pass a file name, such as load.html`
   if (results === undefined) return undefined
@@ -141,7 +141,7 @@ function wrongOutput({ report, results }: LoadFlags): string | undefined {
   }
 }
 
-function wrongHostFlag(flags: LoadFlags): string | undefined {
+function hostFlagError(flags: LoadFlags): string | undefined {
   const { hosts, listen, secretFile, allowCuts } = flags
   if (allowCuts !== undefined) return '--allow-cuts requires --host. Pass it on each host'
   if (hosts === undefined)
@@ -151,10 +151,10 @@ function wrongHostFlag(flags: LoadFlags): string | undefined {
   if (hosts < 1 || hosts > LOAD_BOUNDS.hostsMax) return `--hosts must be from 1 to ${LOAD_BOUNDS.hostsMax}`
   if (listen === undefined)
     return '--hosts requires --listen with an address at which the hosts can reach this machine'
-  return wrongAddress(flags, [listen])
+  return addressError(flags, [listen])
 }
 
-function wrongAddress(
+function addressError(
   { secretFile, host }: LoadFlags,
   given: readonly (Address | undefined)[],
 ): string | undefined {
@@ -162,8 +162,8 @@ function wrongAddress(
   if (host?.port === 0) return "--host requires the coordinator's port"
   if (names.some((name) => name === '0.0.0.0' || name === '::'))
     return 'use an address that other machines can connect to, not 0.0.0.0 or ::'
-  const isHere = names.every((name) => /^(127\.[\d.]+|::1|localhost)$/.test(name))
-  return isHere || secretFile !== undefined
+  const isLoopback = names.every((name) => /^(127\.[\d.]+|::1|localhost)$/.test(name))
+  return isLoopback || secretFile !== undefined
     ? undefined
     : '--secret-file is required outside loopback, because a host runs any program that its coordinator names'
 }

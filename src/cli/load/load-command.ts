@@ -50,7 +50,7 @@ function addTestFlags(command: Command): void {
     )
     .addOption(
       new Option('--scenario <list>', 'scenarios to run in order, such as form,crash:10; may be repeated')
-        .argParser(moreScenarios)
+        .argParser(appendScenarios)
         .default(readScenarios('form'), 'form'),
     )
     .option(
@@ -62,14 +62,14 @@ function addTestFlags(command: Command): void {
     .option(
       '--sweep <counts>',
       'repeat the test at these cluster sizes, such as 50,100,200, and compare the cost per node',
-      counts,
+      parseSweepSizes,
     )
     .option(
       '--expect <limit>',
       `fail unless this limit is met, such as '${LIMIT_USAGE}'; may be repeated`,
-      more,
+      append,
     )
-    .option('--limits <file>', 'file with one limit per line; may be repeated', moreLimits)
+    .option('--limits <file>', 'file with one limit per line; may be repeated', appendLimits)
     .option('--details', 'also print the membership work per node, by message type', false)
     .option('--json', 'print one JSON object per scenario', false)
     .option('--report <file.html>', 'write a self-contained HTML report')
@@ -86,7 +86,7 @@ function addWorkFlags(command: Command): void {
     .option(
       '--traffic <flow>',
       `generate calls at a fixed rate, such as ${FLOW_USAGE}; may be repeated`,
-      flows,
+      appendFlow,
     )
     .option('--late-ms <ms>', 'latency above which a call counts as late', whole, LATE_DEFAULT_MS)
     .option('--rest <seconds>', 'time for which calls are measured after each scenario', whole, 5)
@@ -146,25 +146,25 @@ function orUsageError<T>(read: (text: string) => T): (text: string) => T {
   }
 }
 
-function more(text: string, before: readonly string[] = []): readonly string[] {
+function append(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, text]
 }
 
-/** A repeated `--scenario` appends its steps. */
-function moreScenarios(text: string, before: readonly NamedScenario[]): readonly NamedScenario[] {
+/** A repeated `--scenario` appends its steps, without the `form` that starts every parsed list. */
+function appendScenarios(text: string, before: readonly NamedScenario[]): readonly NamedScenario[] {
   return [...before, ...orUsageError(readScenarios)(text).slice(1)]
 }
 
-function moreLimits(file: string, before?: readonly WrittenLimit[]): readonly WrittenLimit[] {
+function appendLimits(file: string, before?: readonly WrittenLimit[]): readonly WrittenLimit[] {
   return orUsageError((named) => limitsIn(named, before))(file)
 }
 
-function flows(text: string, before?: readonly string[]): readonly string[] {
+function appendFlow(text: string, before?: readonly string[]): readonly string[] {
   orUsageError(readFlow)(text)
-  return more(text, before)
+  return append(text, before)
 }
 
-function counts(text: string): readonly number[] {
+function parseSweepSizes(text: string): readonly number[] {
   if (/(^|,)\s*0/.test(text))
     throw new InvalidArgumentError(
       'expected sizes of 1 or more without thousands separators, such as 500,1000',

@@ -69,20 +69,22 @@ class LoadRunner {
         this.print([...overloadLines(results, this.paint), ...verdictLines(verdicts, summary, this.paint)])
       else if (verdicts.length > 0) this.print([JSON.stringify({ verdicts })])
       if (json && failure === undefined && (!summary.hasPassed || summary.hasWarnings))
-        this.remark(summary.verdict)
+        this.printToStderr(summary.verdict)
     }
-    keep({ ...measured, summary }, this.output)
+    writeOutputFiles({ ...measured, summary }, this.output)
     if (failure !== undefined) printCodedFailure(failure)
     return exit === EXIT.done && !summary.hasPassed ? EXIT.failed : exit
   }
 
   private async test(signal: AbortSignal): Promise<void> {
-    const { plans, coordinator: wanted } = this.config
+    const { plans, coordinator: coordinatorConfig } = this.config
     const described: SetupFacts[] = []
     for (const plan of plans) described.push(await describeLoad(plan, signal))
     this.facts = described[0]!
     this.limits = limitsOf(this.config, this.facts)
-    const coordinator = wanted && (await HostCoordinator.gather(wanted, (line) => this.remark(line), signal))
+    const coordinator =
+      coordinatorConfig &&
+      (await HostCoordinator.gather(coordinatorConfig, (line) => this.printToStderr(line), signal))
     try {
       if (!this.output.json)
         this.print([...setupLines(this.facts), ...(coordinator?.facts().map(hostLine) ?? [])])
@@ -98,16 +100,17 @@ class LoadRunner {
     const { progress, config, output } = this
     const { setup } = config.plans[0]!
     // For compatibility, a membership-only test prints only the fields of `LoadLine`.
-    const isPlain = !needsServices(setup) && setup.downing === undefined && config.limits.length === 0
+    const isMembershipOnly =
+      !needsServices(setup) && setup.downing === undefined && config.limits.length === 0
     return {
       doing: (scenario) => progress.doing(scenario),
       pulse: isLive(process.stderr) ? (pulses) => progress.pulse(pulses) : undefined,
       result: (result) => {
         this.results.push(result)
-        const line = isPlain && result.downed.length === 0 ? result.line : figuresOf(result)
+        const line = isMembershipOnly && result.downed.length === 0 ? result.line : figuresOf(result)
         this.print(output.json ? [JSON.stringify(line)] : resultLines(result, this.paint, output.details))
         if (output.json && result.advice !== undefined)
-          this.remark(`${result.line.scenario}: ${result.advice.text}`)
+          this.printToStderr(`${result.line.scenario}: ${result.advice.text}`)
       },
     }
   }
@@ -143,7 +146,7 @@ class LoadRunner {
     for (const line of lines) this.printLine(line)
   }
 
-  private remark(line: string): void {
+  private printToStderr(line: string): void {
     this.progress.clear()
     console.error(line)
   }
@@ -176,7 +179,7 @@ function growthAmong(results: readonly LoadResult[]): Growth | undefined {
   return new Set(comparable.map(({ line }) => line.nodes)).size < 2 ? undefined : growthOf(comparable)
 }
 
-function keep(data: LoadReport, { report, results }: LoadOutput): void {
+function writeOutputFiles(data: LoadReport, { report, results }: LoadOutput): void {
   if (report !== undefined) {
     writeFileSync(report, loadReport(data))
     console.error(`Wrote the report to ${report}`)

@@ -45,7 +45,7 @@ export function resultLines(result: LoadResult, paint: Paint, details: boolean):
   ] as const
   const times = steps.map(([name, ms]) => `${name} ${ms === null ? 'never' : durationText(ms)}`).join(', ')
   const verdict = paint(ok ? 'green' : 'red', outcomeText(result))
-  const wrong = `${falseUnreachable} false unreachables, ${flaps} flaps`
+  const falsePositives = `${falseUnreachable} false unreachables, ${flaps} flaps`
   const cost = [
     `${line.bytesPerNodeSecond} bytes/s`,
     `${line.cpuMsPerNodeSecond} ms CPU/s`,
@@ -54,7 +54,7 @@ export function resultLines(result: LoadResult, paint: Paint, details: boolean):
   ]
   return [
     `${paint('bold', scenario)}: ${nodes} nodes ${verdict}; ${times}`,
-    `  ${views} views, ${disagreementNodeSeconds} node-seconds of disagreement, ${falseUnreachable + flaps > 0 ? paint('red', wrong) : wrong}`,
+    `  ${views} views, ${disagreementNodeSeconds} node-seconds of disagreement, ${falseUnreachable + flaps > 0 ? paint('red', falsePositives) : falsePositives}`,
     ...(Number.isFinite(line.rssKiBPerNode)
       ? [`  per node: ${cost.join(', ')}`, `  event loop lag: ${line.loopLagP99Ms} ms (p99)`]
       : []),
@@ -86,7 +86,7 @@ export function overloadLines(results: readonly LoadResult[], paint: Paint): str
 function consequenceLines(result: LoadResult, paint: Paint): string[] {
   const { downed, decisions, users, units, stoodStillMs = 0, troubles, counts } = result
   const largest = decisions.toSorted((a, b) => b.members - a.members).slice(0, 1)
-  const noticed = users?.noticedMs
+  const callImpact = users?.noticedMs
     ? paint('red', `calls were affected for ${timeText(users.noticedMs)}`)
     : 'no calls were affected'
   return [
@@ -97,7 +97,7 @@ function consequenceLines(result: LoadResult, paint: Paint): string[] {
     ...(users === undefined
       ? []
       : [
-          `${noticed}; longest ${units === undefined ? 'call' : 'call or unit handover'} ${timeText(stoodStillMs)}`,
+          `${callImpact}; longest ${units === undefined ? 'call' : 'call or unit handover'} ${timeText(stoodStillMs)}`,
           ...callLines(users),
         ]),
     ...(units === undefined ? [] : [unitsText(units)]),

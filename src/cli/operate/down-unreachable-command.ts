@@ -37,21 +37,21 @@ async function downUnreachable(
   const { state } = await client.ask({ cmd: 'state' })
   const { unreachable, members } = state!
   // Without a quorum, downed members are never removed, so --force must include them.
-  const open = flags.force === true ? unreachable : unreachable.filter((m) => m.status !== 'down')
+  const toDown = flags.force === true ? unreachable : unreachable.filter((m) => m.status !== 'down')
   // The missing voters may have been removed already.
-  if (open.length === 0 && flags.force === true && (await isWaiting(client))) {
+  if (toDown.length === 0 && flags.force === true && (await isExclusiveWorkWaiting(client))) {
     const { result, overrides } = await endWait(client, flags)
     return print(flags.json ? JSON.stringify({ downed: [], overrides }) : result)
   }
-  if (open.length === 0) {
+  if (toDown.length === 0) {
     if (flags.json) print(JSON.stringify({ downed: [] }))
     else print('there are no unreachable members to down; nothing changed')
     return
   }
   const log = (text: string) => process.stderr.write(`${text}\n`)
-  log(`unreachable, ${open.length} of ${members.length}:`)
-  for (const member of open) log(`  ${nodeText(member)}, ${member.status}, uid ${member.uid}`)
-  if (2 * open.length >= members.length)
+  log(`unreachable, ${toDown.length} of ${members.length}:`)
+  for (const member of toDown) log(`  ${nodeText(member)}, ${member.status}, uid ${member.uid}`)
+  if (2 * toDown.length >= members.length)
     log(
       'That is half of the cluster or more. If they are still running, they may down this side too.' +
         (flags.force === true
@@ -64,14 +64,14 @@ async function downUnreachable(
     await confirm('They are removed permanently, and can rejoin only as new incarnations. Down them?')
   }
   const downed =
-    flags.force === true ? await goOnWithout(client, unreachable) : await downAll(client, open, log)
+    flags.force === true ? await goOnWithout(client, unreachable) : await downAll(client, toDown, log)
   if (flags.json) print(JSON.stringify({ downed }))
   else if (flags.force === true)
-    print(`${open.length} of ${open.length} declared down; the remaining members continue without them`)
-  else print(`${downed.length} of ${open.length} declared down`)
+    print(`${toDown.length} of ${toDown.length} declared down; the remaining members continue without them`)
+  else print(`${downed.length} of ${toDown.length} declared down`)
 }
 
-async function isWaiting(client: AgentClient): Promise<boolean> {
+async function isExclusiveWorkWaiting(client: AgentClient): Promise<boolean> {
   return (await client.ask({ cmd: 'explain' })).explanation?.authority?.wait !== undefined
 }
 

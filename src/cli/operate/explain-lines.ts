@@ -20,7 +20,7 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
   // Nodes of earlier releases omit these fields.
   const { otherClusters = [], shortages = [], snapshots, lanes, zones = [], dataCenters = [] } = explanation
   const listed = members.filter((m) => m.status !== 'up' || m.reachability !== 'reachable')
-  const well = `${members.length - listed.length} of ${members.length} are up and reachable`
+  const healthyCount = `${members.length - listed.length} of ${members.length} are up and reachable`
   const observer = members.find((m) => m.uid === self)
   return [
     ['cluster', [`${cluster}, seen from ${observer === undefined ? 'outside' : nodeText(observer)}`]],
@@ -34,10 +34,10 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
     ['detection', [explanation.detection.why, ...detectionFigures(explanation.detection)]],
     ['data centres', dataCenters.map(({ name, why }) => `${name}: ${why}`)],
     ['zones', zones.map(({ name, why }) => `${name}: ${why}`)],
-    ['members', [well, ...listed.map((m) => `${nodeText(m)}: ${m.why}`)]],
+    ['members', [healthyCount, ...listed.map((m) => `${nodeText(m)}: ${m.why}`)]],
     ['bad links', badLinks.map(({ why }) => why)],
     ['lanes', lanes === undefined ? [] : [lanes.why]],
-    ['snapshots', snapshots === undefined || isWell(snapshots) ? [] : [snapshots.why]],
+    ['snapshots', snapshots === undefined || areSnapshotsHealthy(snapshots) ? [] : [snapshots.why]],
     ['joining', admissions.map(({ why }) => why)],
     ['quarantined', quarantined.map((node) => `${nodeText(node)}, uid ${node.uid}: ${node.why}`)],
   ]
@@ -52,7 +52,7 @@ function workFacts({ authority, waits, badDisks = [] }: ClusterExplanation): Fac
   ]
 }
 
-function isWell({ fault, elsewhere, uncopied, avoided = 0 }: SnapshotFacts): boolean {
+function areSnapshotsHealthy({ fault, elsewhere, uncopied, avoided = 0 }: SnapshotFacts): boolean {
   return fault === undefined && elsewhere === 0 && uncopied === 0 && avoided === 0
 }
 

@@ -24,19 +24,20 @@ export async function findAgent(reference: string | undefined): Promise<SocketAg
     return new SocketAgent(reference, who)
   }
   // Try sockets with a matching file name first, to avoid waiting for other, unresponsive agents.
-  const near = reference === undefined ? [] : called(reference, await agentsAt(socketPathsOf(reference)))
-  if (near.length === 1) return near[0]!
+  const byFileName =
+    reference === undefined ? [] : agentsNamed(reference, await agentsAt(socketPathsOf(reference)))
+  if (byFileName.length === 1) return byFileName[0]!
   const agents = await agentsHere()
-  const meant = reference === undefined ? agents : called(reference, agents)
-  if (meant.length === 1) return meant[0]!
+  const matches = reference === undefined ? agents : agentsNamed(reference, agents)
+  if (matches.length === 1) return matches[0]!
   if (agents.length === 0) throw new NoAgent(noAgentText())
   const fault =
     reference === undefined
       ? `${agents.length} agents are running on this machine; choose one with --agent <nodeId|path>`
-      : meant.length === 0
+      : matches.length === 0
         ? `no local agent or socket is called ${JSON.stringify(reference)}; pass --url for a remote node, or choose one of these`
-        : `${meant.length} agents are called ${JSON.stringify(reference)}; pass the socket path instead`
-  const listed = meant.length === 0 ? agents : meant
+        : `${matches.length} agents are called ${JSON.stringify(reference)}; pass the socket path instead`
+  const listed = matches.length === 0 ? agents : matches
   throw new NoAgent([`${fault}:`, ...agentLines(listed)].join('\n'))
 }
 
@@ -59,7 +60,7 @@ async function agentsAt(paths: readonly string[]): Promise<SocketAgent[]> {
   return found.filter((agent) => agent !== undefined)
 }
 
-function called(name: string, agents: readonly SocketAgent[]): SocketAgent[] {
+function agentsNamed(name: string, agents: readonly SocketAgent[]): SocketAgent[] {
   return agents.filter(({ who }) => who?.nodeId === name || who?.address === name || who?.uid === name)
 }
 

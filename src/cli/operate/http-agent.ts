@@ -72,7 +72,7 @@ export class HttpAgent implements AgentClient {
         if (end !== undefined) return yield { ...happened, closed: end as unknown as Closed }
         signal?.throwIfAborted()
         if (isOver) return
-        const update = state === undefined ? await this.#newState(events, answeredMs) : { state }
+        const update = state === undefined ? await this.#pollState(events, answeredMs) : { state }
         if (update.state !== undefined) answeredMs = performance.now()
         yield { ...happened, ...update }
       }
@@ -82,13 +82,13 @@ export class HttpAgent implements AgentClient {
   }
 
   /** Returns no state on a temporary failure: the node may be busy, or about to send its close reason. */
-  async #newState(events: HttpEvents, answeredMs: number): Promise<ControlAnswer> {
+  async #pollState(events: HttpEvents, answeredMs: number): Promise<ControlAnswer> {
     try {
       return await this.ask({ cmd: 'state' })
     } catch (error) {
       // A rejoining node refuses the request, but keeps sending events.
-      const isAnswer = (error as OperatorError).code === NOT_JOINED
-      if (!events.isOver && (isAnswer || performance.now() - answeredMs < SILENCE_MAX_MS)) return {}
+      const isRejoining = (error as OperatorError).code === NOT_JOINED
+      if (!events.isOver && (isRejoining || performance.now() - answeredMs < SILENCE_MAX_MS)) return {}
       if (events.hasMore) return {}
       throw error
     }
@@ -96,11 +96,11 @@ export class HttpAgent implements AgentClient {
 
   async #read(
     path: string,
-    isIt: (answer: Json) => boolean,
+    hasExpectedShape: (answer: Json) => boolean,
     convert: (answer: never) => ControlAnswer,
   ): Promise<ControlAnswer> {
     const answer = await this.#client.request(path)
-    if (isIt(answer)) return convert(answer as never)
+    if (hasExpectedShape(answer)) return convert(answer as never)
     throw this.#client.notSkeinError('its response has an unexpected format')
   }
 }

@@ -54,7 +54,8 @@ export class HttpClient {
       status = response.statusCode
       text = await textOf(response)
     } catch (error) {
-      if (signal.aborted) throw new NoAgent(`${this.place} does not answer within ${timeoutMs} ms: ${SILENT}`)
+      if (signal.aborted)
+        throw new NoAgent(`${this.place} does not answer within ${timeoutMs} ms: ${TIMEOUT_HINT}`)
       throw new NoAgent(`${this.place} cannot be reached: ${causeText(error as Error)}`)
     }
     const answer = parse(text)
@@ -83,9 +84,9 @@ export class HttpClient {
   }
 
   #tokenText(): string {
-    const way = 'with --token-file <path>, or in SKEIN_TOKEN; nothing changed'
-    if (this.#token === undefined) return `${this.place} requires a token: pass it ${way}`
-    return `${this.place} rejected the token; pass the right one ${way}`
+    const howToPass = 'with --token-file <path>, or in SKEIN_TOKEN; nothing changed'
+    if (this.#token === undefined) return `${this.place} requires a token: pass it ${howToPass}`
+    return `${this.place} rejected the token; pass the right one ${howToPass}`
   }
 
   #refusal(status: number | undefined, { error }: Json): OperatorError {
@@ -96,7 +97,7 @@ export class HttpClient {
   }
 }
 
-const SILENT = 'the host may be unreachable, or its event loop blocked'
+const TIMEOUT_HINT = 'the host may be unreachable, or its event loop blocked'
 
 /** Creates a client from the flags and environment. Throws `OperatorError`. */
 export function httpClient(
@@ -111,7 +112,7 @@ export function httpClient(
     throw wrongUsage(`${JSON.stringify(url)} is not a management server URL; use the form http://host:7626`)
   return new HttpClient(
     base,
-    fileTokens === undefined ? tokenFromEnv() : checked(fileTokens[0]!, 'the file of --token-file'),
+    fileTokens === undefined ? tokenFromEnv() : validToken(fileTokens[0]!, 'the file of --token-file'),
     authoritiesFor(base, caFile),
   )
 }
@@ -130,11 +131,11 @@ function authoritiesFor({ protocol }: URL, caFile: string | undefined): string |
 
 function tokenFromEnv(): string | undefined {
   const token = process.env['SKEIN_TOKEN'] ?? ''
-  return token === '' ? undefined : checked(token, 'SKEIN_TOKEN')
+  return token === '' ? undefined : validToken(token, 'SKEIN_TOKEN')
 }
 
 /** Checks that the token is valid in a header. The error never contains it. */
-function checked(token: string, source: string): string {
+function validToken(token: string, source: string): string {
   if (/^[\x21-\x7e]+$/.test(token)) return token
   throw wrongUsage(`${source} is not a valid token: expected one line of printable ASCII without spaces`)
 }

@@ -9,7 +9,7 @@ import { causeText, type HttpClient } from './http-client.js'
 import { NoAgent } from './operator-error.js'
 
 /** Events within this window form one batch. */
-const GATHER_MS = 100
+const BATCH_WINDOW_MS = 100
 
 export interface EventBatch {
   /** The initial snapshot. Only the first batch has it. */
@@ -35,7 +35,7 @@ export class HttpEvents {
       maxPayload: CONTROL_LIMITS.replyBytesMax,
     })
     this.#socket.on('message', (data) => {
-      for (const line of String(data).split('\n')) this.#take(line)
+      for (const line of String(data).split('\n')) this.#receiveLine(line)
     })
     this.#socket.on('error', (error) => {
       this.#fault ??= new NoAgent(`cannot stream events from ${client.place}: ${causeText(error)}`)
@@ -52,7 +52,7 @@ export class HttpEvents {
     const state = this.#snapshot
     this.#snapshot = undefined
     if (state !== undefined) return { state, received: [], isOver: false }
-    if (!this.isOver) await sleep(GATHER_MS)
+    if (!this.isOver) await sleep(BATCH_WINDOW_MS)
     const received = this.#received
     this.#received = []
     if (received.length === 0 && this.#fault !== undefined) throw this.#fault
@@ -68,7 +68,7 @@ export class HttpEvents {
     this.#socket.terminate()
   }
 
-  #take(text: string): void {
+  #receiveLine(text: string): void {
     let item: EventJson | { readonly type: 'snapshot'; readonly state: ClusterState }
     try {
       item = JSON.parse(text, printable) as typeof item

@@ -4,10 +4,10 @@ import type { MemberRow, MembersView } from './members-view.js'
 export function changeLines(before: MembersView, after: MembersView): string[] {
   const known = new Map(before.members.map((m) => [m.uid, m]))
   const lines = after.members.flatMap((m) => memberChanges(known.get(m.uid), m))
-  const still = new Set(after.members.map((m) => m.uid))
-  const gone = before.members.filter((m) => !still.has(m.uid)).map((m) => `${nameOf(m)}: removed`)
-  const [was, is] = [before, after].map(leaderOf)
-  return [...gone, ...lines, ...(was === is ? [] : [`leader: ${was} -> ${is}`])]
+  const remainingUids = new Set(after.members.map((m) => m.uid))
+  const gone = before.members.filter((m) => !remainingUids.has(m.uid)).map((m) => `${nameOf(m)}: removed`)
+  const [oldLeader, newLeader] = [before, after].map(leaderOf)
+  return [...gone, ...lines, ...(oldLeader === newLeader ? [] : [`leader: ${oldLeader} -> ${newLeader}`])]
 }
 
 function memberChanges(before: MemberRow | undefined, after: MemberRow): string[] {

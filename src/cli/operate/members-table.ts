@@ -52,13 +52,13 @@ export function membersLines(view: MembersView, space: TableSpace, paint: Paint,
 /** Formats the cluster name, viewpoint and summary, on two lines if necessary. */
 export function titleLines(view: MembersView, width: number, paint: Paint): string[] {
   const self = view.members.find((m) => m.uid === view.self)
-  const place = `${paint('bold', view.cluster)}, seen from ${self?.nodeId ?? 'outside'}:`
+  const viewpoint = `${paint('bold', view.cluster)}, seen from ${self?.nodeId ?? 'outside'}:`
   const counts = summary(view, paint).join(', ')
-  return visibleLength(`${place} ${counts}`) <= width ? [`${place} ${counts}`] : [place, counts]
+  return visibleLength(`${viewpoint} ${counts}`) <= width ? [`${viewpoint} ${counts}`] : [viewpoint, counts]
 }
 
 export function rowLines(rows: readonly MemberRow[], width: number, paint: Paint, nowMs: number): string[] {
-  const columns = fitting(rows, width, nowMs)
+  const columns = fittingColumns(rows, width, nowMs)
   return tableLines(
     columns.map(({ heading }) => heading),
     rows.map((row) => columns.map((column) => column.text(row, nowMs))),
@@ -92,7 +92,7 @@ function mostImportant({ members }: MembersView, room: number): readonly MemberR
 }
 
 /** Drops optional columns that are empty or do not fit. The rest may still exceed the width. */
-function fitting(rows: readonly MemberRow[], width: number, nowMs: number): readonly Column[] {
+function fittingColumns(rows: readonly MemberRow[], width: number, nowMs: number): readonly Column[] {
   let columns = COLUMNS.filter(
     ({ dropOrder, text }) => dropOrder === 0 || rows.some((row) => text(row, nowMs) !== ''),
   )

@@ -12,9 +12,10 @@ export function namedMember<M extends Member>(members: readonly M[], name: strin
     return findMember(members, name)
   } catch (error) {
     const names = members.flatMap((m) => [m.nodeId, formatAddress(m.address)])
-    const near = nearest(name, names)
-    const helps = members.length > MEMBERS_LISTED_MAX && !names.includes(name)
-    if (!isSkeinError(error) || near === undefined || !helps) throw error
-    throw new OperatorError(`${error.message}. Did you mean ${near}?`)
+    const closest = nearest(name, names)
+    // In a small cluster, the error already lists all members.
+    const needsSuggestion = members.length > MEMBERS_LISTED_MAX && !names.includes(name)
+    if (!isSkeinError(error) || closest === undefined || !needsSuggestion) throw error
+    throw new OperatorError(`${error.message}. Did you mean ${closest}?`)
   }
 }

@@ -40,16 +40,16 @@ export function seedLines({ plan, answer, smaller, replay }: SeedReport, paint: 
   const name = `seed ${plan.seed}`
   if (finding === undefined)
     return [`${name}: all rules kept; ${plan.nodes} nodes, ${steps} steps, ${durationText(virtualMs)}`]
-  const lines = [`${paint('red', `${name}: ${finding.rule}`)} broken ${placeText(finding)}`]
+  const lines = [`${paint('red', `${name}: ${finding.rule}`)} broken ${timeAndKindText(finding)}`]
   const details = finding.detail.split('\n')
   lines.push(...indented(details.slice(0, DETAIL_LINES_MAX)))
   if (details.length > DETAIL_LINES_MAX) lines.push('  (truncated: use --json for more)')
   lines.push(`  ${paint('bold', 'replay')}  ${replay}`)
   if (smaller === undefined) return lines
-  const { finding: left, runs } = smaller
+  const { finding: shrunkFinding, runs } = smaller
   return [
     ...lines,
-    `  ${paint('bold', 'shrunk')}  in ${runs} runs; the same rule breaks ${placeText(left)}: ${left.detail.split('\n')[0]}`,
+    `  ${paint('bold', 'shrunk')}  in ${runs} runs; the same rule breaks ${timeAndKindText(shrunkFinding)}: ${shrunkFinding.detail.split('\n')[0]}`,
     ...indented(planLines(smaller.plan)).map((line) => `  ${line}`),
     `          ${planCommand(smaller.plan)}`,
   ]
@@ -87,7 +87,7 @@ export function counted(seeds: number): string {
   return `${seeds} seed${seeds === 1 ? '' : 's'}`
 }
 
-function placeText({ kind, atMs }: Finding): string {
+function timeAndKindText({ kind, atMs }: Finding): string {
   return `at ${(atMs / 1000).toFixed(3)} s (${kind})`
 }
 

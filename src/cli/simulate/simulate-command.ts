@@ -43,7 +43,7 @@ const SCALE_FROM_NODES = 1000
 const CRASH_SHARE = 0.01
 const PLAN_BYTES_MAX = 64 * 1024 * 1024
 /** Flags that conflict with `--plan`. */
-const DRAWN = ['seed', 'seeds', 'firstSeed', 'nodes', 'scenario', 'duration', 'set']
+const GENERATOR_FLAGS = ['seed', 'seeds', 'firstSeed', 'nodes', 'scenario', 'duration', 'set']
 const NOT_FOR_SCALE = ['seeds', 'firstSeed', 'duration', 'set', 'diagram']
 
 export function simulateCommand(): Command {
@@ -80,7 +80,7 @@ export function simulateCommand(): Command {
     )
     .addOption(
       new Option('--plan <file|json>', 'run this plan, in the format that failure reports print').conflicts(
-        DRAWN,
+        GENERATOR_FLAGS,
       ),
     )
     .option(
@@ -120,7 +120,7 @@ async function run(command: Command, flags: SimulateFlags): Promise<void> {
     return
   }
   warnIgnored(command, ['crash'], `is ignored without --scenario ${SCALE}`)
-  const plans = flags.plan === undefined ? drawn(command, flags) : given(command, flags.plan)
+  const plans = flags.plan === undefined ? generatedPlans(command, flags) : userPlan(command, flags.plan)
   process.exitCode = await simulate(plans, {
     ...flags,
     workers: Math.min(availableParallelism(), plans.count, flags.workers ?? plans.count),
@@ -145,7 +145,7 @@ function printScenarios(json: boolean): void {
   for (const line of lines) print(line)
 }
 
-function drawn(
+function generatedPlans(
   command: Command,
   { seed, seeds, firstSeed, nodes, scenario = 'swarm', duration: faultsMs, set }: SimulateFlags,
 ): Plans {
@@ -171,7 +171,7 @@ function drawn(
   }
 }
 
-function given(command: Command, fileOrJson: string): Plans {
+function userPlan(command: Command, fileOrJson: string): Plans {
   const isJson = fileOrJson.trimStart().startsWith('{')
   const plan = orError(command, `${isJson ? '' : `${fileOrJson}: `}the plan cannot be used`, () => {
     const json = isJson ? fileOrJson.trim() : readTextFile(fileOrJson, PLAN_BYTES_MAX)

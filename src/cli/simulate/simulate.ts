@@ -1,4 +1,8 @@
-/** Runs many plans and reports their results. */
+/**
+ * Runs the plans of `skein simulate` on worker threads, and prints each violation and a summary. A plan
+ * describes one run: its seed, nodes, settings and faults. Shrinking searches for a smaller plan that breaks
+ * the same rule.
+ */
 
 import { writeFileSync } from 'node:fs'
 import type { Plan } from '../../lab/sim/plan/plan.js'
@@ -43,7 +47,8 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
     for (const line of lines) printLine(line)
   }
   const report = (seed: SeedReport): void => print(json ? [seedJson(seed)] : seedLines(seed, paint))
-  let drawn: Plan | undefined
+  // The first plan whose violation is reported, shrunk if possible. A single run is drawn even if it passes.
+  let diagramPlan: Plan | undefined
   const pool = new PlanWorkerPool(
     {
       answered: (plan, answer, isShrinking) => {
@@ -52,14 +57,14 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
           progress.clear()
           console.error(`warning: ${skipped}`)
         }
-        if (plans.count === 1 && answer.finding === undefined) drawn = plan
+        if (plans.count === 1 && answer.finding === undefined) diagramPlan = plan
         if (isShrinking) progress.shrinking.add(plan)
         if (verbose && answer.finding === undefined)
           report({ plan, answer, smaller: undefined, replay: plans.replay(plan) })
       },
       found: (plan, answer, smaller) => {
         progress.shrinking.delete(plan)
-        drawn ??= smaller?.plan ?? plan
+        diagramPlan ??= smaller?.plan ?? plan
         report({ plan, answer, smaller, replay: plans.replay(plan) })
       },
     },
@@ -79,12 +84,12 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   const summary = totals.summary(performance.now() - startedMs)
   print(json ? [JSON.stringify(summary)] : [...workLines(summary.perNode), summaryLine(summary, paint)])
   if (interrupted !== undefined) return EXIT[interrupted]
-  if (diagram !== undefined) await drawInto(diagram, drawn)
+  if (diagram !== undefined) await writeDiagram(diagram, diagramPlan)
   return totals.violated > 0 ? EXIT.failed : EXIT.done
 }
 
 /** Reruns the plan to draw it. Reports on stderr, so that the summary stays the last line of stdout. */
-async function drawInto(file: string, plan: Plan | undefined): Promise<void> {
+async function writeDiagram(file: string, plan: Plan | undefined): Promise<void> {
   if (plan === undefined) {
     console.error(`no diagram: no rule was broken`)
     return

@@ -12,7 +12,8 @@ export interface PoolListener {
 
 export class PlanWorkerPool {
   private readonly workers = new Set<Worker>()
-  private readonly knownRules = new Set<string>()
+  /** Rules that have an example already. Runs that start later do not shrink a violation of these. */
+  private readonly violatedRules = new Set<string>()
   private isStopped = false
 
   constructor(
@@ -49,23 +50,26 @@ export class PlanWorkerPool {
   }
 
   private async runOne(worker: Worker, plan: Plan): Promise<void> {
-    const job: Job = { plan, known: [...this.knownRules], mayShrink: this.mayShrink }
+    const job: Job = { plan, known: [...this.violatedRules], mayShrink: this.mayShrink }
     let answer: Answer | undefined
     const smaller = await new Promise<Smaller | undefined>((resolve) => {
       const settle = (result?: Smaller): void => {
-        worker.removeListener('message', hear).removeListener('error', fail).removeListener('exit', end)
+        worker
+          .removeListener('message', onMessage)
+          .removeListener('error', onError)
+          .removeListener('exit', onExit)
         resolve(result)
       }
-      const hear = (message: WorkerMessage): void => {
+      const onMessage = (message: WorkerMessage): void => {
         if (message.type === 'smaller') return settle(message.smaller)
         answer = message.answer
         const rule = answer.finding?.rule
         const isShrinking = job.mayShrink && rule !== undefined && !job.known.includes(rule)
-        if (rule !== undefined) this.knownRules.add(rule)
+        if (rule !== undefined) this.violatedRules.add(rule)
         this.listener.answered(plan, answer, isShrinking)
         if (!isShrinking) settle()
       }
-      const fail = (error: Error): void => {
+      const onError = (error: Error): void => {
         this.workers.delete(worker)
         // If the worker crashed while shrinking, the violation that it found stays the answer.
         if (answer === undefined) {
@@ -74,8 +78,8 @@ export class PlanWorkerPool {
         }
         settle()
       }
-      const end = (): void => settle()
-      worker.on('message', hear).on('error', fail).on('exit', end)
+      const onExit = (): void => settle()
+      worker.on('message', onMessage).on('error', onError).on('exit', onExit)
       worker.postMessage(job)
     })
     if (answer?.finding !== undefined) this.listener.found(plan, answer, smaller)

@@ -59,8 +59,8 @@ port.on('message', async ({ plan, known, mayShrink }: Job) => {
   post({ type: 'answer', answer: answerOf(result, finding) })
   if (finding === undefined || !mayShrink || known.includes(finding.rule)) return
   const { plan: smaller, outcome, runs } = await shrink(plan, result)
-  const left = { plan: smaller, finding: findingOf(outcome) ?? finding, runs }
-  post({ type: 'smaller', smaller: smaller === plan ? undefined : left })
+  const shrunk = { plan: smaller, finding: findingOf(outcome) ?? finding, runs }
+  post({ type: 'smaller', smaller: smaller === plan ? undefined : shrunk })
 })
 
 function answerOf(
@@ -96,6 +96,7 @@ function answerOf(
 function findingOf({ violation, virtualMs }: RunOutcome): Finding | undefined {
   if (violation === undefined) return undefined
   const { rule, kind, detail } = violation
-  const cut = detail.length > DETAIL_CHARACTERS_MAX ? `${detail.slice(0, DETAIL_CHARACTERS_MAX)}…` : detail
-  return { rule, kind, atMs: Math.round(virtualMs), detail: cut }
+  const truncated =
+    detail.length > DETAIL_CHARACTERS_MAX ? `${detail.slice(0, DETAIL_CHARACTERS_MAX)}…` : detail
+  return { rule, kind, atMs: Math.round(virtualMs), detail: truncated }
 }

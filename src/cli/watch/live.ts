@@ -26,8 +26,8 @@ const STOPPING_MS = 50
 
 export async function watchLive(client: AgentClient, print: (line: string) => void): Promise<void> {
   const page = new LivePage(print)
-  const over = new AbortController()
-  void pollExplanation(client, page, over.signal)
+  const polling = new AbortController()
+  void pollExplanation(client, page, polling.signal)
   try {
     for await (const { state, happened, closed } of client.follow()) {
       if (happened !== undefined) page.happened(happened)
@@ -39,7 +39,7 @@ export async function watchLive(client: AgentClient, print: (line: string) => vo
     }
     throw disconnectedError(client)
   } finally {
-    over.abort()
+    polling.abort()
     page.close()
   }
 }
@@ -75,18 +75,18 @@ class LivePage {
     this.#print = print
     this.#keyboard = new Keyboard(process.stdin, {
       key: (key) => this.#press(key),
-      interrupt: () => this.#leave(),
-      sleep: () => this.#sleep(),
+      interrupt: () => this.#quit(),
+      sleep: () => this.#suspend(),
     })
     this.#keyboard.open()
     this.#timer = setInterval(this.#draw, REDRAW_INTERVAL_MS)
     process.stdout.on('resize', this.#draw)
-    process.on('SIGCONT', this.#wake)
+    process.on('SIGCONT', this.#resume)
     for (const signal of ENDING_SIGNALS) process.once(signal, this.#onSignal)
   }
 
-  saw(news: Partial<Seen>): void {
-    this.#seen = { ...this.#seen, ...news }
+  saw(update: Partial<Seen>): void {
+    this.#seen = { ...this.#seen, ...update }
     this.#draw()
   }
 
@@ -109,9 +109,9 @@ class LivePage {
     this.#isOpen = false
     clearInterval(this.#timer)
     process.stdout.off('resize', this.#draw)
-    process.off('SIGCONT', this.#wake)
+    process.off('SIGCONT', this.#resume)
     for (const signal of ENDING_SIGNALS) process.off(signal, this.#onSignal)
-    this.#hide()
+    this.#restoreTerminal()
     const { view } = this.#seen
     if (view === undefined) return
     const space = { width: process.stdout.columns, height: process.stdout.rows - 1 }
@@ -130,12 +130,12 @@ class LivePage {
     const rows = arranged(this.#seen.view?.members ?? [], this.#settings)
     const pageRows = Math.floor(process.stdout.rows / 2)
     const settings = press(this.#settings, key, { rows, events: this.#events.length, pageRows })
-    if (settings === undefined) return this.#leave()
+    if (settings === undefined) return this.#quit()
     this.#settings = settings
     this.#draw()
   }
 
-  #leave(): void {
+  #quit(): void {
     this.close()
     process.exit(EXIT.done)
   }
@@ -147,22 +147,22 @@ class LivePage {
   }
 
   /** Suspends the whole process group, as Ctrl-Z normally does, so that a wrapper such as npx stops too. */
-  #sleep(): void {
+  #suspend(): void {
     if (process.platform === 'win32') return
-    this.#hide()
+    this.#restoreTerminal()
     process.kill(0, 'SIGTSTP')
-    setTimeout(this.#wake, STOPPING_MS)
+    setTimeout(this.#resume, STOPPING_MS)
   }
 
   /** Reinitializes the terminal, whose mode the shell may have changed. */
-  readonly #wake = (): void => {
+  readonly #resume = (): void => {
     if (!this.#isOpen) return
-    this.#hide()
+    this.#restoreTerminal()
     this.#keyboard.open()
     this.#draw()
   }
 
-  #hide(): void {
+  #restoreTerminal(): void {
     this.#keyboard.close()
     this.#screen.close()
   }

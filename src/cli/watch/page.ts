@@ -18,24 +18,24 @@ export interface Seen {
   readonly fault: string | undefined
 }
 
-interface Look extends TableSpace {
+interface RenderContext extends TableSpace {
   readonly paint: Paint
   readonly nowMs: number
 }
 
 /** Returns exactly `height` lines, so that the footer stays at the bottom. */
-export function pageLines(seen: Seen, settings: ViewSettings, look: Look): string[] {
-  const { width, height, paint } = look
+export function pageLines(seen: Seen, settings: ViewSettings, context: RenderContext): string[] {
+  const { width, height, paint } = context
   const fault = seen.fault === undefined ? [] : brief(seen.fault, width).map((line) => paint('red', line))
   const title = [...titleLines(seen.view, width, paint), ...fault]
   const room = Math.max(0, height - title.length - 1)
-  const body = BODIES[settings.page](seen, settings, { ...look, height: room }).slice(0, room)
+  const body = BODIES[settings.page](seen, settings, { ...context, height: room }).slice(0, room)
   const blank = Array.from({ length: room - body.length }, () => '')
-  return [...title, ...body, ...blank, footer(settings, look)].slice(-height)
+  return [...title, ...body, ...blank, footer(settings, context)].slice(-height)
 }
 
 const BODIES: Readonly<
-  Record<ViewSettings['page'], (seen: Seen, settings: ViewSettings, look: Look) => string[]>
+  Record<ViewSettings['page'], (seen: Seen, settings: ViewSettings, context: RenderContext) => string[]>
 > = {
   members: membersPage,
   member: memberPage,
@@ -44,16 +44,22 @@ const BODIES: Readonly<
 }
 
 /** Facts on top, the newest events at the bottom, and all the room that they leave for the members. */
-function membersPage(seen: Seen, settings: ViewSettings, look: Look): string[] {
-  const facts = factsOf(seen, look)
+function membersPage(seen: Seen, settings: ViewSettings, context: RenderContext): string[] {
+  const facts = factsOf(seen, context)
   const rows = arranged(seen.view.members, settings)
-  const room = look.height - facts.length
+  const room = context.height - facts.length
   const eventsMin =
     seen.events.length === 0 ? 0 : Math.min(seen.events.length + 2, Math.floor(room / EVENTS_SHARE))
-  const table = tableOf(rows, settings, { ...look, height: room - eventsMin })
+  const table = tableOf(rows, settings, { ...context, height: room - eventsMin })
   const left = room - table.length - 2
   if (seen.events.length === 0 || left < 1) return [...facts, ...table]
-  return [...facts, ...table, '', look.paint('bold', 'recent events'), ...newest(seen.events, left, look)]
+  return [
+    ...facts,
+    ...table,
+    '',
+    context.paint('bold', 'recent events'),
+    ...newest(seen.events, left, context),
+  ]
 }
 
 /** Events get up to a third of the lines, or more if there are few members. */
@@ -66,18 +72,18 @@ const FACT_INDENT = 15
 /** Shorter terminals omit the explanations. */
 const FACTS_FROM_LINES = 14
 
-function factsOf({ view, explanation }: Seen, { width, height, paint }: Look): string[] {
+function factsOf({ view, explanation }: Seen, { width, height, paint }: RenderContext): string[] {
   if (explanation === undefined || height < FACTS_FROM_LINES) return []
   const { leadership, convergence, downing, authority, otherClusters = [] } = explanation
   const short = (why: string) => brief(why, width - FACT_INDENT)
   // The view is newer than its explanation.
-  const isAway = view.members.some((m) => m.reachability === 'unreachable')
+  const hasUnreachable = view.members.some((m) => m.reachability === 'unreachable')
   const facts: readonly Fact[] = [
     ['other cluster', otherClusters.slice(0, 1).flatMap((other) => short(other.why))],
     ['authority', authority?.wait === undefined ? [] : short(authority.why)],
     ['leader', short(leadership.why)],
     ['convergence', view.converged || convergence.converged ? [] : short(convergence.why)],
-    ['downing', isAway && downing.undecided.length > 0 ? short(downing.why) : []],
+    ['downing', hasUnreachable && downing.undecided.length > 0 ? short(downing.why) : []],
   ]
   return [...factLines(facts, width, paint), '']
 }
@@ -95,21 +101,21 @@ const MORE = ' ...'
 function tableOf(
   rows: readonly MemberRow[],
   settings: ViewSettings,
-  { width, height, paint, nowMs }: Look,
+  { width, height, paint, nowMs }: RenderContext,
 ): string[] {
   if (rows.length === 0) return ['  no matching members']
   const [heading, ...lines] = rowLines(rows, width - MARK.length, paint, nowMs)
-  const isWhole = lines.length < height
-  const room = Math.max(1, height - (isWhole ? 1 : 2))
+  const allRowsFit = lines.length < height
+  const room = Math.max(1, height - (allRowsFit ? 1 : 2))
   const selected = selectedIndex(settings, rows)
   const from = Math.max(0, Math.min(selected - Math.floor(room / 2), lines.length - room))
   const shown = lines.slice(from, from + room).map((line, i) => {
     return from + i === selected ? paint('inverse', `${MARK}${withoutColours(line)}`) : `${NO_MARK}${line}`
   })
-  const place = isWhole
+  const rangeLine = allRowsFit
     ? []
     : [paint('dim', `${NO_MARK}${from + 1} to ${from + shown.length} of ${lines.length}`)]
-  return [paint('bold', `${NO_MARK}${heading}`), ...shown, ...place]
+  return [paint('bold', `${NO_MARK}${heading}`), ...shown, ...rangeLine]
 }
 
 const MARK = '> '
@@ -119,7 +125,7 @@ const NO_MARK = '  '
 function memberPage(
   { view, explanation }: Seen,
   { selected }: ViewSettings,
-  { width, paint }: Look,
+  { width, paint }: RenderContext,
 ): string[] {
   const isMember = view.members.some((m) => m.uid === selected)
   const member = explanation?.members.find((m) => m.uid === selected)
@@ -129,7 +135,7 @@ function memberPage(
 }
 
 /** Renders wrapped events, with the newest at the bottom. */
-function eventsPage({ events }: Seen, { skipped }: ViewSettings, { width, height }: Look): string[] {
+function eventsPage({ events }: Seen, { skipped }: ViewSettings, { width, height }: RenderContext): string[] {
   const lines: string[] = []
   for (let i = events.length - 1 - skipped; i >= 0 && lines.length < height; i--)
     lines.unshift(...wrap(lineOf(events[i]!), width))
@@ -137,7 +143,7 @@ function eventsPage({ events }: Seen, { skipped }: ViewSettings, { width, height
 }
 
 /** Renders events truncated to one line each. */
-function newest(events: readonly EventLine[], count: number, { width }: Look): string[] {
+function newest(events: readonly EventLine[], count: number, { width }: RenderContext): string[] {
   return events.slice(-count).map((event) => lineOf(event).slice(0, width))
 }
 
@@ -145,15 +151,15 @@ function lineOf({ atMs, ...event }: EventLine): string {
   return logLine(atMs, event)
 }
 
-function footer(settings: ViewSettings, { width, paint }: Look): string {
+function footer(settings: ViewSettings, { width, paint }: RenderContext): string {
   const { page, isTyping, filter, sort } = settings
   if (isTyping) return `/${filter}_`.slice(0, width)
-  const found = filter === '' ? '' : `"${filter}" (esc: all)  `
+  const filterNote = filter === '' ? '' : `"${filter}" (esc: all)  `
   const keys =
     page === 'members'
       ? `q quit  ? help  enter details  / filter  s sort: ${sort}  e events`
       : 'q quit  esc back'
-  return paint('dim', `${found}${keys}`.slice(0, width))
+  return paint('dim', `${filterNote}${keys}`.slice(0, width))
 }
 
 const HELP: readonly Fact[] = [

@@ -46,7 +46,7 @@ export interface Shown {
 
 /** Returns the new settings, or undefined to quit. */
 export function press(settings: ViewSettings, key: Key, shown: Shown): ViewSettings | undefined {
-  if (settings.isTyping) return typed(settings, key)
+  if (settings.isTyping) return editFilter(settings, key)
   const { page } = settings
   const { rows } = shown
   if (key.name === 'escape' || key.name === 'backspace')
@@ -55,7 +55,7 @@ export function press(settings: ViewSettings, key: Key, shown: Shown): ViewSetti
     return { ...settings, page: 'member', selected: rows[selectedIndex(settings, rows)]?.uid }
   const steps = STEPS[key.name ?? '']?.(shown.pageRows)
   if (steps !== undefined)
-    return page === 'events' ? scrolled(settings, shown, steps) : moved(settings, rows, steps)
+    return page === 'events' ? scrollEvents(settings, shown, steps) : moveSelection(settings, rows, steps)
   switch (key.text) {
     case 'q':
       return undefined
@@ -83,7 +83,7 @@ const STEPS: Readonly<Record<string, (pageRows: number) => number>> = {
   end: () => Number.POSITIVE_INFINITY,
 }
 
-function typed(settings: ViewSettings, { name, text }: Key): ViewSettings {
+function editFilter(settings: ViewSettings, { name, text }: Key): ViewSettings {
   const { filter } = settings
   if (name === 'return') return { ...settings, isTyping: false }
   if (name === 'escape') return { ...settings, isTyping: false, filter: '' }
@@ -92,14 +92,14 @@ function typed(settings: ViewSettings, { name, text }: Key): ViewSettings {
   return { ...settings, filter: (filter + text).slice(0, FILTER_CHARACTERS_MAX) }
 }
 
-function moved(settings: ViewSettings, rows: readonly MemberRow[], steps: number): ViewSettings {
+function moveSelection(settings: ViewSettings, rows: readonly MemberRow[], steps: number): ViewSettings {
   const from = selectedIndex(settings, rows)
   const to = Math.min(rows.length - 1, Math.max(0, from + steps))
   return { ...settings, selected: rows[to]?.uid }
 }
 
 /** Scrolls the events, stopping at the oldest page. */
-function scrolled(settings: ViewSettings, { events, pageRows }: Shown, steps: number): ViewSettings {
+function scrollEvents(settings: ViewSettings, { events, pageRows }: Shown, steps: number): ViewSettings {
   return { ...settings, skipped: Math.max(0, Math.min(settings.skipped - steps, events - pageRows)) }
 }
 
@@ -120,12 +120,13 @@ export function arranged(
     .toLowerCase()
     .split(' ')
     .filter((word) => word !== '')
-  const found = words.length === 0 ? members : members.filter((row) => words.every((word) => has(row, word)))
+  const found =
+    words.length === 0 ? members : members.filter((row) => words.every((word) => matchesWord(row, word)))
   return sort === 'address' ? found : found.toSorted(ORDERS[sort])
 }
 
 /** States match by prefix, so that `reachable` does not match `unreachable`. */
-function has(
+function matchesWord(
   { nodeId, address, status, reachability, roles, appVersion, uid }: MemberRow,
   word: string,
 ): boolean {

@@ -12,7 +12,7 @@ import { detectionText } from './report-text.js'
 import { pauseOf, type ResolvedDetection, silenceOf } from './targets.js'
 import { DetectionTuner } from './tuner.js'
 
-const LOOK_EVERY_MS = 10_000
+const RETUNE_INTERVAL_MS = 10_000
 
 interface ControllerOptions {
   readonly detection: ResolvedDetection | undefined
@@ -33,8 +33,8 @@ export class DetectionController {
   readonly #options: ControllerOptions
   #notedOthers = -1
   readonly #parts: ControllerParts
-  readonly #memory: DelayHistory
-  readonly #verdicts = new FalsePositiveCounter()
+  readonly #delays: DelayHistory
+  readonly #falsePositives = new FalsePositiveCounter()
   /** Undefined without targets. The heartbeat settings are then fixed. */
   readonly #tuner: DetectionTuner | undefined
   #heartbeat: HeartbeatOptions
@@ -45,15 +45,15 @@ export class DetectionController {
     this.#options = options
     this.#parts = parts
     this.#heartbeat = options.heartbeat
-    this.#memory = new DelayHistory(options.heartbeat.windowSize)
+    this.#delays = new DelayHistory(options.heartbeat.windowSize)
     const { detection } = options
     this.#tuner = detection && new DetectionTuner(detection.targets, detection.setting)
   }
 
   /** Called when this node enters a cluster. */
   start(): void {
-    this.#count()
-    if (this.#tuner !== undefined) this.#lookLater()
+    this.#addObservationTime()
+    if (this.#tuner !== undefined) this.#scheduleRetune()
   }
 
   stop(): void {
@@ -66,8 +66,8 @@ export class DetectionController {
     const others = this.#parts.others()
     if (event.type === 'memberUp' && others === this.#notedOthers) return
     this.#notedOthers = others
-    this.#count()
-    this.#verdicts.note(event, this.#parts.clock.nowMs())
+    this.#addObservationTime()
+    this.#falsePositives.note(event, this.#parts.clock.nowMs())
   }
 
   /** After how long a silent member is suspected. */
@@ -76,7 +76,7 @@ export class DetectionController {
   }
 
   report(): DetectionReport {
-    this.#count()
+    this.#addObservationTime()
     const { intervalMs, echoEvery } = this.#heartbeat
     const watched = this.#watched()
     const setting = this.#tuner?.setting
@@ -93,7 +93,7 @@ export class DetectionController {
         ...(setting && { expected: setting.expected }),
       },
       ...(this.#tuner?.feasible === false && { nearest: this.#tuner.nearest }),
-      members: membersSeen(this.#verdicts),
+      members: membersSeen(this.#falsePositives),
       links: linksSeen(watched),
       bytesPerSecond: (1000 * watched.length * beatBytes(echoEvery)) / intervalMs,
       peers: watched.map(peerQuality),
@@ -105,27 +105,27 @@ export class DetectionController {
     return { why: detectionText(facts), ...facts }
   }
 
-  #lookLater(): void {
-    this.#timer = this.#parts.clock.schedule(LOOK_EVERY_MS, () => {
-      this.#look()
-      this.#lookLater()
+  #scheduleRetune(): void {
+    this.#timer = this.#parts.clock.schedule(RETUNE_INTERVAL_MS, () => {
+      this.#retune()
+      this.#scheduleRetune()
     })
   }
 
-  #look(): void {
+  #retune(): void {
     const { detection } = this.#options
     const tuner = this.#tuner
     if (tuner === undefined || detection === undefined) return
     const nowMs = this.#parts.clock.nowMs()
-    this.#memory.note(this.#watched(), this.#heartbeat.intervalMs, nowMs)
-    const network = this.#memory.network()
+    this.#delays.note(this.#watched(), this.#heartbeat.intervalMs, nowMs)
+    const network = this.#delays.network()
     if (network === undefined) return
     this.#measured = true
     // In a small cluster, the number of other members limits the number of observers.
     const observers = Math.min(detection.terms.observersMax, this.#parts.others())
     const terms = { ...detection.terms, observersMin: observers, observersMax: observers }
     const { changed, feasible } = tuner.tune(network, terms, nowMs)
-    if (changed) this.#set(tuner.setting, network.deviationMs)
+    if (changed) this.#applySetting(tuner.setting, network.deviationMs)
     if (feasible === false) {
       const { targets } = detection
       const { nearest, setting } = tuner
@@ -139,9 +139,9 @@ export class DetectionController {
       this.#parts.publish({ type: 'detectionFeasible', targets: detection.targets })
   }
 
-  #set(setting: DetectionSetting, deviationMs: number): void {
+  #applySetting(setting: DetectionSetting, deviationMs: number): void {
     this.#heartbeat = { ...this.#heartbeat, ...pauseOf(setting, this.#heartbeat, deviationMs) }
-    this.#memory.settingChanged()
+    this.#delays.settingChanged()
     this.#parts.transport.setHeartbeat(this.#heartbeat)
   }
 
@@ -149,7 +149,7 @@ export class DetectionController {
     return this.#parts.transport.peers().filter((peer) => peer.watched)
   }
 
-  #count(): void {
-    this.#verdicts.count(this.#parts.others(), this.#parts.clock.nowMs())
+  #addObservationTime(): void {
+    this.#falsePositives.count(this.#parts.others(), this.#parts.clock.nowMs())
   }
 }

@@ -29,9 +29,9 @@ const SCALE_MS: readonly number[] = Array.from({ length: 116 }, (_, step) => 10 
 /**
  * Up to this multiple of the predicted rate, late heartbeats count as correlated packet loss, not as stalls.
  */
-const EXPLAINED = 10
+const LOSS_RATE_FACTOR_MAX = 10
 /** The first bucket whose delay implies a TCP retransmission. */
-const RETRANSMITTED = SCALE_MS.findIndex((lateMs) => lateMs >= RETRANSMIT_MS)
+const RETRANSMIT_BUCKET = SCALE_MS.findIndex((lateMs) => lateMs >= RETRANSMIT_MS)
 
 /** The estimated time for suspicions to spread by gossip: processing time plus some round trips. */
 const SPREAD_MS = 40
@@ -57,15 +57,15 @@ interface Moments {
 }
 
 /** The weight of the newest sample in the exponential moving average. */
-const NEWEST = 0.1
+const SMOOTHING_WEIGHT = 0.1
 
 export class DelayHistory {
   readonly #beatsMin: number
   #generation: Generation | undefined
-  #before: Generation | undefined
-  #last = new Map<Uid, PeerDetection>()
+  #previousGeneration: Generation | undefined
+  #lastReadings = new Map<Uid, PeerDetection>()
   /** Each peer's heartbeat count at the last change of settings. */
-  #begun = new Map<Uid, number>()
+  #beatsAtRetune = new Map<Uid, number>()
   #moments: Moments | undefined
 
   /** A peer's mean and deviation count only after `beatsMin` heartbeats under the current settings. */
@@ -80,25 +80,25 @@ export class DelayHistory {
     const later = new Float64Array(SCALE_MS.length)
     for (const { uid, detection } of peers) {
       last.set(uid, detection)
-      const before = this.#last.get(uid)
+      const before = this.#lastReadings.get(uid)
       // A lower count means that monitoring of this peer was restarted.
       const known = before !== undefined && before.beats <= detection.beats ? before : undefined
-      if (known === undefined) this.#begun.delete(uid)
+      if (known === undefined) this.#beatsAtRetune.delete(uid)
       generation.observedMs += detection.observedMs - (known?.observedMs ?? 0)
       generation.beats += detection.beats - (known?.beats ?? 0)
       countLater(later, detection, known, intervalMs)
     }
-    for (const [at, count] of later.entries()) {
-      generation.later[at]! += count
-      if (count > 0) generation.episodes[at]! += 1
+    for (const [bucket, count] of later.entries()) {
+      generation.later[bucket]! += count
+      if (count > 0) generation.episodes[bucket]! += 1
     }
-    this.#last = last
+    this.#lastReadings = last
     this.#noteMoments(peers)
   }
 
   /** Called after retuning, which resets the detectors' statistics. */
   settingChanged(): void {
-    this.#begun = new Map([...this.#last].map(([uid, { beats }]) => [uid, beats]))
+    this.#beatsAtRetune = new Map([...this.#lastReadings].map(([uid, { beats }]) => [uid, beats]))
   }
 
   /** Returns the model, or undefined until at least one peer has enough samples. */
@@ -109,7 +109,7 @@ export class DelayHistory {
       deviationMs: Math.sqrt(this.#moments.variance),
       // Add one loss, so that a short observation gives a conservative estimate.
       lostShare:
-        (this.#sum(({ later }) => later[RETRANSMITTED]!) + 1) / (this.#sum(({ beats }) => beats) + 1),
+        (this.#sum(({ later }) => later[RETRANSMIT_BUCKET]!) + 1) / (this.#sum(({ beats }) => beats) + 1),
     }
     const reportMs = SPREAD_MS + SPREAD_ROUND_TRIPS * this.#moments.roundTripMs
     return { ...lateness, reportMs, stalls: this.#stalls(lateness) }
@@ -119,23 +119,23 @@ export class DelayHistory {
    * Averages the variance rather than the deviation, because the false positive rate follows the variance.
    */
   #noteMoments(peers: readonly Observed[]): void {
-    const settled = peers
-      .filter(({ uid, detection }) => detection.beats - (this.#begun.get(uid) ?? 0) >= this.#beatsMin)
+    const warmedUp = peers
+      .filter(({ uid, detection }) => detection.beats - (this.#beatsAtRetune.get(uid) ?? 0) >= this.#beatsMin)
       .map(({ detection }) => detection)
-    if (settled.length === 0) return
+    if (warmedUp.length === 0) return
     const mean = (of: (detection: PeerDetection) => number) =>
-      settled.reduce((sum, detection) => sum + of(detection), 0) / settled.length
+      warmedUp.reduce((sum, detection) => sum + of(detection), 0) / warmedUp.length
     const newest: Moments = {
       meanMs: mean((detection) => detection.latenessMeanMs),
       variance: mean((detection) => detection.latenessDeviationMs ** 2),
       roundTripMs: median(peers.map(({ rttMs }) => rttMs).filter((rttMs) => !Number.isNaN(rttMs))),
     }
     const before = this.#moments ?? newest
-    const moved = (key: keyof Moments) => before[key] + NEWEST * (newest[key] - before[key])
+    const smoothed = (key: keyof Moments) => before[key] + SMOOTHING_WEIGHT * (newest[key] - before[key])
     this.#moments = {
-      meanMs: moved('meanMs'),
-      variance: moved('variance'),
-      roundTripMs: moved('roundTripMs'),
+      meanMs: smoothed('meanMs'),
+      variance: smoothed('variance'),
+      roundTripMs: smoothed('roundTripMs'),
     }
   }
 
@@ -145,11 +145,12 @@ export class DelayHistory {
     const beatsPerDay = this.#sum(({ beats }) => beats) / days
     const stalls: SeenStalls[] = []
     let perDay = 0
-    for (let at = SCALE_MS.length - 1; at >= 0; at--) {
-      const lateMs = SCALE_MS[at]!
-      const isRepeated = this.#sum(({ episodes }) => episodes[at]!) > 1
-      const seen = isRepeated ? this.#sum(({ later }) => later[at]!) / days : 0
-      if (seen > EXPLAINED * beatsPerDay * latenessTail(lateMs, lateness)) perDay = Math.max(perDay, seen)
+    for (let bucket = SCALE_MS.length - 1; bucket >= 0; bucket--) {
+      const lateMs = SCALE_MS[bucket]!
+      const isRepeated = this.#sum(({ episodes }) => episodes[bucket]!) > 1
+      const seen = isRepeated ? this.#sum(({ later }) => later[bucket]!) / days : 0
+      if (seen > LOSS_RATE_FACTOR_MAX * beatsPerDay * latenessTail(lateMs, lateness))
+        perDay = Math.max(perDay, seen)
       stalls.unshift({ lateMs, perDay })
     }
     return stalls
@@ -158,20 +159,23 @@ export class DelayHistory {
   #sum(of: (generation: Generation) => number): number {
     return (
       (this.#generation === undefined ? 0 : of(this.#generation)) +
-      (this.#before === undefined ? 0 : of(this.#before))
+      (this.#previousGeneration === undefined ? 0 : of(this.#previousGeneration))
     )
   }
 
   #generationAt(nowMs: number): Generation {
     if (this.#generation !== undefined && nowMs - this.#generation.sinceMs < GENERATION_MS)
       return this.#generation
-    this.#before = this.#generation
+    this.#previousGeneration = this.#generation
     this.#generation = new Generation(nowMs)
     return this.#generation
   }
 }
 
-/** Adds the new late heartbeats to the buckets. A bucket takes the count of the next lower threshold. */
+/**
+ * Adds the new late heartbeats to the buckets. A detector's `shadows` count how often other timeouts would
+ * have expired. A bucket takes the count of the next lower of these thresholds.
+ */
 function countLater(
   later: Float64Array,
   now: PeerDetection,
@@ -179,9 +183,10 @@ function countLater(
   intervalMs: number,
 ): void {
   const slackMs = now.suspectAfterMs - intervalMs
-  for (const [at, lateMs] of SCALE_MS.entries()) {
+  for (const [bucket, lateMs] of SCALE_MS.entries()) {
     const shadow = now.shadows.findLastIndex(({ factor }) => factor * slackMs <= lateMs)
-    if (shadow >= 0) later[at]! += now.shadows[shadow]!.mistakes - (before?.shadows[shadow]?.mistakes ?? 0)
+    if (shadow >= 0)
+      later[bucket]! += now.shadows[shadow]!.mistakes - (before?.shadows[shadow]?.mistakes ?? 0)
   }
 }
 

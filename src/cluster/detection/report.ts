@@ -99,11 +99,11 @@ export function membersSeen({ memberMs, mistakes, mistakenMs }: FalsePositiveCou
 
 export function peerQuality({ uid, address, rttMs, detection }: PeerStatus): PeerQuality {
   const { latenessMeanMs, latenessDeviationMs, suspectAfterMs } = detection
-  const wayMs = Number.isNaN(rttMs) ? 0 : rttMs / 2
+  const oneWayMs = Number.isNaN(rttMs) ? 0 : rttMs / 2
   return {
     uid,
     address,
-    tdMaxMs: suspectAfterMs + wayMs,
+    tdMaxMs: suspectAfterMs + oneWayMs,
     ...accuracyOf(detection),
     latenessMeanMs,
     latenessDeviationMs,

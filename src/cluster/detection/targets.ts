@@ -88,21 +88,21 @@ export function resolveDetection(targets: DetectionTargets, context: DetectionCo
     observersMax: context.observersMax ?? MACHINE_DEFAULTS.observersMax,
     intervalMaxMs: INTERVAL_MAX_MS,
   }
-  const possible = configure(targets, PERFECT, range)
-  if (!possible.feasible) throw new DetectionInfeasibleError(targets, possible.nearest)
+  const onPerfectNetwork = configure(targets, PERFECT, range)
+  if (!onPerfectNetwork.feasible) throw new DetectionInfeasibleError(targets, onPerfectNetwork.nearest)
   // Cap the observers, so that the targets stay feasible if the network is better than assumed.
-  const most = { ...range, observersMax: possible.setting.observers }
-  const { observers } = settingFor(targets, ASSUMED, most) ?? possible.setting
+  const capped = { ...range, observersMax: onPerfectNetwork.setting.observers }
+  const { observers } = settingFor(targets, ASSUMED, capped) ?? onPerfectNetwork.setting
   const terms: Terms = {
     policy,
     beatBytes: beatBytes(echoEvery),
     observersMin: observers,
     observersMax: observers,
     // A longer interval misses the targets even on a perfect network.
-    intervalMaxMs: possible.setting.intervalMs,
+    intervalMaxMs: onPerfectNetwork.setting.intervalMs,
   }
   const assumed = onLoop ? ASSUMED_ON_LOOP : ASSUMED
-  return { targets, terms, setting: settingFor(targets, assumed, terms) ?? possible.setting }
+  return { targets, terms, setting: settingFor(targets, assumed, terms) ?? onPerfectNetwork.setting }
 }
 
 /** Converts a setting to heartbeat options. Throws if the user also set the interval or the pause. */

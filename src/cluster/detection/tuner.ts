@@ -22,9 +22,9 @@ export const RELAX_AFTER_MS = 600_000
 /** How long a change of feasibility must persist before it is reported. */
 export const VERDICT_AFTER_MS = 60_000
 /** A detection time up to 10% above the target still counts as feasible. */
-const NEARLY = 1.1
+const DETECTION_TIME_TOLERANCE = 1.1
 /** A new setting aims at this fraction of the allowed false positive rate. */
-const AIM = 0.5
+const FALSE_POSITIVE_HEADROOM = 0.5
 /** Timeouts that differ by less than this fraction count as equal. */
 const SILENCE_TOLERANCE = 0.05
 
@@ -41,9 +41,9 @@ export class DetectionTuner {
   nearest: Partial<DetectionTargets> = {}
   /** The feasibility that was last reported. */
   feasible = true
-  readonly #broken = new Lasting()
-  readonly #wasteful = new Lasting()
-  readonly #doubted = new Lasting()
+  readonly #missesTargets = new Debounce()
+  readonly #isSuboptimal = new Debounce()
+  readonly #feasibilityDiffers = new Debounce()
 
   constructor(
     targets: DetectionTargets,
@@ -53,37 +53,40 @@ export class DetectionTuner {
   }
 
   tune(network: Network, terms: Terms, nowMs: number): Tuning {
-    const asked = configure(this.#targets, network, terms)
-    this.nearest = asked.feasible ? {} : asked.nearest
+    const configuration = configure(this.#targets, network, terms)
+    this.nearest = configuration.feasible ? {} : configuration.nearest
     const { detectWithinMs = Number.POSITIVE_INFINITY } = this.nearest
-    const feasible = asked.feasible || detectWithinMs <= NEARLY * this.#targets.detectWithinMs
-    const turned = this.#doubted.holds(feasible !== this.feasible, nowMs, VERDICT_AFTER_MS)
-    if (turned) this.feasible = feasible
+    const feasible =
+      configuration.feasible || detectWithinMs <= DETECTION_TIME_TOLERANCE * this.#targets.detectWithinMs
+    const hasFlipped = this.#feasibilityDiffers.holds(feasible !== this.feasible, nowMs, VERDICT_AFTER_MS)
+    if (hasFlipped) this.feasible = feasible
     this.setting = reevaluate(this.setting, network, terms)
-    const changed = this.#change(this.#bestFor(network, terms, asked), nowMs, turned)
-    return { changed, ...(turned && { feasible: this.feasible }) }
+    const changed = this.#adoptIfDue(this.#bestFor(network, terms, configuration), nowMs, hasFlipped)
+    return { changed, ...(hasFlipped && { feasible: this.feasible }) }
   }
 
   /** With `isReported`, applies `best` at once, so that the event describes the setting in use. */
-  #change(best: DetectionSetting, nowMs: number, isReported: boolean): boolean {
+  #adoptIfDue(best: DetectionSetting, nowMs: number, isReported: boolean): boolean {
     const differs = !isSame(best, this.setting)
     // Allow slower detection only while the targets are infeasible.
-    const detectWithinMs = this.feasible ? NEARLY * this.#targets.detectWithinMs : Number.POSITIVE_INFINITY
+    const detectWithinMs = this.feasible
+      ? DETECTION_TIME_TOLERANCE * this.#targets.detectWithinMs
+      : Number.POSITIVE_INFINITY
     const breaks = !keeps(this.setting, { ...this.#targets, detectWithinMs })
-    const urgent = this.#broken.holds(differs && breaks, nowMs, REPAIR_AFTER_MS)
-    const useful = this.#wasteful.holds(differs && !breaks, nowMs, RELAX_AFTER_MS)
+    const urgent = this.#missesTargets.holds(differs && breaks, nowMs, REPAIR_AFTER_MS)
+    const useful = this.#isSuboptimal.holds(differs && !breaks, nowMs, RELAX_AFTER_MS)
     if (!urgent && !useful && !(isReported && differs)) return false
     this.setting = best
     return true
   }
 
   /** Prefers a setting with headroom, so that the next measurement does not change it again. */
-  #bestFor(network: Network, terms: Terms, asked: Configuration): DetectionSetting {
-    const mistakesPerNodeDay = this.#targets.mistakesPerNodeDay * AIM
+  #bestFor(network: Network, terms: Terms, configuration: Configuration): DetectionSetting {
+    const mistakesPerNodeDay = this.#targets.mistakesPerNodeDay * FALSE_POSITIVE_HEADROOM
     // Keep the current setting if none works on this network.
     return (
       settingWithin({ ...this.#targets, mistakesPerNodeDay }, network, terms) ??
-      settingFor(this.#targets, network, terms, asked) ??
+      settingFor(this.#targets, network, terms, configuration) ??
       this.setting
     )
   }
@@ -95,12 +98,12 @@ function isSame(a: DetectionSetting, b: DetectionSetting): boolean {
 }
 
 /** Debounces a condition. */
-class Lasting {
+class Debounce {
   #sinceMs: number | undefined
 
-  /** Returns true, and resets, once `is` has been true at every call for `forMs`. */
-  holds(is: boolean, nowMs: number, forMs: number): boolean {
-    if (!is) this.#sinceMs = undefined
+  /** Returns true, and resets, once `condition` has been true at every call for `forMs`. */
+  holds(condition: boolean, nowMs: number, forMs: number): boolean {
+    if (!condition) this.#sinceMs = undefined
     else this.#sinceMs ??= nowMs
     if (this.#sinceMs === undefined || nowMs - this.#sinceMs < forMs) return false
     this.#sinceMs = undefined

@@ -103,7 +103,7 @@ export function explanationOf(facts: ClusterFacts): Omit<ClusterExplanation, 'de
     ...(zones.length > 0 && { zones }),
     ...(facts.dataCenters && { dataCenters: facts.dataCenters.map(dataCenterFacts) }),
     badLinks: facts.badLinks.map((link) => ({ ...link, why: text.badLink(link) })),
-    admissions: facts.admissions.map((newcomer) => ({ ...newcomer, why: text.admission(newcomer) })),
+    admissions: facts.admissions.map((joiner) => ({ ...joiner, why: text.admission(joiner) })),
     quarantined: facts.quarantined.map((node) => ({ ...node, why: text.quarantined(node) })),
     otherClusters: facts.otherClusters,
   }

@@ -41,7 +41,7 @@ export function explainLanes(
     return count === 0 ? [] : [`${count} ${over}`]
   })
   if (counts.length === 0) return undefined
-  const stays = WHY_NOT_UNIX.flatMap((why) => {
+  const tcpFallbacks = WHY_NOT_UNIX.flatMap((why) => {
     const to = addressesOf(peers, ({ whyNotUnix }) => whyNotUnix === why)
     return to === undefined ? [] : [`on TCP to ${to}: ${BECAUSE[why]}`]
   })
@@ -49,14 +49,14 @@ export function explainLanes(
     const to = addressesOf(peers, ({ stalled }) => stalled === cause)
     return to === undefined ? [] : [`no progress to ${to}: ${advice}`]
   })
-  return { ...facts, why: [counts.join(', '), ...stalls, ...stays].join('; ') }
+  return { ...facts, why: [counts.join(', '), ...stalls, ...tcpFallbacks].join('; ') }
 }
 
 /** Names the first peer with such a lane, and counts the others. Undefined if there is none. */
 function addressesOf(
   peers: readonly PeerStatus[],
-  isMeant: (lane: LaneStatus) => boolean,
+  matches: (lane: LaneStatus) => boolean,
 ): string | undefined {
-  const [first, ...more] = peers.filter(({ lanes }) => lanes?.some(isMeant))
+  const [first, ...more] = peers.filter(({ lanes }) => lanes?.some(matches))
   return first && formatAddress(first.address) + (more.length === 0 ? '' : ` and ${more.length} more`)
 }

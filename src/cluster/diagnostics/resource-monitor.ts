@@ -8,9 +8,9 @@ import { durationText } from '../text/duration.js'
 import type { Shortage } from './explanation.js'
 import type { DescriptorReading, DiskReading, Gauges } from './os-resources.js'
 
-const LOOK_EVERY_MS = 5000
+const CHECK_INTERVAL_MS = 5000
 /** Rate-limits the checks that failures trigger. */
-const LOOK_APART_MS = 250
+const CHECK_GAP_MIN_MS = 250
 /**
  * A descriptor shortage is remembered for this long. That prevents flapping, and lets an operator see it in
  * `explain` once connections work again.
@@ -37,10 +37,10 @@ export interface ShortageParts {
 }
 
 type Resource = Shortage['resource']
-type Found = Omit<Shortage, 'resource'>
+type Finding = Omit<Shortage, 'resource'>
 
-interface Known {
-  readonly found: Found
+interface TrackedShortage {
+  readonly found: Finding
   readonly seenMs: number
   /** True if the last check found a less severe shortage, or none. */
   readonly hasEased: boolean
@@ -48,13 +48,13 @@ interface Known {
 
 export class ResourceMonitor {
   readonly #parts: ShortageParts
-  readonly #known = new Map<Resource, Known>()
+  readonly #shortages = new Map<Resource, TrackedShortage>()
   #timer: { cancel(): void } | undefined
-  #lookedMs = Number.NEGATIVE_INFINITY
+  #checkedMs = Number.NEGATIVE_INFINITY
   /** Allows one `statfs` at a time, so that a hung disk cannot exhaust the thread pool. */
-  #asksDisk = false
+  #isReadingDisk = false
   /** A write error from when the disk was full. It is ignored once space is available. */
-  #faultOfFull: string | undefined
+  #faultWhileFull: string | undefined
 
   constructor(parts: ShortageParts) {
     this.#parts = parts
@@ -62,7 +62,7 @@ export class ResourceMonitor {
 
   start(): void {
     this.#timer?.cancel()
-    this.#timer = this.#parts.clock.schedule(LOOK_EVERY_MS, () => this.start())
+    this.#timer = this.#parts.clock.schedule(CHECK_INTERVAL_MS, () => this.start())
     this.look()
   }
 
@@ -74,85 +74,89 @@ export class ResourceMonitor {
   /** Checks now. Also called after a failure that a shortage could explain. */
   look(): void {
     const { clock, gauges, disk } = this.#parts
-    if (this.#timer === undefined || clock.nowMs() < this.#lookedMs + LOOK_APART_MS) return
-    this.#lookedMs = clock.nowMs()
-    this.#note('descriptors', ofDescriptors(gauges.descriptors()), OVER_AFTER_MS)
-    if (disk === undefined || this.#asksDisk) return
-    this.#asksDisk = true
+    if (this.#timer === undefined || clock.nowMs() < this.#checkedMs + CHECK_GAP_MIN_MS) return
+    this.#checkedMs = clock.nowMs()
+    this.#update('descriptors', descriptorShortage(gauges.descriptors()), OVER_AFTER_MS)
+    if (disk === undefined || this.#isReadingDisk) return
+    this.#isReadingDisk = true
     void gauges.disk(disk.path).then((reading) => {
-      this.#asksDisk = false
-      if (this.#timer !== undefined) this.#note('disk', this.#ofDisk(disk, reading), 2 * LOOK_EVERY_MS)
+      this.#isReadingDisk = false
+      if (this.#timer !== undefined)
+        this.#update('disk', this.#diskShortage(disk, reading), 2 * CHECK_INTERVAL_MS)
     })
   }
 
   facts(): readonly Shortage[] {
     const nowMs = this.#parts.clock.nowMs()
-    return [...this.#known].map(([resource, { found, seenMs, hasEased }]) => {
+    return [...this.#shortages].map(([resource, { found, seenMs, hasEased }]) => {
       const eased = hasEased ? `better now, but ${durationText(nowMs - seenMs)} ago: ` : ''
       return { resource, isExhausted: found.isExhausted, why: eased + found.why }
     })
   }
 
-  /** Publishes an event when a shortage begins, worsens or ends. */
-  #note(resource: Resource, found: Found | undefined, overAfterMs: number): void {
+  /**
+   * Publishes an event when a shortage begins or worsens. An improvement takes effect only `overAfterMs`
+   * after the worse state was last seen. The end of a shortage is published then.
+   */
+  #update(resource: Resource, found: Finding | undefined, overAfterMs: number): void {
     const { clock, publish } = this.#parts
-    const before = this.#known.get(resource)
+    const before = this.#shortages.get(resource)
     const nowMs = clock.nowMs()
     if (
       before !== undefined &&
-      gravity(found) < gravity(before.found) &&
+      severity(found) < severity(before.found) &&
       nowMs < before.seenMs + overAfterMs
     ) {
-      this.#known.set(resource, { ...before, hasEased: true })
+      this.#shortages.set(resource, { ...before, hasEased: true })
     } else if (found !== undefined) {
-      this.#known.set(resource, { found, seenMs: nowMs, hasEased: false })
-      if (gravity(found) > gravity(before?.found)) publish({ type: 'shortage', resource, ...found })
-    } else if (this.#known.delete(resource)) publish({ type: 'shortageOver', resource })
+      this.#shortages.set(resource, { found, seenMs: nowMs, hasEased: false })
+      if (severity(found) > severity(before?.found)) publish({ type: 'shortage', resource, ...found })
+    } else if (this.#shortages.delete(resource)) publish({ type: 'shortageOver', resource })
   }
 
-  #ofDisk(
+  #diskShortage(
     { path, freeBytesMin, fault: faultOf }: WatchedDisk,
     reading: DiskReading | undefined,
-  ): Found | undefined {
+  ): Finding | undefined {
     const fault = faultOf()
-    const lost = 'sessions and the directory cannot write, and this node keeps no snapshots'
+    const impact = 'sessions and the directory cannot write, and this node keeps no snapshots'
     if (reading !== undefined && (!reading.hasInodes || reading.freeBytes < freeBytesMin)) {
-      this.#faultOfFull = fault
+      this.#faultWhileFull = fault
       const disk = `the disk under ${path}`
       if (!reading.hasInodes)
-        return { isExhausted: true, why: `${disk} has no inodes left: ${lost}. Delete files there (df -i)` }
-      const way = `Free at least ${freeBytesMin / MIB} MiB there`
+        return { isExhausted: true, why: `${disk} has no inodes left: ${impact}. Delete files there (df -i)` }
+      const remedy = `Free at least ${freeBytesMin / MIB} MiB there`
       if (fault !== undefined || reading.freeBytes < DISK_FULL_BYTES)
         return {
           isExhausted: true,
-          why: `${disk} is full: ${lost}. ${way}; writes then resume automatically`,
+          why: `${disk} is full: ${impact}. ${remedy}; writes then resume automatically`,
         }
       const free = (reading.freeBytes / MIB).toFixed(1)
-      return { isExhausted: false, why: `${disk} is nearly full, ${free} MiB are left. ${way}` }
+      return { isExhausted: false, why: `${disk} is nearly full, ${free} MiB are left. ${remedy}` }
     }
-    if (fault === undefined) this.#faultOfFull = undefined
-    if (fault === this.#faultOfFull || fault === undefined) return undefined
-    const way = 'Check the file system, quota and permissions; later writes are still attempted'
-    return { isExhausted: true, why: `the last write to ${path} has failed: ${fault}. ${way}` }
+    if (fault === undefined) this.#faultWhileFull = undefined
+    if (fault === this.#faultWhileFull || fault === undefined) return undefined
+    const remedy = 'Check the file system, quota and permissions; later writes are still attempted'
+    return { isExhausted: true, why: `the last write to ${path} has failed: ${fault}. ${remedy}` }
   }
 }
 
-function gravity(found: Found | undefined): number {
+function severity(found: Finding | undefined): number {
   return found === undefined ? 0 : found.isExhausted ? 2 : 1
 }
 
-function ofDescriptors({ noneLeftIn, open = 0, limit }: DescriptorReading): Found | undefined {
-  const lost = 'it cannot accept or open connections, or open files; existing connections still work'
-  const way = 'Raise the limit (ulimit -n, LimitNOFILE of systemd), or find what keeps so many open'
+function descriptorShortage({ noneLeftIn, open = 0, limit }: DescriptorReading): Finding | undefined {
+  const impact = 'it cannot accept or open connections, or open files; existing connections still work'
+  const remedy = 'Raise the limit (ulimit -n, LimitNOFILE of systemd), or find what keeps so many open'
   if (noneLeftIn === 'machine')
     return {
       isExhausted: true,
-      why: `this machine has no file descriptors left for the node: ${lost}. Raise fs.file-max`,
+      why: `this machine has no file descriptors left for the node: ${impact}. Raise fs.file-max`,
     }
   if (noneLeftIn === 'process') {
     const of = limit === undefined ? '' : ` of its ${limit}`
-    return { isExhausted: true, why: `this process has no file descriptors left${of}: ${lost}. ${way}` }
+    return { isExhausted: true, why: `this process has no file descriptors left${of}: ${impact}. ${remedy}` }
   }
   if (limit === undefined || open < DESCRIPTORS_SHARE_MAX * limit) return undefined
-  return { isExhausted: false, why: `this process uses ${open} of its ${limit} file descriptors. ${way}` }
+  return { isExhausted: false, why: `this process uses ${open} of its ${limit} file descriptors. ${remedy}` }
 }

@@ -53,9 +53,9 @@ export class EventHub {
    */
   #waiting: EventStream[] = []
   readonly #onChange = new Set<() => void>()
-  #publishing = false
-  #over = false
-  readonly #tally = new EventCounts()
+  #isInBatch = false
+  #hasEnded = false
+  readonly #counts = new EventCounts()
   #listenerErrors = 0
   #streamOverflows = 0
   readonly #repeats: RepeatSummary
@@ -67,11 +67,11 @@ export class EventHub {
 
   /** Publishes a batch of events. `state` returns the state after the whole batch. */
   batch(publishAll: () => void, state: () => ClusterState): void {
-    this.#publishing = true
+    this.#isInBatch = true
     try {
       publishAll()
     } finally {
-      this.#publishing = false
+      this.#isInBatch = false
       const waiting = this.#waiting
       this.#waiting = []
       for (const stream of waiting) this.#activate(stream, state())
@@ -86,7 +86,7 @@ export class EventHub {
   }
 
   #deliver(event: ShellEvent): void {
-    this.#tally.note(event)
+    this.#counts.note(event)
     this.#logEvent(event)
     if (channel.hasSubscribers) {
       const { cluster, nodeId, uid } = this.#owner
@@ -108,7 +108,7 @@ export class EventHub {
   }
 
   changed(): void {
-    if (this.#onChange.size > 0 && !this.#publishing)
+    if (this.#onChange.size > 0 && !this.#isInBatch)
       for (const callback of [...this.#onChange]) inCleanContext(callback)
   }
 
@@ -128,14 +128,14 @@ export class EventHub {
     })
     if (signal?.aborted === true) onAbort()
     else whenAborted(signal, onAbort)
-    if (this.#publishing) this.#waiting.push(stream)
+    if (this.#isInBatch) this.#waiting.push(stream)
     else this.#activate(stream, state())
     return stream
   }
 
   /** Ends all iterators. An iterator that is opened later yields only its snapshot. */
   end(): void {
-    this.#over = true
+    this.#hasEnded = true
     for (const stream of [...this.#streams]) stream.end()
   }
 
@@ -161,7 +161,7 @@ export class EventHub {
     return {
       eventListenerErrors: this.#listenerErrors,
       eventStreamOverflows: this.#streamOverflows,
-      ...this.#tally.counters(),
+      ...this.#counts.counters(),
     }
   }
 
@@ -169,7 +169,7 @@ export class EventHub {
     if (stream.ended) return
     this.#streams.add(stream)
     stream.push({ type: 'snapshot', state })
-    if (this.#over) stream.end()
+    if (this.#hasEnded) stream.end()
   }
 
   #logEvent(event: ShellEvent): void {
@@ -185,7 +185,7 @@ export class EventHub {
     try {
       logger[level]({ cluster, nodeId, uid, ...facts }, text)
     } catch (error) {
-      this.#fail(error)
+      this.#rethrowLater(error)
     }
   }
 
@@ -194,20 +194,20 @@ export class EventHub {
       ;(listener as (event: ShellEvent) => void).call(this.#emitter, event)
     } catch (error) {
       const { logger, cluster, nodeId, uid } = this.#owner
-      this.#fail(error)
+      this.#rethrowLater(error)
       try {
         logger.error(
           { cluster, nodeId, uid, err: error },
           `a listener of ${event.type} threw; the node is unaffected`,
         )
       } catch (loggerError) {
-        this.#fail(loggerError)
+        this.#rethrowLater(loggerError)
       }
     }
   }
 
   /** Rethrows from a new task, so that the error does not unwind the state machine's call stack. */
-  #fail(error: unknown): void {
+  #rethrowLater(error: unknown): void {
     this.#listenerErrors += 1
     setImmediate(() => {
       throw error

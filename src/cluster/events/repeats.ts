@@ -11,7 +11,7 @@ import type { ShellEvent } from './events.js'
 
 const SHARD_WINDOW_MS = 1000
 const DIAL_WINDOW_MS = 30_000
-const LETTER_WINDOW_MS = 10_000
+const DEAD_LETTER_WINDOW_MS = 10_000
 /** A summary names at most this many topics. */
 const SUBJECTS_MAX = 8
 const PROBE_WINDOW_MS = 600_000
@@ -46,8 +46,8 @@ function seriesOf(event: ShellEvent): Series | undefined {
       `${count} more connection attempt(s) to ${formatAddress(event.address)} ${outcome} (${why})`
     return { level: event.type === 'gated' ? 'info' : 'warn', windowMs: DIAL_WINDOW_MS, describe }
   }
-  if (event.type === 'connectionRejected') return rejectionsOf(event)
-  if (event.type === 'deadLetter') return event.reason === 'closed' ? undefined : lettersOf(event)
+  if (event.type === 'connectionRejected') return rejectionSeries(event)
+  if (event.type === 'deadLetter') return event.reason === 'closed' ? undefined : deadLetterSeries(event)
   if (event.type !== 'unitStarted' && event.type !== 'unitStopped') return undefined
   const name = /^(.+)#\d+$/.exec(event.unit)?.[1]
   if (name === undefined) return undefined
@@ -56,17 +56,17 @@ function seriesOf(event: ShellEvent): Series | undefined {
   return { level: 'info', windowMs: SHARD_WINDOW_MS, describe }
 }
 
-function lettersOf(letter: Extract<ShellEvent, { type: 'deadLetter' }>): Series {
+function deadLetterSeries(letter: Extract<ShellEvent, { type: 'deadLetter' }>): Series {
   const fate = fateText(letter, letterPeerText(letter), 'were')
   const describe = (count: number, topics = '') => `${count} more message(s) (${topics}) ${fate}`
   // The entities of a sharded type count as one subject.
   const topic = letter.topic.replace(/^(skein:unit\/[^#]*)#.*$/s, '$1')
   const subject = topic === '' ? 'other topics' : topicText(topic)
-  return { level: 'warn', windowMs: LETTER_WINDOW_MS, describe, subject, weight: letter.count }
+  return { level: 'warn', windowMs: DEAD_LETTER_WINDOW_MS, describe, subject, weight: letter.count }
 }
 
 /** The rejections that health checks and scans cause. They come from many hosts, often a minute apart. */
-const OF_PROBES: ReadonlySet<string> = new Set([
+const PROBE_REASONS: ReadonlySet<string> = new Set([
   'frameTooLarge',
   'frameTooShort',
   'badMagic',
@@ -75,11 +75,11 @@ const OF_PROBES: ReadonlySet<string> = new Set([
   'tooManyConnections',
 ])
 
-function rejectionsOf(event: Extract<ShellEvent, { type: 'connectionRejected' }>): Series {
+function rejectionSeries(event: Extract<ShellEvent, { type: 'connectionRejected' }>): Series {
   const { reason, certificate, secrets, node, remote } = event
   const what = event.isHttp === true ? 'HTTP request(s)' : 'connection(s)'
   const why = event.isHttp === true ? '' : ` (${[reason, certificate ?? secrets].filter(Boolean).join(', ')})`
-  if (OF_PROBES.has(reason) || certificate === 'missing') {
+  if (PROBE_REASONS.has(reason) || certificate === 'missing') {
     const describe = (count: number) => `closed ${count} more ${what} to the cluster port${why}`
     return { level: 'warn', windowMs: DIAL_WINDOW_MS, laterWindowMs: PROBE_WINDOW_MS, describe }
   }

@@ -1,6 +1,7 @@
 /**
- * F5 (docs/internals/rules.md): recognises a member list that belongs to another node, such as one in a
- * backup that is being tested.
+ * Recognises a stored member list that belongs to another node, such as one in a backup that is being tested.
+ * The starting node ignores such a list, so that it does not join the original's cluster (F5 in
+ * docs/internals/rules.md).
  */
 import { type Address, formatAddress, sameAddress } from '../../core/model/address.js'
 import type { StoredMember } from './last-members.js'
@@ -28,9 +29,9 @@ export function isCopy(stored: readonly StoredMember[], node: StartingNode): boo
   const members = stored.filter((member) => member.nodeId !== '')
   if (members.length === 0 || !seeds.every(isOwn) || members.some((one) => one.nodeId === nodeId))
     return false
-  const before = stored.filter(({ isSeed }) => isSeed)
-  const keepsSeed = before.some(({ address }) => seeds.some((seed) => sameAddress(seed, address)))
-  if (!keepsSeed && before.length + seeds.length > 0) return true
-  const isChosen = nodeId !== undefined && nodeId !== formatAddress(own)
-  return isChosen && !members.some(({ address }) => sameAddress(address, own))
+  const storedSeeds = stored.filter(({ isSeed }) => isSeed)
+  const keepsSeed = storedSeeds.some(({ address }) => seeds.some((seed) => sameAddress(seed, address)))
+  if (!keepsSeed && storedSeeds.length + seeds.length > 0) return true
+  const hasExplicitId = nodeId !== undefined && nodeId !== formatAddress(own)
+  return hasExplicitId && !members.some(({ address }) => sameAddress(address, own))
 }

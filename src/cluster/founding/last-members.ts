@@ -1,6 +1,6 @@
 /**
- * Selects the members that a node remembers. They are its contacts after a restart (F1 and F2 in
- * docs/internals/rules.md).
+ * Selects the members that a node remembers. After a restart it asks them for a cluster to join, and may form
+ * one when most of them answer as non-members (F1 and F2 in docs/internals/rules.md).
  */
 import type { ClusterEvent, ClusterState, Member } from '../../core/model/model.js'
 import type { LastMember } from '../../core/model/settings.js'

@@ -1,4 +1,8 @@
-/** Holds what a node remembers of its last cluster, and writes it through to the store. */
+/**
+ * Holds what a node remembers of its last cluster, and writes it through to the store. `NodeLifecycle` passes
+ * it to each new incarnation. The stored list also holds the configured seeds and `sentTo`, as entries with
+ * an empty nodeId.
+ */
 import { type Address, sameAddress } from '../../core/model/address.js'
 import type { LastMember } from '../../core/model/settings.js'
 import { type LastMembersStore, type StoredMember, withFormer } from './last-members.js'
@@ -9,7 +13,7 @@ export class MembersMemory {
   sentTo: readonly Address[] = []
   /** F5 (docs/internals/rules.md): none of the stored seeds is configured any more. */
   hasNewSeeds = false
-  #written = '[]'
+  #storedJson = '[]'
 
   constructor(
     private readonly seeds: readonly Address[],
@@ -23,7 +27,7 @@ export class MembersMemory {
     this.members = stored.filter(({ nodeId }) => nodeId !== '')
     if (!this.hasNewSeeds)
       this.sentTo = stored.flatMap((m) => (m.nodeId === '' && !m.isSeed ? m.address : []))
-    this.#written = JSON.stringify(stored)
+    this.#storedJson = JSON.stringify(stored)
   }
 
   /** Does nothing if `members` is undefined. */
@@ -38,7 +42,7 @@ export class MembersMemory {
     if (stored.length > 0)
       for (const address of this.seeds) stored.push({ nodeId: '', address, isSeed: true })
     const text = JSON.stringify(stored)
-    if (text !== this.#written) this.store.write(stored)
-    this.#written = text
+    if (text !== this.#storedJson) this.store.write(stored)
+    this.#storedJson = text
   }
 }

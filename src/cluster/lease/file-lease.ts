@@ -12,7 +12,7 @@ export interface FileLeaseOptions {
   readonly ttlMs?: number | undefined
 }
 
-const spelling = spellingOf<FileLeaseOptions>({ ttlMs: true })
+const checkSpelling = spellingOf<FileLeaseOptions>({ ttlMs: true })
 
 /**
  * Creates a lease for processes on one machine. The file is created if missing. Do not use a network file
@@ -22,7 +22,7 @@ const spelling = spellingOf<FileLeaseOptions>({ ttlMs: true })
  * it is deleted.
  */
 export function fileLease(path: string, options: FileLeaseOptions = {}): Lease {
-  spelling(options)
+  checkSpelling(options)
   return fileLeaseBy(machineClock(), path, options)
 }
 

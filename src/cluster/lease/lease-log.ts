@@ -73,8 +73,8 @@ export const LEASE_RECORD = json.variants<LeaseRecord, 'op'>(
   'op',
 )
 
-const START = '{"lease":1,'
-const COMPLETE = /^(\{.*\}) ([0-9a-f]{8})$/
+const RECORD_PREFIX = '{"lease":1,'
+const COMPLETE_LINE = /^(\{.*\}) ([0-9a-f]{8})$/
 
 export class LeaseLog {
   readonly #path: string
@@ -93,7 +93,7 @@ export class LeaseLog {
     for (const line of text.split('\n')) {
       const record = parse(line, this.#path)
       if (record === undefined) continue
-      const grant = play(state, record, this.#clock.translate(record.at))
+      const grant = applyRecord(state, record, this.#clock.translate(record.at))
       if (record.op === 'acquire' && record.id === id) granted = grant
     }
     return { state, nowMs: this.#clock.now().monotonicMs, granted }
@@ -145,9 +145,9 @@ function logFile(fd: number): LogFile {
 
 /** Uses one write, so that records never interleave, and syncs, so that no token is granted twice. */
 export async function appendRecord(file: LogFile, record: LeaseRecord): Promise<void> {
-  const text = `${START}${JSON.stringify(LEASE_RECORD.write(record)).slice(1)}`
+  const text = `${RECORD_PREFIX}${JSON.stringify(LEASE_RECORD.write(record)).slice(1)}`
   // The leading newline terminates any torn record.
-  const line = Buffer.from(`\n${text} ${sum(text)}\n`)
+  const line = Buffer.from(`\n${text} ${checksumOf(text)}\n`)
   const { bytesWritten } = await file.write(line)
   if (bytesWritten < line.length) throw new Error('the record was only partly written: is the disk full?')
   await file.datasync()
@@ -170,16 +170,16 @@ function readAll(fd: number, path: string): string {
 /** Returns undefined for an empty line, a torn record or an unknown one. Throws for other invalid content. */
 function parse(line: string, path: string): LeaseRecord | undefined {
   if (line === '') return undefined
-  const [, text, checksum] = COMPLETE.exec(line) ?? []
+  const [, text, checksum] = COMPLETE_LINE.exec(line) ?? []
   if (text === undefined) {
-    if (line.startsWith(START) || START.startsWith(line)) return undefined
+    if (line.startsWith(RECORD_PREFIX) || RECORD_PREFIX.startsWith(line)) return undefined
     throw damaged(path, `it holds ${JSON.stringify(line.slice(0, 40))}`)
   }
-  if (sum(text) !== checksum) throw damaged(path, 'a record does not match its checksum')
+  if (checksumOf(text) !== checksum) throw damaged(path, 'a record does not match its checksum')
   return json.read(LEASE_RECORD, JSON.parse(text))
 }
 
-function play(state: LeaseState, record: LeaseRecord, atMs: number): Grant | undefined {
+function applyRecord(state: LeaseState, record: LeaseRecord, atMs: number): Grant | undefined {
   switch (record.op) {
     case 'acquire':
       return state.acquire(record.holder, atMs, record.ttlMs)
@@ -201,7 +201,7 @@ function play(state: LeaseState, record: LeaseRecord, atMs: number): Grant | und
   }
 }
 
-function sum(text: string): string {
+function checksumOf(text: string): string {
   return crc32c(Buffer.from(text)).toString(16).padStart(8, '0')
 }
 

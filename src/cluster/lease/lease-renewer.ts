@@ -26,7 +26,8 @@ export class LeaseRenewer {
   readonly #answer: (answer: LeaseAnswer) => void
   /** The token of the current grant. Late grants for earlier requests are released. */
   #token: number | undefined
-  #request = 0
+  /** Increases with each `acquire` and `#reset`, so that a late reply can tell that it is obsolete. */
+  #generation = 0
   #timer: { cancel(): void } | undefined
 
   constructor(
@@ -57,7 +58,7 @@ export class LeaseRenewer {
    * may follow a grant.
    */
   acquire(): void {
-    const request = ++this.#request
+    const generation = ++this.#generation
     const askedAtMs = this.#clock.nowMs()
     let granted: number | undefined
     // Release an unused grant, so that the next candidate need not wait for its expiry.
@@ -67,24 +68,24 @@ export class LeaseRenewer {
     }
     const refuse = (detail: string, holder?: string): void => {
       giveBack()
-      if (request !== this.#request) return
-      this.#forget()
+      if (generation !== this.#generation) return
+      this.#reset()
       this.#answer({ outcome: 'refused', holder, detail })
     }
     this.#timer = this.#clock.schedule(LEASE_ANSWER_MS, () =>
       refuse(`the lease did not answer within ${LEASE_ANSWER_MS} ms`),
     )
-    void this.#ask(request).then(
+    void this.#requestGrant(generation).then(
       async (reply) => {
         if (!reply.granted) return refuse(holderText(reply.holder), reply.holder)
         granted = reply.token
         const removed = await this.#lease.note?.(reply.token, []).catch(() => undefined)
         // Safety: a node must not decide without knowing which members earlier holders removed.
         if (this.#lease.note !== undefined && removed === undefined) return refuse('its note cannot be read')
-        if (request !== this.#request) return giveBack()
+        if (generation !== this.#generation) return giveBack()
         this.#timer?.cancel()
         this.#token = reply.token
-        this.#renewUntil(askedAtMs + (reply.waitedMs ?? 0) + this.#lease.ttlMs)
+        this.#scheduleRenewal(askedAtMs + (reply.waitedMs ?? 0) + this.#lease.ttlMs)
         this.#answer({ outcome: 'granted', token: reply.token, removed })
       },
       (error) => refuse(`the lease request failed: ${errorText(error)}`),
@@ -93,10 +94,10 @@ export class LeaseRenewer {
 
   /** Records removed members in the lease. Answers exactly once, unless the lease is lost first. */
   note(removed: readonly string[]): void {
-    const request = this.#request
+    const generation = this.#generation
     const token = this.#token
     const fail = (): void => {
-      if (request === this.#request) this.#lost('it did not record the removed members')
+      if (generation === this.#generation) this.#lost('it did not record the removed members')
     }
     if (token === undefined || this.#lease.note === undefined) return fail()
     const timer = this.#clock.schedule(LEASE_ANSWER_MS, fail)
@@ -104,7 +105,7 @@ export class LeaseRenewer {
       (noted) => {
         timer.cancel()
         if (noted === undefined) return fail()
-        if (request === this.#request) this.#answer({ outcome: 'noted', removed: noted })
+        if (generation === this.#generation) this.#answer({ outcome: 'noted', removed: noted })
       },
       () => {
         timer.cancel()
@@ -115,49 +116,52 @@ export class LeaseRenewer {
 
   release(): void {
     const token = this.#token
-    this.#forget()
+    this.#reset()
     // If the release fails, the grant expires.
     if (token !== undefined) void this.#lease.release(token).catch(() => {})
   }
 
   /** Stops renewing without releasing, so that other nodes find the lease held until it expires. */
   stop(): void {
-    this.#forget()
+    this.#reset()
   }
 
-  async #ask(request: number): ReturnType<Lease['acquire']> {
+  async #requestGrant(generation: number): ReturnType<Lease['acquire']> {
     return this.#lease.acquire(this.#holder, (detail) => {
-      if (request === this.#request && this.#token !== undefined) this.#lost(detail)
+      if (generation === this.#generation && this.#token !== undefined) this.#lost(detail)
     })
   }
 
-  #renewUntil(untilMs: number): void {
+  #scheduleRenewal(expiresAtMs: number): void {
     const pauseMs = this.#lease.ttlMs / RENEWALS_PER_TTL
-    this.#timer = this.#clock.schedule(Math.min(pauseMs, Math.max(0, untilMs - this.#clock.nowMs())), () => {
-      void this.#renew(untilMs)
-    })
+    this.#timer = this.#clock.schedule(
+      Math.min(pauseMs, Math.max(0, expiresAtMs - this.#clock.nowMs())),
+      () => {
+        void this.#renew(expiresAtMs)
+      },
+    )
   }
 
-  async #renew(untilMs: number): Promise<void> {
-    const request = this.#request
+  async #renew(expiresAtMs: number): Promise<void> {
+    const generation = this.#generation
     const askedAtMs = this.#clock.nowMs()
-    if (askedAtMs >= untilMs) return this.#lost('it could not be renewed in time')
+    if (askedAtMs >= expiresAtMs) return this.#lost('it could not be renewed in time')
     // Schedule the next attempt now, in case this one hangs.
-    this.#renewUntil(untilMs)
+    this.#scheduleRenewal(expiresAtMs)
     const renewed = await this.#lease.renew(this.#token as number).catch(() => undefined)
-    if (request !== this.#request || renewed === undefined) return
+    if (generation !== this.#generation || renewed === undefined) return
     if (!renewed) return this.#lost('another node may have it')
     this.#timer?.cancel()
-    this.#renewUntil(Math.max(untilMs, askedAtMs + this.#lease.ttlMs))
+    this.#scheduleRenewal(Math.max(expiresAtMs, askedAtMs + this.#lease.ttlMs))
   }
 
   #lost(detail: string): void {
-    this.#forget()
+    this.#reset()
     this.#answer({ outcome: 'lost', detail })
   }
 
-  #forget(): void {
-    this.#request++
+  #reset(): void {
+    this.#generation++
     this.#token = undefined
     this.#timer?.cancel()
     this.#timer = undefined

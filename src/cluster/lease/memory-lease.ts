@@ -10,11 +10,11 @@ export interface MemoryLeaseOptions {
   readonly ttlMs?: number | undefined
 }
 
-const spelling = spellingOf<MemoryLeaseOptions>({ ttlMs: true })
+const checkSpelling = spellingOf<MemoryLeaseOptions>({ ttlMs: true })
 
 /** Creates a lease for nodes that run in one process. Pass the same object to every node. */
 export function memoryLease(options: MemoryLeaseOptions = {}): Lease {
-  spelling(options)
+  checkSpelling(options)
   const { ttlMs = TTL_MS } = options
   const state = new LeaseState()
   const now = () => performance.now()

@@ -110,7 +110,7 @@ export class Driver {
   #timer: { cancel(): void } | undefined
   /** The deadline for which the timer is set. */
   #armedFor: number | undefined
-  #wokeMs = Number.NEGATIVE_INFINITY
+  #resumedMs = Number.NEGATIVE_INFINITY
   /** The total time in `Machine.handle`. */
   #handleMs = 0
   readonly #effects = new Map<Effect['type'], number>()
@@ -144,7 +144,7 @@ export class Driver {
         turns < RUNTIME_LIMITS.turnsMax && this.#queue.length > 0 && !this.#stopped;
         turns++
       )
-        this.#turn()
+        this.#step()
       this.#arm()
     } catch (error) {
       // Peer input cannot cause this. A node with a broken invariant must stop sending.
@@ -178,14 +178,14 @@ export class Driver {
     // In a large cluster, other observers report the stall in time, and an overloaded host would wait here often.
     if (!batch.some(isStall) || this.#machine.memberCount() >= LARGE_FROM_MEMBERS) return batch
     const nowMs = this.#clock.nowMs()
-    if (!this.#isLate(nowMs) && nowMs >= this.#wokeMs + BACKLOG_MS) return batch
+    if (!this.#isAfterLongPause(nowMs) && nowMs >= this.#resumedMs + BACKLOG_MS) return batch
     const agesMs = new Map(this.#transport.peers().map(({ uid, loopAgeMs }) => [uid, loopAgeMs]))
     return batch.map((event) =>
       isStall(event) ? { ...event, loopAgeMs: Math.max(event.loopAgeMs, agesMs.get(event.uid) ?? 0) } : event,
     )
   }
 
-  #isLate(nowMs: number): boolean {
+  #isAfterLongPause(nowMs: number): boolean {
     return this.#armedFor !== undefined && nowMs >= this.#armedFor + LONG_PAUSE_MS
   }
 
@@ -210,11 +210,11 @@ export class Driver {
   }
 
   /** Runs one step. Listeners see the state after the whole step. */
-  #turn(): void {
+  #step(): void {
     const batch = this.#queue
     this.#queue = []
     const nowMs = this.#clock.nowMs()
-    if (this.#isLate(nowMs)) this.#wokeMs = nowMs
+    if (this.#isAfterLongPause(nowMs)) this.#resumedMs = nowMs
     const startedMs = this.#clock.preciseMs?.() ?? 0
     const effects = this.#machine.handle(batch, nowMs)
     this.#handleMs += (this.#clock.preciseMs?.() ?? 0) - startedMs
@@ -241,7 +241,7 @@ export class Driver {
     } else if (effect.type === 'noteLease') {
       this.#outlet.lease('note', effect.removed)
     } else {
-      command(this.#transport, this.#links, effect)
+      applyToTransport(this.#transport, this.#links, effect)
     }
   }
 
@@ -346,7 +346,7 @@ function inputOf(event: Exclude<TransportEvent, { type: 'message' }>): Input | u
   }
 }
 
-function command(
+function applyToTransport(
   transport: Transport,
   links: LinkLayer,
   effect: Exclude<

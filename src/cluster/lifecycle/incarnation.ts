@@ -95,8 +95,8 @@ export interface Seeker {
   /** Calls `listener` when it has been admitted, or has founded a cluster. */
   onceInside(listener: () => void): void
   /**
-   * A7b (docs/internals/rules.md): the addresses of missing voters. `undiscovered` receives those of them
-   * that discovery does not list.
+   * The addresses of missing voters. `undiscovered` receives those that discovery does not list, which then
+   * count as gone (A7b in docs/internals/rules.md).
    */
   missing(): readonly Address[]
   undiscovered(addresses: readonly Address[]): void
@@ -125,18 +125,18 @@ export class Incarnation {
   #joinMs = 0
   #address: Address | undefined
   /** The seeds are known and the join has begun. */
-  #hasEntered = false
-  #onInside: (() => void) | undefined
+  #hasStartedJoin = false
+  #onAdmitted: (() => void) | undefined
   /** True from the first time it was up or weakly up. */
-  #member = false
+  #hasBeenUp = false
   #ending: Ending | undefined
   /** Overrides the reason that the machine gives for the end. */
-  #retreat: Ending | undefined
+  #endingOverride: Ending | undefined
   #skipLinger: (() => void) | undefined
   /** A copy, because a closed transport cannot be read. */
   #finalCounters: TransportCounters | undefined
   /** Events that arrive between binding and the start of the machine. */
-  #early: TransportEvent[] = []
+  #earlyEvents: TransportEvent[] = []
 
   /** Given the `address` of the previous incarnation, the state is readable before the listener is bound. */
   constructor(
@@ -220,7 +220,7 @@ export class Incarnation {
     if (this.#driver === undefined || this.#address === undefined || this.hasEnded || this.isInside)
       return false
     // Does not wait for discovery.
-    this.#enter([this.#address])
+    this.#startJoin([this.#address])
     this.submit({ type: 'found' })
     return true
   }
@@ -242,7 +242,7 @@ export class Incarnation {
 
   /** Ends before it is up. If already admitted, it downs itself so that the members do not wait for it. */
   retreat(ending: Ending): void {
-    this.#retreat = ending
+    this.#endingOverride = ending
     if (this.isInside) this.submit({ type: 'down', uid: this.identity.uid })
     this.end(ending, 0)
   }
@@ -255,10 +255,10 @@ export class Incarnation {
     this.#lease.stop()
     this.detection.stop()
     this.#joinDeadline.stop()
-    destroyLanes(this.#early)
-    this.#early = []
+    destroyLanes(this.#earlyEvents)
+    this.#earlyEvents = []
     this.#holder.ended(ending)
-    void this.#finish(lingerMs)
+    void this.#closeTransport(lingerMs)
   }
 
   /** Closes without waiting for the final messages to be delivered. */
@@ -323,15 +323,15 @@ export class Incarnation {
     void this.#checkLease()
     const seeds = this.#seedsFrom([address])
     const finding = this.#holder.findSeeds(self, this.#asSeeker(self))
-    if (finding === undefined) this.#enter(seeds)
-    const early = this.#early
-    this.#early = []
+    if (finding === undefined) this.#startJoin(seeds)
+    const early = this.#earlyEvents
+    this.#earlyEvents = []
     this.#receive(early)
     // Not awaited: an abort or a close must not wait for it.
     finding?.then(
       (found) =>
         this.#ending === undefined &&
-        this.#enter(found === undefined ? seeds : [...this.#firstSeeds, ...found]),
+        this.#startJoin(found === undefined ? seeds : [...this.#firstSeeds, ...found]),
       (error) => this.fail(error),
     )
   }
@@ -346,7 +346,7 @@ export class Incarnation {
       undiscovered: (addresses) => this.submit({ type: 'undiscovered', addresses }),
       onceInside: (listener) => {
         if (this.isInside) listener()
-        else this.#onInside = listener
+        else this.#onAdmitted = listener
       },
     }
   }
@@ -362,10 +362,10 @@ export class Incarnation {
   }
 
   /** Starts the join. Later calls do nothing. */
-  #enter(seeds: readonly Address[]): void {
-    if (this.#hasEntered) return
-    this.#hasEntered = true
-    if (!this.#member) this.#joinDeadline.start(this.machine, seeds)
+  #startJoin(seeds: readonly Address[]): void {
+    if (this.#hasStartedJoin) return
+    this.#hasStartedJoin = true
+    if (!this.#hasBeenUp) this.#joinDeadline.start(this.machine, seeds)
     this.submit({ type: 'join', seeds })
   }
 
@@ -380,7 +380,7 @@ export class Incarnation {
   /** The transport's sink. Publishes transport events before the machine reacts to them. */
   #receive(batch: readonly TransportEvent[]): void {
     if (this.#driver === undefined) {
-      if (this.#ending === undefined) this.#early.push(...batch)
+      if (this.#ending === undefined) this.#earlyEvents.push(...batch)
       else destroyLanes(batch)
       return
     }
@@ -399,9 +399,9 @@ export class Incarnation {
   /** Publishes one batch, then checks whether this node has become a member. */
   #batch(apply: () => void): void {
     this.#holder.hub.batch(apply, () => this.#holder.state)
-    if (this.#member || this.#ending !== undefined) return
+    if (this.#hasBeenUp || this.#ending !== undefined) return
     if (this.machine.self().status === 'joining') return
-    this.#member = true
+    this.#hasBeenUp = true
     this.#joinMs = this.#parts.clock.nowMs() - this.#startedAtMs
     this.#joinDeadline.stop()
     this.detection.start()
@@ -409,11 +409,11 @@ export class Incarnation {
   }
 
   #publish(event: ClusterEvent): void {
-    const onInside = this.#onInside
+    const onAdmitted = this.#onAdmitted
     // Called first, so that `bootstrapDecided` precedes the events of the membership.
-    if (onInside !== undefined && this.isInside) {
-      this.#onInside = undefined
-      onInside()
+    if (onAdmitted !== undefined && this.isInside) {
+      this.#onAdmitted = undefined
+      onAdmitted()
     }
     this.#holder.noted(event)
     this.detection.note(event)
@@ -434,8 +434,8 @@ export class Incarnation {
   /** The machine has ended. If it has sent final messages, the transport lingers to deliver them. */
   #terminated(reason: TerminationReason, detail: string, next: NextIncarnation | undefined): void {
     const lingerMs = SENDS_FINAL_MESSAGES.has(reason) ? RUNTIME_LIMITS.lingerMs : 0
-    const error = this.#member ? {} : { error: this.#joinDeadline.failure(reason, detail) }
-    this.end(this.#retreat ?? { reason, detail, next, ...error }, lingerMs)
+    const error = this.#hasBeenUp ? {} : { error: this.#joinDeadline.failure(reason, detail) }
+    this.end(this.#endingOverride ?? { reason, detail, next, ...error }, lingerMs)
   }
 
   /** Fail-stop: a node with corrupt state must become unreachable instead of spreading it. */
@@ -458,7 +458,7 @@ export class Incarnation {
     )
   }
 
-  async #finish(lingerMs: number): Promise<void> {
+  async #closeTransport(lingerMs: number): Promise<void> {
     const { clock } = this.#parts
     if (lingerMs > 0) {
       await new Promise<void>((resolve) => {

@@ -51,7 +51,7 @@ export class JoinDeadline {
   start(machine: DrivenMachine, seeds: readonly Address[]): void {
     const { clock, address, publish } = this.#ports
     this.#outcomes = new SeedOutcomes(seeds, address())
-    this.#limit(machine, this.#options.joinTimeoutMs)
+    this.#armTimeout(machine, this.#options.joinTimeoutMs)
     this.#endFormingWatch = watchForming(this.#options, clock, () => machine.state(), publish)
   }
 
@@ -84,18 +84,19 @@ export class JoinDeadline {
     return joinFailure({ cluster, ...identity, address, joinTimeoutMs, outcomes, ...waits }, reason, detail)
   }
 
-  #limit(machine: DrivenMachine, timeoutMs: number): void {
+  #armTimeout(machine: DrivenMachine, timeoutMs: number): void {
     const { clock, isInside, isNew, fail } = this.#ports
     this.#timer = clock.schedule(timeoutMs, () => {
       // An explicit `joinTimeoutMs` is a deadline for the first join. The default one does not limit the wait
       // for `minMembers`, or the wait to found a cluster.
-      const isLimited = this.#options.limitsForming && isNew()
-      if (!machine.state().formed && isInside() && !isLimited) return
+      const isExplicitDeadline = this.#options.limitsForming && isNew()
+      if (!machine.state().formed && isInside() && !isExplicitDeadline) return
+      // A join request that is pending gets its full time to be answered.
       const leftMs = (machine.answerDueMs ?? 0) - clock.nowMs()
-      if (leftMs > 0) return this.#limit(machine, leftMs)
-      if (isLimited || !this.#waitsToFound) return fail(this.failure('joinTimeout', ''))
+      if (leftMs > 0) return this.#armTimeout(machine, leftMs)
+      if (isExplicitDeadline || !this.#waitsToFound) return fail(this.failure('joinTimeout', ''))
       this.#waitsToFound = false
-      this.#limit(machine, Math.max(this.#options.joinTimeoutMs, RUNTIME_LIMITS.foundingSilenceMs))
+      this.#armTimeout(machine, Math.max(this.#options.joinTimeoutMs, RUNTIME_LIMITS.foundingSilenceMs))
     })
   }
 }

@@ -29,7 +29,7 @@ interface Outcome {
 export class SeedOutcomes {
   readonly #seeds: readonly Address[]
   readonly #isSeed: boolean
-  readonly #last = new Map<string, Outcome>()
+  readonly #latestOutcomes = new Map<string, Outcome>()
 
   /** `own` is this node's address. */
   constructor(seeds: readonly Address[], own?: Address) {
@@ -45,7 +45,11 @@ export class SeedOutcomes {
       if (event.reason === 'handshake' && this.#stateOf(formatAddress(event.address)) === 'refuses') return
       const { address, reason, lookupFailure } = event
       if (lookupFailure === undefined)
-        this.#note(address, STATES[reason] ?? 'silent', `${GATES[reason]} (${tries})`)
+        this.#note(
+          address,
+          DIAL_FAILURE_STATES[reason] ?? 'silent',
+          `${DIAL_FAILURE_TEXTS[reason]} (${tries})`,
+        )
       else this.#note(address, 'unresolved', `the DNS lookup failed with ${lookupFailure} (${tries})`)
     } else if (event.type === 'refused') {
       const text = certificateText(event) ?? REFUSALS[event.reason] ?? event.reason
@@ -55,7 +59,7 @@ export class SeedOutcomes {
         event.secrets === undefined ? (certificateText(event) ?? NOT_TRUSTED) : secretsText(event.secrets)
       // Only seeds are recorded: inbound connections come from unboundedly many addresses.
       if (this.#seeds.some((seed) => formatAddress(seed) === event.remote))
-        this.#last.set(event.remote, { state: 'refuses', text, locksOut: true })
+        this.#latestOutcomes.set(event.remote, { state: 'refuses', text, locksOut: true })
     } else if (event.type === 'linkUp') {
       this.#note(event.peer.address, 'answers', 'connected, but it did not admit this node')
     }
@@ -63,7 +67,7 @@ export class SeedOutcomes {
 
   /** Every seed with a recorded outcome failed authentication, so other advice would mislead. */
   get isLockedOut(): boolean {
-    const outcomes = this.#seeds.flatMap((seed) => this.#last.get(formatAddress(seed)) ?? [])
+    const outcomes = this.#seeds.flatMap((seed) => this.#latestOutcomes.get(formatAddress(seed)) ?? [])
     return outcomes.length > 0 && outcomes.every((outcome) => outcome.locksOut === true)
   }
 
@@ -74,15 +78,15 @@ export class SeedOutcomes {
 
   /** Advice for the operator. */
   get advice(): string {
-    const named = (state: SeedState) =>
+    const seedsIn = (state: SeedState) =>
       this.#seeds.map(formatAddress).filter((seed) => this.#stateOf(seed) === state)
-    const [answering, gone, silent] = (['answers', 'gone', 'silent'] as const).map(named) as [
+    const [answering, gone, silent] = (['answers', 'gone', 'silent'] as const).map(seedsIn) as [
       string[],
       string[],
       string[],
     ]
-    const hangingUp = named('hangsUp')
-    const unresolved = named('unresolved')
+    const hangingUp = seedsIn('hangsUp')
+    const unresolved = seedsIn('unresolved')
     return [
       ...(answering.length === 0
         ? []
@@ -99,7 +103,7 @@ export class SeedOutcomes {
       ...(unresolved.length === 0
         ? []
         : [`Check the name server and the spelling of ${unresolved.join(', ')}`]),
-      ...(named('undialled').length === 0 ? [] : ['Raise the limit of file descriptors (ulimit -n)']),
+      ...(seedsIn('undialled').length === 0 ? [] : ['Raise the limit of file descriptors (ulimit -n)']),
       ...(this.#isSeed
         ? []
         : ['If no seed will come back, list this node among its own seeds so that it can found a cluster']),
@@ -107,32 +111,32 @@ export class SeedOutcomes {
   }
 
   #stateOf(seed: string): SeedState {
-    return this.#last.get(seed)?.state ?? 'silent'
+    return this.#latestOutcomes.get(seed)?.state ?? 'silent'
   }
 
   #note(address: Address, state: SeedState, text: string, locksOut = false): void {
     // A seed may be spelled differently from its advertised address.
     const seed = this.#seeds.find((one) => sameAddress(one, address)) ?? address
-    this.#last.set(formatAddress(seed), { state, text, locksOut })
+    this.#latestOutcomes.set(formatAddress(seed), { state, text, locksOut })
   }
 
   toString(): string {
     return this.#seeds
       .map(formatAddress)
-      .map((seed) => `${seed}: ${this.#last.get(seed)?.text ?? 'no answer'}`)
+      .map((seed) => `${seed}: ${this.#latestOutcomes.get(seed)?.text ?? 'no answer'}`)
       .join('; ')
   }
 }
 
 type GatedReason = Extract<TransportEvent, { type: 'gated' }>['reason']
 
-const STATES: Partial<Record<GatedReason, SeedState>> = {
+const DIAL_FAILURE_STATES: Partial<Record<GatedReason, SeedState>> = {
   refused: 'gone',
   handshake: 'hangsUp',
   noDescriptors: 'undialled',
 }
 
-const GATES: Record<GatedReason, string> = {
+const DIAL_FAILURE_TEXTS: Record<GatedReason, string> = {
   refused: 'connection refused',
   timeout: 'no answer in time',
   unreachable: 'host unreachable',
@@ -174,7 +178,7 @@ export function joinFailure(attempt: JoinAttempt, reason: TerminationReason, det
   })
 }
 
-const PLACE_HELD =
+const PREDECESSOR_NOT_REMOVED =
   'A member has answered: another node with this nodeId or address is not removed yet. If that one has ended, `skein explain` on a member says which member blocks its removal: restore or down that member, and join again'
 
 /**
@@ -188,7 +192,9 @@ function joinTimeout(attempt: JoinAttempt): SkeinError {
       retryable: true,
     })
   if (attempt.isPlaceHeld === true)
-    return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}. ${PLACE_HELD}${CLOSED}`, { retryable: true })
+    return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}. ${PREDECESSOR_NOT_REMOVED}${CLOSED}`, {
+      retryable: true,
+    })
   const advice = outcomes.isLockedOut ? '' : `. ${outcomes.advice}`
   const why =
     blockers.length === 0
@@ -206,7 +212,7 @@ export function refusalOf(detail: string): JoinRefusal | undefined {
 function joinRefused(attempt: JoinAttempt, detail: string): SkeinError {
   const { cluster, nodeId, uid, address } = attempt
   const name = refusalOf(detail)
-  const way = name === undefined ? '' : `: ${joinRefusalText(name)}`
+  const explanation = name === undefined ? '' : `: ${joinRefusalText(name)}`
   if (name === 'duplicateNodeId') {
     return new SkeinError(
       'ERR_SKEIN_DUPLICATE_NODE_ID',
@@ -216,7 +222,7 @@ function joinRefused(attempt: JoinAttempt, detail: string): SkeinError {
   }
   return new SkeinError(
     name === 'notTheOwner' ? 'ERR_SKEIN_IDENTITY' : 'ERR_SKEIN_JOIN_REFUSED',
-    `cluster ${cluster} refused node ${nodeId} (uid ${uid}) at ${formatAddress(address)}: ${detail}${way}${CLOSED}`,
+    `cluster ${cluster} refused node ${nodeId} (uid ${uid}) at ${formatAddress(address)}: ${detail}${explanation}${CLOSED}`,
     { retryable: name === 'clusterFull' },
   )
 }

@@ -13,14 +13,14 @@ export function formingWait(
   { minMembers, minMembersByRole }: FirstMembers,
 ): EventOf<'formingWaits'> | undefined {
   if (formed || members.length === 0) return undefined
-  const here = members.filter((m) => m.status === 'joining' && m.reachability !== 'unreachable')
+  const joiners = members.filter((m) => m.status === 'joining' && m.reachability !== 'unreachable')
   const missingByRole = Object.entries(minMembersByRole)
-    .map(([role, count]) => [role, count - here.filter((m) => m.roles.includes(role)).length] as const)
+    .map(([role, count]) => [role, count - joiners.filter((m) => m.roles.includes(role)).length] as const)
     .filter(([, missing]) => missing > 0)
-  if (here.length >= minMembers && missingByRole.length === 0) return undefined
+  if (joiners.length >= minMembers && missingByRole.length === 0) return undefined
   return {
     type: 'formingWaits',
-    present: here.length,
+    present: joiners.length,
     minMembers,
     missingByRole: Object.fromEntries(missingByRole),
   }
@@ -35,12 +35,12 @@ export function watchForming(
 ): () => void {
   if (wanted.minMembers === 1 && Object.keys(wanted.minMembersByRole).length === 0) return () => {}
   const { formingQuietMs, formingRepeatMs } = RUNTIME_LIMITS
-  const look = (): void => {
+  const check = (): void => {
     const wait = formingWait(state(), wanted)
     // Schedule before publishing, because a listener may close the node and cancel the timer.
-    timer = clock.schedule(wait === undefined ? formingQuietMs : formingRepeatMs, look)
+    timer = clock.schedule(wait === undefined ? formingQuietMs : formingRepeatMs, check)
     if (wait !== undefined) publish(wait)
   }
-  let timer = clock.schedule(formingQuietMs, look)
+  let timer = clock.schedule(formingQuietMs, check)
   return () => timer.cancel()
 }

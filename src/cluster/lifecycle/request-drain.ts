@@ -36,6 +36,10 @@ export function unanswered(endpoints: readonly MessagingEndpoint[]): string[] {
   return endpoints.flatMap((endpoint) => endpoint.owed()).filter((topic) => topic !== UNIT_TOPIC)
 }
 
+/**
+ * Adds messaging's tasks to the shutdown phases. `whom` selects the senders: `others` leaves out this node's
+ * requests to itself. A `mark` separates the handlers started so far from later ones.
+ */
 export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): void {
   const { clock, logger } = ports
   const { work } = shutdown
@@ -57,10 +61,10 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
   /** Handlers that started before this mark have had their time when the units are handed over. */
   let localMark = 0
   /** `finishLocalWork` is over, or continues in the background. */
-  let hasMovedOn = false
+  let hasHandoverBegun = false
 
   shutdown.add('stopTakingWork', () => {
-    hasMovedOn = false
+    hasHandoverBegun = false
     refuse('others')
   })
   shutdown.add('finishRequests', (signal) => finish(signal, 'others'))
@@ -68,15 +72,15 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
     localMark = work.mark()
     // Running handlers may still send requests to this node.
     if (!work.isFinished(localMark)) await until(signal, () => work.isFinished(localMark))
-    if (hasMovedOn) return
+    if (hasHandoverBegun) return
     refuse('all')
     await until(signal, () => areAnswered(owedTo('all')))
-    if (hasMovedOn) return
+    if (hasHandoverBegun) return
     refuse('others')
     await finish(signal, 'others')
   })
   shutdown.add('handOverUnits', () => {
-    hasMovedOn = true
+    hasHandoverBegun = true
     // Units may still call this node's handlers while they stop.
     refuse('others')
   })
@@ -87,6 +91,7 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
   shutdown.add('flushMessages', async (signal) => {
     const endpoints = ports.endpoints()
     refuse('all')
+    // If a link has just failed, the probe moves its lanes to a relay, which delivers the stuck messages.
     const isProbed = allOf(endpoints.map((endpoint) => endpoint.probeBeforeLeaving()))
     const probedByMs = clock.nowMs() + MESSAGING_LIMITS.lastCallMs
     await until(signal, () => isProbed() || clock.nowMs() >= probedByMs)

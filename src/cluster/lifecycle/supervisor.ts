@@ -78,8 +78,8 @@ export class Supervisor {
   readonly #node: SupervisedNode
   readonly #holder: Holder
   readonly #lifecycle: NodeLifecycle
-  readonly #sums = new CounterSums()
-  /** Ended incarnations whose counters are not yet in `#sums`. */
+  readonly #closedCounters = new CounterSums()
+  /** Ended incarnations whose counters are not yet in `#closedCounters`. */
   readonly #closing = new Set<Incarnation>()
   /** Settles once: up, refused, timed out, aborted or closed. */
   readonly #admission = new Deferred<void>()
@@ -87,10 +87,10 @@ export class Supervisor {
   #current: Incarnation
   #isFirst = true
   /** Resolves when all earlier incarnations have closed and the address is free. */
-  #before: Promise<unknown> = Promise.resolve()
+  #earlierClosed: Promise<unknown> = Promise.resolve()
   #startTimer: { cancel(): void } | undefined
   /** The user has closed the node or told it to leave. */
-  #isToEnd = false
+  #isStopRequested = false
   #ending: Closed | undefined
   #address: Address | undefined
   #tls: TlsOptions | undefined
@@ -161,14 +161,14 @@ export class Supervisor {
 
   /** Closes the node without leaving. */
   end(detail = ''): void {
-    this.#isToEnd = true
+    this.#isStopRequested = true
     this.#current.end({ reason: 'closed', detail }, 0)
     this.#current.skipLinger()
   }
 
   /** Leaves gracefully. A node that is rejoining ends at once. */
   leave(): void {
-    this.#isToEnd = true
+    this.#isStopRequested = true
     if (this.#lifecycle.hasJoined && !this.isMember)
       this.#current.retreat({ reason: 'left', detail: 'while rejoining' })
     else this.#current.submit({ type: 'leave', uid: this.#current.identity.uid })
@@ -176,7 +176,7 @@ export class Supervisor {
 
   /** Ends a node that is not up, without waiting for the members. */
   retreat(): void {
-    this.#isToEnd = true
+    this.#isStopRequested = true
     if (!this.#current.hasEnded) this.#current.retreat({ reason: 'left', detail: 'before it was up' })
   }
 
@@ -189,7 +189,7 @@ export class Supervisor {
   counters(): Readonly<Record<string, number>> {
     const closing = new CounterSums()
     for (const last of this.#closing) closing.add(last.counters())
-    return this.#sums.with(closing.with(this.#current.counters()))
+    return this.#closedCounters.with(closing.with(this.#current.counters()))
   }
 
   refuseIfEnded(): void {
@@ -255,15 +255,15 @@ export class Supervisor {
   #ended(ending: Ending): void {
     this.#node.stopWork()
     this.#address = this.#current.address ?? this.#address
-    const rejoin = this.#lifecycle.ended(ending, !this.#isToEnd && this.#parts.again !== undefined)
+    const rejoin = this.#lifecycle.ended(ending, !this.#isStopRequested && this.#parts.again !== undefined)
     if (rejoin === undefined) this.#finish(ending)
     else this.#rejoin(ending, rejoin)
   }
 
   /** The next incarnation becomes current at once, and starts when the previous one has freed the address. */
-  #rejoin(ending: Ending, { delayMs, firstSeeds: _, ...draw }: Rejoin): void {
+  #rejoin(ending: Ending, { delayMs, firstSeeds: _, ...uidConstraints }: Rejoin): void {
     const last = this.#current
-    const place = { ...draw, address: this.#address, tls: this.#tls }
+    const place = { ...uidConstraints, address: this.#address, tls: this.#tls }
     const { uid, transport } = this.#parts.again!(place)
     const identity = { nodeId: this.#nodeId, uid }
     const next = new Incarnation(
@@ -277,24 +277,25 @@ export class Supervisor {
     this.#current = next
     this.#isFirst = false
     this.#node.moveTo(next)
-    const { reason, detail: known, error } = ending
-    const detail = known === '' && error !== undefined ? attemptText(error) : known
+    const { reason, detail: givenDetail, error } = ending
+    const detail = givenDetail === '' && error !== undefined ? attemptText(error) : givenDetail
     this.#node.hub.publish({ type: 'rejoining', reason, detail, uid, delayMs })
     this.#node.hub.switchIncarnation(uid, this.state)
     const ended = last.closed.then(() => {
       this.#closing.delete(last)
-      this.#sums.add(last.counters())
+      this.#closedCounters.add(last.counters())
     })
     // Discard the results, which would otherwise nest one level deeper with each rejoin.
-    this.#before = Promise.all([this.#before, ended]).then(() => {})
-    void this.#before.then(() => {
+    this.#earlierClosed = Promise.all([this.#earlierClosed, ended]).then(() => {})
+    void this.#earlierClosed.then(() => {
       if (next.hasEnded) return
       this.#startTimer = this.#parts.clock.schedule(delayMs, () => void next.start())
     })
   }
 
-  #finish({ reason, detail: known, error }: Ending): void {
-    const detail = reason === 'downed' ? `${known}; restart it to join as a new incarnation` : known
+  #finish({ reason, detail: givenDetail, error }: Ending): void {
+    const detail =
+      reason === 'downed' ? `${givenDetail}; restart it to join as a new incarnation` : givenDetail
     this.#ending = this.#node.outcomeOf({ reason, detail })
     this.#startTimer?.cancel()
     // Has no effect if the join has completed.
@@ -303,7 +304,7 @@ export class Supervisor {
   }
 
   async #close(closed: Closed): Promise<void> {
-    await Promise.all([this.#before, this.#current.closed, this.#parts.lastMembers?.settled?.()])
+    await Promise.all([this.#earlierClosed, this.#current.closed, this.#parts.lastMembers?.settled?.()])
     this.#node.hub.publish({ type: 'closed', ...closed })
     this.#node.hub.end()
     this.#node.watches.close()

@@ -1,4 +1,8 @@
-/** Connects messaging to membership: resolves destinations, and ends associations with removed members. */
+/**
+ * Connects the messaging of a `MemberNode` to its membership: resolves destinations, implements `sendToAll`,
+ * `requestAll` and routers, and ends associations with removed members. As a `Reach`, it tells routers and
+ * services which members are behind a relay or a stalled connection.
+ */
 
 import type { Uid } from '../../core/model/address.js'
 import type { RemovedMember } from '../../core/model/data-centers.js'
@@ -42,8 +46,8 @@ export class MemberMessaging implements Reach {
   readonly #state: () => ClusterState
   readonly #random: () => number
   /** Caches links by reference. Cleared on each state change. */
-  readonly #named = new Map<string, PeerLink>()
-  #namedIn: ClusterState | undefined
+  readonly #linksByName = new Map<string, PeerLink>()
+  #cachedState: ClusterState | undefined
 
   constructor(
     endpoints: Endpoints,
@@ -86,7 +90,7 @@ export class MemberMessaging implements Reach {
     this.#self = self
     this.#changes = this.version + 1
     this.#stalls = new StallReach(endpoints.user.plane.health)
-    this.#named.clear()
+    this.#linksByName.clear()
     for (const relayed of this.#relayedPeers) relayed.close()
     this.#relayedPeers = this.#createRelayedPeers()
     this.#allMembers.close()
@@ -102,14 +106,14 @@ export class MemberMessaging implements Reach {
   linkTo(reference: NodeReference): PeerLink {
     const name = nameOf(reference)
     const state = this.#state()
-    if (state !== this.#namedIn) {
-      this.#namedIn = state
-      this.#named.clear()
+    if (state !== this.#cachedState) {
+      this.#cachedState = state
+      this.#linksByName.clear()
     }
-    const known = this.#named.get(name)
+    const known = this.#linksByName.get(name)
     if (known !== undefined && known.association.ended === undefined) return known
     const link = this.#linkToMember(findMember(membersFor(name, state), reference))
-    this.#named.set(name, link)
+    this.#linksByName.set(name, link)
     return link
   }
 
@@ -124,14 +128,14 @@ export class MemberMessaging implements Reach {
   sendToAll(topic: string, payload: Payload, options: SendToAllOptions): number {
     const bytes = this.#endpoint.checkMessage(topic, payload)
     encodeHeaders(options.headers)
-    const sent = options.headers && { headers: options.headers }
+    const sendOptions = options.headers && { headers: options.headers }
     let count = 0
     for (const member of this.#state().members) {
       const { role } = options
-      const meant = member.status === 'up' && member.reachability === 'reachable'
-      if (!meant || (role !== undefined && !member.roles.includes(role))) continue
+      const isAvailable = member.status === 'up' && member.reachability === 'reachable'
+      if (!isAvailable || (role !== undefined && !member.roles.includes(role))) continue
       if (member.uid === this.#self && options.includeSelf !== true) continue
-      count += this.#sendOne(member, topic, bytes, sent)
+      count += this.#sendOne(member, topic, bytes, sendOptions)
     }
     return count
   }
@@ -161,15 +165,16 @@ export class MemberMessaging implements Reach {
   /** Fails pending traffic for removed or quarantined members. Only `requestAll` reacts to `unreachable`. */
   onClusterEvent(event: ClusterEvent): void {
     if (event.type === 'unreachable') this.#allMembers.onUnreachable(event.members)
-    else if (event.type === 'quarantined') this.#end(event.node.uid, 'quarantined')
-    else if (event.type === 'dataCenterChanged') for (const one of event.removed) this.#endAbroad(one)
+    else if (event.type === 'quarantined') this.#endAssociations(event.node.uid, 'quarantined')
+    else if (event.type === 'dataCenterChanged')
+      for (const one of event.removed) this.#endInOtherDataCenter(one)
     else if (event.type === 'memberRemoved')
-      this.#end(event.member.uid, event.cause === 'left' ? 'left' : 'quarantined')
+      this.#endAssociations(event.member.uid, event.cause === 'left' ? 'left' : 'quarantined')
   }
 
   /** Handles a removal in another data centre. If its cause is unknown, the member may reappear. */
-  #endAbroad({ member: { uid }, cause }: RemovedMember): void {
-    if (cause !== 'unknown') return this.#end(uid, cause === 'left' ? 'left' : 'quarantined')
+  #endInOtherDataCenter({ member: { uid }, cause }: RemovedMember): void {
+    if (cause !== 'unknown') return this.#endAssociations(uid, cause === 'left' ? 'left' : 'quarantined')
     for (const { plane } of this.#endpoints.both) {
       const association = plane.get(uid)
       if (association !== undefined) plane.end(association, 'left')
@@ -189,7 +194,7 @@ export class MemberMessaging implements Reach {
     return [new RelayedPeers(endpoints.user, ports), new RelayedPeers(endpoints.system, ports, endpoints)]
   }
 
-  #end(uid: Uid, reason: 'left' | 'quarantined'): void {
+  #endAssociations(uid: Uid, reason: 'left' | 'quarantined'): void {
     for (const relayed of this.#relayedPeers) relayed.forget(uid)
     this.#endpoints.forget(uid)
     this.#allMembers.forget(uid)

@@ -98,9 +98,9 @@ function checkLease(strategy: LeasedStrategy, path: string): void {
     const why = `less than stableAfterMs (${stableAfterMs}): when a holder crashes, its side must get the lease again`
     throw new InvalidOptionError(`${path}.lease.ttlMs`, ttlMs, why)
   }
-  const askingMs = acquireDelayMs + LEASE_ANSWER_MS
-  if (downAllWhenUnstableMs !== 0 && downAllWhenUnstableMs <= askingMs) {
-    const why = `0, or more than ${askingMs}: acquiring the lease can take that long, and the other members must wait for the result`
+  const acquireMaxMs = acquireDelayMs + LEASE_ANSWER_MS
+  if (downAllWhenUnstableMs !== 0 && downAllWhenUnstableMs <= acquireMaxMs) {
+    const why = `0, or more than ${acquireMaxMs}: acquiring the lease can take that long, and the other members must wait for the result`
     throw new InvalidOptionError(`${path}.downAllWhenUnstableMs`, downAllWhenUnstableMs, why)
   }
 }

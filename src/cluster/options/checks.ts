@@ -10,8 +10,8 @@ export const version = text(CORE_LIMITS.appVersionBytesMax)
 
 /** Accepts a promise unchecked. Its value is validated when it resolves. */
 export const appVersion: Check<string | PromiseLike<string>> = (value, path) => {
-  const later = typeof (value as Partial<PromiseLike<string>> | null)?.then === 'function'
-  return later ? (value as PromiseLike<string>) : version(value, path)
+  const isPromise = typeof (value as Partial<PromiseLike<string>> | null)?.then === 'function'
+  return isPromise ? (value as PromiseLike<string>) : version(value, path)
 }
 
 /** Validates each key and value of an object, and returns the entries sorted by key. */

@@ -16,7 +16,7 @@ export interface LeasedStrategy extends DowningStrategy, LeaseTerms {
   readonly lease: Lease
 }
 
-const spelling = spellingOf<LeaseMajorityOptions>({
+const checkSpelling = spellingOf<LeaseMajorityOptions>({
   ...TIME_NAMES,
   lease: true,
   role: true,
@@ -29,7 +29,7 @@ const spelling = spellingOf<LeaseMajorityOptions>({
  * reach the lease downs itself, so host the lease outside the cluster's failure domains.
  */
 export function leaseMajority(options: LeaseMajorityOptions): LeasedStrategy {
-  spelling(options)
+  checkSpelling(options)
   const { lease, ...rule } = options
   return { ...leaseMajorityRule(rule), lease, forgetsRemoved: lease.note === undefined }
 }

@@ -109,7 +109,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
   const origins = new Map<string, OptionOrigin>()
   const reader = new Reader(options, '', KNOWN, origins)
   const name = reader.required('name', text(TRANSPORT_LIMITS.clusterNameBytesMax))
-  const place = readAddresses(reader)
+  const addresses = readAddresses(reader)
   const seeds = reader.optional('seeds', seedList, undefined, 'derived')
   const roles = reader.optional('roles', roleList, [])
   const downing = readDowning(reader, seeds)
@@ -131,7 +131,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
   const dial = readDial(reader, seeds && joinTimeoutMs)
   const resolved: ResolvedOptions = {
     name,
-    ...place,
+    ...addresses,
     seeds,
     roles,
     ...readSite(reader, roles),
@@ -169,6 +169,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
     logger: reader.optional('logger', logger, silent),
   }
   checkRules(resolved)
+  // Called only for its check that the shared settings fit the protocol's limits.
   configurationOf(resolved)
   return { options: resolved, origins }
 }
@@ -238,14 +239,14 @@ function readTimes(
   'maxLoopStallMs' | 'seedNodeTimeoutMs' | 'weaklyUpAfterMs' | 'fenceAfterMs' | 'rollCallTimeoutMs'
 > {
   return {
-    maxLoopStallMs: following(
+    maxLoopStallMs: readWithDerivedDefault(
       reader,
       'maxLoopStallMs',
       integer(1000, HOUR_MS),
       MACHINE_DEFAULTS.maxLoopStallMs,
       (base) => Math.max(base, 2 * heartbeat.stalledAfterMs),
     ),
-    seedNodeTimeoutMs: following(
+    seedNodeTimeoutMs: readWithDerivedDefault(
       reader,
       'seedNodeTimeoutMs',
       integer(10, HOUR_MS),
@@ -257,14 +258,14 @@ function readTimes(
       integer(0, HOUR_MS),
       MACHINE_DEFAULTS.weaklyUpAfterMs,
     ),
-    fenceAfterMs: following(
+    fenceAfterMs: readWithDerivedDefault(
       reader,
       'fenceAfterMs',
       integer(TRANSPORT_LIMITS.selfPauseMs, HOUR_MS),
       MACHINE_DEFAULTS.fenceAfterMs,
       (base) => (downing.stableAfterMs === 0 ? base : Math.min(base, downing.stableAfterMs)),
     ),
-    rollCallTimeoutMs: following(
+    rollCallTimeoutMs: readWithDerivedDefault(
       reader,
       'rollCallTimeoutMs',
       integer(10, 60_000),
@@ -274,16 +275,16 @@ function readTimes(
   }
 }
 
-/** Reads an option whose default is `move(base)`. Its origin is `derived` if that differs from `base`. */
-function following(
+/** Reads an option whose default is `derive(base)`. Its origin is `derived` if that differs from `base`. */
+function readWithDerivedDefault(
   reader: Reader,
   key: string,
   check: Check<number>,
   base: number,
-  move: (base: number) => number,
+  derive: (base: number) => number,
 ): number {
-  const moved = move(base)
-  return reader.optional(key, check, moved, moved === base ? 'default' : 'derived')
+  const derived = derive(base)
+  return reader.optional(key, check, derived, derived === base ? 'default' : 'derived')
 }
 
 const seedList = addressList(1, CORE_LIMITS.seedsMax)

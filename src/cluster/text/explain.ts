@@ -25,7 +25,7 @@ const SEEN_HERE: Readonly<Record<string, string>> = {
 }
 
 /** The remedy for a quarantined node. */
-const COMES_BACK = 'it can return only as a new incarnation: restart its process, or enable `rejoin`'
+const QUARANTINE_REMEDY = 'it can return only as a new incarnation: restart its process, or enable `rejoin`'
 
 export class ExplainText {
   readonly #facts: ClusterFacts
@@ -61,33 +61,34 @@ export class ExplainText {
 
   leadership({ leader, skipped }: LeaderFacts): string {
     const passed = skipped.map(({ uid, reason }) => `${this.#name(uid)} (${reason})`)
-    const over = passed.length === 0 ? '' : `; skipped: ${some(passed)}`
-    if (leader === undefined) return `no member is eligible to lead${over}`
-    return `${this.#name(leader)} leads as the eligible member with the lowest address${over}`
+    const skippedNote = passed.length === 0 ? '' : `; skipped: ${truncatedList(passed)}`
+    if (leader === undefined) return `no member is eligible to lead${skippedNote}`
+    return `${this.#name(leader)} leads as the eligible member with the lowest address${skippedNote}`
   }
 
   downing(facts: DowningFacts): string {
     const { strategy, stableAfterMs, undecided, decidesInMs, downsAllInMs, responsible } = facts
     const { notEnough } = facts
-    const few = notEnough && `${notEnough.reached} of ${notEnough.counted} members are not a quorum`
-    if (undecided.length === 0 && few === undefined)
+    const noQuorum = notEnough && `${notEnough.reached} of ${notEnough.counted} members are not a quorum`
+    if (undecided.length === 0 && noQuorum === undefined)
       return `${strategy}: no member is unreachable, so there is nothing to decide`
-    const whom = this.#some(undecided)
-    if (few !== undefined && (decidesInMs === undefined || undecided.length === 0))
-      return `${strategy}: no member is removed: ${few}`
+    const whom = this.#nameList(undecided)
+    if (noQuorum !== undefined && (decidesInMs === undefined || undecided.length === 0))
+      return `${strategy}: no member is removed: ${noQuorum}`
     if (stableAfterMs === 0)
       return `${strategy} never decides by itself: down ${whom}, or wait for their return`
     if (facts.awaitsLease) return `${strategy} waits for its lease to decide about ${whom}`
     if (decidesInMs === undefined) return `${strategy} has decided to keep ${whom}`
     const who = responsible === undefined ? 'no member' : this.#name(responsible)
     const when = decidesInMs === 0 ? 'may decide now' : `decides in ${durationText(decidesInMs)}`
-    const but = strategy === 'leaseMajority' ? ' except the lease holder' : ''
+    const exception = strategy === 'leaseMajority' ? ' except the lease holder' : ''
     const all =
       downsAllInMs === undefined
         ? ''
-        : `. If the cluster is still unstable in ${durationText(downsAllInMs)}, all members are downed${but}`
-    const stays = few === undefined ? '' : `. No member is removed: ${few}, so this side will shut down`
-    return `${strategy} ${when} about ${whom}, unless something changes; ${who} is responsible${all}${stays}`
+        : `. If the cluster is still unstable in ${durationText(downsAllInMs)}, all members are downed${exception}`
+    const shutdownNote =
+      noQuorum === undefined ? '' : `. No member is removed: ${noQuorum}, so this side will shut down`
+    return `${strategy} ${when} about ${whom}, unless something changes; ${who} is responsible${all}${shutdownNote}`
   }
 
   member(member: MemberFacts): string {
@@ -106,7 +107,7 @@ export class ExplainText {
   admission(facts: AdmissionFacts): string {
     return (
       `${nodeText(facts)} has asked to join for ${durationText(facts.forMs)}; its node ID or address is held by ` +
-      `${this.#some(facts.heldBy)}, which must be confirmed dead first`
+      `${this.#nameList(facts.heldBy)}, which must be confirmed dead first`
     )
   }
 
@@ -118,26 +119,26 @@ export class ExplainText {
   /** A node that has already restarted needs no remedy. */
   #returnOf(uid: Uid, nodeId: string): string {
     const successor = this.#facts.admissions.find((one) => one.nodeId === nodeId && one.uid !== uid)
-    return successor === undefined ? COMES_BACK : `it is joining again as uid ${successor.uid}`
+    return successor === undefined ? QUARANTINE_REMEDY : `it is joining again as uid ${successor.uid}`
   }
 
   /** Describes a member's reachability by the most severe cause that applies. */
   #reachability(member: MemberFacts): string {
     const { reachability, reachabilityForMs, accusers, observers, rollCall, confirmed } = member
     const since = durationText(reachabilityForMs)
-    const silent = accusers.filter((a) => a.status === 'unreachable').map((a) => a.observer)
-    const refusing = accusers.filter((a) => a.quarantine !== 'none').map((a) => a.observer)
-    if (refusing.length > 0)
-      return `${reachability} for ${since}: quarantined by ${this.#some(refusing)}, so ${this.#returnOf(member.uid, member.nodeId)}`
+    const suspectedBy = accusers.filter((a) => a.status === 'unreachable').map((a) => a.observer)
+    const quarantinedBy = accusers.filter((a) => a.quarantine !== 'none').map((a) => a.observer)
+    if (quarantinedBy.length > 0)
+      return `${reachability} for ${since}: quarantined by ${this.#nameList(quarantinedBy)}, so ${this.#returnOf(member.uid, member.nodeId)}`
     if (reachability === 'stalled')
       return `stalled for ${since}: its process is alive, but its event loop is blocked`
     if (reachability === 'unreachable') {
-      if (silent.length === 0)
+      if (suspectedBy.length === 0)
         return `unreachable for ${since}: it has not answered the roll call, and no responding member can reach it`
-      const gone = SEEN_HERE[member.seenHere ?? 'silent'] ?? ''
-      return `unreachable for ${since}: suspected by ${this.#some(silent)} (observers: ${observers.length})${gone}`
+      const localNote = SEEN_HERE[member.seenHere ?? 'silent'] ?? ''
+      return `unreachable for ${since}: suspected by ${this.#nameList(suspectedBy)} (observers: ${observers.length})${localNote}`
     }
-    if (silent.length > 0) return `reachable, though suspected by ${this.#some(silent)}`
+    if (suspectedBy.length > 0) return `reachable, though suspected by ${this.#nameList(suspectedBy)}`
     return confirmed ? 'reachable' : `reachable, its answer to the roll call is ${rollCall}`
   }
 
@@ -154,12 +155,12 @@ export class ExplainText {
   #blockers(blockers: readonly Blocker[]): string {
     const reasons = [...new Set(blockers.map((b) => b.reason))]
     const held = (reason: Blocker['reason']) => blockers.filter((b) => b.reason === reason).map((b) => b.uid)
-    return reasons.map((reason) => `${this.#some(held(reason))} (${reason})`).join('; ')
+    return reasons.map((reason) => `${this.#nameList(held(reason))} (${reason})`).join('; ')
   }
 
-  #some(uids: readonly Uid[]): string {
+  #nameList(uids: readonly Uid[]): string {
     const index = (uid: Uid): number => this.#names.get(uid)?.index ?? Number.POSITIVE_INFINITY
-    return some(uids.toSorted((a, b) => index(a) - index(b)).map((uid) => this.#name(uid)))
+    return truncatedList(uids.toSorted((a, b) => index(a) - index(b)).map((uid) => this.#name(uid)))
   }
 
   #name(uid: Uid): string {
@@ -167,7 +168,7 @@ export class ExplainText {
   }
 }
 
-function some(names: readonly string[]): string {
+function truncatedList(names: readonly string[]): string {
   const named = names.slice(0, NAMES_MAX).join(', ')
   return names.length <= NAMES_MAX ? named : `${named} and ${names.length - NAMES_MAX} more`
 }

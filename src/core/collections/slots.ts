@@ -67,7 +67,7 @@ interface Transition extends SlotMove {
 }
 
 /** The last allocation. The nodes of one process make the same one in turn. */
-let latest:
+let lastAllocation:
   | { readonly before: UidIndex; readonly uids: readonly Uid[]; readonly transition: Transition }
   | undefined
 
@@ -90,7 +90,8 @@ export class Slots {
 
   /** Allocates slots for the uids that have none. Each call is O(members), so batch them. */
   allocate(uids: readonly Uid[]): void {
-    if (latest?.before === this.uidIndex && sameUids(latest.uids, uids)) return this.apply(latest.transition)
+    if (lastAllocation?.before === this.uidIndex && sameUids(lastAllocation.uids, uids))
+      return this.apply(lastAllocation.transition)
     const added = uids
       .toSorted()
       .filter((uid, i, sorted) => uid !== sorted[i + 1] && this.slotOf(uid) === undefined)
@@ -106,8 +107,8 @@ export class Slots {
       after.push(uid)
     }
     while (next < added.length) after.push(added[next++] as Uid)
-    latest = { before: this.uidIndex, uids, transition: this.transitionTo(after, oldSlots) }
-    this.apply(latest.transition)
+    lastAllocation = { before: this.uidIndex, uids, transition: this.transitionTo(after, oldSlots) }
+    this.apply(lastAllocation.transition)
   }
 
   /** Frees the uid's slot and drops its value from every column. */

@@ -106,7 +106,9 @@ export class Context {
    */
   worstLagMs = 0
   /** The last step that raised `worstLagMs`. */
-  private latest: { readonly atMs: number; readonly lagMs: number; readonly beforeMs: number } | undefined
+  private lastLagPeak:
+    | { readonly atMs: number; readonly lagMs: number; readonly beforeMs: number }
+    | undefined
   /** The reachability verdicts that the rules use. Only `VerdictCache` writes them. */
   verdicts: Verdicts = { confirmed: new Set(), status: new Map(), faulty: new Set(), isProvisional: false }
   /** The reachability that users see: the verdicts, delayed by `PartitionBatching`. */
@@ -147,7 +149,7 @@ export class Context {
     this.nowMs = nowMs
     const lagMs = deadline === undefined ? 0 : nowMs - deadline
     if (lagMs <= this.worstLagMs) return
-    this.latest = { atMs: nowMs, lagMs, beforeMs: this.worstLagMs }
+    this.lastLagPeak = { atMs: nowMs, lagMs, beforeMs: this.worstLagMs }
     this.worstLagMs = lagMs
   }
 
@@ -156,9 +158,9 @@ export class Context {
    * overload.
    */
   discountPauseFromLag(gapMs: number): void {
-    if (this.latest === undefined || this.nowMs > this.latest.atMs + PAUSE_NOTICED_MS) return
-    this.worstLagMs = Math.max(this.latest.beforeMs, this.latest.lagMs - gapMs)
-    this.latest = undefined
+    if (this.lastLagPeak === undefined || this.nowMs > this.lastLagPeak.atMs + PAUSE_NOTICED_MS) return
+    this.worstLagMs = Math.max(this.lastLagPeak.beforeMs, this.lastLagPeak.lagMs - gapMs)
+    this.lastLagPeak = undefined
   }
 
   /**
@@ -170,8 +172,8 @@ export class Context {
   }
 
   /**
-   * Returns the minimum interval between evaluations in a large cluster. A partition creates thousands of
-   * suspicions, and most rules read all of them.
+   * Returns the minimum interval between evaluations of the rules in a large cluster. A partition creates
+   * thousands of suspicions (`rowCount` counts their records), and most rules read all of them.
    */
   suspicionsDelayMs(): number {
     const { rowCount } = this.state
@@ -234,10 +236,10 @@ export class Context {
   /** Whether the reachable joining and up members among these satisfy `minMembers` and `minMembersByRole`. */
   hasMinMembers(members: readonly Pick<MemberEntry, 'status' | 'roles' | 'uid'>[]): boolean {
     const { minMembers, minMembersByRole } = this.settings
-    const here = members.filter((m) => ENTERING.has(m.status) && !this.isUnreachable(m.uid))
-    const ofRole = (role: string): number => here.filter((m) => m.roles.includes(role)).length
+    const present = members.filter((m) => ENTERING.has(m.status) && !this.isUnreachable(m.uid))
+    const ofRole = (role: string): number => present.filter((m) => m.roles.includes(role)).length
     return (
-      here.length >= minMembers &&
+      present.length >= minMembers &&
       Object.entries(minMembersByRole).every(([role, count]) => ofRole(role) >= count)
     )
   }

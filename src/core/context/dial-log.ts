@@ -1,4 +1,8 @@
-/** Records the latest outcome of dialling each address: refused, rejected, silent, or answered by a node. */
+/**
+ * Records the latest outcome of dialling each address: refused (no node of this cluster listens there),
+ * rejected (the handshake failed), silent, or answered by a node. Founding needs the difference: a series of
+ * refusals shows that a contact is gone, whereas a silent one may be running behind a partition.
+ */
 import { type Address, addressKey, sameAddress, type UniqueAddress } from '../model/address.js'
 
 /** A refusal is evidence for this long. Addresses of interest are dialled every second. */

@@ -8,6 +8,10 @@ import type { Effect } from '../model/machine-io.js'
 /** A uid that no incarnation has. */
 const UNUSED_UID: Uid = 'ffffffffffffffff'
 
+/**
+ * Why an address is dialled. `invitation` and `welcome` belong to the admission of joiners, `probe` to the
+ * check of missing voters, `search` and `meeting` to cluster merges, and `messages` to system messages.
+ */
 export type DialRequester =
   | 'joining'
   | 'invitation'

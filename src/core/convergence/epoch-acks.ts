@@ -62,7 +62,7 @@ export class EpochAcks {
   private readonly downstream = new Set<Uid>()
   private hasRerouted = false
   private hasResent = false
-  private sinceMs = 0
+  private epochSeenMs = 0
   private sentMs = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -96,7 +96,7 @@ export class EpochAcks {
     this.downstream.clear()
     this.upstream = from
     this.hasRerouted = this.hasResent = false
-    this.sinceMs = nowMs
+    this.epochSeenMs = nowMs
     this.sentMs = Number.NEGATIVE_INFINITY
     if (addsOwnAck && epoch.leader !== self) this.add([self], this.context.voters.view())
   }
@@ -114,7 +114,7 @@ export class EpochAcks {
 
   /** Sends the acks again if the leader's announcement is late. This costs one message per member. */
   resendIfLate(): void {
-    if (this.hasResent || this.context.nowMs < this.sinceMs + ackTimeoutMs(this.context)) return
+    if (this.hasResent || this.context.nowMs < this.epochSeenMs + ackTimeoutMs(this.context)) return
     this.hasResent = true
     this.reroute()
   }
@@ -192,9 +192,12 @@ export class EpochAcks {
 
   private dueMs(): number {
     // Wait briefly for the children, so that one message carries the acks of the whole subtree.
-    const isFirst = this.sentMs === Number.NEGATIVE_INFINITY
-    if (isFirst && this.links.children().some((uid) => uid !== this.upstream && !this.downstream.has(uid)))
-      return this.sinceMs + this.context.scaledDelayMs(PACE.suspicionUpdateMs)
+    const hasSentNothing = this.sentMs === Number.NEGATIVE_INFINITY
+    if (
+      hasSentNothing &&
+      this.links.children().some((uid) => uid !== this.upstream && !this.downstream.has(uid))
+    )
+      return this.epochSeenMs + this.context.scaledDelayMs(PACE.suspicionUpdateMs)
     return (
       this.sentMs + this.context.settings.pushIntervalMinMs + this.context.state.members.size * PACE.pushMs
     )
@@ -203,7 +206,7 @@ export class EpochAcks {
   /** Returns when to resend the acks or, after that, when to fall back to gossip. */
   overdueMs(): number {
     if (this.epoch === NO_EPOCH) return Number.POSITIVE_INFINITY
-    return this.sinceMs + ackTimeoutMs(this.context) * (this.hasResent ? GOSSIP_AFTER_TIMEOUTS : 1)
+    return this.epochSeenMs + ackTimeoutMs(this.context) * (this.hasResent ? GOSSIP_AFTER_TIMEOUTS : 1)
   }
 }
 

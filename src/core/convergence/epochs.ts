@@ -242,7 +242,7 @@ export class Epochs {
     // Fast path: if all members are confirmed, as they are without a roll call, only unreachable ones can block.
     if (isConcluded && (this.context.state.newest.rollCall === 0 || this.areAllConfirmed()))
       return !this.isAnyAwaitedUnreachable()
-    for (let asked = 0; asked < members.length; asked++, this.lastBlockerIndex++) {
+    for (let checked = 0; checked < members.length; checked++, this.lastBlockerIndex++) {
       if (this.lastBlockerIndex >= members.length) this.lastBlockerIndex = 0
       const member = members[this.lastBlockerIndex] as MemberEntry
       if (this.blockingReason(member, epoch, isConcluded) !== undefined) return false
@@ -321,7 +321,7 @@ export class Epochs {
   private computeConverged(ownEpoch: OwnEpoch, epoch: Epoch): boolean {
     const { voters, state } = this.context
     const members = this.context.currentMembers()
-    for (let asked = 0; asked < members.length; asked++, this.lastBlockerIndex++) {
+    for (let checked = 0; checked < members.length; checked++, this.lastBlockerIndex++) {
       if (this.lastBlockerIndex >= members.length) this.lastBlockerIndex = 0
       const member = members[this.lastBlockerIndex] as MemberEntry
       if (this.blockingReason(member, epoch, false, ownEpoch.views) === undefined) continue
@@ -372,23 +372,23 @@ export class Epochs {
   }
 
   /**
-   * On the leader, starts an epoch if it has none, if its epoch was outbid, or if `nextEpochAfterMs` calls
-   * for one.
+   * On the leader, starts an epoch if it has none, if another node has started a higher one (outbid it), or
+   * if `nextEpochAfterMs` calls for one. In a presence, `cut` is the number of the node's own last epoch.
    */
   startIfNeeded(): void {
     this.nextEpochDueMs = undefined
     if (!this.isLeader) return
     const { state, nowMs } = this.context
     const own = state.ownPresence
-    const ceiling = this.ceiling()
+    const ceiling = this.highestEverSeen()
     const current =
       this.ownEpoch !== undefined && own.cut === this.ownEpoch.number ? this.ownEpoch : undefined
-    const outbid =
+    const isOutbid =
       current !== undefined &&
       compareEpochs(ceiling, { number: current.number, leader: this.context.self }) > 0
-    if (outbid && nowMs < this.lastOutbidMs + OUTBID_INTERVAL_MS) return
-    if (outbid) this.lastOutbidMs = nowMs
-    if (current !== undefined && !outbid) {
+    if (isOutbid && nowMs < this.lastOutbidMs + OUTBID_INTERVAL_MS) return
+    if (isOutbid) this.lastOutbidMs = nowMs
+    if (current !== undefined && !isOutbid) {
       const waitMs = this.nextEpochAfterMs(current)
       if (waitMs === undefined) return
       const dueMs = current.atMs + waitMs + current.ackCount * PACE.epochMs
@@ -407,7 +407,7 @@ export class Epochs {
   ensureStartedSince(sinceMs: number): void {
     const own = this.context.state.ownPresence
     if (!this.isLeader || (this.ownEpoch?.atMs ?? Number.NEGATIVE_INFINITY) >= sinceMs) return
-    this.startAbove(this.ceiling(), own)
+    this.startAbove(this.highestEverSeen(), own)
   }
 
   /**
@@ -481,7 +481,7 @@ export class Epochs {
   }
 
   /** Returns the highest epoch started or acknowledged, including those of removed leaders. */
-  private ceiling(): Epoch {
+  private highestEverSeen(): Epoch {
     const { startedEpoch, ackedEpoch } = this.context.state.newest
     return compareEpochs(ackedEpoch, startedEpoch) > 0 ? ackedEpoch : startedEpoch
   }
@@ -496,6 +496,7 @@ const unseenOf = memoized((voters: readonly MemberEntry[]) => ({
   positions: new Map(voters.map(({ uid }, at) => [uid, at])),
 }))
 
+/** In a presence, `reportNumber` and `reportLeader` name the last epoch acknowledged by gossip. */
 function isAcked(presence: PresenceEntry | undefined, epoch: Epoch): boolean {
   return presence?.reportNumber === epoch.number && presence.reportLeader === epoch.leader
 }

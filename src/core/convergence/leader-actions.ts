@@ -37,8 +37,8 @@ export class LeaderActions {
     const { context, epochs } = this
     this.noteDown()
     const converged = epochs.isLeader && epochs.hasConverged
-    const waits = context.count('joining') > 0
-    if (converged || !epochs.isLeader || !waits) this.stuckSinceMs = undefined
+    const hasJoiners = context.count('joining') > 0
+    if (converged || !epochs.isLeader || !hasJoiners) this.stuckSinceMs = undefined
     else this.stuckSinceMs ??= context.nowMs
     if (!converged) {
       this.promoteToWeaklyUp()
@@ -46,17 +46,17 @@ export class LeaderActions {
     }
     epochs.conclude()
     const covered = sortedByAddress(context.currentMembers()).filter((m) => epochs.covers(m))
-    const handsOver = this.hasSuccessor()
+    const awaitsSuccessor = this.hasSuccessor()
     for (const member of covered) {
       if (member.status === 'down') this.removeDown(member)
       else if (member.status === 'exiting') removeExiting(context, member)
-      else if (member.status === 'leaving' && !handsOver)
+      else if (member.status === 'leaving' && !awaitsSuccessor)
         context.state.changeMember(member.uid, { status: 'exiting' })
     }
     // Only joiners that acknowledged count towards `minMembers`: one may have crashed without being suspected
     // yet.
     if (!mayPromote(context, context.formed ? covered : covered.filter((m) => epochs.hasAcked(m.uid)))) return
-    const joiners = covered.filter((m) => isEntering(m) && !context.isUnreachable(m.uid))
+    const joiners = covered.filter((m) => isJoiner(m) && !context.isUnreachable(m.uid))
     if (joiners.length === 0) return
     // Skip joiners that missed a roll call. Observers are slow to suspect a member that they never heard, and
     // one promoted behind a partition would count for the other side.
@@ -79,7 +79,7 @@ export class LeaderActions {
     const silent = this.timedOut()
     return context
       .currentMembers()
-      .some((m) => isEntering(m) && !context.isUnreachable(m.uid) && !silent.has(m.uid))
+      .some((m) => isJoiner(m) && !context.isUnreachable(m.uid) && !silent.has(m.uid))
   }
 
   /**
@@ -121,6 +121,8 @@ export class LeaderActions {
     const hasEnded = context.voters.hasEnded(member)
     if (!overdue && !context.isUnreachable(uid) && !hasEnded) return
     const { state, self, settings } = context
+    // Under a strategy without a quorum rule, the removed member may continue as a cluster of its own. This
+    // side takes a new lineage (cluster identity), so that the two can be told apart.
     if (!hasEnded && settings.downing.isEnough === undefined && state.lineage !== undefined)
       state.lineage = nextGeneration(state.lineage, self, context.currentMembers().length - 1)
     state.changeMember(uid, { status: 'removed', cause: 'downed' })
@@ -187,13 +189,13 @@ function promote(context: Context, epochs: Epochs, joiners: readonly MemberEntry
 /** Maps each nodeId to its owner: the established member, or else the oldest reachable joiner. */
 function holdersOfNodeIds(context: Context, epochs: Epochs): ReadonlyMap<string, Uid> {
   const holders = new Map<string, Uid>()
-  const here = context.currentMembers().filter((m) => m.status !== 'down')
-  for (const { nodeId, uid } of here.filter((m) => !isEntering(m))) holders.set(nodeId, uid)
-  for (const member of here.filter((m) => isEntering(m) && !context.isUnreachable(m.uid)))
+  const notDown = context.currentMembers().filter((m) => m.status !== 'down')
+  for (const { nodeId, uid } of notDown.filter((m) => !isJoiner(m))) holders.set(nodeId, uid)
+  for (const member of notDown.filter((m) => isJoiner(m) && !context.isUnreachable(m.uid)))
     if (epochs.covers(member) && !holders.has(member.nodeId)) holders.set(member.nodeId, member.uid)
   return holders
 }
 
-function isEntering({ status }: MemberEntry): boolean {
+function isJoiner({ status }: MemberEntry): boolean {
   return status === 'joining' || status === 'weaklyUp'
 }

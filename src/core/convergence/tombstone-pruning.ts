@@ -17,7 +17,7 @@ export class TombstonePruning {
   private readonly context: Context
   private readonly epochs: Epochs
   /** When this node learned of each removal. */
-  private readonly since = new Map<Uid, number>()
+  private readonly removalSeenMs = new Map<Uid, number>()
   private seenVersion = -1
   private nextAttemptMs: number | undefined
   private startedMs: number | undefined
@@ -33,14 +33,15 @@ export class TombstonePruning {
     if (this.startedMs === undefined) this.start()
     this.trackTombstones()
     this.applyFloor()
-    if (this.since.size === 0) this.nextAttemptMs = undefined
+    if (this.removalSeenMs.size === 0) this.nextAttemptMs = undefined
     else this.nextAttemptMs ??= context.nowMs + this.intervalMs()
     if (this.nextAttemptMs === undefined || context.nowMs < this.nextAttemptMs) return
     this.nextAttemptMs = context.nowMs + this.intervalMs()
     if (!this.epochs.isLeader || !this.epochs.isKnownToAll()) return
-    const floor = this.floor()
+    const floor = this.nextFloor()
     if (floor === undefined) return
     context.state.raiseFloor(floor)
+    // The rewritten presence entry carries the new floor to the other members.
     context.state.putPresence(context.state.ownPresence)
     this.applyFloor()
   }
@@ -68,7 +69,8 @@ export class TombstonePruning {
     this.startedMs = nowMs
     this.appliedFloor = state.floor
     for (const { uid } of state.tombstones())
-      if (uid <= state.floor) this.since.set(uid, nowMs - settings.tombstoneKeepMs / 2 + this.intervalMs())
+      if (uid <= state.floor)
+        this.removalSeenMs.set(uid, nowMs - settings.tombstoneKeepMs / 2 + this.intervalMs())
   }
 
   private intervalMs(): number {
@@ -83,10 +85,10 @@ export class TombstonePruning {
     if (state.floor === this.appliedFloor) return
     // After a pause, a removal and the floor may arrive together. Keep the tombstone until the removal is
     // published.
-    if (this.since.get(state.floor) === nowMs) return
+    if (this.removalSeenMs.get(state.floor) === nowMs) return
     this.appliedFloor = state.floor
     // The tombstone at the floor itself can always go: the leader chose it because all members know of it.
-    for (const [uid, sinceMs] of this.since)
+    for (const [uid, sinceMs] of this.removalSeenMs)
       if (uid === state.floor || nowMs - sinceMs >= settings.tombstoneKeepMs / 2) state.forget(uid)
   }
 
@@ -94,30 +96,31 @@ export class TombstonePruning {
     const { state, nowMs } = this.context
     if (state.membersVersion === this.seenVersion) return
     this.seenVersion = state.membersVersion
-    for (const uid of this.since.keys()) if (!state.members.has(uid)) this.since.delete(uid)
-    for (const { uid } of state.tombstones()) if (!this.since.has(uid)) this.since.set(uid, nowMs)
+    for (const uid of this.removalSeenMs.keys()) if (!state.members.has(uid)) this.removalSeenMs.delete(uid)
+    for (const { uid } of state.tombstones())
+      if (!this.removalSeenMs.has(uid)) this.removalSeenMs.set(uid, nowMs)
   }
 
   /**
    * Returns the new floor: the highest tombstone below all that must be kept. It never passes a start time
    * that a joiner could still have.
    */
-  private floor(): Uid | undefined {
+  private nextFloor(): Uid | undefined {
     const { state, nowMs, self, settings } = this.context
     const elapsedMs = nowMs - (this.startedMs as number)
-    const newest = lastUidOf(startOf(self) + elapsedMs - settings.tombstoneKeepMs)
+    const floorMax = lastUidOf(startOf(self) + elapsedMs - settings.tombstoneKeepMs)
     // Stay below members about to be removed. A node that never knew one, and received its tombstone together
     // with the floor, would discard the tombstone.
-    const going = this.context
+    const departing = this.context
       .currentMembers()
       .find(({ status }) => status === 'down' || status === 'exiting')
     let floor: Uid | undefined
-    for (const uid of [...this.since.keys()].sort()) {
+    for (const uid of [...this.removalSeenMs.keys()].sort()) {
       const entry = state.members.get(uid)
-      const kept = nowMs - (this.since.get(uid) as number)
-      if (entry === undefined || kept < settings.tombstoneKeepMs || !this.epochs.covers(entry)) break
-      if (going !== undefined && going.uid < uid) break
-      if (uid <= newest) floor = uid
+      const ageMs = nowMs - (this.removalSeenMs.get(uid) as number)
+      if (entry === undefined || ageMs < settings.tombstoneKeepMs || !this.epochs.covers(entry)) break
+      if (departing !== undefined && departing.uid < uid) break
+      if (uid <= floorMax) floor = uid
     }
     return floor
   }

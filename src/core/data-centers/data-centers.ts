@@ -37,17 +37,22 @@ export interface DataCenterPorts {
   isLeader(): boolean
 }
 
+/**
+ * This node *follows* one member of each remote centre, its *source* (see `remote-center.ts`). The source
+ * sends it that centre's member list once, and then the changes.
+ */
 export class DataCenters {
   private readonly links = new Map<Uid, CenterLink>()
   private readonly remotes = new Map<string, RemoteCenter>()
   private readonly watched = new Map<Uid, RemoteCenter>()
   /** The watched remote nodes that are currently suspected. */
-  private readonly silent = new Set<Uid>()
+  private readonly suspected = new Set<Uid>()
   private readonly local: LocalMembers
   /** The centres already announced on all links. */
   private announced: readonly string[] = []
   private nextHelloMs: number | undefined
   private isDirty = false
+  /** The inputs of the last full `flush`. While they are the same, it runs only if it is due or dirty. */
   private basis: readonly unknown[] = []
   private list: readonly DataCenter[] = []
   private cachedState: { readonly of: ClusterState; readonly state: ClusterState } | undefined
@@ -135,12 +140,12 @@ export class DataCenters {
     return center !== undefined && center !== this.name && !this.context.state.members.has(uid)
   }
 
-  /** If `uid` is a watched remote node, calls `take` with its centre and returns true. */
-  private withCenterOf(uid: Uid, take: (center: RemoteCenter) => unknown): boolean {
+  /** If `uid` is a watched remote node, calls `action` with its centre and returns true. */
+  private withCenterOf(uid: Uid, action: (center: RemoteCenter) => unknown): boolean {
     const center = this.watched.get(uid)
     if (center === undefined || this.context.state.members.has(uid)) return false
     this.isDirty = true
-    take(center)
+    action(center)
     return true
   }
 
@@ -167,10 +172,10 @@ export class DataCenters {
   private suspicion(uid: Uid, isSuspected: boolean): boolean {
     return this.withCenterOf(uid, (center) => {
       if (isSuspected) {
-        this.silent.add(uid)
+        this.suspected.add(uid)
         return center.missed(uid)
       }
-      this.silent.delete(uid)
+      this.suspected.delete(uid)
       const link = this.links.get(uid)
       if (link !== undefined) link.isAsked = false
     })
@@ -186,7 +191,7 @@ export class DataCenters {
     if (!this.isRemote(from)) return
     if (kind === 'follow' || kind === 'unfollow') link.sent = kind === 'follow' ? 'nothing' : undefined
     // Ignore a suspected node. This may be its last message, and no second suspicion would report that.
-    const center = link.isAsked && !this.silent.has(from) ? this.remotes.get(name) : undefined
+    const center = link.isAsked && !this.suspected.has(from) ? this.remotes.get(name) : undefined
     if (kind === 'members') center?.receiveMembers(link.peer, delta)
     else if (kind === 'changes') center?.receiveChanges(from, delta)
   }
@@ -229,7 +234,7 @@ export class DataCenters {
   private askAgain(center: RemoteCenter): void {
     this.isDirty = true
     for (const [uid, link] of this.links) {
-      if (link.center !== center.name || this.silent.has(uid)) continue
+      if (link.center !== center.name || this.suspected.has(uid)) continue
       link.isAsked = false
       if (!center.knows(uid)) center.hint(link.peer)
     }
@@ -266,7 +271,7 @@ export class DataCenters {
 
   private unwatch(uid: Uid): void {
     this.watched.delete(uid)
-    this.silent.delete(uid)
+    this.suspected.delete(uid)
     const link = this.links.get(uid)
     if (link !== undefined && this.isRemote(uid)) {
       link.isAsked = false
@@ -291,11 +296,11 @@ export class DataCenters {
 
   /** Announces a newly found centre on all links. Peers do the same, so one contact on one side is enough. */
   private announceCenters(): void {
-    const heard = [...this.remotes.values()].flatMap(({ name, sourceEntry }) =>
+    const connected = [...this.remotes.values()].flatMap(({ name, sourceEntry }) =>
       sourceEntry === undefined ? [] : name,
     )
-    const hasNewCenter = heard.some((name) => !this.announced.includes(name))
-    this.announced = heard
+    const hasNewCenter = connected.some((name) => !this.announced.includes(name))
+    this.announced = connected
     if (hasNewCenter)
       for (const [uid, { center }] of this.links) if (center !== undefined) this.sendHello(uid)
   }
@@ -307,9 +312,12 @@ export class DataCenters {
   private dialContacts(): void {
     const { context } = this
     const centers = [...this.remotes.values()]
-    const isLacking = centers.length === 0 || centers.some(({ sourceEntry }) => sourceEntry === undefined)
+    const isCenterMissing =
+      centers.length === 0 || centers.some(({ sourceEntry }) => sourceEntry === undefined)
     const contacts =
-      context.isMember && (isLacking || this.ports.isLeader()) ? context.settings.dataCenterContacts : []
+      context.isMember && (isCenterMissing || this.ports.isLeader())
+        ? context.settings.dataCenterContacts
+        : []
     const known = [
       ...context.currentMembers(),
       ...centers.flatMap(({ sourceEntry, view }) => (sourceEntry && view?.members) ?? []),

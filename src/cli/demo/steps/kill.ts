@@ -15,7 +15,7 @@ const CLOCK_SLACK_MS = 25
 /** Refused connections reveal the crash at once, but removal must wait for the downing strategy. */
 export async function kill(ctx: DemoContext): Promise<void> {
   const { fleet, report, summary, stableAfterMs } = ctx
-  const victim = lastOf(ctx)
+  const victim = lastAgent(ctx)
   const { uid } = victim
   const killedMs = wallClockMs()
   victim.signal('SIGKILL')
@@ -53,7 +53,7 @@ async function mustStillBeMember(
   sinceMs: number,
 ): Promise<void> {
   const untilMs = sinceMs + ctx.stableAfterMs * 0.75
-  let looks = 0
+  let polls = 0
   do {
     for (const agent of others) {
       const member = (await agent.state()).members.find((m) => m.uid === uid)
@@ -63,11 +63,11 @@ async function mustStillBeMember(
       )
       must(member?.reachability === 'unreachable', `${agent.name} sees it as ${member?.reachability}`)
     }
-    looks += 1
+    polls += 1
     await sleep(ctx.stableAfterMs / 8)
   } while (wallClockMs() < untilMs)
   ctx.report.note(
-    `checked ${looks} times for ${Math.round(wallClockMs() - sinceMs)} ms: up and unreachable everywhere`,
+    `checked ${polls} times for ${Math.round(wallClockMs() - sinceMs)} ms: up and unreachable everywhere`,
   )
 }
 
@@ -88,7 +88,7 @@ async function mustBeQuarantined(others: readonly DemoAgent[], uid: string): Pro
 /** Restarts the killed node with the same nodeId on another port. */
 export async function rejoin(ctx: DemoContext): Promise<void> {
   const { fleet, report, summary } = ctx
-  const former = lastOf(ctx)
+  const former = lastAgent(ctx)
   const agent = fleet.start(former.name, former.nodeId, ctx.takePort())
   report.note(`${former.nodeId} starts again, on port ${agent.port} instead of ${former.port}`)
   await fleet.until(`${agent.name} listens`, WAIT.rejoinMs, () => agent.started !== undefined || !agent.alive)
@@ -97,9 +97,11 @@ export async function rejoin(ctx: DemoContext): Promise<void> {
   const up = await seenByAll(fleet, fleet.alive, 'memberUp', agent.uid, listeningMs, WAIT.rejoinMs)
   must(agent.uid > former.uid, 'the new incarnation is not higher than the old one')
   for (const observer of fleet.alive) {
-    const namesakes = (await observer.state()).members.filter((m) => m.nodeId === former.nodeId)
+    const incarnations = (await observer.state()).members.filter((m) => m.nodeId === former.nodeId)
     must(
-      namesakes.length === 1 && namesakes[0]!.uid === agent.uid && namesakes[0]!.address.port === agent.port,
+      incarnations.length === 1 &&
+        incarnations[0]!.uid === agent.uid &&
+        incarnations[0]!.address.port === agent.port,
       `${observer.name} does not see ${former.nodeId} once, at its new address`,
     )
     must(
@@ -115,6 +117,6 @@ export async function rejoin(ctx: DemoContext): Promise<void> {
 }
 
 /** Returns the last agent, which is a seed only in a cluster of three. */
-function lastOf(ctx: DemoContext): DemoAgent {
+function lastAgent(ctx: DemoContext): DemoAgent {
   return ctx.fleet.named(`n${ctx.nodes}`)
 }

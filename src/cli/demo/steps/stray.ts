@@ -27,7 +27,7 @@ export async function stray(ctx: DemoContext): Promise<void> {
   const before = badInput(await target.counters())
   const strays = straysFor(ctx, target)
   for (const one of strays) {
-    const closedMs = await provoke(target.port, one)
+    const closedMs = await sendUntilClosed(target.port, one)
     report.note(`${one.what}: closed after ${closedMs} ms`)
   }
   const rejections = () => emitted(target, ['connectionRejected'], sinceMs)
@@ -54,7 +54,7 @@ export async function stray(ctx: DemoContext): Promise<void> {
 
 /** Returns the invalid inputs with their expected rejection reasons. */
 function straysFor({ clusterName }: DemoContext, target: DemoAgent): Stray[] {
-  const own = hello(clusterName, target.port)
+  const validHello = hello(clusterName, target.port)
   return [
     {
       what: 'an HTTP request',
@@ -65,7 +65,7 @@ function straysFor({ clusterName }: DemoContext, target: DemoAgent): Stray[] {
     { what: 'garbage', bytes: garbage(), reason: 'badMagic', hangsUp: false },
     {
       what: 'a truncated frame',
-      bytes: own.subarray(0, own.length - 7),
+      bytes: validHello.subarray(0, validHello.length - 7),
       reason: 'truncatedFrame',
       hangsUp: true,
     },
@@ -112,7 +112,7 @@ function hello(cluster: string, dialedPort: number): Uint8Array {
 }
 
 /** Connects, sends, and waits until the agent has closed the connection. Resolves with the time it took. */
-function provoke(port: number, { what, bytes, hangsUp }: Stray): Promise<number> {
+function sendUntilClosed(port: number, { what, bytes, hangsUp }: Stray): Promise<number> {
   const sinceMs = performance.now()
   return new Promise((resolve, reject) => {
     const socket = connect(port, '127.0.0.1')
