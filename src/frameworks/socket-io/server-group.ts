@@ -32,7 +32,7 @@ export interface GroupAdapter {
   emit(event: 'error', error: unknown): unknown
 }
 
-const REQUESTS: readonly MessageType[] = [
+const REQUEST_TYPES: readonly MessageType[] = [
   MessageType.BROADCAST,
   MessageType.FETCH_SOCKETS,
   MessageType.SERVER_SIDE_EMIT,
@@ -74,7 +74,7 @@ export class ServerGroup {
   add(adapter: GroupAdapter): void {
     const [first] = this.#adapters.values()
     if (first === undefined) this.#open()
-    else if (first.nsp.server !== adapter.nsp.server) throw this.#keyTaken()
+    else if (first.nsp.server !== adapter.nsp.server) throw this.#keyTakenError()
     this.#adapters.set(adapter.nsp.name, adapter)
   }
 
@@ -93,7 +93,11 @@ export class ServerGroup {
     if (this.#adapters.size === 0) for (const end of this.#cleanups.splice(0)) end()
   }
 
-  /** Sends a message to all other servers. A failure for one server does not affect the others. */
+  /**
+   * Sends a message to all other servers. A failure for one server does not affect the others. A message to a
+   * member whose greeting is unanswered (see `server-list.ts`) is held until the member proves to be a
+   * server.
+   */
   publish(
     namespace: string,
     { type, data }: AdapterMessage,
@@ -132,7 +136,7 @@ export class ServerGroup {
 
   /**
    * Emits an error on the namespace's adapter, or else on the main adapter. Without a listener, it becomes a
-   * warning.
+   * warning. At most one warning is emitted per `LIMITS.warningMs`.
    */
   report(error: unknown, namespace = '/'): void {
     for (const name of [namespace, '/']) {
@@ -148,7 +152,7 @@ export class ServerGroup {
 
   #open(): void {
     const { registry, self } = this.#cluster
-    if (registry.find(this.#topic).some(({ member }) => member.uid === self.uid)) throw this.#keyTaken()
+    if (registry.find(this.#topic).some(({ member }) => member.uid === self.uid)) throw this.#keyTakenError()
     this.#cleanups = [
       ...this.#servers.open(),
       receiveInOrder(this.#cluster, this.#topic, {
@@ -158,7 +162,7 @@ export class ServerGroup {
     ]
   }
 
-  #keyTaken(): InvalidOptionError {
+  #keyTakenError(): InvalidOptionError {
     const expected =
       'a key that no other Socket.IO server of this node has: close that one, or choose another'
     return new InvalidOptionError('key', this.#key, expected)
@@ -171,7 +175,7 @@ export class ServerGroup {
     const adapter = this.#adapters.get(namespace)
     const requestId = data?.requestId
     if (adapter !== undefined) adapter.receive({ type, data }, from)
-    else if (requestId !== undefined && REQUESTS.includes(type))
+    else if (requestId !== undefined && REQUEST_TYPES.includes(type))
       this.answer(from, namespace, { type: MessageType.ADAPTER_CLOSE, data: { requestId } })
   }
 }

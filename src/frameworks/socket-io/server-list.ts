@@ -50,7 +50,7 @@ export class ServerList {
     const offers = this.cluster.registry.find(this.topic)
     if (this.#cached?.offers === offers) return this.#cached
     const registered = offers.map(({ member }) => member.uid)
-    for (const uid of registered) this.#clear(uid)
+    for (const uid of registered) this.#forgetUnregistered(uid)
     const uids = new Set([...registered, ...this.#unregistered.keys(), ...this.greetings.keys()])
     const { self, members } = this.cluster.state
     const others = members.filter(({ uid, status }) => uids.has(uid) && uid !== self.uid && status !== 'down')
@@ -61,7 +61,7 @@ export class ServerList {
 
   /** Counts a member as a server until its registration arrives. */
   add(uid: Uid): void {
-    this.#clear(uid)
+    this.#forgetUnregistered(uid)
     if (!this.#isRegistered(uid))
       this.#unregistered.set(uid, setTimeout(() => this.remove(uid), LIMITS.registrationMs).unref())
     this.#cached = undefined
@@ -69,12 +69,12 @@ export class ServerList {
 
   /** Undoes `add`. A registered server stays until its registration is withdrawn. */
   remove(uid: Uid): void {
-    this.#clear(uid)
+    this.#forgetUnregistered(uid)
     this.#cached = undefined
     this.onChange()
   }
 
-  #clear(uid: Uid): void {
+  #forgetUnregistered(uid: Uid): void {
     clearTimeout(this.#unregistered.get(uid))
     this.#unregistered.delete(uid)
   }
@@ -99,6 +99,7 @@ export class ServerList {
         () => true,
         () => this.#isRegistered(uid) || this.#unregistered.has(uid),
       )
+    // A registered server is greeted only so that it learns of this one. Its messages need not be held.
     if (this.#isRegistered(uid)) return
     this.greetings.set(uid, isServer)
     // The held messages are later callbacks of the same promise, so no direct send can overtake them.

@@ -1,4 +1,7 @@
-/** Computes the statistics of a result from detection times and false-positive counts. */
+/**
+ * Computes the statistics of a result from detection times and false-positive counts. A `mistake` is a false
+ * positive, and `td` is the detection time. `result.ts` defines the fields.
+ */
 import { meanInterval, mistakesInterval } from './replay/confidence.js'
 import type { AccuracyResult, Level } from './result.js'
 
@@ -48,14 +51,18 @@ export function detectionFigures(runs: readonly (readonly number[])[]): Detectio
 }
 
 /** Computes the false-positive rate and its bounds. See `mistakesInterval` for the arguments. */
-export function falsePositiveFigures(blocks: readonly number[], together: number, nodeDays: number) {
+export function falsePositiveFigures(
+  blocks: readonly number[],
+  falsePositivesPerCause: number,
+  nodeDays: number,
+) {
   const mistakes = blocks.reduce((sum, count) => sum + count, 0)
-  const { lower, upper } = mistakesInterval(blocks, together)
+  const { lower, upper } = mistakesInterval(blocks, falsePositivesPerCause)
   return {
     mistakesPerNodeDay: mistakes / nodeDays,
     mistakesLower95: lower / nodeDays,
     mistakesUpper95: upper / nodeDays,
-    mistakesPerCause: together,
+    mistakesPerCause: falsePositivesPerCause,
     mistakes,
     nodeDays,
   }

@@ -26,7 +26,7 @@ export function noHostNetwork(): string | undefined {
     }
   }
   try {
-    const [command, args] = separate(['true'])
+    const [command, args] = inNewNamespace(['true'])
     execFileSync(command, args, { stdio: 'pipe' })
     return undefined
   } catch (error) {
@@ -35,6 +35,7 @@ export function noHostNetwork(): string | undefined {
 }
 
 export class HostNetwork {
+  /** The shells that keep the namespaces open: first the bridge's (the hub), then one per host. */
   readonly #holders: ChildProcess[] = []
 
   private constructor() {}
@@ -58,7 +59,7 @@ export class HostNetwork {
 
   /** Wraps a command so that it runs on a host. */
   command(host: number, argv: readonly string[]): readonly string[] {
-    return inside(this.#holders[host + 1], argv)
+    return inNamespaceOf(this.#holders[host + 1], argv)
   }
 
   /** Drops every packet between the two groups of hosts, both ways, until healed. */
@@ -85,12 +86,12 @@ export class HostNetwork {
   }
 
   async #build(count: number): Promise<void> {
-    const hub = await this.#hold((argv) => separate(argv))
+    const hub = await this.#startHolder((argv) => inNewNamespace(argv))
     this.#run(hub, 'ip link add bridge type bridge && ip link set bridge up')
     const hosts: ChildProcess[] = []
     for (let host = 0; host < count; host++) {
       // Create the host inside the hub's user namespace: moving a link requires ownership of both ends.
-      hosts.push(await this.#hold((argv) => split(inside(hub, ['unshare', '--net', ...argv]))))
+      hosts.push(await this.#startHolder((argv) => split(inNamespaceOf(hub, ['unshare', '--net', ...argv]))))
       const veth = `ip link add port${host} type veth peer name eth0 netns ${hosts[host]!.pid}`
       this.#run(hub, `${veth} && ip link set port${host} master bridge up`)
     }
@@ -108,7 +109,7 @@ export class HostNetwork {
     }
   }
 
-  async #hold(
+  async #startHolder(
     enter: (argv: readonly string[]) => readonly [string, readonly string[]],
   ): Promise<ChildProcess> {
     const [command, args] = enter(['sh', '-c', HOLD])
@@ -125,7 +126,7 @@ export class HostNetwork {
   }
 
   #run(holder: ChildProcess, script: string, input = ''): void {
-    const [command, args] = split(inside(holder, ['sh', '-c', script]))
+    const [command, args] = split(inNamespaceOf(holder, ['sh', '-c', script]))
     execFileSync(command, args, { input, stdio: ['pipe', 'ignore', 'pipe'] })
   }
 
@@ -141,12 +142,12 @@ function prefix(host: number): string {
 }
 
 /** Wraps a command so that it runs in a new network namespace. */
-function separate(argv: readonly string[]): readonly [string, readonly string[]] {
+function inNewNamespace(argv: readonly string[]): readonly [string, readonly string[]] {
   return ['unshare', [...(isRoot ? [] : ['--user', '--map-root-user']), '--net', ...argv]]
 }
 
 /** Wraps a command so that it runs in the namespace of `holder`. */
-function inside(holder: ChildProcess | undefined, argv: readonly string[]): readonly string[] {
+function inNamespaceOf(holder: ChildProcess | undefined, argv: readonly string[]): readonly string[] {
   const user = isRoot ? [] : ['--user', '--preserve-credentials']
   return ['nsenter', '--target', `${holder?.pid}`, ...user, '--net', ...argv]
 }

@@ -10,8 +10,8 @@ import type { HostReply } from './serve-commands.js'
 
 export class HostProcess<Command extends { readonly cmd: string }, Answer> {
   readonly #child: ChildProcess
-  readonly #waiting = new Map<number, (reply: HostReply<Answer> | undefined) => void>()
-  #requests = 0
+  readonly #pendingRequests = new Map<number, (reply: HostReply<Answer> | undefined) => void>()
+  #lastRequestId = 0
   /** Resolves when the process is gone. */
   readonly ended: Promise<void>
 
@@ -29,12 +29,12 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
     const [command = '', ...args] = wrap([process.execPath, ...process.execArgv, fileURLToPath(program)])
     this.#child = spawn(command, args, { stdio: ['ignore', 2, 'inherit', 'ipc'] })
     this.#child.on('message', (message: HostReply<Answer> | { id?: undefined; warning?: ProcessWarning }) => {
-      if (message.id !== undefined) this.#waiting.get(message.id)?.(message)
+      if (message.id !== undefined) this.#pendingRequests.get(message.id)?.(message)
       else if (message.warning !== undefined) onWarning?.(message.warning)
     })
     this.ended = once(this.#child, 'exit').then(
-      () => this.#giveUp(),
-      () => this.#giveUp(),
+      () => this.#failPendingRequests(),
+      () => this.#failPendingRequests(),
     )
   }
 
@@ -45,17 +45,17 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
 
   /** Sends a command. Rejects with `LiveFailure` if it fails or times out, or if the process exits. */
   async ask(command: Command, timeoutMs: number): Promise<Answer> {
-    const id = ++this.#requests
+    const id = ++this.#lastRequestId
     const what = `${this.name}: ${command.cmd}`
     const replied = new Promise<HostReply<Answer> | undefined>((resolve) => {
-      this.#waiting.set(id, resolve)
+      this.#pendingRequests.set(id, resolve)
       this.#child.send({ id, command }, (error) => {
         if (error !== null) resolve(undefined)
       })
     })
-    const late = () => new LiveFailure(`${what} took longer than ${timeoutMs} ms`, 'timeout')
-    const reply = await withTimeout(replied, systemClock, timeoutMs, late).finally(() =>
-      this.#waiting.delete(id),
+    const timeoutError = () => new LiveFailure(`${what} took longer than ${timeoutMs} ms`, 'timeout')
+    const reply = await withTimeout(replied, systemClock, timeoutMs, timeoutError).finally(() =>
+      this.#pendingRequests.delete(id),
     )
     if (reply === undefined) throw new LiveFailure(`${what}: the process exited`)
     // A failure with a kind names its node, and has nothing to do with the command that revealed it.
@@ -77,7 +77,7 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
     this.#child.kill(signal)
   }
 
-  #giveUp(): void {
-    for (const settle of this.#waiting.values()) settle(undefined)
+  #failPendingRequests(): void {
+    for (const settle of this.#pendingRequests.values()) settle(undefined)
   }
 }

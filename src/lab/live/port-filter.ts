@@ -60,6 +60,7 @@ export class PortFilter {
   }
 
   #apply(table: string): void {
+    // Adding the table first lets the deletion succeed whether or not it exists.
     const input = `add table inet ${this.#table}\ndelete table inet ${this.#table}\n${table}`
     execFileSync('nft', ['-f', '-'], { input, stdio: ['pipe', 'ignore', 'pipe'] })
   }

@@ -39,14 +39,14 @@ export function capacityOfMachine(): Capacity {
 
 /** Returns the minimum number of processes. `lanes` is the number of extra data connections per node. */
 export function processesNeeded(nodes: number, { descriptors }: Capacity, lanes = 0): number {
-  const each = NEEDS.descriptorsPerNode + lanes
-  const room = Math.floor((descriptors - NEEDS.descriptorsPerProcess) / each)
-  if (room < 1)
-    throw tooSmall(
-      `one node needs ${each} file descriptors, but the process limit is ${descriptors}`,
-      `raise the limit to ${NEEDS.descriptorsPerProcess + nodes * each} (ulimit -n)`,
+  const descriptorsEach = NEEDS.descriptorsPerNode + lanes
+  const nodesThatFit = Math.floor((descriptors - NEEDS.descriptorsPerProcess) / descriptorsEach)
+  if (nodesThatFit < 1)
+    throw capacityError(
+      `one node needs ${descriptorsEach} file descriptors, but the process limit is ${descriptors}`,
+      `raise the limit to ${NEEDS.descriptorsPerProcess + nodes * descriptorsEach} (ulimit -n)`,
     )
-  return Math.ceil(nodes / room)
+  return Math.ceil(nodes / nodesThatFit)
 }
 
 /** Returns the processes for nodes with services. It is a guess, so it chooses a default and refuses nothing. */
@@ -56,9 +56,10 @@ export function processesForProgram(
   callsPerNodeSecond: number,
 ): number {
   const ofCalls = callsPerNodeSecond * NEEDS.laneSeconds * NEEDS.descriptorsPerCall
-  const each = NEEDS.descriptorsWithServices + Math.min(ofCalls, 2 * nodes, NEEDS.callDescriptorsMax)
+  const descriptorsEach =
+    NEEDS.descriptorsWithServices + Math.min(ofCalls, 2 * nodes, NEEDS.callDescriptorsMax)
   // A node warns of a shortage at nine tenths of the limit.
-  return Math.ceil((nodes * each) / (0.9 * descriptors))
+  return Math.ceil((nodes * descriptorsEach) / (0.9 * descriptors))
 }
 
 /** Checks the processes of one machine, given their node counts. Throws `ERR_SKEIN_CAPACITY`. */
@@ -66,27 +67,30 @@ export function checkCapacity(nodesOfProcesses: readonly number[], capacity: Cap
   const { length: processes } = nodesOfProcesses
   const nodes = nodesOfProcesses.reduce((total, count) => total + count, 0)
   const fullest = Math.max(0, ...nodesOfProcesses)
-  const each = NEEDS.descriptorsPerNode + lanes
-  const descriptors = NEEDS.descriptorsPerProcess + fullest * each
+  const descriptorsEach = NEEDS.descriptorsPerNode + lanes
+  const descriptors = NEEDS.descriptorsPerProcess + fullest * descriptorsEach
   if (descriptors > capacity.descriptors) {
-    const room = Math.max(0, Math.floor((capacity.descriptors - NEEDS.descriptorsPerProcess) / each))
-    throw tooSmall(
-      `${fullest} nodes in one process need about ${descriptors} file descriptors, but the limit of ${capacity.descriptors} leaves room for ${room}`,
+    const nodesThatFit = Math.max(
+      0,
+      Math.floor((capacity.descriptors - NEEDS.descriptorsPerProcess) / descriptorsEach),
+    )
+    throw capacityError(
+      `${fullest} nodes in one process need about ${descriptors} file descriptors, but the limit of ${capacity.descriptors} leaves room for ${nodesThatFit}`,
       `use --processes ${processesNeeded(nodes, capacity, lanes)} or ulimit -n ${descriptors}`,
     )
   }
   const memoryMiB = processes * NEEDS.memoryMiBPerProcess + nodes * NEEDS.memoryMiBPerNode
   if (memoryMiB <= capacity.memoryMiB) return
   // Fewer nodes need fewer processes, too.
-  const room = Math.floor((nodes * capacity.memoryMiB) / memoryMiB)
-  throw tooSmall(
-    `${nodes} nodes in ${processes} processes need about ${memoryMiB} MiB, but ${capacity.memoryMiB} MiB are free: room for about ${room} nodes`,
+  const nodesThatFit = Math.floor((nodes * capacity.memoryMiB) / memoryMiB)
+  throw capacityError(
+    `${nodes} nodes in ${processes} processes need about ${memoryMiB} MiB, but ${capacity.memoryMiB} MiB are free: room for about ${nodesThatFit} nodes`,
     `use fewer nodes or ${Math.ceil(memoryMiB / Math.max(1, capacity.memoryMiB))} such machines (--hosts)`,
   )
 }
 
 export function unsupportedScenario(why: string): SkeinError {
-  return tooSmall(why, 'remove these scenarios')
+  return capacityError(why, 'remove these scenarios')
 }
 
 /**
@@ -121,7 +125,7 @@ function roundedDown(value: number): number {
   return unit * Math.floor(value / unit)
 }
 
-function tooSmall(why: string, remedy: string): SkeinError {
+function capacityError(why: string, remedy: string): SkeinError {
   return new SkeinError('ERR_SKEIN_CAPACITY', `${why}. Nothing was started; ${remedy}`)
 }
 

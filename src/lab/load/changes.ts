@@ -12,7 +12,7 @@ import { PARTNERS_AT } from './work/built-in-flows.js'
 
 type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
 
-const SPARED = 'seeds and fault targets are excluded'
+const EXCLUSION_TEXT = 'seeds and fault targets are excluded'
 
 /** Starts the nodes of `hosts`. Convergence is timed from the last start. */
 export function start(test: LoadTest, hosts: readonly LoadHost[]): Promise<ViewResult> {
@@ -72,7 +72,7 @@ export async function traffic(test: LoadTest, { perSecond, forMs }: Of<'traffic'
 /** Makes `count` nodes leave at once. */
 export function leave(test: LoadTest, { count }: Of<'leave'>): Promise<ViewResult> {
   const { cluster } = test
-  const leaving = new Set(someOf(test, 'leave', count).map(({ uid }) => uid))
+  const leaving = new Set(pickEligibleNodes(test, 'leave', count).map(({ uid }) => uid))
   return test.measure(async () => {
     const going = cluster.hosts.map((host) => ({ host, uids: host.uids.filter((uid) => leaving.has(uid)) }))
     for (const host of cluster.hosts) host.uids = host.uids.filter((uid) => !leaving.has(uid))
@@ -92,7 +92,7 @@ export function rollingRestart(test: LoadTest, { count }: Of<'rolling-restart'>)
   return test.measure(async () => {
     const startedMs = sharedClockMs()
     let atMs = startedMs
-    const nodes = someOf(test, 'rolling-restart', count)
+    const nodes = pickEligibleNodes(test, 'rolling-restart', count)
     for (const node of nodes) {
       atMs = await replace(test, node, 'leave')
       test.cluster.deadline.start(test.scenario)
@@ -113,10 +113,11 @@ export function churn(test: LoadTest, { sharePerMinute, forMs }: Of<'churn'>): P
     await cluster.expect(() => allUp(cluster.uids))
     const everyMs = 60_000 / (sharePerMinute * cluster.uids.length)
     const count = Math.floor(forMs / everyMs)
-    const nodes = someOf(test, 'churn', count)
+    const nodes = pickEligibleNodes(test, 'churn', count)
     const replaced = nodes.map(async (node, i) => {
       await test.sleep(i * everyMs)
       if (i % 2 === 0) return replace(test, node, 'leave')
+      // A node that closes abruptly becomes unreachable, which must not count as a false positive.
       await cluster.excuse([node.uid])
       return replace(test, node, 'close')
     })
@@ -128,13 +129,13 @@ export function churn(test: LoadTest, { sharePerMinute, forMs }: Of<'churn'>): P
   })
 }
 
-interface SteadyNode {
+interface EligibleNode {
   readonly host: LoadHost
   readonly uid: Uid
 }
 
 /** Lists the nodes that are neither seeds nor fault targets, interleaved across processes. */
-function steadyNodes({ cluster }: LoadTest): readonly SteadyNode[] {
+function eligibleNodes({ cluster }: LoadTest): readonly EligibleNode[] {
   return cluster.hosts
     .filter(({ victimsOf }) => victimsOf === undefined)
     .flatMap((host) => host.uids.slice(host.seeds).map((uid, place) => ({ host, uid, place })))
@@ -142,18 +143,18 @@ function steadyNodes({ cluster }: LoadTest): readonly SteadyNode[] {
 }
 
 /** Picks up to `count` eligible nodes. Throws if there are none, so that an empty scenario cannot pass. */
-function someOf(test: LoadTest, kind: Scenario['kind'], count: number): readonly SteadyNode[] {
-  const nodes = steadyNodes(test).slice(0, count)
+function pickEligibleNodes(test: LoadTest, kind: Scenario['kind'], count: number): readonly EligibleNode[] {
+  const nodes = eligibleNodes(test).slice(0, count)
   if (nodes.length === 0 && count > 0)
-    throw new LiveFailure(`no node is eligible for ${kind}: ${SPARED}. Raise --nodes`, 'scenario')
+    throw new LiveFailure(`no node is eligible for ${kind}: ${EXCLUSION_TEXT}. Raise --nodes`, 'scenario')
   return nodes
 }
 
 function fewerText(done: number, count: number, what: string): string {
-  return `only ${done} of ${count} ${what}: no node is chosen twice, and ${SPARED}`
+  return `only ${done} of ${count} ${what}: no node is chosen twice, and ${EXCLUSION_TEXT}`
 }
 
-async function replace(test: LoadTest, { host, uid }: SteadyNode, end: 'leave' | 'close'): Promise<number> {
+async function replace(test: LoadTest, { host, uid }: EligibleNode, end: 'leave' | 'close'): Promise<number> {
   const { started } = await test.cluster.ask(host, { cmd: 'replace', uid, end })
   host.uids = host.uids.map((own) => (own === uid ? started!.uids[0]! : own))
   return started!.startedMs

@@ -1,4 +1,7 @@
-/** Load scenarios that inject faults: crashes, process pauses, partitions and packet loss. */
+/**
+ * Load scenarios that inject faults: crashes, process pauses, partitions and packet loss. The victims are the
+ * processes that `layout.ts` reserves for a fault, because a signal affects all nodes of a process.
+ */
 import type { Uid } from '../../core/model/address.js'
 import { LiveFailure } from '../live/live-failure.js'
 import { sharedClockMs } from '../live/shared-clock.js'
@@ -20,7 +23,7 @@ export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): P
   const victims = victimsOf(cluster, scenario)
   const gone = victims.flatMap(({ uids }) => uids)
   const result = await test.measure(async () => {
-    await cluster.expect(() => without([...new Set([...cluster.uids, ...gone])], gone))
+    await cluster.expect(() => withUnreachable([...new Set([...cluster.uids, ...gone])], gone))
     await cluster.takeLastNotes(victims)
     const atMs = sharedClockMs()
     for (const victim of victims) {
@@ -54,16 +57,16 @@ export function flap(test: LoadTest, scenario: Of<'flap'>): Promise<ViewResult> 
   return test.measure(async () => {
     await cluster.expect(() => allUp(cluster.uids, uidsOf(victims)))
     const untilMs = sharedClockMs() + scenario.forMs
-    const stutter = async (victim: LoadHost): Promise<void> => {
+    const pauseRepeatedly = async (victim: LoadHost): Promise<void> => {
       while (sharedClockMs() < untilMs) {
-        const stillMs = FLAP.stillMinMs + Math.random() * (FLAP.stillMaxMs - FLAP.stillMinMs)
+        const pauseMs = FLAP.stillMinMs + Math.random() * (FLAP.stillMaxMs - FLAP.stillMinMs)
         cluster.stop(victim)
-        await test.sleep(stillMs)
+        await test.sleep(pauseMs)
         cluster.resume(victim)
         await test.sleep(FLAP.awakeMs)
       }
     }
-    await Promise.all(victims.map(stutter))
+    await Promise.all(victims.map(pauseRepeatedly))
     return { atMs: sharedClockMs() }
   }, victims)
 }
@@ -76,20 +79,20 @@ export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<V
   const { cluster } = test
   const { environment } = test.parts
   return test.measure(async (): Promise<ActionOutcome> => {
-    const across = ({ side }: LoadHost): readonly Uid[] =>
+    const otherSideOf = ({ side }: LoadHost): readonly Uid[] =>
       uidsOf(cluster.hosts.filter((host) => host.side !== side))
-    await cluster.expect((host) => without(cluster.uids, across(host)))
-    const cutMs = sharedClockMs()
+    await cluster.expect((host) => withUnreachable(cluster.uids, otherSideOf(host)))
+    const partitionedAtMs = sharedClockMs()
     await environment.cut()
-    const hasSeen = await cluster.agree(cutMs + forMs)
+    const wasDetected = await cluster.agree(partitionedAtMs + forMs)
     const seenMs = sharedClockMs()
-    await test.sleep(Math.max(0, cutMs + forMs - seenMs))
-    await cluster.expect((host) => allUp(cluster.uids, across(host)))
+    await test.sleep(Math.max(0, partitionedAtMs + forMs - seenMs))
+    await cluster.expect((host) => allUp(cluster.uids, otherSideOf(host)))
     await environment.heal()
-    const remark = hasSeen
-      ? `each side saw the other unreachable after ${seconds(seenMs - cutMs)}`
+    const remark = wasDetected
+      ? `each side saw the other unreachable after ${seconds(seenMs - partitionedAtMs)}`
       : `the sides did not fully detect the partition within ${seconds(forMs)}`
-    return { atMs: sharedClockMs(), remark, hasFailed: !hasSeen }
+    return { atMs: sharedClockMs(), remark, hasFailed: !wasDetected }
   })
 }
 
@@ -120,7 +123,7 @@ function uidsOf(hosts: readonly LoadHost[]): readonly Uid[] {
 }
 
 /** Expects the members `up`, of which `unreachable` have failed. */
-function without(up: readonly Uid[], unreachable: readonly Uid[]): Expectation {
+function withUnreachable(up: readonly Uid[], unreachable: readonly Uid[]): Expectation {
   return { up, unreachable, excused: unreachable }
 }
 

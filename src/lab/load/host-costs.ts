@@ -11,8 +11,8 @@ const LAG_RESOLUTION_MS = { many: 50, few: 250 }
 /** Reading the counters of 1,000 nodes every second would take half a core, so pulses read them in turns. */
 const NODES_PER_PULSE = 32
 /** The baseline before any node starts. */
-const OWN_DESCRIPTORS = openDescriptors()
-const OWN_RSS_KIB = rssKiB()
+const BASELINE_DESCRIPTORS = openDescriptors()
+const BASELINE_RSS_KIB = rssKiB()
 
 type Counters = ReturnType<Membership['counters']>
 
@@ -46,7 +46,7 @@ export class CostMeter {
 
   /** Updates the peak descriptor count. */
   sample(): void {
-    this.descriptorsMax = Math.max(this.descriptorsMax, openDescriptors() - OWN_DESCRIPTORS)
+    this.descriptorsMax = Math.max(this.descriptorsMax, openDescriptors() - BASELINE_DESCRIPTORS)
   }
 
   costs(): HostCosts {
@@ -56,8 +56,8 @@ export class CostMeter {
       elapsedMs: sharedClockMs() - this.startedMs,
       cpuMs: cpuMs() - this.cpuAtStartMs,
       rssKiB: rssKiB(),
-      ownRssKiB: OWN_RSS_KIB,
-      descriptors: openDescriptors() - OWN_DESCRIPTORS,
+      ownRssKiB: BASELINE_RSS_KIB,
+      descriptors: openDescriptors() - BASELINE_DESCRIPTORS,
       descriptorsMax: this.descriptorsMax,
       loopLagP99Ms: this.loopLagP99Ms(),
       nodes: readings.map(([before, after]) => trafficBetween(before, after)),
@@ -65,6 +65,9 @@ export class CostMeter {
     }
   }
 
+  /**
+   * Returns a sample for the progress line. Nodes that are not read this time contribute their last count.
+   */
   pulse(): Omit<Pulse, 'nodes' | 'agreeing'> {
     const turns = Math.ceil(this.nodes.size / NODES_PER_PULSE)
     let [messages, turn] = [0, this.pulses++]
@@ -104,13 +107,13 @@ function openDescriptors(): number {
 
 /** `framesOut` covers the control links: heartbeats, gossip and handshakes. */
 function trafficBetween(before: Counters, after: Counters): NodeTraffic {
-  const of = (name: string): number => (after[name] ?? 0) - (before[name] ?? 0)
+  const increaseOf = (name: string): number => (after[name] ?? 0) - (before[name] ?? 0)
   return {
-    bytes: of('bytesOut'),
-    messages: of('framesOut') + of('messagesOut'),
-    beats: of('beatsOut') + of('echoesOut'),
-    gossip: of('effects.send'),
-    sent: of('messagesOut'),
-    received: of('messagesIn'),
+    bytes: increaseOf('bytesOut'),
+    messages: increaseOf('framesOut') + increaseOf('messagesOut'),
+    beats: increaseOf('beatsOut') + increaseOf('echoesOut'),
+    gossip: increaseOf('effects.send'),
+    sent: increaseOf('messagesOut'),
+    received: increaseOf('messagesIn'),
   }
 }

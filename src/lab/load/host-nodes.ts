@@ -23,6 +23,7 @@ interface NodeSlot {
   isListening: boolean
   /** True once the test has asked the node to stop. */
   isEnding: boolean
+  /** True once the node has been asked to leave without a replacement. `roster` then omits it. */
   isGivenUp: boolean
   listens: Deferred<Uid>
   joined: Deferred<Joined>
@@ -37,6 +38,7 @@ export class HostNodes {
 
   constructor(private readonly work: HostWork) {}
 
+  /** Records that a new incarnation of the node has started listening. */
   listens(nodeId: string, uid: Uid): void {
     const slot = this.slots.get(nodeId)!
     slot.uid = uid
@@ -76,7 +78,7 @@ export class HostNodes {
         joined: new Deferred(),
       }
       this.slots.set(place.nodeId, slot)
-      this.keep(slot).catch((error) => this.work.fail(place.nodeId, 'nodeStart', error))
+      this.supervise(slot).catch((error) => this.work.fail(place.nodeId, 'nodeStart', error))
       return slot.listens.promise
     })
     const startedMs = testClockMs()
@@ -118,7 +120,7 @@ export class HostNodes {
   }
 
   /** Keeps a node running until the test stops it. Rejects if the first join fails. */
-  private async keep(slot: NodeSlot): Promise<void> {
+  private async supervise(slot: NodeSlot): Promise<void> {
     let node = await this.work.join(slot.place)
     for (;;) {
       slot.joined.resolve(node)

@@ -1,4 +1,7 @@
-/** Joins the nodes of one process and runs the user's program and the generated calls on them. */
+/**
+ * Joins the nodes of one process and runs the user's program and the generated calls on them. The program is
+ * the user's module (`setup/program.ts`). A flow is one named stream of generated calls (`work/flows.ts`).
+ */
 import { setMaxListeners } from 'node:events'
 import { dirname } from 'node:path'
 import { joinAsMember } from '../../cluster/join-as-member.js'
@@ -76,17 +79,17 @@ export class HostWork {
     const ended = new AbortController()
     setMaxListeners(0, ended.signal)
     const context = this.contextOf(place, ended.signal)
-    const lines = new Map<string, FlowClient>()
+    const flowClients = new Map<string, FlowClient>()
     const setup = async (cluster: Cluster): Promise<void> => {
       await options.setup?.(cluster)
       await modules.setup?.(cluster, context)
-      this.openFlows(lines, cluster, context)
+      this.openFlows(flowClients, cluster, context)
     }
     const cluster = await joinCluster({ ...options, setup }).catch((error: unknown) => {
       ended.abort()
       throw error
     })
-    const source = new CallSource(lines)
+    const source = new CallSource(flowClients)
     callers.add(source)
     cluster.on('rejoining', () => callers.remove(source))
     cluster.on('rejoined', () => callers.add(source))
@@ -102,11 +105,11 @@ export class HostWork {
     return { cluster, drained }
   }
 
-  private openFlows(lines: Map<string, FlowClient>, cluster: Cluster, context: ProgramContext): void {
+  private openFlows(flowClients: Map<string, FlowClient>, cluster: Cluster, context: ProgramContext): void {
     const { modules, journal } = this
     for (const flow of modules.flows) {
       const ofProgram = { call: () => modules.calls.get(flow.name)!(cluster, context) }
-      lines.set(
+      flowClients.set(
         flow.name,
         flow.kind === 'call' ? ofProgram : openFlow(flow, { ...context, cluster, journal }),
       )
@@ -118,8 +121,9 @@ export class HostWork {
     try {
       await this.modules.run?.(cluster, context)
     } catch (cause) {
-      const isEnd = context.signal.aborted || (cause as { code?: string } | null)?.code === 'ERR_SKEIN_CLOSED'
-      if (!isEnd) this.fail(context.nodeId, 'program', cause)
+      const isAfterClose =
+        context.signal.aborted || (cause as { code?: string } | null)?.code === 'ERR_SKEIN_CLOSED'
+      if (!isAfterClose) this.fail(context.nodeId, 'program', cause)
     }
   }
 

@@ -1,6 +1,6 @@
 /**
  * The entry point of a load test's node process. Each node has its own listener, identity and state, and
- * communicates with the others only through sockets.
+ * communicates with the others only through sockets. The process executes the commands of `host-protocol.ts`.
  */
 
 import diagnostics from 'node:diagnostics_channel'
@@ -26,7 +26,7 @@ import { setTestClock, testClockMs } from './work/test-clock.js'
 const MANY_NODES = 10
 const RARE_SAMPLE_INTERVAL_MS = 1000
 /** How long a process blocks after its last journal request while it waits to be killed or stopped. */
-const LAST_WAIT_MS = 30_000
+const AWAIT_SIGNAL_MS = 30_000
 
 const observer = new Observer()
 const journal = new Journal()
@@ -35,13 +35,14 @@ const traffic = new Traffic()
 let work: HostWork
 let nodes: HostNodes
 let meter: CostMeter
-let isSettling = false
+let isEvaluationQueued = false
 let sampling: NodeJS.Timeout | undefined
 
 forwardWarnings()
 serveCommands<HostCommand, HostAnswer>(answer, (command) => {
+  // Block after the last journal reply, so that nothing happens unrecorded before the signal arrives.
   if (command.cmd === 'notes' && command.isLast)
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LAST_WAIT_MS)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, AWAIT_SIGNAL_MS)
 })
 
 async function answer(command: HostCommand): Promise<HostAnswer> {
@@ -55,7 +56,7 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
       return { prepared: { digest, folders: work.foldersOf(command.nodes) } }
     }
     case 'start':
-      watch(command.nodes.length >= MANY_NODES)
+      startSampling(command.nodes.length >= MANY_NODES)
       return { started: await nodes.start(command.nodes) }
     case 'replace':
       return { started: await nodes.replace(command.uid, command.end) }
@@ -71,7 +72,7 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
       await Promise.race([work.failed, undefined])
       return { notes: journal.take() }
     default:
-      await act(command)
+      await runWithoutResult(command)
       return {}
   }
 }
@@ -87,12 +88,12 @@ async function prepare(terms: ProcessConfig): Promise<string> {
   meter = new CostMeter(nodes.members)
   diagnostics.subscribe(EVENT_CHANNEL, (message) => {
     // Ignore other clusters that the program may have started.
-    if ((message as DiagnosticsMessage).cluster === terms.cluster) hear(message as DiagnosticsMessage)
+    if ((message as DiagnosticsMessage).cluster === terms.cluster) onNodeEvent(message as DiagnosticsMessage)
   })
   return modules.digest
 }
 
-function hear(message: DiagnosticsMessage): void {
+function onNodeEvent(message: DiagnosticsMessage): void {
   const { nodeId, event } = message
   let { uid } = message
   if (event.type === 'listening') nodes.listens(nodeId, uid)
@@ -104,16 +105,16 @@ function hear(message: DiagnosticsMessage): void {
   } else noteEvent(journal, message)
   // For speed, read the clock only for events that need a timestamp. Formation emits a million others.
   const nowMs = event.type === 'unreachable' ? testClockMs() : 0
-  if (!observer.note(uid, event, nowMs) || isSettling) return
-  isSettling = true
+  if (!observer.note(uid, event, nowMs) || isEvaluationQueued) return
+  isEvaluationQueued = true
   // Evaluate after the batch, so that simultaneous changes count as one view.
   queueMicrotask(() => {
-    isSettling = false
+    isEvaluationQueued = false
     observer.settle(testClockMs())
   })
 }
 
-function watch(hasMany: boolean): void {
+function startSampling(hasMany: boolean): void {
   clearInterval(sampling)
   sampling = setInterval(
     () => {
@@ -125,7 +126,7 @@ function watch(hasMany: boolean): void {
   meter.watchLoop(hasMany)
 }
 
-async function act(command: HostCommand): Promise<void> {
+async function runWithoutResult(command: HostCommand): Promise<void> {
   switch (command.cmd) {
     case 'begin':
       setTestClock(command.offsetMs)

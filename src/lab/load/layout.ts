@@ -57,25 +57,28 @@ export function layOut(config: LayoutConfig, ...machines: readonly Capacity[]): 
       sizes,
       `a node on each side, and on the second more than the ${targeted} that other faults target`,
     )
-  const lots = lotsOf(sizes, targeted, machines.length)
-  const plans = lots.map(({ nodes: size, ...placement }) => {
+  const groups = nodeGroupsOf(sizes, targeted, machines.length)
+  const plans = groups.map(({ nodes: size, ...placement }) => {
     const machine = machines[placement.host]!
-    const here = machines.length === 1 ? nodes : size
-    const forProgram = services ? processesForProgram(here, machine, services.callsPerSecond / nodes) : 0
-    const usual = Math.max(
+    const nodesOnMachine = machines.length === 1 ? nodes : size
+    const forProgram = services
+      ? processesForProgram(nodesOnMachine, machine, services.callsPerSecond / nodes)
+      : 0
+    const defaultProcesses = Math.max(
       machine.cores ?? availableParallelism(),
-      processesNeeded(here, machine, lanes),
+      processesNeeded(nodesOnMachine, machine, lanes),
       forProgram,
     )
-    const count = processes === undefined ? (usual * size) / here : (processes * size) / nodes
+    const count =
+      processes === undefined ? (defaultProcesses * size) / nodesOnMachine : (processes * size) / nodes
     return shares(size, Math.max(1, Math.round(count))).map((own) => ({ nodes: own, ...placement }))
   })
-  const { side, host } = lots.at(-1)!
+  const { side, host } = groups.at(-1)!
   // The first processes hold the seeds, so interleave the machines.
-  const steady = machines.length === 1 ? plans.flat() : inTurns(plans)
-  const hasOwnProcess = services !== undefined && processes === undefined && nodes >= LARGE_TEST_NODES
+  const nonVictims = machines.length === 1 ? plans.flat() : interleave(plans)
+  const isolatesFirstNode = services !== undefined && processes === undefined && nodes >= LARGE_TEST_NODES
   const all = [
-    ...(hasOwnProcess ? withFirstNodeApart(steady) : steady),
+    ...(isolatesFirstNode ? withFirstNodeApart(nonVictims) : nonVictims),
     ...victims.map((process) => ({ ...process, side, host })),
   ]
   for (const [i, machine] of machines.entries()) {
@@ -122,16 +125,19 @@ function checkSteps(scenarios: readonly Scenario[], initialNodes: number, reserv
 }
 
 /** Groups the non-victim nodes by side and machine. The last group shrinks to make room for the victims. */
-function lotsOf(sizes: readonly number[], targeted: number, machines: number): readonly ProcessPlan[] {
+function nodeGroupsOf(sizes: readonly number[], targeted: number, machines: number): readonly ProcessPlan[] {
   const [left = 0, right = 0] = sizes
   const onLeft = right === 0 ? machines : Math.round((machines * left) / (left + right))
   const first = machines === 1 || right === 0 ? machines : Math.min(machines - 1, Math.max(1, onLeft))
   return sizes.flatMap((size, side) => {
     const count = side === 0 ? first : Math.max(1, machines - first)
-    const away = side === sizes.length - 1 ? targeted : 0
+    const victimCount = side === sizes.length - 1 ? targeted : 0
     const even = shares(size, count)
-    const lots = even.at(-1)! > away ? even.with(-1, even.at(-1)! - away) : shares(size - away, count)
-    return lots.map((nodes, i) => ({ nodes, side, host: machines === 1 ? 0 : side * first + i }))
+    const groups =
+      even.at(-1)! > victimCount
+        ? even.with(-1, even.at(-1)! - victimCount)
+        : shares(size - victimCount, count)
+    return groups.map((nodes, i) => ({ nodes, side, host: machines === 1 ? 0 : side * first + i }))
   })
 }
 
@@ -143,17 +149,17 @@ export function seedsIn({ processes }: Layout): readonly number[] {
   const sizeOf = (side: number): number =>
     processes.reduce((sum, plan) => sum + (plan.side === side ? plan.nodes : 0), 0)
   const larger = sizeOf(1) > sizeOf(0) ? 1 : 0
-  const steady = processes.filter(({ victimsOf }) => victimsOf === undefined)
-  const apart = steady.filter(({ side }) => side !== larger).slice(0, 1)
-  const places = steady
+  const nonVictims = processes.filter(({ victimsOf }) => victimsOf === undefined)
+  const onSmallerSide = nonVictims.filter(({ side }) => side !== larger).slice(0, 1)
+  const places = nonVictims
     .filter(({ side }) => side === larger)
     .map((plan) => new Array<ProcessPlan>(Math.min(plan.nodes, SEEDS)).fill(plan))
-  const seeds = [...apart, ...inTurns(places)].slice(0, SEEDS)
+  const seeds = [...onSmallerSide, ...interleave(places)].slice(0, SEEDS)
   return processes.map((plan) => seeds.filter((seed) => seed === plan).length)
 }
 
 /** Interleaves the lists. */
-function inTurns<T>(lists: readonly (readonly T[])[]): readonly T[] {
+function interleave<T>(lists: readonly (readonly T[])[]): readonly T[] {
   const ranked = lists.flatMap((list) => list.map((item, rank) => ({ item, rank })))
   return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item)
 }
@@ -188,13 +194,13 @@ function victimsOf(scenarios: readonly Scenario[]): readonly Omit<ProcessPlan, k
 
 /** Returns the sizes of the sides: those of `partition`, two halves for `loss`, or else one side. */
 function sidesOf(nodes: number, scenarios: readonly Scenario[]): readonly number[] {
-  const cuts = scenarios.flatMap((scenario) => (scenario.kind === 'partition' ? [scenario.sides] : []))
-  const [first] = cuts
+  const partitions = scenarios.flatMap((scenario) => (scenario.kind === 'partition' ? [scenario.sides] : []))
+  const [first] = partitions
   if (first === undefined) {
     const isLossy = scenarios.some(({ kind }) => kind === 'loss')
     return isLossy ? [Math.ceil(nodes / 2), Math.floor(nodes / 2)] : [nodes]
   }
-  for (const sides of cuts) {
+  for (const sides of partitions) {
     if (sides[0] !== first[0]) throw invalidPartition(sides, 'the same sides as the other partitions')
     if (sides[0] + sides[1] !== nodes) throw invalidPartition(sides, `two sides of ${nodes} nodes together`)
   }

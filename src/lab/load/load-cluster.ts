@@ -1,5 +1,6 @@
 /**
  * Controls the node processes of a load test: starts them, sends commands and signals, and collects results.
+ * A `LoadHost` is one such process, whereas its field `host` is the index of its machine.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Uid } from '../../core/model/address.js'
@@ -19,7 +20,7 @@ const ANSWER_TIMEOUT_MS = 180_000
 /** Interval at which to check for restarted nodes while waiting for convergence. */
 const ROSTER_EVERY_MS = 1000
 /** Interval at which to drain the journals, which bounds the size of a reply. */
-const NOTES_EVERY_MS = 1000
+const DRAIN_EVERY_MS = 1000
 
 /** The properties of a process that survive its restart. */
 export interface HostSpec extends Placement {
@@ -48,15 +49,15 @@ export class LoadCluster {
   readonly ledger: Ledger
   /** The expected cluster size. */
   members = 0
-  readonly #terms: Omit<ProcessConfig, 'host' | 'process'>
+  readonly #processConfig: Omit<ProcessConfig, 'host' | 'process'>
   readonly #digest: string
   readonly #environment: Environment
   readonly #hosts = new Set<LoadHost>()
   /** Rejects if a process exits unexpectedly, a machine is lost, or the test times out or is interrupted. */
-  readonly #broken = new Deferred<never>()
-  readonly #noting: NodeJS.Timeout | undefined
+  readonly #aborted = new Deferred<never>()
+  readonly #journalTimer: NodeJS.Timeout | undefined
   /** Processes with a pending journal request. */
-  readonly #asked = new Set<LoadHost>()
+  readonly #pendingDrains = new Set<LoadHost>()
   #expectation: ((host: LoadHost) => Expectation) | undefined
   #processes = 0
   /** The latest measurements of each process since `begin`. */
@@ -74,19 +75,20 @@ export class LoadCluster {
   ) {
     this.deadline = new Deadline(timeoutMs, {
       checkpoint: () => this.#checkpoint(),
-      expired: this.#broken.reject,
+      expired: this.#aborted.reject,
     })
-    this.#terms = terms
+    this.#processConfig = terms
     this.members = terms.nodes
     this.#digest = facts.digest
     this.#environment = environment
     this.ledger = new Ledger(facts.flows)
-    this.#broken.promise.catch(() => {})
-    environment.failed.catch(this.#broken.reject)
-    const interrupt = () => this.#broken.reject(new LiveFailure('interrupted', 'interrupted'))
+    this.#aborted.promise.catch(() => {})
+    environment.failed.catch(this.#aborted.reject)
+    const interrupt = () => this.#aborted.reject(new LiveFailure('interrupted', 'interrupted'))
     if (signal.aborted) interrupt()
     else signal.addEventListener('abort', interrupt, { once: true })
-    if (hasWork(terms.setup)) this.#noting = setInterval(() => this.#takeNotesMeanwhile(), NOTES_EVERY_MS)
+    if (hasWork(terms.setup))
+      this.#journalTimer = setInterval(() => this.#drainInBackground(), DRAIN_EVERY_MS)
   }
 
   /** The processes in start order. */
@@ -103,13 +105,13 @@ export class LoadCluster {
   async addHost(spec: HostSpec): Promise<LoadHost> {
     const process = this.#environment.start(spec.name, spec)
     const host: LoadHost = { ...spec, process, uids: [], isStopped: false }
-    const terms = { ...this.#terms, host: spec.host, process: ++this.#processes }
+    const terms = { ...this.#processConfig, host: spec.host, process: ++this.#processes }
     const { prepared } = await this.ask(host, { cmd: 'prepare', nodes: spec.places, terms })
     if (prepared!.digest !== this.#digest)
       throw new LiveFailure(`${process.name} has a different program or settings module`, 'host')
     this.#hosts.add(host)
     void process.ended.then(() => {
-      if (this.#hosts.has(host)) this.#broken.reject(new LiveFailure(`${process.name} exited unexpectedly`))
+      if (this.#hosts.has(host)) this.#aborted.reject(new LiveFailure(`${process.name} exited unexpectedly`))
     })
     return host
   }
@@ -130,10 +132,13 @@ export class LoadCluster {
     await this.#askAll(({ host }) => ({ cmd: 'begin', offsetMs: this.#environment.offsetMs(host) }))
   }
 
-  /** Sets the view that each process should converge to. `agree` calls `of` again after node restarts. */
-  async expect(of: (host: LoadHost) => Expectation): Promise<void> {
+  /**
+   * Sets the view that each process should converge to. `agree` calls `expectationOf` again after node
+   * restarts.
+   */
+  async expect(expectationOf: (host: LoadHost) => Expectation): Promise<void> {
     this.members = this.uids.length
-    this.#expectation = of
+    this.#expectation = expectationOf
     await this.#sendExpectation()
   }
 
@@ -141,7 +146,10 @@ export class LoadCluster {
     await this.#askAll(() => ({ cmd: 'excuse', uids }))
   }
 
-  /** Resolves with whether all nodes reached the expected view before `untilMs`. */
+  /**
+   * Resolves with whether all nodes reached the expected view before `untilMs`. Agreement counts only if no
+   * node has restarted meanwhile or is waiting to, because the view names incarnations.
+   */
   async agree(untilMs: number): Promise<boolean> {
     let agreed: Promise<boolean> | undefined
     for (let leftMs = untilMs - sharedClockMs(); leftMs > 0; leftMs = untilMs - sharedClockMs()) {
@@ -164,14 +172,14 @@ export class LoadCluster {
   }
 
   async collect(): Promise<readonly HostMeasurement[]> {
-    const hosts = this.#awake
+    const hosts = this.#runningHosts
     const answers = await this.#askAll(() => ({ cmd: 'collect' }))
     return answers.map(({ collected }, i) => ({ host: hosts[i]!, collected: collected! }))
   }
 
   /** Drains the journals into the ledger. */
   async takeNotes(): Promise<void> {
-    await Promise.all(this.#awake.map((host) => this.#takeNotesOf(host, false)))
+    await Promise.all(this.#runningHosts.map((host) => this.#drainJournal(host, false)))
   }
 
   /**
@@ -179,9 +187,9 @@ export class LoadCluster {
    * test without a program or `--traffic`.
    */
   async takeLastNotes(hosts: readonly LoadHost[]): Promise<void> {
-    if (this.#noting === undefined) return
+    if (this.#journalTimer === undefined) return
     for (const host of hosts) host.isStopped = true
-    await Promise.all(hosts.map((host) => this.#takeNotesOf(host, true)))
+    await Promise.all(hosts.map((host) => this.#drainJournal(host, true)))
   }
 
   async pulse(): Promise<readonly Pulse[]> {
@@ -195,13 +203,13 @@ export class LoadCluster {
     command: HostCommand,
     timeoutMs = Math.max(ANSWER_TIMEOUT_MS, this.deadline.timeoutMs + 2 * DEADLINE_GRACE_MS),
   ): Promise<HostAnswer> {
-    return Promise.race([this.#broken.promise, process.ask(command, timeoutMs)])
+    return Promise.race([this.#aborted.promise, process.ask(command, timeoutMs)])
   }
 
   async sleep(ms: number): Promise<void> {
     const over = new AbortController()
     const slept = sleep(ms, undefined, { signal: over.signal })
-    await Promise.race([slept, this.#broken.promise]).finally(() => over.abort())
+    await Promise.race([slept, this.#aborted.promise]).finally(() => over.abort())
   }
 
   /** Pauses a process, including its native threads. Its sockets stay open. */
@@ -226,23 +234,23 @@ export class LoadCluster {
 
   /** Ends all processes. */
   async close(): Promise<void> {
-    clearInterval(this.#noting)
+    clearInterval(this.#journalTimer)
     this.deadline.cancel()
     this.#hosts.clear()
     await this.#environment.close()
   }
 
-  get #awake(): readonly LoadHost[] {
+  get #runningHosts(): readonly LoadHost[] {
     return this.hosts.filter(({ isStopped }) => !isStopped)
   }
 
   #askAll(command: (host: LoadHost) => HostCommand, timeoutMs?: number): Promise<readonly HostAnswer[]> {
-    return Promise.all(this.#awake.map((host) => this.ask(host, command(host), timeoutMs)))
+    return Promise.all(this.#runningHosts.map((host) => this.ask(host, command(host), timeoutMs)))
   }
 
   #checkpoint(): void {
     const checkpoints = this.#checkpoints
-    for (const host of this.#awake) {
+    for (const host of this.#runningHosts) {
       this.#unresponsive.add(host)
       this.ask(host, { cmd: 'collect' }).then(
         ({ collected }) => {
@@ -263,7 +271,7 @@ export class LoadCluster {
 
   /** Finds nodes that have restarted, and updates the expected view with their new incarnations. */
   async #refreshIncarnations(): Promise<{ readonly isWhole: boolean; readonly isChanged: boolean }> {
-    const hosts = this.#awake
+    const hosts = this.#runningHosts
     const rosters = (await this.#askAll(() => ({ cmd: 'roster' }))).map(({ roster }) => roster!)
     const isChanged = hosts.some(({ uids }, i) => uids.join() !== rosters[i]!.uids.join())
     for (const [i, host] of hosts.entries()) host.uids = rosters[i]!.uids
@@ -271,7 +279,7 @@ export class LoadCluster {
     return { isWhole: rosters.every(({ isWhole }) => isWhole), isChanged }
   }
 
-  async #takeNotesOf(host: LoadHost, isLast: boolean): Promise<void> {
+  async #drainJournal(host: LoadHost, isLast: boolean): Promise<void> {
     const { notes } = await this.ask(host, {
       cmd: 'notes',
       offsetMs: this.#environment.offsetMs(host.host),
@@ -280,15 +288,15 @@ export class LoadCluster {
     this.ledger.add(notes!)
   }
 
-  #takeNotesMeanwhile(): void {
-    for (const host of this.#awake) {
-      if (this.#asked.has(host)) continue
-      this.#asked.add(host)
-      this.#takeNotesOf(host, false)
+  #drainInBackground(): void {
+    for (const host of this.#runningHosts) {
+      if (this.#pendingDrains.has(host)) continue
+      this.#pendingDrains.add(host)
+      this.#drainJournal(host, false)
         .catch((error) => {
-          if (this.#awake.includes(host)) this.#broken.reject(error)
+          if (this.#runningHosts.includes(host)) this.#aborted.reject(error)
         })
-        .finally(() => this.#asked.delete(host))
+        .finally(() => this.#pendingDrains.delete(host))
     }
   }
 }

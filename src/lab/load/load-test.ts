@@ -51,11 +51,11 @@ export class LoadTest {
   async measure(act: () => Promise<ActionOutcome>, targeted: readonly LoadHost[] = []): Promise<ViewResult> {
     this.progress = { atMs: sharedClockMs(), targeted }
     await this.cluster.begin()
-    const happened = await act()
-    this.progress.atMs = happened.atMs
+    const outcome = await act()
+    this.progress.atMs = outcome.atMs
     const hasConverged = await this.settled(this.cluster.deadline.atMs)
-    const hasFailed = !hasConverged || happened.hasFailed === true
-    this.progress.result = await this.collectResult({ ...happened, hasFailed }, targeted)
+    const hasFailed = !hasConverged || outcome.hasFailed === true
+    this.progress.result = await this.collectResult({ ...outcome, hasFailed }, targeted)
     return this.progress.result
   }
 
@@ -115,20 +115,20 @@ export class LoadTest {
     return this.cluster.sleep(ms)
   }
 
-  private async collectResult(happened: ActionOutcome, targeted: readonly LoadHost[]): Promise<ViewResult> {
+  private async collectResult(outcome: ActionOutcome, targeted: readonly LoadHost[]): Promise<ViewResult> {
     const collected = await this.cluster.collect()
     await this.cluster.takeNotes()
-    const result = this.resultOf(happened, targeted, collected)
-    return happened.isPartial === true ? { ...result, isPartial: true } : result
+    const result = this.resultOf(outcome, targeted, collected)
+    return outcome.isPartial === true ? { ...result, isPartial: true } : result
   }
 
   private resultOf(
-    happened: ActionOutcome,
+    outcome: ActionOutcome,
     targeted: readonly LoadHost[],
     collected: readonly HostMeasurement[],
   ): ViewResult {
     const { cluster, beatIntervalMs } = this.parts
-    const { atMs, remark = '', hasFailed = false } = happened
+    const { atMs, remark = '', hasFailed = false } = outcome
     const unmeasured = cluster.hosts.filter(
       (own) => !own.isStopped && !collected.some(({ host }) => host === own),
     )

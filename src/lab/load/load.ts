@@ -51,21 +51,23 @@ export async function describeLoad(
   { setup, nodes, timeoutMs }: LoadPlan,
   signal: AbortSignal,
 ): Promise<SetupFacts> {
-  const own = new LocalProcesses()
-  const stop = () => void own.close()
+  const localProcesses = new LocalProcesses()
+  const stop = () => void localProcesses.close()
   signal.addEventListener('abort', stop)
   // Placeholder addresses for validation. Nothing connects to them.
   const seeds = Array.from({ length: SEEDS }, (_, i) => `127.0.0.1:${i + 1}`)
   const terms = { cluster: 'load', seeds, nodes, setup, host: 0, process: 0 }
   try {
-    return (await own.start('setup').ask({ cmd: 'describe', terms }, timeoutMs + DEADLINE_GRACE_MS)).facts!
+    return (
+      await localProcesses.start('setup').ask({ cmd: 'describe', terms }, timeoutMs + DEADLINE_GRACE_MS)
+    ).facts!
   } catch (error) {
     if (signal.aborted) throw new LiveFailure('interrupted', 'interrupted')
     const why = (error as Error).message.replace(/^setup: describe:? /, '')
     throw new SkeinError('ERR_SKEIN_INVALID_OPTION', `cannot set up the nodes: ${why}. Nothing was started`)
   } finally {
     signal.removeEventListener('abort', stop)
-    await own.close()
+    await localProcesses.close()
   }
 }
 
@@ -108,6 +110,7 @@ export async function runLoad(plan: LoadPlan, { facts, machines, listener, signa
   }
   const test = new LoadTest({ cluster, beatIntervalMs: facts.beatIntervalMs, environment, moreHosts })
   const phases = new Phases(test, hasWork(setup) ? plan.restMs : undefined)
+  // Timings are unreliable once event loop lag exceeds half a heartbeat interval, or any flow's `lateMs`.
   const lagMaxMs = Math.min(facts.beatIntervalMs, ...facts.flows.map(({ lateMs }) => lateMs * 2)) / 2
   const pulse = watchPulse(cluster, listener)
   try {
@@ -120,7 +123,7 @@ export async function runLoad(plan: LoadPlan, { facts, machines, listener, signa
       const fromMs = sharedClockMs()
       cluster.deadline.start(name, plannedMs(scenario))
       const result = await phases
-        .around(() => (isFirst ? start(test, hosts) : play(test, scenario)), isFirst)
+        .around(() => (isFirst ? start(test, hosts) : runScenario(test, scenario)), isFirst)
         .catch((error: unknown) => {
           if (error instanceof LoadTimeout) {
             const toMs = sharedClockMs()
@@ -175,7 +178,7 @@ function lanesFor(flows: readonly Flow[], nodes: number): number {
   return Math.min(nodes, Math.max(0, ...lanes))
 }
 
-function play(test: LoadTest, scenario: Exclude<Scenario, { kind: 'form' }>): Promise<ViewResult> {
+function runScenario(test: LoadTest, scenario: Exclude<Scenario, { kind: 'form' }>): Promise<ViewResult> {
   switch (scenario.kind) {
     case 'quiet':
       return quiet(test, scenario)

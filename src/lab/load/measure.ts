@@ -39,17 +39,17 @@ export function resultOf(
   const costs = collected.map((host) => host.costs)
   const agreedMs = observed.flatMap((host) => host.agreedMs.map((ms) => Math.max(0, ms - atMs)))
   agreedMs.sort((a, b) => a - b)
-  const observers = agreedMs.length + sum(observed, ({ disagreeing }) => disagreeing)
-  const at = (share: number): number | null => {
-    const ms = agreedMs[Math.max(1, Math.ceil(share * (observers + (outcome.unmeasured ?? 0)))) - 1]
+  const measuredNodes = agreedMs.length + sum(observed, ({ disagreeing }) => disagreeing)
+  const convergedMsAt = (share: number): number | null => {
+    const ms = agreedMs[Math.max(1, Math.ceil(share * (measuredNodes + (outcome.unmeasured ?? 0)))) - 1]
     return ms === undefined ? null : Math.round(ms)
   }
   // Exclude paused processes, whose lag was injected.
-  const untouched = collected.filter(({ isVictim }) => !isVictim)
-  const loopLagP99Ms = Math.round(Math.max(0, ...untouched.map((host) => host.costs.loopLagP99Ms)))
+  const nonVictims = collected.filter(({ isVictim }) => !isVictim)
+  const loopLagP99Ms = Math.round(Math.max(0, ...nonVictims.map((host) => host.costs.loopLagP99Ms)))
   const bytes = spreadOf(costs, (node) => node.bytes)
   const suspected = suspectedAmong(
-    untouched.flatMap((host) => host.observed.suspicions),
+    nonVictims.flatMap((host) => host.observed.suspicions),
     outcome,
   )
   const cpuMsPerSecond = sum(costs, ({ cpuMs, elapsedMs }) => (1000 * cpuMs) / elapsedMs)
@@ -58,17 +58,17 @@ export function resultOf(
       scenario,
       nodes,
       ok,
-      firstMs: at(0),
-      p50Ms: at(0.5),
-      p99Ms: at(0.99),
-      lastMs: at(1),
+      firstMs: convergedMsAt(0),
+      p50Ms: convergedMsAt(0.5),
+      p99Ms: convergedMsAt(0.99),
+      lastMs: convergedMsAt(1),
       views: new Set(observed.flatMap(({ views }) => views)).size,
       falseUnreachable: sum(suspected, ({ reports }) => reports),
       flaps: sum(observed, ({ flaps }) => flaps),
       bytesPerNodeSecond: Math.round(bytes.mean),
-      cpuMsPerNodeSecond: rounded(cpuMsPerSecond / observers),
-      rssKiBPerNode: Math.round(sum(costs, ({ rssKiB }) => rssKiB) / observers),
-      fdsPerNode: rounded(sum(costs, ({ descriptors }) => descriptors) / observers),
+      cpuMsPerNodeSecond: rounded(cpuMsPerSecond / measuredNodes),
+      rssKiBPerNode: Math.round(sum(costs, ({ rssKiB }) => rssKiB) / measuredNodes),
+      fdsPerNode: rounded(sum(costs, ({ descriptors }) => descriptors) / measuredNodes),
       timeWait,
       loopLagP99Ms,
       overloaded: loopLagP99Ms > beatIntervalMs / 2,
@@ -77,7 +77,7 @@ export function resultOf(
     remark,
     agreedMs: agreedMs.map(Math.round),
     falseReports: firstReports(
-      untouched.flatMap((host) => host.observed.falseReports),
+      nonVictims.flatMap((host) => host.observed.falseReports),
       suspected,
       atMs,
     ),
@@ -87,8 +87,10 @@ export function resultOf(
       observed.flatMap(({ sizes }) => sizes),
       atMs,
     ),
-    marginalRssKiBPerNode: Math.round(sum(costs, ({ rssKiB, ownRssKiB }) => rssKiB - ownRssKiB) / observers),
-    fdsMaxPerNode: rounded(sum(costs, ({ descriptorsMax }) => descriptorsMax) / observers),
+    marginalRssKiBPerNode: Math.round(
+      sum(costs, ({ rssKiB, ownRssKiB }) => rssKiB - ownRssKiB) / measuredNodes,
+    ),
+    fdsMaxPerNode: rounded(sum(costs, ({ descriptorsMax }) => descriptorsMax) / measuredNodes),
     bytes,
     messages: spreadOf(costs, (node) => node.messages),
     messageKinds: {

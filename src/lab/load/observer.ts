@@ -1,7 +1,8 @@
 /**
  * Tracks the membership views of many nodes from their events. A view is the set of up members and the set of
  * unreachable ones. An event takes constant time per member that it names, so observing hardly disturbs a
- * large test.
+ * large test. A view's digest is the XOR of its members' hashes, so each change updates it in place.
+ * `host.ts` runs one instance per process. It is unrelated to a heartbeat observer.
  */
 
 import type { ShellEvent } from '../../cluster/events/events.js'
@@ -80,9 +81,9 @@ const SIZES_MAX = 20_000
 const UP = 1
 const UNREACHABLE = 2
 /** Has been unreachable since `begin`. */
-const WAS_AWAY = 4
+const WAS_UNREACHABLE = 4
 
-interface Known {
+interface MemberEntry {
   readonly number: number
   readonly hash: number
 }
@@ -109,7 +110,7 @@ interface NodeView {
 
 export class Observer {
   /** Assigns a number to each member that any local node has seen. */
-  private readonly known = new Map<Uid, Known>()
+  private readonly memberEntries = new Map<Uid, MemberEntry>()
   private readonly nodes = new Map<Uid, NodeView>()
   private readonly changed = new Set<NodeView>()
   private readonly views = new Set<number>()
@@ -142,7 +143,7 @@ export class Observer {
       node.agrees = false
       node.disagreesSinceMs = nowMs
       node.flags.forEach((flags, number) => {
-        node.flags[number] = flags & ~WAS_AWAY
+        node.flags[number] = flags & ~WAS_UNREACHABLE
       })
       this.views.add(node.digest)
     }
@@ -150,10 +151,10 @@ export class Observer {
 
   /** Sets the expected view. A node that already has it counts as converged since its last change. */
   expect({ up, unreachable, excused }: Expectation): void {
-    const sum = (uids: readonly Uid[], flag: number): number =>
+    const digestOf = (uids: readonly Uid[], flag: number): number =>
       uids.reduce((digest, uid) => digest ^ mix(hashOf(uid) + flag), 0)
-    const digest = (sum(up, UP) ^ sum(unreachable, UNREACHABLE)) >>> 0
-    const reachedDigest = (sum(up, UP) ^ sum(unreachable, UP)) >>> 0
+    const digest = (digestOf(up, UP) ^ digestOf(unreachable, UNREACHABLE)) >>> 0
+    const reachedDigest = (digestOf(up, UP) ^ digestOf(unreachable, UP)) >>> 0
     this.expected = { up: up.length, unreachable: unreachable.length, digest, reachedDigest }
     this.excuse(excused)
     this.agreeing = 0
@@ -161,9 +162,9 @@ export class Observer {
     for (const node of this.nodes.values()) {
       node.agrees = false
       node.disagreesSinceMs = this.sinceMs
-      this.compare(node)
+      this.compareWithExpected(node)
     }
-    this.wake()
+    this.resolveIfAllAgree()
   }
 
   /** Adds fault targets. */
@@ -181,22 +182,22 @@ export class Observer {
     if (node === undefined) return false
     switch (event.type) {
       case 'memberUp':
-        this.set(node, event.member.uid, UP, true)
+        this.setFlag(node, event.member.uid, UP, true)
         break
       case 'memberLeft':
       case 'memberExited':
       case 'memberDowned':
-        this.set(node, event.member.uid, UP, false)
+        this.setFlag(node, event.member.uid, UP, false)
         break
       case 'memberRemoved':
-        this.set(node, event.member.uid, UP, false)
-        this.set(node, event.member.uid, UNREACHABLE, false)
+        this.setFlag(node, event.member.uid, UP, false)
+        this.setFlag(node, event.member.uid, UNREACHABLE, false)
         break
       case 'unreachable':
-        for (const member of event.members) this.lose(node, member, nowMs)
+        for (const member of event.members) this.markUnreachable(node, member, nowMs)
         break
       case 'reachable':
-        for (const { uid } of event.members) this.set(node, uid, UNREACHABLE, false)
+        for (const { uid } of event.members) this.setFlag(node, uid, UNREACHABLE, false)
         break
       case 'closed':
       case 'rejoining':
@@ -209,6 +210,7 @@ export class Observer {
     return true
   }
 
+  /** Compares the views that changed in this batch of events with the expected one. */
   settle(nowMs: number): void {
     for (const node of this.changed) {
       if (!this.nodes.has(node.uid)) continue
@@ -216,10 +218,10 @@ export class Observer {
       if (node.reachedDigest !== node.settledDigest) node.reachedChangedMs = nowMs
       node.settledDigest = node.reachedDigest
       if (this.views.size < VIEWS_MAX) this.views.add(node.digest)
-      if (this.expected !== undefined) this.compare(node)
+      if (this.expected !== undefined) this.compareWithExpected(node)
     }
     this.changed.clear()
-    this.wake()
+    this.resolveIfAllAgree()
   }
 
   /** Records how many nodes currently see each cluster size. */
@@ -234,7 +236,7 @@ export class Observer {
   agreed(): Promise<void> {
     return new Promise((resolve) => {
       this.waiting.push(resolve)
-      this.wake()
+      this.resolveIfAllAgree()
     })
   }
 
@@ -263,11 +265,11 @@ export class Observer {
     }
   }
 
-  private lose(node: NodeView, { uid, nodeId }: Member, atMs: number): void {
-    this.set(node, uid, UNREACHABLE, true)
-    const { number } = this.knownAs(uid)
-    if ((node.flags[number]! & WAS_AWAY) !== 0) this.flaps += 1
-    node.flags[number] = node.flags[number]! | WAS_AWAY
+  private markUnreachable(node: NodeView, { uid, nodeId }: Member, atMs: number): void {
+    this.setFlag(node, uid, UNREACHABLE, true)
+    const { number } = this.entryOf(uid)
+    if ((node.flags[number]! & WAS_UNREACHABLE) !== 0) this.flaps += 1
+    node.flags[number] = node.flags[number]! | WAS_UNREACHABLE
     if (this.excused.has(uid)) return
     this.falseUnreachable += 1
     const suspicion = this.suspicions.get(uid) ?? { uid, nodeId, firstMs: atMs, reports: 0 }
@@ -277,8 +279,8 @@ export class Observer {
       this.falseReports.push({ atMs, observer: node.nodeId, subject: nodeId })
   }
 
-  private set(node: NodeView, member: Uid, flag: typeof UP | typeof UNREACHABLE, on: boolean): void {
-    const { number, hash } = this.knownAs(member)
+  private setFlag(node: NodeView, member: Uid, flag: typeof UP | typeof UNREACHABLE, on: boolean): void {
+    const { number, hash } = this.entryOf(member)
     if (number >= node.flags.length) {
       const grown = new Uint8Array(Math.max(64, 2 * number))
       grown.set(node.flags)
@@ -288,8 +290,8 @@ export class Observer {
     if (((was & flag) !== 0) === on) return
     node.flags[number] = was ^ flag
     node.digest = (node.digest ^ mix(hash + flag)) >>> 0
-    if (isReached(was) !== isReached(was ^ flag)) {
-      node.reached += isReached(was) ? -1 : 1
+    if (isUpAndReachable(was) !== isUpAndReachable(was ^ flag)) {
+      node.reached += isUpAndReachable(was) ? -1 : 1
       node.reachedDigest = (node.reachedDigest ^ mix(hash + UP)) >>> 0
     }
     const change = on ? 1 : -1
@@ -297,16 +299,17 @@ export class Observer {
     else node.unreachable += change
   }
 
-  private knownAs(member: Uid): Known {
-    const known = this.known.get(member)
+  private entryOf(member: Uid): MemberEntry {
+    const known = this.memberEntries.get(member)
     if (known !== undefined) return known
-    const next = { number: this.known.size, hash: hashOf(member) }
-    this.known.set(member, next)
+    const next = { number: this.memberEntries.size, hash: hashOf(member) }
+    this.memberEntries.set(member, next)
     return next
   }
 
-  private compare(node: NodeView): void {
+  private compareWithExpected(node: NodeView): void {
     const { up, unreachable, digest, reachedDigest } = this.expected!
+    // A member that is expected to fail may be unreachable, down or removed, so only the others are compared.
     const agrees =
       unreachable > 0
         ? node.reachedDigest === reachedDigest
@@ -331,7 +334,7 @@ export class Observer {
     if (node.agrees) this.agreeing -= 1
   }
 
-  private wake(): void {
+  private resolveIfAllAgree(): void {
     if (this.expected === undefined || this.agreeing < this.nodes.size) return
     for (const resolve of this.waiting.splice(0)) resolve()
   }
@@ -343,7 +346,7 @@ function newView(uid: Uid, nodeId: string, disagreesSinceMs: number): NodeView {
   return { uid, nodeId, ...empty, ...reached, agrees: false, disagreesSinceMs }
 }
 
-function isReached(flags: number): boolean {
+function isUpAndReachable(flags: number): boolean {
   return (flags & (UP | UNREACHABLE)) === UP
 }
 

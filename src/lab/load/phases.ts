@@ -3,7 +3,7 @@ import { sharedClockMs } from '../live/shared-clock.js'
 import type { LoadTest } from './load-test.js'
 import type { Consequences, ViewResult } from './result.js'
 
-const LOOK_AGAIN_MS = 250
+const POLL_MS = 250
 
 export class Phases {
   /** `restMs` is the length of `after`, or undefined if the test makes no calls. */
@@ -16,11 +16,11 @@ export class Phases {
    * Runs a scenario. `during` lasts until its calls have been answered; for `form` it includes their cold
    * start.
    */
-  async around(play: () => Promise<ViewResult>, isFirst: boolean): Promise<ViewResult & Consequences> {
+  async around(runScenario: () => Promise<ViewResult>, isFirst: boolean): Promise<ViewResult & Consequences> {
     const { test, restMs } = this
     const { ledger } = test.cluster
     const fromMs = sharedClockMs()
-    const result = await play()
+    const result = await runScenario()
     if (restMs === undefined || (isFirst && !result.line.ok)) {
       await test.cluster.takeNotes()
       const nowMs = sharedClockMs()
@@ -44,16 +44,16 @@ export class Phases {
     })
     const { cpuMsPerNodeSecond, rssKiBPerNode, bytesPerNodeSecond, fdsPerNode, loopLagP99Ms } = rest.line
     const atRest = { cpuMsPerNodeSecond, rssKiBPerNode, bytesPerNodeSecond, fdsPerNode, loopLagP99Ms }
-    return { ...withLater(result, [recovery, rest]), ...consequences, atRest }
+    return { ...withLaterPhases(result, [recovery, rest]), ...consequences, atRest }
   }
 
   /** Starts calls only in processes that are never killed or paused, which keeps the rate constant. */
   private async startCalls(): Promise<void> {
     const { cluster } = this.test
-    const steady = cluster.hosts.filter(({ victimsOf }) => victimsOf === undefined)
-    const nodes = steady.reduce((sum, { places }) => sum + places.length, 0)
+    const nonVictims = cluster.hosts.filter(({ victimsOf }) => victimsOf === undefined)
+    const nodes = nonVictims.reduce((sum, { places }) => sum + places.length, 0)
     await Promise.all(
-      steady.map((host) => cluster.ask(host, { cmd: 'call', share: host.places.length / nodes })),
+      nonVictims.map((host) => cluster.ask(host, { cmd: 'call', share: host.places.length / nodes })),
     )
   }
 
@@ -68,18 +68,18 @@ export class Phases {
       await cluster.takeNotes()
       if (!cluster.ledger.calls.isWaiting(untilMs, sharedClockMs(), which)) return
       if (sharedClockMs() >= cluster.deadline.atMs) return
-      await cluster.sleep(LOOK_AGAIN_MS)
+      await cluster.sleep(POLL_MS)
     }
   }
 }
 
 /** Adds the false positives and event loop lag from the later phases of a scenario. */
-function withLater(result: ViewResult, later: readonly ViewResult[]): ViewResult {
+function withLaterPhases(result: ViewResult, later: readonly ViewResult[]): ViewResult {
   const all = [result, ...later]
   const suspected = all.flatMap((part) => part.suspected)
-  const [latest = result] = all.toSorted((a, b) => b.line.loopLagP99Ms - a.line.loopLagP99Ms)
-  const { loopLagP99Ms, overloaded } = latest.line
+  const [mostLagged = result] = all.toSorted((a, b) => b.line.loopLagP99Ms - a.line.loopLagP99Ms)
+  const { loopLagP99Ms, overloaded } = mostLagged.line
   const falseUnreachable = suspected.reduce((sum, { reports }) => sum + reports, 0)
   const line = { ...result.line, falseUnreachable, loopLagP99Ms, overloaded }
-  return { ...result, line, suspected, coresUsed: latest.coresUsed }
+  return { ...result, line, suspected, coresUsed: mostLagged.coresUsed }
 }

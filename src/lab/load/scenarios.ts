@@ -37,19 +37,19 @@ export interface NamedScenario {
   readonly scenario: Scenario
 }
 
-interface Form {
+interface Syntax {
   /** An example for help and error messages. */
   readonly usage: string
   readonly pattern: RegExp
   make(...words: readonly string[]): Scenario
 }
 
-const FORMS: Readonly<Record<Scenario['kind'], Form>> = {
+const SYNTAXES: Readonly<Record<Scenario['kind'], Syntax>> = {
   form: { usage: 'form', pattern: /^form$/, make: () => ({ kind: 'form' }) },
   quiet: timed('quiet', 'quiet', '', 10, (_, forMs) => ({ kind: 'quiet', forMs })),
-  add: counted('add'),
-  crash: fatal('crash'),
-  silent: fatal('silent'),
+  add: countSyntax('add'),
+  crash: crashSyntax('crash'),
+  silent: crashSyntax('silent'),
   pause: timed('pause:10', 'pause', ':(\\d+)', 5, (count, forMs) => ({ kind: 'pause', count, forMs })),
   flap: timed('flap:10', 'flap', ':(\\d+)', 60, (count, forMs) => ({ kind: 'flap', count, forMs })),
   partition: {
@@ -72,7 +72,7 @@ const FORMS: Readonly<Record<Scenario['kind'], Form>> = {
     share: percent / 100,
     forMs,
   })),
-  'rolling-restart': counted('rolling-restart'),
+  'rolling-restart': countSyntax('rolling-restart'),
   churn: timed('churn:10%/min', 'churn', ':(\\d+(?:\\.\\d+)?)%/min', 60, (percent, forMs) => ({
     kind: 'churn',
     sharePerMinute: percent / 100,
@@ -83,11 +83,11 @@ const FORMS: Readonly<Record<Scenario['kind'], Form>> = {
     perSecond,
     forMs,
   })),
-  leave: counted('leave'),
+  leave: countSyntax('leave'),
 }
 
 /** An example of each scenario. */
-export const SCENARIO_USAGES = Object.values(FORMS).map(({ usage }) => usage)
+export const SCENARIO_USAGES = Object.values(SYNTAXES).map(({ usage }) => usage)
 
 /** Parses a comma-separated list and prepends `form` if it is missing. Throws on the first invalid entry. */
 export function readScenarios(text: string): readonly NamedScenario[] {
@@ -100,22 +100,22 @@ export function readScenarios(text: string): readonly NamedScenario[] {
 }
 
 function readScenario(word: string): Scenario {
-  for (const { pattern, make } of Object.values(FORMS)) {
+  for (const { pattern, make } of Object.values(SYNTAXES)) {
     const found = pattern.exec(word)
     if (found === null) continue
     const scenario = make(...found.slice(1))
-    const wrong = wrongAmount(scenario)
+    const wrong = whyOutOfRange(scenario)
     if (wrong === undefined) return scenario
     throw new Error(`Invalid scenario '${word}': ${wrong}`)
   }
   const kind = /^[a-z-]+/.exec(word)?.[0] ?? ''
-  const known = Object.hasOwn(FORMS, kind) ? FORMS[kind as Scenario['kind']] : undefined
+  const known = Object.hasOwn(SYNTAXES, kind) ? SYNTAXES[kind as Scenario['kind']] : undefined
   const hint =
     known === undefined ? `choose from ${SCENARIO_USAGES.join(', ')}` : `write it as ${known.usage}`
   throw new Error(`Invalid scenario '${word}': ${hint}`)
 }
 
-function wrongAmount(scenario: Scenario): string | undefined {
+function whyOutOfRange(scenario: Scenario): string | undefined {
   const { secondsMax, hogsMax } = LOAD_BOUNDS
   if ('forMs' in scenario && scenario.forMs > 1000 * secondsMax)
     return `the maximum duration is ${secondsMax} s`
@@ -135,7 +135,7 @@ function wrongAmount(scenario: Scenario): string | undefined {
 }
 
 /** The syntax `kind:count`. */
-function counted(kind: 'add' | 'rolling-restart' | 'leave'): Form {
+function countSyntax(kind: 'add' | 'rolling-restart' | 'leave'): Syntax {
   return {
     usage: `${kind}:10`,
     pattern: new RegExp(`^${kind}:([1-9]\\d*)$`),
@@ -144,7 +144,7 @@ function counted(kind: 'add' | 'rolling-restart' | 'leave'): Form {
 }
 
 /** The syntax `kind:count`, with an optional minimum downtime such as `:30s`. */
-function fatal(kind: 'crash' | 'silent'): Form {
+function crashSyntax(kind: 'crash' | 'silent'): Syntax {
   const form = timed(`${kind}:10`, kind, ':([1-9]\\d*)', 0, (count, forMs) => ({ kind, count, forMs }))
   return { ...form, usage: `${kind}:10` }
 }
@@ -158,7 +158,7 @@ function timed(
   amount: string,
   defaultSeconds: number,
   make: (amount: number, forMs: number) => Scenario,
-): Form {
+): Syntax {
   return {
     usage: `${usage}:${defaultSeconds}s`,
     pattern: new RegExp(`^${kind}${amount === '' ? '()' : amount}(?::(\\d+)s)?$`),

@@ -5,13 +5,13 @@
 import type { VirtualClock } from '../../time/virtual-clock.js'
 
 export class AsyncRunner {
-  private hasPromises = false
+  private needsMicrotaskDrain = false
 
   constructor(private readonly clock: VirtualClock) {}
 
   /** Notes that the current event may have settled a promise. */
   notePromises(): void {
-    this.hasPromises = true
+    this.needsMicrotaskDrain = true
   }
 
   /** Fails the run from inside a promise, where the code under test would catch an exception. */
@@ -30,10 +30,10 @@ export class AsyncRunner {
     const { clock } = this
     const untilMs = clock.nowMs() + maxMs
     for (;;) {
-      const holds = clock.runUntil(() => this.hasPromises || predicate(), untilMs - clock.nowMs())
-      if (!this.hasPromises) return holds
+      const holds = clock.runUntil(() => this.needsMicrotaskDrain || predicate(), untilMs - clock.nowMs())
+      if (!this.needsMicrotaskDrain) return holds
       await new Promise((resolve) => void setImmediate(resolve))
-      this.hasPromises = false
+      this.needsMicrotaskDrain = false
     }
   }
 }

@@ -20,7 +20,7 @@ export class Deploy {
     private readonly kill: (node: SimNode) => void,
   ) {
     this.remaining = [...fault.nodes]
-    this.next()
+    this.restartNext()
   }
 
   /** Restarts no further node. One that is leaving still gets its successor. */
@@ -28,13 +28,13 @@ export class Deploy {
     this.remaining.length = 0
   }
 
-  private next(): void {
+  private restartNext(): void {
     const number = this.remaining.shift()
     if (number === undefined) return
     const [node] = this.fleet.newest([number])
-    if (node === undefined) return this.next()
+    if (node === undefined) return this.restartNext()
     if (node.ended === undefined) this.sim.command(node, { type: 'leave', uid: node.uid })
-    this.when(
+    this.pollUntil(
       () => node.ended !== undefined,
       GRACE_MS,
       () => this.replace(node, number),
@@ -47,16 +47,19 @@ export class Deploy {
     fleet.returning.add(node)
     sim.clock.schedule(fault.forMs, () => {
       const isSeed = sim.seeds.some((seed) => sameAddress(seed, node.address))
+      // A process whose membership has ended still has its sockets, so it is killed before its successor
+      // starts.
       if (fleet.newest([number]).includes(node)) this.kill(node)
       fleet.returning.delete(node)
       fleet.startAgain(node, fault.kind === 'deployElsewhere' && !isSeed, node.hasLostDisk)
       const isUp = () => fleet.newest([number]).every(({ state }) => state.self.status === 'up')
-      this.when(isUp, READY_MS, () => this.next())
+      this.pollUntil(isUp, READY_MS, () => this.restartNext())
     })
   }
 
-  private when(holds: () => boolean, withinMs: number, then: () => void): void {
+  /** Calls `then` as soon as `holds` is true, or after `withinMs` regardless. */
+  private pollUntil(holds: () => boolean, withinMs: number, then: () => void): void {
     if (holds() || withinMs <= 0) then()
-    else this.sim.clock.schedule(POLL_MS, () => this.when(holds, withinMs - POLL_MS, then))
+    else this.sim.clock.schedule(POLL_MS, () => this.pollUntil(holds, withinMs - POLL_MS, then))
   }
 }

@@ -58,10 +58,10 @@ export interface Start {
 export class SimulatedFleet {
   private readonly hosts = new Map<number, Host>()
   private readonly random: Random
-  private moved = 0
+  private addressesAssigned = 0
   private readonly starts = new Map<SimNode, Start>()
   /** The start in progress. A sole seed founds its cluster before it is entered in `starts`. */
-  private latest: Start | undefined
+  private startInProgress: Start | undefined
   readonly knownAddresses = new KnownAddresses()
   /** Ended, and about to be started again. */
   readonly returning = new Set<SimNode>()
@@ -84,10 +84,12 @@ export class SimulatedFleet {
   }
 
   startOf(node: SimNode): Start | undefined {
-    return this.starts.get(node) ?? this.latest
+    return this.starts.get(node) ?? this.startInProgress
   }
 
-  /** Whether the node is a seed or a former member (F2 in docs/internals/rules.md). */
+  /**
+   * Whether the node may form a cluster. Only a seed or a former member may (F2 in docs/internals/rules.md).
+   */
   mayFound(node: SimNode): boolean {
     const host = this.hostOf(node)
     if (host === undefined) return false
@@ -121,7 +123,7 @@ export class SimulatedFleet {
       lives: [],
     }
     this.hosts.set(number, host)
-    this.run(host, address)
+    this.startIncarnation(host, address)
   }
 
   /** Starts a second process with an existing nodeId. It is never restarted. */
@@ -142,7 +144,7 @@ export class SimulatedFleet {
     // It has been restarted already, or was a duplicate.
     if (host?.lives.at(-1) !== node) return
     if (losesDisk || this.plan.settings.dataDir !== 'kept') host.stored = []
-    this.run(host, isElsewhere ? this.nextAddress() : node.address)
+    this.startIncarnation(host, isElsewhere ? this.nextAddress() : node.address)
   }
 
   /** The wall clock of the node's host. */
@@ -159,19 +161,19 @@ export class SimulatedFleet {
   /** An incarnation ends in the current step. Schedules its rejoin or process restart, if any. */
   ending(node: SimNode, ending: Ending): void {
     const host = this.hostOf(node)
-    const comeback = host?.lifecycle?.ended(ending)
+    const rejoinPlan = host?.lifecycle?.ended(ending)
     if (host === undefined || ending.reason === 'left') return
     const { restartAfterMs } = this.plan.settings
-    if (comeback === undefined && restartAfterMs === 0) return
+    if (rejoinPlan === undefined && restartAfterMs === 0) return
     this.returning.add(node)
-    const delayMs = comeback === undefined ? restartAfterMs : CLOSED_MS + comeback.delayMs
+    const delayMs = rejoinPlan === undefined ? restartAfterMs : CLOSED_MS + rejoinPlan.delayMs
     this.sim.clock.schedule(delayMs, () => {
       if (!this.returning.delete(node)) return
       // A duplicate holds the nodeId, so retrying is pointless.
-      if (ending.reason === 'joinRefused' && this.isHeldByCopy(host)) return
-      if (comeback === undefined) return this.startAgain(node, false)
+      if (ending.reason === 'joinRefused' && this.isHeldByDuplicate(host)) return
+      if (rejoinPlan === undefined) return this.startAgain(node, false)
       if (host.lives.at(-1) !== node) return
-      this.run(host, node.address, comeback)
+      this.startIncarnation(host, node.address, rejoinPlan)
     })
   }
 
@@ -189,17 +191,17 @@ export class SimulatedFleet {
     return lifecycle
   }
 
-  private run(host: Host, address: Address, comeback?: Rejoin): void {
-    if (comeback === undefined || host.lifecycle === undefined) host.lifecycle = this.startProcess(host)
+  private startIncarnation(host: Host, address: Address, rejoinPlan?: Rejoin): void {
+    if (rejoinPlan === undefined || host.lifecycle === undefined) host.lifecycle = this.startProcess(host)
     const { nodeId } = host
     const { inherited } = host.lifecycle
     const settings = { ...inherited, seeds: [...inherited.clusterAt, ...host.seeds] }
-    const uid = this.drawUid(host, comeback)
-    const asks = [...settings.seeds, ...inherited.lastMembers.map(({ address }) => address)]
-    this.latest = { startedMs: this.sim.nowMs, isComeback: comeback !== undefined }
+    const uid = this.drawUid(host, rejoinPlan)
+    const contactAddresses = [...settings.seeds, ...inherited.lastMembers.map(({ address }) => address)]
+    this.startInProgress = { startedMs: this.sim.nowMs, isComeback: rejoinPlan !== undefined }
     const node = this.sim.start({ nodeId, ...address, uid, settings })
-    this.knownAddresses.learn(node, asks)
-    this.starts.set(node, this.latest)
+    this.knownAddresses.learn(node, contactAddresses)
+    this.starts.set(node, this.startInProgress)
     host.lives.push(node)
     this.noteMembers(node)
     this.started()
@@ -209,11 +211,11 @@ export class SimulatedFleet {
    * Like a live node: from the wall clock, and on a rejoin also above the previous uid and any uid named in a
    * refusal.
    */
-  private drawUid({ aheadMs, lives }: Host, comeback: Rejoin | undefined): Uid {
-    const clockMs = Math.floor(EPOCH_MS + this.sim.nowMs + aheadMs + (comeback?.aheadMs ?? 0))
-    const above = comeback?.above
+  private drawUid({ aheadMs, lives }: Host, rejoinPlan: Rejoin | undefined): Uid {
+    const clockMs = Math.floor(EPOCH_MS + this.sim.nowMs + aheadMs + (rejoinPlan?.aheadMs ?? 0))
+    const above = rejoinPlan?.above
     const earliestMs = above === undefined ? 0 : startOf(above) + 1 + randomInteger(this.random, 0, SPREAD_MS)
-    const last = comeback === undefined ? undefined : lives.at(-1)?.uid
+    const last = rejoinPlan === undefined ? undefined : lives.at(-1)?.uid
     return makeUid(Math.max(clockMs, earliestMs), randomInteger(this.random, 0, 2 ** 22 - 1), last)
   }
 
@@ -225,7 +227,7 @@ export class SimulatedFleet {
     if (node.state.self.status !== 'joining') host.lifecycle?.entered()
   }
 
-  private isHeldByCopy({ nodeId, lives }: Host): boolean {
+  private isHeldByDuplicate({ nodeId, lives }: Host): boolean {
     return this.sim.running.some((node) => node.nodeId === nodeId && !lives.includes(node))
   }
 
@@ -246,7 +248,7 @@ export class SimulatedFleet {
   }
 
   private nextAddress(): Address {
-    this.moved += 1
-    return { host: OTHER_HOST, port: MOVED_PORT + this.moved }
+    this.addressesAssigned += 1
+    return { host: OTHER_HOST, port: MOVED_PORT + this.addressesAssigned }
   }
 }

@@ -23,7 +23,7 @@ export interface Actor {
 
 /** The session number of scripted links. Network links have higher numbers. */
 const SESSION = 0
-const NOTHING: Delta = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }
+const EMPTY_DELTA: Delta = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }
 
 export class ScriptedFormation {
   private nowMs: number
@@ -40,11 +40,11 @@ export class ScriptedFormation {
     this.handle(founder, { type: 'join' }, ...others.map(({ self }) => linkUp(self)))
     for (const { self } of others) this.deliver(self, founder, { type: 'initJoinNack', reason: 'notJoined' })
     for (const { self, roles } of others) this.deliver(self, founder, joinOf(roles))
-    this.pass(actors.length * PACE.gatherMs)
-    this.report(founder, others)
+    this.advanceTime(actors.length * PACE.gatherMs)
+    this.acknowledgeEpoch(founder, others)
     const state = this.stateOf(founder)
     this.handle(founder, ...others.map(({ self }) => linkDown(self)))
-    for (const actor of others) this.enter(actor, founder, state)
+    for (const actor of others) this.welcome(actor, founder, state)
   }
 
   /** The time at which the script ended. No machine may be called with an earlier time. */
@@ -57,7 +57,7 @@ export class ScriptedFormation {
     return this.watches.get(uid) ?? new Map()
   }
 
-  private enter(actor: Actor, founder: Actor, state: Delta): void {
+  private welcome(actor: Actor, founder: Actor, state: Delta): void {
     const { uid } = actor.self
     this.handle(actor, { type: 'join' }, linkUp(founder.self))
     this.deliver(founder.self, actor, { type: 'initJoinAck' })
@@ -69,9 +69,10 @@ export class ScriptedFormation {
   }
 
   /** Acknowledges the founder's newest epoch on behalf of all other nodes. */
-  private report(founder: Actor, others: readonly Actor[]): void {
+  private acknowledgeEpoch(founder: Actor, others: readonly Actor[]): void {
     const state = this.stateOf(founder)
     const own = state.presences.find(({ uid }) => uid === founder.self.uid)
+    // In a node's presence entry, `cut` is the number of the newest epoch that it started.
     const number = own?.cut ?? 0
     const view = viewOf(state)
     const [messenger] = others as [Actor, ...Actor[]]
@@ -84,11 +85,11 @@ export class ScriptedFormation {
         members,
         view,
       })
-    } else this.deliver(messenger.self, founder, this.reportsByGossip(founder, others, number, view))
-    this.pass(this.actors.length * PACE.answerMs)
+    } else this.deliver(messenger.self, founder, this.acksAsGossip(founder, others, number, view))
+    this.advanceTime(this.actors.length * PACE.answerMs)
   }
 
-  private reportsByGossip(founder: Actor, others: readonly Actor[], number: number, view: Digest): Message {
+  private acksAsGossip(founder: Actor, others: readonly Actor[], number: number, view: Digest): Message {
     const presence = {
       seq: 2,
       rollCall: 0,
@@ -101,22 +102,22 @@ export class ScriptedFormation {
       view,
     }
     const presences = others.map(({ self }) => ({ ...presence, uid: self.uid }))
-    return { type: 'gossip', delta: { ...NOTHING, presences } }
+    return { type: 'gossip', delta: { ...EMPTY_DELTA, presences } }
   }
 
   /** Obtains the founder's state from its answer to a repeated join request. */
   private stateOf(founder: Actor): Delta {
     const { self, roles } = this.actors[1] as Actor
-    this.pass(this.actors.length * PACE.welcomeAgainMs)
+    this.advanceTime(this.actors.length * PACE.welcomeAgainMs)
     this.deliver(self, founder, joinOf(roles))
-    const effects = this.pass(PACE.gatherMs)
+    const effects = this.advanceTime(PACE.gatherMs)
     for (const effect of effects)
       if (effect.type === 'send' && effect.message.type === 'welcome') return effect.message.state
     throw new Error('the scripted founder sent no welcome')
   }
 
   /** Advances time through the founder's deadlines, and returns its effects. */
-  private pass(ms: number): readonly Effect[] {
+  private advanceTime(ms: number): readonly Effect[] {
     const [founder] = this.actors as [Actor]
     const effects: Effect[] = []
     const endMs = this.nowMs + ms

@@ -1,4 +1,7 @@
-/** Injects the faults of a plan, and tracks which directed links are faulty. */
+/**
+ * Injects the faults of a plan, and tracks which directed links are faulty. `plan/plan.ts` defines the fault
+ * kinds. The injector also records why a fault did less than the plan says, for `skipped`.
+ */
 import type { ClusterEvent } from '../../core/model/model.js'
 import { Deploy } from './deploy.js'
 import { processFaultWarning } from './fault-warnings.js'
@@ -34,7 +37,7 @@ const KILLS: ReadonlySet<Fault['kind']> = new Set(['crash', 'move', 'diskLoss', 
 export class Injector {
   readonly fleet: SimulatedFleet
   private readonly links = new LinkFaults()
-  private readonly waiting = new Set<Fault>()
+  private readonly awaitingEvent = new Set<Fault>()
   /** Faults in progress, with the affected nodes and the start time. */
   private readonly active = new Map<
     Fault,
@@ -61,15 +64,15 @@ export class Injector {
     for (let number = 1; number <= this.plan.nodes; number++) this.fleet.start(number)
     for (const fault of this.plan.faults) {
       if (fault.on === undefined) this.sim.clock.schedule(fault.atMs, () => this.trigger(fault))
-      else this.sim.clock.schedule(fault.atMs, () => this.waiting.add(fault))
+      else this.sim.clock.schedule(fault.atMs, () => this.awaitingEvent.add(fault))
     }
   }
 
   /** Triggers the faults that wait for this event, after the publishing node has sent its messages. */
   heard(event: ClusterEvent): void {
-    for (const fault of this.waiting) {
+    for (const fault of this.awaitingEvent) {
       if (fault.on !== event.type) continue
-      this.waiting.delete(fault)
+      this.awaitingEvent.delete(fault)
       this.sim.clock.schedule(0, () => this.trigger(fault))
     }
   }
@@ -104,7 +107,7 @@ export class Injector {
       const reason = isInTime ? this.missingNodes(fault) : this.whyNotBegun(fault)
       if (reason !== undefined) this.skipReasons.set(fault, reason)
     }
-    this.waiting.clear()
+    this.awaitingEvent.clear()
     for (const deploy of this.deploys) deploy.cancel()
     for (const fault of [...this.active.keys()]) this.end(fault)
   }
@@ -124,7 +127,8 @@ export class Injector {
   private whyNotBegun(fault: Fault): string | undefined {
     const { faultsMs } = this.plan
     if (fault.atMs >= faultsMs) return `comes too late: atMs ${fault.atMs} is not before faultsMs ${faultsMs}`
-    if (this.waiting.has(fault)) return `never happened: no node published ${fault.on} after ${fault.atMs} ms`
+    if (this.awaitingEvent.has(fault))
+      return `never happened: no node published ${fault.on} after ${fault.atMs} ms`
     return this.missingNodes(fault) ?? 'never happened: the node wrote nothing to its disk'
   }
 
@@ -138,7 +142,8 @@ export class Injector {
     if (isDiskFault(fault.kind) && (this.plan.settings.shards === 0 || this.plan.settings.dataDir === 'none'))
       return 'had no effect: it needs the settings shards and dataDir'
     const emptySide = 'had no effect: one of its sides had no node'
-    // A link fault also applies to nodes that start later, so `reapplyLinkFaults` decides.
+    // A link fault also applies to nodes that start later. So it begins with this warning, which
+    // `reapplyLinkFaults` withdraws once both sides have a node.
     if (fault.kind in LINK_FAULTS) return emptySide
     if (fault.kind === 'reset')
       return this.sides(fault).some((side) => side.length === 0) ? emptySide : undefined
@@ -241,12 +246,12 @@ export class Injector {
     const affected = this.active.get(fault)?.affected
     if (affected === undefined) return
     this.active.delete(fault)
-    for (const node of affected) this.release(fault, node)
+    for (const node of affected) this.undo(fault, node)
     if (fault.kind in LINK_FAULTS) this.reapplyLinkFaults()
     this.changed()
   }
 
-  private release({ kind, nodes }: Fault, node: SimNode): void {
+  private undo({ kind, nodes }: Fault, node: SimNode): void {
     if (KILLS.has(kind)) {
       this.fleet.startAgain(node, kind === 'move' || kind === 'replace', node.hasLostDisk)
     } else if (kind === 'restart') {
@@ -271,7 +276,7 @@ export class Injector {
       if (nodes.length > 0 && others.length > 0) this.skipReasons.delete(fault)
       for (const a of nodes) {
         for (const b of others) {
-          this.disturb(fault, a, b, sim.nowMs - sinceMs)
+          this.applyToLink(fault, a, b, sim.nowMs - sinceMs)
           this.links.add(b, a, what)
           if (!ONE_WAY.has(fault.kind)) this.links.add(a, b, what)
         }
@@ -279,7 +284,7 @@ export class Injector {
     }
   }
 
-  private disturb({ kind, forMs }: Fault, a: SimNode, b: SimNode, elapsedMs: number): void {
+  private applyToLink({ kind, forMs }: Fault, a: SimNode, b: SimNode, elapsedMs: number): void {
     const { sim } = this
     if (kind === 'cut') sim.cut(a, b)
     else if (kind === 'deaf') sim.cut(b, a, { oneWay: true })

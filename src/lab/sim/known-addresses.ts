@@ -31,14 +31,14 @@ export class KnownAddresses implements Rule {
   groupsOf(nodes: readonly SimNode[]): readonly (readonly SimNode[])[] {
     const groups: SimNode[][] = []
     for (const node of nodes) {
-      const found = groups.filter((group) => group.some((other) => this.areKnown(node, other)))
+      const found = groups.filter((group) => group.some((other) => this.eitherKnowsOther(node, other)))
       const rest = groups.filter((group) => !found.includes(group))
       groups.splice(0, groups.length, ...rest, [...found.flat(), node])
     }
     return groups
   }
 
-  private areKnown(a: SimNode, b: SimNode): boolean {
+  private eitherKnowsOther(a: SimNode, b: SimNode): boolean {
     return this.knows(a, b) || this.knows(b, a)
   }
 

@@ -80,7 +80,7 @@ export class LargeCluster {
       this.views.delete(node)
       this.killed.add(node.uid)
     }
-    this.agreeing = [...this.views.values()].filter((view) => this.isRight(view)).length
+    this.agreeing = [...this.views.values()].filter((view) => this.isCorrect(view)).length
   }
 
   /** Runs until all nodes agree, and returns false after `maxMs`. Calls `onEvent` after each event. */
@@ -95,7 +95,7 @@ export class LargeCluster {
     const view = this.views.get(node)
     // The node was killed in this step.
     if (view === undefined) return
-    const wasRight = this.isRight(view)
+    const wasCorrect = this.isCorrect(view)
     if (event.type === 'memberUp') view.up++
     else if (event.type === 'memberRemoved') view.up--
     else if (event.type === 'unreachable' || event.type === 'reachable') {
@@ -106,10 +106,10 @@ export class LargeCluster {
         if (change > 0 && !this.killed.has(uid)) this.falseUnreachable++
       }
     }
-    this.agreeing += Number(this.isRight(view)) - Number(wasRight)
+    this.agreeing += Number(this.isCorrect(view)) - Number(wasCorrect)
   }
 
-  private isRight({ up, detected, falsePositives }: ViewCounts): boolean {
+  private isCorrect({ up, detected, falsePositives }: ViewCounts): boolean {
     return (
       up === this.runningCount + this.killed.size && detected === this.killed.size && falsePositives === 0
     )

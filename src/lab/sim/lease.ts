@@ -48,7 +48,7 @@ export class SimulatedLease {
       if (request === 'release') return this.release(node)
       const answered = this.acquire(node, time.nowMs())
       this.log.push(`${node.nodeId} ${answered.outcome}`)
-      if (answered.outcome === 'granted') this.keep(node, answered.token, time, answer)
+      if (answered.outcome === 'granted') this.scheduleRenewal(node, answered.token, time, answer)
       time.schedule(this.options.latencyMs, () => answer(answered))
     })
   }
@@ -86,7 +86,7 @@ export class SimulatedLease {
   }
 
   /** Renews the lease while the node runs. After a crash it expires. */
-  private keep(
+  private scheduleRenewal(
     node: LeaseClient,
     token: number,
     time: ShellClock,
@@ -96,7 +96,7 @@ export class SimulatedLease {
     time.schedule(ttlMs / 3, () => {
       if (node.ended !== undefined || this.state.grant?.token !== token) return
       const renewed = reaches(node) && this.state.renew(token, time.nowMs(), ttlMs)
-      if (renewed) return this.keep(node, token, time, answer)
+      if (renewed) return this.scheduleRenewal(node, token, time, answer)
       this.log.push(`${node.nodeId} lost`)
       answer({ outcome: 'lost', detail: 'it could not be renewed' })
     })

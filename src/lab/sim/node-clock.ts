@@ -24,23 +24,26 @@ export class NodeClock implements Clock {
   /** The simulation time of the last jump. */
   jumpedAtMs = 0
   private readonly pending = new Set<NodeTimer>()
-  /** This clock read `ownMs` when it was `trueMs`. */
-  private ownMs: number
-  private trueMs: number
+  /** This clock read `anchorLocalMs` when it was `anchorSimulationMs`. */
+  private anchorLocalMs: number
+  private anchorSimulationMs: number
   /** The due time of the last timer that fired. Keeps rounding from making a timer fire early. */
-  private reachedMs = 0
+  private lastFiredDueMs = 0
 
   /** `rate` is the number of local seconds per simulation second. */
   constructor(
     private readonly truth: Clock,
     private readonly rate = 1,
   ) {
-    this.trueMs = truth.nowMs()
-    this.ownMs = this.trueMs
+    this.anchorSimulationMs = truth.nowMs()
+    this.anchorLocalMs = this.anchorSimulationMs
   }
 
   nowMs(): number {
-    return Math.max(this.reachedMs, this.ownMs + (this.truth.nowMs() - this.trueMs) * this.rate)
+    return Math.max(
+      this.lastFiredDueMs,
+      this.anchorLocalMs + (this.truth.nowMs() - this.anchorSimulationMs) * this.rate,
+    )
   }
 
   schedule(delayMs: number, run: () => void): Timer {
@@ -52,8 +55,8 @@ export class NodeClock implements Clock {
 
   /** Jumps ahead by `ms`. Timers that become due fire in order. */
   jump(ms: number): void {
-    this.ownMs = this.nowMs() + Math.max(0, ms)
-    this.jumpedAtMs = this.trueMs = this.truth.nowMs()
+    this.anchorLocalMs = this.nowMs() + Math.max(0, ms)
+    this.jumpedAtMs = this.anchorSimulationMs = this.truth.nowMs()
     const moved = [...this.pending].sort((a, b) => a.dueMs - b.dueMs)
     for (const timer of moved) {
       timer.timer?.cancel()
@@ -65,7 +68,7 @@ export class NodeClock implements Clock {
     const delayMs = (timer.dueMs - this.nowMs()) / this.rate
     timer.timer = this.truth.schedule(delayMs, () => {
       this.pending.delete(timer)
-      this.reachedMs = Math.max(this.reachedMs, timer.dueMs)
+      this.lastFiredDueMs = Math.max(this.lastFiredDueMs, timer.dueMs)
       timer.run()
     })
   }

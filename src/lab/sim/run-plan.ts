@@ -51,10 +51,10 @@ export interface RunResult {
 
 const TICK_MS = 1000
 /** A converged cluster must stay converged for this long. */
-const REST_MS = 10_000
+const STAY_CONVERGED_MS = 10_000
 
 /** Allows for one more epoch at the end: the leader starts one whenever it prunes tombstones. */
-const REPORTED_WITHIN_MS = 3000
+const LAST_EPOCH_MS = 3000
 
 /** The time after the last fault within which all running nodes must converge. */
 export function restWithinMs({ stableAfterMs }: PlanSettings): number {
@@ -187,11 +187,12 @@ export class Run {
     await sim.runner.runFor(plan.faultsMs)
     this.injector.healAll()
     const withinMs = restWithinMs(plan.settings)
+    // Under `manual`, only an operator downs the dead members that block convergence.
     if (plan.settings.strategy === 'manual') new Operator(sim).start()
     // Messages that a partition has delayed must arrive first.
     const { latencyMaxMs } = plan.settings
     await sim.runner.runFor(latencyMaxMs)
-    if (!(await sim.runner.runUntil(() => this.isAtRest(), withinMs - latencyMaxMs)))
+    if (!(await sim.runner.runUntil(() => this.hasConverged(), withinMs - latencyMaxMs)))
       throw new Violation(
         'comesToRest',
         `the cluster did not converge within ${withinMs} ms after the last fault\n${sim.describe()}`,
@@ -199,8 +200,8 @@ export class Run {
       )
     await this.units?.settle()
     await this.sites?.settle()
-    await sim.runner.runFor(REST_MS)
-    if (!this.isWhole() || !(await sim.runner.runUntil(() => this.isAtRest(), REPORTED_WITHIN_MS)))
+    await sim.runner.runFor(STAY_CONVERGED_MS)
+    if (!this.haveCompleteViews() || !(await sim.runner.runUntil(() => this.hasConverged(), LAST_EPOCH_MS)))
       throw new Violation(
         'comesToRest',
         `the cluster converged, and then changed again\n${sim.describe()}`,
@@ -220,24 +221,29 @@ export class Run {
   }
 
   /** All members have the same view, and it has converged. */
-  private isAtRest(): boolean {
-    return this.sim.running.every((node) => !isInside(node) || node.state.converged) && this.isWhole()
+  private hasConverged(): boolean {
+    return (
+      this.sim.running.every((node) => !hasJoined(node) || node.state.converged) && this.haveCompleteViews()
+    )
   }
 
   /** Running nodes that can find each other list exactly each other, as up and reachable. */
-  private isWhole(): boolean {
+  private haveCompleteViews(): boolean {
     const { running } = this.sim
     const { returning, knownAddresses } = this.injector.fleet
-    if (returning.size === 0 && this.isOne(running)) return true
+    if (returning.size === 0 && this.formOneCluster(running)) return true
     const groups = knownAddresses.groupsOf([...running, ...returning])
-    return groups.length > 1 && groups.every((group) => this.isOne(group))
+    return groups.length > 1 && groups.every((group) => this.formOneCluster(group))
   }
 
   /** The nodes form one cluster; or none, if they include no seed and no former member. */
-  private isOne(nodes: readonly SimNode[]): boolean {
-    const members = nodes.filter((node) => node.ended === undefined && isInside(node))
+  private formOneCluster(nodes: readonly SimNode[]): boolean {
+    const members = nodes.filter((node) => node.ended === undefined && hasJoined(node))
     if (members.length === 0) return !nodes.some((node) => this.injector.fleet.mayFound(node))
-    if (members.length < nodes.length || !members.every((node) => isSettled(node, this.plan.settings)))
+    if (
+      members.length < nodes.length ||
+      !members.every((node) => seesAllUpAndReachable(node, this.plan.settings))
+    )
       return false
     const uids = members.map(({ uid }) => uid).sort()
     return members.every(({ state }) => sameUids(state.members, uids))
@@ -246,7 +252,7 @@ export class Run {
   /** Groups the running members by their member list. */
   views(): ReadonlyMap<string, readonly SimNode[]> {
     const views = new Map<string, SimNode[]>()
-    for (const node of this.sim.running.filter(isInside)) {
+    for (const node of this.sim.running.filter(hasJoined)) {
       const view = node.state.members
         .map((m) => m.uid)
         .sort()
@@ -267,11 +273,11 @@ function downingOf({ settings, nodes }: Plan): DowningStrategy {
   })
 }
 
-function isInside({ state }: SimNode): boolean {
+function hasJoined({ state }: SimNode): boolean {
   return state.members.length > 0
 }
 
-function isSettled({ state }: SimNode, { minMembers }: PlanSettings): boolean {
+function seesAllUpAndReachable({ state }: SimNode, { minMembers }: PlanSettings): boolean {
   // Members legitimately stay `joining` until `minMembers` is reached.
   const waits = !state.formed && state.members.length > 0 && state.members.length < minMembers
   return state.members.every((m) => (m.status === 'up' || waits) && m.reachability === 'reachable')

@@ -20,8 +20,8 @@ export function customExperiments(
       testbed.delay(delay)
       // Randomise the heartbeat phase at which faults occur.
       testbed.clock.runFor(1000 * random())
-      const stage = new FaultInjector(testbed)
-      for (const fault of faults) testbed.clock.schedule(fault.atMs, () => stage.begin(fault))
+      const injector = new FaultInjector(testbed)
+      for (const fault of faults) testbed.clock.schedule(fault.atMs, () => injector.begin(fault))
       testbed.clock.runFor(durationMs)
     },
   }))
@@ -39,17 +39,17 @@ class FaultInjector {
   begin(fault: Fault): void {
     const { clock, meter } = this.testbed
     if (fault.do === 'kill' || fault.do === 'crash') {
-      for (const node of fault.nodes) this.end(node, fault.do === 'kill' ? 'killed' : 'silent')
+      for (const node of fault.nodes) this.crashNode(node, fault.do === 'kill' ? 'killed' : 'silent')
       return
     }
     for (const node of fault.faulty) meter.markFailed(node)
     const forMs = fault.forMs ?? Number.MAX_SAFE_INTEGER
     if (fault.do === 'cut' || fault.do === 'lose') this.degradeLinks(fault, forMs)
-    else for (const node of fault.nodes) this.stop(fault.do, node, clock.nowMs() + forMs)
+    else for (const node of fault.nodes) this.pause(fault.do, node, clock.nowMs() + forMs)
     if (fault.everyMs !== undefined) clock.schedule(fault.everyMs, () => this.begin(fault))
   }
 
-  private end(node: number, how: 'killed' | 'silent'): void {
+  private crashNode(node: number, how: 'killed' | 'silent'): void {
     if (this.dead.has(node)) return
     this.dead.add(node)
     this.testbed.crash(node, how)
@@ -57,12 +57,12 @@ class FaultInjector {
   }
 
   /** Pauses a node. If it is already paused, the pause is extended to `untilMs`. */
-  private stop(kind: 'freeze' | 'blockLoop', node: number, untilMs: number): void {
+  private pause(kind: 'freeze' | 'blockLoop', node: number, untilMs: number): void {
     const { clock } = this.testbed
     const key = `${kind} ${node}`
-    const busyMs = (this.pausedUntilMs.get(key) ?? 0) - clock.nowMs()
-    if (this.dead.has(node) || untilMs <= clock.nowMs() + Math.max(0, busyMs)) return
-    if (busyMs > 0) return void clock.schedule(busyMs, () => this.stop(kind, node, untilMs))
+    const pauseLeftMs = (this.pausedUntilMs.get(key) ?? 0) - clock.nowMs()
+    if (this.dead.has(node) || untilMs <= clock.nowMs() + Math.max(0, pauseLeftMs)) return
+    if (pauseLeftMs > 0) return void clock.schedule(pauseLeftMs, () => this.pause(kind, node, untilMs))
     this.pausedUntilMs.set(key, untilMs)
     this.testbed[kind](node, untilMs - clock.nowMs())
   }

@@ -16,15 +16,15 @@ export function customLinks({ name, links }: CustomScenario): ReplayScenario {
         carrier,
         delay: (random) => lognormal(random, delay.medianMs, delay.sigma),
         loss: lossOf(link),
-        subjectStalls: timesOf(link.subjectStalls),
-        observerStalls: timesOf(link.observerStalls),
+        subjectStalls: episodeModelOf(link.subjectStalls),
+        observerStalls: episodeModelOf(link.observerStalls),
       },
     )
   })
   return { name, cases }
 }
 
-function timesOf(episodes: Episodes | undefined): StallModel {
+function episodeModelOf(episodes: Episodes | undefined): StallModel {
   if (episodes === undefined) return () => new Float64Array()
   return renewal(
     (random) => exponential(random, episodes.everyMs),
@@ -36,7 +36,7 @@ function timesOf(episodes: Episodes | undefined): StallModel {
 function lossOf({ loss, outages, intervalMs }: CustomLink): LossModel {
   return (turns, random) => {
     const probabilities = new Float32Array(turns).fill(loss)
-    const pairsMs = timesOf(outages)(turns * intervalMs, random)
+    const pairsMs = episodeModelOf(outages)(turns * intervalMs, random)
     for (let at = 0; at < pairsMs.length; at += 2)
       probabilities.fill(1, Math.ceil(pairsMs[at]! / intervalMs), Math.ceil(pairsMs[at + 1]! / intervalMs))
     return probabilities

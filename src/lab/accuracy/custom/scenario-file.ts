@@ -50,9 +50,15 @@ function readerOf(value: unknown, path: string, keys: readonly string[]): Reader
 function casesOf<T extends { readonly name: string }>(check: Check<T>): Check<readonly T[]> {
   return (value, path) => {
     const cases = listOf(check, 0, casesMax, (one) => one)(value, path)
-    const twice = cases.findIndex(({ name }, i) => cases.findIndex((other) => other.name === name) < i)
-    if (twice < 0) return cases
-    throw new InvalidOptionError(`${path}[${twice}].name`, cases[twice]!.name, 'a unique name')
+    const duplicateIndex = cases.findIndex(
+      ({ name }, i) => cases.findIndex((other) => other.name === name) < i,
+    )
+    if (duplicateIndex < 0) return cases
+    throw new InvalidOptionError(
+      `${path}[${duplicateIndex}].name`,
+      cases[duplicateIndex]!.name,
+      'a unique name',
+    )
   }
 }
 
@@ -149,7 +155,7 @@ function faultOf(size: number, durationMs: number): Check<Fault> {
     const keys: readonly string[] = FAULT_KEYS[kind]
     const isDeath = kind === 'kill' || kind === 'crash'
     const reader = readerOf(value, path, ['do', 'atMs', ...keys, ...(isDeath ? [] : ['faulty'])])
-    const struck = keys.includes('nodes') ? reader.required('nodes', nodes) : []
+    const targetNodes = keys.includes('nodes') ? reader.required('nodes', nodes) : []
     const length = integer(1, durationMsMax)
     const forMs = reader.given('everyMs')
       ? reader.required('forMs', length)
@@ -159,11 +165,11 @@ function faultOf(size: number, durationMs: number): Check<Fault> {
       atMs: reader.optional('atMs', integer(0, durationMs - 1), 0),
       forMs,
       everyMs: reader.optional('everyMs', integer((forMs ?? 0) + 1, durationMsMax), undefined),
-      nodes: struck,
+      nodes: targetNodes,
       from: reader.optional('from', nodes, undefined),
       to: reader.optional('to', nodes, undefined),
       probability: kind === 'lose' ? reader.required('probability', real(0, 1)) : 1,
-      faulty: isDeath ? struck : reader.optional('faulty', nodes, []),
+      faulty: isDeath ? targetNodes : reader.optional('faulty', nodes, []),
     }
   }
 }

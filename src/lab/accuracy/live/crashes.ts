@@ -1,5 +1,6 @@
 /**
- * Scenarios S12 and S17 (`../scenarios.ts`) on live nodes: crashes processes and measures the detection time.
+ * Crashes live processes and measures the detection time, for the scenarios S12 (kinds of crash) and S17 (a
+ * peer that stops reading). `runs.ts` supplies the plans.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '../../../time/random.js'
@@ -31,7 +32,7 @@ export interface CrashTimes {
 }
 
 /** Victims join in batches, so that joins disturb the cluster less often. */
-const BATCH = 10
+const VICTIMS_PER_BATCH = 10
 /** Time for the traffic from a membership change to subside. */
 const CALM_MS = 400
 
@@ -45,8 +46,8 @@ export async function crashProcesses(
   const cluster = new LiveCluster(settings)
   try {
     await cluster.start('steady', shares(nodes - 1))
-    for (let done = 0; done < crashes; done += BATCH) {
-      const count = Math.min(BATCH, crashes - done)
+    for (let done = 0; done < crashes; done += VICTIMS_PER_BATCH) {
+      const count = Math.min(VICTIMS_PER_BATCH, crashes - done)
       for (const victim of await cluster.start(`victim${done}-`, new Array(count).fill(1)))
         onCrash(await crash(cluster, victim, plan, random))
     }
@@ -78,8 +79,8 @@ async function crash(
 }
 
 function timesOf(events: readonly DetectorEvent[], subject: string, crashedMs: number): CrashTimes {
-  const about = events.filter((event) => event.subject === subject)
-  const first = about.find(({ kind }) => kind === 'suspected')
-  const last = about.findLast(({ kind }) => kind === 'unreachable')
+  const subjectEvents = events.filter((event) => event.subject === subject)
+  const first = subjectEvents.find(({ kind }) => kind === 'suspected')
+  const last = subjectEvents.findLast(({ kind }) => kind === 'unreachable')
   return { firstMs: (first?.atMs ?? Number.NaN) - crashedMs, allMs: (last?.atMs ?? Number.NaN) - crashedMs }
 }

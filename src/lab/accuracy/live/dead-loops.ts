@@ -23,7 +23,7 @@ export interface DeadLoopTimes {
 }
 
 /** Gap between victims. Until a blocked member is known to be stalled, it delays reports about others. */
-const APART_MS = 3500
+const VICTIM_GAP_MS = 3500
 
 export async function blockForEver(plan: DeadLoopPlan): Promise<readonly DeadLoopTimes[]> {
   const { nodes, loops, settings } = plan
@@ -34,22 +34,22 @@ export async function blockForEver(plan: DeadLoopPlan): Promise<readonly DeadLoo
     await cluster.agree(nodes, 0)
     const blocked: { readonly host: LiveHost; readonly atMs: number }[] = []
     for (const host of victims) {
-      await sleep(APART_MS)
+      await sleep(VICTIM_GAP_MS)
       await cluster.blockForEver(host)
       blocked.push({ host, atMs: sharedClockMs() })
     }
     await cluster.agree(nodes, loops)
     const { events } = await cluster.observed()
     return blocked.map(({ host, atMs }) => ({
-      stalledMs: lastOf(events, 'stalled', host) - atMs,
-      unreachableMs: lastOf(events, 'unreachable', host) - atMs,
+      stalledMs: lastEventAtMs(events, 'stalled', host) - atMs,
+      unreachableMs: lastEventAtMs(events, 'unreachable', host) - atMs,
     }))
   } finally {
     await cluster.close()
   }
 }
 
-function lastOf(
+function lastEventAtMs(
   events: readonly DetectorEvent[],
   kind: DetectorEvent['kind'],
   { nodeIds }: LiveHost,

@@ -9,7 +9,7 @@ export interface FalsePositive {
   readonly subject: string
 }
 
-const EDGES = {
+const START_AND_END_EVENTS = {
   link: ['suspected', 'trusted'],
   cluster: ['unreachable', 'reachable'],
 } as const satisfies Record<string, readonly [DetectorEventKind, DetectorEventKind]>
@@ -23,7 +23,7 @@ export function falsePositivesOf(
   level: 'link' | 'cluster',
   untilMs: number,
 ): FalsePositive[] {
-  const [begins, ends] = EDGES[level]
+  const [begins, ends] = START_AND_END_EVENTS[level]
   const open = new Map<string, { fromMs: number; observer: string; subject: string; wrong: Set<string> }>()
   const mistakes: FalsePositive[] = []
   const close = (key: string, atMs: number): void => {
@@ -33,13 +33,14 @@ export function falsePositivesOf(
   }
   for (const { atMs, kind, observer, subject } of events) {
     const key = level === 'link' ? `${observer} ${subject}` : subject
-    const known = open.get(key)
+    const ongoing = open.get(key)
     if (kind === begins) {
-      if (known === undefined) open.set(key, { fromMs: atMs, observer, subject, wrong: new Set([observer]) })
-      else known.wrong.add(observer)
-    } else if (kind === ends && known !== undefined) {
-      known.wrong.delete(observer)
-      if (known.wrong.size === 0) close(key, atMs)
+      if (ongoing === undefined)
+        open.set(key, { fromMs: atMs, observer, subject, wrong: new Set([observer]) })
+      else ongoing.wrong.add(observer)
+    } else if (kind === ends && ongoing !== undefined) {
+      ongoing.wrong.delete(observer)
+      if (ongoing.wrong.size === 0) close(key, atMs)
     }
   }
   for (const key of [...open.keys()]) close(key, untilMs)

@@ -16,20 +16,20 @@ export async function stallAtRandom(
   hosts: readonly LiveHost[],
   { forMs, everyMs }: { readonly forMs: number; readonly everyMs: number },
   random: Random,
-  hit: (host: LiveHost, ms: number) => Promise<void>,
+  stall: (host: LiveHost, ms: number) => Promise<void>,
 ): Promise<void> {
   const untilMs = sharedClockMs() + forMs
-  const keepHitting = async (host: LiveHost, own: Random): Promise<void> => {
-    const pauseMs = exponential(own, everyMs)
-    const stallMs = lognormal(own, STALL.medianMs, STALL.sigma)
+  const stallRepeatedly = async (host: LiveHost, hostRandom: Random): Promise<void> => {
+    const drawGapMs = exponential(hostRandom, everyMs)
+    const drawStallMs = lognormal(hostRandom, STALL.medianMs, STALL.sigma)
     for (;;) {
-      const waitMs = pauseMs()
+      const waitMs = drawGapMs()
       if (sharedClockMs() + waitMs > untilMs) return
       await sleep(waitMs)
-      await hit(host, Math.min(stallMs(), STALL.maxMs))
+      await stall(host, Math.min(drawStallMs(), STALL.maxMs))
     }
   }
-  await Promise.all([sleep(forMs), ...hosts.map((host) => keepHitting(host, forkRandom(random)))])
+  await Promise.all([sleep(forMs), ...hosts.map((host) => stallRepeatedly(host, forkRandom(random)))])
 }
 
 /** Repeatedly freezes the first process for 1 to 10 s, then lets it run for the same time. */

@@ -13,12 +13,13 @@ import { sharedClockMs } from '../../live/shared-clock.js'
 import type { DetectorEvent, DetectorEventKind, HostAnswer, HostCommand } from './host-protocol.js'
 
 /** Polling interval of the `agree` command. */
-const LOOK_INTERVAL_MS = 10
+const POLL_INTERVAL_MS = 10
 const VERDICTS = ['unreachable', 'reachable', 'stalled', 'recovered'] as const satisfies DetectorEventKind[]
 
 const nodes: Membership[] = []
 let events: DetectorEvent[] = []
 
+// The second callback runs after the reply is sent, so the parent learns when a block starts.
 serveCommands<HostCommand, HostAnswer>(answer, (command) => {
   if (command.cmd === 'block') block(command.ms)
 })
@@ -37,7 +38,7 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
       return {}
     case 'agree':
       while (!nodes.every((node) => sees(node, command.members, command.unreachable)))
-        await sleep(LOOK_INTERVAL_MS)
+        await sleep(POLL_INTERVAL_MS)
       return {}
     case 'down':
       nodes[0]?.down(command.nodeId)
@@ -67,7 +68,7 @@ async function join({ cluster, nodes: places, seeds, settings }: Extract<HostCom
     })
     for (const kind of VERDICTS)
       node.on(kind, ({ members }) => {
-        for (const member of members) note(kind, nodeId, member.nodeId)
+        for (const member of members) recordEvent(kind, nodeId, member.nodeId)
       })
     return node
   })
@@ -76,11 +77,15 @@ async function join({ cluster, nodes: places, seeds, settings }: Extract<HostCom
 
 /** Wraps a transport to record its detectors' suspicions as they reach the node. */
 function withSuspicionLog(transport: Transport, observer: string): Transport {
-  const names = new Map<string, string>()
+  const nodeIdsByUid = new Map<string, string>()
   const listen = (event: TransportEvent): void => {
-    if (event.type === 'linkUp') names.set(event.peer.uid, event.peer.nodeId)
+    if (event.type === 'linkUp') nodeIdsByUid.set(event.peer.uid, event.peer.nodeId)
     else if (event.type === 'suspicion')
-      note(event.suspected ? 'suspected' : 'trusted', observer, names.get(event.uid) ?? event.uid)
+      recordEvent(
+        event.suspected ? 'suspected' : 'trusted',
+        observer,
+        nodeIdsByUid.get(event.uid) ?? event.uid,
+      )
   }
   const start = transport.start.bind(transport)
   transport.start = (sink) =>
@@ -91,7 +96,7 @@ function withSuspicionLog(transport: Transport, observer: string): Transport {
   return transport
 }
 
-function note(kind: DetectorEventKind, observer: string, subject: string): void {
+function recordEvent(kind: DetectorEventKind, observer: string, subject: string): void {
   events.push({ atMs: sharedClockMs(), kind, observer, subject })
 }
 
@@ -102,6 +107,6 @@ function takeEvents(): readonly DetectorEvent[] {
 }
 
 function sees({ state }: Membership, members: number, unreachable: number): boolean {
-  const isWhole = state.members.length === members && state.unreachable.length === unreachable
-  return isWhole && state.members.every((member) => member.status === 'up')
+  const countsMatch = state.members.length === members && state.unreachable.length === unreachable
+  return countsMatch && state.members.every((member) => member.status === 'up')
 }

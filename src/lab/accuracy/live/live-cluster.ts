@@ -36,12 +36,13 @@ export class LiveCluster {
   readonly #network: HostNetwork | undefined
   /** Processes that still answer commands. */
   readonly #hosts = new Set<LiveHost>()
-  readonly #silent = new Set<LiveHost>()
+  /** Stopped or blocked processes. They get no more commands, but must still be killed at the end. */
+  readonly #unresponsiveHosts = new Set<LiveHost>()
   readonly #watchdog = new ResumeWatchdog()
   #seeds: readonly string[] = []
   /** Cleans up if the process exits without `close`. Exit handlers must be synchronous. */
   readonly #onExit = () => {
-    for (const host of [...this.#hosts, ...this.#silent]) this.kill(host)
+    for (const host of [...this.#hosts, ...this.#unresponsiveHosts]) this.kill(host)
     this.#watchdog.dismiss()
   }
 
@@ -61,13 +62,13 @@ export class LiveCluster {
 
   /** Starts one process per entry of `counts` with that many nodes. Resolves when all have joined. */
   async start(prefix: string, counts: readonly number[]): Promise<readonly LiveHost[]> {
-    const places = await this.#places(counts)
-    if (this.#seeds.length === 0) this.#seeds = places[0]!.slice(0, 1)
-    const starts = places.map(async (own, i) => {
+    const addressesByHost = await this.#allocateAddresses(counts)
+    if (this.#seeds.length === 0) this.#seeds = addressesByHost[0]!.slice(0, 1)
+    const starts = addressesByHost.map(async (addresses, i) => {
       const name = `${prefix}${i}`
-      const nodes = own.map((listen, k) => ({ nodeId: `${name}.${k}`, listen }))
+      const nodes = addresses.map((listen, k) => ({ nodeId: `${name}.${k}`, listen }))
       const started = {
-        process: new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, this.#runnerOf(i)),
+        process: new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, this.#commandWrapperOf(i)),
         nodeIds: nodes.map(({ nodeId }) => nodeId),
       }
       this.#hosts.add(started)
@@ -110,14 +111,14 @@ export class LiveCluster {
   kill(host: LiveHost): void {
     host.process.signal('SIGKILL')
     this.#hosts.delete(host)
-    this.#silent.delete(host)
+    this.#unresponsiveHosts.delete(host)
   }
 
   /** Stops a process permanently. Its sockets stay open and its nodes remain members. */
   stop(host: LiveHost): void {
     host.process.signal('SIGSTOP')
     this.#hosts.delete(host)
-    this.#silent.add(host)
+    this.#unresponsiveHosts.add(host)
   }
 
   /** Pauses a process, including its native threads, for `ms`. */
@@ -137,12 +138,12 @@ export class LiveCluster {
   async blockForEver(host: LiveHost): Promise<void> {
     await host.process.ask({ cmd: 'block', ms: BLOCK_MS_MAX }, ANSWER_TIMEOUT_MS)
     this.#hosts.delete(host)
-    this.#silent.add(host)
+    this.#unresponsiveHosts.add(host)
   }
 
   /** Ends all processes. */
   async close(): Promise<void> {
-    const hosts = [...this.#hosts, ...this.#silent]
+    const hosts = [...this.#hosts, ...this.#unresponsiveHosts]
     for (const host of hosts) this.kill(host)
     await Promise.all(hosts.map((host) => host.process.ended))
     this.#watchdog.dismiss()
@@ -150,7 +151,7 @@ export class LiveCluster {
   }
 
   /** Addresses for the nodes of each process. */
-  async #places(counts: readonly number[]): Promise<readonly (readonly string[])[]> {
+  async #allocateAddresses(counts: readonly number[]): Promise<readonly (readonly string[])[]> {
     const network = this.#network
     if (network !== undefined)
       return counts.map((count, host) =>
@@ -160,7 +161,7 @@ export class LiveCluster {
     return counts.map((count) => ports.splice(0, count).map((port) => `127.0.0.1:${port}`))
   }
 
-  #runnerOf(host: number): (command: readonly string[]) => readonly string[] {
+  #commandWrapperOf(host: number): (command: readonly string[]) => readonly string[] {
     return (command) => this.#network?.command(host, command) ?? command
   }
 

@@ -25,7 +25,7 @@ const NOT_MEASURED = {
   bytesPerNodeSecond: Number.NaN,
 } as const
 
-function describe(
+function identifyingFields(
   { scenario, settings, parameters }: Row,
   level: AccuracyResult['level'],
 ): Omit<AccuracyResult, keyof typeof NOT_MEASURED> {
@@ -42,7 +42,7 @@ export function detectionRow(
   level: AccuracyResult['level'],
   timesMs: readonly number[],
 ): AccuracyResult {
-  return { ...NOT_MEASURED, ...describe(row, level), ...detectionFigures([timesMs]) }
+  return { ...NOT_MEASURED, ...identifyingFields(row, level), ...detectionFigures([timesMs]) }
 }
 
 export function falsePositiveRow(
@@ -63,7 +63,7 @@ export function falsePositiveRow(
   const subjects = level === 'link' ? observers * Math.min(OBSERVED_MAX, observers - 1) : observers
   return {
     ...NOT_MEASURED,
-    ...describe(row, level),
+    ...identifyingFields(row, level),
     ...falsePositiveFigures(blocks, mistakesOfOneCause(level, observers), nodeDays),
     tmMeanMs: mistakenMs / mistakes.length,
     pA: 1 - mistakenMs / (subjects * watchedMs),

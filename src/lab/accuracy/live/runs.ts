@@ -1,4 +1,7 @@
-/** Lists the runs of engine C (live processes). Each uses a new cluster and takes at most a few minutes. */
+/**
+ * Lists the runs of engine C (live processes). Each uses a new cluster and takes at most a few minutes.
+ * `../scenarios.ts` describes the scenario ids, such as S0.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '../../../time/random.js'
 import type { DetectionPart } from '../../../transport/transport.js'
@@ -14,6 +17,7 @@ import { detectionRow, falsePositiveRow, type Row } from './rows.js'
 
 export interface Run {
   readonly row: Row
+  /** The label that the progress display shows. */
   readonly doing: string
   measure(random: Random, onShare: (share: number) => void): Promise<readonly AccuracyResult[]>
 }
@@ -24,7 +28,7 @@ const FAST: LiveSettings = { heartbeat: { intervalMs: 200 } }
 /** A false positive follows its cause within seconds, so short runs suffice. */
 const STALLS = { forMs: 30_000, everyMs: 4000 }
 
-const nothing: Fault = (_, __, forMs) => sleep(forMs)
+const noFault: Fault = (_, __, forMs) => sleep(forMs)
 const hogs: Fault = (_, __, forMs) => hogProcessors(forMs)
 const blockedLoops: Fault = (cluster, hosts, forMs, random) =>
   stallAtRandom(hosts, { ...STALLS, forMs }, random, (host, ms) => cluster.block(host, ms))
@@ -37,33 +41,33 @@ const lossOf =
     cluster.lose(share, forMs)
 
 export const FULL_RUNS: readonly Run[] = [
-  withoutCrash('S0', 'quiet', { processes: shares(100), fault: nothing }),
-  withoutCrash('S0', 'quiet', { processes: shares(100), fault: nothing, forMs: 60_000, settings: FAST }),
+  withoutCrash('S0', 'quiet', { processes: shares(100), fault: noFault }),
+  withoutCrash('S0', 'quiet', { processes: shares(100), fault: noFault, forMs: 60_000, settings: FAST }),
   withoutCrash(
     'S3',
     '5 % of packets lost',
-    { processes: small(8), fault: lossOf(0.05), apart: true },
+    { processes: fourNodesEach(8), fault: lossOf(0.05), apart: true },
     { loss: '5 %' },
   ),
   withoutCrash(
     'S3',
     '20 % of packets lost',
-    { processes: small(8), fault: lossOf(0.2), apart: true },
+    { processes: fourNodesEach(8), fault: lossOf(0.2), apart: true },
     { loss: '20 %' },
   ),
-  withoutCrash('S5a', 'blocked event loops', { processes: small(8), fault: blockedLoops }),
+  withoutCrash('S5a', 'blocked event loops', { processes: fourNodesEach(8), fault: blockedLoops }),
   withoutCrash('S5a', 'blocked event loops', {
-    processes: small(8),
+    processes: fourNodesEach(8),
     fault: blockedLoops,
     settings: without('nativeBeats'),
   }),
-  withoutCrash('S5b', 'process pauses', { processes: small(8), fault: frozenProcesses }),
+  withoutCrash('S5b', 'process pauses', { processes: fourNodesEach(8), fault: frozenProcesses }),
   withoutCrash('S6', 'observer pauses', {
-    processes: small(8),
+    processes: fourNodesEach(8),
     fault: freezeObserver,
     counted: 'firstProcess',
   }),
-  withoutCrash('S8', 'CPU contention', { processes: small(8), fault: hogs }),
+  withoutCrash('S8', 'CPU contention', { processes: fourNodesEach(8), fault: hogs }),
   crashing('SIGKILL', { nodes: 100, crashes: 200 }),
   crashing('SIGSTOP', { nodes: 100, crashes: 100 }, FAST),
   crashing('SIGSTOP', { nodes: 20, crashes: 10 }, {}, 'S17'),
@@ -71,13 +75,17 @@ export const FULL_RUNS: readonly Run[] = [
 ]
 
 export const QUICK_RUNS: readonly Run[] = [
-  withoutCrash('S0', 'quiet', { processes: shares(20), fault: nothing, forMs: 1000 }),
-  withoutCrash('S5a', 'blocked event loops', { processes: small(4), fault: blockedLoops, forMs: 4000 }),
+  withoutCrash('S0', 'quiet', { processes: shares(20), fault: noFault, forMs: 1000 }),
+  withoutCrash('S5a', 'blocked event loops', {
+    processes: fourNodesEach(4),
+    fault: blockedLoops,
+    forMs: 4000,
+  }),
   crashing('SIGKILL', { nodes: 20, crashes: 5 }),
 ]
 
 /** Returns a layout with four nodes per process. */
-function small(processes: number): number[] {
+function fourNodesEach(processes: number): number[] {
   return new Array(processes).fill(4)
 }
 
@@ -86,7 +94,7 @@ function without(part: DetectionPart): LiveSettings {
 }
 
 /** Returns the non-default heartbeat settings as result parameters. */
-function namesOf({ heartbeat }: LiveSettings): Row['parameters'] {
+function heartbeatParameters({ heartbeat }: LiveSettings): Row['parameters'] {
   const { intervalMs, without: parts } = heartbeat ?? {}
   return {
     ...(intervalMs === undefined ? {} : { intervalMs }),
@@ -102,7 +110,7 @@ function withoutCrash(
 ): Run {
   const { processes, settings = {} } = plan
   const nodes = processes.reduce((sum, count) => sum + count, 0)
-  const parameters = { nodes, processes: processes.length, ...varied, ...namesOf(settings) }
+  const parameters = { nodes, processes: processes.length, ...varied, ...heartbeatParameters(settings) }
   const row = { scenario, settings, parameters }
   return {
     row,
@@ -122,7 +130,7 @@ function crashing(
   settings: LiveSettings = {},
   scenario = 'S12',
 ): Run {
-  const parameters = { crash: kind, nodes, crashes, ...namesOf(settings) }
+  const parameters = { crash: kind, nodes, crashes, ...heartbeatParameters(settings) }
   const row = { scenario, settings, parameters }
   return {
     row,

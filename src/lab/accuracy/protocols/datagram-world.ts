@@ -2,7 +2,9 @@
  * A seeded network in virtual time for the models of other protocols. Computation takes no time.
  *
  * A frozen process runs nothing. On resuming, it fires overdue timers and then reads queued messages, like
- * the event loops of libuv and Go. A blocked process runs its timers but cannot send or receive.
+ * the event loops of libuv and Go. A blocked process runs its timers but cannot send or receive. A lost
+ * message is dropped, unless `runtime.usesTcp` is set: then it is retransmitted with backoff, and holds up
+ * the later messages of its link.
  */
 
 import { createRandom, forkRandom, type Random } from '../../../time/random.js'
@@ -33,6 +35,7 @@ export interface Port<M> {
   whenFree(run: () => void): void
   /** Reports a change of suspicion to the meter. */
   suspects(subject: number, on: boolean): void
+  /** Reports to the meter whether this node's protocol now declares the subject failed. */
   misses(subject: number, on: boolean): void
 }
 
@@ -47,9 +50,9 @@ export class DatagramWorld<M> implements Testbed {
   /** Loss probability from `i` to `j` at index `i * size + j`. Undefined while no link is lossy. */
   private losses: Float64Array | undefined
   /** The messages that wait for a TCP retransmission, indexed like `losses`. */
-  private readonly stalled = new Map<number, M[]>()
+  private readonly awaitingRetransmit = new Map<number, M[]>()
   private readonly runtime: Runtime
-  private range = ZONE_DELAY
+  private latency = ZONE_DELAY
   private messages = 0
   private bytes = 0
 
@@ -86,6 +89,7 @@ export class DatagramWorld<M> implements Testbed {
     this.clock.schedule(forMs, () => this.hosts[node]!.unblock())
   }
 
+  /** Blocks the application. That stops the protocol too, unless it runs on threads of its own. */
   blockLoop(node: number, forMs: number): void {
     if (this.runtime.hasOwnThreads !== true) this.freeze(node, forMs)
   }
@@ -110,7 +114,7 @@ export class DatagramWorld<M> implements Testbed {
   }
 
   delay(range: LatencyRange): void {
-    this.range = range
+    this.latency = range
   }
 
   cut(from: number, to: number): void {
@@ -134,7 +138,7 @@ export class DatagramWorld<M> implements Testbed {
   send(from: number, to: number, message: M, bytes: number): void {
     this.messages += 1
     this.bytes += bytes
-    const waiting = this.stalled.get(from * this.size + to)
+    const waiting = this.awaitingRetransmit.get(from * this.size + to)
     if (waiting === undefined) this.transmit(from, to, [message], RETRANSMIT_MS.min)
     else waiting.push(message)
   }
@@ -143,15 +147,15 @@ export class DatagramWorld<M> implements Testbed {
     const link = from * this.size + to
     const loss = this.losses?.[link] ?? 0
     if (loss === 0 || this.random() >= loss) {
-      const { minMs, maxMs } = this.range
+      const { minMs, maxMs } = this.latency
       this.clock.schedule(minMs + this.random() * (maxMs - minMs), () => {
         for (const message of messages) this.hosts[to]!.deliver(from, message)
       })
     } else if (this.runtime.usesTcp === true) {
       const sender = this.hosts[from]!
-      this.stalled.set(link, messages)
+      this.awaitingRetransmit.set(link, messages)
       this.clock.schedule(retryMs, () => {
-        this.stalled.delete(link)
+        this.awaitingRetransmit.delete(link)
         if (!sender.crashed) this.transmit(from, to, messages, Math.min(2 * retryMs, RETRANSMIT_MS.max))
       })
     }
@@ -165,7 +169,7 @@ class Host<M> implements Port<M> {
   readonly size: number
   readonly clock: NodeClock
   readonly process: Process<M>
-  private late: (() => void)[] = []
+  private overdueTimers: (() => void)[] = []
   private outbox: (() => void)[] = []
   private inbox: (() => void)[] = []
 
@@ -197,7 +201,7 @@ class Host<M> implements Port<M> {
     let cancelled = false
     const fire = (): void => {
       if (cancelled || this.crashed) return
-      if (this.frozen) this.late.push(fire)
+      if (this.frozen) this.overdueTimers.push(fire)
       else run()
     }
     const timer = this.clock.schedule(delayMs, fire)
@@ -225,7 +229,7 @@ class Host<M> implements Port<M> {
 
   thaw(): void {
     this.frozen = false
-    for (const waiting of [this.late, this.inbox]) for (const run of waiting.splice(0)) run()
+    for (const waiting of [this.overdueTimers, this.inbox]) for (const run of waiting.splice(0)) run()
   }
 
   unblock(): void {
@@ -235,7 +239,7 @@ class Host<M> implements Port<M> {
 
   crash(): void {
     this.crashed = true
-    this.late = []
+    this.overdueTimers = []
     this.outbox = []
     this.inbox = []
   }

@@ -13,13 +13,13 @@ export const protocolEngine: Engine = async (options, reporter) => {
     own === undefined
       ? experimentsOf(quick).filter(({ scenario }) => scenarios?.includes(scenario) ?? true)
       : customExperiments(own, quick)
-  const turns = experiments
+  const jobs = experiments
     .filter(({ parameters }) => condition === undefined || parameters?.['condition'] === condition)
     .flatMap((experiment) => settingsOf(experiment, quick).map((setting) => ({ experiment, setting })))
     .filter(({ setting }) => detectors?.includes(setting.protocol.name) ?? true)
-  for (const [i, { experiment, setting }] of turns.entries()) {
+  for (const [i, { experiment, setting }] of jobs.entries()) {
     const onProgress = (share: number): void =>
-      reporter.progress((i + share) / turns.length, `${experiment.scenario}: ${setting.protocol.name}`)
+      reporter.progress((i + share) / jobs.length, `${experiment.scenario}: ${setting.protocol.name}`)
     const runs = repeat * (setting.runs ?? experiment.runs)
     for (const result of runExperiment(experiment, { ...setting, runs }, seed, onProgress))
       reporter.result(result)

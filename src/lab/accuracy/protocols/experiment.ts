@@ -48,7 +48,7 @@ export interface Setting {
 }
 
 /** Warm-up time, in which every member is heard and startup gossip ends. */
-const SETTLE_MS = 5000
+const WARM_UP_MS = 5000
 /** In a smaller cluster skein has fewer than ten observers, and sends less than the common message budget. */
 const BUDGET_SIZE_MIN = 11
 const DAY_MS = 86_400_000
@@ -80,7 +80,7 @@ export function runExperiment(
     const options = { size, seed: Math.floor(random() * 2 ** 32), removes }
     const testbed = setting.protocol.create(options, setting.intervalMs, setting.tuning)
     const { clock, meter } = testbed
-    clock.runFor(SETTLE_MS)
+    clock.runFor(WARM_UP_MS)
     meter.reset()
     const [startMs, before] = [clock.nowMs(), testbed.traffic()]
     experiment.happen(testbed, forkRandom(random))
@@ -90,7 +90,7 @@ export function runExperiment(
     messages += after.messages - before.messages
     bytes += after.bytes - before.bytes
     viewChanges += meter.viewChanges() / runs
-    for (const [level, sum] of sums) add(sum, testbed, level, startMs)
+    for (const [level, sum] of sums) addRun(sum, testbed, level, startMs)
   }
   const sent = { messages, bytes }
   return [...sums].map(([level, sum]) =>
@@ -98,7 +98,7 @@ export function runExperiment(
   )
 }
 
-function add(sum: Sums, { meter, clock }: Testbed, level: Level, startMs: number): void {
+function addRun(sum: Sums, { meter, clock }: Testbed, level: Level, startMs: number): void {
   const { atMs, atHealthy, totalMs } = meter.mistakes(level)
   sum.mistakesByRun.push(atMs.length)
   sum.atHealthy += atHealthy
@@ -118,7 +118,7 @@ function resultOf(
   const nodeSeconds = (size * run.watchedMs) / 1000
   const nodeDays = (acceleration * size * run.watchedMs) / DAY_MS
   // Each node judges every other node; the cluster judges each node once.
-  const suspicions = level === 'cluster' ? size : size * (size - 1)
+  const judgedPairs = level === 'cluster' ? size : size * (size - 1)
   const parameters = { ...experiment.parameters, ...(without === undefined ? {} : { without }) }
   const figures = falsePositiveFigures(sum.blocks, mistakesOfOneCause(level, size), nodeDays)
   return {
@@ -130,7 +130,7 @@ function resultOf(
     ...figures,
     ...detectionFigures(sum.detectedMs),
     tmMeanMs: sum.mistakenMs / figures.mistakes,
-    pA: 1 - sum.mistakenMs / (suspicions * acceleration * run.watchedMs),
+    pA: 1 - sum.mistakenMs / (judgedPairs * acceleration * run.watchedMs),
     bytesPerNodeSecond: run.sent.bytes / nodeSeconds,
     messagesPerNodeSecond: run.sent.messages / nodeSeconds,
     mistakesAtHealthy: sum.atHealthy,

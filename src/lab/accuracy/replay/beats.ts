@@ -24,6 +24,7 @@ export function acceptedBeats(link: LinkTrace): Beats {
   const accepted = new Uint32Array(arrivedMs.length)
   let from = accepted.length
   let earliestMs = Number.POSITIVE_INFINITY
+  // Scan backwards, so that `earliestMs` is the first arrival of any newer heartbeat.
   for (let beat = arrivedMs.length - 1; beat >= 0; beat -= 1) {
     const ms = arrivedMs[beat]!
     if (ms > earliestMs || ms === Number.POSITIVE_INFINITY) continue

@@ -44,13 +44,14 @@ const THRESHOLD = real(-Number.MAX_VALUE, Number.MAX_VALUE)
 const THRESHOLDS = listOf(THRESHOLD, 1, ACCURACY_LIMITS.thresholdsMax, Number)
 
 /**
- * `taken` lists further reserved names. Throws `ERR_SKEIN_INVALID_OPTION` with the path of an invalid module.
+ * A custom detector may not use a catalogue name or one of `reservedNames`. Throws `ERR_SKEIN_INVALID_OPTION`
+ * with the path of an invalid module.
  */
 export async function candidatesOf(
   { detectors, modules = [] }: Selection,
-  taken: readonly string[] = [],
+  reservedNames: readonly string[] = [],
 ): Promise<Candidate[]> {
-  const names = new Set([...taken, ...DETECTORS.map(({ name }) => name)])
+  const names = new Set([...reservedNames, ...DETECTORS.map(({ name }) => name)])
   const all: Candidate[] = DETECTORS.filter(({ name }) => detectors?.includes(name) ?? true)
   for (const module of new Set(modules))
     for (const candidate of await load(module)) {
@@ -73,8 +74,8 @@ export function combinationsOf({ settings = {} }: Candidate): OwnSettings[] {
 /** Wraps an error from a custom module with its path and, if the stack has it, the line number. */
 export function moduleError(module: string, cause: unknown, during = ''): SkeinError {
   const { message = String(cause), stack = '' } = Object(cause) as Partial<Error>
-  const place = /^\d+/.exec(stack.split(`${pathToFileURL(module).href}:`)[1] ?? '')?.[0]
-  const where = place === undefined ? module : `${module}:${place}`
+  const lineNumber = /^\d+/.exec(stack.split(`${pathToFileURL(module).href}:`)[1] ?? '')?.[0]
+  const where = lineNumber === undefined ? module : `${module}:${lineNumber}`
   return new SkeinError('ERR_SKEIN_INVALID_OPTION', `${where}: ${during}${message}`, { cause })
 }
 

@@ -19,18 +19,18 @@ export interface Interval {
  * False positives with a common cause are correlated. The total is therefore treated as `total / size`
  * independent events, with `size` fitted to the variance of the blocks (after Fay and Feuer 1997). The bounds
  * are those of a Poisson mean. The upper one is Jeffreys', because the exact one is too wide for few events.
- * `together` is the number of false positives that one unobserved event could cause.
+ * `perCause` is the number of false positives that one unobserved event could cause.
  */
-export function mistakesInterval(blocks: readonly number[], together = 1): Interval {
+export function mistakesInterval(blocks: readonly number[], perCause = 1): Interval {
   const total = blocks.reduce((sum, mistakes) => sum + mistakes, 0)
-  const unseen = EVENTS_UNSEEN * together
-  if (total === 0) return { lower: 0, upper: unseen }
+  const upperIfNoneSeen = EVENTS_UNSEEN * perCause
+  if (total === 0) return { lower: 0, upper: upperIfNoneSeen }
   const { variance, freedom } = varianceOfSum(blocks, total)
   const size = Math.max(1, variance / total)
   const z = student95(freedom)
   return {
-    lower: size * gammaPoint(total / size, -z),
-    upper: Math.max(unseen, size * gammaPoint(total / size + 0.5, z)),
+    lower: size * gammaQuantile(total / size, -z),
+    upper: Math.max(upperIfNoneSeen, size * gammaQuantile(total / size + 0.5, z)),
   }
 }
 
@@ -58,10 +58,10 @@ function varianceOfSum(blocks: readonly number[], total: number): { variance: nu
     return sum
   }
   let [variance, span] = [covariance(0), 1]
-  const byChance = variance / Math.sqrt(length)
+  const noiseLevel = variance / Math.sqrt(length)
   for (let lag = 1; lag < length / 4; lag += 1) {
     const next = covariance(lag)
-    if (next <= byChance) break
+    if (next <= noiseLevel) break
     variance += 2 * next
     span += 2
   }
@@ -70,7 +70,7 @@ function varianceOfSum(blocks: readonly number[], total: number): { variance: nu
 }
 
 /** Approximates the gamma quantile for the normal quantile `z` (Wilson-Hilferty). */
-function gammaPoint(shape: number, z: number): number {
+function gammaQuantile(shape: number, z: number): number {
   return shape * Math.max(0, 1 - 1 / (9 * shape) + z / (3 * Math.sqrt(shape))) ** 3
 }
 

@@ -2,6 +2,7 @@
 
 /** Mantissa bits in the bin index. A bin is at most 0.024% wide. */
 const MANTISSA_BITS = 12
+/** The high 32 bits of a double hold the sign, the exponent (biased by 1023) and 20 mantissa bits. */
 const SHIFT = 20 - MANTISSA_BITS
 /** 2^-10 ms to 2^34 ms: a microsecond to half a year. */
 const EXPONENT_MIN = -10
@@ -12,13 +13,13 @@ const BINS = (EXPONENT_MAX - EXPONENT_MIN) << MANTISSA_BITS
 /** Adding a value takes a few nanoseconds. Quantiles are accurate to 0.024%. */
 export class DurationHistogram {
   private readonly bins = new Uint32Array(BINS)
-  private readonly words = new DataView(new ArrayBuffer(8))
+  private readonly doubleBits = new DataView(new ArrayBuffer(8))
   private sumMs = 0
   count = 0
 
   add(durationMs: number): void {
-    this.words.setFloat64(0, durationMs)
-    const bin = (this.words.getUint32(0) >>> SHIFT) - FIRST_BIN
+    this.doubleBits.setFloat64(0, durationMs)
+    const bin = (this.doubleBits.getUint32(0) >>> SHIFT) - FIRST_BIN
     this.bins[bin < 0 ? 0 : bin >= BINS ? BINS - 1 : bin]! += 1
     this.sumMs += durationMs
     this.count += 1

@@ -14,6 +14,7 @@ export function nativeDetector({ intervalMs, threshold }: DetectorSettings): Nat
     ...HEARTBEAT_DEFAULTS,
     intervalMs,
     acceptablePauseMs: threshold,
+    // Follows the default that `readHeartbeat` derives for a live node.
     minStdDeviationMs: Math.max(DEVIATION_MIN_MS, intervalMs / 50),
   })
 }

@@ -51,13 +51,13 @@ export function prepareTrace(
     .filter((link) => link.beats.count > link.warmUpBeats + 1 && untilMs(link) > fromMs(link))
   let [observedMs, longestMs] = [0, 0]
   const observers = groupBy(ready, (link) => (watching === 'inTurn' ? link : link.observer))
-  const placed = [...observers.values()].flatMap((own) => {
-    const firstMs = Math.min(...own.map(fromMs))
-    const spanMs = Math.max(...own.map(untilMs)) - firstMs
+  const placed = [...observers.values()].flatMap((observerLinks) => {
+    const firstMs = Math.min(...observerLinks.map(fromMs))
+    const spanMs = Math.max(...observerLinks.map(untilMs)) - firstMs
     const originMs = watching === 'inTurn' ? firstMs - observedMs : firstMs
     observedMs += spanMs
     longestMs = Math.max(longestMs, spanMs)
-    return own.map((link) => ({ ...link, originMs }))
+    return observerLinks.map((link) => ({ ...link, originMs }))
   })
   const watchedMs = ready.reduce((sum, link) => sum + untilMs(link) - fromMs(link), 0)
   return {

@@ -1,4 +1,9 @@
-/** Computes the quality-of-service metrics of Chen, Toueg and Aguilera (2002) from freshness points. */
+/**
+ * Computes the quality-of-service metrics of Chen, Toueg and Aguilera (2002) from freshness points. A
+ * freshness point is the time at which a detector suspects the peer unless another heartbeat arrives. The
+ * peer in a trace is always alive, so every suspicion is a false positive (`mistake`), and detection times
+ * come from hypothetical crashes.
+ */
 import type { Beats } from './beats.js'
 import { DurationHistogram } from './duration-histogram.js'
 import type { ObserverClock } from './observer-clock.js'
@@ -42,7 +47,7 @@ export class Quality {
 }
 
 /** Golden ratio: its multiples spread evenly over [0, 1), however many are taken. */
-const SPREAD = (Math.sqrt(5) - 1) / 2
+const GOLDEN_RATIO_STEP = (Math.sqrt(5) - 1) / 2
 
 /**
  * Adds a link to `quality`. `readings` and `freshMs` are on the detector's clock, which `clock` converts to
@@ -65,38 +70,39 @@ export function addQuality(
   const fromMs = readMs[warmUpBeats]!
   const untilMs = readMs[count - 1]!
   /** The start of the current suspicion, or Infinity. */
-  let suspectedMs = Number.POSITIVE_INFINITY
+  let suspectedSinceMs = Number.POSITIVE_INFINITY
   const { blocks } = quality
   const { originMs = fromMs } = options
-  const begin = (ms: number) => {
-    suspectedMs = ms
+  const startSuspicion = (ms: number) => {
+    suspectedSinceMs = ms
     if (ms < fromMs) return
     quality.mistakes += 1
     blocks[Math.min(blocks.length - 1, Math.floor((ms - originMs) / blockMs))]! += 1
   }
   for (let beat = 0; beat < count; beat += 1) {
-    if (beat > 0 && suspectedMs === Number.POSITIVE_INFINITY && freshMs[beat - 1]! < readings[beat]!) {
-      begin(clock === undefined ? freshMs[beat - 1]! : clock.noticesAt(freshMs[beat - 1]!))
+    if (beat > 0 && suspectedSinceMs === Number.POSITIVE_INFINITY && freshMs[beat - 1]! < readings[beat]!) {
+      startSuspicion(clock === undefined ? freshMs[beat - 1]! : clock.noticesAt(freshMs[beat - 1]!))
     }
     const nowMs = readMs[beat]!
     if (freshMs[beat]! <= readings[beat]!) {
-      if (suspectedMs === Number.POSITIVE_INFINITY) begin(nowMs)
-    } else if (suspectedMs !== Number.POSITIVE_INFINITY) {
-      quality.mistakenMs += Math.max(0, nowMs - Math.max(suspectedMs, fromMs))
-      suspectedMs = Number.POSITIVE_INFINITY
+      if (suspectedSinceMs === Number.POSITIVE_INFINITY) startSuspicion(nowMs)
+    } else if (suspectedSinceMs !== Number.POSITIVE_INFINITY) {
+      quality.mistakenMs += Math.max(0, nowMs - Math.max(suspectedSinceMs, fromMs))
+      suspectedSinceMs = Number.POSITIVE_INFINITY
     }
     if (beat < warmUpBeats) continue
     const fresh = freshMs[beat]!
     // If the peer crashed now, this would be the start of the final suspicion.
-    const lastMs =
-      suspectedMs !== Number.POSITIVE_INFINITY
-        ? suspectedMs
+    const detectedAtMs =
+      suspectedSinceMs !== Number.POSITIVE_INFINITY
+        ? suspectedSinceMs
         : clock === undefined
           ? fresh
           : clock.noticesAt(fresh)
-    addCrashes(quality.detection, beats, beat, lastMs, options.crashes)
+    addCrashes(quality.detection, beats, beat, detectedAtMs, options.crashes)
   }
-  if (suspectedMs !== Number.POSITIVE_INFINITY) quality.mistakenMs += untilMs - Math.max(suspectedMs, fromMs)
+  if (suspectedSinceMs !== Number.POSITIVE_INFINITY)
+    quality.mistakenMs += untilMs - Math.max(suspectedSinceMs, fromMs)
   quality.watchedMs += untilMs - fromMs
 }
 
@@ -108,14 +114,15 @@ function addCrashes(
   detection: DurationHistogram,
   { turn, allSentMs, count }: Beats,
   beat: number,
-  lastMs: number,
+  detectedAtMs: number,
   crashes: QualityOptions['crashes'],
 ): void {
   const until = beat + 1 < count ? turn[beat + 1]! : allSentMs.length
   for (let sent = turn[beat]!; sent < until; sent += 1) {
     const sentMs = allSentMs[sent]!
     const nextMs = allSentMs[sent + 1] ?? sentMs
-    const crashMs = crashes === 'afterBeat' ? sentMs : sentMs + ((sent * SPREAD) % 1) * (nextMs - sentMs)
-    detection.add(Math.max(0, lastMs - crashMs))
+    const crashMs =
+      crashes === 'afterBeat' ? sentMs : sentMs + ((sent * GOLDEN_RATIO_STEP) % 1) * (nextMs - sentMs)
+    detection.add(Math.max(0, detectedAtMs - crashMs))
   }
 }

@@ -27,21 +27,21 @@ export function recommend(prepared: PreparedTrace, links: readonly LinkTrace[]):
   }
   const replay = (pausesMs: readonly number[]) => sweep({ scenario: 'trace' }, prepared, detector, pausesMs)
   // This pause tolerates the same silence as the defaults. In a sparser trace, it tolerates as many losses.
-  const defaultMs = Math.max(DEFAULT_SILENCE_MS - intervalMs, detector.defaultThreshold(intervalMs))
-  const chosen = (result: AccuracyResult): Recommendation => ({
+  const defaultPauseMs = Math.max(DEFAULT_SILENCE_MS - intervalMs, detector.defaultThreshold(intervalMs))
+  const recommendationOf = (result: AccuracyResult): Recommendation => ({
     ...counts,
-    keepsDefaults: result.threshold === defaultMs,
+    keepsDefaults: result.threshold === defaultPauseMs,
     target: evidenceOf(result),
     result,
   })
   for (const result of replay(PAUSES_MS.filter((ms) => intervalMs + ms < DEFAULT_SILENCE_MS)))
-    if (evidenceOf(result) === 'proven') return chosen(result)
+    if (evidenceOf(result) === 'proven') return recommendationOf(result)
   let best: AccuracyResult | undefined
-  for (const result of replay([defaultMs, ...PAUSES_MS.filter((ms) => ms > defaultMs)])) {
-    if (evidenceOf(result) !== 'missed') return chosen(result)
+  for (const result of replay([defaultPauseMs, ...PAUSES_MS.filter((ms) => ms > defaultPauseMs)])) {
+    if (evidenceOf(result) !== 'missed') return recommendationOf(result)
     if (best === undefined || result.mistakesPerNodeDay < best.mistakesPerNodeDay) best = result
   }
-  return chosen(best!)
+  return recommendationOf(best!)
 }
 
 function evidenceOf({ mistakesLower95 = 0, mistakesUpper95 }: AccuracyResult): Recommendation['target'] {

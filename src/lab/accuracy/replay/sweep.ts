@@ -19,24 +19,24 @@ const PERCENT = Array.from({ length: 101 }, (_, percent) => percent / 100)
  */
 export function qualityOf(
   prepared: PreparedTrace,
-  entry: Candidate,
+  candidate: Candidate,
   threshold: number,
-  own: OwnSettings = {},
+  otherSettings: OwnSettings = {},
   delayMs = 0,
 ): Quality {
   const { intervalMs, blockMs, freshMs } = prepared
   const quality = new Quality(BLOCKS)
-  const settings = { ...own, intervalMs, threshold }
+  const settings = { ...otherSettings, intervalMs, threshold }
   for (const { beats, warmUpBeats, clock, readings, originMs } of prepared.links) {
-    const native = entry.name === 'skein' ? nativeDetector(settings) : undefined
+    const native = candidate.name === 'skein' ? nativeDetector(settings) : undefined
     try {
       if (native === undefined)
-        freshnessPoints(entry.create(settings), beats, readings, freshMs, clock?.chargedMs)
+        freshnessPoints(candidate.create(settings), beats, readings, freshMs, clock?.chargedMs)
       else native.replay(readings, beats.stampMs, freshMs)
-      if (entry.module !== undefined) expectTimes(freshMs.subarray(0, beats.count), warmUpBeats)
+      if (candidate.module !== undefined) assertValidDeadlines(freshMs.subarray(0, beats.count), warmUpBeats)
     } catch (cause) {
-      if (entry.module === undefined) throw cause
-      throw moduleError(entry.module, cause, `${entry.name} with ${JSON.stringify(settings)}: `)
+      if (candidate.module === undefined) throw cause
+      throw moduleError(candidate.module, cause, `${candidate.name} with ${JSON.stringify(settings)}: `)
     }
     if (delayMs > 0) for (let beat = 0; beat < beats.count; beat += 1) freshMs[beat]! += delayMs
     addQuality(quality, beats, readings, freshMs, clock, {
@@ -50,7 +50,7 @@ export function qualityOf(
 }
 
 /** Rejects NaN, which would never count as a false positive. `Infinity` is allowed only during warm-up. */
-function expectTimes(freshMs: Float64Array, warmUpBeats: number): void {
+function assertValidDeadlines(freshMs: Float64Array, warmUpBeats: number): void {
   const beat = freshMs.findIndex((ms, at) => (at < warmUpBeats ? Number.isNaN(ms) : !Number.isFinite(ms)))
   if (beat >= 0)
     throw new Error(
@@ -63,19 +63,19 @@ export type ResultLabels = Pick<AccuracyResult, 'scenario' | 'parameters' | 'rep
 
 /** One result for each threshold, with each combination of the other settings. */
 export function* sweep(
-  name: ResultLabels,
+  labels: ResultLabels,
   prepared: PreparedTrace,
-  entry: Candidate,
+  candidate: Candidate,
   thresholds: readonly number[],
 ): Generator<AccuracyResult> {
-  const defaultThreshold = entry.defaultThreshold(prepared.intervalMs)
-  for (const [curve, settings] of combinationsOf(entry).entries())
+  const defaultThreshold = candidate.defaultThreshold(prepared.intervalMs)
+  for (const [curve, settings] of combinationsOf(candidate).entries())
     for (const threshold of thresholds) {
-      const quality = qualityOf(prepared, entry, threshold, settings)
+      const quality = qualityOf(prepared, candidate, threshold, settings)
       const quantilesMs = quality.detection.quantilesMs(PERCENT)
       yield {
         engine: 'A',
-        detector: entry.name,
+        detector: candidate.name,
         threshold,
         level: 'link',
         ...falsePositiveFigures(quality.blocks, prepared.together, quality.watchedMs / DAY_MS),
@@ -88,7 +88,7 @@ export function* sweep(
         tdQuantilesMs: quantilesMs,
         isDefault: curve === 0 && threshold === defaultThreshold,
         ...(Object.keys(settings).length === 0 ? {} : { settings }),
-        ...name,
+        ...labels,
       }
     }
 }

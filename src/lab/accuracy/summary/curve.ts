@@ -56,16 +56,22 @@ export interface TimeAtRate {
 /** The interval ends at tested settings, because the curve may have a step anywhere between two of them. */
 export function timeAtRate(settings: Settings, rate: number): TimeAtRate {
   const usable = usableSettings(settings)
-  const possible = settings.findIndex((one) => usable.includes(one) && (one.mistakesLower95 ?? 0) <= rate)
-  const sure = usable.find(({ mistakesUpper95 }) => mistakesUpper95 <= rate)
+  const firstPlausibleIndex = settings.findIndex(
+    (one) => usable.includes(one) && (one.mistakesLower95 ?? 0) <= rate,
+  )
+  const firstProven = usable.find(({ mistakesUpper95 }) => mistakesUpper95 <= rate)
   const interval = {
     lowerMs:
-      possible < 0 ? Number.POSITIVE_INFINITY : possible === 0 ? 0 : detectionMs(settings[possible - 1]!),
-    upperMs: sure === undefined ? Number.POSITIVE_INFINITY : detectionMs(sure),
+      firstPlausibleIndex < 0
+        ? Number.POSITIVE_INFINITY
+        : firstPlausibleIndex === 0
+          ? 0
+          : detectionMs(settings[firstPlausibleIndex - 1]!),
+    upperMs: firstProven === undefined ? Number.POSITIVE_INFINITY : detectionMs(firstProven),
     slowestMs: Math.max(...settings.map(detectionMs)),
   }
-  const reached = usable.findIndex((setting) => rateShown(setting) <= rate)
-  const [before, after] = [usable[reached - 1], usable[reached]]
+  const firstReachedIndex = usable.findIndex((setting) => rateShown(setting) <= rate)
+  const [before, after] = [usable[firstReachedIndex - 1], usable[firstReachedIndex]]
   if (after === undefined) return { ...interval, ms: Number.NaN, edge: 'slowest' }
   if (before === undefined) return { ...interval, ms: detectionMs(after), edge: 'fastest' }
   const [high, low] = [Math.log(rateShown(before)), Math.log(rateShown(after))]
@@ -77,5 +83,6 @@ export function timeAtRate(settings: Settings, rate: number): TimeAtRate {
  * Excludes settings that suspect almost constantly: they look fast and count only one long false positive.
  */
 export function usableSettings(settings: Settings): Settings {
+  // The negation keeps a setting whose `pA` is NaN (not measured).
   return settings.filter(({ pA }) => !(pA < QUERY_ACCURACY_MIN))
 }

@@ -5,7 +5,10 @@
 import type { AccuracyResult } from '../result.js'
 import type { Series } from './panel.js'
 
-/** In heartbeat intervals. At a whole number, microseconds would decide whether a loss is noticed. */
+/**
+ * The mean detection times at which detectors are compared, in heartbeat intervals. At a whole number,
+ * microseconds would decide whether a loss is noticed.
+ */
 export const EQUAL_TIMES = [1.5, 2.5, 3.5, 5.5, 9.5]
 /** The two-sided 1% point of the normal distribution. Tests at five times then err in at most 5% of pairs. */
 const Z99 = 2.576
@@ -19,14 +22,14 @@ type Curve = readonly AccuracyResult[]
  * A sign-flip test in its normal approximation. Between equals, each difference is as likely to be negative
  * as positive, so the variance of their sum is the sum of their squares. It takes seven pairs that differ.
  */
-function isLower(own: readonly number[], other: readonly number[], ratioMin: number): boolean {
+function isSignificantlyLower(own: readonly number[], other: readonly number[], ratioMin: number): boolean {
   if (own.length !== other.length) return false
   const differences = own.map((value, i) => other[i]! - value)
   return sum(other) > ratioMin * sum(own) && sum(differences) > Z99 * Math.hypot(...differences)
 }
 
 export function errsLessByRun(own: AccuracyResult, other: AccuracyResult): boolean {
-  return isLower(own.mistakesByRun ?? [], other.mistakesByRun ?? [], COUNT_RATIO_MIN)
+  return isSignificantlyLower(own.mistakesByRun ?? [], other.mistakesByRun ?? [], COUNT_RATIO_MIN)
 }
 
 /** If a protocol left faults undetected, only the runs with such a fault count. */
@@ -34,9 +37,9 @@ export function isFasterByRun(
   { tdMeanMsByRun: own = [] }: AccuracyResult,
   { tdMeanMsByRun: other = [] }: AccuracyResult,
 ): boolean {
-  if ([...own, ...other].every(Number.isFinite)) return isLower(own, other, TIME_RATIO_MIN)
+  if ([...own, ...other].every(Number.isFinite)) return isSignificantlyLower(own, other, TIME_RATIO_MIN)
   const misses = (timesMs: readonly number[]) => timesMs.map((ms) => Number(!Number.isFinite(ms)))
-  return isLower(misses(own), misses(other), COUNT_RATIO_MIN)
+  return isSignificantlyLower(misses(own), misses(other), COUNT_RATIO_MIN)
 }
 
 /** True if one curve of a replayed detector has fewer false positives than every curve of the other. */
@@ -68,8 +71,8 @@ function liesBelow(own: Curve, other: Curve): boolean {
   const otherCounts = new Map(countsOf(other))
   for (const [time, counts] of countsOf(own).sort(([a], [b]) => Number(b) - Number(a))) {
     const rival = otherCounts.get(time) ?? []
-    if (isLower(counts, rival, COUNT_RATIO_MIN)) return true
-    if (isLower(rival, counts, COUNT_RATIO_MIN)) return false
+    if (isSignificantlyLower(counts, rival, COUNT_RATIO_MIN)) return true
+    if (isSignificantlyLower(rival, counts, COUNT_RATIO_MIN)) return false
   }
   return false
 }

@@ -98,20 +98,21 @@ function casesIn(results: readonly AccuracyResult[]): (result: AccuracyResult) =
 }
 
 function seriesOf(results: readonly AccuracyResult[]): Series[] {
-  const isWhole = ({ parameters }: AccuracyResult): boolean => parameters?.['without'] === undefined
+  const hasAllFeatures = ({ parameters }: AccuracyResult): boolean => parameters?.['without'] === undefined
   return [...groupBy(results, ({ detector }) => detector)].flatMap(([detector, own]) => {
-    const curves = [...groupBy(own.filter(isWhole), ({ settings }) => JSON.stringify(settings)).values()].map(
-      (curve) =>
-        [...groupBy(curve, ({ threshold }) => threshold).values()]
-          .map(pool)
-          .sort((a, b) => detectionMs(a) - detectionMs(b)),
+    const curves = [
+      ...groupBy(own.filter(hasAllFeatures), ({ settings }) => JSON.stringify(settings)).values(),
+    ].map((curve) =>
+      [...groupBy(curve, ({ threshold }) => threshold).values()]
+        .map(pool)
+        .sort((a, b) => detectionMs(a) - detectionMs(b)),
     )
     const settings = curves.find((curve) => curve.some(({ isDefault }) => isDefault)) ?? curves[0] ?? []
     const variants = curves.filter((curve) => curve !== settings)
     const standard = settings.find(({ isDefault }) => isDefault) ?? settings[0]
     if (standard === undefined) return []
     const parts = groupBy(
-      own.filter((result) => !isWhole(result)),
+      own.filter((result) => !hasAllFeatures(result)),
       ({ parameters }) => parameters!['without']!,
     )
     const ablations = [...parts].map(([without, same]) => ({ ...pool(same), parameters: { without } }))

@@ -1,11 +1,15 @@
-/** Ranks detectors and protocols, and decides when a difference is significant. */
+/**
+ * Ranks detectors and protocols, and decides when a difference is significant. Replayed detectors (engine A)
+ * are compared at an equal false-positive rate. Protocols are compared "at budget", which means at skein's
+ * idle message rate.
+ */
 import type { AccuracyResult } from '../result.js'
 import { detectionMs, rateCompared, settingAtRate, type TimeAtRate, timeAtRate } from './curve.js'
 import { errsLessAtEqualTime, errsLessByRun, hasFullRange, isFasterByRun, TIME_RATIO_MIN } from './paired.js'
 import type { Panel, Series } from './panel.js'
 
 /** Intervals must differ by this factor. A smaller difference has no practical value. */
-const APART = TIME_RATIO_MIN
+const SEPARATION_RATIO = TIME_RATIO_MIN
 /** With three faults each, one protocol is faster in all pairs by chance once in 20. Fewer prove nothing. */
 const FAULTS_MIN = 3
 const NEVER = Number.POSITIVE_INFINITY
@@ -37,12 +41,12 @@ export function standingsOf(panel: Panel): Standing[] {
   const { series } = panel
   const byRate = [rateOf(panel), ...plausibleRates(panel)].map((rate) => timesAt(panel, rate))
   const times = byRate[0]!
-  const isApart = (at: typeof times, own: number, other: number) =>
-    APART * at[own]!.best.upperMs < at[other]!.best.lowerMs
+  const isIntervalBelow = (at: typeof times, own: number, other: number) =>
+    SEPARATION_RATIO * at[own]!.best.upperMs < at[other]!.best.lowerMs
   const isBetter = (own: number, other: number) =>
     own !== other &&
-    (byRate.every((at) => isApart(at, own, other)) ||
-      (!isApart(times, other, own) && errsLessAtEqualTime(series[own]!, series[other]!)))
+    (byRate.every((at) => isIntervalBelow(at, own, other)) ||
+      (!isIntervalBelow(times, other, own) && errsLessAtEqualTime(series[own]!, series[other]!)))
   return times.map((time, own) => ({
     ...time,
     beatenBy: series.filter((_, other) => isBetter(other, own)).map(({ detector }) => detector),
@@ -142,24 +146,26 @@ function allAtBudget({ settings, variants }: Series): AccuracyResult[] {
 /** True if `own` is significantly better in speed or accuracy, and not observed to be worse in the other. */
 function beats(own: AccuracyResult, other: AccuracyResult): boolean {
   const isFaster =
-    isFasterByRun(own, other) || APART * detectionInterval(own)[1] < detectionInterval(other)[0]
+    isFasterByRun(own, other) || SEPARATION_RATIO * detectionInterval(own)[1] < detectionInterval(other)[0]
   const isSlower = meanMs(own) > meanMs(other)
   return (
-    (isFaster && own.mistakesPerNodeDay <= other.mistakesPerNodeDay) || (errsLess(own, other) && !isSlower)
+    (isFaster && own.mistakesPerNodeDay <= other.mistakesPerNodeDay) ||
+    (hasFewerFalsePositives(own, other) && !isSlower)
   )
 }
 
 function isPreferred(own: AccuracyResult, other: AccuracyResult): boolean {
   const [missed, otherMissed] = [own.undetected ?? 0, other.undetected ?? 0]
   if (missed !== otherMissed) return missed < otherMissed
-  if (errsLess(own, other) || errsLess(other, own)) return errsLess(own, other)
+  if (hasFewerFalsePositives(own, other) || hasFewerFalsePositives(other, own))
+    return hasFewerFalsePositives(own, other)
   return own.faults === undefined
     ? own.mistakesPerNodeDay < other.mistakesPerNodeDay
     : meanMs(own) < meanMs(other)
 }
 
-function errsLess(own: AccuracyResult, other: AccuracyResult): boolean {
-  return errsLessByRun(own, other) || APART * own.mistakesUpper95 < (other.mistakesLower95 ?? 0)
+function hasFewerFalsePositives(own: AccuracyResult, other: AccuracyResult): boolean {
+  return errsLessByRun(own, other) || SEPARATION_RATIO * own.mistakesUpper95 < (other.mistakesLower95 ?? 0)
 }
 
 /** Restores Infinity for undetected faults, which JSON cannot represent. */

@@ -13,7 +13,8 @@ const RELATIVE_INTERVAL_MS = { min: 0.9, max: 10_000 }
 
 /**
  * Treats a `recv_us` of 0 or -1 as a loss, and likewise a lone negative value such as -999. Such a value
- * remains a time if the delay that it implies is within the range of the link's other delays.
+ * remains a time if the delay that it implies is within the range of the link's other delays. The link's
+ * times are in milliseconds, so the marker -1 appears as -0.001.
  */
 export function withLossMarkers(link: LinkTrace): LinkTrace {
   const { sentMs, arrivedMs, firstSequence } = link
@@ -58,8 +59,9 @@ export function numberProbes(links: readonly LinkTrace[], hasTimeUnit: boolean):
     const sentMs = Float64Array.from(order, (row) => link.sentMs[row]!)
     const intervalMs = medianGap(sentMs)
     if (link.arrivedMs[order[0]!] === LOST) refuseUnknownStart(sentMs, 'timestamp')
-    const isOdd = intervalMs < RELATIVE_INTERVAL_MS.min || intervalMs > RELATIVE_INTERVAL_MS.max
-    if (!hasTimeUnit && sentMs[0]! < UNIX_TIME_MIN_MS && isOdd)
+    const isImplausibleAsSeconds =
+      intervalMs < RELATIVE_INTERVAL_MS.min || intervalMs > RELATIVE_INTERVAL_MS.max
+    if (!hasTimeUnit && sentMs[0]! < UNIX_TIME_MIN_MS && isImplausibleAsSeconds)
       throw new BadText(
         'the unit of timestamp is unclear. Name the column timestamp_s, timestamp_ms or timestamp_us, or use ISO 8601',
       )

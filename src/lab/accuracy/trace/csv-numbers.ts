@@ -15,7 +15,7 @@ const FORMS = {
   ',': /^[+-]?(?:\d+|[1-9]\d{0,2}(?:[.\s'’]\d{3})+)(?:,\d+)?$/,
 }
 /** In a column with this many positive integers, "1.200" is not presumed to be a fraction. */
-const INTEGER_RUN = 10
+const INTEGER_COLUMN_MIN = 10
 /** Nor is it in these columns, which usually hold whole numbers. */
 const WHOLE_COLUMNS = ['timestamp_ms', 'timestamp_us']
 const UNAMBIGUOUS = 'an unambiguous number: use a decimal point and no thousands separator'
@@ -24,7 +24,7 @@ export class CsvNumbers {
   private decimalMark: Mark | undefined
   /** The ambiguous cell from which the mark was presumed, until another cell confirms the mark. */
   private presumed: { readonly cell: string; readonly column: string; fractions: number } | undefined
-  private readonly integers = new Map<string, number>()
+  private readonly integerCountByColumn = new Map<string, number>()
 
   constructor(private readonly separator: string) {}
 
@@ -45,7 +45,8 @@ export class CsvNumbers {
     if (this.presumed === undefined) return
     const { cell, column, fractions } = this.presumed
     // A measurement with three decimals is a whole number only once in a thousand.
-    const hasIntegers = (this.integers.get(column) ?? 0) >= Math.max(INTEGER_RUN, fractions / 100)
+    const hasIntegers =
+      (this.integerCountByColumn.get(column) ?? 0) >= Math.max(INTEGER_COLUMN_MIN, fractions / 100)
     if (hasIntegers || WHOLE_COLUMNS.includes(column)) throw badNumber(cell, column, UNAMBIGUOUS)
   }
 
@@ -61,15 +62,15 @@ export class CsvNumbers {
   /** Throws `BadText` unless the cell is a number. An ambiguous cell may be presumed to be a fraction. */
   decimal(cell: string, column: string): number {
     const mark = AMBIGUOUS.exec(cell)?.[1] as Mark | undefined
-    const integers = this.integers.get(column) ?? 0
+    const integers = this.integerCountByColumn.get(column) ?? 0
     if (mark !== undefined && this.decimalMark === undefined) {
-      const isFraction = this.separator === ',' ? mark === '.' : integers < INTEGER_RUN
+      const isFraction = this.separator === ',' ? mark === '.' : integers < INTEGER_COLUMN_MIN
       if (!isFraction) throw badNumber(cell, column, UNAMBIGUOUS)
       this.decimalMark = mark
       if (this.separator !== ',') this.presumed = { cell, column, fractions: 0 }
     }
     if (mark !== undefined && this.presumed?.column === column) this.presumed.fractions += 1
-    if (INTEGER.test(cell) && Number(cell) > 0) this.integers.set(column, integers + 1)
+    if (INTEGER.test(cell) && Number(cell) > 0) this.integerCountByColumn.set(column, integers + 1)
     const value = this.parse(cell)
     if (Number.isFinite(value)) return value
     throw badNumber(

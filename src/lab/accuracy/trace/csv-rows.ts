@@ -16,7 +16,7 @@ const SEPARATORS = [',', ';', '\t', '|', ' ']
 /**
  * A comment needs a space after `#`, so that the spreadsheet error `#REF!` is rejected rather than skipped.
  */
-const REMARK = /^\s*#(?: |$)/
+const COMMENT_LINE = /^\s*#(?: |$)/
 /** Labels of a spreadsheet's summary row. */
 const TOTALS = /^(?:(?:grand |sub)?totals?|sum|summe|gesamt|average|mean):?$/i
 
@@ -33,12 +33,12 @@ export class CsvRows {
   link: CsvLink = { link: '', observer: '', subject: '', intervalMs: 0 }
   readonly #separator: string
   /** The index of each of the layout's columns. */
-  readonly #places: readonly number[]
-  readonly #linkPlaces: readonly number[]
+  readonly #columnIndexes: readonly number[]
+  readonly #linkColumnIndexes: readonly number[]
   readonly #width: number
-  readonly #isPlain: boolean
+  readonly #allowsFastPath: boolean
   /** The incomplete row, if a quoted cell spans lines. */
-  #begun = ''
+  #partialRow = ''
 
   readonly #numbers: CsvNumbers
   /** The number of rows and the declared interval of each link so far. */
@@ -54,26 +54,28 @@ export class CsvRows {
     const subject = ['subject', ...(layout.isRoundTrip ? ['host', 'target', 'peer'] : [])].find((name) =>
       names.includes(name),
     )
-    this.#linkPlaces = LINK_NAMES.map((name) =>
-      names.indexOf(bare(name === 'subject' ? (subject ?? name) : name)),
+    this.#linkColumnIndexes = LINK_NAMES.map((name) =>
+      names.indexOf(normalizeName(name === 'subject' ? (subject ?? name) : name)),
     )
     this.#separator = separator
-    this.#places = layout.columns.map((name) => names.indexOf(bare(name)))
+    this.#columnIndexes = layout.columns.map((name) => names.indexOf(normalizeName(name)))
     this.#width = names.length
     this.#numbers = new CsvNumbers(separator)
-    this.#isPlain = separator === ',' && names.join() === ONE_WAY.columns.map(bare).join()
+    this.#allowsFastPath = separator === ',' && names.join() === ONE_WAY.columns.map(normalizeName).join()
   }
 
   /** Returns a reader for the rows below `heading`, or undefined if it is no header row. Throws `BadText`. */
   static under(heading: string): CsvRows | undefined {
     for (const separator of SEPARATORS) {
-      const names = cellsOf(heading, separator)?.map(bare) ?? []
-      const layout = CSV_LAYOUTS.find(({ columns }) => columns.every((name) => names.includes(bare(name))))
-      if (layout === undefined) continue
-      const double = [...layout.columns, ...LINK_NAMES].find(
-        (name) => names.lastIndexOf(bare(name)) !== names.indexOf(bare(name)),
+      const names = cellsOf(heading, separator)?.map(normalizeName) ?? []
+      const layout = CSV_LAYOUTS.find(({ columns }) =>
+        columns.every((name) => names.includes(normalizeName(name))),
       )
-      if (double !== undefined) throw new BadText(`two columns are named ${double}`)
+      if (layout === undefined) continue
+      const duplicate = [...layout.columns, ...LINK_NAMES].find(
+        (name) => names.lastIndexOf(normalizeName(name)) !== names.indexOf(normalizeName(name)),
+      )
+      if (duplicate !== undefined) throw new BadText(`two columns are named ${duplicate}`)
       return new CsvRows(layout, separator, names)
     }
     return undefined
@@ -84,7 +86,7 @@ export class CsvRows {
   }
 
   get isWithinQuotes(): boolean {
-    return this.#begun !== ''
+    return this.#partialRow !== ''
   }
 
   /**
@@ -92,8 +94,9 @@ export class CsvRows {
    * Throws `BadText`.
    */
   read(bytes: Uint8Array, from: number, until: number, row: Float64Array): boolean {
-    const isPlain = this.#isPlain && this.#begun === '' && readIntegers(bytes, from, until, row, this.#width)
-    if (!isPlain && !this.#readCells(bytes, from, until, row)) return false
+    const usedFastPath =
+      this.#allowsFastPath && this.#partialRow === '' && readIntegers(bytes, from, until, row, this.#width)
+    if (!usedFastPath && !this.#readCells(bytes, from, until, row)) return false
     this.#summary.add(row[1]!)
     return true
   }
@@ -108,7 +111,7 @@ export class CsvRows {
     const cells = cellsOf(line, this.#separator) ?? []
     return (
       cells.length === this.#width &&
-      this.#places.every((place) => /^-?\d[\d\s.,:+TZ-]*$/.test(cells[place]!))
+      this.#columnIndexes.every((index) => /^-?\d[\d\s.,:+TZ-]*$/.test(cells[index]!))
     )
   }
 
@@ -122,19 +125,19 @@ export class CsvRows {
   }
 
   #readCells(bytes: Uint8Array, from: number, until: number, row: Float64Array): boolean {
-    const line = this.#begun + decodeText(bytes.subarray(from, until))
-    if (REMARK.test(line) && this.#places.includes(0)) return false
+    const line = this.#partialRow + decodeText(bytes.subarray(from, until))
+    if (COMMENT_LINE.test(line) && this.#columnIndexes.includes(0)) return false
     const cells = cellsOf(line, this.#separator)
-    this.#begun = cells === undefined ? `${line}\n` : ''
-    if (this.#begun.length > TRACE_LIMITS.lineBytesMax) throw new BadText('a quote is never closed')
+    this.#partialRow = cells === undefined ? `${line}\n` : ''
+    if (this.#partialRow.length > TRACE_LIMITS.lineBytesMax) throw new BadText('a quote is never closed')
     if (cells === undefined || cells.every((cell) => cell === '')) return false
     const label = cells.find((cell) => TOTALS.test(cell))
     if (label !== undefined) throw new BadText(`${quoted(label)} marks a totals row. Remove it`)
     this.#refuseOtherWidth(cells)
     this.#refuseSplitNumber(cells)
-    const values = this.#places.map((place) => cells[place] ?? '')
-    const [link = '', observer = '', subject = '', interval = ''] = this.#linkPlaces.map(
-      (place) => cells[place],
+    const values = this.#columnIndexes.map((index) => cells[index] ?? '')
+    const [link = '', observer = '', subject = '', interval = ''] = this.#linkColumnIndexes.map(
+      (index) => cells[index],
     )
     for (const cell of [...values, interval]) this.#numbers.learn(cell)
     const intervalMs = NO_VALUE.test(interval) ? 0 : this.#numbers.decimal(interval, 'interval_ms')
@@ -156,9 +159,9 @@ export class CsvRows {
     const isWider = cells.length > Math.max(this.#width, this.#previousWidth ?? 0)
     this.#previousWidth = cells.length
     if (!isWider || this.#separator !== ',') return
-    const split = this.#places
-      .filter((place) => !this.#places.includes(place + 1))
-      .map((place) => `${cells[place]},${cells[place + 1]}`)
+    const split = this.#columnIndexes
+      .filter((index) => !this.#columnIndexes.includes(index + 1))
+      .map((index) => `${cells[index]},${cells[index + 1]}`)
       .find((pair) => /^\d{1,3},\d{3}(?:\.\d+)?$/.test(pair))
     if (split !== undefined)
       throw new BadText(
@@ -169,18 +172,20 @@ export class CsvRows {
   /** Rejects extra or missing cells, which would shift values into the wrong column. */
   #refuseOtherWidth(cells: readonly string[]): void {
     const width = this.#width
-    const needed = Math.max(...this.#places) + 1
+    const needed = Math.max(...this.#columnIndexes) + 1
     // Editors trim trailing whitespace, which removes the empty last cell of a lost heartbeat.
-    const mayEndEarly = this.#separator.trim() === '' && this.#places.at(-1) === needed - 1
-    const isLoose = this.#separator === ' '
-    const least = isLoose ? width - (mayEndEarly && needed === width ? 1 : 0) : needed - (mayEndEarly ? 1 : 0)
-    if (cells.length >= least && cells.slice(width).every((cell) => cell === '')) return
+    const mayEndEarly = this.#separator.trim() === '' && this.#columnIndexes.at(-1) === needed - 1
+    const isSpaceSeparated = this.#separator === ' '
+    const cellsMin = isSpaceSeparated
+      ? width - (mayEndEarly && needed === width ? 1 : 0)
+      : needed - (mayEndEarly ? 1 : 0)
+    if (cells.length >= cellsMin && cells.slice(width).every((cell) => cell === '')) return
     throw new BadText(`the row has ${cells.length} cell(s), but the header has ${width}`)
   }
 }
 
 /** Normalises a column name, so that `Send (µs)` matches `send_us`. */
-function bare(name: string): string {
+function normalizeName(name: string): string {
   return name
     .toLowerCase()
     .replace(/[µμ]/g, 'u')

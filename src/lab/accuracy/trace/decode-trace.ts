@@ -18,7 +18,8 @@ const NEWLINE = Uint8Array.of(0x0a)
 const END_LINE = /^\s*\{\s*"end".*\}\s*$/
 const SKEIN_COLUMNS = 4
 
-interface Column {
+/** A link being decoded. The numbers are running sums, because skein's format stores deltas. */
+interface LinkState {
   readonly observer: string
   readonly builder: LinkBuilder
   sequence: number
@@ -31,14 +32,14 @@ type Json = Readonly<Record<string, unknown>>
 export class TraceDecoder {
   private readonly plain = new PlainBytes()
   private readonly lines = new LineSplitter()
-  private readonly columns: Column[] = []
+  private readonly linkStates: LinkState[] = []
   private readonly pausesMs = new Map<string, number[]>()
   private readonly row = new Float64Array(SKEIN_COLUMNS)
   private format: 'unknown' | 'skein' | 'csv' | 'tool' = 'unknown'
   private csv: CsvRows | undefined
   private tool: ToolRows | undefined
   /** The links of a CSV file or tool output, by name. */
-  private readonly named = new Map<string, Column>()
+  private readonly linksByName = new Map<string, LinkState>()
   /** Kept for the error message if no header is found. */
   private firstLine: string | undefined
   private title = ''
@@ -50,23 +51,27 @@ export class TraceDecoder {
     this.readLines(() => this.plain.push(chunk))
   }
 
-  /** `allowTruncated` accepts a file without its end marker. `isCut` discards the incomplete last line. */
-  finish(allowTruncated: boolean, isCut = false): Trace {
+  /**
+   * `allowTruncated` accepts a file without its end marker. `endsMidStream` discards the incomplete last
+   * line.
+   */
+  finish(allowTruncated: boolean, endsMidStream = false): Trace {
     this.readLines(() => this.plain.end())
     // Text files may lack the final newline. In skein's format, only the end marker is complete without one.
     const isLastWhole = this.format !== 'skein' || END_LINE.test(decodeText(this.lines.unended))
-    if (isLastWhole && !isCut && this.lines.unended.length > 0) this.readLines(() => NEWLINE)
+    if (isLastWhole && !endsMidStream && this.lines.unended.length > 0) this.readLines(() => NEWLINE)
     if (this.format === 'unknown')
-      throw this.firstLine === undefined ? noTrace('the file is empty') : this.noHeading()
+      throw this.firstLine === undefined ? traceError('the file is empty') : this.noHeading()
     if (this.format === 'skein' && !this.isEnded && !allowTruncated) throw truncated(this.beatCount)
-    if (this.csv?.isWithinQuotes === true && !isCut) throw this.damaged('a quote is never closed')
-    if (this.format === 'csv' && this.beatCount === 0) throw noTrace('the file has a header but no data rows')
+    if (this.csv?.isWithinQuotes === true && !endsMidStream) throw this.lineError('a quote is never closed')
+    if (this.format === 'csv' && this.beatCount === 0)
+      throw traceError('the file has a header but no data rows')
     if (this.format === 'tool' && this.beatCount === 0)
-      throw noTrace('the file contains no replies or packets')
+      throw traceError('the file contains no replies or packets')
     const summaryRow = this.csv?.summaryRow
-    if (summaryRow !== undefined) throw noTrace(`${summaryRow}. Remove it`)
+    if (summaryRow !== undefined) throw traceError(`${summaryRow}. Remove it`)
     this.refuseTooManyLost()
-    const links = this.columns.map(({ observer, builder }) =>
+    const links = this.linkStates.map(({ observer, builder }) =>
       builder.finish(Float64Array.from(this.pausesMs.get(observer) ?? [])),
     )
     if (this.format === 'skein') return { title: this.title, links }
@@ -79,7 +84,7 @@ export class TraceDecoder {
         ...(timing && { timing }),
       }
     } catch (error) {
-      throw error instanceof BadText ? noTrace(error.message) : error
+      throw error instanceof BadText ? traceError(error.message) : error
     }
   }
 
@@ -91,9 +96,9 @@ export class TraceDecoder {
   /** Checks the size before allocating, because two rows can imply a million lost heartbeats. */
   private refuseTooManyLost(): void {
     const { beatsMax } = TRACE_LIMITS
-    const beats = this.columns.reduce((sum, { builder }) => sum + builder.span, 0)
+    const beats = this.linkStates.reduce((sum, { builder }) => sum + builder.span, 0)
     if (beats <= beatsMax) return
-    throw noTrace(
+    throw traceError(
       `the sequence numbers span ${beats} heartbeats; the maximum is ${beatsMax}. Number the heartbeats of each link and incarnation consecutively`,
     )
   }
@@ -103,9 +108,9 @@ export class TraceDecoder {
    * duplicates.
    */
   private refuseSentTwice(): void {
-    const twice = this.columns.map(({ builder }) => builder.sentTwice).find(Number.isFinite)
+    const twice = this.linkStates.map(({ builder }) => builder.sentTwice).find(Number.isFinite)
     if (this.csv === undefined || twice === undefined) return
-    throw noTrace(
+    throw traceError(
       `seq ${twice} has two different send times. Distinguish links and sender restarts with a column named link, observer or subject`,
     )
   }
@@ -115,10 +120,10 @@ export class TraceDecoder {
       if (this.lines.push(bytesOf(), (bytes, from, until) => this.readLine(bytes, from, until))) return
     } catch (error) {
       if (!(error instanceof BadText)) throw error
-      throw this.lines.lineNumber === 0 ? noTrace(error.message) : this.damaged(error.message)
+      throw this.lines.lineNumber === 0 ? traceError(error.message) : this.lineError(error.message)
     }
     this.lines.lineNumber += 1
-    throw this.damaged(`a line is longer than ${TRACE_LIMITS.lineBytesMax} bytes`)
+    throw this.lineError(`a line is longer than ${TRACE_LIMITS.lineBytesMax} bytes`)
   }
 
   private readLine(bytes: Uint8Array, lineFrom: number, lineUntil: number): void {
@@ -127,7 +132,7 @@ export class TraceDecoder {
     while (from < until && isBlank(bytes[from]!)) from += 1
     while (from < until && isBlank(bytes[until - 1]!)) until -= 1
     if (until === from) return
-    if (this.isEnded) throw this.damaged('unexpected data after the end marker')
+    if (this.isEnded) throw this.lineError('unexpected data after the end marker')
     // Pass CSV lines untrimmed: a leading or trailing tab delimits an empty cell.
     if (this.format === 'unknown') this.readFirst(text(bytes, lineFrom, lineUntil))
     else if (this.tool !== undefined) this.readTool(this.tool, text(bytes, lineFrom, lineUntil))
@@ -142,7 +147,7 @@ export class TraceDecoder {
     this.firstLine ??= line
     this.csv = CsvRows.under(line)
     if (this.csv?.isDataRow(this.firstLine) === true)
-      throw this.damaged('the header follows data rows. Move it to the top')
+      throw this.lineError('the header follows data rows. Move it to the top')
     this.tool = this.csv === undefined ? toolRowsUnder(plainSpaces(line)) : undefined
     if (this.csv !== undefined) this.format = 'csv'
     else if (this.tool !== undefined) {
@@ -153,9 +158,9 @@ export class TraceDecoder {
 
   private readHeader(line: string): void {
     const header = this.json(line)
-    if (header['format'] !== TRACE_FORMAT) throw this.damaged(`the format is not '${TRACE_FORMAT}'`)
+    if (header['format'] !== TRACE_FORMAT) throw this.lineError(`the format is not '${TRACE_FORMAT}'`)
     if (header['version'] !== TRACE_VERSION)
-      throw this.damaged(
+      throw this.lineError(
         `format version ${String(header['version'])} is not supported; expected ${TRACE_VERSION}`,
       )
     this.title = typeof header['title'] === 'string' ? header['title'] : ''
@@ -163,7 +168,7 @@ export class TraceDecoder {
   }
 
   private noHeading(): SkeinError {
-    return noTrace(
+    return traceError(
       `unknown format. Expected '${TRACE_FORMAT}' or CSV with the columns timestamp,rtt_ms or ${CSV_HEADING}; it begins with ${quoted(this.firstLine ?? '')}. For ping, use -D. For a capture, use tshark -T fields -E header=y -e frame.time_epoch`,
     )
   }
@@ -172,13 +177,13 @@ export class TraceDecoder {
     const value = this.json(line)
     if (value['end'] === true) this.readEnd(value)
     else if (typeof value['paused'] === 'string') this.readPause(value['paused'], value)
-    else if (value['link'] === this.columns.length) this.addLink(this.linkInfo(value))
-    else throw this.damaged('expected a heartbeat, the next link, a pause or the end marker')
+    else if (value['link'] === this.linkStates.length) this.addLink(this.linkInfo(value))
+    else throw this.lineError('expected a heartbeat, the next link, a pause or the end marker')
   }
 
   private readEnd(value: Json): void {
     if (value['beats'] !== this.beatCount) {
-      throw this.damaged(
+      throw this.lineError(
         `the end marker counts ${String(value['beats'])} heartbeats, but the file has ${this.beatCount}`,
       )
     }
@@ -189,10 +194,10 @@ export class TraceDecoder {
     const { fromUs, untilUs } = value as { fromUs: unknown; untilUs: unknown }
     const pauses = this.pausesMs.get(observer) ?? []
     if (!isTime(fromUs) || !isTime(untilUs) || untilUs < fromUs)
-      throw this.damaged('a pause ends before it begins')
+      throw this.lineError('a pause ends before it begins')
     this.pauseCount += 1
     if (this.pauseCount > TRACE_LIMITS.pausesMax)
-      throw this.damaged(`more than ${TRACE_LIMITS.pausesMax} pauses`)
+      throw this.lineError(`more than ${TRACE_LIMITS.pausesMax} pauses`)
     // Merge overlapping pauses, since their start times are estimates.
     const last = pauses.length - 1
     if (last > 0 && fromUs / 1000 <= pauses[last]!) pauses[last] = Math.max(pauses[last]!, untilUs / 1000)
@@ -202,37 +207,37 @@ export class TraceDecoder {
 
   private linkInfo(value: Json): LinkInfo {
     const { observer, subject, intervalMs, oneClock } = value
-    const isWhole =
+    const isValid =
       typeof observer === 'string' &&
       typeof subject === 'string' &&
       typeof intervalMs === 'number' &&
       intervalMs > 0 &&
       typeof oneClock === 'boolean'
-    if (!isWhole) throw this.damaged('a link needs observer, subject, intervalMs above 0 and oneClock')
+    if (!isValid) throw this.lineError('a link needs observer, subject, intervalMs above 0 and oneClock')
     return { observer, subject, intervalMs, oneClock }
   }
 
   private addLink(info: LinkInfo): void {
-    if (this.columns.length === TRACE_LIMITS.linksMax)
-      throw this.damaged(`more than ${TRACE_LIMITS.linksMax} links`)
+    if (this.linkStates.length === TRACE_LIMITS.linksMax)
+      throw this.lineError(`more than ${TRACE_LIMITS.linksMax} links`)
     const builder = new LinkBuilder(info)
-    this.columns.push({ observer: info.observer, builder, sequence: 0, sentUs: 0, delayUs: 0 })
+    this.linkStates.push({ observer: info.observer, builder, sequence: 0, sentUs: 0, delayUs: 0 })
   }
 
   private readBeat(bytes: Uint8Array, from: number, until: number): void {
     const row = this.row
-    const column = readIntegers(bytes, from, until, row, SKEIN_COLUMNS) ? this.columns[row[0]!] : undefined
-    if (column === undefined)
-      throw this.damaged('expected four integers (link, sequence, sent, delay) for a declared link')
-    column.sequence += row[1]!
-    column.sentUs += row[2]!
+    const state = readIntegers(bytes, from, until, row, SKEIN_COLUMNS) ? this.linkStates[row[0]!] : undefined
+    if (state === undefined)
+      throw this.lineError('expected four integers (link, sequence, sent, delay) for a declared link')
+    state.sequence += row[1]!
+    state.sentUs += row[2]!
     const isLost = Number.isNaN(row[3]!)
-    if (!isLost) column.delayUs += row[3]!
+    if (!isLost) state.delayUs += row[3]!
     this.add(
-      column,
-      column.sequence,
-      column.sentUs,
-      isLost ? Number.POSITIVE_INFINITY : column.sentUs + column.delayUs,
+      state,
+      state.sequence,
+      state.sentUs,
+      isLost ? Number.POSITIVE_INFINITY : state.sentUs + state.delayUs,
     )
   }
 
@@ -240,36 +245,37 @@ export class TraceDecoder {
     const beat = tool.read(plainSpaces(line))
     if (beat === undefined) return
     const { link = '', observer, subject, sequence, sentUs, arrivedUs } = beat
-    this.add(this.columnOf({ link, observer, subject, intervalMs: 0 }, true), sequence, sentUs, arrivedUs)
+    this.add(this.linkStateOf({ link, observer, subject, intervalMs: 0 }, true), sequence, sentUs, arrivedUs)
   }
 
   /** Finds a link, or creates it on its first row. */
-  private columnOf({ link, observer, subject, intervalMs }: CsvLink, oneClock: boolean): Column {
+  private linkStateOf({ link, observer, subject, intervalMs }: CsvLink, oneClock: boolean): LinkState {
     const key = `${link}\0${observer}\0${subject}`
-    if (!this.named.has(key)) {
+    if (!this.linksByName.has(key)) {
       this.addLink({
         observer: observer || 'observer',
         subject: subject || link || 'subject',
         intervalMs,
         oneClock,
       })
-      this.named.set(key, this.columns.at(-1)!)
+      this.linksByName.set(key, this.linkStates.at(-1)!)
     }
-    return this.named.get(key)!
+    return this.linksByName.get(key)!
   }
 
   private addCsvBeat(link: CsvLink): void {
     const row = this.row
     const arrivedUs = Number.isNaN(row[2]!) ? Number.POSITIVE_INFINITY : row[2]!
-    this.add(this.columnOf(link, this.csv!.layout.isRoundTrip), row[0]!, row[1]!, arrivedUs)
+    this.add(this.linkStateOf(link, this.csv!.layout.isRoundTrip), row[0]!, row[1]!, arrivedUs)
   }
 
-  private add(column: Column, sequence: number, sentUs: number, arrivedUs: number): void {
-    if (!isTime(sequence) || !isTime(sentUs)) throw this.damaged('a time or sequence number is out of range')
+  private add(state: LinkState, sequence: number, sentUs: number, arrivedUs: number): void {
+    if (!isTime(sequence) || !isTime(sentUs))
+      throw this.lineError('a time or sequence number is out of range')
     this.beatCount += 1
     if (this.beatCount > TRACE_LIMITS.beatsMax)
-      throw this.damaged(`more than ${TRACE_LIMITS.beatsMax} heartbeats`)
-    column.builder.add(sequence, sentUs / 1000, arrivedUs / 1000)
+      throw this.lineError(`more than ${TRACE_LIMITS.beatsMax} heartbeats`)
+    state.builder.add(sequence, sentUs / 1000, arrivedUs / 1000)
   }
 
   private json(line: string): Json {
@@ -279,10 +285,10 @@ export class TraceDecoder {
     } catch {
       // Reported below, with the line number.
     }
-    throw this.damaged('expected a JSON object')
+    throw this.lineError('expected a JSON object')
   }
 
-  private damaged(what: string): SkeinError {
+  private lineError(what: string): SkeinError {
     return new SkeinError('ERR_SKEIN_TRACE', `Invalid trace at line ${this.lines.lineNumber}: ${what}.`)
   }
 }
@@ -304,7 +310,7 @@ function isBlank(byte: number): boolean {
   return byte === 0x20 || byte === 0x09
 }
 
-function noTrace(why: string): SkeinError {
+function traceError(why: string): SkeinError {
   return new SkeinError('ERR_SKEIN_TRACE', `Invalid trace: ${why}.`)
 }
 

@@ -4,33 +4,33 @@
  */
 import type { Random } from '../../../time/random.js'
 
-export type LossModel = (turns: number, random: Random) => Float32Array
+export type LossModel = (intervals: number, random: Random) => Float32Array
 
 /** Loses each packet independently. */
 export function independentLoss(probability: number): LossModel {
-  return (turns) => new Float32Array(turns).fill(probability)
+  return (intervals) => new Float32Array(intervals).fill(probability)
 }
 
 /**
  * Gilbert's model: total loss in a burst, none outside. `begins` and `ends` are probabilities per interval.
  */
 export function burstLoss(begins: number, ends: number): LossModel {
-  return (turns, random) => bursts(turns, random, begins, () => geometric(random, ends))
+  return (intervals, random) => bursts(intervals, random, begins, () => geometric(random, ends))
 }
 
-const HEAVY_SHAPE = 0.57
-const HEAVY_TURNS_MAX = 1093
+const PARETO_SHAPE = 0.57
+const BURST_INTERVALS_MAX = 1093
 
 /**
  * Models a week between JAIST and EPFL (Hayashibara 2004): 814 bursts in 5.8 million heartbeats, from 1 to
- * 1093 long. `alone` is the loss probability outside bursts.
+ * 1093 long. `backgroundLoss` is the loss probability outside bursts.
  */
-export function heavyBurstLoss(alone: number): LossModel {
-  const withinMax = 1 - HEAVY_TURNS_MAX ** -HEAVY_SHAPE
-  return (turns, random) => {
-    const length = () => Math.floor((1 - random() * withinMax) ** (-1 / HEAVY_SHAPE))
-    const loss = bursts(turns, random, 1.39e-4, length)
-    return loss.map((probability) => Math.max(probability, alone))
+export function heavyBurstLoss(backgroundLoss: number): LossModel {
+  const withinMax = 1 - BURST_INTERVALS_MAX ** -PARETO_SHAPE
+  return (intervals, random) => {
+    const length = () => Math.floor((1 - random() * withinMax) ** (-1 / PARETO_SHAPE))
+    const loss = bursts(intervals, random, 1.39e-4, length)
+    return loss.map((probability) => Math.max(probability, backgroundLoss))
   }
 }
 
@@ -43,12 +43,16 @@ export const LONG_BURST_LOSS = burstLoss(1.39e-4, 0.035)
 /** A wireless network with a weak signal. */
 export const WIRELESS_LOSS = burstLoss(0.01, 0.3)
 
-function bursts(turns: number, random: Random, begins: number, length: () => number): Float32Array {
-  const loss = new Float32Array(turns)
-  for (let turn = geometric(random, begins); turn < turns; turn += geometric(random, begins)) {
-    const until = turn + length()
-    loss.fill(1, turn, until)
-    turn = until
+function bursts(intervals: number, random: Random, begins: number, length: () => number): Float32Array {
+  const loss = new Float32Array(intervals)
+  for (
+    let interval = geometric(random, begins);
+    interval < intervals;
+    interval += geometric(random, begins)
+  ) {
+    const until = interval + length()
+    loss.fill(1, interval, until)
+    interval = until
   }
   return loss
 }

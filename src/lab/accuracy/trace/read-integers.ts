@@ -3,6 +3,7 @@
 const COMMA = 0x2c
 const MINUS = 0x2d
 const ZERO = 0x30
+/** A double holds every integer of this many digits exactly. */
 const DIGITS_MAX = 15
 
 /**

@@ -1,4 +1,7 @@
-/** Recognises a spreadsheet's unlabelled sum or average row, which otherwise looks like a heartbeat. */
+/**
+ * Recognises a spreadsheet's unlabelled sum or average row, which otherwise looks like a heartbeat.
+ * `csv-rows.ts` passes in each row's send time, and the decoder rejects a file with such a row.
+ */
 
 /** In a shorter file, an ordinary row can equal the sum of the others. */
 const ROWS_MIN = 10

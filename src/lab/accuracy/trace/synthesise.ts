@@ -105,9 +105,10 @@ function overStream(sentMs: Float64Array, delay: Delay, lostAt: (ms: number) => 
     const delayMs = delay(ms)
     let atMs = ms + delayMs
     if (lostAt(ms)) {
+      // If an earlier loss is still being repaired, this segment is resent one round trip after that repair.
       if (ms < repairedMs) atMs = repairedMs + 3 * delayMs
       else {
-        repairedMs = gotThroughAt(ms, 2 * delayMs, lostAt)
+        repairedMs = successfulRetransmitAtMs(ms, 2 * delayMs, lostAt)
         atMs = repairedMs + delayMs
       }
     }
@@ -117,7 +118,11 @@ function overStream(sentMs: Float64Array, delay: Delay, lostAt: (ms: number) => 
   return arrivedMs
 }
 
-function gotThroughAt(sentMs: number, roundTripMs: number, lostAt: (ms: number) => boolean): number {
+function successfulRetransmitAtMs(
+  sentMs: number,
+  roundTripMs: number,
+  lostAt: (ms: number) => boolean,
+): number {
   let waitMs = roundTripMs + RETRANSMIT_AFTER_MS
   let againMs = sentMs + waitMs
   while (lostAt(againMs)) {

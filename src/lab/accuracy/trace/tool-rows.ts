@@ -20,7 +20,7 @@ export interface ToolRows {
 }
 
 /** ICMP and RTP sequence numbers have 16 bits. */
-const SEQUENCES = 2 ** 16
+const SEQUENCE_MODULUS = 2 ** 16
 const PING_TITLE = /^PING \S/
 const PING_ANSWER = /^(?:\[(\d+[.,]\d+)\] )?\d+ bytes from (.+): icmp_seq=(\d+) .*time=(\d+(?:[.,]\d+)?) ms/
 const TIME_FIELDS = ['frame.time_epoch', 'frame.time_relative']
@@ -35,14 +35,14 @@ export function toolRowsUnder(line: string): ToolRows | undefined {
 /** Treats each reply as a heartbeat sent at the time of its request, as a probing detector would. */
 class PingRows implements ToolRows {
   readonly timing = 'round trips'
-  private numbers = new Numbers()
+  private sequences = new SequenceUnwrapper()
   private runs = 0
 
   read(line: string): ToolBeat | undefined {
     // Each run restarts its sequence numbers.
     if (PING_TITLE.test(line)) {
       this.runs += 1
-      this.numbers = new Numbers()
+      this.sequences = new SequenceUnwrapper()
     }
     const [, time, subject, sequence, roundTripMs] = PING_ANSWER.exec(line) ?? []
     if (subject === undefined && /bytes from .*time[=<].*ms/.test(line))
@@ -55,7 +55,7 @@ class PingRows implements ToolRows {
       link: `${this.runs}`,
       observer: 'ping',
       subject,
-      sequence: this.numbers.next(subject, Number(sequence)),
+      sequence: this.sequences.next(subject, Number(sequence)),
       sentUs,
       arrivedUs,
     }
@@ -65,7 +65,7 @@ class PingRows implements ToolRows {
 /** A capture has only arrival times. Each source and destination pair is one link. */
 class TsharkRows implements ToolRows {
   readonly timing = 'arrivals'
-  private readonly numbers = new Numbers()
+  private readonly sequences = new SequenceUnwrapper()
   private readonly fields: readonly string[]
 
   constructor(private readonly heading: string) {
@@ -85,7 +85,7 @@ class TsharkRows implements ToolRows {
     const subject = cell(['ip.src', 'ipv6.src']) ?? 'subject'
     const observer = cell(['ip.dst', 'ipv6.dst']) ?? 'observer'
     const arrivedUs = microseconds(time)
-    const number = this.numbers.next(
+    const number = this.sequences.next(
       `${observer} ${subject}`,
       sequence === undefined ? undefined : Number(sequence),
     )
@@ -94,7 +94,7 @@ class TsharkRows implements ToolRows {
 }
 
 /** Unwraps 16-bit sequence numbers. */
-class Numbers {
+class SequenceUnwrapper {
   private readonly highest = new Map<string, number>()
 
   /**
@@ -103,7 +103,9 @@ class Numbers {
   next(link: string, seen: number | undefined): number {
     const highest = this.highest.get(link) ?? seen ?? 0
     const number =
-      seen === undefined ? highest + 1 : seen + SEQUENCES * Math.round((highest - seen) / SEQUENCES)
+      seen === undefined
+        ? highest + 1
+        : seen + SEQUENCE_MODULUS * Math.round((highest - seen) / SEQUENCE_MODULUS)
     this.highest.set(link, Math.max(highest, number))
     return number
   }

@@ -9,10 +9,10 @@ const PIECE_CHARACTERS = 256 * 1024
 export function* traceCsv(links: readonly LinkTrace[]): Generator<string> {
   let text = `link,observer,subject,interval_ms,${CSV_HEADING}\n`
   for (const [link, { observer, subject, intervalMs, firstSequence, sentMs, arrivedMs }] of links.entries()) {
-    const same = [link, observer, subject, intervalMs].map(csvCell).join()
+    const linkCells = [link, observer, subject, intervalMs].map(csvCell).join()
     for (const [beat, ms] of arrivedMs.entries()) {
       const arrivedUs = Number.isFinite(ms) ? Math.round(1000 * ms) : ''
-      text += `${same},${firstSequence + beat},${Math.round(1000 * sentMs[beat]!)},${arrivedUs}\n`
+      text += `${linkCells},${firstSequence + beat},${Math.round(1000 * sentMs[beat]!)},${arrivedUs}\n`
       if (text.length < PIECE_CHARACTERS) continue
       yield text
       text = ''

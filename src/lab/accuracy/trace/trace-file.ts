@@ -28,7 +28,7 @@ export class TraceWriter {
   private text = ''
   private linkCount = 0
   private pendingBytes = 0
-  private written: Promise<void> = Promise.resolve()
+  private writeQueue: Promise<void> = Promise.resolve()
   /** Once set, new data is rejected. Queued data is still written unless the disk has failed. */
   private failure: SkeinError | undefined
   private isDiskBroken = false
@@ -41,7 +41,7 @@ export class TraceWriter {
   /** Creates `path`, which must not exist. */
   static async create(path: string, header: TraceHeader): Promise<TraceWriter> {
     const file = await open(path, 'wx').catch((cause: unknown) => {
-      throw failed(path, cause)
+      throw fileError(path, cause)
     })
     const writer = new TraceWriter(path, file)
     writer.text = writer.encoder.header(header)
@@ -71,7 +71,7 @@ export class TraceWriter {
   /** Resolves when all data so far has been written. */
   async flush(): Promise<void> {
     this.writePiece()
-    await this.written
+    await this.writeQueue
     if (this.failure !== undefined) throw this.failure
   }
 
@@ -81,7 +81,7 @@ export class TraceWriter {
       this.append(this.encoder.end())
       await this.flush()
     } finally {
-      await this.written
+      await this.writeQueue
       await this.file.close()
     }
   }
@@ -98,10 +98,10 @@ export class TraceWriter {
     this.text = ''
     this.pendingBytes += piece.length
     if (this.pendingBytes > TRACE_LIMITS.pendingBytesMax) {
-      this.failure = failed(this.path, new Error('the disk is too slow'))
+      this.failure = fileError(this.path, new Error('the disk is too slow'))
       return
     }
-    this.written = this.written.then(() => this.write(piece))
+    this.writeQueue = this.writeQueue.then(() => this.write(piece))
   }
 
   private async write(piece: Buffer): Promise<void> {
@@ -111,7 +111,7 @@ export class TraceWriter {
       this.pendingBytes -= piece.length
     } catch (cause) {
       this.isDiskBroken = true
-      this.failure ??= failed(this.path, cause)
+      this.failure ??= fileError(this.path, cause)
     }
   }
 }
@@ -132,7 +132,7 @@ export async function readTraceFile(
     const trace = await decodeFile(path, allowTruncated)
     return oneClock ? { ...trace, links: trace.links.map(onOneClock) } : trace
   } catch (cause) {
-    throw failed(path, cause)
+    throw fileError(path, cause)
   }
 }
 
@@ -146,7 +146,7 @@ function onOneClock(link: LinkTrace): LinkTrace {
 
 async function decodeFile(path: string, allowTruncated: boolean): Promise<Trace> {
   const decoder = new TraceDecoder()
-  const { head, input } = await opened(path)
+  const { head, input } = await openAndPeek(path)
   if (CAPTURE_HEAD.test(head)) {
     input.destroy()
     throw new Error(
@@ -170,7 +170,7 @@ async function decodeFile(path: string, allowTruncated: boolean): Promise<Trace>
 }
 
 /** Returns the magic number and a stream of the whole file. It does not seek, so the file may be a pipe. */
-async function opened(path: string): Promise<{ readonly head: string; readonly input: Readable }> {
+async function openAndPeek(path: string): Promise<{ readonly head: string; readonly input: Readable }> {
   const file = await open(path)
   try {
     const head = Buffer.alloc(HEAD_BYTES)
@@ -189,7 +189,7 @@ async function opened(path: string): Promise<{ readonly head: string; readonly i
   }
 }
 
-function failed(path: string, cause: unknown): SkeinError {
+function fileError(path: string, cause: unknown): SkeinError {
   const why = errorText(cause)
   return new SkeinError('ERR_SKEIN_TRACE', `${path}: ${why.replace(/\.$/, '')}.`, { cause })
 }

@@ -13,7 +13,10 @@ export class ClockComparison {
   private errorMs = Number.POSITIVE_INFINITY
   private takenMs = 0
 
-  /** Adds a sample. `thereMs` is on the remote clock, and the other times are local. */
+  /**
+   * Adds a sample. `thereMs` is on the remote clock, and the other times are local. It replaces the estimate
+   * only if its error is below that of the aged estimate.
+   */
   add(askedMs: number, thereMs: number, answeredMs: number): void {
     const roundTripMs = answeredMs - askedMs
     this.roundTripMs = Math.min(this.roundTripMs, roundTripMs)

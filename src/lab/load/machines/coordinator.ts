@@ -1,4 +1,7 @@
-/** Coordinates a load test on remote hosts. The coordinator runs no nodes. Every node gets a unique port. */
+/**
+ * Coordinates a load test on remote hosts, each of which runs `host-agent.ts`. This coordinator is the `skein
+ * load` process, not the cluster's elected one. It runs no nodes, and gives every node a unique port.
+ */
 import { lookup } from 'node:dns/promises'
 import { type Address, compareAddress, formatAddress } from '../../../core/model/address.js'
 import { SkeinError } from '../../../errors.js'
@@ -26,6 +29,7 @@ export interface CoordinatorConfig {
 
 export class HostCoordinator implements Machines {
   private readonly hosts: RemoteHost[] = []
+  /** One per host. Resolves when the host's clock offset is known. */
   private readonly watched: Promise<void>[] = []
   private readonly complete = new Deferred<void>()
   private readonly failure = new Deferred<never>()
@@ -96,11 +100,11 @@ export class HostCoordinator implements Machines {
     const portsOf = await this.choosePorts(layout, scenarios)
     const ports = portsOf.flat()
     const filter = async (share?: number): Promise<void> => {
-      const orders = hosts.map((host, i) => {
+      const commands = hosts.map((host, i) => {
         const from = hosts.filter((_, other) => sideOf(other) !== sideOf(i)).map(({ address }) => address)
         return host.execute({ do: 'filter', rule: share === undefined ? undefined : { from, ports, share } })
       })
-      await Promise.all(orders)
+      await Promise.all(commands)
     }
     let number = 0
     return {

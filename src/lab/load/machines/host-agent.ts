@@ -68,13 +68,15 @@ export async function serveAsHost(
 }
 
 class HostAgent {
+  /** Resolves when the coordinator ends the test. Rejects if it falls silent, or on an interrupt. */
   readonly over = new Deferred<void>()
+  /** The node processes of the current cluster. A sweep runs several clusters in turn. */
   private own: LocalProcesses | undefined
   private readonly processes = new Map<number, NodeProcess>()
   private readonly filter = new PortFilter()
   /** The first incarnation seen at the coordinator's address. Commands from any other are rejected. */
   private coordinatorUid: Uid | undefined
-  private silence: NodeJS.Timeout | undefined
+  private silenceTimer: NodeJS.Timeout | undefined
   private allowsCuts = false
 
   constructor(
@@ -85,7 +87,7 @@ class HostAgent {
       if (formatAddress(from.address) === formatAddress(coordinator)) this.coordinatorUid ??= from.uid
       if (from.uid !== this.coordinatorUid)
         return JSON.stringify({ error: 'this host serves another coordinator' })
-      this.silence?.refresh()
+      this.silenceTimer?.refresh()
       const reply: Reply = await this.execute(json(bytes) as MachineCommand).then(
         (answer) => ({ answer }),
         (error: Error) => ({ error: error.message, kind: failureKindOf(error) }),
@@ -105,19 +107,19 @@ class HostAgent {
       hardware: hardwareHere(),
       noCuts,
     }
-    const { refusal } = await this.ask(hello, sharedClockMs() + timeoutMs, signal)
-    if (refusal !== undefined) throw this.notJoined(refusal)
+    const { refusal } = await this.sendHelloUntilAnswered(hello, sharedClockMs() + timeoutMs, signal)
+    if (refusal !== undefined) throw this.joinError(refusal)
     const lost = `no message from the coordinator for ${SILENCE_MAX_MS / 1000} s; stopping the nodes on this host`
-    this.silence = setTimeout(() => this.over.reject(new LiveFailure(lost, 'host')), SILENCE_MAX_MS)
+    this.silenceTimer = setTimeout(() => this.over.reject(new LiveFailure(lost, 'host')), SILENCE_MAX_MS)
   }
 
   async close(): Promise<void> {
-    clearTimeout(this.silence)
+    clearTimeout(this.silenceTimer)
     await this.clear()
     await this.transport.close()
   }
 
-  private async ask(hello: Hello, untilMs: number, signal: AbortSignal): Promise<Welcome> {
+  private async sendHelloUntilAnswered(hello: Hello, untilMs: number, signal: AbortSignal): Promise<Welcome> {
     const { transport, coordinator } = this
     const refused = new Deferred<Welcome>()
     transport.on('refused', ({ reason }) =>
@@ -133,13 +135,13 @@ class HostAgent {
         const asked = transport.request(coordinator, TOPIC.hello, JSON.stringify(hello), options)
         return await Promise.race([refused.promise, asked.then((bytes) => json(bytes) as Welcome)])
       } catch (error) {
-        if (sharedClockMs() >= untilMs) throw this.notJoined((error as Error).message)
+        if (sharedClockMs() >= untilMs) throw this.joinError((error as Error).message)
         await sleep(HELLO_AGAIN_MS, undefined, { signal })
       }
     }
   }
 
-  private notJoined(why: string): SkeinError {
+  private joinError(why: string): SkeinError {
     const at = formatAddress(this.coordinator)
     return new SkeinError(
       'ERR_SKEIN_JOIN_REFUSED',

@@ -29,8 +29,8 @@ export class LocalProcesses {
   }
 
   /** `wrap` can prefix the command, for example to enter a network namespace. */
-  start(name: string, wrap = (words: readonly string[]) => words): NodeProcess {
-    const command = (words: readonly string[]) => wrap(words.toSpliced(1, 0, HEAP_FLAG))
+  start(name: string, wrap = (argv: readonly string[]) => argv): NodeProcess {
+    const command = (argv: readonly string[]) => wrap(argv.toSpliced(1, 0, HEAP_FLAG))
     const child = new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, command, (warning) =>
       this.#warnings.add(warning),
     )

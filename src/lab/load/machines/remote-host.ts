@@ -18,10 +18,10 @@ const COMPARE_EVERY_MS = 1000
 export class RemoteHost {
   readonly clock = new ClockComparison()
   private readonly running = new Map<number, Deferred<void>>()
-  private processes = 0
+  private lastProcessNumber = 0
   private errorMaxMs = 0
   private timer: NodeJS.Timeout | undefined
-  private isOver = false
+  private isDismissed = false
 
   /** Calls `lose` when the host stops responding. */
   constructor(
@@ -37,11 +37,11 @@ export class RemoteHost {
 
   /** Starts comparing clocks, and resolves once the offset is known. */
   async watch(): Promise<void> {
-    for (let i = 0; i < FIRST_COMPARISONS; i++) await this.compare()
-    if (this.isOver) return
+    for (let i = 0; i < FIRST_COMPARISONS; i++) await this.compareClocks()
+    if (this.isDismissed) return
     this.timer = setInterval(() => {
       this.errorMaxMs = Math.max(this.errorMaxMs, this.clock.errorAt(sharedClockMs()))
-      this.compare().catch(this.lose)
+      this.compareClocks().catch(this.lose)
     }, COMPARE_EVERY_MS)
   }
 
@@ -70,7 +70,7 @@ export class RemoteHost {
   }
 
   start(name: string): NodeProcess {
-    const process = ++this.processes
+    const process = ++this.lastProcessNumber
     const ended = new Deferred<void>()
     this.running.set(process, ended)
     this.execute({ do: 'start', process, name }).catch(this.lose)
@@ -86,6 +86,7 @@ export class RemoteHost {
     }
   }
 
+  /** Handles the host's report that this process has exited. */
   hasEnded(process: number): void {
     this.running.get(process)?.resolve()
     this.running.delete(process)
@@ -93,12 +94,12 @@ export class RemoteHost {
 
   /** Asks the host to exit. If the request is lost, the host exits after `SILENCE_MAX_MS`. */
   async dismiss(): Promise<void> {
-    this.isOver = true
+    this.isDismissed = true
     clearInterval(this.timer)
     await this.execute({ do: 'end' }, COMPARE_EVERY_MS).catch(() => {})
   }
 
-  private async compare(): Promise<void> {
+  private async compareClocks(): Promise<void> {
     const askedMs = sharedClockMs()
     const thereMs = (await this.execute({ do: 'clock' })) as number
     this.clock.add(askedMs, thereMs, sharedClockMs())

@@ -20,17 +20,18 @@ export const THIS_MACHINE: Machines = {
       network,
       counts.reduce((total, count) => total + count),
     )
-    const own = new LocalProcesses()
+    const localProcesses = new LocalProcesses()
     return {
       places: ({ side }, count) => places.take(side, count),
-      start: (name, { side }) => own.start(name, network && ((words) => network.command(side, words))),
+      start: (name, { side }) =>
+        localProcesses.start(name, network && ((argv) => network.command(side, argv))),
       offsetMs: () => 0,
       cut: async () => network!.cut([0], [1]),
       lose: async (share) => network!.lose(share),
       heal: async () => network!.heal(),
       failed: new Promise(() => {}),
       close: async () => {
-        await own.close()
+        await localProcesses.close()
         network?.close()
       },
     }

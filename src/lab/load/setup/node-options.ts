@@ -36,15 +36,19 @@ export function factsOf({ nodeId }: NodePlace, { nodes, host, seeds, setup }: Pr
 }
 
 /** Builds one node's options. Downing defaults to `keepMajority()` with its production timings. */
-export function nodeOptions(place: NodePlace, terms: ProcessConfig, modules: UserModules): Skein.JoinOptions {
-  const given = givenOptions(place, terms, modules)
+export function nodeOptions(
+  place: NodePlace,
+  config: ProcessConfig,
+  modules: UserModules,
+): Skein.JoinOptions {
+  const given = givenOptions(place, config, modules)
   const { downing = { name: 'keepMajority' }, dataDir, management, ...others } = given
-  const own = Object.entries(others).filter(([name]) => !ASSIGNED_OPTIONS.includes(name))
+  const userEntries = Object.entries(others).filter(([name]) => !ASSIGNED_OPTIONS.includes(name))
   const { nodeId, listen } = place
-  const { cluster: name, seeds, host } = terms
+  const { cluster: name, seeds, host } = config
   return {
     joinTimeoutMs: JOIN_TIMEOUT_MS,
-    ...Object.fromEntries(own),
+    ...Object.fromEntries(userEntries),
     ...{ name, nodeId, listen, seeds, downing: strategyFrom(downing, seeds) },
     ...(dataDir !== undefined && {
       dataDir:
@@ -55,12 +59,12 @@ export function nodeOptions(place: NodePlace, terms: ProcessConfig, modules: Use
 }
 
 /** Validates the options of every node as `joinCluster` would, and summarises them. */
-export async function describeSetup(terms: ProcessConfig, modules: UserModules): Promise<SetupFacts> {
+export async function describeSetup(config: ProcessConfig, modules: UserModules): Promise<SetupFacts> {
   const { describeOptions } = await importSkein()
-  const nodes = Array.from({ length: Math.max(1, terms.nodes) }, (_, index) => {
-    const place = { nodeId: `node-${index}`, listen: terms.seeds[0]! }
-    const effective = describeOptions(nodeOptions(place, terms, modules))
-    const given = givenOptions(place, terms, modules)
+  const nodes = Array.from({ length: Math.max(1, config.nodes) }, (_, index) => {
+    const place = { nodeId: `node-${index}`, listen: config.seeds[0]! }
+    const effective = describeOptions(nodeOptions(place, config, modules))
+    const given = givenOptions(place, config, modules)
     return {
       given,
       settings: shownSettings(effective, given),
@@ -93,16 +97,16 @@ function shownSettings(effective: ReturnType<typeof Skein.describeOptions>, give
   }
 }
 
-function givenOptions(place: NodePlace, terms: ProcessConfig, modules: UserModules): Options {
-  const { profile, downing, dataDir } = terms.setup
+function givenOptions(place: NodePlace, config: ProcessConfig, modules: UserModules): Options {
+  const { profile, downing, dataDir } = config.setup
   // Separate machines would use TCP, and the move to a Unix socket doubles the event loop turns that a first
   // call needs.
   const transport =
-    terms.nodes >= LARGE_TEST_NODES && needsServices(terms.setup) ? { unixSockets: false } : {}
+    config.nodes >= LARGE_TEST_NODES && needsServices(config.setup) ? { unixSockets: false } : {}
   const layers = [
     transport,
     PROFILES[profile],
-    ...modules.optionsOf(factsOf(place, terms)),
+    ...modules.optionsOf(factsOf(place, config)),
     { downing, dataDir },
   ]
   return Object.fromEntries(layers.flatMap(Object.entries).filter(([, value]) => value !== undefined))
@@ -131,6 +135,6 @@ function managementAt(given: unknown, listen: string): Skein.ManagementOptions {
   const options = given as Skein.ManagementOptions
   if (typeof given !== 'object' || given === null) return options
   const wanted = typeof options.listen === 'string' ? parseAddress(options.listen) : options.listen
-  const staysHere = wanted === undefined || /^(127\.|::1$|localhost$)/.test(wanted.host)
-  return { ...options, listen: { host: staysHere ? '127.0.0.1' : parseAddress(listen)!.host, port: 0 } }
+  const isLoopback = wanted === undefined || /^(127\.|::1$|localhost$)/.test(wanted.host)
+  return { ...options, listen: { host: isLoopback ? '127.0.0.1' : parseAddress(listen)!.host, port: 0 } }
 }

@@ -2,6 +2,7 @@
 import { liveWorkPerNode } from '../../report/work-per-node.js'
 import type { CallFigures, Costs, LoadLine, LoadResult, UnitFigures } from '../result.js'
 
+/** This and the following records list metric names. Their types make the compiler reject a missing name. */
 const LINE: Readonly<Record<Exclude<keyof LoadLine, 'scenario' | 'work'>, true>> = {
   ...{ nodes: true, ok: true, firstMs: true, p50Ms: true, p99Ms: true, lastMs: true, views: true },
   ...{ falseUnreachable: true, flaps: true, bytesPerNodeSecond: true, cpuMsPerNodeSecond: true },

@@ -58,28 +58,31 @@ export function readLimit(written: string, measurable: Measurable): Limit {
   checkPath(path, measurable)
   const comparison = (sign === '=' ? '==' : sign) as Limit['comparison']
   // `form` has no `before` phase.
-  const meant =
+  const applicable =
     name === '*' && /(^|\.)before\./.test(path) && scenarios.length > 1 ? scenarios.slice(1) : scenarios
   return {
     text,
-    scenarios: meant,
+    scenarios: applicable,
     path,
     comparison,
     bound: Number(JSON.parse(bound.replace(/^(-?)0+(?=\d)/, '$1'))),
   }
 }
 
-/** Returns one verdict per limit, matching scenario and planned cluster. */
+/**
+ * Returns one verdict per limit, matching scenario and planned cluster. `results` is in plan order, and is
+ * shorter than the plan if the test was aborted.
+ */
 export function checkLimits(
   limits: readonly Limit[],
   planned: readonly { readonly nodes: number; readonly scenarios: readonly NamedScenario[] }[],
   results: readonly LoadResult[],
 ): readonly Verdict[] {
-  const played = planned
+  const plannedSteps = planned
     .flatMap(({ nodes, scenarios }) => scenarios.map(({ name }) => ({ size: nodes, scenario: name })))
     .map((step, i) => ({ ...step, result: results[i] }))
   return limits.flatMap(({ text, scenarios, path, comparison, bound }) =>
-    played
+    plannedSteps
       .filter(({ scenario }) => scenarios.includes(scenario))
       .map(({ size, scenario, result }) => {
         const value = result === undefined ? null : figureAt(result, path)

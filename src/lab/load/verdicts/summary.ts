@@ -16,14 +16,19 @@ export function summaryOf(measured: Measured): Summary {
   const answers =
     results.length === 0
       ? []
-      : [noticed(results, nameOf), suspected(results, nameOf), cost(results, nameOf), reach(measured)]
+      : [
+          callImpactCard(results, nameOf),
+          falsePositivesCard(results, nameOf),
+          costCard(results, nameOf),
+          scalingLimitCard(measured),
+        ]
   return {
     ...headlineOf(measured, nameOf),
-    answers: answers.map((answer) => ({ ...answer, details: fewer(answer.details) })),
+    answers: answers.map((answer) => ({ ...answer, details: truncateDetails(answer.details) })),
   }
 }
 
-function noticed(results: readonly LoadResult[], nameOf: NameOf): Answer {
+function callImpactCard(results: readonly LoadResult[], nameOf: NameOf): Answer {
   const question = 'Impact on calls'
   const called = results.filter(({ users }) => users !== undefined)
   if (called.length === 0)
@@ -42,16 +47,22 @@ function noticed(results: readonly LoadResult[], nameOf: NameOf): Answer {
     if (noticedMs === 0) return `${nameOf(result)}: none of ${calls} affected; ${wait}`
     return `${nameOf(result)}: ${timeText(noticedMs)}; ${impactText(during, after)} of ${calls}; ${wait}`
   })
-  const doubled = called.flatMap((result) =>
+  const twoOwnerDetails = called.flatMap((result) =>
     (result.units?.ownersMax ?? 0) > 1 ? `${nameOf(result)}: ${unitsText(result.units!)}` : [],
   )
   const { noticedMs } = worst.users!
   const answer = noticedMs === 0 ? 'None' : `${timeText(noticedMs)}, in ${nameOf(worst)}`
-  return { question, answer, details: [...doubled, ...details], isBad: noticedMs + doubled.length > 0 }
+  return {
+    question,
+    answer,
+    details: [...twoOwnerDetails, ...details],
+    isBad: noticedMs + twoOwnerDetails.length > 0,
+  }
 }
 
-function suspected(results: readonly LoadResult[], nameOf: NameOf): Answer {
-  const wrongly = new Set(results.flatMap(({ suspected }) => suspected.map(({ nodeId }) => nodeId))).size
+function falsePositivesCard(results: readonly LoadResult[], nameOf: NameOf): Answer {
+  const falselySuspected = new Set(results.flatMap(({ suspected }) => suspected.map(({ nodeId }) => nodeId)))
+    .size
   const downed = results.reduce((sum, result) => sum + result.downed.length, 0)
   const details = results.flatMap((result) => {
     const names = result.suspected.map(({ nodeId }) => nodeId)
@@ -62,16 +73,16 @@ function suspected(results: readonly LoadResult[], nameOf: NameOf): Answer {
   })
   return {
     question: 'False positives and downed members',
-    answer: `${wholeText(wrongly)} falsely suspected, ${wholeText(downed)} downed`,
+    answer: `${wholeText(falselySuspected)} falsely suspected, ${wholeText(downed)} downed`,
     details,
-    isBad: wrongly + downed > 0,
+    isBad: falselySuspected + downed > 0,
   }
 }
 
 /**
  * Reports the cost in the largest cluster. Prefers `quiet`, then a rest phase, then the cheapest scenario.
  */
-function cost(all: readonly LoadResult[], nameOf: NameOf): Answer {
+function costCard(all: readonly LoadResult[], nameOf: NameOf): Answer {
   const question = 'Cost per node'
   const results = all.filter(({ line }) => Number.isFinite(line.cpuMsPerNodeSecond))
   if (results.length === 0) return { question, answer: 'Not measured', details: [], isBad: false }
@@ -79,15 +90,15 @@ function cost(all: readonly LoadResult[], nameOf: NameOf): Answer {
   const own = results.filter((result) => result.size === size)
   const sorted = own.toSorted((a, b) => a.line.cpuMsPerNodeSecond - b.line.cpuMsPerNodeSecond)
   const isQuiet = ({ line }: LoadResult): boolean => line.scenario.startsWith('quiet')
-  const calm = own.find(isQuiet) ?? own.find(({ atRest }) => atRest !== undefined) ?? sorted[0]!
-  const costs = calm.atRest ?? calm.line
+  const baseline = own.find(isQuiet) ?? own.find(({ atRest }) => atRest !== undefined) ?? sorted[0]!
+  const costs = baseline.atRest ?? baseline.line
   const costliest = sorted.at(-1)!
   const shareOf = ({ cpuMsPerNodeSecond }: Costs): string =>
     `${countText(cpuMsPerNodeSecond / 10)} % of a core`
   const details = [
-    calm.atRest === undefined
-      ? `in ${nameOf(calm)}`
-      : `after ${nameOf(calm)}, including calls and the load generator`,
+    baseline.atRest === undefined
+      ? `in ${nameOf(baseline)}`
+      : `after ${nameOf(baseline)}, including calls and the load generator`,
     `${wholeText(costs.bytesPerNodeSecond)} bytes/s of heartbeats and gossip, ${countText(costs.fdsPerNode)} file descriptors`,
     ...(costliest.line.cpuMsPerNodeSecond > costs.cpuMsPerNodeSecond
       ? [`peak ${shareOf(costliest.line)}, in ${nameOf(costliest)}`]
@@ -98,10 +109,10 @@ function cost(all: readonly LoadResult[], nameOf: NameOf): Answer {
 }
 
 /** Finds the smallest cluster whose nodes used up the CPU. Any other failure may be unrelated to its size. */
-function reach({ results, verdicts, growth }: Measured): Answer {
+function scalingLimitCard({ results, verdicts, growth }: Measured): Answer {
   const question = 'Scaling limit'
   const sizes = [...new Set(results.map(({ size }) => size))].sort((a, b) => a - b)
-  const faultsOf = (size: number): string[] => {
+  const problemsAt = (size: number): string[] => {
     const own = results.filter((result) => result.size === size)
     const lagging = own
       .toSorted((a, b) => b.line.loopLagP99Ms - a.line.loopLagP99Ms)
@@ -119,7 +130,7 @@ function reach({ results, verdicts, growth }: Measured): Answer {
       ...(advice === undefined ? [] : [advice.text]),
       ...own.flatMap(({ line }) => (line.ok ? [] : `${line.scenario} did not complete`)),
       ...(limits.size === 0 ? [] : [`failed limits: ${namesText([...limits])}`]),
-    ].map((fault) => `At ${wholeText(size)} nodes: ${fault}`)
+    ].map((problem) => `At ${wholeText(size)} nodes: ${problem}`)
   }
   const { cpu, bytes, memory } = growth?.exponents ?? {}
   const trend =
@@ -130,26 +141,26 @@ function reach({ results, verdicts, growth }: Measured): Answer {
     results.some((result) => result.size === size && result.advice?.isCpuBound),
   )
   if (limit === undefined) {
-    const faults = sizes.flatMap(faultsOf)
-    if (faults.length === 0)
+    const problems = sizes.flatMap(problemsAt)
+    if (problems.length === 0)
       return {
         question,
         answer: `Not reached at ${wholeText(sizes.at(-1) ?? 0)} nodes`,
         details: [trend],
         isBad: false,
       }
-    const details = ['Nothing shows that the nodes used up the CPU.', ...faults, trend]
+    const details = ['Nothing shows that the nodes used up the CPU.', ...problems, trend]
     return { question, answer: 'Not determined', details, isBad: false }
   }
-  const held = sizes.findLast((size) => size < limit && faultsOf(size).length === 0)
+  const largestGoodSize = sizes.findLast((size) => size < limit && problemsAt(size).length === 0)
   const answer =
-    held === undefined
+    largestGoodSize === undefined
       ? `${wholeText(limit)} nodes or fewer`
-      : `Between ${wholeText(held)} and ${wholeText(limit)} nodes`
-  return { question, answer, details: [...faultsOf(limit), trend], isBad: true }
+      : `Between ${wholeText(largestGoodSize)} and ${wholeText(limit)} nodes`
+  return { question, answer, details: [...problemsAt(limit), trend], isBad: true }
 }
 
-function fewer(details: readonly string[]): readonly string[] {
+function truncateDetails(details: readonly string[]): readonly string[] {
   const rest = details.length - DETAILS_MAX
   return rest > 1 ? [...details.slice(0, DETAILS_MAX), `and ${rest} more`] : details
 }

@@ -1,6 +1,7 @@
 /**
  * Implements the senders and receivers of built-in flows. A call carries a stamp (due time, number and
- * sender), unless it is a request to a program's handler.
+ * sender), unless it is a request to a program's handler. A flow is one kind of call at a fixed rate
+ * (`flows.ts`).
  */
 import type { ClusterState, Member } from '../../../core/model/model.js'
 import type { MessageContext } from '../../../messaging/messaging.js'
@@ -56,14 +57,14 @@ export function openFlow(flow: Flow, node: NodeAtWork): FlowClient {
 function toMembers(flow: Flow, node: NodeAtWork): FlowClient {
   const { cluster } = node
   const { topic = topicOf(flow), timeoutMs } = flow
-  const choose = chooser(flow.to, cluster)
-  const arrive = receiver(flow, node)
+  const choose = targetPicker(flow.to, cluster)
+  const recordArrival = receiver(flow, node)
   if (flow.topic === undefined) {
     cluster.handle(topic, (bytes, context) => {
-      arrive(stampIn(bytes), context)
+      recordArrival(stampIn(bytes), context)
       return flow.kind === 'request' ? new Uint8Array(bytes.length) : undefined
     })
-  } else if (flow.kind === 'send') countArrivals(flow, cluster, arrive)
+  } else if (flow.kind === 'send') countArrivals(flow, cluster, recordArrival)
   const bytesOf = (stamp: Stamp) => (flow.topic === undefined ? stamped(flow, stamp) : blank(flow))
   if (flow.kind === 'request')
     return { call: (stamp) => cluster.request(choose(), topic, bytesOf(stamp), { timeoutMs }) }
@@ -77,25 +78,26 @@ function toMembers(flow: Flow, node: NodeAtWork): FlowClient {
 }
 
 /** Counts messages in middleware, before they reach the program's handler. */
-function countArrivals(flow: Flow, cluster: Cluster, arrive: Receiver): void {
+function countArrivals(flow: Flow, cluster: Cluster, recordArrival: Receiver): void {
   cluster.use(({ direction, headers, peer }, next) => {
     const text = direction === 'in' ? headers[STAMP_HEADER] : undefined
     const [name, stamp] = text === undefined ? [] : (JSON.parse(text) as [string, Stamp])
-    if (name === flow.name) arrive(stamp!, { from: peer })
+    if (name === flow.name) recordArrival(stamp!, { from: peer })
     return next()
   })
 }
 
 function toUnits(flow: Flow, node: NodeAtWork): FlowClient {
-  const arrive = receiver(flow, node)
+  const recordArrival = receiver(flow, node)
   const handle = (bytes: Uint8Array): Uint8Array => {
-    arrive(stampIn(bytes))
+    recordArrival(stampIn(bytes))
     return new Uint8Array(bytes.length)
   }
   const entities = node.cluster.sharded(topicOf(flow), { shards: flow.shards, factory: () => ({ handle }) })
   const { timeoutMs } = flow
   return {
-    call: (stamp) => entities.entity(`${below(flow.entities)}`).request(stamped(flow, stamp), { timeoutMs }),
+    call: (stamp) =>
+      entities.entity(`${randomBelow(flow.entities)}`).request(stamped(flow, stamp), { timeoutMs }),
   }
 }
 
@@ -104,8 +106,8 @@ function toUnits(flow: Flow, node: NodeAtWork): FlowClient {
  */
 function bySession(flow: Flow, node: NodeAtWork): FlowClient {
   const { cluster, index, nodes } = node
-  const arrive = receiver(flow, node)
-  cluster.handle(topicOf(flow), (bytes, context) => arrive(stampIn(bytes), context))
+  const recordArrival = receiver(flow, node)
+  cluster.handle(topicOf(flow), (bytes, context) => recordArrival(stampIn(bytes), context))
   const to = flow.to === 'partners' ? `node-${(index + Math.ceil(nodes / 2)) % nodes}` : flow.to
   let session: ReturnType<Cluster['session']> | undefined
   return {
@@ -125,10 +127,10 @@ function bySession(flow: Flow, node: NodeAtWork): FlowClient {
 function toSubscribers(flow: Flow, node: NodeAtWork): FlowClient {
   const { cluster, index, nodes } = node
   const topic = cluster.topic(topicOf(flow))
-  const upTo = (count: number): number => Math.floor((count * flow.subscribers) / nodes)
-  if (index < nodes && upTo(index + 1) > upTo(index)) {
-    const arrive = receiver(flow, node)
-    topic.subscribe((bytes, context) => arrive(stampIn(bytes), context))
+  const subscribersAmongFirst = (count: number): number => Math.floor((count * flow.subscribers) / nodes)
+  if (index < nodes && subscribersAmongFirst(index + 1) > subscribersAmongFirst(index)) {
+    const recordArrival = receiver(flow, node)
+    topic.subscribe((bytes, context) => recordArrival(stampIn(bytes), context))
   }
   return {
     call: (stamp) => {
@@ -144,13 +146,13 @@ function toSubscribers(flow: Flow, node: NodeAtWork): FlowClient {
 type Receiver = (stamp: Stamp, context?: Pick<MessageContext, 'from'>) => void
 
 function receiver(flow: Flow, { journal, index }: NodeAtWork): Receiver {
-  const lastOf = new Map<string, number>()
+  const lastNumberBySender = new Map<string, number>()
   return ({ dueMs, number, sender }, context) => {
     const from = context?.from.uid
-    const isInOrder = from === undefined || number >= (lastOf.get(from) ?? 0)
-    if (from !== undefined && isInOrder) lastOf.set(from, number)
-    const way = flow.kind === 'publish' ? `${sender}>${index}` : `${sender}`
-    journal.arrived(flow.name, dueMs, way, number, isInOrder)
+    const isInOrder = from === undefined || number >= (lastNumberBySender.get(from) ?? 0)
+    if (from !== undefined && isInOrder) lastNumberBySender.set(from, number)
+    const arrivalKey = flow.kind === 'publish' ? `${sender}>${index}` : `${sender}`
+    journal.arrived(flow.name, dueMs, arrivalKey, number, isInOrder)
     if (isOneWay(flow)) journal.done(flow.name, dueMs, testClockMs() - dueMs, flow.lateMs)
   }
 }
@@ -158,7 +160,7 @@ function receiver(flow: Flow, { journal, index }: NodeAtWork): Receiver {
 /**
  * Picks a random up and reachable member, like a router. A named node is targeted regardless of its state.
  */
-function chooser(to: string, cluster: Cluster): () => Member | string {
+function targetPicker(to: string, cluster: Cluster): () => Member | string {
   if (to.startsWith('node-')) return () => to
   let seen: ClusterState | undefined
   let members: readonly Member[] = []
@@ -168,19 +170,19 @@ function chooser(to: string, cluster: Cluster): () => Member | string {
       members = candidates(to, seen.members, cluster.self.uid)
     }
     if (members.length === 0) throw new Error('noReceiver')
-    return members[below(members.length)]!
+    return members[randomBelow(members.length)]!
   }
 }
 
 function candidates(to: string, all: readonly Member[], self: string): readonly Member[] {
-  const able = all.filter(
+  const available = all.filter(
     ({ uid, status, reachability }) => uid === self || (status === 'up' && reachability === 'reachable'),
   )
-  const at = able.findIndex(({ uid }) => uid === self)
+  const at = available.findIndex(({ uid }) => uid === self)
   const chosen =
     to === 'partners' && at !== -1
-      ? PARTNERS_AT.map((after) => able[(at + after) % able.length]!)
-      : able.filter(({ roles }) => !to.startsWith('role:') || roles.includes(to.slice('role:'.length)))
+      ? PARTNERS_AT.map((after) => available[(at + after) % available.length]!)
+      : available.filter(({ roles }) => !to.startsWith('role:') || roles.includes(to.slice('role:'.length)))
   const others = chosen.filter(({ uid }) => uid !== self)
   return others.length > 0 ? others : chosen
 }
@@ -190,7 +192,7 @@ function topicOf({ name }: Flow): string {
 }
 
 function blank({ bytes: [least, most] }: Flow): Buffer {
-  return Buffer.alloc(least + below(most - least + 1))
+  return Buffer.alloc(least + randomBelow(most - least + 1))
 }
 
 function stamped(flow: Flow, { dueMs, number, sender }: Stamp): Buffer {
@@ -208,6 +210,6 @@ function stampIn(bytes: Uint8Array): Stamp {
   }
 }
 
-function below(count: number): number {
+function randomBelow(count: number): number {
   return Math.floor(Math.random() * count)
 }

@@ -43,8 +43,8 @@ export class CallStats {
     sum.longestMs = Math.max(sum.longestMs, more.longestMs)
     addCounts(sum.failed, more.failed)
     addCounts(sum.latencies, more.latencies)
-    for (const [way, numbers] of Object.entries(more.arrivals)) {
-      sum.arrivals[way] = sum.arrivals[way]?.concat(numbers) ?? numbers
+    for (const [arrivalKey, numbers] of Object.entries(more.arrivals)) {
+      sum.arrivals[arrivalKey] = sum.arrivals[arrivalKey]?.concat(numbers) ?? numbers
       sum.duplicates = undefined
     }
   }
@@ -54,7 +54,9 @@ export class CallStats {
     return [...this.calls.values()].some((calls) => {
       if (calls.slot >= slotOf(untilMs) || (which === 'answered' && this.goesOneWay(calls))) return false
       const timeoutMs = this.flows.get(calls.flow)?.timeoutMs ?? TIMEOUT_MS.patient
-      return nowMs < (calls.slot + 1) * SLOT_MS + timeoutMs + GRACE_MS && this.missing(calls) > calls.givenUp
+      return (
+        nowMs < (calls.slot + 1) * SLOT_MS + timeoutMs + GRACE_MS && this.unaccounted(calls) > calls.givenUp
+      )
     })
   }
 
@@ -79,11 +81,11 @@ export class CallStats {
         after: within(to, end),
       }
     }
-    const troubled = all.filter(
-      (calls) => calls.slot >= from && calls.late + total(calls.failed) + this.missing(calls) > 0,
+    const affected = all.filter(
+      (calls) => calls.slot >= from && calls.late + total(calls.failed) + this.unaccounted(calls) > 0,
     )
     return {
-      noticedMs: new Set(troubled.map(({ slot }) => slot)).size * SLOT_MS,
+      noticedMs: new Set(affected.map(({ slot }) => slot)).size * SLOT_MS,
       ...phasesOf(all),
       flows: Object.fromEntries(
         groups(all, ({ flow }) => flow)
@@ -108,39 +110,40 @@ export class CallStats {
     for (const calls of all) {
       addCounts(why, calls.failed)
       addCounts(latencies, calls.latencies)
-      const lost = this.missing(calls)
+      const lost = this.unaccounted(calls)
       if (lost > 0) addCounts(why, { [this.goesOneWay(calls) ? 'neverArrived' : 'neverEnded']: lost })
     }
     const calls = sum(({ begun }) => begun)
     const maxMs = Math.round(100 * all.reduce((most, { longestMs }) => Math.max(most, longestMs), 0)) / 100
-    const upTo = (share: number): number | null => {
+    const percentile = (share: number): number | null => {
       const ms = percentileMs(latencies, share)
+      // A histogram bucket can round up beyond the exact maximum.
       return ms === null ? null : Math.min(ms, maxMs)
     }
     return {
       calls,
       perSecond: Math.round((10 * calls * SLOTS_A_SECOND) / Math.max(1, slots)) / 10,
-      late: sum((calls) => Math.min(calls.late, this.done(calls))),
+      late: sum((calls) => Math.min(calls.late, this.completed(calls))),
       failed: sum(({ failed }) => total(failed)),
-      lost: sum((calls) => this.missing(calls)),
+      lost: sum((calls) => this.unaccounted(calls)),
       duplicates: sum(duplicatesOf),
       disordered: sum(({ disordered }) => disordered),
-      p50Ms: upTo(0.5),
-      p90Ms: upTo(0.9),
-      p99Ms: upTo(0.99),
-      p999Ms: upTo(0.999),
+      p50Ms: percentile(0.5),
+      p90Ms: percentile(0.9),
+      p99Ms: percentile(0.99),
+      p999Ms: percentile(0.999),
       maxMs,
       why,
     }
   }
 
   /** Subtracts duplicates, so that they cannot hide lost messages. */
-  private done(calls: Counted): number {
+  private completed(calls: Counted): number {
     return calls.done - (this.goesOneWay(calls) ? duplicatesOf(calls) : 0)
   }
 
-  private missing(calls: Counted): number {
-    return Math.max(0, calls.begun - this.done(calls) - total(calls.failed))
+  private unaccounted(calls: Counted): number {
+    return Math.max(0, calls.begun - this.completed(calls) - total(calls.failed))
   }
 
   private goesOneWay(calls: Calls): boolean {

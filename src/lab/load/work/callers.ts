@@ -24,20 +24,21 @@ const DRAIN_MS = 10_000
 
 /** Tracks the open calls of one node. */
 export class CallSource {
-  private open = 0
+  private openCalls = 0
   private onIdle: (() => void) | undefined
 
   /** `lines` is keyed by flow name. */
   constructor(readonly lines: ReadonlyMap<string, FlowClient>) {}
 
   note(change: 1 | -1): void {
-    this.open += change
-    if (this.open === 0) this.onIdle?.()
+    this.openCalls += change
+    if (this.openCalls === 0) this.onIdle?.()
   }
 
   async drained(): Promise<void> {
     const idle = new Promise<void>((resolve) => {
       this.onIdle = resolve
+      // Resolves at once if no call is open.
       this.note(1)
       this.note(-1)
     })
@@ -50,8 +51,8 @@ export class CallSource {
 
 export class Callers {
   private sources: readonly CallSource[] = []
-  private open = 0
-  private number = 0
+  private openCalls = 0
+  private lastCallNumber = 0
   private timer: NodeJS.Timeout | undefined
 
   /** `sender` identifies this process within the test. */
@@ -73,17 +74,17 @@ export class Callers {
     clearInterval(this.timer)
     if (flows.length === 0 || share === 0) return
     const nowMs = sharedClockMs()
-    const paces = flows.map((flow) => {
+    const schedules = flows.map((flow) => {
       const everyMs = 1000 / (flow.perSecond * share)
       // A random phase keeps processes from calling in step.
       return { flow, everyMs, nextMs: nowMs + Math.random() * everyMs, turn: 0 }
     })
     this.timer = setInterval(() => {
       const tickMs = sharedClockMs()
-      for (const pace of paces)
-        for (; pace.nextMs <= tickMs; pace.nextMs += pace.everyMs) {
-          const source = this.sources[pace.turn++ % this.sources.length]
-          this.call(pace.flow, source, Math.min(tickMs, pace.nextMs + TICK_WAIT_MS))
+      for (const schedule of schedules)
+        for (; schedule.nextMs <= tickMs; schedule.nextMs += schedule.everyMs) {
+          const source = this.sources[schedule.turn++ % this.sources.length]
+          this.call(schedule.flow, source, Math.min(tickMs, schedule.nextMs + TICK_WAIT_MS))
         }
     }, TICK_MS)
   }
@@ -109,18 +110,22 @@ export class Callers {
     journal.begun(flow.name, dueMs)
     const overdueMs = sharedClockMs() - fromMs
     if (overdueMs > OVERDUE_MAX_MS) return journal.failed(flow.name, dueMs, overdueMs, 'loopTooLate')
-    if (source === undefined || this.open >= LOAD_BOUNDS.openCallsMax)
+    if (source === undefined || this.openCalls >= LOAD_BOUNDS.openCallsMax)
       return journal.failed(flow.name, dueMs, overdueMs, source === undefined ? 'noMember' : 'tooManyOpen')
-    this.open += 1
+    this.openCalls += 1
     source.note(1)
     try {
-      const outcome = await source.lines.get(flow.name)!.call({ dueMs, number: ++this.number, sender })
+      const outcome = await source.lines
+        .get(flow.name)!
+        .call({ dueMs, number: ++this.lastCallNumber, sender })
+      // The receivers record the completion of a one-way call. It counts once per receiver, and one is
+      // counted above.
       if (isOneWay(flow)) journal.begun(flow.name, dueMs, (outcome as number) - 1)
       else journal.done(flow.name, dueMs, sharedClockMs() - fromMs, flow.lateMs)
     } catch (error) {
       journal.failed(flow.name, dueMs, sharedClockMs() - fromMs, reasonOf(error))
     } finally {
-      this.open -= 1
+      this.openCalls -= 1
       source.note(-1)
     }
   }

@@ -67,9 +67,9 @@ export function readFlow(text: string, lateMs = LATE_DEFAULT_MS): Flow {
     }),
   )
   if (given.size < pairs.length) throw new Error(`'${text}' sets the same option twice`)
-  const whole = (key: string, usual: number, max: number): number =>
-    within(key, given.get(key) ?? usual, 1, max)
-  const isPatient = kind === 'unit' || kind === 'session'
+  const integerOption = (key: string, fallback: number, max: number): number =>
+    checkedInteger(key, given.get(key) ?? fallback, 1, max)
+  const usesLongTimeout = kind === 'unit' || kind === 'session'
   return {
     name: checkedName(given.get('name') ?? kind),
     kind,
@@ -77,11 +77,11 @@ export function readFlow(text: string, lateMs = LATE_DEFAULT_MS): Flow {
     bytes: sizesOf(given.get('bytes') ?? '100'),
     to: checkedTarget(kind, given.get('to') ?? 'partners'),
     topic: given.get('topic'),
-    lateMs: whole('lateMs', lateMs, HOUR_MS),
-    timeoutMs: whole('timeoutMs', isPatient ? TIMEOUT_MS.patient : TIMEOUT_MS.plain, HOUR_MS),
-    entities: whole('entities', 1000, 10_000_000),
-    shards: whole('shards', 64, 4096),
-    subscribers: whole('subscribers', 4, 100_000),
+    lateMs: integerOption('lateMs', lateMs, HOUR_MS),
+    timeoutMs: integerOption('timeoutMs', usesLongTimeout ? TIMEOUT_MS.patient : TIMEOUT_MS.plain, HOUR_MS),
+    entities: integerOption('entities', 1000, 10_000_000),
+    shards: integerOption('shards', 64, 4096),
+    subscribers: integerOption('subscribers', 4, 100_000),
   }
 }
 
@@ -98,8 +98,8 @@ export function flowOfProgram(name: string, given: unknown, lateMs: number): Flo
     name: checkedName(name),
     kind: 'call',
     perSecond: checkedRate(perSecond),
-    lateMs: within('lateMs', late ?? lateMs, 1, HOUR_MS),
-    timeoutMs: within('timeoutMs', timeoutMs ?? TIMEOUT_MS.patient, 1, HOUR_MS),
+    lateMs: checkedInteger('lateMs', late ?? lateMs, 1, HOUR_MS),
+    timeoutMs: checkedInteger('timeoutMs', timeoutMs ?? TIMEOUT_MS.patient, 1, HOUR_MS),
   }
 }
 
@@ -140,11 +140,14 @@ function checkedTarget(kind: FlowKind, to: string): string {
 
 function sizesOf(text: string): readonly [number, number] {
   const [least = '', ...rest] = text.split('..')
-  const from = within('bytes', least, STAMP_BYTES, LOAD_BOUNDS.callBytesMax)
-  return [from, rest.length === 0 ? from : within('bytes', rest.join('..'), from, LOAD_BOUNDS.callBytesMax)]
+  const from = checkedInteger('bytes', least, STAMP_BYTES, LOAD_BOUNDS.callBytesMax)
+  return [
+    from,
+    rest.length === 0 ? from : checkedInteger('bytes', rest.join('..'), from, LOAD_BOUNDS.callBytesMax),
+  ]
 }
 
-function within(key: string, given: unknown, min: number, max: number): number {
+function checkedInteger(key: string, given: unknown, min: number, max: number): number {
   const value = Number(given)
   if (Number.isInteger(value) && value >= min && value <= max) return value
   throw new Error(`${key} is ${String(given)}: expected a whole number from ${min} to ${max}`)

@@ -1,5 +1,6 @@
 /**
  * Buffers the calls and events of one process until the coordinator collects them. Times use the test clock.
+ * Here the coordinator is the `skein load` process, whose `ledger.ts` merges the journals.
  */
 import type { Uid } from '../../../core/model/address.js'
 import { LOAD_BOUNDS } from '../bounds.js'
@@ -80,16 +81,16 @@ export class Journal {
   private events: NodeEvent[] = []
   private troubles: Record<string, number> = {}
   private counts: Record<string, number> = {}
-  private readonly reasonsOf = new Map<string, Set<string>>()
-  private readonly failures = new Set<string>()
+  private readonly reasonsByFlow = new Map<string, Set<string>>()
+  private readonly failureLabels = new Set<string>()
   private readonly countNames = new Set<string>()
 
   begun(flow: string, dueMs: number, count = 1): void {
-    this.at(flow, dueMs).begun += count
+    this.countersAt(flow, dueMs).begun += count
   }
 
   done(flow: string, dueMs: number, tookMs: number, lateMs: number): void {
-    const calls = this.at(flow, dueMs)
+    const calls = this.countersAt(flow, dueMs)
     calls.done += 1
     if (tookMs > lateMs) calls.late += 1
     calls.longestMs = Math.max(calls.longestMs, tookMs)
@@ -97,22 +98,22 @@ export class Journal {
   }
 
   failed(flow: string, dueMs: number, tookMs: number, reason: string): void {
-    const calls = this.at(flow, dueMs)
-    const reasons = this.reasonsOf.get(flow)!
+    const calls = this.countersAt(flow, dueMs)
+    const reasons = this.reasonsByFlow.get(flow)!
     if (reasons.size < LOAD_BOUNDS.reasonsMax) reasons.add(reason)
     addCounts(calls.failed, { [reasons.has(reason) ? reason : 'other']: 1 })
     calls.longestMs = Math.max(calls.longestMs, tookMs)
   }
 
-  arrived(flow: string, dueMs: number, way: string, number: number, isInOrder: boolean): void {
-    const calls = this.at(flow, dueMs)
-    calls.arrivals[way] ??= []
-    calls.arrivals[way].push(number)
+  arrived(flow: string, dueMs: number, arrivalKey: string, number: number, isInOrder: boolean): void {
+    const calls = this.countersAt(flow, dueMs)
+    calls.arrivals[arrivalKey] ??= []
+    calls.arrivals[arrivalKey].push(number)
     if (!isInOrder) calls.disordered += 1
   }
 
   givenUp(flow: string, dueMs: number): void {
-    this.at(flow, dueMs).givenUp += 1
+    this.countersAt(flow, dueMs).givenUp += 1
   }
 
   happened(event: NodeEvent): void {
@@ -126,8 +127,8 @@ export class Journal {
   /** Counts an error event under its name and reason. */
   failure(name: string, error: unknown): void {
     const label = `${name}: ${reasonOf(error)}`
-    if (this.failures.size < LOAD_BOUNDS.reasonsMax) this.failures.add(label)
-    this.trouble(this.failures.has(label) ? label : `${name}: other`, 1)
+    if (this.failureLabels.size < LOAD_BOUNDS.reasonsMax) this.failureLabels.add(label)
+    this.trouble(this.failureLabels.has(label) ? label : `${name}: other`, 1)
   }
 
   /** Adds to a program counter. Throws for an invalid name or amount, or too many counters. */
@@ -152,21 +153,21 @@ export class Journal {
     return { calls: [...calls.values()], events, troubles, counts }
   }
 
-  private at(flow: string, dueMs: number): Calls {
+  private countersAt(flow: string, dueMs: number): Calls {
     const slot = slotOf(dueMs)
     const key = `${slot} ${flow}`
     let calls = this.calls.get(key)
     if (calls === undefined) {
-      if (!this.reasonsOf.has(flow)) this.admit(flow)
+      if (!this.reasonsByFlow.has(flow)) this.registerFlow(flow)
       calls = noCalls(flow, slot)
       this.calls.set(key, calls)
     }
     return calls
   }
 
-  private admit(flow: string): void {
-    if (this.reasonsOf.size >= LOAD_BOUNDS.flowsMax)
+  private registerFlow(flow: string): void {
+    if (this.reasonsByFlow.size >= LOAD_BOUNDS.flowsMax)
       throw new Error(`cannot add flow '${flow}': the maximum is ${LOAD_BOUNDS.flowsMax} flows`)
-    this.reasonsOf.set(checkedName(flow), new Set())
+    this.reasonsByFlow.set(checkedName(flow), new Set())
   }
 }

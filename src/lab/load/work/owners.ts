@@ -7,17 +7,19 @@ import type { NodeEvent } from './journal.js'
 
 /** Records a process being stopped, killed or resumed. A process that is not running owns no units. */
 export interface ProcessSignal {
+  /** `stood`: the process was stopped or killed. `wentOn`: it was resumed. */
   readonly type: 'stood' | 'wentOn'
   readonly atMs: number
   readonly uid: Uid
 }
 
-interface Watched {
+interface UnitState {
   /** The incarnations that consider themselves the owner. */
   readonly holders: Set<Uid>
   /** The number of holders whose process is running. Unchanged since `sinceMs`. */
   owners: number
   sinceMs: number
+  /** The highest fencing token so far. */
   fence: number
 }
 
@@ -37,9 +39,9 @@ export function unitFigures(
 }
 
 class OwnerCount {
-  private readonly units = new Map<string, Watched>()
-  private readonly unitsOf = new Map<Uid, Set<Watched>>()
-  private readonly still = new Set<Uid>()
+  private readonly units = new Map<string, UnitState>()
+  private readonly unitsOf = new Map<Uid, Set<UnitState>>()
+  private readonly notRunning = new Set<Uid>()
   private readonly sums = { starts: 0, ownersMax: 0, twoOwnersMs: 0, ownerlessMs: 0, fencesFallen: 0 }
 
   constructor(private readonly fromMs: number) {}
@@ -48,11 +50,11 @@ class OwnerCount {
     const { uid, atMs } = step
     const held = this.unitsOf.get(uid) ?? new Set()
     if (step.type === 'unitStarted') return this.start(step, held)
-    if (step.type === 'stood') this.still.add(uid)
-    else if (step.type === 'wentOn') this.still.delete(uid)
+    if (step.type === 'stood') this.notRunning.add(uid)
+    else if (step.type === 'wentOn') this.notRunning.delete(uid)
     else if (step.type !== 'unitStopped' && step.type !== 'ended') return
-    const concerned = step.type === 'unitStopped' ? [this.units.get(step.unit) ?? []].flat() : [...held]
-    for (const unit of concerned) {
+    const affectedUnits = step.type === 'unitStopped' ? [this.units.get(step.unit) ?? []].flat() : [...held]
+    for (const unit of affectedUnits) {
       if (step.type === 'unitStopped' || step.type === 'ended') {
         unit.holders.delete(uid)
         held.delete(unit)
@@ -77,7 +79,7 @@ class OwnerCount {
 
   private start(
     { unit: name, uid, atMs, fence }: NodeEvent & { type: 'unitStarted' },
-    held: Set<Watched>,
+    held: Set<UnitState>,
   ): void {
     const unit = this.units.get(name) ?? { holders: new Set(), owners: 0, sinceMs: atMs, fence: -1 }
     this.units.set(name, unit)
@@ -91,15 +93,15 @@ class OwnerCount {
     this.recount(unit, atMs)
   }
 
-  private recount(unit: Watched, atMs: number): void {
-    const owners = [...unit.holders].filter((uid) => !this.still.has(uid)).length
+  private recount(unit: UnitState, atMs: number): void {
+    const owners = [...unit.holders].filter((uid) => !this.notRunning.has(uid)).length
     if (owners === unit.owners) return
     this.closeSpan(unit, atMs)
     unit.owners = owners
     unit.sinceMs = atMs
   }
 
-  private closeSpan({ owners, sinceMs }: Watched, atMs: number): void {
+  private closeSpan({ owners, sinceMs }: UnitState, atMs: number): void {
     const { sums } = this
     if (atMs < this.fromMs) return
     const spanMs = atMs - Math.max(sinceMs, this.fromMs)

@@ -76,8 +76,8 @@ function drawFault({ fault, ...span }: Span & { fault: Fault }, scale: Scale, to
   const others = fault.others.length === 0 ? 'the rest' : fault.others.map((n) => `n${n}`).join(' ')
   const label = `${fault.kind}: ${nodes} ${fault.kind === 'deaf' ? '\u2190' : '|'} ${others}`
   // Right-align a label that would overflow.
-  const isLate = from + label.length * CHARACTER_WIDTH > RIGHT
-  const at = isLate ? `x="${RIGHT - 3}" text-anchor="end"` : `x="${from + 4}"`
+  const overflowsRight = from + label.length * CHARACTER_WIDTH > RIGHT
+  const at = overflowsRight ? `x="${RIGHT - 3}" text-anchor="end"` : `x="${from + 4}"`
   return `<rect class="fault" x="${from}" y="${top}" width="${width(from, to)}" height="${FAULT_HEIGHT - 4}"/><text class="small halo" ${at} y="${top + 11}">${escapeText(label)}</text>`
 }
 
@@ -129,12 +129,12 @@ function drawShares<T extends Mark>(
     const span = { fromMs: view.atMs, toMs: views[i + 1]?.atMs ?? Number.POSITIVE_INFINITY }
     const [from, to] = [scale.x(span.fromMs), scale.x(span.toMs)]
     if (!scale.shows(span) || to <= from) return
-    let floor = top + height
+    let bandTop = top + height
     for (const mark of marks) {
-      const high = round(((countsOf(view)[mark] ?? 0) / view.others) * height)
-      if (high === 0) continue
-      floor = round(floor - high)
-      paths.set(mark, `${paths.get(mark) ?? ''}M${from} ${floor}H${to}v${high}H${from}z`)
+      const bandHeight = round(((countsOf(view)[mark] ?? 0) / view.others) * height)
+      if (bandHeight === 0) continue
+      bandTop = round(bandTop - bandHeight)
+      paths.set(mark, `${paths.get(mark) ?? ''}M${from} ${bandTop}H${to}v${bandHeight}H${from}z`)
     }
   })
   return [...paths].map(([mark, d]) => `<path class="${mark}" d="${d}"/>`)
@@ -153,10 +153,10 @@ function drawAct(act: Act, scale: Scale, y: (uid: Uid) => number | undefined): s
   if (from !== undefined && act.kind === 'operator') lines.push(`<path d="M${x - 5} ${from + 4}l5-9l5 9z"/>`)
   const at = act.kind === 'decision' ? from : (targets[0] ?? from)
   if (at === undefined) return ''
-  const isLate = x + 9 + act.what.length * CHARACTER_WIDTH > RIGHT
+  const overflowsRight = x + 9 + act.what.length * CHARACTER_WIDTH > RIGHT
   // Decisions are labelled in the upper band, and the leader's actions in the lower.
   const lift = act.kind === 'decision' ? -9 : 3
-  const label = `<text class="small halo" x="${isLate ? x - 8 : x + 8}" y="${at + lift}"${isLate ? ' text-anchor="end"' : ''}>${escapeText(act.what)}</text>`
+  const label = `<text class="small halo" x="${overflowsRight ? x - 8 : x + 8}" y="${at + lift}"${overflowsRight ? ' text-anchor="end"' : ''}>${escapeText(act.what)}</text>`
   return `<g class="${act.kind} act">${lines.join('')}</g>${label}`
 }
 

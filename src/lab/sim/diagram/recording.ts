@@ -1,4 +1,7 @@
-/** Records a run for its diagram: incarnations, how other nodes saw them, faults and decisions. */
+/**
+ * Records a run for its diagram: incarnations, how other nodes saw them, faults and decisions. The recorder
+ * implements `Rule` only to receive the run's steps. It checks nothing.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, MemberStatus, RowStatus } from '../../../core/model/model.js'
 import type { Fault } from '../plan/plan.js'
@@ -68,7 +71,7 @@ export class Recorder implements Rule {
   private readonly faults = new Map<Fault, Open<Span>>()
   private readonly acts: Act[] = []
   /** Status changes already recorded. The first node to publish one is taken as the leader. */
-  private readonly done = new Set<string>()
+  private readonly recordedChanges = new Set<string>()
 
   constructor(private readonly run: Run) {}
 
@@ -78,11 +81,11 @@ export class Recorder implements Rule {
       if (input.type === 'down' || input.type === 'leave')
         this.acts.push({ atMs, kind: 'operator', by: node.uid, on: [input.uid], what: input.type })
     for (const event of events) this.noteAct(atMs, node, event)
-    if (before !== after) this.look()
+    if (before !== after) this.sampleViews()
   }
 
   tick(): void {
-    this.look()
+    this.sampleViews()
   }
 
   truthChanged(): void {
@@ -95,18 +98,18 @@ export class Recorder implements Rule {
       const halts = this.halts.get(node) ?? []
       this.halts.set(node, halts)
       const last = halts.at(-1)
-      const isHalted = last?.toMs === Number.POSITIVE_INFINITY
-      const stands = node.frozen && node.ended === undefined
-      if (stands && !isHalted) halts.push({ fromMs: atMs, toMs: Number.POSITIVE_INFINITY })
-      if (!stands && isHalted && last !== undefined) last.toMs = atMs
+      const hasOpenHalt = last?.toMs === Number.POSITIVE_INFINITY
+      const isFrozen = node.frozen && node.ended === undefined
+      if (isFrozen && !hasOpenHalt) halts.push({ fromMs: atMs, toMs: Number.POSITIVE_INFINITY })
+      if (!isFrozen && hasOpenHalt && last !== undefined) last.toMs = atMs
     }
-    this.look()
+    this.sampleViews()
   }
 
   finish(title: string, violation: Violation | undefined): Recording {
     const { sim } = this.run
     const endMs = sim.nowMs
-    this.look()
+    this.sampleViews()
     return {
       title,
       endMs,
@@ -134,12 +137,12 @@ export class Recorder implements Rule {
     const what = LEADERS_ACTS[event.type]
     if (what === undefined || !('member' in event)) return
     const key = `${event.member.uid} ${what}`
-    if (this.done.has(key)) return
-    this.done.add(key)
+    if (this.recordedChanges.has(key)) return
+    this.recordedChanges.add(key)
     this.acts.push({ atMs, kind: 'leader', by: node.uid, on: [event.member.uid], what })
   }
 
-  private look(): void {
+  private sampleViews(): void {
     const { sim } = this.run
     const running = sim.nodes.filter((node) => node.ended === undefined)
     for (const node of sim.nodes) {

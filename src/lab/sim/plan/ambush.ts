@@ -11,17 +11,23 @@ import { drawSettings, type PlanOptions } from './swarm.js'
 const SALT = 0xa3b5
 const AMBUSHES_MAX = 3
 
+/** Repeated entries are drawn more often. `cut` is a partition, and `deaf` drops inbound traffic. */
 const LINK_KINDS: readonly FaultKind[] = ['cut', 'cut', 'deaf', 'deaf', 'deaf']
 const NODE_KINDS: readonly FaultKind[] = ['crash', 'crash', 'pause', 'block', 'leave', 'join']
 const KINDS = [...LINK_KINDS, ...NODE_KINDS]
 
-const LOSS: readonly TriggerEvent[] = ['unreachable', 'memberDowned', 'memberRemoved', 'leaderChanged']
-const RETURN: readonly TriggerEvent[] = ['memberJoined', 'memberUp']
+const FAILURE_EVENTS: readonly TriggerEvent[] = [
+  'unreachable',
+  'memberDowned',
+  'memberRemoved',
+  'leaderChanged',
+]
+const JOIN_EVENTS: readonly TriggerEvent[] = ['memberJoined', 'memberUp']
 
 /** The events that follow a fault of this kind. */
 function eventsAfter(kind: FaultKind): readonly TriggerEvent[] {
   if (kind === 'leave') return ['memberLeft', 'memberExited', 'memberRemoved']
-  return kind === 'join' ? RETURN : [...LOSS, ...LOSS, ...RETURN, 'reachable']
+  return kind === 'join' ? JOIN_EVENTS : [...FAILURE_EVENTS, ...FAILURE_EVENTS, ...JOIN_EVENTS, 'reachable']
 }
 
 export function drawAmbush({ seed, nodesMin, nodesMax, faultsMs }: PlanOptions): Plan {
@@ -29,26 +35,34 @@ export function drawAmbush({ seed, nodesMin, nodesMax, faultsMs }: PlanOptions):
   const nodes = randomInteger(random, nodesMin, nodesMax)
   const settings = drawSettings(random, nodes)
   const faults: Fault[] = []
-  let known = nodes
+  let nodeCount = nodes
   let atMs = randomInteger(random, 0, 10_000)
   for (let left = randomInteger(random, 1, AMBUSHES_MAX); left >= 0 && atMs < faultsMs; left--) {
     const kind = pick(random, KINDS)
-    if (kind === 'join') known += 1
-    const fault = drawFault(random, kind, known, atMs, faultsMs)
-    const before = faults.length === 0 ? undefined : pick(random, faults)
-    faults.push(before === undefined ? fault : { ...fault, on: pick(random, eventsAfter(before.kind)) })
+    if (kind === 'join') nodeCount += 1
+    const fault = drawFault(random, kind, nodeCount, atMs, faultsMs)
+    const earlierFault = faults.length === 0 ? undefined : pick(random, faults)
+    faults.push(
+      earlierFault === undefined ? fault : { ...fault, on: pick(random, eventsAfter(earlierFault.kind)) },
+    )
     if (random() < 0.3) atMs += randomInteger(random, 0, 2 * settings.stableAfterMs)
   }
   return { seed, nodes, settings, faults, faultsMs }
 }
 
-function drawFault(random: Random, kind: FaultKind, known: number, atMs: number, faultsMs: number): Fault {
-  if (kind === 'join') return { kind, atMs, forMs: 0, nodes: [known], others: [] }
-  const numbers = Array.from({ length: known }, (_, i) => i + 1)
+function drawFault(
+  random: Random,
+  kind: FaultKind,
+  nodeCount: number,
+  atMs: number,
+  faultsMs: number,
+): Fault {
+  if (kind === 'join') return { kind, atMs, forMs: 0, nodes: [nodeCount], others: [] }
+  const numbers = Array.from({ length: nodeCount }, (_, i) => i + 1)
   const one = pick(random, numbers)
   const isLinkFault = LINK_KINDS.includes(kind)
-  const lasts = random() < (isLinkFault ? 0.7 : 0.2)
-  const forMs = lasts ? faultsMs - atMs : randomInteger(random, 200, pick(random, [3000, 25_000]))
+  const lastsToEnd = random() < (isLinkFault ? 0.7 : 0.2)
+  const forMs = lastsToEnd ? faultsMs - atMs : randomInteger(random, 200, pick(random, [3000, 25_000]))
   if (!isLinkFault) return { kind, atMs, forMs, nodes: [one], others: [] }
   const nodes = numbers.filter((n) => n === one || random() < 0.25)
   const others = random() < 0.6 ? [] : numbers.filter((n) => !nodes.includes(n) && random() < 0.5)

@@ -33,7 +33,7 @@ function fault(
 }
 
 /** Picks at least one node, and not all if there are several. */
-function part(random: Random, { nodes }: ClusterShape): readonly number[] {
+function drawSubset(random: Random, { nodes }: ClusterShape): readonly number[] {
   const numbers = Array.from({ length: nodes }, (_, i) => i + 1)
   const first = pick(random, numbers)
   const size = randomInteger(random, 1, Math.max(1, nodes - 1))
@@ -49,17 +49,17 @@ function partitionMs(random: Random): number {
 }
 
 /** A time during a partition, biased towards its detection and the downing decision. */
-function within(random: Random, lastsMs: number): number {
+function drawTimeWithin(random: Random, lastsMs: number): number {
   return random() < 0.6 ? randomInteger(random, 0, 15_000) : randomInteger(random, 0, lastsMs)
 }
 
 const restartInPartition: DrawIncident = (random, shape) => {
-  const nodes = part(random, shape)
+  const nodes = drawSubset(random, shape)
   const forMs = partitionMs(random)
   const victims = random() < 0.5 ? nodes : outsideOf(nodes, shape)
   const restarts = victims
     .filter(() => random() < 0.6)
-    .map((n) => fault('crash', within(random, forMs), randomInteger(random, 500, 10_000), [n]))
+    .map((n) => fault('crash', drawTimeWithin(random, forMs), randomInteger(random, 500, 10_000), [n]))
   return { faults: [fault('cut', 0, forMs, nodes), ...restarts], lastsMs: forMs }
 }
 
@@ -75,7 +75,7 @@ const movingPartition: DrawIncident = (random, shape) => {
   let atMs = 0
   for (let left = randomInteger(random, 2, 4); left > 0; left--) {
     const forMs = randomInteger(random, 2000, 20_000)
-    faults.push(fault('cut', atMs, forMs, part(random, shape)))
+    faults.push(fault('cut', atMs, forMs, drawSubset(random, shape)))
     atMs += Math.max(0, forMs + randomInteger(random, -1000, 300))
   }
   const last = faults.at(-1) as Fault
@@ -102,38 +102,41 @@ const joinInPartition: DrawIncident = (random, shape) => {
   const forMs = partitionMs(random)
   const joins = randomInteger(random, 1, 3)
   const faults = Array.from({ length: joins }, (_, i) =>
-    fault('join', Math.max(0, within(random, forMs) - 500), 0, [shape.next + i]),
+    fault('join', Math.max(0, drawTimeWithin(random, forMs) - 500), 0, [shape.next + i]),
   )
-  return { faults: [fault('cut', 400, forMs, part(random, shape)), ...faults], lastsMs: forMs, joins }
+  return { faults: [fault('cut', 400, forMs, drawSubset(random, shape)), ...faults], lastsMs: forMs, joins }
 }
 
 /** An operator on one side downs a member of the other. */
 const downInPartition: DrawIncident = (random, shape) => {
-  const nodes = part(random, shape)
+  const nodes = drawSubset(random, shape)
   const others = outsideOf(nodes, shape)
   const forMs = partitionMs(random)
   const cut = fault('cut', 0, forMs, nodes)
   if (others.length === 0) return { faults: [cut], lastsMs: forMs }
   const [named, by] = random() < 0.5 ? [nodes, others] : [others, nodes]
   return {
-    faults: [cut, fault('down', within(random, forMs), 0, [pick(random, named)], [pick(random, by)])],
+    faults: [cut, fault('down', drawTimeWithin(random, forMs), 0, [pick(random, named)], [pick(random, by)])],
     lastsMs: forMs,
   }
 }
 
 const copyInPartition: DrawIncident = (random, shape) => {
-  const nodes = part(random, shape)
+  const nodes = drawSubset(random, shape)
   const forMs = partitionMs(random)
   return {
-    faults: [fault('cut', 0, forMs, nodes), fault('copy', within(random, forMs), 0, [pick(random, nodes)])],
+    faults: [
+      fault('cut', 0, forMs, nodes),
+      fault('copy', drawTimeWithin(random, forMs), 0, [pick(random, nodes)]),
+    ],
     lastsMs: forMs,
   }
 }
 
 const pauseInPartition: DrawIncident = (random, shape) => {
-  const nodes = part(random, shape)
+  const nodes = drawSubset(random, shape)
   const forMs = partitionMs(random)
-  const pause = fault('pause', within(random, forMs), partitionMs(random), [pick(random, nodes)])
+  const pause = fault('pause', drawTimeWithin(random, forMs), partitionMs(random), [pick(random, nodes)])
   return {
     faults: [fault('cut', 0, forMs, nodes), pause],
     lastsMs: Math.max(forMs, pause.atMs + pause.forMs),
@@ -142,7 +145,7 @@ const pauseInPartition: DrawIncident = (random, shape) => {
 
 /** Some nodes lose all or part of their inbound traffic. */
 const oneWay: DrawIncident = (random, shape) => {
-  const nodes = part(random, shape)
+  const nodes = drawSubset(random, shape)
   const forMs = partitionMs(random)
   return { faults: [fault(pick(random, ['deaf', 'lossIn'] as const), 0, forMs, nodes)], lastsMs: forMs }
 }
@@ -150,7 +153,7 @@ const oneWay: DrawIncident = (random, shape) => {
 /** Several nodes crash and stay down for a long time. */
 const manyDie: DrawIncident = (random, shape) => {
   const forMs = randomInteger(random, 30_000, 60_000)
-  return { faults: part(random, shape).map((n) => fault('crash', 0, forMs, [n])), lastsMs: forMs }
+  return { faults: drawSubset(random, shape).map((n) => fault('crash', 0, forMs, [n])), lastsMs: forMs }
 }
 
 /** A host's date is wrong at one start, and corrected before the next. */
@@ -169,6 +172,7 @@ const wrongDate: DrawIncident = (random, { nodes }) => {
   return { faults, lastsMs: 20_000 }
 }
 
+/** An incident that is listed twice is drawn twice as often. */
 export const INCIDENTS: readonly DrawIncident[] = [
   restartInPartition,
   restartInPartition,

@@ -1,6 +1,7 @@
 /**
  * The scenario `operations`: what happens to a service on a healthy network, one episode after another. Most
- * episodes have one failing host, so that G4 (docs/guarantees.md) applies.
+ * episodes have one failing host, so that G4 (docs/guarantees.md) applies: the failure of one member delays
+ * only that member's units and locks.
  */
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
@@ -69,7 +70,9 @@ class Script {
     return randomInteger(this.random, min, max)
   }
 
-  /** Favours the oldest, which is usually the coordinator. */
+  /**
+   * Picks a member, other than `except` if possible. Favours the oldest, which is usually the coordinator.
+   */
   one(except?: number): number {
     const others = this.members.filter((number) => number !== except)
     if (others.length === 0) return except as number
@@ -96,6 +99,7 @@ class Script {
   }
 }
 
+/** An episode that is listed twice is drawn twice as often. */
 const EPISODES: readonly ((script: Script) => void)[] = [
   deployWithCrash,
   deployWithCrash,

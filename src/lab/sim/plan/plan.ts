@@ -74,8 +74,8 @@ export interface PlanSettings {
   /** With `shards`, and where leases apply: some owners save unchanged state, and one discards snapshots. */
   readonly discards: boolean
   /**
-   * With `shards`, and where leases apply: checks G4, and what holds between histories. Units, disks and
-   * messages then fail only as the plan says.
+   * With `shards`, and where leases apply: checks that one member's failure delays only its own work (G4),
+   * and the rules of `successive-histories.ts`. Units, disks and messages then fail only as the plan says.
    */
   readonly isolation: boolean
   /** Nodes are assigned round-robin to this many zones. 0: no zones. */

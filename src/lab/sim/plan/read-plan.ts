@@ -33,22 +33,22 @@ export function readPlan(json: string): Plan {
   } catch (error) {
     throw new BadPlan(`it is not JSON: ${(error as Error).message}`)
   }
-  const plan = record(value, 'the plan', ['seed', 'nodes', 'settings', 'faults', 'faultsMs'])
+  const plan = readObject(value, 'the plan', ['seed', 'nodes', 'settings', 'faults', 'faultsMs'])
   const faults = plan['faults'] ?? []
   if (!Array.isArray(faults) || faults.length > PLAN_LIMITS.faultsMax)
     throw new BadPlan(`faults: expected a list of at most ${PLAN_LIMITS.faultsMax}`)
   return {
-    seed: whole(plan['seed'], 'seed', 0, 2 ** 32 - 1),
-    nodes: whole(plan['nodes'], 'nodes', 1, PLAN_LIMITS.nodesMax),
+    seed: readInteger(plan['seed'], 'seed', 0, 2 ** 32 - 1),
+    nodes: readInteger(plan['nodes'], 'nodes', 1, PLAN_LIMITS.nodesMax),
     settings: changeSettings(PLAN_DEFAULTS, plan['settings'] ?? {}),
     faults: faults.map((fault, i) => readFault(fault, `faults[${i}]`)),
-    faultsMs: whole(plan['faultsMs'], 'faultsMs', 0, PLAN_LIMITS.faultsMsMax),
+    faultsMs: readInteger(plan['faultsMs'], 'faultsMs', 0, PLAN_LIMITS.faultsMsMax),
   }
 }
 
 /** Returns `before` with the given overrides. Throws `BadPlan`. */
 export function changeSettings(before: PlanSettings, value: unknown): PlanSettings {
-  const given = record(value, 'settings', Object.keys(PLAN_DEFAULTS))
+  const given = readObject(value, 'settings', Object.keys(PLAN_DEFAULTS))
   for (const [name, setting] of Object.entries(given)) {
     const choices = CHOICES[name as keyof PlanSettings]
     if (choices !== undefined) oneOf(setting, `settings.${name}`, choices)
@@ -63,9 +63,9 @@ export function changeSettings(before: PlanSettings, value: unknown): PlanSettin
     throw new BadPlan(
       'settings: tombstoneKeepMs must be longer than joinTimeoutMs, and latencyMaxMs not below latencyMinMs',
     )
-  whole(settings.seeds, 'settings.seeds', 1, PLAN_LIMITS.seedsMax)
-  whole(settings.zones, 'settings.zones', 0, PLAN_LIMITS.nodesMax)
-  whole(settings.otherCenters, 'settings.otherCenters', 0, PLAN_LIMITS.otherCentersMax)
+  readInteger(settings.seeds, 'settings.seeds', 1, PLAN_LIMITS.seedsMax)
+  readInteger(settings.zones, 'settings.zones', 0, PLAN_LIMITS.nodesMax)
+  readInteger(settings.otherCenters, 'settings.otherCenters', 0, PLAN_LIMITS.otherCentersMax)
   return settings
 }
 
@@ -74,41 +74,45 @@ export function isConsistent(settings: PlanSettings): boolean {
   return settings.tombstoneKeepMs > settings.joinTimeoutMs && settings.latencyMaxMs >= settings.latencyMinMs
 }
 
-function readFault(value: unknown, at: string): Fault {
-  const fault = record(value, at, ['kind', 'atMs', 'on', 'forMs', 'nodes', 'others'])
+function readFault(value: unknown, path: string): Fault {
+  const fault = readObject(value, path, ['kind', 'atMs', 'on', 'forMs', 'nodes', 'others'])
   const { on } = fault
   return {
-    kind: oneOf(fault['kind'], `${at}.kind`, Object.keys(FAULT_KINDS) as Fault['kind'][]),
-    atMs: whole(fault['atMs'], `${at}.atMs`, 0, PLAN_LIMITS.faultsMsMax),
-    ...(on === undefined ? {} : { on: oneOf(on, `${at}.on`, TRIGGER_EVENTS) }),
-    forMs: whole(fault['forMs'] ?? 0, `${at}.forMs`, 0, PLAN_LIMITS.faultsMsMax),
-    nodes: numbers(fault['nodes'], `${at}.nodes`),
-    others: numbers(fault['others'] ?? [], `${at}.others`),
+    kind: oneOf(fault['kind'], `${path}.kind`, Object.keys(FAULT_KINDS) as Fault['kind'][]),
+    atMs: readInteger(fault['atMs'], `${path}.atMs`, 0, PLAN_LIMITS.faultsMsMax),
+    ...(on === undefined ? {} : { on: oneOf(on, `${path}.on`, TRIGGER_EVENTS) }),
+    forMs: readInteger(fault['forMs'] ?? 0, `${path}.forMs`, 0, PLAN_LIMITS.faultsMsMax),
+    nodes: readNodeNumbers(fault['nodes'], `${path}.nodes`),
+    others: readNodeNumbers(fault['others'] ?? [], `${path}.others`),
   }
 }
 
-function record(value: unknown, at: string, names: readonly string[]): Readonly<Record<string, unknown>> {
+function readObject(
+  value: unknown,
+  path: string,
+  names: readonly string[],
+): Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw new BadPlan(`${at}: expected an object`)
+    throw new BadPlan(`${path}: expected an object`)
   const unknown = Object.keys(value).find((name) => !names.includes(name))
-  if (unknown !== undefined) throw new BadPlan(`${at} has "${unknown}": expected only ${names.join(', ')}`)
+  if (unknown !== undefined) throw new BadPlan(`${path} has "${unknown}": expected only ${names.join(', ')}`)
   return value as Readonly<Record<string, unknown>>
 }
 
-function whole(value: unknown, at: string, min: number, max: number): number {
+function readInteger(value: unknown, path: string, min: number, max: number): number {
   if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) return value as number
   const found = value === undefined ? 'missing' : JSON.stringify(value)
-  throw new BadPlan(`${at} is ${found}: expected a whole number from ${min} to ${max}`)
+  throw new BadPlan(`${path} is ${found}: expected a whole number from ${min} to ${max}`)
 }
 
-function oneOf<T extends string>(value: unknown, at: string, choices: readonly T[]): T {
+function oneOf<T extends string>(value: unknown, path: string, choices: readonly T[]): T {
   const found = choices.find((choice) => choice === value)
   if (found !== undefined) return found
-  throw new BadPlan(`${at} is ${JSON.stringify(value) ?? 'missing'}: expected one of ${choices.join(', ')}`)
+  throw new BadPlan(`${path} is ${JSON.stringify(value) ?? 'missing'}: expected one of ${choices.join(', ')}`)
 }
 
 /** Accepts numbers of nodes that never start, as in shrunk plans. The run reports them. */
-function numbers(value: unknown, at: string): readonly number[] {
-  if (!Array.isArray(value)) throw new BadPlan(`${at}: expected a list of node numbers`)
-  return value.map((n, i) => whole(n, `${at}[${i}]`, 1, 2 * PLAN_LIMITS.faultsMax))
+function readNodeNumbers(value: unknown, path: string): readonly number[] {
+  if (!Array.isArray(value)) throw new BadPlan(`${path}: expected a list of node numbers`)
+  return value.map((n, i) => readInteger(n, `${path}[${i}]`, 1, 2 * PLAN_LIMITS.faultsMax))
 }

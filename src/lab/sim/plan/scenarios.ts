@@ -112,8 +112,8 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     const present = Array.from({ length: nodes }, (_, i) => i + 1).slice(3)
     let last = nodes
     return every(10_000, faultsMs, (atMs) => {
-      const goes = present.length > 0 && random() < 0.5
-      if (goes) {
+      const departs = present.length > 0 && random() < 0.5
+      if (departs) {
         const [node] = present.splice(randomInteger(random, 0, present.length - 1), 1)
         return fault(pick(random, ['leave', 'crash'] as const), atMs, 0, [node as number])
       }

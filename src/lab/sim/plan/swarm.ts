@@ -148,20 +148,20 @@ const INTENSITIES: readonly Intensity[] = [
 function drawFaults(random: Random, nodes: number, seeds: number, faultsMs: number): Fault[] {
   const intensity = pick(random, INTENSITIES)
   const faults: Fault[] = []
-  let known = nodes
+  let nodeCount = nodes
   let atMs = randomInteger(random, 0, 15_000)
   while (atMs < faultsMs) {
-    let lastMs = 0
+    let longestMs = 0
     for (let left = randomInteger(random, 1, intensity.atOnceMax); left > 0; left--) {
       const kind = drawKind(random)
-      if (kind === 'join') known += 1
+      if (kind === 'join') nodeCount += 1
       const forMs = randomInteger(random, intensity.lastsMinMs, intensity.lastsMaxMs)
-      const fault = drawFault(random, kind, atMs, forMs, known, seeds)
+      const fault = drawFault(random, kind, atMs, forMs, nodeCount, seeds)
       faults.push(random() < 0.25 ? { ...fault, on: pick(random, TRIGGER_EVENTS) } : fault)
-      lastMs = Math.max(lastMs, forMs)
+      longestMs = Math.max(longestMs, forMs)
     }
     atMs +=
-      randomInteger(random, intensity.gapMinMs, intensity.gapMaxMs) + (intensity.isSequential ? lastMs : 0)
+      randomInteger(random, intensity.gapMinMs, intensity.gapMaxMs) + (intensity.isSequential ? longestMs : 0)
   }
   return faults
 }
@@ -181,28 +181,28 @@ function drawFault(
   kind: FaultKind,
   atMs: number,
   forMs: number,
-  known: number,
+  nodeCount: number,
   seeds: number,
 ): Fault {
-  const numbers = Array.from({ length: known }, (_, i) => i + 1)
+  const numbers = Array.from({ length: nodeCount }, (_, i) => i + 1)
   // Node 1 is usually the leader, so it is picked more often.
-  const one = (): number => (random() < 0.3 ? 1 : pick(random, numbers))
-  const some = (share: number): number[] => numbers.filter(() => random() < share)
+  const pickNode = (): number => (random() < 0.3 ? 1 : pick(random, numbers))
+  const pickNodes = (share: number): number[] => numbers.filter(() => random() < share)
   switch (kind) {
     case 'join':
-      return { kind, atMs, forMs: 0, nodes: [known], others: [] }
+      return { kind, atMs, forMs: 0, nodes: [nodeCount], others: [] }
     case 'cut':
     case 'deaf':
     case 'lossIn': {
-      const nodes = some(0.4)
-      const others = random() < 0.7 ? [] : some(0.5).filter((n) => !nodes.includes(n))
-      return { kind, atMs, forMs, nodes: nodes.length > 0 ? nodes : [one()], others }
+      const nodes = pickNodes(0.4)
+      const others = random() < 0.7 ? [] : pickNodes(0.5).filter((n) => !nodes.includes(n))
+      return { kind, atMs, forMs, nodes: nodes.length > 0 ? nodes : [pickNode()], others }
     }
     default: {
-      const node = one()
+      const node = pickNode()
       // Seeds keep their addresses.
-      const stays = kind === 'move' && node <= seeds
-      return { kind: stays ? 'crash' : kind, atMs, forMs, nodes: [node], others: [] }
+      const keepsAddress = kind === 'move' && node <= seeds
+      return { kind: keepsAddress ? 'crash' : kind, atMs, forMs, nodes: [node], others: [] }
     }
   }
 }

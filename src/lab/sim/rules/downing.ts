@@ -1,4 +1,7 @@
-/** Rules about when and why members are downed. */
+/**
+ * Rules about when and why members are downed. `../truth.ts` defines the ground truth, in which `sound` means
+ * running and connected without faults.
+ */
 import { sameAddress, type Uid } from '../../../core/model/address.js'
 import type { ClusterState, Member } from '../../../core/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'
@@ -19,7 +22,7 @@ const PUBLISHED_WITHIN_MS = 2000
  */
 export class QuietBeforeDowning implements Rule {
   readonly name = 'quietBeforeDowning'
-  private readonly changedMs = new Map<SimNode, number>()
+  private readonly reachabilityChangedMs = new Map<SimNode, number>()
   /** When each member became unreachable. Joiners are timed individually. */
   private readonly silentSinceMs = new Map<SimNode, Map<Uid, number>>()
 
@@ -34,12 +37,12 @@ export class QuietBeforeDowning implements Rule {
     if (strategy === 'unsafeAutoDown') return
     const nowMs = node.clock.nowMs()
     if (effects.some(({ type }) => type === 'noteLease'))
-      this.notedAfterMs.set(node, nowMs - (this.changedMs.get(node) ?? 0))
+      this.notedAfterMs.set(node, nowMs - (this.reachabilityChangedMs.get(node) ?? 0))
     for (const event of events) {
       if (event.type === 'unreachable' || event.type === 'reachable') {
         // Members that are down, exiting or joining do not restart the timer.
         if (event.members.some((m) => m.status !== 'down' && m.status !== 'exiting' && !isJoiner(m)))
-          this.changedMs.set(node, nowMs)
+          this.reachabilityChangedMs.set(node, nowMs)
         for (const { uid } of event.members)
           if (event.type === 'reachable') this.silentSince(node).delete(uid)
           else this.silentSince(node).set(uid, nowMs)
@@ -48,19 +51,19 @@ export class QuietBeforeDowning implements Rule {
       if (event.type !== 'downingDecision' || event.decision === 'downAll') continue
       // The other side won the lease and survives, so this side must not wait.
       if (event.evidence['lease'] === 'refused' || event.evidence['lease'] === 'removed') continue
-      const isEachJudged = !before.formed || event.evidence['unstable'] === true
-      const isJudgedAlone = (member: Member): boolean =>
-        isEachJudged || (event.decision === 'downUnreachable' && isJoiner(member))
+      const timesEachMember = !before.formed || event.evidence['unstable'] === true
+      const isTimedIndividually = (member: Member): boolean =>
+        timesEachMember || (event.decision === 'downUnreachable' && isJoiner(member))
       const silent = event.down
-        .filter(isJudgedAlone)
+        .filter(isTimedIndividually)
         .map(({ uid }) => this.silentSince(node).get(uid) ?? nowMs)
       const notedAfterMs = event.evidence['leaseToken'] === undefined ? 0 : (this.notedAfterMs.get(node) ?? 0)
-      const sinceMs = Math.max(isEachJudged ? 0 : (this.changedMs.get(node) ?? 0), ...silent)
-      const quietMs = Math.max(notedAfterMs, nowMs - sinceMs)
-      if (quietMs < stableAfterMs - PUBLISHED_WITHIN_MS)
+      const sinceMs = Math.max(timesEachMember ? 0 : (this.reachabilityChangedMs.get(node) ?? 0), ...silent)
+      const stableMs = Math.max(notedAfterMs, nowMs - sinceMs)
+      if (stableMs < stableAfterMs - PUBLISHED_WITHIN_MS)
         throw new Violation(
           this.name,
-          `${node.nodeId} decided after ${Math.round(quietMs)} ms of stable reachability; stableAfterMs is ${stableAfterMs}`,
+          `${node.nodeId} decided after ${Math.round(stableMs)} ms of stable reachability; stableAfterMs is ${stableAfterMs}`,
         )
     }
   }
@@ -103,7 +106,7 @@ export class ReplacesOnlyTheGone implements Rule {
       this.seen.add(member.uid)
       const { uid, nodeId } = member
       // If two nodes join with one nodeId at the same time, the younger is removed.
-      if (member.upNumber === 0 && hasElder(after, member)) continue
+      if (member.upNumber === 0 && hasOlderWithSameId(after, member)) continue
       const { standing, sinceMs } = this.truth.of(node, uid)
       if (standing !== 'sound' || this.sim.nowMs < sinceMs + DETECTED_WITHIN_MS) continue
       throw new Violation(this.name, `${node.nodeId} replaced ${nodeId}, which is running and reachable`)
@@ -116,7 +119,7 @@ function isJoiner({ status, upNumber }: Member): boolean {
   return status === 'joining' || status === 'weaklyUp' || (status === 'leaving' && upNumber === 0)
 }
 
-function hasElder({ members }: ClusterState, { nodeId, uid }: Member): boolean {
+function hasOlderWithSameId({ members }: ClusterState, { nodeId, uid }: Member): boolean {
   return members.some((m) => m.nodeId === nodeId && m.uid < uid)
 }
 
@@ -162,11 +165,11 @@ export class EndsHaveCauses implements Rule {
       if (effect.type !== 'terminate' || this.expectedToEnd.has(node.uid)) continue
       if (effect.reason === 'joinRefused' || effect.reason === 'joinTimeout') continue
       // Any member may have announced the merge, including one that this step's welcome introduces.
-      const hosts = inputs.flatMap((input) =>
+      const welcomedMembers = inputs.flatMap((input) =>
         input.type === 'message' && input.message.type === 'welcome' ? input.message.state.members : [],
       )
-      const companions = [...before.members, ...hosts].map(({ uid }) => uid)
-      if (effect.reason === 'yielded' && companions.some((uid) => this.yielding.has(uid))) continue
+      const fellowMembers = [...before.members, ...welcomedMembers].map(({ uid }) => uid)
+      if (effect.reason === 'yielded' && fellowMembers.some((uid) => this.yielding.has(uid))) continue
       // Two clusters can admit the same joiner, and one of them then quarantines it.
       if (effect.reason === 'quarantined' && this.isExempt(node, events)) continue
       throw new Violation(

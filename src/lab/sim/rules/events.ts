@@ -41,7 +41,7 @@ export class EventsTellAll implements Rule {
     const view = this.views.get(node) ?? new Map<Uid, Published>()
     this.views.set(node, view)
     this.checkOrder(node, events)
-    for (const event of events) this.add(node, view, event)
+    for (const event of events) this.applyEvent(node, view, event)
     if (after === before && events.length === 0) return
     const isComplete =
       view.size === after.members.length &&
@@ -61,14 +61,14 @@ export class EventsTellAll implements Rule {
   private checkOrder(node: SimNode, events: readonly ClusterEvent[]): void {
     let last = 0
     for (const { type } of events) {
-      const place = ORDER[type]
-      if (place === undefined) continue
-      if (place < last) throw new Violation(this.name, `${node.nodeId} published ${type} out of order`)
-      last = place
+      const rank = ORDER[type]
+      if (rank === undefined) continue
+      if (rank < last) throw new Violation(this.name, `${node.nodeId} published ${type} out of order`)
+      last = rank
     }
   }
 
-  private add(node: SimNode, view: Map<Uid, Published>, event: ClusterEvent): void {
+  private applyEvent(node: SimNode, view: Map<Uid, Published>, event: ClusterEvent): void {
     for (const member of membersOf(event)) {
       const known = view.get(member.uid)
       if (event.type === 'memberRemoved') {

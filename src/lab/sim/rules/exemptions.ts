@@ -1,6 +1,7 @@
 /**
  * Exemptions: the situations in which membership alone does not promise a single cluster. The time that a run
  * relies on each is reported. The checks of G1 to G3 (docs/guarantees.md) in `authority/` do not use them.
+ * `one-cluster.ts` records the facts here. A cluster is identified by its founder, the node that formed it.
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { PlanSettings } from '../plan/plan.js'
@@ -21,30 +22,30 @@ export class Exemptions {
   /** How long the run has relied on each exemption. */
   readonly usedMs = new Map<Exemption, number>()
   /** Members that an operator has downed. */
-  private readonly ordered = new Set<Uid>()
+  private readonly downedByOperator = new Set<Uid>()
   /** Members that were removed while they still considered themselves up. */
-  private readonly unaware = new Set<Uid>()
+  private readonly removedWhileUp = new Set<Uid>()
   /** For each founder, the founders of the clusters that its earlier incarnations were in. */
-  private readonly pasts = new Map<SimNode, readonly SimNode[]>()
+  private readonly earlierFounders = new Map<SimNode, readonly SimNode[]>()
   /** Nodes that founded a cluster while another existed. */
-  private readonly founded = new Map<SimNode, Exemption>()
+  private readonly founderExemptions = new Map<SimNode, Exemption>()
 
   constructor(private readonly settings: Pick<PlanSettings, 'strategy'>) {}
 
   noteDownCommand(uid: Uid): void {
-    this.ordered.add(uid)
+    this.downedByOperator.add(uid)
   }
 
   noteUnaware(uid: Uid): void {
-    this.unaware.add(uid)
+    this.removedWhileUp.add(uid)
   }
 
   notePast(founder: SimNode, earlier: readonly SimNode[]): void {
-    this.pasts.set(founder, earlier)
+    this.earlierFounders.set(founder, earlier)
   }
 
   noteFounder(node: SimNode, exemption: Exemption): void {
-    this.founded.set(node, exemption)
+    this.founderExemptions.set(node, exemption)
   }
 
   /** The exemption, if any, that allows these two to be in separate clusters. */
@@ -57,12 +58,14 @@ export class Exemptions {
 
   /** A `down` command exempts nothing if the node was dead, or terminated before its removal. */
   private outlivesDownCommand({ uid, ended }: SimNode): boolean {
-    return this.ordered.has(uid) && (ended === undefined || this.unaware.has(uid))
+    return this.downedByOperator.has(uid) && (ended === undefined || this.removedWhileUp.has(uid))
   }
 
   /** A cluster's exemption does not extend to a cluster that one of its members founds later. */
   private ofFounder(founder: SimNode, other: SimNode): Exemption | undefined {
-    return this.pasts.get(other)?.includes(founder) ? undefined : this.founded.get(founder)
+    return this.earlierFounders.get(other)?.includes(founder)
+      ? undefined
+      : this.founderExemptions.get(founder)
   }
 
   use(exemption: Exemption, forMs: number): void {

@@ -21,13 +21,13 @@ export class NewcomersComeIn implements Rule {
   step({ node, effects }: Step): void {
     for (const effect of effects) {
       if (effect.type !== 'terminate') continue
-      if (effect.reason === 'joinTimeout') this.gaveUp(node)
-      if (effect.detail === 'removedIncarnation') this.refusedAsRemoved(node)
+      if (effect.reason === 'joinTimeout') this.checkJoinTimeout(node)
+      if (effect.detail === 'removedIncarnation') this.checkRefusalAsRemoved(node)
     }
   }
 
   /** Only a former member can have been removed. */
-  private refusedAsRemoved(node: SimNode): void {
+  private checkRefusalAsRemoved(node: SimNode): void {
     const isKnown = this.sim.nodes.some(({ events }) =>
       events.some(({ event }) => 'member' in event && event.member.uid === node.uid),
     )
@@ -35,22 +35,22 @@ export class NewcomersComeIn implements Rule {
     throw new Violation(this.name, `${node.nodeId} was refused as removed, and had never been a member`)
   }
 
-  private gaveUp(node: SimNode): void {
+  private checkJoinTimeout(node: SimNode): void {
     // Not the whole timeout, because other nodes may have started just after this one.
-    const longMs = 0.8 * this.settings.joinTimeoutMs
-    const asked = this.sim.running.find(
+    const connectedMinMs = 0.8 * this.settings.joinTimeoutMs
+    const availableSeed = this.sim.running.find(
       (member) =>
         this.isSeed(member) &&
         isUp(member) &&
-        this.truth.has(node, member.uid, 'sound', longMs) &&
+        this.truth.has(node, member.uid, 'sound', connectedMinMs) &&
         !hasPredecessor(member.state, node) &&
         !this.isAnswerUnderWay(member, node) &&
-        this.isBelieved(member),
+        this.isFreeOfStaleSuspicions(member),
     )
-    if (asked === undefined) return
+    if (availableSeed === undefined) return
     throw new Violation(
       this.name,
-      `${node.nodeId} gave up joining, although the seed ${asked.nodeId} was up and reachable`,
+      `${node.nodeId} gave up joining, although the seed ${availableSeed.nodeId} was up and reachable`,
       'liveness',
     )
   }
@@ -65,7 +65,7 @@ export class NewcomersComeIn implements Rule {
   }
 
   /** With aggregation `any`, the suspicions of a dead observer count until it is down. */
-  private isBelieved(seed: SimNode): boolean {
+  private isFreeOfStaleSuspicions(seed: SimNode): boolean {
     if (this.settings.aggregation === 'quorum') return true
     return seed.state.members.every(
       ({ uid, status }) =>

@@ -10,7 +10,7 @@ import { membersOf } from './lifecycle.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
 /** For each status that the leader assigns, the status that all voters must have seen. */
-const NEEDS: Readonly<Partial<Record<MemberStatus, MemberStatus>>> = {
+const REQUIRED_PRIOR_STATUS: Readonly<Partial<Record<MemberStatus, MemberStatus>>> = {
   up: 'joining',
   exiting: 'leaving',
   removed: 'exiting',
@@ -21,10 +21,10 @@ export class LeaderActsOnAgreement implements Rule {
   /** Highest status that each node has ever seen each incarnation in. */
   private readonly seen = new Map<SimNode, Map<Uid, MemberStatus>>()
   /** Highest status of each incarnation anywhere. */
-  private readonly reached = new Map<Uid, MemberStatus>()
+  private readonly highestStatus = new Map<Uid, MemberStatus>()
 
   /** The voters when each member first became exiting or down. Later voters need not acknowledge it. */
-  private readonly present = new Map<Uid, ReadonlySet<Uid>>()
+  private readonly votersAtDeparture = new Map<Uid, ReadonlySet<Uid>>()
 
   constructor(private readonly sim: Simulation) {}
 
@@ -33,13 +33,17 @@ export class LeaderActsOnAgreement implements Rule {
       // A member that is learned and removed in one step never appears in the view.
       if (event.type === 'quarantined') this.note(node, event.node.uid, 'removed')
       for (const member of membersOf(event)) {
-        const reached = this.reached.get(member.uid)
+        const reached = this.highestStatus.get(member.uid)
         const isFirst = reached === undefined || statusRank(reached) < statusRank(member.status)
+        // The first node to publish a status is the one that assigned it.
         if (isFirst) {
-          this.reached.set(member.uid, member.status)
-          if ((member.status === 'exiting' || member.status === 'down') && !this.present.has(member.uid))
-            this.present.set(member.uid, new Set(votersOf(before, after).map(({ uid }) => uid)))
-          const needed = NEEDS[member.status]
+          this.highestStatus.set(member.uid, member.status)
+          if (
+            (member.status === 'exiting' || member.status === 'down') &&
+            !this.votersAtDeparture.has(member.uid)
+          )
+            this.votersAtDeparture.set(member.uid, new Set(votersOf(before, after).map(({ uid }) => uid)))
+          const needed = REQUIRED_PRIOR_STATUS[member.status]
           if (needed !== undefined) this.check(node, member, needed, votersOf(before, after))
         }
         this.note(node, member.uid, member.status)
@@ -51,7 +55,7 @@ export class LeaderActsOnAgreement implements Rule {
     if (needed === 'exiting' && this.sim.lease.hasRemoved(member.uid)) return
     for (const voter of voters) {
       if (voter.uid === member.uid || voter.uid === node.uid) continue
-      if (needed === 'exiting' && this.present.get(member.uid)?.has(voter.uid) === false) continue
+      if (needed === 'exiting' && this.votersAtDeparture.get(member.uid)?.has(voter.uid) === false) continue
       const other = this.sim.nodes.find((n) => n.uid === voter.uid)
       if (other === undefined) continue
       const known = this.seen.get(other)?.get(member.uid)
@@ -77,11 +81,11 @@ export class LeaderActsOnAgreement implements Rule {
 
 /** The members that had to acknowledge: up before this step, and not downed in it. */
 function votersOf(before: ClusterState, after: ClusterState): readonly Member[] {
-  const staying = new Set(after.members.filter(counts).map((m) => m.uid))
-  return before.members.filter((m) => counts(m) && staying.has(m.uid))
+  const staying = new Set(after.members.filter(isVoter).map((m) => m.uid))
+  return before.members.filter((m) => isVoter(m) && staying.has(m.uid))
 }
 
 /** A member that leaves before it was up never votes. */
-function counts({ status, upNumber }: Member): boolean {
+function isVoter({ status, upNumber }: Member): boolean {
   return upNumber > 0 && (status === 'up' || status === 'leaving')
 }

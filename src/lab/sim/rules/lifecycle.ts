@@ -76,10 +76,10 @@ export class QuarantineHolds implements Rule {
   private readonly quarantined = new Map<SimNode, Set<Uid>>()
 
   step({ node, inputs, effects, after, before }: Step): void {
-    const out = this.quarantined.get(node)
-    if (out !== undefined) {
+    const quarantinedUids = this.quarantined.get(node)
+    if (quarantinedUids !== undefined) {
       for (const effect of effects) {
-        if (effect.type === 'send' && out.has(effect.to))
+        if (effect.type === 'send' && quarantinedUids.has(effect.to))
           throw new Violation(
             this.name,
             `${node.nodeId} sends ${effect.message.type} to ${effect.to}, which it has quarantined`,
@@ -89,7 +89,7 @@ export class QuarantineHolds implements Rule {
       if (
         inputs.length === 1 &&
         only?.type === 'message' &&
-        out.has(only.from) &&
+        quarantinedUids.has(only.from) &&
         after.members !== before.members
       )
         throw new Violation(

@@ -1,7 +1,8 @@
 /**
  * Tracks which clusters exist. A second cluster is legal, but connected clusters that know an address of each
  * other must merge within 30 s (`oneCluster`, "check 3" in messages). Downing must not split one cluster into
- * two that both survive (`oneSideSurvives`), unless an exemption applies (`exemptions.ts`).
+ * two that both survive (`oneSideSurvives`), unless an exemption applies (`exemptions.ts`). A cluster is
+ * identified by its founder, the node that formed it.
  */
 import { type Address, sameAddress, type Uid } from '../../../core/model/address.js'
 import type { SimulatedFleet } from '../fleet.js'
@@ -43,16 +44,17 @@ export class OneCluster implements Rule {
   step({ node, inputs, effects, events, before, after }: Step): void {
     for (const effect of effects)
       if (effect.type === 'terminate' && effect.reason === 'yielded')
-        this.yields(node, effect.next?.seeds ?? [])
+        this.checkYield(node, effect.next?.seeds ?? [])
     for (const input of inputs) if (input.type === 'down') this.exemptions.noteDownCommand(input.uid)
-    if (before.members.length === 0 && after.members.length > 0) this.enters(node, inputs)
+    if (before.members.length === 0 && after.members.length > 0) this.recordEntry(node, inputs)
     for (const event of events) {
-      if (event.type === 'clusterFounded') this.founds(node)
+      if (event.type === 'clusterFounded') this.recordFounding(node)
       // Under `manual`, reusing a member's nodeId counts as an operator's decision to down it.
       const ends = event.type === 'memberDowned' || event.type === 'memberRemoved'
       if (ends && event.reason === 'replaced' && this.settings.strategy === 'manual')
         this.exemptions.noteDownCommand(event.member.uid)
-      if (event.type === 'memberRemoved' && event.cause === 'downed') this.removes(node, event.member.uid)
+      if (event.type === 'memberRemoved' && event.cause === 'downed')
+        this.checkRemoval(node, event.member.uid)
     }
   }
 
@@ -63,7 +65,7 @@ export class OneCluster implements Rule {
     for (const [i, cluster] of clusters.entries()) {
       for (const other of clusters.slice(i + 1)) {
         if (!this.reliesOn(this.exemptionOfClusters(cluster, other))) this.expectOneToEnd(cluster, other)
-        this.expectApart(cluster, other)
+        this.expectMergeIfConnected(cluster, other)
       }
     }
     for (const exemption of used) this.exemptions.use(exemption, TICK_MS)
@@ -87,7 +89,7 @@ export class OneCluster implements Rule {
     )
   }
 
-  private expectApart(cluster: readonly SimNode[], other: readonly SimNode[]): void {
+  private expectMergeIfConnected(cluster: readonly SimNode[], other: readonly SimNode[]): void {
     if (this.lackAddresses(cluster, other)) return
     for (const a of cluster) {
       for (const b of other) {
@@ -110,12 +112,12 @@ export class OneCluster implements Rule {
 
   exemptionOfOwners(a: SimNode, b: SimNode): Exemption | undefined {
     const exemption = this.exemptionOfPair(a, b)
-    const isParted = [...this.removed.values()].some((uids) => uids.has(a.uid) || uids.has(b.uid))
-    if (isParted && (exemption === 'order' || exemption === 'unsafeAutoDown')) return exemption
+    const wasEitherRemoved = [...this.removed.values()].some((uids) => uids.has(a.uid) || uids.has(b.uid))
+    if (wasEitherRemoved && (exemption === 'order' || exemption === 'unsafeAutoDown')) return exemption
     const clusters = this.clusters()
     // An admitted node belongs to the cluster even before its welcome arrives.
     const [own, other] = [a, b].map((node) =>
-      clusters.find((nodes) => nodes.some((member) => member === node || knows(member, node))),
+      clusters.find((nodes) => nodes.some((member) => member === node || listsAsMember(member, node))),
     )
     if (own === undefined || other === undefined || own === other) return undefined
     return this.exemptionOfClusters(own, other)
@@ -123,7 +125,7 @@ export class OneCluster implements Rule {
 
   private exemptionOfClusters(own: readonly SimNode[], other: readonly SimNode[]): Exemption | undefined {
     // Clusters have `MERGE_MS` to merge after they first know an address of each other.
-    const noAddressMs = this.noAddressMs.get(this.nameOf(own, other)) ?? Number.NEGATIVE_INFINITY
+    const noAddressMs = this.noAddressMs.get(this.pairKeyOf(own, other)) ?? Number.NEGATIVE_INFINITY
     const lackedAddresses = this.lackAddresses(own, other) || this.sim.nowMs < noAddressMs + MERGE_MS
     return lackedAddresses ? 'noAddress' : this.exemptionOf(own, other)
   }
@@ -140,12 +142,12 @@ export class OneCluster implements Rule {
   }
 
   private lackAddresses(cluster: readonly SimNode[], other: readonly SimNode[]): boolean {
-    const are = this.fleet().knownAddresses.groupsOf([...cluster, ...other]).length > 1
-    if (are) this.noAddressMs.set(this.nameOf(cluster, other), this.sim.nowMs)
-    return are
+    const lacksAddresses = this.fleet().knownAddresses.groupsOf([...cluster, ...other]).length > 1
+    if (lacksAddresses) this.noAddressMs.set(this.pairKeyOf(cluster, other), this.sim.nowMs)
+    return lacksAddresses
   }
 
-  private nameOf(...clusters: readonly (readonly SimNode[])[]): string {
+  private pairKeyOf(...clusters: readonly (readonly SimNode[])[]): string {
     return clusters
       .map(([first]) => this.founderOf(first as SimNode).uid)
       .sort()
@@ -165,7 +167,7 @@ export class OneCluster implements Rule {
     const clusters: SimNode[][] = []
     for (const node of members) {
       const known = clusters.filter((nodes) =>
-        nodes.some((other) => knows(node, other) || knows(other, node)),
+        nodes.some((other) => listsAsMember(node, other) || listsAsMember(other, node)),
       )
       const rest = clusters.filter((nodes) => !known.includes(nodes))
       clusters.splice(0, clusters.length, ...rest, [...known.flat(), node])
@@ -197,14 +199,14 @@ export class OneCluster implements Rule {
   }
 
   /** Records the founder of the cluster that the node has entered. */
-  private enters(node: SimNode, inputs: Step['inputs']): void {
+  private recordEntry(node: SimNode, inputs: Step['inputs']): void {
     const welcome = inputs.find((input) => input.type === 'message' && input.message.type === 'welcome')
     const by = this.sim.nodes.find(({ uid }) => welcome?.type === 'message' && uid === welcome.from)
     this.founders.set(node, by === undefined ? node : this.founderOf(by))
   }
 
   /** Records whether the new cluster was founded beside an existing one. */
-  private founds(node: SimNode): void {
+  private recordFounding(node: SimNode): void {
     const earlier = this.sim.nodes.filter(
       (other) => other !== node && other.nodeId === node.nodeId && other.state.self.upNumber > 0,
     )
@@ -217,23 +219,27 @@ export class OneCluster implements Rule {
   }
 
   /** Checks that two clusters do not yield to each other. */
-  private yields(node: SimNode, addresses: readonly Address[]): void {
+  private checkYield(node: SimNode, addresses: readonly Address[]): void {
     const other = this.sim.nodes.findLast(({ address }) => addresses.some((one) => sameAddress(one, address)))
     if (other === undefined) return
-    const [own, its] = [this.founderOf(node), this.founderOf(other)]
-    this.yielded.set(own, its)
+    const [own, otherFounder] = [this.founderOf(node), this.founderOf(other)]
+    this.yielded.set(own, otherFounder)
     // After mutual removal, each side can only estimate the size of the other.
     const exemption = this.exemptions.of(this.memberOf(node), this.memberOf(other))
     const mayMiscount = exemption === 'unsafeAutoDown' || exemption === 'order'
-    if (own !== its && this.yielded.get(its) === own && !(mayMiscount && this.reliesOn(exemption)))
+    if (
+      own !== otherFounder &&
+      this.yielded.get(otherFounder) === own &&
+      !(mayMiscount && this.reliesOn(exemption))
+    )
       throw new Violation(
         this.name,
-        `the clusters of ${own.nodeId} and of ${its.nodeId} have yielded to each other\n${this.sim.describe()}`,
+        `the clusters of ${own.nodeId} and of ${otherFounder.nodeId} have yielded to each other\n${this.sim.describe()}`,
       )
   }
 
   /** Checks that two running nodes have not removed each other. */
-  private removes(node: SimNode, uid: Uid): void {
+  private checkRemoval(node: SimNode, uid: Uid): void {
     const removed = this.removed.get(node) ?? new Set<Uid>()
     this.removed.set(node, removed.add(uid))
     const other = this.sim.running.find((one) => one.uid === uid)
@@ -264,6 +270,6 @@ function hasAllMembersOn(node: SimNode, side: readonly SimNode[]): boolean {
 }
 
 /** A downed member counts as being on the other side. */
-function knows({ state }: SimNode, { uid }: SimNode): boolean {
+function listsAsMember({ state }: SimNode, { uid }: SimNode): boolean {
   return state.members.some((member) => member.uid === uid && member.status !== 'down')
 }

@@ -1,6 +1,7 @@
 /**
  * For strategies without a quorum: each unit has at most one owner, and fencing tokens rise, unless an
- * exemption applies. Under leases, `authority/exclusion.ts` checks this instead.
+ * exemption applies. Under leases, `authority/exclusion.ts` checks this instead. `exemptions.ts` lists the
+ * exemptions. A run is one owner's tenure of a unit.
  */
 
 import type { ServiceRule, SimProcesses } from '../services/processes.js'
@@ -37,7 +38,7 @@ export class OneOwner implements ServiceRule {
     const owners = this.owners.get(unit) ?? []
     for (const owner of owners) {
       const before = owner.run
-      if (fence > before.fence || !this.isKnownAround(node, owner)) continue
+      if (fence > before.fence || !this.canKnowOfOwner(node, owner)) continue
       if (node !== before.node && this.oneCluster.mayBoth(node, before.node)) continue
       throw new Violation(
         'fencesRise',
@@ -48,7 +49,7 @@ export class OneOwner implements ServiceRule {
   }
 
   /** True if the clusters share a member, or this one has the disk of that owner or of most of its peers. */
-  private isKnownAround(node: SimNode, { run, members }: Owner): boolean {
+  private canKnowOfOwner(node: SimNode, { run, members }: Owner): boolean {
     if (node.state.members.some(({ uid }) => members.has(uid))) return true
     const { byUid } = this.processes
     const disks = new Set([...members].map((uid) => byUid.get(uid)?.disk))
@@ -60,8 +61,10 @@ export class OneOwner implements ServiceRule {
       processes.some(({ disk }) => disk === run.process.disk) || processes.length * 2 > members.size
     if (!areEnough(witnesses)) return false
     // Nodes that have just started may still be merging from a second cluster.
-    const settled = witnesses.filter(({ member }) => !this.oneCluster.hasJustStarted(member.node))
-    return areEnough(settled) || !this.oneCluster.reliesOn(this.oneCluster.exemptionOfPair(node, run.node))
+    const longRunning = witnesses.filter(({ member }) => !this.oneCluster.hasJustStarted(member.node))
+    return (
+      areEnough(longRunning) || !this.oneCluster.reliesOn(this.oneCluster.exemptionOfPair(node, run.node))
+    )
   }
 
   saved(run: UnitRun): void {

@@ -12,22 +12,22 @@ import { type Rule, Violation } from './rule.js'
 import { DETECTED_WITHIN_MS } from './verdicts.js'
 
 /** Nodes that are connected to each other and to no other node. */
-type Part = readonly SimNode[]
+type Side = readonly SimNode[]
 
 interface Partition {
   /** All members when the partition began, including dead ones, ordered by address. */
   readonly members: readonly Member[]
-  readonly parts: readonly Part[]
+  readonly parts: readonly Side[]
   /** The size of the `staticQuorum`. */
   readonly quorum: number
 }
 
-interface Claim extends Partition {
+interface TimedPartition extends Partition {
   readonly sinceMs: number
 }
 
 /** Returns the sides that must survive, or undefined if the strategy promises nothing. */
-type Survivors = (partition: Partition) => readonly Part[] | undefined
+type Survivors = (partition: Partition) => readonly Side[] | undefined
 
 export const REFEREE: Address = FIRST_SEED
 
@@ -40,7 +40,8 @@ export function quorumOf(nodes: number): number {
 const majority: Survivors = ({ members, parts }) =>
   parts.filter(
     (part) =>
-      part.length * 2 > members.length || (part.length * 2 === members.length && holds(part, members[0])),
+      part.length * 2 > members.length ||
+      (part.length * 2 === members.length && includesMember(part, members[0])),
   )
 
 const SURVIVORS: Readonly<Record<Plan['settings']['strategy'], Survivors>> = {
@@ -53,7 +54,7 @@ const SURVIVORS: Readonly<Record<Plan['settings']['strategy'], Survivors>> = {
     const oldest = members.toSorted((a, b) => a.upNumber - b.upNumber)[0]
     return parts.filter((part) => {
       const others = members.length - part.length
-      return holds(part, oldest) ? part.length > 1 || others < 2 : others === 1 && part.length > 1
+      return includesMember(part, oldest) ? part.length > 1 || others < 2 : others === 1 && part.length > 1
     })
   },
   keepReferee: ({ parts }) =>
@@ -76,7 +77,10 @@ export class OneSideGoesOn implements Rule {
   readonly name = 'oneSideGoesOn'
   /** Partitions that lasted long enough to be checked. */
   checked = 0
-  private claim: Claim | undefined
+  /**
+   * The partition to check once the strategy has had time to decide. Any change of a node or link resets it.
+   */
+  private claim: TimedPartition | undefined
 
   constructor(
     private readonly sim: Simulation,
@@ -85,7 +89,7 @@ export class OneSideGoesOn implements Rule {
   ) {}
 
   truthChanged(): void {
-    this.claim = this.claimNow()
+    this.claim = this.cleanPartitionNow()
   }
 
   tick(): void {
@@ -111,26 +115,26 @@ export class OneSideGoesOn implements Rule {
     }
   }
 
-  private claimNow(): Claim | undefined {
+  private cleanPartitionNow(): TimedPartition | undefined {
     const awake = this.sim.nodes.filter(isAwake)
     const [first] = awake
     if (first === undefined) return undefined
     const { members } = first.state
     const view = viewOf(first)
-    const isCommon =
+    const haveSameHealthyView =
       members.every((m) => m.status === 'up' && m.reachability === 'reachable') &&
       awake.every((n) => viewOf(n) === view && members.some((m) => m.uid === n.uid))
     // A node that downed itself has announced that, so the others have nothing to decide.
     const wasReported = this.sim.nodes.some(
       ({ ended, uid }) => ended === 'downed' && members.some((m) => m.uid === uid),
     )
-    const parts = isCommon && !wasReported ? this.partsOf(awake) : undefined
+    const parts = haveSameHealthyView && !wasReported ? this.partsOf(awake) : undefined
     if (parts === undefined || (parts.length === 1 && awake.length === members.length)) return undefined
     return { sinceMs: this.sim.nowMs, members, parts, quorum: quorumOf(this.plan.nodes) }
   }
 
   /** Returns undefined unless every pair of nodes is either fully connected or fully separated. */
-  private partsOf(nodes: readonly SimNode[]): readonly Part[] | undefined {
+  private partsOf(nodes: readonly SimNode[]): readonly Side[] | undefined {
     const parts: SimNode[][] = []
     for (const node of nodes) {
       for (const other of this.sim.nodes) {
@@ -150,6 +154,6 @@ function viewOf(node: SimNode): string {
   return node.state.members.map((m) => `${m.uid}${m.status}${m.reachability}`).join()
 }
 
-function holds(part: Part, member: Member | undefined): boolean {
+function includesMember(part: Side, member: Member | undefined): boolean {
   return part.some(({ uid }) => uid === member?.uid)
 }

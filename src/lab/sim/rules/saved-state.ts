@@ -1,6 +1,9 @@
 /**
  * For strategies without a quorum: a new owner restores every acknowledged save, unless an exemption applies
  * or the save was lost with its quorum (`isQuorumLost`). `mustWait` serves all strategies.
+ *
+ * A run is one owner's tenure of a unit. The unit's state counts the steps that each run has made, so a
+ * restored state shows whose saves it contains. `exemptions.ts` lists the exemptions.
  */
 import { compareAddress } from '../../../core/model/address.js'
 import type { Member } from '../../../core/model/model.js'
@@ -81,15 +84,18 @@ export class KeptStateGoesOn implements ServiceRule {
     const { oneCluster } = this
     // An unacknowledged save can survive too, so the state forks as soon as both owners run.
     const isForked = earlier.savedSteps === 0 && steps === 0 && earlier.node.ended === undefined
-    const areTwo = earlier.node !== later.node
-    const parting = isForked && areTwo ? oneCluster.exemptionOfOwners(earlier.node, later.node) : undefined
-    if (parting !== undefined) this.forks.push([earlier, later, parting])
+    const areDifferentNodes = earlier.node !== later.node
+    const forkExemption =
+      isForked && areDifferentNodes ? oneCluster.exemptionOfOwners(earlier.node, later.node) : undefined
+    if (forkExemption !== undefined) this.forks.push([earlier, later, forkExemption])
     if (steps >= earlier.savedSteps || this.haveForked(earlier, later)) return
-    if (areTwo && this.isQuorumLost(earlier, later)) return void this.forks.push([earlier, later, undefined])
+    if (areDifferentNodes && this.isQuorumLost(earlier, later))
+      return void this.forks.push([earlier, later, undefined])
     const exemption =
       oneCluster.exemptionOfPair(earlier.node, later.node) ??
       oneCluster.exemptionOfOwners(earlier.node, later.node)
-    if (areTwo && oneCluster.reliesOn(exemption)) return void this.forks.push([earlier, later, exemption])
+    if (areDifferentNodes && oneCluster.reliesOn(exemption))
+      return void this.forks.push([earlier, later, exemption])
     throw new Violation(
       this.name,
       `${later.unit} starts on ${later.owner} with ${steps} of the ${earlier.savedSteps} steps that ${earlier.owner} has saved\n${this.processes.sim.describe()}`,
@@ -103,11 +109,13 @@ export class KeptStateGoesOn implements ServiceRule {
   private isQuorumLost(earlier: UnitRun, { node, unit }: UnitRun): boolean {
     const { sim, byUid, runs } = this.processes
     const disks = new Set(
-      sim.running.filter((one) => this.isThere(one, node)).map(({ uid }) => byUid.get(uid)?.disk),
+      sim.running.filter((one) => this.canBeAsked(one, node)).map(({ uid }) => byUid.get(uid)?.disk),
     )
     const stored = [...disks].flatMap((disk) => disk?.versionsOf(unit) ?? [])
     if (stored.some(({ bytes }) => (stepsIn(bytes, runs).get(earlier) ?? 0) >= earlier.savedSteps))
       return false
+    // The lost members are marked as reachable, to ask the strategy whether they alone would have been
+    // enough.
     const members = (this.membersAtSave.get(earlier) ?? [])
       .filter(({ upNumber, status }) => upNumber > 0 && status !== 'exiting')
       .sort((a, b) => compareAddress(a.address, b.address))
@@ -118,7 +126,7 @@ export class KeptStateGoesOn implements ServiceRule {
   }
 
   /** Whether `other` is a member of the node's cluster, or has been reachable long enough to be asked. */
-  private isThere(other: SimNode, node: SimNode): boolean {
+  private canBeAsked(other: SimNode, node: SimNode): boolean {
     const isMember = node.state.members.some(({ uid, status }) => uid === other.uid && status === 'up')
     const { standing, sinceMs } = this.truth.of(node, other.uid)
     return (

@@ -1,5 +1,6 @@
 /**
- * Checks that a tombstone is pruned only after every running member that is not down knows of the removal.
+ * Checks that a tombstone is pruned only after every running member that is not down knows of the removal. A
+ * node prunes the tombstones of all uids up to its watermark, `machine.floor()`.
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { SimNode, Simulation } from '../simulation.js'
@@ -8,7 +9,7 @@ import { type Rule, type Step, Violation } from './rule.js'
 export class PrunesOnlyKnownRemovals implements Rule {
   readonly name = 'forgetsTheKnown'
   /** The highest tombstone watermark that has been checked. */
-  private floor: Uid = ''
+  private checkedWatermark: Uid = ''
   private readonly removed = new Map<SimNode, Set<Uid>>()
 
   constructor(private readonly sim: Simulation) {}
@@ -17,15 +18,17 @@ export class PrunesOnlyKnownRemovals implements Rule {
     const removed = this.removed.get(node) ?? new Set<Uid>()
     this.removed.set(node, removed)
     for (const event of events) if (event.type === 'memberRemoved') removed.add(event.member.uid)
-    const floor = node.machine.floor()
-    if (floor <= this.floor) return
-    this.floor = floor
+    const watermark = node.machine.floor()
+    if (watermark <= this.checkedWatermark) return
+    this.checkedWatermark = watermark
     // Downed members do not count: their gossip is ignored.
-    const heard = new Set(node.state.members.filter(({ status }) => status !== 'down').map(({ uid }) => uid))
-    const forgotten = [...removed].filter((uid) => uid <= floor)
-    const members = this.sim.running.filter(({ uid }) => heard.has(uid))
+    const notDown = new Set(
+      node.state.members.filter(({ status }) => status !== 'down').map(({ uid }) => uid),
+    )
+    const pruned = [...removed].filter((uid) => uid <= watermark)
+    const members = this.sim.running.filter(({ uid }) => notDown.has(uid))
     for (const { nodeId, state } of members) {
-      const stale = state.members.find(({ uid }) => forgotten.includes(uid))
+      const stale = state.members.find(({ uid }) => pruned.includes(uid))
       if (stale !== undefined)
         throw new Violation(
           this.name,

@@ -1,4 +1,7 @@
-/** Checks that each node's reachability verdicts match the ground truth, after the detection time. */
+/**
+ * Checks that each node's reachability verdicts match the ground truth, after the detection time.
+ * `../truth.ts` defines the standings `sound`, `stalled` and `silent`.
+ */
 import type { ClusterState, Member, RowStatus } from '../../../core/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
@@ -12,7 +15,7 @@ import { type Rule, Violation } from './rule.js'
 export const DETECTED_WITHIN_MS = 12_000
 
 /** Flap damping keeps a recovered member unreachable for up to this long. */
-const HELD_MS_MAX = 30_000
+const FLAP_DAMPING_MAX_MS = 30_000
 const FLAPPED_WITHIN_MS = 180_000
 
 export class VerdictsAreTrue implements Rule {
@@ -31,10 +34,13 @@ export class VerdictsAreTrue implements Rule {
   check(node: SimNode, { members, leader, self }: ClusterState): void {
     if (self.status === 'joining' || self.status === 'down') return
     for (const member of members) {
-      if (member.uid === node.uid || !isExpected(member)) continue
-      const expected = this.expected(node, member, members)
-      if (expected === undefined || !this.hasKnownLong(node, member)) continue
-      if (expected !== member.reachability && !(expected === 'reachable' && this.mayBeHeld(node, member)))
+      if (member.uid === node.uid || !isStaying(member)) continue
+      const expected = this.expectedReachability(node, member, members)
+      if (expected === undefined || !this.hasKnownForDetectionTime(node, member)) continue
+      if (
+        expected !== member.reachability &&
+        !(expected === 'reachable' && this.mayBeFlapDamped(node, member))
+      )
         throw new Violation(
           this.name,
           `${node.nodeId} calls ${member.nodeId} ${member.reachability}, which has been ${expected} for ${this.age(node, member)} s`,
@@ -48,38 +54,46 @@ export class VerdictsAreTrue implements Rule {
   }
 
   /** Returns undefined if the ground truth is unclear or has changed too recently. */
-  private expected(node: SimNode, member: Member, members: readonly Member[]): RowStatus | undefined {
+  private expectedReachability(
+    node: SimNode,
+    member: Member,
+    members: readonly Member[],
+  ): RowStatus | undefined {
     const { standing } = this.truth.of(node, member.uid)
     if (!this.truth.has(node, member.uid, standing, DETECTED_WITHIN_MS)) return undefined
-    if (standing === 'sound') return this.isBelieved(node, member, members) ? 'reachable' : undefined
+    if (standing === 'sound')
+      return this.isFreeOfStaleSuspicions(node, member, members) ? 'reachable' : undefined
     if (standing === 'silent') return 'unreachable'
-    if (standing !== 'stalled' || !this.isBelieved(node, member, members)) return undefined
+    if (standing !== 'stalled' || !this.isFreeOfStaleSuspicions(node, member, members)) return undefined
     // The observer's clock may run fast.
-    const stillMs = this.truth.stillForMs(member.uid) * (1 + (2 * this.settings.driftPpmMax) / 1e6)
-    if (stillMs >= this.settings.maxLoopStallMs + DETECTED_WITHIN_MS) return 'unreachable'
-    return stillMs < this.settings.maxLoopStallMs ? 'stalled' : undefined
+    const blockedMs = this.truth.stillForMs(member.uid) * (1 + (2 * this.settings.driftPpmMax) / 1e6)
+    if (blockedMs >= this.settings.maxLoopStallMs + DETECTED_WITHIN_MS) return 'unreachable'
+    return blockedMs < this.settings.maxLoopStallMs ? 'stalled' : undefined
   }
 
   /** The detection time starts when the node first learns of the member. */
-  private hasKnownLong(node: SimNode, { uid }: Member): boolean {
+  private hasKnownForDetectionTime(node: SimNode, { uid }: Member): boolean {
     const heardOf = node.events.find(({ event }) => 'member' in event && event.member.uid === uid)
     return heardOf !== undefined && this.sim.nowMs >= heardOf.atMs + DETECTED_WITHIN_MS
   }
 
   /** Whether flap damping may still apply to the member. */
-  private mayBeHeld(node: SimNode, { uid }: Member): boolean {
+  private mayBeFlapDamped(node: SimNode, { uid }: Member): boolean {
     const { nowMs } = this.sim
-    const falls = node.events.filter(
+    const unreachableEvents = node.events.filter(
       ({ atMs, event }) =>
         event.type === 'unreachable' &&
         atMs > nowMs - FLAPPED_WITHIN_MS &&
         event.members.some((member) => member.uid === uid),
     )
-    return falls.length > 1 && !this.truth.has(node, uid, 'sound', HELD_MS_MAX + DETECTED_WITHIN_MS)
+    return (
+      unreachableEvents.length > 1 &&
+      !this.truth.has(node, uid, 'sound', FLAP_DAMPING_MAX_MS + DETECTED_WITHIN_MS)
+    )
   }
 
   /** With `any`, a dead observer's suspicions count until it is down, and a stalled one's until detected. */
-  private isBelieved(node: SimNode, subject: Member, members: readonly Member[]): boolean {
+  private isFreeOfStaleSuspicions(node: SimNode, subject: Member, members: readonly Member[]): boolean {
     if (this.settings.aggregation === 'quorum') return true
     return members.every(({ uid, status }) => {
       const { standing } = this.truth.of(node, uid)
@@ -97,6 +111,6 @@ export class VerdictsAreTrue implements Rule {
 }
 
 /** A departing member may close its links before it is removed. */
-function isExpected({ status }: Member): boolean {
+function isStaying({ status }: Member): boolean {
   return status === 'joining' || status === 'weaklyUp' || status === 'up'
 }

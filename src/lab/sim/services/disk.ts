@@ -71,7 +71,7 @@ export class OpenDisk implements LocalBackend, Storage {
   readonly dataDir = 'simulated'
   /** Why the last write failed, if it did. */
   fault: string | undefined
-  private readonly turns = new UnitQueue()
+  private readonly unitQueue = new UnitQueue()
 
   constructor(
     private readonly disk: SimulatedDisk,
@@ -113,34 +113,42 @@ export class OpenDisk implements LocalBackend, Storage {
   }
 
   look(unit: string): Promise<UnitRecord> {
-    return this.turns.take(unit, async () =>
-      mergeRecords([{ claim: this.disk.claims.get(unit), snapshots: this.of(unit).map(({ mark }) => mark) }]),
+    return this.unitQueue.take(unit, async () =>
+      mergeRecords([
+        { claim: this.disk.claims.get(unit), snapshots: this.snapshotsOf(unit).map(({ mark }) => mark) },
+      ]),
     )
   }
 
   async read(unit: string, mark: SnapshotMeta): Promise<Uint8Array | undefined> {
-    return this.of(unit).find((one) => newestFirst(one.mark, mark) === 0)?.bytes
+    return this.snapshotsOf(unit).find((one) => newestFirst(one.mark, mark) === 0)?.bytes
   }
 
   async claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
-    return (await this.change(unit, claim, ({ fence }) => fence >= claim.fence)) ?? claim
+    return (await this.writeUnlessRefused(unit, claim, ({ fence }) => fence >= claim.fence)) ?? claim
   }
 
   write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
-    return this.change(unit, mark, (standing) => forbids(standing, mark) !== undefined, { mark, bytes })
+    return this.writeUnlessRefused(unit, mark, (currentClaim) => forbids(currentClaim, mark) !== undefined, {
+      mark,
+      bytes,
+    })
   }
 
   async add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
-    await this.change(unit, mark, ({ discarded }) => isDiscarded(mark, discarded), { mark, bytes })
+    await this.writeUnlessRefused(unit, mark, ({ discarded }) => isDiscarded(mark, discarded), {
+      mark,
+      bytes,
+    })
   }
 
   /** Discarded snapshots stay on the disk, but the claim hides them. */
   discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
-    return this.change(unit, claim, (standing) => forbids(standing, claim) !== undefined)
+    return this.writeUnlessRefused(unit, claim, (currentClaim) => forbids(currentClaim, claim) !== undefined)
   }
 
   close(): Promise<void> {
-    return this.turns.settled()
+    return this.unitQueue.settled()
   }
 
   private failIf(isFull: boolean): void {
@@ -154,25 +162,32 @@ export class OpenDisk implements LocalBackend, Storage {
     return records
   }
 
-  private of(unit: string): readonly Stored[] {
+  private snapshotsOf(unit: string): readonly Stored[] {
     return this.disk.snapshots.get(unit) ?? []
   }
 
-  private change(
+  /**
+   * Returns the unit's current claim (its owner's fencing mark) if that refuses the write. Otherwise stores
+   * the claim and any snapshot after the sync, and returns undefined.
+   */
+  private writeUnlessRefused(
     unit: string,
     { fence, owner, from, discarded }: ClaimMeta,
-    isRefused: (standing: ClaimMeta) => boolean,
+    isRefused: (currentClaim: ClaimMeta) => boolean,
     stored?: Stored,
   ): Promise<ClaimMeta | undefined> {
     const { claims, snapshots } = this.disk
-    return this.turns.take(unit, async () => {
-      const standing = claims.get(unit)
-      if (standing !== undefined && isRefused(standing)) return standing
+    return this.unitQueue.take(unit, async () => {
+      const currentClaim = claims.get(unit)
+      if (currentClaim !== undefined && isRefused(currentClaim)) return currentClaim
       this.failIf((await this.sync()) !== 'synced')
       const claim = { fence, owner, from, discarded }
-      claims.set(unit, forbids(standing, claim) ?? claim)
+      claims.set(unit, forbids(currentClaim, claim) ?? claim)
       if (stored === undefined) return undefined
-      const all = [stored, ...this.of(unit).filter(({ mark }) => newestFirst(mark, stored.mark) !== 0)]
+      const all = [
+        stored,
+        ...this.snapshotsOf(unit).filter(({ mark }) => newestFirst(mark, stored.mark) !== 0),
+      ]
       const old = obsoleteSnapshots(all.map(({ mark }) => mark))
       snapshots.set(
         unit,

@@ -26,7 +26,7 @@ type Chunks = AsyncIterable<Uint8Array>
 type Outcome = Uint8Array | SkeinErrorCode
 
 /** A message is lost only when its connection breaks. The caller learns of that after this time. */
-const BROKEN_MS = 5000
+const LOSS_NOTICED_AFTER_MS = 5000
 const NOTHING = new Uint8Array()
 /** A handler is not told that its caller has given up. */
 const NEVER_ABORTED = new AbortController().signal
@@ -47,7 +47,7 @@ export class SimulatedMember implements ServiceCluster {
   /** Pending events of the node. They are delivered before any other task. */
   private readonly pendingEvents: (() => void)[] = []
   /** Messages that arrived while the node was fenced. */
-  private readonly held: (() => void)[] = []
+  private readonly heldWhileFenced: (() => void)[] = []
   private readonly requests = new Map<(outcome: Outcome) => void, Uid>()
   private readonly removed = new Set<Uid>()
 
@@ -87,7 +87,9 @@ export class SimulatedMember implements ServiceCluster {
 
   /** Each direction of a stream is sent as one message. */
   handleStream(topic: string, handler: StreamHandler): void {
-    this.handle(topic, async (bytes, context) => whole((await handler(chunksOf(bytes), context)) ?? []))
+    this.handle(topic, async (bytes, context) =>
+      concatChunks((await handler(chunksOf(bytes), context)) ?? []),
+    )
   }
 
   /** Sends never report back-pressure here. */
@@ -104,7 +106,9 @@ export class SimulatedMember implements ServiceCluster {
     const cancelled = new AbortController()
     const cancel = () => cancelled.abort()
     options?.signal?.addEventListener('abort', cancel)
-    const answer = whole(source).then((bytes) => this.request(to, topic, bytes, { signal: cancelled.signal }))
+    const answer = concatChunks(source).then((bytes) =>
+      this.request(to, topic, bytes, { signal: cancelled.signal }),
+    )
     const sent = answer.then(() => {})
     // A caller may read only the answer.
     sent.catch(() => {})
@@ -113,7 +117,7 @@ export class SimulatedMember implements ServiceCluster {
 
   send({ uid }: Recipient, topic: string, payload: Payload): boolean {
     const from = this.node
-    this.carry(from, uid, topic, (other) => other.call(from, topic, bytesFor(topic, payload)))
+    this.transmit(from, uid, topic, (other) => other.invokeHandler(from, topic, bytesFor(topic, payload)))
     return true
   }
 
@@ -138,18 +142,19 @@ export class SimulatedMember implements ServiceCluster {
       signal?.addEventListener('abort', () => settle('ERR_SKEIN_ABORTED'))
       if (!this.state.members.some((member) => member.uid === uid)) return settle('ERR_SKEIN_NOT_MEMBER')
       if (this.isCutOff(uid)) return void this.schedule(0, () => settle('ERR_SKEIN_UNREACHABLE'))
-      const lost = () => void this.schedule(BROKEN_MS, () => settle('ERR_SKEIN_UNREACHABLE'))
-      const take = async (other: SimulatedMember) => {
+      const onLost = () => void this.schedule(LOSS_NOTICED_AFTER_MS, () => settle('ERR_SKEIN_UNREACHABLE'))
+      const onArrival = async (other: SimulatedMember) => {
         const { node } = other
         const outcome = await other.answer(from, topic, bytes)
-        other.carry(node, from.uid, topic, () => settle(outcome), lost)
+        other.transmit(node, from.uid, topic, () => settle(outcome), onLost)
       }
-      this.carry(from, uid, topic, take, lost)
+      this.transmit(from, uid, topic, onArrival, onLost)
     })
   }
 
   /** Runs the task after the current machine step. */
   soon(task: () => void): void {
+    // The empty task forces an event loop turn, which delivers the pending events first.
     if (this.pendingEvents.push(task) === 1) this.schedule(0, () => {})
   }
 
@@ -158,7 +163,8 @@ export class SimulatedMember implements ServiceCluster {
   }
 
   deliver(event: ClusterEvent): void {
-    if (event.type === 'selfConfirmed') for (const task of this.held.splice(0)) this.schedule(0, task)
+    if (event.type === 'selfConfirmed')
+      for (const task of this.heldWhileFenced.splice(0)) this.schedule(0, task)
     if (event.type === 'unreachable')
       for (const [settle, uid] of this.requests)
         if (event.members.some((member) => member.uid === uid)) settle('ERR_SKEIN_UNREACHABLE')
@@ -175,7 +181,7 @@ export class SimulatedMember implements ServiceCluster {
     const reason = this.node.ended as Closed['reason']
     this.node = node
     this.removed.clear()
-    this.held.length = 0
+    this.heldWhileFenced.length = 0
     this.soon(() => {
       for (const settle of this.requests.keys()) settle('ERR_SKEIN_CLOSED')
       this.emit({ type: 'rejoining', uid: node.uid, reason, detail: '', delayMs: 0 })
@@ -190,7 +196,7 @@ export class SimulatedMember implements ServiceCluster {
     return !hasLink && this.state.unreachable.some((member) => member.uid === uid)
   }
 
-  private call(from: SimNode, topic: string, bytes: Uint8Array): ReturnType<Handler> {
+  private invokeHandler(from: SimNode, topic: string, bytes: Uint8Array): ReturnType<Handler> {
     const context = { from, topic, lane: 'ordinary', headers: {}, signal: NEVER_ABORTED } as const
     return this.topics.named(topic).handler?.(bytes as BorrowedBytes, context)
   }
@@ -198,7 +204,7 @@ export class SimulatedMember implements ServiceCluster {
   private async answer(from: SimNode, topic: string, bytes: Uint8Array): Promise<Outcome> {
     if (this.topics.named(topic).handler === undefined) return 'ERR_SKEIN_NO_HANDLER'
     try {
-      return bytesFor(topic, (await this.call(from, topic, bytes)) ?? NOTHING)
+      return bytesFor(topic, (await this.invokeHandler(from, topic, bytes)) ?? NOTHING)
     } catch (error) {
       if (error instanceof RequestDeclined) return 'ERR_SKEIN_NO_HANDLER'
       if (!(error instanceof SkeinError)) this.sim.runner.fail(error)
@@ -206,27 +212,27 @@ export class SimulatedMember implements ServiceCluster {
     }
   }
 
-  private carry(
+  private transmit(
     from: SimNode,
     uid: Uid,
     topic: string,
-    take: (other: SimulatedMember) => unknown,
-    lost = () => {},
+    onArrival: (other: SimulatedMember) => unknown,
+    onLost = () => {},
   ): void {
     const other = this.memberOf(uid)
     if (other?.node.uid !== uid || from.ended !== undefined) return
     const to = other.node
     const arrive = () => {
       if (to.ended !== undefined || other.removed.has(from.uid)) return
-      if (to.state.fenced) other.held.push(arrive)
-      else take(other)
+      if (to.state.fenced) other.heldWhileFenced.push(arrive)
+      else onArrival(other)
     }
-    this.network.carry(from, to, topic, () => other.turn(arrive), lost)
+    this.network.carry(from, to, topic, () => other.runOnEventLoop(arrive), onLost)
   }
 
   private schedule(delayMs: number, task: () => void): { cancel(): void } {
     let isWanted = true
-    const timer = this.node.clock.schedule(delayMs, () => this.turn(() => isWanted && task()))
+    const timer = this.node.clock.schedule(delayMs, () => this.runOnEventLoop(() => isWanted && task()))
     return {
       cancel: () => {
         isWanted = false
@@ -236,10 +242,10 @@ export class SimulatedMember implements ServiceCluster {
   }
 
   /** Runs a task on the process's event loop, or defers it while that is paused or blocked. */
-  private turn(task: () => void): void {
+  private runOnEventLoop(task: () => void): void {
     const { node, sim } = this
     if (this.isOver || node.ended === 'crashed') return
-    const later = () => void sim.clock.schedule(0, () => this.turn(task))
+    const later = () => void sim.clock.schedule(0, () => this.runOnEventLoop(task))
     if (node.frozen) return void node.deferred.push(later)
     sim.runner.notePromises()
     if (this.pendingEvents.length === 0) return task()
@@ -252,7 +258,7 @@ async function* chunksOf(bytes: Uint8Array | Promise<Uint8Array>): Chunks {
   yield await bytes
 }
 
-async function whole(chunks: AsyncIterable<Payload> | readonly []): Promise<Uint8Array> {
+async function concatChunks(chunks: AsyncIterable<Payload> | readonly []): Promise<Uint8Array> {
   const all: Uint8Array[] = []
   for await (const chunk of chunks) all.push(Buffer.from(chunk))
   return Buffer.concat(all)

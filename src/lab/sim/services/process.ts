@@ -1,4 +1,7 @@
-/** A simulated process, with the services of a live node. */
+/**
+ * A simulated process. It runs the production services (units, locks, leases and snapshots) on a simulated
+ * member and disk, and reports what they do to the rules. `processes.ts` creates the processes of a plan.
+ */
 
 import { silenceOf } from '../../../cluster/detection/targets.js'
 import type { EventOf } from '../../../cluster/events/events.js'
@@ -45,11 +48,11 @@ export class SimProcess {
   readonly authority: Authority
   readonly services: Services
   readonly locks = new LockUser(this)
-  private readonly open: OpenDisk
+  private readonly openDisk: OpenDisk
   private readonly shutdown: ShutdownSequence
   private fullUntilMs = 0
   /** The writes that wait for a hung disk. */
-  private readonly hung: (() => void)[] = []
+  private readonly hungWrites: (() => void)[] = []
 
   constructor(
     readonly all: SimProcesses,
@@ -61,7 +64,7 @@ export class SimProcess {
     this.shutdown = new ShutdownSequence(member.clock, logger)
     const runtime = this.runtimeOf(member)
     this.member = member
-    this.open = new OpenDisk(
+    this.openDisk = new OpenDisk(
       disk,
       () => this.sync(),
       () => sim.nowMs,
@@ -74,7 +77,7 @@ export class SimProcess {
       disk:
         all.plan.settings.dataDir === 'none'
           ? undefined
-          : { storage: this.open, openSnapshots: () => this.open },
+          : { storage: this.openDisk, openSnapshots: () => this.openDisk },
       snapshots: undefined,
       acceptOlderSnapshots: false,
       compactBytesMin: COMPACT_BYTES,
@@ -85,7 +88,7 @@ export class SimProcess {
     this.directory = this.services.directory
     this.authority = this.services.authority
     sim.runner.notePromises()
-    void this.services.load().then(() => this.offer())
+    void this.services.load().then(() => this.declareUnits())
   }
 
   get isDiskFull(): boolean {
@@ -93,8 +96,8 @@ export class SimProcess {
   }
 
   diskChanged(): void {
-    if (this.hung.length === 0 || this.all.diskFaultOf(this.member.node) === 'diskHang') return
-    for (const resume of this.hung.splice(0)) this.member.clock.schedule(0, resume)
+    if (this.hungWrites.length === 0 || this.all.diskFaultOf(this.member.node) === 'diskHang') return
+    for (const resume of this.hungWrites.splice(0)) this.member.clock.schedule(0, resume)
   }
 
   /** Passes a step of the membership machine on to the services. */
@@ -161,13 +164,13 @@ export class SimProcess {
       dateMs: () => this.all.fleet.dateOf(member.node),
       setSubscribers: ignore,
       publish: (event) => {
-        this.observe(event)
+        this.reportToRules(event)
         member.emit(event)
       },
     }
   }
 
-  private observe(event: Parameters<ServiceRuntime['publish']>[0]): void {
+  private reportToRules(event: Parameters<ServiceRuntime['publish']>[0]): void {
     const { all } = this
     if (event.type === 'snapshotMissing') this.missingSnapshots.set(event.unit, event)
     if (event.type === 'unitFailed' && event.error instanceof TypeError) all.sim.runner.fail(event.error)
@@ -178,7 +181,7 @@ export class SimProcess {
     if (event.cause === 'expired') all.notify((rule) => rule.leaseExpired?.(this))
   }
 
-  private offer(): void {
+  private declareUnits(): void {
     const { nodeId, uid, address } = this.member.node
     this.member.emit({ type: 'listening', self: { nodeId, uid, address }, transport: 'memory' })
     for (const offer of this.all.offersOf(this.member.node))
@@ -194,6 +197,10 @@ export class SimProcess {
     if (this.all.has('locks')) this.locks.start()
   }
 
+  /**
+   * Simulates one disk sync, under the plan's disk faults and random periods in which the disk is nearly
+   * full.
+   */
   private async sync(): Promise<SyncResult> {
     const { sim, plan, random, diskFaultOf } = this.all
     const { node } = this.member
@@ -202,7 +209,8 @@ export class SimProcess {
     const isNearlyFull = this.isDiskFull
     node.beforeSync?.()
     await this.sleep(SYNC_MS)
-    while (diskFaultOf(node) === 'diskHang') await new Promise<void>((resume) => void this.hung.push(resume))
+    while (diskFaultOf(node) === 'diskHang')
+      await new Promise<void>((resume) => void this.hungWrites.push(resume))
     if (diskFaultOf(node) === 'diskFull') return 'full'
     return isNearlyFull ? 'nearlyFull' : 'synced'
   }

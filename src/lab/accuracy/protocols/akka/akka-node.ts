@@ -22,14 +22,14 @@ export interface AkkaSettings {
 }
 
 /** One observer's immutable reachability record. */
-interface Row {
+interface ReachabilityRecord {
   readonly version: number
   readonly unreachable: readonly number[]
 }
 
 /** Immutable, so that members with equal views can share one object. */
 interface View {
-  readonly rows: readonly Row[]
+  readonly rows: readonly ReachabilityRecord[]
   readonly removed: readonly number[]
 }
 
@@ -57,7 +57,7 @@ const MEMBER_BYTES = 40
 
 export class AkkaNode implements Process<AkkaMessage> {
   private readonly detectors = new Map<number, PhiAkkaDetector>()
-  private readonly missed: Uint8Array
+  private readonly reportedMissing: Uint8Array
   private view: View
   /** The members that are known to have this view. */
   private seen: ReadonlySet<number>
@@ -75,7 +75,7 @@ export class AkkaNode implements Process<AkkaMessage> {
       )
     this.view = { rows: allNodes.map(() => ({ version: 0, unreachable: [] })), removed: [] }
     this.seen = new Set(allNodes)
-    this.missed = new Uint8Array(port.size)
+    this.reportedMissing = new Uint8Array(port.size)
   }
 
   start(): void {
@@ -127,6 +127,7 @@ export class AkkaNode implements Process<AkkaMessage> {
     detector?.heartbeat(nowMs, 0, 0, !detector.suspects(nowMs))
   }
 
+  /** Akka's "unreachable nodes reaper": evaluates the detectors and updates this node's own record. */
   private reap(): void {
     const nowMs = this.port.nowMs()
     const { self } = this.port
@@ -136,17 +137,18 @@ export class AkkaNode implements Process<AkkaMessage> {
     for (const subject of this.detectors.keys()) this.port.suspects(subject, unreachable.includes(subject))
     const { version, unreachable: known } = this.view.rows[self]!
     if (unreachable.join() !== known.join())
-      this.change({ ...this.view, rows: this.view.rows.with(self, { version: version + 1, unreachable }) })
-    this.decide()
+      this.adoptView({ ...this.view, rows: this.view.rows.with(self, { version: version + 1, unreachable }) })
+    this.removeUnreachableIfStable()
   }
 
   private gossipRound(): void {
-    const isNews = () => this.seen.size < Math.floor((this.port.size - this.view.removed.length) / 2)
+    const isSeenByMinority = () =>
+      this.seen.size < Math.floor((this.port.size - this.view.removed.length) / 2)
     this.gossip()
-    if (!isNews()) return
+    if (!isSeenByMinority()) return
     for (const third of [1, 2])
       this.port.after((third * GOSSIP_MS) / 3, () => {
-        if (isNews()) this.gossip()
+        if (isSeenByMinority()) this.gossip()
       })
   }
 
@@ -177,11 +179,11 @@ export class AkkaNode implements Process<AkkaMessage> {
       rows: rows.map((row, node) => (other.rows[node]!.version > row.version ? other.rows[node]! : row)),
       removed: [...new Set([...removed, ...other.removed])].sort((a, b) => a - b),
     }
-    if (isSame(merged, other)) this.change(other, seen)
-    else if (!isSame(merged, this.view)) this.change(merged)
+    if (isSame(merged, other)) this.adoptView(other, seen)
+    else if (!isSame(merged, this.view)) this.adoptView(merged)
   }
 
-  private change(view: View, seen: Iterable<number> = []): void {
+  private adoptView(view: View, seen: Iterable<number> = []): void {
     const before = this.unreachable()
     this.view = view
     this.seen = new Set(seen).add(this.port.self)
@@ -189,19 +191,19 @@ export class AkkaNode implements Process<AkkaMessage> {
     if (before.join() !== after.join()) this.stableSinceMs = this.port.nowMs()
     const missed = new Set(this.settings.removes ? view.removed : after)
     for (let node = 0; node < this.port.size; node++) {
-      if (missed.has(node) !== (this.missed[node] === 1)) this.port.misses(node, missed.has(node))
-      this.missed[node] = missed.has(node) ? 1 : 0
+      if (missed.has(node) !== (this.reportedMissing[node] === 1)) this.port.misses(node, missed.has(node))
+      this.reportedMissing[node] = missed.has(node) ? 1 : 0
     }
   }
 
   /** Returns the members that any remaining member considers unreachable. */
   private unreachable(): number[] {
     const { rows, removed } = this.view
-    const accused = rows.flatMap((row, observer) => (removed.includes(observer) ? [] : row.unreachable))
-    return [...new Set(accused)].filter((node) => !removed.includes(node)).sort((a, b) => a - b)
+    const suspected = rows.flatMap((row, observer) => (removed.includes(observer) ? [] : row.unreachable))
+    return [...new Set(suspected)].filter((node) => !removed.includes(node)).sort((a, b) => a - b)
   }
 
-  private decide(): void {
+  private removeUnreachableIfStable(): void {
     const { port, settings, view } = this
     if (!settings.removes || port.nowMs() - this.stableSinceMs < STABLE_AFTER_MS) return
     const unreachable = this.unreachable()
@@ -210,7 +212,7 @@ export class AkkaNode implements Process<AkkaMessage> {
       (_, node) => !unreachable.includes(node) && !view.removed.includes(node),
     )
     if (first === port.self)
-      this.change({ ...view, removed: [...view.removed, ...unreachable].sort((a, b) => a - b) })
+      this.adoptView({ ...view, removed: [...view.removed, ...unreachable].sort((a, b) => a - b) })
   }
 }
 

@@ -7,7 +7,7 @@ const SECOND_MS = 1000
 /** One packet in 500,000, as in a quiet data centre. */
 const QUIET_LOSS = 2e-6
 /** Enough time for the slowest protocol to inform every node. */
-const DETECTED_MS = 25 * SECOND_MS
+const DETECTION_WAIT_MS = 25 * SECOND_MS
 
 export function quiet(quick: boolean): Experiment[] {
   return [
@@ -142,6 +142,6 @@ function crashInTurn(testbed: Testbed, random: Random, count: number, inject: (n
   for (let turn = 0; turn < count; turn++) {
     testbed.clock.runFor(random() * SECOND_MS)
     inject(Math.floor((turn * testbed.size) / count))
-    testbed.clock.runFor(DETECTED_MS)
+    testbed.clock.runFor(DETECTION_WAIT_MS)
   }
 }

@@ -19,15 +19,15 @@ export function wideArea(quick: boolean): Experiment[] {
       levels: ['link', 'node', 'cluster'],
       happen: (testbed, random) => {
         testbed.delay({ minMs: 60, maxMs: 75 })
-        const betweenMs = (7 * 24 * 60 * MINUTE_MS) / 814
+        const meanGapMs = (7 * 24 * 60 * MINUTE_MS) / 814
         for (let a = 0; a < testbed.size; a++)
           for (let b = 0; b < a; b++) {
             const next = (): void => {
               const forMs = outageMs(random)
               cutPair(testbed, a, b, forMs)
-              testbed.clock.schedule(forMs - Math.log(1 - random()) * betweenMs, next)
+              testbed.clock.schedule(forMs - Math.log(1 - random()) * meanGapMs, next)
             }
-            testbed.clock.schedule(-Math.log(1 - random()) * betweenMs, next)
+            testbed.clock.schedule(-Math.log(1 - random()) * meanGapMs, next)
           }
         testbed.clock.runFor((quick ? 0.5 : 7) * MINUTE_MS)
       },
@@ -103,12 +103,12 @@ export function flapping(quick: boolean): Experiment[] {
     happen: (testbed) => {
       for (const node of faultyOf(testbed)) {
         testbed.meter.markFailed(node)
-        const turn = (isDeaf: boolean): void => {
-          if (isDeaf) testbed.cut(ALL, node)
+        const toggle = (dropsInbound: boolean): void => {
+          if (dropsInbound) testbed.cut(ALL, node)
           else testbed.heal(ALL, node)
-          testbed.clock.schedule(turnMs, () => turn(!isDeaf))
+          testbed.clock.schedule(turnMs, () => toggle(!dropsInbound))
         }
-        turn(true)
+        toggle(true)
       }
       testbed.clock.runFor((quick ? 1 : 2) * MINUTE_MS)
     },
@@ -122,7 +122,7 @@ export function heavyLoss(quick: boolean): Experiment[] {
   }
   return Object.entries(kinds)
     .slice(0, quick ? 1 : undefined)
-    .map(([lost, [out, into]]) => ({
+    .map(([lost, [losesOutbound, losesInbound]]) => ({
       scenario: 'S11',
       aim: 'fast',
       parameters: { lost },
@@ -133,8 +133,8 @@ export function heavyLoss(quick: boolean): Experiment[] {
       happen: (testbed) => {
         for (const node of faultyOf(testbed)) {
           testbed.meter.markFailed(node)
-          if (out) testbed.lose(node, ALL, 0.8)
-          if (into) testbed.lose(ALL, node, 0.8)
+          if (losesOutbound) testbed.lose(node, ALL, 0.8)
+          if (losesInbound) testbed.lose(ALL, node, 0.8)
         }
         testbed.clock.runFor(MINUTE_MS)
       },

@@ -11,7 +11,7 @@ import { ringOf } from '../rings.js'
 export const OBSERVERS = 10
 
 export class Configuration {
-  private readonly places: ReadonlyMap<number, number>
+  private readonly ringIndexes: ReadonlyMap<number, number>
   private readonly distances: readonly number[]
 
   constructor(
@@ -19,20 +19,20 @@ export class Configuration {
     readonly members: readonly number[],
   ) {
     this.members = ringOf(members, number)
-    this.places = new Map(this.members.map((member, place) => [member, place]))
+    this.ringIndexes = new Map(this.members.map((member, ringIndex) => [member, ringIndex]))
     this.distances = distancesOf(number, members.length)
   }
 
   has(member: number): boolean {
-    return this.places.has(member)
+    return this.ringIndexes.has(member)
   }
 
   subjectsOf(observer: number): readonly number[] {
-    return this.behind(observer, 1)
+    return this.neighborsOf(observer, 1)
   }
 
   observersOf(subject: number): readonly number[] {
-    return this.behind(subject, -1)
+    return this.neighborsOf(subject, -1)
   }
 
   /** Returns the next configuration, without the removed members. */
@@ -43,12 +43,12 @@ export class Configuration {
     )
   }
 
-  private behind(member: number, direction: 1 | -1): number[] {
+  private neighborsOf(member: number, direction: 1 | -1): number[] {
     const { members, distances } = this
-    const place = this.places.get(member)
-    if (place === undefined) return []
+    const ringIndex = this.ringIndexes.get(member)
+    if (ringIndex === undefined) return []
     return distances.map(
-      (distance) => members[(place + direction * distance + members.length) % members.length]!,
+      (distance) => members[(ringIndex + direction * distance + members.length) % members.length]!,
     )
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Rapid's multi-process cut detection (section 4.2). It delays a proposal while any member has at least L but
- * fewer than H alerts, so that members that fail together are removed together.
+ * fewer than H alerts, so that members that fail together are removed together. In Rapid, a cut is the set of
+ * members that one view change removes.
  */
 import { type Configuration, OBSERVERS } from './configuration.js'
 

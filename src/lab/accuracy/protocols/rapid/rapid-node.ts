@@ -12,6 +12,7 @@ import type { Port, Process } from '../datagram-world.js'
 import type { Configuration } from './configuration.js'
 import { CutDetector } from './cut-detector.js'
 
+/** `view` is the number of the sender's configuration. A `cut` is a set of members to remove together. */
 export type RapidMessage =
   | { readonly kind: 'probe' | 'answer'; readonly view: number }
   | { readonly kind: 'alerts'; readonly view: number; readonly subjects: readonly number[] }
@@ -41,12 +42,12 @@ interface Watch {
 
 export class RapidNode implements Process<RapidMessage> {
   private configuration: Configuration
-  private cuts: CutDetector
+  private cutDetector: CutDetector
   private watches = new Map<number, Watch>()
-  private alerts: number[] = []
+  private unsentAlerts: number[] = []
   private voters = new Set<number>()
   /** Vote counts, keyed by the comma-separated members of the proposal. */
-  private tally = new Map<string, number>()
+  private votesByProposal = new Map<string, number>()
   private undecidedSinceMs: number | undefined
 
   constructor(
@@ -61,7 +62,7 @@ export class RapidNode implements Process<RapidMessage> {
     } = {},
   ) {
     this.configuration = first
-    this.cuts = new CutDetector(first, tuning.low)
+    this.cutDetector = new CutDetector(first, tuning.low)
     this.watchSubjects()
   }
 
@@ -80,12 +81,12 @@ export class RapidNode implements Process<RapidMessage> {
     // Send the current configuration to an outdated sender. This also informs removed members.
     if (message.view < number) this.sendView(from)
     if (message.view !== number) {
-      if (message.kind === 'decision' && message.next.number > number) this.enter(message.next)
+      if (message.kind === 'decision' && message.next.number > number) this.installConfiguration(message.next)
       return
     }
     if (message.kind === 'alerts') this.onAlerts(from, message.subjects)
     else if (message.kind === 'vote') this.onVote(from, message.cut)
-    else if (message.kind === 'decision') this.enter(message.next)
+    else if (message.kind === 'decision') this.installConfiguration(message.next)
   }
 
   subjects(): readonly number[] {
@@ -117,21 +118,21 @@ export class RapidNode implements Process<RapidMessage> {
   private alert(subject: number): void {
     this.watches.get(subject)!.hasAlerted = true
     this.port.suspects(subject, true)
-    if (this.alerts.length === 0) this.port.after(BATCH_MS, () => this.sendAlerts())
-    this.alerts.push(subject)
+    if (this.unsentAlerts.length === 0) this.port.after(BATCH_MS, () => this.sendAlerts())
+    this.unsentAlerts.push(subject)
   }
 
   private sendAlerts(): void {
-    const subjects = this.alerts
-    this.alerts = []
+    const subjects = this.unsentAlerts
+    this.unsentAlerts = []
     if (subjects.length === 0) return
     this.broadcast({ kind: 'alerts', view: this.configuration.number, subjects }, subjects.length)
     this.onAlerts(this.port.self, subjects)
   }
 
   private onAlerts(observer: number, subjects: readonly number[]): void {
-    for (const subject of subjects) this.cuts.alert(subject, observer)
-    const cut = this.cuts.cut()
+    for (const subject of subjects) this.cutDetector.alert(subject, observer)
+    const cut = this.cutDetector.cut()
     const { number } = this.configuration
     if (cut.length === 0 || this.voters.has(this.port.self)) return
     this.broadcast({ kind: 'vote', view: number, cut }, cut.length)
@@ -140,7 +141,7 @@ export class RapidNode implements Process<RapidMessage> {
   }
 
   private reinforce(): void {
-    const undecided = this.cuts.undecided()
+    const undecided = this.cutDetector.undecided()
     if (undecided.length === 0) this.undecidedSinceMs = undefined
     else this.undecidedSinceMs ??= this.port.nowMs()
     if (this.port.nowMs() - (this.undecidedSinceMs ?? this.port.nowMs()) < REINFORCE_AFTER_MS) return
@@ -151,9 +152,10 @@ export class RapidNode implements Process<RapidMessage> {
 
   private onVote(from: number, cut: readonly number[]): void {
     this.voters.add(from)
-    const same = (this.tally.get(cut.join()) ?? 0) + 1
-    this.tally.set(cut.join(), same)
-    if (same * 4 >= this.configuration.members.length * 3) this.enter(this.configuration.without(cut))
+    const identicalVotes = (this.votesByProposal.get(cut.join()) ?? 0) + 1
+    this.votesByProposal.set(cut.join(), identicalVotes)
+    if (identicalVotes * 4 >= this.configuration.members.length * 3)
+      this.installConfiguration(this.configuration.without(cut))
   }
 
   /** Fallback: given a majority of votes, the lowest-numbered voter picks the most common proposal. */
@@ -162,21 +164,21 @@ export class RapidNode implements Process<RapidMessage> {
     if (configuration.number !== number) return
     port.after(RECOVER_AFTER_MS, () => this.recover(number))
     if (voters.size * 2 <= configuration.members.length || Math.min(...voters) !== port.self) return
-    const [most] = [...this.tally].sort(([a, m], [b, n]) => n - m || a.localeCompare(b))[0]!
-    const next = configuration.without(most.split(',').map(Number))
+    const [topProposal] = [...this.votesByProposal].sort(([a, m], [b, n]) => n - m || a.localeCompare(b))[0]!
+    const next = configuration.without(topProposal.split(',').map(Number))
     this.broadcast({ kind: 'decision', view: number, next }, next.members.length)
-    this.enter(next)
+    this.installConfiguration(next)
   }
 
-  private enter(next: Configuration): void {
+  private installConfiguration(next: Configuration): void {
     const { port, configuration } = this
     for (const member of configuration.members) if (!next.has(member)) port.misses(member, true)
     for (const subject of this.watches.keys()) if (next.has(subject)) port.suspects(subject, false)
     this.configuration = next
-    this.cuts = new CutDetector(next, this.tuning.low)
-    this.alerts = []
+    this.cutDetector = new CutDetector(next, this.tuning.low)
+    this.unsentAlerts = []
     this.voters = new Set()
-    this.tally = new Map()
+    this.votesByProposal = new Map()
     this.undecidedSinceMs = undefined
     this.watchSubjects()
   }

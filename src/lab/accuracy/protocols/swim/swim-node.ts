@@ -112,7 +112,7 @@ export class SwimNode implements Process<SwimMessage> {
     const target = this.pickNext()
     port.whenFree(() => {
       if (target !== undefined)
-        this.ask(target, settings.answerWithinMs * (settings.stretchesAnswer ? factor : 1))
+        this.probeDirectly(target, settings.answerWithinMs * (settings.stretchesAnswer ? factor : 1))
       port.after(endsMs - port.nowMs(), () => {
         this.endPeriod()
         this.period()
@@ -120,7 +120,7 @@ export class SwimNode implements Process<SwimMessage> {
     })
   }
 
-  private ask(target: number, answerWithinMs: number): void {
+  private probeDirectly(target: number, answerWithinMs: number): void {
     const probe = { target, number: ++this.lastNumber, answered: false, silentRelays: 0, relaysAsked: 0 }
     this.probe = probe
     this.send(target, {
@@ -128,10 +128,10 @@ export class SwimNode implements Process<SwimMessage> {
       number: probe.number,
       updates: this.updatesFor(target, this.settings.notifiesSuspects),
     })
-    this.port.after(answerWithinMs, () => this.askOthers(probe))
+    this.port.after(answerWithinMs, () => this.probeIndirectly(probe))
   }
 
-  private askOthers(probe: Probe): void {
+  private probeIndirectly(probe: Probe): void {
     if (probe.answered || this.probe !== probe) return
     const { number, target } = probe
     for (const relay of this.pickOthers(this.settings.relays, target)) {
@@ -147,23 +147,23 @@ export class SwimNode implements Process<SwimMessage> {
     if (probe === undefined) return
     this.probe = undefined
     if (probe.answered) return this.adjustHealth(-1)
-    const failed = settings.countsOnlySilentRelays && probe.relaysAsked > 0 ? 0 : 1
-    this.adjustHealth(failed + probe.silentRelays)
+    const probePenalty = settings.countsOnlySilentRelays && probe.relaysAsked > 0 ? 0 : 1
+    this.adjustHealth(probePenalty + probe.silentRelays)
     const incarnation = this.incarnations[probe.target]!
     this.port.suspects(probe.target, true)
     this.learn({ subject: probe.target, status: 'suspect', incarnation, from: this.port.self })
   }
 
   private pingFor(asker: number, number: number, target: number): void {
-    const own = ++this.lastNumber
-    this.relayed.set(own, { asker, number })
+    const relayProbeNumber = ++this.lastNumber
+    this.relayed.set(relayProbeNumber, { asker, number })
     this.send(target, {
       kind: 'ping',
-      number: own,
+      number: relayProbeNumber,
       updates: this.updatesFor(target, this.settings.notifiesSuspects),
     })
     this.port.after(this.settings.answerWithinMs * NACK_AFTER_SHARE, () => {
-      if (this.relayed.delete(own) && this.settings.healthMax > 0)
+      if (this.relayed.delete(relayProbeNumber) && this.settings.healthMax > 0)
         this.send(asker, { kind: 'noAnswer', number, updates: NO_UPDATES })
     })
   }
@@ -184,13 +184,13 @@ export class SwimNode implements Process<SwimMessage> {
   private learn(update: Update): void {
     const { subject, status, incarnation } = update
     if (subject === this.port.self) return this.refute(update)
-    const known = this.incarnations[subject]!
+    const knownIncarnation = this.incarnations[subject]!
     const current = this.statuses[subject]!
     if (status === 'alive') {
-      if (incarnation > known) this.accept(update)
-    } else if (incarnation < known || current === 'dead') {
+      if (incarnation > knownIncarnation) this.accept(update)
+    } else if (incarnation < knownIncarnation || current === 'dead') {
       return
-    } else if (status === 'suspect' && current === 'suspect' && incarnation === known) {
+    } else if (status === 'suspect' && current === 'suspect' && incarnation === knownIncarnation) {
       this.confirm(update)
     } else {
       this.accept(update)

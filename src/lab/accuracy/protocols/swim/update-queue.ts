@@ -18,9 +18,9 @@ const NOT_QUEUED = -1
 
 export class UpdateQueue {
   /** Indexed by transmission count, then by subject. */
-  private readonly updates: readonly Map<number, Update>[]
+  private readonly bySendCount: readonly Map<number, Update>[]
   /** The transmission count of each subject's update. */
-  private readonly sent: Int8Array
+  private readonly sendCounts: Int8Array
   private count = 0
 
   constructor(
@@ -28,8 +28,11 @@ export class UpdateQueue {
     members: number,
     private readonly updatesMax: number,
   ) {
-    this.updates = Array.from({ length: Math.ceil(retransmit * Math.log10(members + 1)) }, () => new Map())
-    this.sent = new Int8Array(members).fill(NOT_QUEUED)
+    this.bySendCount = Array.from(
+      { length: Math.ceil(retransmit * Math.log10(members + 1)) },
+      () => new Map(),
+    )
+    this.sendCounts = new Int8Array(members).fill(NOT_QUEUED)
   }
 
   get isEmpty(): boolean {
@@ -46,31 +49,31 @@ export class UpdateQueue {
   take(): readonly Update[] {
     if (this.count === 0) return NO_UPDATES
     const taken: Update[] = []
-    for (const updates of this.updates) {
+    for (const updates of this.bySendCount) {
       for (const update of updates.values()) {
         if (taken.length === this.updatesMax) break
         taken.push(update)
       }
     }
     for (const update of taken) {
-      const sent = this.sent[update.subject]! + 1
+      const sent = this.sendCounts[update.subject]! + 1
       this.remove(update.subject)
-      if (sent < this.updates.length) this.put(update, sent)
+      if (sent < this.bySendCount.length) this.put(update, sent)
     }
     return taken
   }
 
   private put(update: Update, sent: number): void {
-    this.updates[sent]!.set(update.subject, update)
-    this.sent[update.subject] = sent
+    this.bySendCount[sent]!.set(update.subject, update)
+    this.sendCounts[update.subject] = sent
     this.count += 1
   }
 
   private remove(subject: number): void {
-    const sent = this.sent[subject]!
+    const sent = this.sendCounts[subject]!
     if (sent === NOT_QUEUED) return
-    this.updates[sent]!.delete(subject)
-    this.sent[subject] = NOT_QUEUED
+    this.bySendCount[sent]!.delete(subject)
+    this.sendCounts[subject] = NOT_QUEUED
     this.count -= 1
   }
 }

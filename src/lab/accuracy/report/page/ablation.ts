@@ -1,4 +1,7 @@
-/** Plots the effect of disabling each detection feature. */
+/**
+ * Plots the effect of disabling each detection feature. Each bar runs from the result with all features to
+ * the result without one.
+ */
 import * as Plot from '@observablehq/plot'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
@@ -22,15 +25,19 @@ export const DETECTION_TIME: Loss = { label: 'mean detection time', measured: de
 
 const ROW_HEIGHT = 30
 
-export function drawAblation({ detector, standard, ablations }: Series, loss: Loss, width: number): Element {
-  const start = loss.measured(standard)
+export function drawAblation(
+  { detector, standard, ablations }: Series,
+  metric: Loss,
+  width: number,
+): Element {
+  const baseline = metric.measured(standard)
   const bars = ablations
     .map((result) => ({
       part: wordsOf(String(result.parameters?.['without'])),
-      value: loss.measured(result),
+      value: metric.measured(result),
     }))
     .sort((a, b) => b.value - a.value)
-  const axis = logAxis([start, ...bars.map(({ value }) => value)], Math.floor(width / 90))
+  const axis = logAxis([baseline, ...bars.map(({ value }) => value)], Math.floor(width / 90))
   return Plot.plot({
     width,
     height: bars.length * ROW_HEIGHT + 56,
@@ -38,17 +45,17 @@ export function drawAblation({ detector, standard, ablations }: Series, loss: Lo
     marginRight: 56,
     marginTop: 40,
     marginBottom: 10,
-    ariaLabel: `${loss.label} without each feature of ${detector}`,
+    ariaLabel: `${metric.label} without each feature of ${detector}`,
     x: { ...axis, grid: true },
     y: { domain: bars.map(({ part }) => part), label: null, padding: 0.35 },
     marks: [
-      horizontalAxis(axis, loss.text, loss.label, 'top'),
-      Plot.barX(bars, { y: 'part', x1: start, x2: 'value', fill: 'var(--skein)' }),
-      Plot.ruleX([start], { stroke: 'var(--text)', strokeWidth: 1.5 }),
+      horizontalAxis(axis, metric.text, metric.label, 'top'),
+      Plot.barX(bars, { y: 'part', x1: baseline, x2: 'value', fill: 'var(--skein)' }),
+      Plot.ruleX([baseline], { stroke: 'var(--text)', strokeWidth: 1.5 }),
       Plot.text(bars, {
         y: 'part',
-        x: ({ value }) => Math.max(value, start),
-        text: ({ value }) => loss.text(value),
+        x: ({ value }) => Math.max(value, baseline),
+        text: ({ value }) => metric.text(value),
         textAnchor: 'start',
         dx: 6,
       }),

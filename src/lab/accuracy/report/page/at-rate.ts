@@ -41,7 +41,7 @@ export function drawAtRate(panel: Panel, width: number): Element {
     width - marginLeft - FIGURES_WIDTH,
   )
   const label = `detection time at ${countText(rateOf(panel))} false positives/day`
-  const inside = (ms: number): number => Math.min(Math.max(ms, x.domain[0]), x.domain[1])
+  const clampToAxis = (ms: number): number => Math.min(Math.max(ms, x.domain[0]), x.domain[1])
   return Plot.plot({
     width,
     height: rows.length * ROW_HEIGHT + 46,
@@ -54,7 +54,7 @@ export function drawAtRate(panel: Panel, width: number): Element {
     y: { domain: rows.map(({ name }) => name), label: null, tickSize: 0 },
     marks: [
       horizontalAxis(x, timeText, label, 'top'),
-      rows.map((row) => marksOf(row, inside)),
+      rows.map((row) => marksOf(row, clampToAxis)),
       Plot.text(rows, {
         y: 'name',
         text: 'text',
@@ -67,13 +67,16 @@ export function drawAtRate(panel: Panel, width: number): Element {
   })
 }
 
-function marksOf({ name, detector, time, defaultMs }: Row, inside: (ms: number) => number): Plot.Markish[] {
+function marksOf(
+  { name, detector, time, defaultMs }: Row,
+  clampToAxis: (ms: number) => number,
+): Plot.Markish[] {
   const { colour, mark } = styleOf(detector)
   const at = { y: () => name, className: `series ${classOf(detector)}` }
-  const reached = time.ms > 0 ? [inside(time.ms)] : []
+  const reached = time.ms > 0 ? [clampToAxis(time.ms)] : []
   const isEdge = time.edge !== undefined
   return [
-    Plot.tickX(defaultMs > 0 ? [inside(defaultMs)] : [], {
+    Plot.tickX(defaultMs > 0 ? [clampToAxis(defaultMs)] : [], {
       ...at,
       x: Number,
       stroke: 'var(--muted)',
@@ -81,8 +84,8 @@ function marksOf({ name, detector, time, defaultMs }: Row, inside: (ms: number) 
     }),
     Plot.ruleY(Number.isFinite(time.lowerMs) ? [time] : [], {
       ...at,
-      x1: inside(time.lowerMs),
-      x2: inside(time.upperMs),
+      x1: clampToAxis(time.lowerMs),
+      x2: clampToAxis(time.upperMs),
       stroke: colour,
       strokeWidth: 3,
       strokeOpacity: 0.45,

@@ -3,10 +3,10 @@ import * as Plot from '@observablehq/plot'
 
 export type Domain = readonly [number, number]
 
-/** Padding factor around the data. A range below `SHORT` gets more, so that it contains a tick. */
+/** Padding factor around the data. A narrow range gets more, so that it contains a tick. */
 const MARGIN = 1.15
-const MARGIN_OF_SHORT = 2
-const SHORT = 4
+const NARROW_RANGE_MARGIN = 2
+const NARROW_RANGE_RATIO = 4
 
 /** Clips outliers: some detector settings take years to detect a crash. */
 const TIMES_MS: Domain = [0.01, 60_000]
@@ -25,10 +25,10 @@ export function logAxis(
 ): LogAxis {
   const drawn = [...values].filter((value) => value >= least && value <= most)
   const [from, until] = [Math.min(...drawn), Math.max(...drawn)]
-  const margin = until / from < SHORT ? MARGIN_OF_SHORT : MARGIN
+  const margin = until / from < NARROW_RANGE_RATIO ? NARROW_RANGE_MARGIN : MARGIN
   const domain = [from / margin, until * margin] as const
-  const within = [[1, 2, 5], [1, 3], [1]].map((digits) => ticksAt(digits, domain))
-  const ticks = within.find(({ length }) => length <= ticksMax) ?? thinned(within.at(-1)!, ticksMax)
+  const tickChoices = [[1, 2, 5], [1, 3], [1]].map((digits) => ticksAt(digits, domain))
+  const ticks = tickChoices.find(({ length }) => length <= ticksMax) ?? thinned(tickChoices.at(-1)!, ticksMax)
   return { type: 'log', domain, ticks }
 }
 

@@ -1,4 +1,7 @@
-/** Builds the report sections that compare replayed detectors. */
+/**
+ * Builds the report sections that compare replayed detectors. The keys of the result are CSS selectors in
+ * `body.html`, which `main.ts` fills.
+ */
 import type { Drawing } from '../../../report/page/drawing.js'
 import type { AccuracyResult } from '../../result.js'
 import { groupBy } from '../../summary/group.js'
@@ -11,12 +14,12 @@ export function comparedSections(
   results: readonly AccuracyResult[],
 ): Readonly<Record<string, readonly Drawing[]>> {
   const panels = panelsOf(results.filter(({ engine }) => engine === 'A'))
-  const distributed = panelsOf(results).filter((panel) => distributionsOf(panel).length > 0)
+  const withDistributions = panelsOf(results).filter((panel) => distributionsOf(panel).length > 0)
   return {
     '#at-rate > div': byScenario(panels, (panel) => panel.case, drawAtRate),
     '#mistakes > div': tradeOffs(panels, FALSE_POSITIVES),
     '#distrust > div': tradeOffs(panels, SUSPECTED_SHARE),
-    '#detection-times > div': byScenario(distributed, conditionsText, drawDistributions),
+    '#detection-times > div': byScenario(withDistributions, conditionsText, drawDistributions),
   }
 }
 
@@ -32,10 +35,10 @@ function byScenario(
   nameOf: (panel: Panel) => string,
   draw: (panel: Panel, width: number) => Element,
 ): Drawing[] {
-  return [...groupBy(panels, ({ scenario }) => scenario)].map(([{ id, title, happens }, own]) => ({
+  return [...groupBy(panels, ({ scenario }) => scenario)].map(([{ id, title, happens }, scenarioPanels]) => ({
     title: `${id}  ${title}`,
     text: happens,
-    cases: own.map((panel) => ({ name: nameOf(panel), draw: (width) => draw(panel, width) })),
+    cases: scenarioPanels.map((panel) => ({ name: nameOf(panel), draw: (width) => draw(panel, width) })),
   }))
 }
 

@@ -29,7 +29,7 @@ export function protocolSections(
   return {
     '#protocols > div': rankings(widestViews(panels)),
     '#starvation > .pair': byConcurrency(starved),
-    '#starvation > .cells': byTurns(starved),
+    '#starvation > .cells': pauseHeatMaps(starved),
     '#ablation > div': ablationDrawings(panels),
   }
 }
@@ -38,10 +38,10 @@ type SettingOf = (series: Series) => AccuracyResult | undefined
 
 /** Shows the equal-cost comparison first. Each view includes only the runs that match its label. */
 function rankings(panels: readonly Panel[]): Drawing[] {
-  const view = (name: string, settingOf: SettingOf, namesBest = false): Case[] => {
+  const view = (name: string, settingOf: SettingOf, labelsWinner = false): Case[] => {
     const shown = panels.filter(({ series }) => series.some((own) => settingOf(own) !== undefined))
     const names = shown.map((panel) => {
-      const winner = namesBest ? winnerOf(panel) : undefined
+      const winner = labelsWinner ? winnerOf(panel) : undefined
       const best = winner === undefined ? '' : ` (best: ${winner.detector})`
       return { name: titleOf(panel) + best, detail: conditionsText(panel) }
     })
@@ -111,7 +111,7 @@ function byConcurrency(results: readonly AccuracyResult[]): Drawing[] {
     }))
 }
 
-function byTurns(results: readonly AccuracyResult[]): Drawing[] {
+function pauseHeatMaps(results: readonly AccuracyResult[]): Drawing[] {
   const detectors = [...groupBy(results, ({ detector }) => detector)]
   const rates = detectors.flatMap(([, own]) =>
     turnsOf(own).map(({ mistakesPerNodeDay }) => mistakesPerNodeDay),

@@ -64,8 +64,8 @@ export function drawRankings(
 ): Element {
   const characters = names.map(({ name, detail }) => Math.max(name.length, detail.length))
   const namesWidth = CHARACTER_WIDTH * Math.max(...characters)
-  const isBeside = width >= namesWidth + rankings.length * PLOT_WIDTH_MIN
-  const plotWidth = isBeside ? (width - namesWidth) / rankings.length : width
+  const isSideBySide = width >= namesWidth + rankings.length * PLOT_WIDTH_MIN
+  const plotWidth = isSideBySide ? (width - namesWidth) / rankings.length : width
   const plots = rankings.map(({ values, ...ranking }) => {
     const axis = logAxis(
       values.flatMap(({ value, upper = value }) => [value, upper]),
@@ -74,7 +74,7 @@ export function drawRankings(
     const rows = [...groupBy(values, ({ row }) => row).values()]
     return { ...ranking, axis, placed: rows.flatMap((row) => inLanes(row, axis, plotWidth - 2 * MARGIN)) }
   })
-  if (!isBeside) {
+  if (!isSideBySide) {
     const below = plots.map((plot) => drawRanking(plot, rowsOf(names, plot.placed, 'above'), plotWidth, 0))
     return element('div', { class: 'rankings' }, ...below)
   }
@@ -187,9 +187,13 @@ function inLanes(
 ): Placed[] {
   const pixels = (value: number): number => (width * Math.log(value / from)) / Math.log(until / from)
   const takenUntil = new Map<number, number>()
-  const inside = (value: number): number => Math.min(Math.max(value, from), until)
+  const clampToAxis = (value: number): number => Math.min(Math.max(value, from), until)
   return values
-    .map((one) => ({ ...one, from: inside(one.lower ?? one.value), until: inside(one.upper ?? one.value) }))
+    .map((one) => ({
+      ...one,
+      from: clampToAxis(one.lower ?? one.value),
+      until: clampToAxis(one.upper ?? one.value),
+    }))
     .sort((a, b) => a.from - b.from)
     .map((value) => {
       let step = 0

@@ -46,13 +46,13 @@ const CUSTOM_STYLES: readonly (readonly [Family, Mark, string])[] = [
   ['own', 'cross', SOLID],
   ['own', 'wye', DASHED],
 ]
-const own: string[] = []
+const customNames: string[] = []
 
 export function styleOf(detector: string): SeriesStyle {
   const name = nameOf(detector)
-  if (!Object.hasOwn(STYLES, name) && !own.includes(name)) own.push(name)
-  const [family, mark, dashes] = own.includes(name)
-    ? CUSTOM_STYLES[own.indexOf(name) % CUSTOM_STYLES.length]!
+  if (!Object.hasOwn(STYLES, name) && !customNames.includes(name)) customNames.push(name)
+  const [family, mark, dashes] = customNames.includes(name)
+    ? CUSTOM_STYLES[customNames.indexOf(name) % CUSTOM_STYLES.length]!
     : STYLES[name]!
   return { colour: `var(--${family})`, mark, dashes }
 }
@@ -60,11 +60,11 @@ export function styleOf(detector: string): SeriesStyle {
 /** Sorts detectors by family, with custom detectors last. */
 export function inOrder(detectors: Iterable<string>): string[] {
   const order = Object.keys(STYLES)
-  const placeOf = (detector: string): number => {
+  const sortIndexOf = (detector: string): number => {
     const place = order.indexOf(nameOf(detector))
     return place < 0 ? order.length : place
   }
-  return [...new Set(detectors)].sort((a, b) => placeOf(a) - placeOf(b))
+  return [...new Set(detectors)].sort((a, b) => sortIndexOf(a) - sortIndexOf(b))
 }
 
 /** Returns the CSS class through which the legend selects a detector's marks. */

@@ -1,4 +1,7 @@
-/** Plots the false positives of scenario S7 against the number of starved nodes and the pause length. */
+/**
+ * Plots the false positives of scenario S7 (CPU starvation), in which some nodes alternate between paused and
+ * running. One plot varies the number of starved nodes (`concurrent`). A heat map varies the two durations.
+ */
 import * as Plot from '@observablehq/plot'
 import type { AccuracyResult } from '../../result.js'
 import { rateShown } from '../../summary/curve.js'

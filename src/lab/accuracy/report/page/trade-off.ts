@@ -116,13 +116,13 @@ function curveMarks(points: readonly Point[], isInside: (point: Point) => boolea
   if (first === undefined) return []
   const { colour, mark, dashes } = styleOf(first.detector)
   const className = `series ${classOf(first.detector)}`
-  const standards = points.filter((point) => point.isStandard && isInside(point))
-  const seen = points.filter(({ isBound }) => !isBound)
-  const unseen = points.filter(({ isBound }) => isBound)
+  const defaultPoints = points.filter((point) => point.isStandard && isInside(point))
+  const observedPoints = points.filter(({ isBound }) => !isBound)
+  const boundPoints = points.filter(({ isBound }) => isBound)
   const at = { x: 'x', y: 'y', stroke: colour, className, clip: true } as const
   return [
     // The confidence band appears only when highlighted, because a dozen bands would overlap.
-    Plot.areaY(seen, {
+    Plot.areaY(observedPoints, {
       x: 'x',
       y1: 'y',
       y2: 'upper',
@@ -131,15 +131,15 @@ function curveMarks(points: readonly Point[], isInside: (point: Point) => boolea
       className: `band ${className}`,
       clip: true,
     }),
-    Plot.line(seen, {
+    Plot.line(observedPoints, {
       ...at,
       strokeWidth: points.some(({ isStandard }) => isStandard) ? 1.75 : 1,
       strokeDasharray: dashes,
     }),
     // Upper bounds get a separate line. A joined curve would appear to rise where false positives end.
-    Plot.line(unseen, { ...at, strokeWidth: 1, strokeOpacity: 0.5 }),
-    Plot.ruleX(standards, { x: 'x', y1: 'y', y2: 'upper', stroke: colour, className, clip: true }),
-    Plot.dot(standards, {
+    Plot.line(boundPoints, { ...at, strokeWidth: 1, strokeOpacity: 0.5 }),
+    Plot.ruleX(defaultPoints, { x: 'x', y1: 'y', y2: 'upper', stroke: colour, className, clip: true }),
+    Plot.dot(defaultPoints, {
       ...at,
       clip: false,
       symbol: mark,

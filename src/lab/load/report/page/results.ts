@@ -9,14 +9,14 @@ import { numbers, table } from './table.js'
 
 type Figure = { [K in keyof LoadLine]-?: LoadLine[K] extends number | null ? K : never }[keyof LoadLine]
 
-const NAMING: readonly Column<LoadResult>[] = [
+const LABEL_COLUMNS: readonly Column<LoadResult>[] = [
   { heading: 'Scenario', text: ({ line }) => line.scenario },
-  figure('Nodes', 'nodes', String),
+  metricColumn('Nodes', 'nodes', String),
 ]
 
 export function resultsTable(results: readonly LoadResult[]): HTMLElement[] {
   return table('Convergence time', results, [
-    ...NAMING,
+    ...LABEL_COLUMNS,
     {
       heading: 'Outcome',
       text: (result) =>
@@ -24,29 +24,29 @@ export function resultsTable(results: readonly LoadResult[]): HTMLElement[] {
           .filter(Boolean)
           .join('; '),
     },
-    figure('First', 'firstMs', timeText),
-    figure('p50', 'p50Ms', timeText),
-    figure('p99', 'p99Ms', timeText),
-    figure('Last', 'lastMs', timeText),
-    figure('Views', 'views', countText),
-    figure(
+    metricColumn('First', 'firstMs', timeText),
+    metricColumn('p50', 'p50Ms', timeText),
+    metricColumn('p99', 'p99Ms', timeText),
+    metricColumn('Last', 'lastMs', timeText),
+    metricColumn('Views', 'views', countText),
+    metricColumn(
       'False unreachables',
       'falseUnreachable',
       countText,
       'unreachable events about healthy members, summed over all nodes',
     ),
-    figure('Flaps', 'flaps', countText),
+    metricColumn('Flaps', 'flaps', countText),
   ])
 }
 
 export function costsTable(results: readonly LoadResult[]): HTMLElement[] {
   return table('Cost per node', results, [
-    ...NAMING,
-    figure('Bytes/s', 'bytesPerNodeSecond', countText, 'sent on control links'),
-    figure('CPU ms/s', 'cpuMsPerNodeSecond', countText, 'per node'),
-    figure('KiB', 'rssKiBPerNode', countText, 'resident memory per node, including process overhead'),
-    figure('Descriptors', 'fdsPerNode', countText, 'per node'),
-    figure('Event loop lag', 'loopLagP99Ms', timeText, 'p99 in the worst process'),
+    ...LABEL_COLUMNS,
+    metricColumn('Bytes/s', 'bytesPerNodeSecond', countText, 'sent on control links'),
+    metricColumn('CPU ms/s', 'cpuMsPerNodeSecond', countText, 'per node'),
+    metricColumn('KiB', 'rssKiBPerNode', countText, 'resident memory per node, including process overhead'),
+    metricColumn('Descriptors', 'fdsPerNode', countText, 'per node'),
+    metricColumn('Event loop lag', 'loopLagP99Ms', timeText, 'p99 in the worst process'),
   ])
 }
 
@@ -68,12 +68,12 @@ export function setupTables({ settings, flows, hosts }: LoadReport): HTMLElement
   ]
 }
 
-function figure(
+function metricColumn(
   heading: string,
   name: Figure,
-  words: (value: number) => string,
+  format: (value: number) => string,
   hint?: string,
 ): Column<LoadResult> {
   const value = ({ line }: LoadResult): number => line[name] ?? Number.NaN
-  return { heading, ...(hint === undefined ? {} : { hint }), text: (row) => words(value(row)), value }
+  return { heading, ...(hint === undefined ? {} : { hint }), text: (row) => format(value(row)), value }
 }

@@ -16,7 +16,8 @@ export function table<T>(
   return [...(isHeaded ? [element('h3', {}, title)] : []), made.element]
 }
 
-export function numbers<T>(heading: string, of: (row: T) => number | null, words = wholeText): Column<T> {
+/** Returns a numeric column. A null value becomes NaN, which sorts last. */
+export function numbers<T>(heading: string, of: (row: T) => number | null, format = wholeText): Column<T> {
   const value = (row: T): number => of(row) ?? Number.NaN
-  return { heading, value, text: (row) => words(value(row)) }
+  return { heading, value, text: (row) => format(value(row)) }
 }

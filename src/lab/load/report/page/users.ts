@@ -1,4 +1,7 @@
-/** Builds the report sections on calls, downed members and units. */
+/**
+ * Builds the report sections on calls, downed members and units. A result's `users` field holds the call
+ * statistics.
+ */
 import * as Plot from '@observablehq/plot'
 import { element } from '../../../../page/element.js'
 import { timeText } from '../../../../page/format.js'
@@ -8,7 +11,7 @@ import { countsText, impactText, namesText } from '../../verdicts/format.js'
 import { numbers, table } from './table.js'
 
 const MARGINS = { marginLeft: 54, marginRight: 12, marginTop: 24 } as const
-const HARMS = ['late', 'failed', 'lost'] as const
+const BAD_OUTCOMES = ['late', 'failed', 'lost'] as const
 
 export function usersDrawings(results: readonly LoadResult[]): Drawing[] {
   const called = results.filter(({ users }) => users !== undefined)
@@ -28,15 +31,18 @@ export function usersDrawings(results: readonly LoadResult[]): Drawing[] {
           ? 'no calls were affected'
           : `affected for ${timeText(users.noticedMs)}: ${harm}`,
       cases: [
-        { name: 'all', draw: (width) => withKeys(drawTimes(users, scale, width), drawHarm(users, width)) },
+        {
+          name: 'all',
+          draw: (width) => withLegend(drawLatency(users, scale, width), drawAffectedCalls(users, width)),
+        },
       ],
     }
   })
 }
 
-function withKeys(times: Element, harm: Element): Element {
+function withLegend(times: Element, harm: Element): Element {
   const key = (name: string, text = name) => element('span', { class: `key ${name}` }, text)
-  const keys = [key('median', 'p50'), key('tail', 'p99'), ...HARMS.map((name) => key(name))]
+  const keys = [key('median', 'p50'), key('tail', 'p99'), ...BAD_OUTCOMES.map((name) => key(name))]
   return element('div', {}, times, harm, element('p', { class: 'keys' }, ...keys))
 }
 
@@ -47,7 +53,7 @@ function frame({ seconds, duringMs }: UserFigures) {
   }
 }
 
-function drawTimes(users: UserFigures, [least, most]: readonly [number, number], width: number): Element {
+function drawLatency(users: UserFigures, [least, most]: readonly [number, number], width: number): Element {
   const { domain, shade } = frame(users)
   const x = ({ second }: { second: number }): number => second + 0.5
   const ticks = Array.from({ length: Math.round(Math.log10(most / least)) + 1 }, (_, i) => least * 10 ** i)
@@ -74,10 +80,14 @@ function drawTimes(users: UserFigures, [least, most]: readonly [number, number],
   })
 }
 
-function drawHarm(users: UserFigures, width: number): Element {
+function drawAffectedCalls(users: UserFigures, width: number): Element {
   const { domain, shade } = frame(users)
   const bars = users.seconds.flatMap((second) =>
-    HARMS.map((harm) => ({ second: second.second, harm, share: second[harm] / Math.max(1, second.calls) })),
+    BAD_OUTCOMES.map((harm) => ({
+      second: second.second,
+      harm,
+      share: second[harm] / Math.max(1, second.calls),
+    })),
   )
   const most = users.seconds.reduce(
     (a, { calls, late, failed, lost }) => Math.max(a, (late + failed + lost) / calls || 0),
@@ -88,7 +98,7 @@ function drawHarm(users: UserFigures, width: number): Element {
     ariaLabel: 'share of late, failed and lost calls per second',
     x: { domain, label: 'seconds →', ticks: 6 },
     y: { label: '↑ affected calls', domain: [0, most], nice: true, ticks: 2, tickFormat: '.0%' },
-    color: { domain: HARMS, range: HARMS.map((harm) => `var(--${harm})`) },
+    color: { domain: BAD_OUTCOMES, range: BAD_OUTCOMES.map((harm) => `var(--${harm})`) },
     marks: [
       shade,
       Plot.rectY(bars, { x1: 'second', x2: ({ second }) => second + 1, y: 'share', fill: 'harm' }),
@@ -110,7 +120,7 @@ export function callsTables(results: readonly LoadResult[]): HTMLElement[] {
       numbers('p99', ({ p99Ms }) => p99Ms, timeText),
       numbers('p99.9', ({ p999Ms }) => p999Ms, timeText),
       numbers('Max', ({ maxMs }) => maxMs, timeText),
-      ...HARMS.map((harm) =>
+      ...BAD_OUTCOMES.map((harm) =>
         numbers<(typeof rows)[number]>(harm[0]!.toUpperCase() + harm.slice(1), (row) => row[harm]),
       ),
       { heading: 'Errors', text: whyText },

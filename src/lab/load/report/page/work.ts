@@ -8,7 +8,7 @@ import { numbers, table } from './table.js'
 
 type Row = LiveWorkPerNode & Pick<LoadLine, 'scenario' | 'nodes'>
 
-const NAMING: readonly Column<Row>[] = [
+const LABEL_COLUMNS: readonly Column<Row>[] = [
   { heading: 'Scenario', text: ({ scenario }) => scenario },
   numbers('Nodes', ({ nodes }) => nodes),
 ]
@@ -32,7 +32,7 @@ export function workTables(results: readonly LoadResult[]): HTMLElement[] {
   const byType = 'Messages and entries received'
   return [
     ...table('Work counts', rows, [
-      ...NAMING,
+      ...LABEL_COLUMNS,
       ...MEANS.map(([heading, name]) => numbers<Row>(heading, (row) => row[name], meanText)),
       numbers('Copies per update', (row) => row.copiesPerUpdate, copiesText),
     ]),
@@ -44,7 +44,7 @@ export function workTables(results: readonly LoadResult[]): HTMLElement[] {
         byType,
         rows,
         [
-          ...NAMING,
+          ...LABEL_COLUMNS,
           { heading: 'Gossip entries by kind', text: (row) => breakdownText(row.entriesByKind) || 'none' },
           { heading: 'Messages by type', text: (row) => breakdownText(row.messagesByType) || 'none' },
         ],

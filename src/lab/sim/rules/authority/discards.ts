@@ -1,6 +1,7 @@
 /**
  * G1 (docs/guarantees.md) for discarded snapshots: the next owner restores the last acknowledged write, or
- * one that was attempted after it.
+ * one that was attempted after it. `services/scratch-state.ts` makes the writes; one without a value is a
+ * discard. Only writes of the same history (unbroken sequence of lease decisions) are compared.
  */
 import type { ServiceRule, SimProcesses } from '../../services/processes.js'
 import type { UnitRun } from '../../services/unit-run.js'

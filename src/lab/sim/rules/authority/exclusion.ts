@@ -2,6 +2,9 @@
  * Checks G1 (docs/guarantees.md), without exemptions. Within one history, a unit has at most one owner with a
  * valid lease (`oneOwner`), fencing tokens rise (`fencesRise`), and no acknowledged save is lost
  * (`keptStateGoesOn`, "check 1" in messages).
+ *
+ * A history is one unbroken sequence of lease decisions. A run is one owner's tenure of a unit. The unit's
+ * state counts the steps that each run has made, so a restored state shows whose saves it contains.
  */
 import type { ServiceRule, SimProcesses } from '../../services/processes.js'
 import type { UnitRun } from '../../services/unit-run.js'
@@ -15,7 +18,7 @@ export class LeasedOwnership implements ServiceRule {
   constructor(private readonly processes: SimProcesses) {}
 
   tick(): void {
-    for (const run of this.processes.running) if (run.isActive) this.expectLatest(run)
+    for (const run of this.processes.running) if (run.isActive) this.expectNoSuccessor(run)
   }
 
   started(run: UnitRun): void {
@@ -23,7 +26,7 @@ export class LeasedOwnership implements ServiceRule {
     this.runs.set(keyOf(run), [...earlier, run])
     this.acted(run)
     for (const other of earlier) {
-      if (this.processes.running.has(other) && other.hasLease) this.expectLatest(other)
+      if (this.processes.running.has(other) && other.hasLease) this.expectNoSuccessor(other)
       if (run.fence <= other.fence)
         this.fail(
           'fencesRise',
@@ -35,7 +38,7 @@ export class LeasedOwnership implements ServiceRule {
 
   acted(run: UnitRun): void {
     if (!run.hasLease) this.fail(this.name, `G1: ${run.unit} runs on ${run.owner} without a lease`)
-    this.expectLatest(run)
+    this.expectNoSuccessor(run)
   }
 
   saved(run: UnitRun): void {
@@ -47,7 +50,7 @@ export class LeasedOwnership implements ServiceRule {
     return runs.includes(run) ? runs.slice(runs.indexOf(run) + 1) : []
   }
 
-  private expectLatest(run: UnitRun): void {
+  private expectNoSuccessor(run: UnitRun): void {
     const [next] = this.successorsOf(run)
     if (next !== undefined)
       this.fail(

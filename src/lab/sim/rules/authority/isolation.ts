@@ -13,7 +13,7 @@ import { DETECTED_WITHIN_MS } from '../verdicts.js'
 import { MemberFailures } from './failures.js'
 
 /** The detection of a silent member takes up to 5 s. The rest is for one election and a handover. */
-const PAUSE_MS = 8000
+const PAUSE_MAX_MS = 8000
 
 interface Idle {
   readonly sinceMs: number
@@ -30,13 +30,12 @@ export class FaultsStayLocal implements ServiceRule {
   private readonly idle = new Map<string, Idle>()
   private leaseMs = 0
   private history: string | undefined
-  /** There is no history yet, or the majority was lost and nobody has had a lease since. */
+  /** There is no history yet, or the majority was lost and no healthy member has had a lease since. */
   private isInterrupted = true
-  /**
-   * When the majority must have recovered from an interruption. `isolatedMs` also covers a second failure.
-   */
-  private resumedMs = 0
-  private isolatedMs = 0
+  /** When the majority must have recovered from an interruption. 0 if there has been none. */
+  private recoveredByMs = 0
+  /** G4 applies from this time: after that recovery, and once at most one host has failed recently. */
+  private isolationAppliesFromMs = 0
 
   constructor(
     private readonly processes: SimProcesses,
@@ -54,9 +53,10 @@ export class FaultsStayLocal implements ServiceRule {
 
   /** For this long, a failure counts as recent: the member is then downed, and its lease is over. */
   private get recoveryMs(): number {
-    return PAUSE_MS + Math.max(this.processes.plan.settings.stableAfterMs, this.leaseMs)
+    return PAUSE_MAX_MS + Math.max(this.processes.plan.settings.stableAfterMs, this.leaseMs)
   }
 
+  /** The nodeIds of the hosts that have failed within `recoveryMs`. */
   private get failed(): readonly string[] {
     return this.failures.failedSince(this.processes.sim.nowMs - this.recoveryMs)
   }
@@ -69,22 +69,23 @@ export class FaultsStayLocal implements ServiceRule {
     const { sim, byUid } = this.processes
     const { failures } = this
     for (const node of failures.healthy.keys())
-      if (node.ended === 'downed' || node.ended === 'quarantined') this.expectSpared(node, `is ${node.ended}`)
+      if (node.ended === 'downed' || node.ended === 'quarantined')
+        this.reportLossIfHealthy(node, `is ${node.ended}`)
     failures.refresh()
     const authorities = [...failures.healthy.keys()].flatMap(({ uid }) => byUid.get(uid)?.authority ?? [])
     const history = authorities[0]?.history
     // After the loss of a majority, returning disks may bring back a history that has no quorum (A8).
-    if (history !== this.history && this.resumedMs > 0) this.isInterrupted = true
+    if (history !== this.history && this.recoveredByMs > 0) this.isInterrupted = true
     this.history = history
     if (!failures.hasMajority || this.isInterrupted) {
       const hasLease = authorities.some((authority) => authority.hasLease)
       this.isInterrupted = !failures.hasMajority || !hasLease
       // While the cluster forms, no lease has to run out.
-      const isForming = this.resumedMs === 0 && this.failed.length === 0
-      if (!isForming) this.resumedMs = sim.nowMs + this.recoveryMs
-      this.isolatedMs = Math.max(this.resumedMs, sim.nowMs)
+      const isForming = this.recoveredByMs === 0 && this.failed.length === 0
+      if (!isForming) this.recoveredByMs = sim.nowMs + this.recoveryMs
+      this.isolationAppliesFromMs = Math.max(this.recoveredByMs, sim.nowMs)
     }
-    if (this.failed.length > 1) this.isolatedMs = Math.max(this.isolatedMs, sim.nowMs)
+    if (this.failed.length > 1) this.isolationAppliesFromMs = Math.max(this.isolationAppliesFromMs, sim.nowMs)
   }
 
   tick(): void {
@@ -92,30 +93,33 @@ export class FaultsStayLocal implements ServiceRule {
     const { failed } = this
     for (const unit of this.processes.units) this.expectRunning(unit, failed)
     for (const [node, sinceMs] of this.failures.healthy)
-      if (!failed.includes(node.nodeId)) this.expectServed(node, sinceMs)
+      if (!failed.includes(node.nodeId)) this.expectLocksAndSaves(node, sinceMs)
   }
 
   aborted(node: SimNode, what: string): void {
     this.truthChanged()
-    if (this.failures.healthy.has(node)) this.expectSpared(node, `has lost ${what}`)
+    if (this.failures.healthy.has(node)) this.reportLossIfHealthy(node, `has lost ${what}`)
   }
 
-  private expectSpared(node: SimNode, what: string): void {
+  private reportLossIfHealthy(node: SimNode, what: string): void {
     // A lease runs out some time after the trouble that has kept it from being renewed.
-    if (!this.failed.includes(node.nodeId) && this.processes.sim.nowMs > this.isolatedMs + this.leaseMs)
+    if (
+      !this.failed.includes(node.nodeId) &&
+      this.processes.sim.nowMs > this.isolationAppliesFromMs + this.leaseMs
+    )
       this.report(this.name, `G4: ${node.label} ${what}`)
   }
 
-  private expectServed(node: SimNode, healthyMs: number): void {
+  private expectLocksAndSaves(node: SimNode, healthySinceMs: number): void {
     const { byUid, running } = this.processes
     for (const { name, isFree, sinceMs } of byUid.get(node.uid)?.locks.waits ?? []) {
       const what = `${node.label} waits for the lock ${name}`
-      if (isFree) this.expectBrief(what, Math.max(sinceMs, healthyMs))
-      else this.expectFailover(what, Math.max(sinceMs, healthyMs))
+      if (isFree) this.expectBriefPause(what, Math.max(sinceMs, healthySinceMs))
+      else this.expectFailover(what, Math.max(sinceMs, healthySinceMs))
     }
     for (const { unit, node: owner, unsavedSinceMs } of running)
       if (owner === node && unsavedSinceMs !== undefined)
-        this.expectBrief(`${node.label} cannot save ${unit}`, Math.max(unsavedSinceMs, healthyMs))
+        this.expectBriefPause(`${node.label} cannot save ${unit}`, Math.max(unsavedSinceMs, healthySinceMs))
   }
 
   private expectRunning(unit: string, failed: readonly string[]): void {
@@ -130,22 +134,22 @@ export class FaultsStayLocal implements ServiceRule {
     // Until a failure is detected, the coordinator may assign units to that member.
     idle.isOfFailedMember ||=
       owners.some((node) => node !== undefined && failed.includes(node.nodeId)) ||
-      Math.abs(idle.sinceMs - this.failures.beganMs) < PAUSE_MS
-    if (!idle.isOfFailedMember) this.expectBrief(`${unit} has not run`, idle.sinceMs)
+      Math.abs(idle.sinceMs - this.failures.lastFailureAtMs) < PAUSE_MAX_MS
+    if (!idle.isOfFailedMember) this.expectBriefPause(`${unit} has not run`, idle.sinceMs)
     // A stalled owner is not dead, and keeps its units.
-    if (!hosts.some(({ member }) => this.failures.isBlocked(member.node)))
+    if (!hosts.some(({ member }) => this.failures.isEventLoopBlocked(member.node)))
       this.expectFailover(`${unit} has not run`, idle.sinceMs)
   }
 
-  private expectBrief(what: string, sinceMs: number): void {
+  private expectBriefPause(what: string, sinceMs: number): void {
     const { nowMs } = this.processes.sim
-    if (nowMs > Math.max(sinceMs, this.isolatedMs) + PAUSE_MS)
+    if (nowMs > Math.max(sinceMs, this.isolationAppliesFromMs) + PAUSE_MAX_MS)
       this.report(this.name, `G4: ${what} since ${Math.round(sinceMs)} ms`)
   }
 
   private expectFailover(what: string, sinceMs: number): void {
     const { nowMs } = this.processes.sim
-    if (nowMs > Math.max(sinceMs, this.resumedMs, this.failures.beganMs) + this.failoverMs)
+    if (nowMs > Math.max(sinceMs, this.recoveredByMs, this.failures.lastFailureAtMs) + this.failoverMs)
       this.report('failoverIsNotPostponed', `G3: ${what} since ${Math.round(sinceMs)} ms`)
   }
 

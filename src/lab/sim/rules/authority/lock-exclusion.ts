@@ -1,6 +1,7 @@
 /**
  * G1 (docs/guarantees.md) for locks. Within one history, a lock has at most one holder with a valid lease
  * (`oneLockHolder`), and its fencing tokens rise (`lockFencesRise`, except in the case of `mayForgetTokens`).
+ * A history is one unbroken sequence of lease decisions.
  */
 import { hasOneClock } from '../../plan/plan.js'
 import type { LockHold } from '../../services/lock-user.js'

@@ -1,6 +1,7 @@
 /**
- * Checks that the ground truth supports the reason for each new history (A7, "check 2" in messages), and that
- * G2 holds. A history is one unbroken sequence of authority records. See docs/internals/rules.md.
+ * Checks that the ground truth supports the reason for each new history (A7, "check 2" in messages). Also
+ * checks G2: once every seed has stored a record and no disk is lost, only an override or an explicit timeout
+ * starts another. A history is one unbroken sequence of authority records. See docs/internals/rules.md.
  */
 import { type Address, sameAddress } from '../../../../core/model/address.js'
 import type { AuthorityRecord, Voter } from '../../../../services/authority/protocol/record.js'
@@ -76,6 +77,7 @@ export class HistoriesHaveReasons implements ServiceRule {
     return seeds.every(({ uid }) => byUid.get(uid)?.disk.votes.some((vote) => vote.atMs < atMs))
   }
 
+  /** Returns why the history's stated reason is unjustified, or undefined if it is justified. */
   private objectionTo({ history, voters }: AuthorityRecord, startedMs: number): string | undefined {
     const { sim, plan, byUid, hasOverridden } = this.processes
     const { arbiter, explicitFoundAlone, foundAloneAfterMs } = plan.settings
@@ -83,16 +85,16 @@ export class HistoriesHaveReasons implements ServiceRule {
     const starter = sim.nodes.find(({ uid }) => uid === history.startedBy) as SimNode
     const refuses = ({ port }: Address) =>
       (this.refusedMs.get(starter)?.get(port) ?? Number.NEGATIVE_INFINITY) >= startedMs - REFUSAL_VALID_MS
-    const held = voters.flatMap(
+    const heldRecords = voters.flatMap(
       ({ uid }) => byUid.get(uid)?.disk.votes.findLast(({ atMs }) => atMs < startedMs)?.record ?? [],
     )
     switch (history.reason) {
       case 'firstStart':
-        return held[0] === undefined
+        return heldRecords[0] === undefined
           ? this.objectionToSeeds(starter, refuses)
-          : `a member holds ${recordText(held[0])}`
+          : `a member holds ${recordText(heldRecords[0])}`
       case 'lostVoters':
-        return this.objectionToLoss(held, starter, voters, refuses)
+        return this.objectionToLoss(heldRecords, starter, voters, refuses)
       case 'timeout':
         return explicitFoundAlone && foundAloneAfterMs > 0 ? undefined : 'foundAloneAfterMs is not explicit'
       case 'override':
@@ -115,9 +117,12 @@ export class HistoriesHaveReasons implements ServiceRule {
     return `${missing.length} of ${seeds.length} seeds were never members, and not all of them refuse connections`
   }
 
-  /** A7b. If the members hold several histories, the loss of any one of them suffices. */
+  /**
+   * A7b: no quorum is present, and every missing voter is volatile and has been replaced or refuses
+   * connections. If the members hold several histories, the loss of any one of them suffices.
+   */
   private objectionToLoss(
-    held: readonly AuthorityRecord[],
+    heldRecords: readonly AuthorityRecord[],
     starter: SimNode,
     voters: readonly Voter[],
     refuses: (address: Address) => boolean,
@@ -125,7 +130,7 @@ export class HistoriesHaveReasons implements ServiceRule {
     const { plan, byUid, areVotersDurable } = this.processes
     if (areVotersDurable) return 'the voters are durable'
     const members = [...voters, ...membersSeenBy(starter)]
-    const newest = new Map(held.toSorted(oldestFirst).map((record) => [record.history.id, record]))
+    const newest = new Map(heldRecords.toSorted(oldestFirst).map((record) => [record.history.id, record]))
     const isLost = (record: AuthorityRecord): boolean => {
       const isHere = (old: Voter) => voters.some(({ uid }) => byUid.get(uid) === byUid.get(old.uid))
       const isReplaced = (old: Voter) =>

@@ -18,8 +18,8 @@ export class QuorumMakesProgress implements ServiceRule {
   /** Since when each node has been part of a connected quorum. */
   private quorumSinceMs = new Map<SimNode, number>()
   /** When each unit last ran, by history. */
-  private readonly activeMs = new Map<string, number>()
-  private changedMs = 0
+  private readonly lastActiveMs = new Map<string, number>()
+  private lastDisturbedMs = 0
 
   constructor(
     private readonly processes: SimProcesses,
@@ -28,17 +28,19 @@ export class QuorumMakesProgress implements ServiceRule {
   ) {}
 
   truthChanged(): void {
-    this.changedMs = this.processes.sim.nowMs
+    this.lastDisturbedMs = this.processes.sim.nowMs
     this.refresh()
   }
 
   tick(): void {
     const { sim, running, byUid } = this.processes
     // A unit cannot start while a full disk refuses its claim. Leases do not depend on free space.
-    if (sim.running.some(({ uid }) => byUid.get(uid)?.isDiskFull)) this.changedMs = sim.nowMs
+    if (sim.running.some(({ uid }) => byUid.get(uid)?.isDiskFull)) this.lastDisturbedMs = sim.nowMs
     this.refresh()
-    for (const run of running) if (run.isActive) this.activeMs.set(`${run.unit} ${run.history}`, sim.nowMs)
-    for (const [node, sinceMs] of this.quorumSinceMs) this.expectWork(node, Math.max(sinceMs, this.changedMs))
+    for (const run of running)
+      if (run.isActive) this.lastActiveMs.set(`${run.unit} ${run.history}`, sim.nowMs)
+    for (const [node, sinceMs] of this.quorumSinceMs)
+      this.expectWork(node, Math.max(sinceMs, this.lastDisturbedMs))
   }
 
   leaseExpired({ member: { node }, authority }: SimProcess): void {
@@ -65,7 +67,7 @@ export class QuorumMakesProgress implements ServiceRule {
     )
       return
     for (const unit of units) {
-      const idleMs = sim.nowMs - (this.activeMs.get(`${unit} ${record.history.id}`) ?? 0)
+      const idleMs = sim.nowMs - (this.lastActiveMs.get(`${unit} ${record.history.id}`) ?? 0)
       if (idleMs >= withinMs && !this.lacksSnapshot(unit, node))
         this.report(this.name, `G3: the cluster of ${node.nodeId} does not run ${unit}`, sim.nowMs - sinceMs)
     }

@@ -17,16 +17,18 @@ export function hasQuorum(
   { voters, rules, previous = [], previousRules }: AuthorityRecord,
   isPresent: (voter: Voter) => boolean,
 ): boolean {
-  const isMet = (all: readonly Voter[], usesV3: boolean) => {
+  const isMet = (all: readonly Voter[], usesDurableQuorums: boolean) => {
     const durable = all.filter(({ isDurable }) => isDurable)
-    const isAccepted = isQuorum(plan, all, all.filter(isPresent))
-    if (!usesV3 || durable.length < 3) return isAccepted
+    const isAccepted = isAcceptedByStrategy(plan, all, all.filter(isPresent))
+    // V3: with three or more durable voters, a quorum is all of them, or an accepted set with one of them. A
+    // record without `rules` follows release 0.3.0, which lacks V3.
+    if (!usesDurableQuorums || durable.length < 3) return isAccepted
     return durable.every(isPresent) || (isAccepted && durable.some(isPresent))
   }
   return isMet(voters, rules !== undefined) && isMet(previous, previousRules !== undefined)
 }
 
-function isQuorum(plan: Plan, all: readonly Voter[], present: readonly Voter[]): boolean {
+function isAcceptedByStrategy(plan: Plan, all: readonly Voter[], present: readonly Voter[]): boolean {
   const missing = all.length - present.length
   if (missing === 0) return true
   const hasFirst = (order: (a: Voter, b: Voter) => number) =>
@@ -37,6 +39,7 @@ function isQuorum(plan: Plan, all: readonly Voter[], present: readonly Voter[]):
     case 'keepReferee':
       return present.some(({ address }) => sameAddress(address, REFEREE))
     case 'keepOldest':
+      // The oldest voter's side wins, unless the oldest is alone against two or more.
       return hasFirst((a, b) => a.upNumber - b.upNumber)
         ? present.length > 1 || missing === 1
         : missing === 1 && present.length > 1

@@ -27,11 +27,12 @@ export class RecordsFormOneChain implements ServiceRule {
 
   private expectLinked(before: AuthorityRecord | undefined, after: AuthorityRecord | undefined): void {
     if (before === undefined || after === undefined) return
-    const step = after.version - (after.term === before.term ? before.version : -1)
+    // Each term starts at version 0.
+    const versionStep = after.version - (after.term === before.term ? before.version : -1)
     // A joint record that was cancelled leaves a gap.
     const isGap =
-      step === 2 && after.term === before.term && (before.previous ?? after.previous) === undefined
-    const isNext = step === 1 || isGap
+      versionStep === 2 && after.term === before.term && (before.previous ?? after.previous) === undefined
+    const isNext = versionStep === 1 || isGap
     // With an arbiter, voters only hold leases, so they can change without a joint record.
     if (isNext && (this.processes.plan.settings.arbiter || isValidChange(before, after))) return
     throw new Violation(this.name, `check 2: ${recordText(after)} does not continue ${recordText(before)}`)

@@ -1,7 +1,8 @@
 /**
  * What holds between two histories (docs/internals/rules.md). Except by override or timeout, none starts
  * beside a running cluster that its founder can reach (`noSecondHistory`). If all clocks agree, fencing
- * tokens exceed those of histories that had ended (`fencesRiseAcrossHistories`).
+ * tokens exceed those of histories that had ended (`fencesRiseAcrossHistories`). A history is one unbroken
+ * sequence of authority records.
  */
 import type { AuthorityRecord } from '../../../../services/authority/protocol/record.js'
 import { hasOneClock } from '../../plan/plan.js'
@@ -41,14 +42,14 @@ export class SuccessiveHistories implements ServiceRule {
     this.predecessors.set(id, ended)
     if (reason === 'override' || reason === 'timeout') return
     const startedMs = fleet.startOf(founder)?.startedMs ?? 0
-    const near = holders.find(({ node }) => {
+    const reachableHolder = holders.find(({ node }) => {
       const { standing, sinceMs } = this.truth.of(founder, node.uid)
       return standing === 'sound' && sinceMs <= startedMs
     })
-    if (near !== undefined)
+    if (reachableHolder !== undefined)
       throw new Violation(
         this.name,
-        `G2: ${recordText(record)} starts a history (${reason}), although ${near.node.label} holds a lease, and was always reachable\n${sim.describe()}`,
+        `G2: ${recordText(record)} starts a history (${reason}), although ${reachableHolder.node.label} holds a lease, and was always reachable\n${sim.describe()}`,
       )
   }
 
