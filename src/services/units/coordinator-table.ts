@@ -1,6 +1,9 @@
 /**
  * Connects the allocation of units to the replicated table, the coordinator's list of the units and locks
  * that each lease holder may have (B1 to B4 in docs/internals/rules.md).
+ *
+ * `UnitService` writes the allocation's effects to it. A standby member keeps a copy, from which the next
+ * coordinator recovers the table. So an assignment is sent only once the copy has it.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Authority } from '../authority/authority.js'

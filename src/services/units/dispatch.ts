@@ -83,11 +83,11 @@ function callCase(
   const typed = splitName(args[bytesAt] as Uint8Array)
   const found = typed && byTopic.get(typed.name)
   if (typed === undefined || found === undefined)
-    throw notTaken(typed?.name.slice(0, SHOWN_MAX), [...byTopic.keys()])
+    throw noHandlerError(typed?.name.slice(0, SHOWN_TOPIC_MAX), [...byTopic.keys()])
   const { type, handler } = found
-  const take =
+  const invoke =
     args.length === 1 ? handler : (value: never) => handler(value, ...args.filter((_, at) => at !== bytesAt))
-  return encode(type, withInput(type, typed.rest, take as (value: unknown) => unknown))
+  return encode(type, withInput(type, typed.rest, invoke as (value: unknown) => unknown))
 }
 
 /** Like `answerOf`, but JSON stays a string. */
@@ -97,7 +97,7 @@ function payloadAnswerOf(type: MessageType, result: unknown): NowOrLater<UnitAns
 }
 
 /** Truncates an unknown topic in errors, because untyped bytes can look like a long topic. */
-const SHOWN_MAX = 128
+const SHOWN_TOPIC_MAX = 128
 
 type AnyCase = MessageCase<unknown[]>
 
@@ -115,7 +115,7 @@ function tableOf(cases: readonly AnyCase[]): ReadonlyMap<string, AnyCase> {
 }
 
 /** A final error. With `RequestDeclined` the sender would retry until the deadline, and block later messages. */
-function notTaken(topic: string | undefined, known: readonly string[]): Error {
+function noHandlerError(topic: string | undefined, known: readonly string[]): Error {
   const what = topic === undefined ? 'plain bytes' : JSON.stringify(topic)
   const message = `it has no handler for ${what}, only for ${known.map((one) => JSON.stringify(one)).join(', ')}`
   return refusedInput(topic ?? UNIT_TOPIC, [{ message, path: [] }])

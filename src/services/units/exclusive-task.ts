@@ -1,6 +1,8 @@
 /**
- * Gives locks and elections the same ownership rules as units: when they must stop, and when they may move.
- * Rules B1 to B4, the coordinator's table and its standby are described in docs/internals/rules.md.
+ * The lock service's view of `UnitService`. It gives locks and elections the same ownership rules as units:
+ * when they must stop, and when they may move. It also tells the lock table which nodes may still run
+ * exclusive work. B1 to B4 (docs/internals/rules.md) replicate the coordinator's table of units and locks to
+ * a standby.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'

@@ -123,8 +123,9 @@ function programOf<State>(options: HostOptions<State>): UnitProgram {
     isPersisted: true,
     intervalMs,
     abandonAfterMs: abandonTimeOf(options),
-    start: async (context, kept) => {
-      const state = kept === undefined ? await options.create(context) : await options.restore(kept, context)
+    start: async (context, snapshot) => {
+      const state =
+        snapshot === undefined ? await options.create(context) : await options.restore(snapshot, context)
       const { handle, stop } = options
       return {
         handle:

@@ -1,4 +1,8 @@
-/** Tells the allocation machine what it needs to know of the authority service, whenever that changes. */
+/**
+ * Tells the allocation machine what it needs to know of the authority service, whenever that changes. The
+ * removal margin is the wait between removing a downed member and restarting its units. Leases replace the
+ * default margin, but one that the user has set still applies.
+ */
 import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import type { Authority } from '../authority/authority.js'
 import {
@@ -21,8 +25,11 @@ export class LeaseViews {
   /** True once after each change. A renewal of the lease does not count. */
   hasChanged(): boolean {
     const { protection, coordinator, record, leaseTerm } = this.authority
-    const rules = record && isIsolating(record)
-    const [last, now] = [this.#last, [protection, coordinator, rules, this.table.election, leaseTerm]]
+    const usesStandbyRules = record && isIsolating(record)
+    const [last, now] = [
+      this.#last,
+      [protection, coordinator, usesStandbyRules, this.table.election, leaseTerm],
+    ]
     this.#last = now
     return now.some((value, index) => value !== last[index])
   }

@@ -18,6 +18,7 @@ export class OwnerRecords {
   /** Raises the assigned token above those in the directory and those that this node has used. */
   startingFence(unit: string, assigned: number): number {
     const last = this.#fences.get(unit) ?? 0
+    // This node has already run the unit under the same assignment, so this start counts as a restart.
     if (lastFence(last) === lastFence(assigned)) return restartFence(last)
     return firstFence(assigned, Math.max(last, fenceIn(this.directory.get(UNIT_PREFIX + unit))))
   }

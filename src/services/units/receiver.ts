@@ -1,6 +1,9 @@
 /**
  * Passes incoming messages to the units of this node, and withholds responses while the node's `WorkPermit`
  * is not valid.
+ *
+ * Without the permit, as after a process pause, another node may own the unit, so a response could confirm a
+ * change that is lost.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Payload } from '../../messaging/bytes.js'
@@ -54,17 +57,18 @@ function receive(
       throw new RequestDeclined()
   }
   refuseIfDraining()
+  // Runs just before the handler, because the message may have waited in a mailbox.
   const refuseLate = () => {
     refuseIfDraining()
     if (permit.usesLease && !authority.hasLease) throw new RequestDeclined('it is renewing its lease')
     if (isGivenUp(context, runtime.clock.nowMs())) throw new RequestExpired(`${UNIT_TOPIC}/${name}`, length)
   }
   const incarnation = ports.incarnation()
-  const release = (answer: Payload | undefined) => {
+  const releaseWhenPermitted = (answer: Payload | undefined) => {
     if (permit.isValid) return answer
-    const isOver = () => incarnation === undefined || incarnation !== ports.incarnation()
-    return permit.require(name, isOver).then(() => answer)
+    const hasIncarnationEnded = () => incarnation === undefined || incarnation !== ports.incarnation()
+    return permit.require(name, hasIncarnationEnded).then(() => answer)
   }
   const answer = supervisor.handle(message.rest, refuseLate, context.headers, mayUseInPlace)
-  return answer instanceof Promise ? answer.then(release) : release(answer)
+  return answer instanceof Promise ? answer.then(releaseWhenPermitted) : releaseWhenPermitted(answer)
 }

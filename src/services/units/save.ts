@@ -42,7 +42,7 @@ export function reportIgnoredSave(
   publish({ type: 'saveIgnored', unit, reason })
 }
 
-const spelling = spellingOf({ receipt: true })
+const checkOptionNames = spellingOf({ receipt: true })
 
 /** True for an object like `{ receipt: true }`. Only those are checked for misspelling. */
 function isOneFlag(given: unknown): boolean {
@@ -57,7 +57,7 @@ export function withReceipt(
 ): Save {
   // `save` may be used as an event listener, so it must accept any argument.
   return ((options?: { readonly receipt?: unknown }) => {
-    if (isOneFlag(options)) spelling(options)
+    if (isOneFlag(options)) checkOptionNames(options)
     const saved: Promise<unknown> = save().then(
       (result) => {
         const version = result === NOT_STORED ? undefined : result

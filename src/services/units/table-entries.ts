@@ -30,5 +30,6 @@ export function readUnits({ term, entries }: RecoveredTable): RecoveredUnits {
       isAssigned: isAssigned === 1,
     }))
   const [highest] = entries.find(([key]) => key === TOKEN_KEY)?.[1] ?? []
+  // If the highest token is unknown, infinity makes `UnitTokens` start above all tokens of earlier terms.
   return { term, claims, highest: typeof highest === 'number' ? highest : Number.POSITIVE_INFINITY }
 }

@@ -39,7 +39,7 @@ import { mismatchError } from './sharding/shard-count.js'
 import type { UnitProgram } from './unit.js'
 
 /** Events that can change the allocation. */
-const MOVES = [
+const ALLOCATION_EVENTS = [
   'memberUp',
   'memberLeft',
   'memberExited',
@@ -59,7 +59,7 @@ interface Group {
   readonly program: UnitProgram
   readonly sinceMs: number
   /** Called when the group is withdrawn and all its units have stopped. */
-  readonly gone: (() => void)[]
+  readonly onWithdrawn: (() => void)[]
 }
 
 export interface UnitServiceParts {
@@ -97,17 +97,17 @@ export class UnitService {
   /** Inputs that wait for the end of the current membership step. */
   readonly #pendingInputs: AllocationInput[] = []
   /** Called once `AllocationMachine.isReleased` holds, or the node has closed. */
-  readonly #released: (() => void)[] = []
+  readonly #releaseWaiters: (() => void)[] = []
   /** Units that have stopped without their last snapshot while this node was leaving. */
   readonly #unsaved = new Set<string>()
   #termSeen = 0
   #leasesLost = 0
   /** All work was aborted, and the permit's pause accounting is not reset yet. */
   #hasLostAll = false
-  #isAwake = false
+  #isActivated = false
   /** True while this node is not a member. No unit starts then. */
-  #isIdle = false
-  #isOver = false
+  #isOutOfCluster = false
+  #isClosed = false
 
   constructor(given: UnitServiceParts, self: NodeIdentity) {
     const { cluster, clock } = given.runtime
@@ -154,12 +154,12 @@ export class UnitService {
     this.#addShutdownTasks(given.runtime.shutdown)
     // Even a node without units answers and tracks removals, because it may become the coordinator.
     for (const type of ['memberRemoved', 'clusterFounded'] as const)
-      cluster.on(type, (event) => this.#learn({ type: 'event', event }))
+      cluster.on(type, (event) => this.#submitAfterStep({ type: 'event', event }))
     cluster.handle(ALLOCATION_TOPIC, (bytes, { from }) => {
       const message = decodeAllocation(bytes)
       const isMember = memberByUid(cluster.state.members, from.uid) !== undefined
       if (message === undefined || !isMember) return
-      this.#wake()
+      this.#activate()
       this.#inbox.add({ type: 'message', from: from.uid, message })
     })
   }
@@ -199,7 +199,7 @@ export class UnitService {
   offer(offer: Offer, program: UnitProgram): void {
     const { group } = offer
     groupName(group, 'name')
-    if (this.#isOver)
+    if (this.#isClosed)
       throw new SkeinError('ERR_SKEIN_CLOSED', `this node is closed; it does not run ${group}`)
     if (group.includes(SHARD_SIGN))
       throw new InvalidOptionError('name', group, `a name without ${SHARD_SIGN}`)
@@ -213,19 +213,19 @@ export class UnitService {
         group,
         'storage for its state: pass dataDir or snapshots to joinCluster(). With an arbiter, snapshots is required',
       )
-    this.#groups.set(group, { offer, program, sinceMs: this.clock.nowMs(), gone: [] })
-    this.#wake()
+    this.#groups.set(group, { offer, program, sinceMs: this.clock.nowMs(), onWithdrawn: [] })
+    this.#activate()
     this.#submit([{ type: 'offer', offer }])
   }
 
   /** Withdraws an offer, and resolves when its units have stopped on this node. */
   async withdraw(group: string): Promise<void> {
     const known = this.#groups.get(group)
-    if (known === undefined || this.#isOver) return
-    const gone = new Promise<void>((resolve) => void known.gone.push(resolve))
+    if (known === undefined || this.#isClosed) return
+    const withdrawn = new Promise<void>((resolve) => void known.onWithdrawn.push(resolve))
     this.#submit([{ type: 'withdraw', group }])
-    this.#settleGone()
-    await gone
+    this.#completeWithdrawals()
+    await withdrawn
   }
 
   /** The unit's supervisor, if the unit is assigned to this node. */
@@ -253,7 +253,7 @@ export class UnitService {
 
   /** Aborts all units, because this node is no longer a member. Waits at most `turnMs` for them to stop. */
   async stop(): Promise<void> {
-    this.#isIdle = true
+    this.#isOutOfCluster = true
     this.#timer.arm(undefined)
     this.#inbox.clear()
     this.#table.stop()
@@ -279,9 +279,9 @@ export class UnitService {
 
   #onLeaseChange(): void {
     this.#permit.refresh()
-    if (!this.#isIdle) this.#table.refresh()
+    if (!this.#isOutOfCluster) this.#table.refresh()
     if (!this.#leases.hasChanged()) return
-    if (this.#table.election?.isIsolating === true) this.#wake()
+    if (this.#table.election?.isIsolating === true) this.#activate()
     this.#submit(this.#leaseView())
     this.exclusive.leaseChanged()
   }
@@ -302,13 +302,13 @@ export class UnitService {
     for (const supervisor of this.#supervisors.values()) supervisor.stop(reason)
     this.exclusive.lose(reason !== 'closed')
     this.#hasLostAll = true
-    this.#settleWatch()
+    this.#updatePauseDetection()
   }
 
   /** Keeps pause detection on while units or locks need it, and resets it once aborted work has stopped. */
-  #settleWatch(): void {
+  #updatePauseDetection(): void {
     if (this.#supervisors.size > 0) return
-    const isNeeded = this.exclusive.isBegun && !this.#isIdle
+    const isNeeded = this.exclusive.isBegun && !this.#isOutOfCluster
     if (this.#hasLostAll || !isNeeded) this.#permit.setInUse(false)
     this.#hasLostAll = false
     if (isNeeded) this.#permit.setInUse(true)
@@ -340,16 +340,16 @@ export class UnitService {
     for (const supervisor of [...this.#supervisors.values()])
       if (supervisor.name !== LOCK_TABLE_UNIT) supervisor.abandon('stop before the shutdown deadline')
     if (this.#permit.usesLease) this.#onLeaseLost()
-    else if (!this.#isIdle && !this.#machine.isReleased)
-      await new Promise<void>((resolve) => void this.#released.push(resolve))
+    else if (!this.#isOutOfCluster && !this.#machine.isReleased)
+      await new Promise<void>((resolve) => void this.#releaseWaiters.push(resolve))
     if (machine === this.#machine) await this.#parts.authority.release()
   }
 
   #end(): void {
-    this.#isIdle = true
-    this.#isOver = true
-    for (const { gone } of this.#groups.values()) for (const resolve of gone) resolve()
-    for (const resolve of this.#released.splice(0)) resolve()
+    this.#isOutOfCluster = true
+    this.#isClosed = true
+    for (const { onWithdrawn } of this.#groups.values()) for (const resolve of onWithdrawn) resolve()
+    for (const resolve of this.#releaseWaiters.splice(0)) resolve()
   }
 
   /** Resets the allocation state after a rejoin, and repeats the current offers. */
@@ -359,25 +359,26 @@ export class UnitService {
     this.#machine = new AllocationMachine(uid, this.clock.nowMs(), this.#terms !== undefined)
     this.#pendingInputs.length = 0
     this.#inbox.clear()
-    this.#isIdle = false
-    this.#settleWatch()
+    this.#isOutOfCluster = false
+    this.#updatePauseDetection()
     const machine = this.#machine
     const held = [...this.#supervisors.values()].map(({ name: unit, ended }) => {
       void ended.then(() => machine === this.#machine && this.#submit([{ type: 'stopped', unit }]))
       return { type: 'held', unit } as const
     })
-    const offered = [...this.#groups.values()].filter(({ gone }) => gone.length === 0)
+    const offered = [...this.#groups.values()].filter(({ onWithdrawn }) => onWithdrawn.length === 0)
     const offers = offered.map(({ offer }) => ({ type: 'offer', offer }) as const)
     const seen = { type: 'termSeen', number: this.#termSeen } as const
-    this.#submit([...this.#leaseView(), seen, restored, ...held, ...this.#state(), ...offers])
+    this.#submit([...this.#leaseView(), seen, restored, ...held, ...this.#stateInputs(), ...offers])
   }
 
-  #wake(): void {
-    if (this.#isAwake) return
-    this.#isAwake = true
+  /** Starts leases and the remaining listeners when this node first takes part in allocation. */
+  #activate(): void {
+    if (this.#isActivated) return
+    this.#isActivated = true
     this.#parts.authority.start()
     const { cluster } = this.#parts.runtime
-    for (const type of MOVES) cluster.on(type, () => this.#learn())
+    for (const type of ALLOCATION_EVENTS) cluster.on(type, () => this.#submitAfterStep())
     for (const type of [
       'memberUp',
       'reachable',
@@ -401,7 +402,7 @@ export class UnitService {
       ...this.#parts,
       permit: this.#permit,
       supervisors: this.#supervisors,
-      incarnation: () => (this.#isIdle ? undefined : this.#machine),
+      incarnation: () => (this.#isOutOfCluster ? undefined : this.#machine),
     })
     this.#parts.directory.onChange(
       contextNeutral((record) => {
@@ -411,7 +412,7 @@ export class UnitService {
       }),
     )
     this.#noteTerms(this.#parts.directory.list(UNIT_PREFIX))
-    this.#submit(this.#state())
+    this.#submit(this.#stateInputs())
   }
 
   /**
@@ -438,26 +439,26 @@ export class UnitService {
    * Batches the events of one membership step ahead of the resulting state. Safety: the machine must start a
    * removed member's margin before it sees that the member is gone.
    */
-  #learn(...events: readonly AllocationInput[]): void {
+  #submitAfterStep(...events: readonly AllocationInput[]): void {
     if (this.#pendingInputs.length > 0) return void this.#pendingInputs.push(...events)
-    queueMicrotask(() => this.#submit([...this.#pendingInputs.splice(0), ...this.#state()]))
+    queueMicrotask(() => this.#submit([...this.#pendingInputs.splice(0), ...this.#stateInputs()]))
     this.#pendingInputs.push(...events, { type: 'deadline' })
   }
 
-  #state(): AllocationInput[] {
+  #stateInputs(): AllocationInput[] {
     const { runtime } = this.#parts
-    return this.#isAwake
+    return this.#isActivated
       ? [{ type: 'state', state: runtime.cluster.state, reported: runtime.reportedDate() }]
       : []
   }
 
   #submit(inputs: readonly AllocationInput[]): void {
-    if (this.#isIdle) return
+    if (this.#isOutOfCluster) return
     const effects = this.#machine.handle(inputs, this.#parts.runtime.clock.nowMs())
     // The table comes first, because other effects can cause further steps.
     this.#table.write(effects)
     for (const effect of effects) this.#apply(effect)
-    if (this.#machine.isReleased) for (const resolve of this.#released.splice(0)) resolve()
+    if (this.#machine.isReleased) for (const resolve of this.#releaseWaiters.splice(0)) resolve()
     const deadlineMs = this.#machine.nextDeadline()
     this.#timer.arm(deadlineMs === Number.POSITIVE_INFINITY ? undefined : deadlineMs)
   }
@@ -494,7 +495,7 @@ export class UnitService {
     const machine = this.#machine
     const key = UNIT_PREFIX + unit
     const leasesLost = this.#leasesLost
-    const isOver = () => this.#isIdle || machine !== this.#machine || leasesLost !== this.#leasesLost
+    const isOver = () => this.#isOutOfCluster || machine !== this.#machine || leasesLost !== this.#leasesLost
     return new UnitSupervisor(unit, program, {
       runtime,
       claim: async (fence) => {
@@ -519,11 +520,16 @@ export class UnitService {
         if (standing !== undefined) this.#resolveConflict(standing)
       },
       stopped: (reason, isUnsaved) => {
-        if (isUnsaved && program.isPersisted && runtime.cluster.state.self.status !== 'up' && !this.#isIdle)
+        if (
+          isUnsaved &&
+          program.isPersisted &&
+          runtime.cluster.state.self.status !== 'up' &&
+          !this.#isOutOfCluster
+        )
           this.#unsaved.add(unit)
         this.#supervisors.delete(unit)
         this.#records.stopped(unit)
-        this.#settleWatch()
+        this.#updatePauseDetection()
         const reportStopped = () => {
           if (machine === this.#machine) this.#submit([{ type: 'stopped', unit }])
         }
@@ -531,7 +537,7 @@ export class UnitService {
         if (reason === 'fenced' && leasesLost === this.#leasesLost)
           runtime.clock.schedule(UNIT_LIMITS.fencedMs, reportStopped)
         else reportStopped()
-        this.#settleGone()
+        this.#completeWithdrawals()
       },
       ready: (signal) => this.#permit.ready(signal),
     })
@@ -546,12 +552,12 @@ export class UnitService {
   }
 
   /** Completes the withdrawal of groups whose units have all stopped. */
-  #settleGone(): void {
-    for (const [group, { gone }] of this.#groups) {
+  #completeWithdrawals(): void {
+    for (const [group, { onWithdrawn }] of this.#groups) {
       const runs = [...this.#supervisors.keys()].some((unit) => groupOf(unit, this.#groups) === group)
-      if (gone.length === 0 || runs) continue
+      if (onWithdrawn.length === 0 || runs) continue
       this.#groups.delete(group)
-      for (const resolve of gone) resolve()
+      for (const resolve of onWithdrawn) resolve()
     }
   }
 }

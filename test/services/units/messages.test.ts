@@ -7,7 +7,7 @@ import { SkeinError } from '../../../src/errors.js'
 import { UnsentError } from '../../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import type { JsonValue } from '../../../src/services/directory/directory.js'
-import { fullOf } from '../../../src/services/units/delivery/buffer-limits.js'
+import { exceededLimit } from '../../../src/services/units/delivery/buffer-limits.js'
 import { DELIVERY_LIMITS } from '../../../src/services/units/delivery/limits.js'
 import {
   MessageBuffer,
@@ -353,6 +353,6 @@ describe('the message buffer', () => {
     [10, 101, true, 'all'],
   ])('with %i messages and %i bytes (of entities: %s) is full for %s', (messages, bytes, isEntity, full) => {
     lower(DELIVERY_LIMITS, { unitMessagesMax: 2, heldMessagesMax: 10, unitBytesMax: 10, heldBytesMax: 100 })
-    expect(fullOf({ messages: 1, bytes: 5 }, { messages, bytes }, 5, isEntity)).toBe(full)
+    expect(exceededLimit({ messages: 1, bytes: 5 }, { messages, bytes }, 5, isEntity)).toBe(full)
   })
 })

@@ -1,6 +1,8 @@
 /**
  * Tracks unreachable members whose address refuses connections. A partition usually causes silence, so a
  * refusal suggests that the process has ended. This shortens the removal margin, but never a lease.
+ *
+ * The allocation machine of each member keeps this list, and sends it to the coordinator in its reports.
  */
 import { type Address, sameAddress, type Uid } from '../../../core/model/address.js'
 import type { ClusterState, Member } from '../../../core/model/model.js'
@@ -8,29 +10,33 @@ import { UNIT_LIMITS } from '../limits.js'
 import type { Refusal } from './machine-io.js'
 
 export class RefusedMembers {
-  readonly #sinceMs = new Map<Uid, number>()
+  readonly #refusedSinceMs = new Map<Uid, number>()
 
   /** Records a failed dial. Returns true if the list has changed. */
   note(address: Address, isRefused: boolean, state: ClusterState | undefined, nowMs: number): boolean {
-    const missed = state?.members.find((member) => isMissed(member) && sameAddress(member.address, address))
-    if (missed === undefined || isRefused === this.#sinceMs.has(missed.uid)) return false
-    if (isRefused) this.#sinceMs.set(missed.uid, nowMs)
-    else this.#sinceMs.delete(missed.uid)
+    const unavailable = state?.members.find(
+      (member) => isUnreachableOrDown(member) && sameAddress(member.address, address),
+    )
+    if (unavailable === undefined || isRefused === this.#refusedSinceMs.has(unavailable.uid)) return false
+    if (isRefused) this.#refusedSinceMs.set(unavailable.uid, nowMs)
+    else this.#refusedSinceMs.delete(unavailable.uid)
     return true
   }
 
   /** Forgets members that are reachable again, or are gone and not in `downed`. Returns true on a change. */
   see({ members }: ClusterState, downed: ReadonlyMap<Uid, unknown>): boolean {
-    if (this.#sinceMs.size === 0) return false
-    const missed = new Set(members.filter(isMissed).map(({ uid }) => uid))
-    const known = [...this.#sinceMs.keys()].filter((uid) => !missed.has(uid) && !downed.has(uid))
-    for (const uid of known) this.#sinceMs.delete(uid)
-    return known.length > 0
+    if (this.#refusedSinceMs.size === 0) return false
+    const unavailable = new Set(members.filter(isUnreachableOrDown).map(({ uid }) => uid))
+    const obsolete = [...this.#refusedSinceMs.keys()].filter(
+      (uid) => !unavailable.has(uid) && !downed.has(uid),
+    )
+    for (const uid of obsolete) this.#refusedSinceMs.delete(uid)
+    return obsolete.length > 0
   }
 
   list(nowMs: number): readonly Refusal[] {
     const { downedMax, downedMsMax } = UNIT_LIMITS
-    const all = [...this.#sinceMs].slice(-downedMax)
+    const all = [...this.#refusedSinceMs].slice(-downedMax)
     return all.map(([uid, sinceMs]) => ({
       uid,
       forMs: Math.min(downedMsMax, Math.max(0, Math.floor(nowMs - sinceMs))),
@@ -38,6 +44,6 @@ export class RefusedMembers {
   }
 }
 
-function isMissed({ status, reachability }: Member): boolean {
+function isUnreachableOrDown({ status, reachability }: Member): boolean {
   return reachability === 'unreachable' || status === 'down'
 }

@@ -2,7 +2,7 @@
  * A fencing token is term (32 bits) | assignment (8 bits) | restarts (8 bits). An owner that keeps restarting
  * a unit behind a partition therefore never reaches the token of the next owner.
  */
-const STARTS = 2 ** 8
+const STARTS_PER_ASSIGNMENT = 2 ** 8
 const ASSIGNMENTS = 2 ** 8
 const TERMS = 2 ** 32
 
@@ -26,15 +26,15 @@ export interface TermStart {
  */
 export function termAt(dateMs: number): TermStart {
   const second = Math.floor(dateMs / 1000)
-  const part = (dateMs - second * 1000) / 1000
+  const fraction = (dateMs - second * 1000) / 1000
   const number = Math.min(Math.max(0, second), TERMS - TERMS_SPARE)
-  return { number, assignmentNumbers: number === second ? Math.floor((part * ASSIGNMENTS) / 2) : 0 }
+  return { number, assignmentNumbers: number === second ? Math.floor((fraction * ASSIGNMENTS) / 2) : 0 }
 }
 
-/** The start of the term `number` at the date `today`. Its tokens are as close to the date as the term allows. */
-export function termStart(number: number, today: TermStart): TermStart {
-  if (number === today.number) return today
-  return { number, assignmentNumbers: number < today.number ? ASSIGNMENTS / 2 : 0 }
+/** The start of the term `number`. Its tokens are as close to `byDate`, from `termAt`, as the term allows. */
+export function termStart(number: number, byDate: TermStart): TermStart {
+  if (number === byDate.number) return byDate
+  return { number, assignmentNumbers: number < byDate.number ? ASSIGNMENTS / 2 : 0 }
 }
 
 /**
@@ -42,11 +42,14 @@ export function termStart(number: number, today: TermStart): TermStart {
  * term began. Both arguments saturate.
  */
 export function fencingToken(term: number, assignmentNumber: number): number {
-  return (Math.min(term, TERMS - 1) * ASSIGNMENTS + Math.min(assignmentNumber, ASSIGNMENT_MAX)) * STARTS
+  return (
+    (Math.min(term, TERMS - 1) * ASSIGNMENTS + Math.min(assignmentNumber, ASSIGNMENT_MAX)) *
+    STARTS_PER_ASSIGNMENT
+  )
 }
 
 export function termOf(fence: number): number {
-  return Math.floor(fence / (ASSIGNMENTS * STARTS))
+  return Math.floor(fence / (ASSIGNMENTS * STARTS_PER_ASSIGNMENT))
 }
 
 /** The token for a restart on the same owner. It saturates at the last token of the assignment. */
@@ -56,7 +59,7 @@ export function restartFence(fence: number): number {
 
 /** The highest token that the same assignment can reach. */
 export function lastFence(fence: number): number {
-  return fence - (fence % STARTS) + STARTS - 1
+  return fence - (fence % STARTS_PER_ASSIGNMENT) + STARTS_PER_ASSIGNMENT - 1
 }
 
 /**

@@ -80,7 +80,10 @@ export interface Election {
   readonly term: number
   /** All incarnations that may hold a lease. */
   readonly holders: ReadonlySet<Uid>
-  /** B1 to B4 apply. It is false while a release without them is a member. */
+  /**
+   * True if the table is replicated to a standby (B1 to B4), so that a new coordinator need not wait for the
+   * report of every holder. False while a member runs a release without that.
+   */
   readonly isIsolating: boolean
   readonly recovered: RecoveredUnits | undefined
 }
@@ -136,6 +139,7 @@ export type AllocationEffect =
   /** B4: the coordinator now knows all units that any holder may have. */
   | { readonly type: 'complete' }
   | { readonly type: 'storeTerm'; readonly term: Term }
+  /** This member's offer for the group conflicts with an older member's. */
   | { readonly type: 'differs'; readonly group: string }
   | { readonly type: 'stop'; readonly unit: string; readonly reason: 'handedOver' | 'withdrawn' }
 

@@ -3,6 +3,9 @@
  * also acts as `Coordinator`. Leases ensure that a unit has one owner. Where they do not apply, that depends
  * on the downing strategy and its removal margin (see docs/guarantees.md). Rules such as A3 and B1 are in
  * docs/internals/rules.md.
+ *
+ * `UnitService` feeds it inputs and performs its effects. The removal margin is the time for which a downed
+ * member may still be running its units.
  */
 
 import type { Uid } from '../../../core/model/address.js'
@@ -50,20 +53,20 @@ export class AllocationMachine {
   /** The coordinator of the leases. Without leases, the oldest member that is up. */
   #coordinatorUid: Uid | undefined
   /** The highest term seen, and the highest of another coordinator or an earlier cluster. */
-  #latest = 0
-  #latestOther = 0
+  #highestTerm = 0
+  #highestForeignTerm = 0
   /** The highest term in the directory records of units. */
-  #latestRecorded = 0
+  #highestRecordedTerm = 0
   /** Members of the previous cluster that are joining. Their stored terms and clocks bound the new tokens. */
   #returning: { readonly nodeIds: readonly string[]; readonly untilMs: number } | undefined
-  #begunMs = Number.NEGATIVE_INFINITY
+  #termBegunMs = Number.NEGATIVE_INFINITY
   /** When this process last read the clock. */
   #lastTickMs = Number.NEGATIVE_INFINITY
   #upSinceMs = Number.POSITIVE_INFINITY
-  #isWanted = false
+  #hasReceivedReport = false
   #effects: AllocationEffect[] = []
   /** Messages to this member itself. */
-  #own: AllocationMessage[] = []
+  #messagesToSelf: AllocationMessage[] = []
 
   /** `sinceMs`: when this incarnation started, on the clock that is passed to `handle`. */
   constructor(self: Uid, sinceMs: number, hasDisk = false) {
@@ -73,7 +76,7 @@ export class AllocationMachine {
       if (effect.type !== 'send' || effect.to !== self) this.#effects.push(effect)
       // Safety (B1): the coordinator's own assignments wait for the standby too.
       else if (effect.message.type === 'orders' && this.#isIsolating) this.#effects.push(effect)
-      else this.#own.push(effect.message)
+      else this.#messagesToSelf.push(effect.message)
     }
     this.#runner = new Runner(emit, hasDisk)
     this.#coordinator = new Coordinator(self, emit, this.#downed)
@@ -86,9 +89,10 @@ export class AllocationMachine {
 
   /** The lowest term that a new coordinator may use. */
   termMin(nowMs: number): number {
-    return Math.max(this.#latest + 1, termAt(this.#date.at(nowMs)).number)
+    return Math.max(this.#highestTerm + 1, termAt(this.#date.at(nowMs)).number)
   }
 
+  /** True if this node is the elected coordinator, and its grants go through the replicated table. */
   get #isIsolating(): boolean {
     return this.#leases?.elected?.isIsolating === true
   }
@@ -122,6 +126,7 @@ export class AllocationMachine {
     return this.#isIsolating && !this.#hasMargins ? uids : this.#withMembers(uids)
   }
 
+  /** True if the whole removal margin applies in addition to leases. */
   get #hasMargins(): boolean {
     return this.#leases?.takeoverDelayMs === Number.POSITIVE_INFINITY
   }
@@ -142,11 +147,11 @@ export class AllocationMachine {
 
   handle(inputs: readonly AllocationInput[], nowMs: number): readonly AllocationEffect[] {
     this.#discountLocalPause(nowMs)
-    for (const input of inputs) this.#take(input, nowMs)
-    this.#settle(nowMs)
-    for (let round = 0; this.#own.length > 0 && round < ROUNDS_MAX; round++) {
-      for (const message of this.#own.splice(0)) this.#receive(this.#self, message, nowMs)
-      this.#settle(nowMs)
+    for (const input of inputs) this.#applyInput(input, nowMs)
+    this.#evaluate(nowMs)
+    for (let round = 0; this.#messagesToSelf.length > 0 && round < ROUNDS_MAX; round++) {
+      for (const message of this.#messagesToSelf.splice(0)) this.#receive(this.#self, message, nowMs)
+      this.#evaluate(nowMs)
     }
     const effects = this.#effects
     this.#effects = []
@@ -158,8 +163,8 @@ export class AllocationMachine {
     const runnerMs =
       this.#coordinatorUid === undefined ? Number.POSITIVE_INFINITY : this.#runner.nextDeadline()
     const termMs =
-      this.#isOver && this.#leases === undefined
-        ? this.#begunMs + UNIT_LIMITS.repeatMs
+      this.#needsNewTerm && this.#leases === undefined
+        ? this.#termBegunMs + UNIT_LIMITS.repeatMs
         : Number.POSITIVE_INFINITY
     const returningMs = this.#returning?.untilMs ?? Number.POSITIVE_INFINITY
     return Math.min(runnerMs, this.#coordinator.nextDeadline(), termMs, returningMs, this.#nextTickMs())
@@ -171,18 +176,18 @@ export class AllocationMachine {
     return Number.POSITIVE_INFINITY
   }
 
-  #take(input: AllocationInput, nowMs: number): void {
+  #applyInput(input: AllocationInput, nowMs: number): void {
     switch (input.type) {
       case 'state':
         if (input.reported !== undefined) this.#date.see(input.reported.date, input.reported.atMs)
-        return this.#see(input.state, nowMs)
+        return this.#applyState(input.state, nowMs)
       case 'leases':
         return this.#useLeases(input.leases)
       case 'leaseLost':
         this.#earlyAssignment = undefined
         return this.#runner.forgetAssignments()
       case 'event':
-        return this.#note(input.event, nowMs)
+        return this.#applyEvent(input.event, nowMs)
       case 'offer':
         return this.#runner.offer(input.offer)
       case 'withdraw':
@@ -197,12 +202,12 @@ export class AllocationMachine {
         if (this.#refusals.note(input.address, input.isRefused, this.#state, nowMs)) this.#runner.changed()
         return
       case 'termSeen':
-        this.#latestRecorded = Math.max(this.#latestRecorded, input.number)
+        this.#highestRecordedTerm = Math.max(this.#highestRecordedTerm, input.number)
         // Records of the current term must not end it.
-        if (input.number > this.#latest) this.#latestOther = this.#latest = input.number
+        if (input.number > this.#highestTerm) this.#highestForeignTerm = this.#highestTerm = input.number
         return
       case 'termRestored':
-        this.#latest = Math.max(this.#latest, input.term.number)
+        this.#highestTerm = Math.max(this.#highestTerm, input.term.number)
         return this.#runner.restore(input.term)
       case 'termStored':
         return this.#runner.stored(input.term)
@@ -211,7 +216,7 @@ export class AllocationMachine {
     }
   }
 
-  #see(state: ClusterState, nowMs: number): void {
+  #applyState(state: ClusterState, nowMs: number): void {
     this.#state = state
     this.#runner.repeatMs = Math.max(
       UNIT_LIMITS.repeatMs,
@@ -260,7 +265,7 @@ export class AllocationMachine {
     if (this.#runner.offersAnything || this.#runner.holds.length > 0) this.#runner.changed()
   }
 
-  #note(event: ClusterEvent, nowMs: number): void {
+  #applyEvent(event: ClusterEvent, nowMs: number): void {
     if (event.type === 'clusterFounded' && event.returning !== undefined)
       this.#returning = { nodeIds: event.returning, untilMs: nowMs + UNIT_LIMITS.returningMs }
     // That node's clock counts even if it never joins: another process may take its nodeId first.
@@ -272,9 +277,9 @@ export class AllocationMachine {
     // Keep expired entries for another margin, so that late reports do not restart their wait.
     for (const [gone, { untilMs }] of this.#downed) if (nowMs > untilMs + marginMs) this.#downed.delete(gone)
     const units = this.#coordinator.unitsOf(uid)
-    const mayRunOn = event.cause === 'downed' || event.downRemovalMarginMs !== undefined
+    const mayStillRun = event.cause === 'downed' || event.downRemovalMarginMs !== undefined
     // A member that left gracefully has stopped its units, unless its shutdown timed out.
-    if (!mayRunOn && (units === undefined || units.size === 0)) return
+    if (!mayStillRun && (units === undefined || units.size === 0)) return
     this.#downed.set(uid, {
       nodeId,
       host: address.host,
@@ -287,20 +292,20 @@ export class AllocationMachine {
 
   #receive(from: Uid, message: AllocationMessage, nowMs: number): void {
     const { number, coordinator } = message.term
-    this.#latest = Math.max(this.#latest, number)
-    if (coordinator !== this.#self) this.#latestOther = Math.max(this.#latestOther, number)
+    this.#highestTerm = Math.max(this.#highestTerm, number)
+    if (coordinator !== this.#self) this.#highestForeignTerm = Math.max(this.#highestForeignTerm, number)
     // Safety: follow only a known member, and only once this node is up. A joining node may have been
     // admitted by two clusters, or may never learn of its removal. The coordinator repeats its request.
-    if ((message.type === 'ask' || message.type === 'orders') && !this.#isIn(from)) return
+    if ((message.type === 'ask' || message.type === 'orders') && !this.#mayFollow(from)) return
     switch (message.type) {
       case 'ask':
-        if (number < this.#latestRecorded || !this.#runner.asked(message.term, nowMs))
+        if (number < this.#highestRecordedTerm || !this.#runner.asked(message.term, nowMs))
           this.#rejectTerm(from, message.term)
         return
       case 'stale':
         return
       case 'report':
-        this.#isWanted = true
+        this.#hasReceivedReport = true
         this.#mergeDowned(message.downed, nowMs)
         return this.#coordinator.receive(from, message, nowMs)
       case 'orders':
@@ -309,7 +314,7 @@ export class AllocationMachine {
   }
 
   /** True if this node has come up and `other` is a member. */
-  #isIn(other: Uid): boolean {
+  #mayFollow(other: Uid): boolean {
     const { self, members = [] } = this.#state ?? {}
     const isUp = self?.status === 'up' || self?.status === 'leaving' || self?.status === 'exiting'
     return isUp && memberByUid(members, other) !== undefined
@@ -318,11 +323,12 @@ export class AllocationMachine {
   /** Rejects a coordinator's term by naming a strictly higher one. */
   #rejectTerm(coordinator: Uid, { number }: Term): void {
     const { term } = this.#runner
-    const least = Math.max(number + 1, this.#latestRecorded)
+    const least = Math.max(number + 1, this.#highestRecordedTerm)
     // A valid term needs a coordinator, and it must differ from the requester.
     const later = term.number >= least ? term : { number: least, coordinator: this.#self }
     const message = { type: 'stale', term: later } as const
-    if (coordinator === this.#self) this.#latestOther = this.#latest = Math.max(this.#latest, later.number)
+    if (coordinator === this.#self)
+      this.#highestForeignTerm = this.#highestTerm = Math.max(this.#highestTerm, later.number)
     else this.#effects.push({ type: 'send', to: coordinator, message })
   }
 
@@ -348,15 +354,15 @@ export class AllocationMachine {
         this.#downed.set(uid, { ...removal, untilMs: removal.untilMs + missedMs })
   }
 
-  #settle(nowMs: number): void {
+  #evaluate(nowMs: number): void {
     const state = this.#state
-    this.#noteReturns(nowMs)
+    this.#endWaitForReturning(nowMs)
     if (state === undefined) return
     const isCoordinator =
       this.#coordinatorUid === this.#self && !state.fenced && this.#returning === undefined
     if (this.#leases !== undefined) this.#followElection(this.#leases.elected?.term, nowMs)
     else if (!isCoordinator) this.#coordinator.end()
-    else if (this.#mustBegin(nowMs)) this.#begin(this.termMin(nowMs), nowMs)
+    else if (this.#mustBeginTerm(nowMs)) this.#beginTerm(this.termMin(nowMs), nowMs)
     this.#coordinator.settle(state, nowMs, this.#coordinatorLeases(nowMs))
     this.#runner.settle(this.#coordinatorUid, () => this.#failureReport(nowMs), nowMs)
   }
@@ -371,17 +377,18 @@ export class AllocationMachine {
     if (this.#coordinator.term?.number !== term) this.#coordinator.end()
     if (term === undefined || this.#returning !== undefined) return
     const isBegun = this.#coordinator.term !== undefined
-    if (isBegun ? this.#isOver : term <= this.#latest) this.#effects.push({ type: 'endTerm', term })
-    else if (!isBegun && this.#mustBegin(nowMs)) this.#begin(term, nowMs)
+    if (isBegun ? this.#needsNewTerm : term <= this.#highestTerm)
+      this.#effects.push({ type: 'endTerm', term })
+    else if (!isBegun && this.#mustBeginTerm(nowMs)) this.#beginTerm(term, nowMs)
   }
 
-  #begin(term: number, nowMs: number): void {
+  #beginTerm(term: number, nowMs: number): void {
     this.#coordinator.begin(termStart(term, termAt(this.#date.at(nowMs))))
-    this.#latest = term
-    this.#begunMs = nowMs
+    this.#highestTerm = term
+    this.#termBegunMs = nowMs
   }
 
-  #noteReturns(nowMs: number): void {
+  #endWaitForReturning(nowMs: number): void {
     if (this.#returning === undefined) return
     const { nodeIds, untilMs } = this.#returning
     const up = new Set(this.#state?.members.flatMap(({ nodeId, status }) => (status === 'up' ? nodeId : [])))
@@ -389,16 +396,16 @@ export class AllocationMachine {
   }
 
   /** Two members may both act as coordinator until their views converge, so new terms are rate-limited. */
-  #mustBegin(nowMs: number): boolean {
+  #mustBeginTerm(nowMs: number): boolean {
     if (this.#coordinator.term === undefined)
-      return this.#isWanted || this.#isIsolating || this.#runner.offersAnything
-    return this.#isOver && nowMs >= this.#begunMs + UNIT_LIMITS.repeatMs
+      return this.#hasReceivedReport || this.#isIsolating || this.#runner.offersAnything
+    return this.#needsNewTerm && nowMs >= this.#termBegunMs + UNIT_LIMITS.repeatMs
   }
 
   /** True if this coordinator needs a new term: its own is exhausted or superseded. */
-  get #isOver(): boolean {
+  get #needsNewTerm(): boolean {
     const { term, isExhausted } = this.#coordinator
-    return term !== undefined && (isExhausted || this.#latestOther >= term.number)
+    return term !== undefined && (isExhausted || this.#highestForeignTerm >= term.number)
   }
 
   #failureReport(nowMs: number): FailureReport {

@@ -1,4 +1,8 @@
-/** The coordinator's record of one member in the current term. */
+/**
+ * The coordinator's record of one member in the current term: its offers, the units assigned to it, and those
+ * that it may still hold. It also builds the member's assignment (`orders` on the wire), which is repeated
+ * until a report shows that the member has applied it.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { AllocationMessage, Claim, Term } from './machine-io.js'
 import type { Offer } from './offer.js'
@@ -23,11 +27,11 @@ export class MemberRecord {
   refusals: ReadonlyMap<Uid, number> = new Map()
   #mismatched: readonly string[] = []
   /** Sequence numbers: the last assignment sent, the last one applied, and the last report. */
-  #order = 0
-  #followed = 0
-  #report = 0
+  #sentAssignment = 0
+  #appliedAssignment = 0
+  #lastReport = 0
   /** The last report is not acknowledged yet. */
-  #isOwed = false
+  #owesAck = false
   #hasChanged = false
   #sentMs = Number.NEGATIVE_INFINITY
 
@@ -53,17 +57,17 @@ export class MemberRecord {
 
   /** Applies a report. One that arrives out of order is only acknowledged. */
   receive({ number, order, offers, holds, refusals = [] }: Message<'report'>, nowMs: number): void {
-    this.#isOwed = true
-    if (number <= this.#report) return
-    this.#report = number
-    this.#followed = order
+    this.#owesAck = true
+    if (number <= this.#lastReport) return
+    this.#lastReport = number
+    this.#appliedAssignment = order
     this.refusals = new Map(refusals.map(({ uid, forMs }) => [uid, nowMs - forMs]))
     this.offers = new Map(offers.map((offer) => [offer.group, offer]))
     const held = new Set(holds)
-    for (const [unit, inOrder] of this.#claims) {
-      if (held.has(unit) || inOrder > order) continue
+    for (const [unit, assignedIn] of this.#claims) {
+      if (held.has(unit) || assignedIn > order) continue
       // If the unit is still assigned, the member has withdrawn its offer or the unit has failed.
-      this.#end(unit)
+      this.#endClaim(unit)
     }
     for (const unit of held) if (!this.#claims.has(unit)) this.adopt(unit, !this.isKnown, order)
     this.hasAnswered = this.isKnown = true
@@ -80,10 +84,10 @@ export class MemberRecord {
   endAll(): void {
     this.#hasChanged ||= this.assigned.size > 0
     this.isKnown = true
-    for (const unit of this.#claims.keys()) this.#end(unit)
+    for (const unit of this.#claims.keys()) this.#endClaim(unit)
   }
 
-  #end(unit: string): void {
+  #endClaim(unit: string): void {
     this.#claims.delete(unit)
     this.#fences.delete(unit)
     this.assigned.delete(unit)
@@ -116,11 +120,11 @@ export class MemberRecord {
   nextAssignment(term: Term, nowMs: number, repeatMs: number): Message<'orders'> | undefined {
     if (!this.isDue(nowMs, repeatMs)) return undefined
     if (this.#hasChanged) {
-      this.#order += 1
-      for (const unit of this.assigned.keys()) this.#claims.set(unit, this.#order)
+      this.#sentAssignment += 1
+      for (const unit of this.assigned.keys()) this.#claims.set(unit, this.#sentAssignment)
     }
     this.#hasChanged = false
-    this.#isOwed = false
+    this.#owesAck = false
     this.#sentMs = nowMs
     const [units, assignmentNumbers, mismatched] = [
       [...this.assigned.keys()],
@@ -130,8 +134,8 @@ export class MemberRecord {
     return {
       type: 'orders',
       term,
-      number: this.#order,
-      report: this.#report,
+      number: this.#sentAssignment,
+      report: this.#lastReport,
       units,
       assignmentNumbers,
       ...(this.#fences.size > 0 && { fences: units.map((unit) => this.#fences.get(unit) ?? 0) }),
@@ -144,7 +148,7 @@ export class MemberRecord {
   }
 
   dueMs(repeatMs: number): number {
-    if (this.#isOwed || this.#hasChanged) return Number.NEGATIVE_INFINITY
-    return this.#followed < this.#order ? this.#sentMs + repeatMs : Number.POSITIVE_INFINITY
+    if (this.#owesAck || this.#hasChanged) return Number.NEGATIVE_INFINITY
+    return this.#appliedAssignment < this.#sentAssignment ? this.#sentMs + repeatMs : Number.POSITIVE_INFINITY
   }
 }

@@ -19,28 +19,28 @@ export interface Candidate {
 /** The failure domains of a member. */
 export type Sited = Pick<Candidate, 'host' | 'site'>
 
-/** Chooses the owner of a free unit. `lost`: where it may have run last. */
+/** Chooses the owner of a free unit. `formerOwners`: where it may have run last. */
 export function chooseOwner(
   candidates: readonly Candidate[],
   freeForMs: number,
-  lost: readonly Sited[] = [],
+  formerOwners: readonly Sited[] = [],
 ): Candidate | undefined {
   const ready = candidates.filter(
     ({ offer: { standBy } }) => standBy === undefined || freeForMs >= standBy.afterMs,
   )
   const owners = ready.filter(({ offer }) => offer.standBy === undefined)
-  return oldest(owners.length > 0 ? owners : farthest(ready, lost))
+  return oldest(owners.length > 0 ? owners : farthest(ready, formerOwners))
 }
 
 /**
  * Failures are correlated, so prefer standbys on other hosts, and then those in other zones. Only lost
  * members that named a site count.
  */
-function farthest(standBys: readonly Candidate[], lost: readonly Sited[]): readonly Candidate[] {
-  const named = lost.filter(({ site }) => site !== undefined)
+function farthest(standBys: readonly Candidate[], formerOwners: readonly Sited[]): readonly Candidate[] {
+  const lostWithSite = formerOwners.filter(({ site }) => site !== undefined)
   const nearness = ({ host, site }: Sited): number =>
-    2 * Number(named.some((one) => (one.site?.host ?? one.host) === (site?.host ?? host))) +
-    Number(site?.zone !== undefined && named.some((one) => one.site?.zone === site.zone))
+    2 * Number(lostWithSite.some((one) => (one.site?.host ?? one.host) === (site?.host ?? host))) +
+    Number(site?.zone !== undefined && lostWithSite.some((one) => one.site?.zone === site.zone))
   const least = Math.min(...standBys.map(nearness))
   return standBys.filter((one) => nearness(one) === least)
 }
@@ -50,15 +50,15 @@ export function successorOf(holder: Candidate, candidates: readonly Candidate[])
   const { placement, standBy } = holder.offer
   if (placement === 'spread' || (placement === 'home' && standBy?.handsBack !== true)) return undefined
   const others = candidates.filter(({ offer }) => offer.standBy === undefined)
-  const place = chooseOwner(placement === 'home' ? others : candidates, 0)
-  return place?.uid === holder.uid ? undefined : place
+  const preferred = chooseOwner(placement === 'home' ? others : candidates, 0)
+  return preferred?.uid === holder.uid ? undefined : preferred
 }
 
 function oldest([first, ...others]: readonly Candidate[]): Candidate | undefined {
   return others.reduce((a, b) => (a === undefined || b.upNumber < a.upNumber ? b : a), first)
 }
 
-/** FNV-1a over UTF-16 units. */
+/** FNV-1a over UTF-16 units. It also maps entity ids to shards, so stored entities depend on it. */
 export function hashOf(text: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)

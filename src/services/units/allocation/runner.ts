@@ -34,15 +34,15 @@ export class Runner {
   /** Equals `#term` after the first `ask`. Until then it is the last term of an earlier incarnation. */
   #promised = NO_TERM
   /** Reports are held back while the term is being persisted, at most until this time. */
-  #storesUntilMs = Number.NEGATIVE_INFINITY
+  #holdReportsUntilMs = Number.NEGATIVE_INFINITY
   /** The number of the last assignment in this term, and its remaining units with their fencing tokens. */
-  #order = 0
+  #appliedAssignment = 0
   #assigned = new Map<string, number>()
   /** Groups in which this member's offer conflicts with an older member's. */
   #mismatched: readonly string[] = []
   /** The numbers of the newest report and of the last acknowledged one. */
-  #report = 0
-  #heard = 0
+  #newestReport = 0
+  #ackedReport = 0
   #sentMs = Number.NEGATIVE_INFINITY
   /**
    * The sender of the last `ask`. It gets the next report, even if this member expects another coordinator.
@@ -74,7 +74,7 @@ export class Runner {
 
   /** True if no unit runs here and the coordinator has acknowledged that. */
   get isReleased(): boolean {
-    return this.#holds.size === 0 && this.#heard === this.#report
+    return this.#holds.size === 0 && this.#ackedReport === this.#newestReport
   }
 
   offer(offer: Offer): void {
@@ -93,6 +93,7 @@ export class Runner {
     this.changed()
   }
 
+  /** Records a unit of this node's previous incarnation that is still stopping. */
   held(unit: string): void {
     this.#holds.set(unit, 'stopping')
     this.changed()
@@ -118,7 +119,7 @@ export class Runner {
     if (!isSameTerm(term, this.#term)) {
       this.#term = this.#promised = term
       if (this.#hasDisk) this.#store(term, nowMs)
-      this.#order = 0
+      this.#appliedAssignment = 0
       // Assignments that have not started are void: the new coordinator learns only of running units.
       this.#assigned = new Map([...this.#assigned].filter(([unit]) => this.#holds.get(unit) === 'running'))
     }
@@ -137,23 +138,24 @@ export class Runner {
   }
 
   stored(term: Term): void {
-    if (isSameTerm(term, this.#term)) this.#storesUntilMs = Number.NEGATIVE_INFINITY
+    if (isSameTerm(term, this.#term)) this.#holdReportsUntilMs = Number.NEGATIVE_INFINITY
   }
 
+  /** Applies an assignment, which lists all units that this member may hold and acknowledges a report. */
   assigned({ term, number, report, units, assignmentNumbers, fences, mismatched }: Message<'orders'>): void {
     if (!isSameTerm(term, this.#term)) return
-    this.#heard = Math.max(this.#heard, Math.min(report, this.#report))
-    if (number <= this.#order) return
-    this.#order = number
+    this.#ackedReport = Math.max(this.#ackedReport, Math.min(report, this.#newestReport))
+    if (number <= this.#appliedAssignment) return
+    this.#appliedAssignment = number
     const assigned = units.map(
       (unit, at) => [unit, fences?.[at] || fencingToken(term.number, assignmentNumbers[at] ?? 0)] as const,
     )
     // Safety: a unit with assignment number 0 may continue, but not restart. It may be left over from another
     // cluster, and have an owner in this one.
-    const isOwn = (unit: string, at: number) =>
+    const mayRun = (unit: string, at: number) =>
       assignmentNumbers[at] !== 0 || this.#holds.get(unit) === 'running'
     this.#assigned = new Map(
-      assigned.filter(([unit], at) => isOwn(unit, at) && groupOf(unit, this.#offers) !== undefined),
+      assigned.filter(([unit], at) => mayRun(unit, at) && groupOf(unit, this.#offers) !== undefined),
     )
     for (const [unit, phase] of this.#holds)
       if (phase === 'running' && !this.#assigned.has(unit)) this.#stop(unit, 'handedOver')
@@ -166,7 +168,7 @@ export class Runner {
 
   /** Schedules a new report. */
   changed(): void {
-    this.#report += 1
+    this.#newestReport += 1
     this.#sentMs = Number.NEGATIVE_INFINITY
   }
 
@@ -179,8 +181,8 @@ export class Runner {
     const message = {
       type: 'report',
       term: this.#term,
-      number: this.#report,
-      order: this.#order,
+      number: this.#newestReport,
+      order: this.#appliedAssignment,
       offers: [...this.#offers.values()],
       holds: this.holds,
       ...failureReport(),
@@ -189,12 +191,12 @@ export class Runner {
   }
 
   nextDeadline(): number {
-    if (this.#heard === this.#report) return Number.POSITIVE_INFINITY
-    return Math.max(this.#sentMs + this.repeatMs, this.#storesUntilMs)
+    if (this.#ackedReport === this.#newestReport) return Number.POSITIVE_INFINITY
+    return Math.max(this.#sentMs + this.repeatMs, this.#holdReportsUntilMs)
   }
 
   #store(term: Term, nowMs: number): void {
-    this.#storesUntilMs = nowMs + UNIT_LIMITS.storeTermMs
+    this.#holdReportsUntilMs = nowMs + UNIT_LIMITS.storeTermMs
     this.#emit({ type: 'storeTerm', term })
   }
 

@@ -15,7 +15,7 @@ export class ShardAllocation {
   readonly #loads: Map<Uid, number>
   readonly #candidates: readonly Candidate[]
   /** Members with the `appVersion` that appeared last. */
-  readonly #latest: ReadonlySet<Uid>
+  readonly #onNewestVersion: ReadonlySet<Uid>
   /** The number of unassigned shards. */
   #free: number
   /** Shards per member. Undefined without zones, when all shares are equal. */
@@ -31,26 +31,29 @@ export class ShardAllocation {
     this.#quotas = zoneQuotas(candidates, (uid) => this.#loadOf(uid), this.#total())
     this.#hasUnavailableHolder = [...loads.keys()].some((uid) => !this.#loads.has(uid))
     const version = [...new Set(candidates.map(({ appVersion }) => appVersion))].at(-1)
-    this.#latest = new Set(candidates.filter((one) => one.appVersion === version).map(({ uid }) => uid))
+    this.#onNewestVersion = new Set(
+      candidates.filter((one) => one.appVersion === version).map(({ uid }) => uid),
+    )
   }
 
   /** True if the candidates run different application versions. */
   get isRollout(): boolean {
-    return this.#latest.size < this.#candidates.length
+    return this.#onNewestVersion.size < this.#candidates.length
   }
 
-  /** Assigns a free shard to one of `able`. It prefers the newest version, to avoid a second move. */
-  assign(shard: string, able: readonly Candidate[]): Candidate | undefined {
+  /** Assigns a free shard to one of `eligible`. It prefers the newest version, to avoid a second move. */
+  assign(shard: string, eligible: readonly Candidate[]): Candidate | undefined {
     const [, most] = this.#bounds()
-    const latest = able.filter(
+    const preferred = eligible.filter(
       ({ uid }) =>
-        this.#latest.has(uid) && this.#loadOf(uid) < ROLLOUT_SHARE * (this.#quotas?.get(uid) ?? most),
+        this.#onNewestVersion.has(uid) &&
+        this.#loadOf(uid) < ROLLOUT_SHARE * (this.#quotas?.get(uid) ?? most),
     )
-    const place = this.#least(shard, latest.length > 0 ? latest : able)
-    if (place === undefined) return undefined
-    this.#loads.set(place.uid, this.#loadOf(place.uid) + 1)
+    const owner = this.#leastLoaded(shard, preferred.length > 0 ? preferred : eligible)
+    if (owner === undefined) return undefined
+    this.#loads.set(owner.uid, this.#loadOf(owner.uid) + 1)
     this.#free -= 1
-    return place
+    return owner
   }
 
   /** Picks a shard to move from an overloaded member. `only` restricts the choice to one member. */
@@ -59,9 +62,9 @@ export class ShardAllocation {
     only?: Uid,
   ): readonly [from: Uid, shard: string] | undefined {
     const from = this.#quotas === undefined ? this.#fullest(only) : this.#overQuota(only)
-    const to = from === undefined ? undefined : this.#least('', this.#candidates)
+    const to = from === undefined ? undefined : this.#leastLoaded('', this.#candidates)
     if (from === undefined || to === undefined) return undefined
-    const shard = best(shardsOf(from.uid), (one) => weight(one, to.nodeId))
+    const shard = maxBy(shardsOf(from.uid), (one) => rendezvousWeight(one, to.nodeId))
     if (shard === undefined) return undefined
     this.#loads.set(from.uid, this.#loadOf(from.uid) - 1)
     this.#free += 1
@@ -72,14 +75,15 @@ export class ShardAllocation {
   #overQuota(only: Uid | undefined): Candidate | undefined {
     if (this.#hasUnavailableHolder) return undefined
     const over = this.#candidates.filter(({ uid }) => (only ?? uid) === uid && this.#excessOf(uid) > 0)
-    return best(over, ({ uid }) => this.#excessOf(uid))
+    return maxBy(over, ({ uid }) => this.#excessOf(uid))
   }
 
   #fullest(only: Uid | undefined): Candidate | undefined {
     const [least, most] = this.#bounds()
     const loads = [...this.#loads.values()]
-    const missing = loads.reduce((sum, load) => sum + Math.max(0, least - load), 0)
-    if (missing <= this.#free && !loads.some((load) => load > most)) return undefined
+    const shortfall = loads.reduce((sum, load) => sum + Math.max(0, least - load), 0)
+    // No move is needed if no member has too many shards, and the free ones can fill up the others.
+    if (shortfall <= this.#free && !loads.some((load) => load > most)) return undefined
     const [first] = this.#candidates
     const fullest = this.#candidates.reduce(
       (a, b) => (a === undefined || this.#loadOf(b.uid) > this.#loadOf(a.uid) ? b : a),
@@ -109,16 +113,16 @@ export class ShardAllocation {
     return this.#loads.get(uid) ?? 0
   }
 
-  #least(shard: string, among: readonly Candidate[]): Candidate | undefined {
+  #leastLoaded(shard: string, among: readonly Candidate[]): Candidate | undefined {
     const fewest = Math.min(...among.map(({ uid }) => this.#excessOf(uid)))
-    return best(
+    return maxBy(
       among.filter(({ uid }) => this.#excessOf(uid) === fewest),
-      ({ nodeId }) => weight(shard, nodeId),
+      ({ nodeId }) => rendezvousWeight(shard, nodeId),
     )
   }
 }
 
-function best<T>(all: readonly T[], rank: (one: T) => number): T | undefined {
+function maxBy<T>(all: readonly T[], rank: (one: T) => number): T | undefined {
   let found: T | undefined
   let highest = Number.NEGATIVE_INFINITY
   for (const one of all) {
@@ -130,6 +134,6 @@ function best<T>(all: readonly T[], rank: (one: T) => number): T | undefined {
   return found
 }
 
-function weight(shard: string, nodeId: string): number {
+function rendezvousWeight(shard: string, nodeId: string): number {
   return mix(hashOf(shard) ^ mix(hashOf(nodeId)))
 }

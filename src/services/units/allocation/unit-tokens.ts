@@ -1,7 +1,11 @@
-/** The fencing tokens that a coordinator gives to units in one term (T1 in docs/internals/rules.md). */
+/**
+ * The fencing tokens that a coordinator gives to units in one term (T1 in docs/internals/rules.md). A token
+ * should not be ahead of the wall clock, because a cluster that has lost all its state starts again from the
+ * clock, and its tokens must still be higher.
+ */
 import { fencingToken, type TermStart, termAt, termOf } from './fencing-token.js'
 
-const STEP = fencingToken(0, 1)
+const TOKENS_PER_ASSIGNMENT = fencingToken(0, 1)
 
 /** A token that is further ahead shows that wall clocks disagree, so waiting for the date is pointless. */
 const LEAD_MAX_MS = 5000
@@ -14,8 +18,9 @@ export class UnitTokens {
   highest: number
   /** Above all tokens of earlier terms, even unknown ones. */
   readonly #start: number
+  /** The first token of each unit in this term is above this. */
   #floor: number
-  readonly #last = new Map<string, number>()
+  readonly #lastByUnit = new Map<string, number>()
 
   constructor(private readonly term: TermStart) {
     this.highest = this.#floor = this.#start = fencingToken(term.number, term.assignmentNumbers)
@@ -34,7 +39,7 @@ export class UnitTokens {
   next(unit: string, dateMs: number): number {
     const { number, assignmentNumbers } = termAt(dateMs)
     const byDate = Math.min(this.#start, fencingToken(number, assignmentNumbers))
-    return Math.max(this.#last.get(unit) ?? this.#floor, byDate) + STEP
+    return Math.max(this.#lastByUnit.get(unit) ?? this.#floor, byDate) + TOKENS_PER_ASSIGNMENT
   }
 
   /** For how long that token is ahead of the date, or 0 if that exceeds `LEAD_MAX_MS`. */
@@ -45,11 +50,11 @@ export class UnitTokens {
 
   /** The token's assignment number in this term. It is below 1 if the term cannot express the token. */
   numberOf(token: number): number {
-    return (token - fencingToken(this.term.number, 0)) / STEP
+    return (token - fencingToken(this.term.number, 0)) / TOKENS_PER_ASSIGNMENT
   }
 
   use(unit: string, token: number): void {
-    this.#last.set(unit, token)
+    this.#lastByUnit.set(unit, token)
     this.highest = Math.max(this.highest, token)
   }
 }

@@ -7,9 +7,9 @@ import type { Candidate } from './placement.js'
 
 const SHARE_MAX = 2
 
-interface Taker {
+interface Recipient {
   readonly load: number
-  readonly room: number
+  readonly capacity: number
 }
 
 /** Returns undefined if a member has no zone, or if there is only one zone. */
@@ -26,33 +26,38 @@ export function zoneQuotas(
     else members.push(uid)
   }
   if (zones.size < 2) return undefined
-  const room = Math.ceil((SHARE_MAX * total) / candidates.length)
+  const capacity = Math.ceil((SHARE_MAX * total) / candidates.length)
   const groups = [...zones].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, uids]) => uids)
   // The load of a zone changes while shards move within it, and must not decide which zone has one more.
   const ofZones = divide(
     total,
-    groups.map((uids) => ({ load: 0, room: room * uids.length })),
+    groups.map((uids) => ({ load: 0, capacity: capacity * uids.length })),
   )
   const quotas = new Map<Uid, number>()
   for (const [zone, uids] of groups.entries()) {
-    const takers = uids.map((uid) => ({ load: loadOf(uid), room }))
-    for (const [i, quota] of divide(ofZones[zone] as number, takers).entries())
+    const recipients = uids.map((uid) => ({ load: loadOf(uid), capacity }))
+    for (const [i, quota] of divide(ofZones[zone] as number, recipients).entries())
       quotas.set(uids[i] as Uid, quota)
   }
   return quotas
 }
 
 /** Divides `total` evenly within each capacity. The remainder stays where it is, to avoid moves. */
-function divide(total: number, takers: readonly Taker[]): readonly number[] {
-  const parts = takers.map(({ room }) => room)
-  const open = takers.map((taker, at) => ({ at, ...taker })).sort((a, b) => b.room - a.room)
+function divide(total: number, recipients: readonly Recipient[]): readonly number[] {
+  const parts = recipients.map(({ capacity }) => capacity)
+  const uncapped = recipients.map((taker, at) => ({ at, ...taker })).sort((a, b) => b.capacity - a.capacity)
   let left = total
-  for (let last = open.at(-1); last !== undefined && last.room * open.length <= left; last = open.at(-1)) {
-    left -= last.room
-    open.pop()
+  // A recipient whose capacity is at most an even share gets its capacity. The others share the rest.
+  for (
+    let last = uncapped.at(-1);
+    last !== undefined && last.capacity * uncapped.length <= left;
+    last = uncapped.at(-1)
+  ) {
+    left -= last.capacity
+    uncapped.pop()
   }
-  const least = Math.floor(left / open.length)
-  open.sort((a, b) => Number(b.load > least) - Number(a.load > least) || a.at - b.at)
-  for (const [rank, { at }] of open.entries()) parts[at] = least + Number(rank < left % open.length)
+  const least = Math.floor(left / uncapped.length)
+  uncapped.sort((a, b) => Number(b.load > least) - Number(a.load > least) || a.at - b.at)
+  for (const [rank, { at }] of uncapped.entries()) parts[at] = least + Number(rank < left % uncapped.length)
   return parts
 }

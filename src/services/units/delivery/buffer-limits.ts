@@ -10,7 +10,7 @@ export interface HeldLoad {
  * Returns the limit that another message would exceed, if any. `own` is the load of its recipient, and `all`
  * that of all units or all entities.
  */
-export function fullOf(
+export function exceededLimit(
   own: HeldLoad,
   all: HeldLoad,
   bytes: number,

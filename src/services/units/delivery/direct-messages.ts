@@ -1,4 +1,8 @@
-/** The messages in flight that `MessageBuffer` does not know. A linked list, because a `Set` rehashes under churn. */
+/**
+ * The messages that `unit-proxy.ts` has sent at once, bypassing `MessageBuffer`, and that are still in
+ * flight. Their totals count against the buffer's limits. A linked list, because a `Set` rehashes under
+ * churn.
+ */
 import type { HeldLoad } from './buffer-limits.js'
 
 export interface Listed<T> {

@@ -1,4 +1,7 @@
-/** Builds the errors for undelivered or unanswered messages to units. */
+/**
+ * Builds the errors for undelivered or unanswered messages to units. `verdictOf` also tells `unit-proxy.ts`
+ * whether a failed attempt may be repeated.
+ */
 import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../../errors.js'
 import { InvalidMessageError } from '../../../messaging/codecs/invalid-message.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
@@ -31,20 +34,20 @@ export function expired(to: Addressee, waitCause: WaitCause, maybeHandled: boole
     : ['ERR_SKEIN_UNREACHABLE', 'It was not handled; try again later, or allow more time']
   return new SkeinError(
     code,
-    `${textOfAddressee(to)} was unavailable until the deadline: ${waitCause.wait ?? WHY[waitCause.what](waitCause)}. ${rest}`,
+    `${textOfAddressee(to)} was unavailable until the deadline: ${waitCause.wait ?? OBSTACLE_TEXTS[waitCause.what](waitCause)}. ${rest}`,
     { retryable: true },
   )
 }
 
-const UNCLAIMED = 'check the hosting nodes for unitFailed events'
+const NO_OWNER_ADVICE = 'check the hosting nodes for unitFailed events'
 
-const WHY: Readonly<Record<Obstacle, (waitCause: WaitCause) => string>> = {
-  start: () => `no node has started it yet; ${UNCLAIMED}`,
+const OBSTACLE_TEXTS: Readonly<Record<Obstacle, (waitCause: WaitCause) => string>> = {
+  start: () => `no node has started it yet; ${NO_OWNER_ADVICE}`,
   starting: ({ owner }) => `on its owner ${owner} ${STARTING}`,
   unreachable: ({ owner }) => `its owner ${owner} is unreachable, and keeps the unit until it is downed`,
   stalled: ({ owner }) =>
     `its owner ${owner} is stalled: the process is alive, but its event loop is blocked`,
-  successor: ({ owner }) => `its owner ${owner} is gone, and no node has taken over yet; ${UNCLAIMED}`,
+  successor: ({ owner }) => `its owner ${owner} is gone, and no node has taken over yet; ${NO_OWNER_ADVICE}`,
   refused: ({ owner, why }) =>
     `its owner ${owner} is declining its messages: ${why || 'the unit is starting or stopping; check that node for unitFailed events'}`,
 }
@@ -70,10 +73,10 @@ export function named(to: Addressee, error: unknown): unknown {
       'It was not handled; correct the value',
     )
   const { code, message, cause, retryable } = error
-  return new SkeinError(code, textFor(to, message), { cause, retryable })
+  return new SkeinError(code, replaceTopic(to, message), { cause, retryable })
 }
 
-function textFor(to: Addressee, message: string): string {
+function replaceTopic(to: Addressee, message: string): string {
   const at = message.indexOf(TOPIC)
   if (at < 0) return message
   const before = message.slice(0, at).replace(/request $/, '')
@@ -85,7 +88,7 @@ function textFor(to: Addressee, message: string): string {
 export function broken(to: Addressee, error: unknown): unknown {
   if (!isSkeinError(error)) return error
   // The messaging layer's own advice is for a plain request.
-  const failure = textFor(to, error.message).replace(
+  const failure = replaceTopic(to, error.message).replace(
     /\. (It may have been handled|Send to the node again).*/s,
     '',
   )

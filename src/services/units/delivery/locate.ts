@@ -46,7 +46,10 @@ export function fenceIn(record: DirectoryRecord | undefined): number {
   return Number.isSafeInteger(fence) ? Math.max(0, fence as number) : 0
 }
 
-/** True if the member's shards may be draining together with this node's: it is this node, or is leaving. */
+/**
+ * True if the member's shards may be draining together with this node's: it is this node, or is leaving. A
+ * draining shard still accepts messages from such a member (see `sharding/handoff-drain.ts`).
+ */
 export function stopsToo(uid: Uid, { self, members }: ClusterState): boolean {
   const status = members.find((member) => member.uid === uid)?.status
   return uid === self.uid || status === 'leaving' || status === 'exiting'

@@ -5,7 +5,7 @@ import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { RefuseLate } from '../unit.js'
 
-interface Waiting {
+interface QueueEntry {
   /** The size of a message. Undefined for a task. */
   readonly bytes: number | undefined
   readonly refuseLate: RefuseLate
@@ -16,7 +16,7 @@ interface Waiting {
 const neverLate: RefuseLate = () => {}
 
 export class Mailbox {
-  #waiting: Waiting[] | undefined
+  #waiting: QueueEntry[] | undefined
   #isBusy = false
   /** The number and total size of the queued messages. */
   #messages = 0
@@ -48,11 +48,11 @@ export class Mailbox {
         return handle()
       },
       (answer) => {
-        this.#pass()
+        this.#startNext()
         return answer
       },
       (error) => {
-        this.#pass()
+        this.#startNext()
         throw error
       },
     )
@@ -63,7 +63,7 @@ export class Mailbox {
     if (this.#isFull(bytes)) throw new RequestDeclined('its mailbox is full')
     this.#messages += 1
     this.#bytes += bytes
-    await this.#wait(bytes, refuseLate, false)
+    await this.#waitForTurn(bytes, refuseLate, false)
     const turns = this.#turns
     if (turns?.mayContinue() === false) await new Promise<void>((resolve) => turns.continueLater(resolve))
     try {
@@ -71,7 +71,7 @@ export class Mailbox {
       // Awaiting keeps the responses in order, even if the next handler throws at once.
       return await handle()
     } finally {
-      this.#pass()
+      this.#startNext()
     }
   }
 
@@ -82,12 +82,12 @@ export class Mailbox {
 
   /** Queues a task. `isNext` puts it at the front. */
   async turn<T>(task: () => T | Promise<T>, isNext = false): Promise<T> {
-    if (this.#isBusy) await this.#wait(undefined, neverLate, isNext)
+    if (this.#isBusy) await this.#waitForTurn(undefined, neverLate, isNext)
     else this.#isBusy = true
     try {
       return await task()
     } finally {
-      this.#pass()
+      this.#startNext()
     }
   }
 
@@ -95,7 +95,7 @@ export class Mailbox {
   refuseWaiting(): void {
     this.#waiting = this.#waiting?.filter((waiting) => {
       if (waiting.bytes === undefined) return true
-      this.#giveBack(waiting)
+      this.#releaseCapacity(waiting)
       waiting.refuse(new RequestDeclined())
       return false
     })
@@ -103,12 +103,13 @@ export class Mailbox {
 
   #isFull(bytes: number): boolean {
     const { mailboxMessagesMax, mailboxBytesMax } = UNIT_LIMITS
+    // An empty queue accepts a message of any size.
     if (this.#messages === 0) return false
     return this.#messages >= mailboxMessagesMax || this.#bytes + bytes > mailboxBytesMax
   }
 
   /** Resolves when the entry reaches the front of the queue. */
-  #wait(bytes: number | undefined, refuseLate: RefuseLate, isNext: boolean): Promise<void> {
+  #waitForTurn(bytes: number | undefined, refuseLate: RefuseLate, isNext: boolean): Promise<void> {
     return new Promise((begin, refuse) => {
       this.#waiting ??= []
       const waiting = { bytes, refuseLate, begin, refuse }
@@ -117,7 +118,7 @@ export class Mailbox {
     })
   }
 
-  #pass(): void {
+  #startNext(): void {
     const next = this.#waiting?.shift()
     if (next === undefined) {
       this.#waiting = undefined
@@ -125,7 +126,7 @@ export class Mailbox {
       this.#onIdle()
       return
     }
-    this.#giveBack(next)
+    this.#releaseCapacity(next)
     next.begin()
   }
 
@@ -136,14 +137,14 @@ export class Mailbox {
         waiting.refuseLate()
         return true
       } catch (error) {
-        this.#giveBack(waiting)
+        this.#releaseCapacity(waiting)
         waiting.refuse(error)
         return false
       }
     })
   }
 
-  #giveBack({ bytes }: Waiting): void {
+  #releaseCapacity({ bytes }: QueueEntry): void {
     if (bytes === undefined) return
     this.#messages -= 1
     this.#bytes -= bytes

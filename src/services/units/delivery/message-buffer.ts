@@ -11,7 +11,7 @@ import type { Uid } from '../../../core/model/address.js'
 import { Deadline, DeadlineHeap } from '../../../time/deadlines.js'
 import { backoffMs } from '../../../time/delays.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { fullOf, type HeldLoad } from './buffer-limits.js'
+import { exceededLimit, type HeldLoad } from './buffer-limits.js'
 import { DELIVERY_LIMITS } from './limits.js'
 
 /**
@@ -45,6 +45,7 @@ export interface UnitMessage {
 }
 
 export type BufferInput =
+  /** The caller submits a new message. */
   | { readonly type: 'handedOver'; readonly message: UnitMessage; readonly place: UnitLocation }
   /** A direct message is in flight to `sentTo`. The buffer tracks it from now on. */
   | {
@@ -72,12 +73,12 @@ export type BufferEffect =
   /** The message may have been handled, and must not be resent. */
   | { readonly type: 'broken'; readonly id: number }
 
-interface Held {
+interface BufferedMessage {
   readonly message: UnitMessage
   /** The receiver. Undefined while the message is queued. */
   sentTo: Uid | undefined
-  /** The queue's location number when the message was sent. */
-  placeNumber: number
+  /** The queue's `locationVersion` when the message was sent. */
+  locationVersion: number
   /** Set while the message is queued. In flight, the request has its own timeout. */
   deadline: Deadline | undefined
 }
@@ -88,21 +89,22 @@ interface Queue extends HeldLoad {
   readonly entity: string | undefined
   place: UnitLocation
   /** Rises with each change of location. */
-  placeNumber: number
-  readonly waiting: Held[]
+  locationVersion: number
+  readonly waiting: BufferedMessage[]
   /** Sent, and not answered yet. */
   inFlight: number
   /** Consecutive refusals at this location. */
   refusals: number
   /** The end of the retry backoff, or of the wait for a refusal of the `trial` message. */
   due: Deadline | undefined
+  /** The id of the one message that is sent after a backoff, to test whether the owner accepts again. */
   trial: number | undefined
 }
 
-const NOTHING: HeldLoad = { messages: 0, bytes: 0 }
+const NO_LOAD: HeldLoad = { messages: 0, bytes: 0 }
 
 export class MessageBuffer {
-  readonly #held = new Map<number, Held>()
+  readonly #held = new Map<number, BufferedMessage>()
   /** By unit, then by entity. */
   readonly #queues = new Map<string, Map<string | undefined, Queue>>()
   /** Messages in flight to each owner. */
@@ -116,7 +118,7 @@ export class MessageBuffer {
   /** Applies the inputs and runs due timers. Call it without inputs at `nextDeadline`. */
   handle(inputs: readonly BufferInput[], nowMs: number): readonly BufferEffect[] {
     this.#nowMs = nowMs
-    for (const input of inputs) this.#take(input)
+    for (const input of inputs) this.#applyInput(input)
     for (;;) {
       const due = this.#deadlines.popDue(nowMs)
       if (due === undefined) break
@@ -154,13 +156,13 @@ export class MessageBuffer {
     const queue = this.#held.size === 0 ? undefined : this.#queues.get(unit)?.get(entity)
     return (
       queue === undefined ||
-      (queue.waiting.length === 0 && !isSet(queue.due) && samePlace(queue.place, place))
+      (queue.waiting.length === 0 && !isSet(queue.due) && sameLocation(queue.place, place))
     )
   }
 
-  #take(input: BufferInput): void {
+  #applyInput(input: BufferInput): void {
     if (input.type === 'adopted') return this.#adopt(input.message, input.sentTo, input.place)
-    if (input.type === 'handedOver') return this.#handOver(input.message, input.place)
+    if (input.type === 'handedOver') return this.#accept(input.message, input.place)
     if (input.type === 'moved') {
       for (const queue of [...(this.#queues.get(input.unit)?.values() ?? [])]) this.#move(queue, input.place)
       return
@@ -175,39 +177,40 @@ export class MessageBuffer {
       case 'broken':
         if (idempotent) return this.#requeue(queue, held)
         this.#effects.push({ type: 'broken', id: input.id })
-        return this.#end(queue, held, false)
+        return this.#remove(queue, held, false)
       case 'answered':
-        return this.#end(queue, held, true)
+        return this.#remove(queue, held, true)
       case 'givenUp':
-        return this.#end(queue, held, false)
+        return this.#remove(queue, held, false)
     }
   }
 
-  #handOver(message: UnitMessage, place: UnitLocation): void {
+  #accept(message: UnitMessage, place: UnitLocation): void {
     const known = this.#queues.get(message.unit)?.get(message.entity)
     const isEntity = message.entity !== undefined
     const all = isEntity ? this.#ofEntities : this.#ofUnits
-    const full = fullOf(known ?? NOTHING, all, message.bytes, isEntity)
+    const full = exceededLimit(known ?? NO_LOAD, all, message.bytes, isEntity)
     if (full !== undefined) {
       this.#effects.push({ type: 'full', id: message.id, of: full })
       return
     }
-    const queue = known ?? this.#begin(message, place)
+    const queue = known ?? this.#createQueue(message, place)
     const held = this.#hold(queue, message)
     this.#move(queue, place)
-    if (queue.waiting.length === 0 && this.#isOpen(queue)) return this.#send(queue, held)
-    this.#wait(queue, held)
+    if (queue.waiting.length === 0 && this.#maySend(queue)) return this.#send(queue, held)
+    this.#enqueue(queue, held)
   }
 
   #adopt(message: UnitMessage, sentTo: UnitLocation, place: UnitLocation): void {
-    const queue = this.#queues.get(message.unit)?.get(message.entity) ?? this.#begin(message, place)
+    const queue = this.#queues.get(message.unit)?.get(message.entity) ?? this.#createQueue(message, place)
     const held = this.#hold(queue, message)
     this.#setInFlight(queue, held, sentTo.uid!)
-    if (!samePlace(queue.place, sentTo)) held.placeNumber -= 1
+    // The message went to an earlier location, so its refusal must not add backoff at the current one.
+    if (!sameLocation(queue.place, sentTo)) held.locationVersion -= 1
   }
 
-  #hold(queue: Queue, message: UnitMessage): Held {
-    const held: Held = { message, sentTo: undefined, placeNumber: 0, deadline: undefined }
+  #hold(queue: Queue, message: UnitMessage): BufferedMessage {
+    const held: BufferedMessage = { message, sentTo: undefined, locationVersion: 0, deadline: undefined }
     this.#held.set(message.id, held)
     for (const load of [queue, queue.entity === undefined ? this.#ofUnits : this.#ofEntities]) {
       load.messages += 1
@@ -216,12 +219,12 @@ export class MessageBuffer {
     return held
   }
 
-  #begin({ unit, entity }: UnitMessage, place: UnitLocation): Queue {
+  #createQueue({ unit, entity }: UnitMessage, place: UnitLocation): Queue {
     const queue: Queue = {
       unit,
       entity,
       place,
-      placeNumber: 0,
+      locationVersion: 0,
       waiting: [],
       messages: 0,
       bytes: 0,
@@ -236,18 +239,18 @@ export class MessageBuffer {
   }
 
   #move(queue: Queue, place: UnitLocation): void {
-    if (samePlace(queue.place, place)) return
+    if (sameLocation(queue.place, place)) return
     queue.place = place
-    queue.placeNumber += 1
-    this.#trust(queue)
+    queue.locationVersion += 1
+    this.#endBackoff(queue)
   }
 
   /** Requeues a message in its original position. Only a refusal from the current location adds backoff. */
-  #requeue(queue: Queue, held: Held): void {
-    const isCurrent = held.placeNumber === queue.placeNumber
+  #requeue(queue: Queue, held: BufferedMessage): void {
+    const isCurrent = held.locationVersion === queue.locationVersion
     const isTrial = queue.trial === held.message.id
     this.#clearInFlight(queue, held)
-    this.#wait(queue, held)
+    this.#enqueue(queue, held)
     if (isCurrent && (isTrial || !isSet(queue.due))) {
       const { retryMinMs, retryMaxMs } = DELIVERY_LIMITS
       queue.trial = undefined
@@ -259,7 +262,7 @@ export class MessageBuffer {
   }
 
   /** Inserts by id, because a retried message may be older than queued ones. */
-  #wait(queue: Queue, held: Held): void {
+  #enqueue(queue: Queue, held: BufferedMessage): void {
     const { waiting } = queue
     let at = waiting.length
     while (at > 0 && waiting[at - 1]!.message.id > held.message.id) at -= 1
@@ -268,15 +271,15 @@ export class MessageBuffer {
     this.#deadlines.set(held.deadline, held.message.deadlineMs)
   }
 
-  #setInFlight(queue: Queue, held: Held, uid: Uid): void {
+  #setInFlight(queue: Queue, held: BufferedMessage, uid: Uid): void {
     held.sentTo = uid
-    held.placeNumber = queue.placeNumber
+    held.locationVersion = queue.locationVersion
     queue.inFlight += 1
     this.#inFlight.set(uid, (this.#inFlight.get(uid) ?? 0) + 1)
   }
 
   /** Stops counting the message as in flight. */
-  #clearInFlight(queue: Queue, held: Held): void {
+  #clearInFlight(queue: Queue, held: BufferedMessage): void {
     const uid = held.sentTo
     if (uid === undefined) return
     held.sentTo = undefined
@@ -286,7 +289,7 @@ export class MessageBuffer {
     else this.#inFlight.delete(uid)
   }
 
-  #end(queue: Queue, held: Held, answered: boolean): void {
+  #remove(queue: Queue, held: BufferedMessage, answered: boolean): void {
     const { id, bytes } = held.message
     this.#held.delete(id)
     this.#clear(held.deadline)
@@ -296,16 +299,16 @@ export class MessageBuffer {
     }
     if (held.sentTo === undefined) queue.waiting.splice(queue.waiting.indexOf(held), 1)
     else this.#clearInFlight(queue, held)
-    if (queue.messages === 0) return this.#forget(queue)
+    if (queue.messages === 0) return this.#deleteQueue(queue)
     if (queue.trial !== id) return this.#flush(queue)
     // An unanswered trial proves nothing about the location, so try the next message at once.
     queue.trial = undefined
-    if (answered) this.#trust(queue)
+    if (answered) this.#endBackoff(queue)
     else this.#setDue(queue, this.#nowMs)
   }
 
   #setDue(queue: Queue, atMs: number): void {
-    queue.due ??= new Deadline(() => this.#tryPlace(queue))
+    queue.due ??= new Deadline(() => this.#onRetryDue(queue))
     this.#deadlines.set(queue.due, atMs)
   }
 
@@ -313,21 +316,21 @@ export class MessageBuffer {
     if (deadline !== undefined) this.#deadlines.clear(deadline)
   }
 
-  #forget(queue: Queue): void {
+  #deleteQueue(queue: Queue): void {
     this.#clear(queue.due)
     const queues = this.#queues.get(queue.unit)!
     queues.delete(queue.entity)
     if (queues.size === 0) this.#queues.delete(queue.unit)
   }
 
-  #expire(queue: Queue, held: Held): void {
+  #expire(queue: Queue, held: BufferedMessage): void {
     const { place } = queue
     const obstacle = place.isOpen ? 'refused' : place.obstacle
     this.#effects.push({ type: 'expired', id: held.message.id, obstacle })
-    this.#end(queue, held, false)
+    this.#remove(queue, held, false)
   }
 
-  #trust(queue: Queue): void {
+  #endBackoff(queue: Queue): void {
     queue.refusals = 0
     queue.trial = undefined
     this.#clear(queue.due)
@@ -337,7 +340,7 @@ export class MessageBuffer {
   #flush(queue: Queue): void {
     const { waiting } = queue
     let count = 0
-    while (count < waiting.length && this.#isOpen(queue)) {
+    while (count < waiting.length && this.#maySend(queue)) {
       this.#send(queue, waiting[count]!)
       count += 1
     }
@@ -348,13 +351,13 @@ export class MessageBuffer {
    * Whether the queue may send now. An owner accepts a limited number of requests from each member, so a
    * queue leaves as many slots free as it uses. Liveness: it may always use `ownerShareMin`.
    */
-  #isOpen({ place, due, inFlight }: Queue): boolean {
+  #maySend({ place, due, inFlight }: Queue): boolean {
     if (!place.isOpen || isSet(due)) return false
     const { ownerMessagesMax, ownerShareMin } = UNIT_LIMITS
     return inFlight < Math.max(ownerShareMin, ownerMessagesMax - (this.#inFlight.get(place.uid) ?? 0))
   }
 
-  #send(queue: Queue, held: Held): void {
+  #send(queue: Queue, held: BufferedMessage): void {
     const { id, deadlineMs } = held.message
     const uid = queue.place.uid!
     this.#clear(held.deadline)
@@ -364,9 +367,9 @@ export class MessageBuffer {
   }
 
   /** Flushes the queue if the trial message was not refused. After a backoff, sends the next trial. */
-  #tryPlace(queue: Queue): void {
+  #onRetryDue(queue: Queue): void {
     const first = queue.waiting[0]
-    if (queue.trial !== undefined || first === undefined) return this.#trust(queue)
+    if (queue.trial !== undefined || first === undefined) return this.#endBackoff(queue)
     queue.waiting.shift()
     queue.trial = first.message.id
     this.#send(queue, first)
@@ -378,7 +381,7 @@ function isSet(deadline: Deadline | undefined): boolean {
   return deadline !== undefined && deadline.index >= 0
 }
 
-function samePlace(a: UnitLocation, b: UnitLocation): boolean {
+function sameLocation(a: UnitLocation, b: UnitLocation): boolean {
   if (a.uid !== b.uid || a.mark !== b.mark || a.isOpen !== b.isOpen) return false
   return a.isOpen || b.isOpen || a.obstacle === b.obstacle
 }

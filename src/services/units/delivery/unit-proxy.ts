@@ -1,4 +1,8 @@
-/** Sends messages to units on any node. It performs the I/O that `MessageBuffer` decides on, and bypasses it while nothing has to wait. */
+/**
+ * Sends messages to units on any node, for members and clients. It performs the I/O that `MessageBuffer`
+ * decides on. As an optimisation, a message that need not wait is sent *direct*, bypassing the buffer. The
+ * buffer adopts all direct messages once a message must wait or be retried, so that its limits cover them.
+ */
 
 import { AsyncResource } from 'node:async_hooks'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
@@ -119,14 +123,19 @@ interface PendingMessage extends UnitMessage, Listed<PendingMessage> {
   /** The caller's async context, captured if the message is buffered, so that interceptors see its trace. */
   scope: AsyncResource | undefined
   /** The error of the last attempt. */
-  fault: unknown
+  lastError: unknown
   /** True once the message is sent, unless every attempt was declined. */
   maybeHandled: boolean
 }
 
 const unitName = text(DELIVERY_LIMITS.nameBytesMax)
 
-const KNOWN = namesOf<UnitRequestOptions>({ timeoutMs: true, idempotent: true, signal: true, headers: true })
+const OPTION_NAMES = namesOf<UnitRequestOptions>({
+  timeoutMs: true,
+  idempotent: true,
+  signal: true,
+  headers: true,
+})
 
 const NO_OPTIONS: UnitRequestOptions = {}
 const DEFAULTS = {
@@ -138,7 +147,7 @@ const DEFAULTS = {
 
 function readOptions(options: UnitRequestOptions) {
   if (options === NO_OPTIONS) return DEFAULTS
-  const reader = new Reader(options, '', KNOWN)
+  const reader = new Reader(options, '', OPTION_NAMES)
   return {
     timeoutMs: reader.optional('timeoutMs', timeoutCheck, DELIVERY_LIMITS.unitTimeoutMs),
     idempotent: reader.optional('idempotent', flag, false),
@@ -165,7 +174,7 @@ function frameOf(to: Recipient, type: MessageType | undefined, payload: unknown)
 const SCOPE = 'skein.unit'
 
 /** Events that can change whether an owner is available. */
-const MOVES = [
+const AVAILABILITY_EVENTS = [
   'memberJoined',
   'memberDowned',
   'memberRemoved',
@@ -189,7 +198,7 @@ export interface ProxyRuntime extends Pick<ServiceRuntime, 'clock' | 'logger'> {
       bytes: Payload,
       options: RequestOptions,
     ): Promise<Uint8Array>
-    on(type: (typeof MOVES)[number] | 'closed', listener: () => void): unknown
+    on(type: (typeof AVAILABILITY_EVENTS)[number] | 'closed', listener: () => void): unknown
   }
   publish(letter: DeadLetter): void
 }
@@ -211,7 +220,7 @@ export class UnitMessages {
   readonly #pending = new Map<number, PendingMessage>()
   readonly #direct = new DirectMessages<PendingMessage>()
   #lastId = 0
-  #isOver = false
+  #isClosed = false
 
   constructor(
     runtime: ProxyRuntime,
@@ -221,16 +230,17 @@ export class UnitMessages {
   ) {
     this.#runtime = runtime
     this.#directory = directory
-    this.#timer = new OneTimer(runtime.clock, () => this.#run([]))
+    this.#timer = new OneTimer(runtime.clock, () => this.#stepBuffer([]))
     directory.onChange(
       contextNeutral(({ key }) => {
-        if (this.#buffer.size > 0 && key.startsWith(UNIT_PREFIX)) this.#move([key.slice(UNIT_PREFIX.length)])
+        if (this.#buffer.size > 0 && key.startsWith(UNIT_PREFIX))
+          this.#refreshLocations([key.slice(UNIT_PREFIX.length)])
       }),
     )
     const moveAll = () => {
-      if (this.#buffer.size > 0) this.#move([...this.#buffer.units()])
+      if (this.#buffer.size > 0) this.#refreshLocations([...this.#buffer.units()])
     }
-    for (const type of MOVES) runtime.cluster.on(type, moveAll)
+    for (const type of AVAILABILITY_EVENTS) runtime.cluster.on(type, moveAll)
     // Use the event: the `closed` promise waits for units, which may be waiting for a response.
     runtime.cluster.on('closed', () => this.#end())
     runtime.shutdown?.add('finishLocalWork', () => this.#sendsSettled())
@@ -238,7 +248,7 @@ export class UnitMessages {
 
   /** Some messages are buffered here, rather than in flight. */
   get hasWaiting(): boolean {
-    return !this.#isOver && this.#buffer.nextDeadline() !== undefined
+    return !this.#isClosed && this.#buffer.nextDeadline() !== undefined
   }
 
   #sendsSettled(): Promise<void> {
@@ -251,21 +261,21 @@ export class UnitMessages {
   unit(name: string): Unit {
     unitName(name, 'name')
     const route = new Route(name)
-    return this.#peer(name, { unit: name, entity: undefined, route, head: route.head })
+    return this.#createProxy(name, { unit: name, entity: undefined, route, head: route.head })
   }
 
   /** Returns a function that creates the proxies for the entities of a shard. */
   shard(unit: string): (id: string) => Unit {
     const route = new Route(unit)
-    return (id) => this.#peer(id, { unit, entity: id, route, head: join(route.head, encodeName(id)) })
+    return (id) => this.#createProxy(id, { unit, entity: id, route, head: join(route.head, encodeName(id)) })
   }
 
-  #peer(name: string, to: Recipient): Unit {
+  #createProxy(name: string, to: Recipient): Unit {
     const request = (first: unknown, second?: unknown, options?: UnitRequestOptions) =>
       isType(first)
         ? this.#requestTyped(to, first, second, options)
         : new Promise((resolve, reject) =>
-            this.#take(to, undefined, first, resolve, reject, second as UnitRequestOptions | undefined),
+            this.#submit(to, undefined, first, resolve, reject, second as UnitRequestOptions | undefined),
           )
     const send = (first: unknown, second?: unknown, options?: UnitSendOptions) => {
       if (!isType(first)) return this.#send(to, undefined, first, second as UnitSendOptions | undefined)
@@ -290,31 +300,31 @@ export class UnitMessages {
           reject(error)
         }
       }
-      this.#take(to, type, payloadOf(type.input, value), decode, reject, options)
+      this.#submit(to, type, payloadOf(type.input, value), decode, reject, options)
     })
   }
 
   /** Throws synchronous failures, and reports later ones as dead letters. */
   #send(to: Recipient, type: MessageType | undefined, payload: unknown, options?: UnitSendOptions): void {
     const bytes = isBytes(payload) || typeof payload === 'string' ? Buffer.byteLength(payload) : 0
-    let isTaken = false
+    let isAccepted = false
     let refusal: { readonly error: unknown } | undefined
     const onSettled = () => {
       if (--this.#unsettledSends === 0) this.#onSendsSettled?.()
     }
     const onFailed = (error: unknown, maybeHandled: boolean) => {
       refusal = { error }
-      if (!isTaken) return
+      if (!isAccepted) return
       onSettled()
       this.#reportDeadLetter(to, bytes, error, maybeHandled)
     }
-    this.#take(to, type, payload, onSettled, onFailed, options)
+    this.#submit(to, type, payload, onSettled, onFailed, options)
     if (refusal !== undefined) throw refusal.error
-    isTaken = true
+    isAccepted = true
     this.#unsettledSends += 1
   }
 
-  #take(
+  #submit(
     to: Recipient,
     type: MessageType | undefined,
     payload: unknown,
@@ -326,7 +336,7 @@ export class UnitMessages {
       const frame = frameOf(to, type, payload)
       const { timeoutMs, idempotent, signal, headers } = readOptions(options)
       const headersJson = headers && stringifyHeaders(headers)
-      if (this.#isOver) throw closed(to, false)
+      if (this.#isClosed) throw closed(to, false)
       if (signal?.aborted === true) throw aborted(to, false)
       const { clock, cluster } = this.#runtime
       const pending: PendingMessage = {
@@ -347,13 +357,13 @@ export class UnitMessages {
         giveUp: undefined,
         sentTo: undefined,
         scope: undefined,
-        fault: undefined,
+        lastError: undefined,
         maybeHandled: false,
         previous: undefined,
         next: undefined,
       }
       if (signal !== undefined) this.#watchSignal(pending)
-      this.#handOver(pending, timeoutMs)
+      this.#sendOrBuffer(pending, timeoutMs)
     } catch (error) {
       throw about(error, undefined, type?.topic ?? topicOf(to), false)
     }
@@ -362,19 +372,19 @@ export class UnitMessages {
   #watchSignal(pending: PendingMessage): void {
     pending.giveUp = () => {
       this.#fail(pending, (to, { maybeHandled }) => aborted(to, maybeHandled))
-      this.#run([{ type: 'givenUp', id: pending.id }])
+      this.#stepBuffer([{ type: 'givenUp', id: pending.id }])
     }
     whenAborted(pending.signal, pending.giveUp)
   }
 
-  #handOver(pending: PendingMessage, timeoutMs: number): void {
+  #sendOrBuffer(pending: PendingMessage, timeoutMs: number): void {
     const { id, place } = pending
     if (this.#buffer.allowsDirect(pending, place, this.#direct)) {
       this.#direct.add(pending)
       return this.#transmit(pending, place.uid!, timeoutMs)
     }
     this.#pending.set(id, pending)
-    this.#run([...this.#adoptDirect(), { type: 'handedOver', message: pending, place }])
+    this.#stepBuffer([...this.#adoptDirect(), { type: 'handedOver', message: pending, place }])
     if (pending.sentTo === undefined) pending.scope = new AsyncResource(SCOPE)
   }
 
@@ -390,7 +400,7 @@ export class UnitMessages {
     return inputs
   }
 
-  #placeOf(unit: string) {
+  #locationOf(unit: string) {
     return locate(this.#directory.get(UNIT_PREFIX + unit), this.#runtime.cluster.state)
   }
 
@@ -398,12 +408,12 @@ export class UnitMessages {
     return ownerOf(this.#directory.get(UNIT_PREFIX + unit))
   }
 
-  #move(units: readonly string[]): void {
-    this.#run(units.map((unit) => ({ type: 'moved', unit, place: this.#placeOf(unit) })))
+  #refreshLocations(units: readonly string[]): void {
+    this.#stepBuffer(units.map((unit) => ({ type: 'moved', unit, place: this.#locationOf(unit) })))
   }
 
-  #run(inputs: readonly BufferInput[]): void {
-    if (this.#isOver) return
+  #stepBuffer(inputs: readonly BufferInput[]): void {
+    if (this.#isClosed) return
     for (const effect of this.#buffer.handle(inputs, this.#runtime.clock.nowMs())) this.#apply(effect)
     this.#timer.arm(this.#buffer.nextDeadline())
     if (this.hasWaiting) this.#directory.lookUp?.(this.#awaitedKeys)
@@ -422,14 +432,14 @@ export class UnitMessages {
       case 'full':
         return this.#fail(pending, (to) => bufferFull(to, effect.of))
       case 'broken':
-        return this.#fail(pending, (to, { fault }) => broken(to, fault))
+        return this.#fail(pending, (to, { lastError }) => broken(to, lastError))
       case 'expired':
-        return this.#fail(pending, (to, { fault, maybeHandled }) => {
+        return this.#fail(pending, (to, { lastError, maybeHandled }) => {
           const failure = failureOf(this.#directory, this.#runtime.cluster.state.members, to.unit)
           const owner = this.#ownerOf(to.unit)?.nodeId ?? ''
           return expired(
             to,
-            { what: effect.obstacle, owner, why: refusalOf(fault), wait: this.waitText?.(), failure },
+            { what: effect.obstacle, owner, why: refusalOf(lastError), wait: this.waitText?.(), failure },
             maybeHandled,
           )
         })
@@ -444,7 +454,7 @@ export class UnitMessages {
       (answer) => {
         const from = this.#remove(pending)
         if (from !== undefined) pending.resolve(answer)
-        if (from === 'buffer') this.#run([{ type: 'answered', id: pending.id }])
+        if (from === 'buffer') this.#stepBuffer([{ type: 'answered', id: pending.id }])
       },
       (error) => this.#onError(pending, error, maybeHandled),
     )
@@ -454,16 +464,16 @@ export class UnitMessages {
   #onError(pending: PendingMessage, error: unknown, wasMaybeHandled: boolean): void {
     const { id } = pending
     const type = verdictOf(error)
-    pending.fault = error
+    pending.lastError = error
     if (type === 'answered') {
       const reported = isSkeinError(error) ? error.maybeHandled : undefined
       pending.maybeHandled = wasMaybeHandled || (reported ?? retryRule(error)?.maybeHandled ?? true)
       this.#fail(pending, (to) => named(to, error))
-      return this.#run([{ type, id }])
+      return this.#stepBuffer([{ type, id }])
     }
     if (type === 'refused') pending.maybeHandled = wasMaybeHandled
     pending.scope ??= new AsyncResource(SCOPE)
-    this.#run([...this.#adoptDirect(), { type, id }])
+    this.#stepBuffer([...this.#adoptDirect(), { type, id }])
   }
 
   #fail(pending: PendingMessage, errorOf: (to: Addressee, pending: PendingMessage) => unknown): void {
@@ -474,10 +484,10 @@ export class UnitMessages {
   }
 
   /** The receiver of the last attempt, or else the known owner. */
-  #peerOf({ to, sentTo, fault }: PendingMessage): Sender | undefined {
+  #peerOf({ to, sentTo, lastError }: PendingMessage): Sender | undefined {
     const uid = sentTo ?? this.#ownerOf(to.unit)?.uid
     const member = this.#runtime.cluster.state.members.find((one) => one.uid === uid)
-    if (member === undefined) return isSkeinError(fault) ? fault.peer : undefined
+    if (member === undefined) return isSkeinError(lastError) ? lastError.peer : undefined
     return { uid: member.uid, nodeId: member.nodeId, address: member.address }
   }
 
@@ -493,14 +503,14 @@ export class UnitMessages {
     const member = this.#runtime.cluster.state.members.find(({ uid }) => uid === owner?.uid)
     const letter = undelivered(to, bytes, error, maybeDelivered, member ?? owner)
     if (letter === undefined) return
-    if (this.#isOver)
+    if (this.#isClosed)
       this.#runtime.logger.warn({ unit: pathOf(to), err: error }, 'a message to a unit was not delivered')
     else this.#runtime.publish(letter)
   }
 
   /** Fails all pending messages with `ERR_SKEIN_CLOSED`. */
   #end(): void {
-    this.#isOver = true
+    this.#isClosed = true
     this.#timer.arm(undefined)
     this.#adoptDirect()
     for (const pending of [...this.#pending.values()])

@@ -33,6 +33,7 @@ export class AllocationChannel {
     if (member === undefined || member.reachability === 'unreachable' || this.#inFlight.has(key)) return
     const { repeatMs, repeatMembers, inFlightMsMax } = UNIT_LIMITS
     const timeoutMs = Math.min(inFlightMsMax, repeatMs * Math.ceil(members.length / repeatMembers))
+    // In a small cluster a request times out before it is repeated, so there is no duplicate to suppress.
     if (timeoutMs > repeatMs) this.#inFlight.add(key)
     this.#cluster.request({ uid: to }, ALLOCATION_TOPIC, encodeAllocation(message), { timeoutMs }).then(
       () => this.#inFlight.delete(key),
@@ -40,8 +41,8 @@ export class AllocationChannel {
         this.#inFlight.delete(key)
         if (message.type !== 'ask' || !isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return
         // A member without a unit service holds no units.
-        const nothing = { number: 1, order: 0, offers: [], holds: [], downed: [] }
-        this.#answer(to, { type: 'report', term: message.term, ...nothing })
+        const emptyReport = { number: 1, order: 0, offers: [], holds: [], downed: [] }
+        this.#answer(to, { type: 'report', term: message.term, ...emptyReport })
       },
     )
   }

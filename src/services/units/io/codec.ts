@@ -1,4 +1,8 @@
-/** The JSON codec of allocation messages. Decoding never throws: malformed input yields undefined. */
+/**
+ * The JSON codec of allocation messages. Decoding never throws: malformed input yields undefined.
+ * `json.keyed` gives a field's name on the wire, which other releases read. Fields that earlier releases omit
+ * are normalized.
+ */
 
 import { isUid } from '../../../core/model/address.js'
 import * as json from '../../../wire/json.js'

@@ -19,8 +19,9 @@ export interface TermDisk {
 }
 
 export class TermStore {
-  private waiting: Term | undefined
-  private refused: Term | undefined
+  private unwritten: Term | undefined
+  /** Limits the warning to one per term. */
+  private lastFailed: Term | undefined
   private writing: Promise<void> | undefined
   private retry: { cancel(): void } | undefined
   private isClosing = false
@@ -45,24 +46,24 @@ export class TermStore {
   /** Queues a write. Of the terms that arrive during a write, only the last is stored. */
   store(term: Term): void {
     this.retry?.cancel()
-    this.waiting = term
+    this.unwritten = term
     this.writing ??= this.writeAll()
   }
 
   /** Makes a last attempt to write the pending term. */
   async close(): Promise<void> {
     this.isClosing = true
-    if (this.waiting !== undefined) this.store(this.waiting)
+    if (this.unwritten !== undefined) this.store(this.unwritten)
     await this.writing
   }
 
   private async writeAll(): Promise<void> {
-    while (this.waiting !== undefined) {
-      const term = this.waiting
+    while (this.unwritten !== undefined) {
+      const term = this.unwritten
       const isWritten = await this.write(term)
       this.onStored(term)
-      if (this.waiting !== term) continue
-      if (isWritten) this.waiting = undefined
+      if (this.unwritten !== term) continue
+      if (isWritten) this.unwritten = undefined
       else if (!this.isClosing) this.retry = this.runtime.clock.schedule(RETRY_MS, () => this.store(term))
       break
     }
@@ -74,9 +75,9 @@ export class TermStore {
       await this.disk.write([{ key: KEY, value: json.encode(TERM, term) }])
       return true
     } catch (err) {
-      if (this.refused !== term)
+      if (this.lastFailed !== term)
         this.runtime.logger.warn({ err }, `cannot store the allocation term, retrying; ${RISK}`)
-      this.refused = term
+      this.lastFailed = term
       return false
     }
   }

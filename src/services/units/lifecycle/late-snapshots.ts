@@ -16,19 +16,22 @@ export interface LateSnapshotPorts {
   abort(error: SkeinError): void
 }
 
-/** Calls `meet` for each member that comes up, and earlier for joining members that cannot come up yet. */
-export function onMemberArrival(cluster: ServiceRuntime['cluster'], meet: (member: Member) => void): void {
-  let met: ReadonlySet<string> = new Set()
-  const meetNewcomers = () => {
+/** Calls `onArrival` for each member that comes up, and earlier for joiners that cannot come up yet. */
+export function onMemberArrival(
+  cluster: ServiceRuntime['cluster'],
+  onArrival: (member: Member) => void,
+): void {
+  let announced: ReadonlySet<string> = new Set()
+  const announceJoiners = () => {
     const waiting = cluster.state.members.filter((m) => m.upNumber === 0 && m.reachability === 'reachable')
-    for (const member of waiting) if (!met.has(member.uid)) meet(member)
-    met = new Set(waiting.map(({ uid }) => uid))
+    for (const member of waiting) if (!announced.has(member.uid)) onArrival(member)
+    announced = new Set(waiting.map(({ uid }) => uid))
   }
-  cluster.on('memberUp', ({ member }) => meet(member))
-  cluster.on('convergenceBlocked', meetNewcomers)
+  cluster.on('memberUp', ({ member }) => onArrival(member))
+  cluster.on('convergenceBlocked', announceJoiners)
   cluster.on('memberWeaklyUp', ({ member: { uid } }) => {
     // Members become weakly up in batches, and the first event covers the whole batch.
-    if (!met.has(uid)) meetNewcomers()
+    if (!announced.has(uid)) announceJoiners()
   })
 }
 
@@ -39,8 +42,8 @@ export class LateSnapshotCheck {
   #phase: 'claiming' | 'unsaved' | 'over' = 'claiming'
   /** Members that joined during the claim, which may have missed them. */
   readonly #duringClaim: Member[] = []
-  readonly #questions = new Set<Promise<void>>()
-  #begunFrom: Snapshot | undefined
+  readonly #queries = new Set<Promise<void>>()
+  #startedFrom: Snapshot | undefined
   #error: SkeinError | undefined
 
   constructor(unit: string, ports: LateSnapshotPorts) {
@@ -50,7 +53,7 @@ export class LateSnapshotCheck {
 
   /** True while a query is unanswered. */
   get isPending(): boolean {
-    return this.#questions.size > 0
+    return this.#queries.size > 0
   }
 
   /** True if a newer snapshot was found. The incarnation then handles no more messages. */
@@ -58,21 +61,22 @@ export class LateSnapshotCheck {
     return this.#error !== undefined
   }
 
+  /** Asks a member that has arrived for a newer snapshot, unless the unit has already saved. */
   came(member: Member): void {
     if (this.#phase === 'claiming') this.#duringClaim.push(member)
     if (this.#phase !== 'unsaved') return
-    const question = this.#ask(member).finally(() => this.#questions.delete(question))
-    this.#questions.add(question)
+    const query = this.#ask(member).finally(() => this.#queries.delete(query))
+    this.#queries.add(query)
   }
 
   /** Wraps the claim so that its first write waits for the pending queries. */
   guard(claim: SnapshotClaim | undefined): SnapshotClaim | undefined {
-    const came = this.#duringClaim.splice(0)
+    const arrived = this.#duringClaim.splice(0)
     this.#phase = 'over'
     if (claim === undefined) return claim
-    this.#begunFrom = claim.snapshot
+    this.#startedFrom = claim.snapshot
     this.#phase = 'unsaved'
-    for (const member of came) this.came(member)
+    for (const member of arrived) this.came(member)
     let isSaved = false
     const write = async <T>(task: () => Promise<T>): Promise<T> => {
       while (this.isPending) await this.answers()
@@ -90,7 +94,7 @@ export class LateSnapshotCheck {
   }
 
   async answers(): Promise<void> {
-    await Promise.all(this.#questions)
+    await Promise.all(this.#queries)
   }
 
   throwIfFound(): void {
@@ -98,7 +102,7 @@ export class LateSnapshotCheck {
   }
 
   async #ask(member: Member): Promise<void> {
-    const from = this.#begunFrom
+    const from = this.#startedFrom
     if (!(await this.#ports.hasSnapshotAt(member, from)) || this.#error !== undefined) return
     this.#phase = 'over'
     const [began, brought] =

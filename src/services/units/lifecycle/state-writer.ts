@@ -38,8 +38,8 @@ export class StateWriter {
   #savedRevision = 0
   #hasWritten = false
   /** The queued write that has not started yet. */
-  #next: Write | undefined
-  #last: Promise<unknown> = Promise.resolve()
+  #queuedWrite: Write | undefined
+  #lastWrite: Promise<unknown> = Promise.resolve()
 
   /** The claim's snapshot is the revision 0. `stopping` aborts when the unit must stop. */
   constructor(
@@ -54,7 +54,7 @@ export class StateWriter {
 
   /** Resolves when all requested writes have succeeded or failed. */
   get settled(): Promise<unknown> {
-    return this.#last
+    return this.#lastWrite
   }
 
   /** Copies the bytes, because the unit may modify them afterwards. */
@@ -75,8 +75,8 @@ export class StateWriter {
    * earlier call covers the same revision.
    */
   save(state: UnitState, kind: SaveKind = 'explicit'): Promise<number | undefined> {
-    const next = this.#next
-    if (next === undefined) return this.#begin(state, kind)
+    const next = this.#queuedWrite
+    if (next === undefined) return this.#queueWrite(state, kind)
     const { revision } = state
     const isNew = revision !== next.revision
     next.state = state
@@ -85,18 +85,18 @@ export class StateWriter {
     return isNew ? next.done : next.done.then(() => undefined)
   }
 
-  #begin(state: UnitState, kind: SaveKind): Promise<number | undefined> {
+  #queueWrite(state: UnitState, kind: SaveKind): Promise<number | undefined> {
     // Wait for the end of the turn, so that a batch of messages shares one write.
-    const done = this.#last
+    const done = this.#lastWrite
       .then(() => turnEnds(this.#loop))
       .then(() => {
-        this.#next = undefined
+        this.#queuedWrite = undefined
         // One write serves several callers, so the store must not see the async context of the first.
         return inCleanContext(() => this.#saveIfNeeded(next))
       })
     const next: Write = { state, revision: state.revision, isExplicit: kind === 'explicit', done }
-    this.#next = next
-    this.#last = done.catch(() => {})
+    this.#queuedWrite = next
+    this.#lastWrite = done.catch(() => {})
     return done
   }
 
@@ -106,11 +106,14 @@ export class StateWriter {
     const claim = this.#claim
     // In a shared store, the next owner may run a release that reads only full snapshots (P5 in
     // docs/internals/rules.md).
-    const isBarring = claim.barsEarlierReleases?.()
-    const isFull = isBarring !== undefined && (this.stopping?.aborted || claim.hasEarlierReaders?.())
-    if (!isChanged && (this.#hasWritten || !isExplicit) && !(isFull && isBarring)) return undefined
-    const take = () => (isFull ? { ...state.checkpoint(), change: undefined } : state.checkpoint())
-    const version = await (claim.saveChange?.(take) ?? claim.save(await take().bytes()))
+    const barsEarlierReleases = claim.barsEarlierReleases?.()
+    const needsFull =
+      barsEarlierReleases !== undefined && (this.stopping?.aborted || claim.hasEarlierReaders?.())
+    if (!isChanged && (this.#hasWritten || !isExplicit) && !(needsFull && barsEarlierReleases))
+      return undefined
+    const takeCheckpoint = () =>
+      needsFull ? { ...state.checkpoint(), change: undefined } : state.checkpoint()
+    const version = await (claim.saveChange?.(takeCheckpoint) ?? claim.save(await takeCheckpoint().bytes()))
     this.#savedRevision = revision
     this.#hasWritten = true
     return isChanged ? version : undefined

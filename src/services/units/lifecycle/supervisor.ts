@@ -61,6 +61,7 @@ export interface UnitWait {
 
 type TakeSnapshot = () => Promise<void>
 
+/** One run of the unit, from a start to its stop or failure. Not the incarnation of the node. */
 interface Incarnation {
   unit: RunningUnit
   /** True until `start` returns. Meanwhile `unit` is a placeholder. */
@@ -68,7 +69,7 @@ interface Incarnation {
   readonly context: UnitContext
   readonly writer: StateWriter | undefined
   /** The last snapshot that has gone to the writer. */
-  newest?: { readonly asked: number; readonly written: Promise<number | undefined> }
+  newest?: { readonly sequence: number; readonly written: Promise<number | undefined> }
 }
 
 export class UnitSupervisor {
@@ -77,32 +78,32 @@ export class UnitSupervisor {
   readonly ended: Promise<void>
   readonly #program: UnitProgram
   readonly #ports: UnitPorts
-  #control = sharedController()
+  #abortController = sharedController()
   #running: Incarnation | undefined
   /** Serializes messages and snapshots. */
   readonly #mailbox: Mailbox
   readonly #drain: Drain
   /** Why the unit has not started, or an empty string. */
-  #trouble = ''
+  #whyNotStarted = ''
   /** The fencing token of the latest incarnation on this node. */
   #fence: number | undefined
   #failures = 0
   /** True if the latest start has claimed its snapshot. */
   #isClaimed = false
   #lateSnapshots: LateSnapshotCheck | undefined
-  #endPause: (() => void) | undefined
+  #endBackoff: (() => void) | undefined
   #startedMs = Number.NEGATIVE_INFINITY
   /** When the unit was assigned, or last ceased to run. */
   #idleSinceMs: number
   #timer: { cancel(): void } | undefined
-  #reason: UnitStopReason | undefined
+  #stopReason: UnitStopReason | undefined
   /** Set even if the unit was already stopping for another reason. */
   #isFenced = false
   #hasEnded = false
   #markEnded = () => {}
   #isUnsaved = false
   /** The sequence number of snapshot requests. */
-  #asked = 0
+  #lastSnapshotNumber = 0
 
   constructor(name: string, program: UnitProgram, ports: UnitPorts) {
     this.name = name
@@ -120,9 +121,9 @@ export class UnitSupervisor {
 
   /** For operators. */
   get status(): { name: string; state: 'starting' | 'running' | 'stopping'; why: string; wait?: UnitWait } {
-    const [{ name }, why, sinceMs] = [this, this.#trouble, this.#idleSinceMs]
-    if (this.#reason !== undefined)
-      return { name, state: 'stopping', why: this.#reason, wait: { reason: 'stop', sinceMs } }
+    const [{ name }, why, sinceMs] = [this, this.#whyNotStarted, this.#idleSinceMs]
+    if (this.#stopReason !== undefined)
+      return { name, state: 'stopping', why: this.#stopReason, wait: { reason: 'stop', sinceMs } }
     // A factory that is a loop never returns, although its unit works.
     if (this.isRunning) return { name, state: why === '' ? 'running' : 'starting', why }
     return { name, state: 'starting', why, wait: { reason: this.#isClaimed ? 'start' : 'state', sinceMs } }
@@ -135,7 +136,9 @@ export class UnitSupervisor {
 
   get isRunning(): boolean {
     return (
-      this.#running !== undefined && this.#reason === undefined && this.#lateSnapshots?.hasFoundNewer !== true
+      this.#running !== undefined &&
+      this.#stopReason === undefined &&
+      this.#lateSnapshots?.hasFoundNewer !== true
     )
   }
 
@@ -146,21 +149,21 @@ export class UnitSupervisor {
 
   /** Returns the unit's response to borrowed bytes: synchronously, unless the message or its handler must wait. */
   handle(
-    lent: Uint8Array,
+    borrowed: Uint8Array,
     refuseLate: RefuseLate = () => {},
     headers = NO_HEADERS,
     mayUseInPlace = true,
   ): NowOrLater<Payload | undefined> {
     const incarnation = this.#running
-    if (this.#reason !== undefined) this.#program.refused?.(this.name, lent)
+    if (this.#stopReason !== undefined) this.#program.refused?.(this.name, borrowed)
     if (incarnation === undefined || incarnation.isStarting || !this.isRunning)
-      throw new RequestDeclined(this.#trouble)
+      throw new RequestDeclined(this.#whyNotStarted)
     const { unit } = incarnation
     const inPlace = mayUseInPlace && this.#mailbox.isIdle ? inPlaceOf(unit.handle) : undefined
-    const bytes = unit.isConcurrent === true || inPlace !== undefined ? lent : new Uint8Array(lent)
+    const bytes = unit.isConcurrent === true || inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
     const answer = () => {
       // The unit may have stopped or restarted while the message was queued.
-      if (incarnation !== this.#running || !this.isRunning) throw new RequestDeclined(this.#trouble)
+      if (incarnation !== this.#running || !this.isRunning) throw new RequestDeclined(this.#whyNotStarted)
       if (unit.handle === undefined) throw new Error(`${this.name} has no message handler`)
       if (unit.isConcurrent === true) return unit.handle(bytes, refuseLate, headers, mayUseInPlace)
       const handler = inPlace ?? unit.handle
@@ -208,18 +211,19 @@ export class UnitSupervisor {
     let isAwaited = true
     try {
       await take(async () => {
-        const asked = ++this.#asked
+        const sequence = ++this.#lastSnapshotNumber
         const bytes = await snapshot()
         if (!isAwaited || this.#hasEnded) return
         if (!isBytes(bytes)) throw notBytes(bytes, `the snapshot of ${this.name}`)
         // Start the write before the next message can modify the bytes. A slow snapshot must not replace a
         // later one.
-        if (incarnation.newest === undefined || asked > incarnation.newest.asked)
-          incarnation.newest = { asked, written: this.#written(writer.saveBytes(bytes, kind)) }
+        if (incarnation.newest === undefined || sequence > incarnation.newest.sequence)
+          incarnation.newest = { sequence, written: this.#stopIfFenced(writer.saveBytes(bytes, kind)) }
         const { newest } = incarnation
         // The later one may have been an automatic save that wrote nothing.
-        const orAgain = (version: number | undefined) => version ?? this.#written(writer.saveLastBytes(kind))
-        written = newest.asked === asked ? newest.written : newest.written.then(orAgain)
+        const orAgain = (version: number | undefined) =>
+          version ?? this.#stopIfFenced(writer.saveLastBytes(kind))
+        written = newest.sequence === sequence ? newest.written : newest.written.then(orAgain)
       })
     } finally {
       isAwaited = false
@@ -228,7 +232,7 @@ export class UnitSupervisor {
   }
 
   /** Stops the unit at once if a write shows that it is fenced. */
-  async #written(write: Promise<number | undefined>): Promise<number | undefined> {
+  async #stopIfFenced(write: Promise<number | undefined>): Promise<number | undefined> {
     try {
       return await write
     } catch (error) {
@@ -250,17 +254,17 @@ export class UnitSupervisor {
   #stopNow(reason: UnitStopReason): void {
     this.#drain.end()
     if (reason === 'fenced') this.#isFenced = true
-    if (this.#reason !== undefined) return
-    this.#reason = reason
+    if (this.#stopReason !== undefined) return
+    this.#stopReason = reason
     this.#idleSinceMs = this.#ports.runtime.clock.nowMs()
-    const order = new SkeinError('ERR_SKEIN_ABORTED', `${this.name} must stop on this node: ${reason}`)
-    this.#control.abort(order)
-    this.#endPause?.()
+    const abortReason = new SkeinError('ERR_SKEIN_ABORTED', `${this.name} must stop on this node: ${reason}`)
+    this.#abortController.abort(abortReason)
+    this.#endBackoff?.()
     const { turnMs } = UNIT_LIMITS
     const what = `still runs ${turnMs} ms after context.signal aborted, which blocks its handoff. Make it return, or set abandonAfterMs`
     const { abandonAfterMs } = this.#program
     const timer = this.#ports.runtime.clock.schedule(abandonAfterMs ?? turnMs, () => {
-      if (abandonAfterMs === undefined) this.#warn(order, what)
+      if (abandonAfterMs === undefined) this.#warn(abortReason, what)
       else this.abandon(`stop within abandonAfterMs (${abandonAfterMs} ms)`)
     })
     void this.ended.then(() => timer.cancel())
@@ -274,7 +278,7 @@ export class UnitSupervisor {
     this.#timer?.cancel()
     this.#mailbox.refuseWaiting()
     this.#ports.runtime.publish({ type: 'unitFailed', unit: this.name, error: abandoned(this.name, what) })
-    this.#finish(this.#reason ?? 'fenced')
+    this.#finish(this.#stopReason ?? 'fenced')
   }
 
   copies(): readonly string[] | undefined {
@@ -290,7 +294,7 @@ export class UnitSupervisor {
   claimAgain(): void {
     if (this.#isClaimed) return
     this.#failures = 0
-    this.#endPause?.()
+    this.#endBackoff?.()
   }
 
   /** Checks whether a new member has a snapshot that the claim has missed. */
@@ -299,17 +303,17 @@ export class UnitSupervisor {
   }
 
   async #supervise(): Promise<void> {
-    while (this.#reason === undefined) {
+    while (this.#stopReason === undefined) {
       try {
         await this.#start()
         await this.#runUntilStopped()
       } catch (error) {
         this.#failed(error)
       }
-      await this.#end()
-      if (this.#reason === undefined) await this.#pause()
+      await this.#endIncarnation()
+      if (this.#stopReason === undefined) await this.#backOff()
     }
-    if (!this.#hasEnded) this.#finish(this.#reason)
+    if (!this.#hasEnded) this.#finish(this.#stopReason)
   }
 
   #finish(reason: UnitStopReason): void {
@@ -324,16 +328,19 @@ export class UnitSupervisor {
     this.#isClaimed = false
     const claim = await this.#claim(next)
     this.#isClaimed = true
-    if (this.#reason !== undefined) return
+    if (this.#stopReason !== undefined) return
     const fence = claim?.fence ?? next
     this.#fence = fence
-    const { signal } = this.#control
+    const { signal } = this.#abortController
     const { loop } = this.#ports.runtime.clock
     const lateSnapshots = this.#lateSnapshots
     const ready = () => this.#ready(signal, lateSnapshots)
     // A unit may save during a graceful handoff, but not once it has failed, closed or been fenced.
     const refuseIfLost = () => {
-      const isLost = signal !== this.#control.signal || this.#reason === 'closed' || this.#reason === 'fenced'
+      const isLost =
+        signal !== this.#abortController.signal ||
+        this.#stopReason === 'closed' ||
+        this.#stopReason === 'fenced'
       if ((isLost || this.#hasEnded) && claim !== undefined) throw saveFenced(this.name, signal.reason)
     }
     let incarnation: Incarnation | undefined
@@ -362,9 +369,9 @@ export class UnitSupervisor {
       writer &&
       (async (state: UnitState, kind?: SaveKind) => {
         refuseIfLost()
-        return this.#written(writer.save(state, kind))
+        return this.#stopIfFenced(writer.save(state, kind))
       })
-    const begun = this.#begin(context, claim?.snapshot, saveState)
+    const begun = this.#startProgram(context, claim?.snapshot, saveState)
     const unit = await (this.#program.mayRunInStart === true ? Promise.race([begun, turnEnds(loop)]) : begun)
     incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer }
     if (incarnation.isStarting) incarnation.unit = { work: this.#finishStart(incarnation, begun) }
@@ -372,7 +379,7 @@ export class UnitSupervisor {
     incarnation.unit.work?.catch(() => {})
     this.#running = incarnation
     if (this.#hasEnded) return
-    this.#trouble = incarnation.isStarting ? STARTING : ''
+    this.#whyNotStarted = incarnation.isStarting ? STARTING : ''
     this.#startedMs = this.#ports.runtime.clock.nowMs()
     this.#ports.started(fence, incarnation.isStarting)
     this.#ports.runtime.publish({ type: 'unitStarted', unit: this.name, fence })
@@ -392,14 +399,14 @@ export class UnitSupervisor {
   async #finishStart(incarnation: Incarnation, begun: Promise<RunningUnit>): Promise<void> {
     incarnation.unit = await begun
     incarnation.isStarting = false
-    this.#trouble = ''
-    if (this.#reason === undefined) this.#ports.started(incarnation.context.fence)
+    this.#whyNotStarted = ''
+    if (this.#stopReason === undefined) this.#ports.started(incarnation.context.fence)
     await incarnation.unit.work
   }
 
   /** A failed claim is not announced: its token could fence an owner that has the state. */
   async #claim(fence: number): Promise<SnapshotClaim | undefined> {
-    const control = this.#control
+    const control = this.#abortController
     const lateSnapshots = new LateSnapshotCheck(this.name, {
       hasSnapshotAt: async (member, after) => (await this.#ports.hasSnapshotAt?.(member, after)) ?? false,
       abort: (error) => control.abort(error),
@@ -408,13 +415,13 @@ export class UnitSupervisor {
     try {
       return lateSnapshots.guard(await this.#ports.claim(fence))
     } catch (error) {
-      this.#trouble = `its state could not be claimed: ${textOf(error)}`
+      this.#whyNotStarted = `its state could not be claimed: ${textOf(error)}`
       throw error
     }
   }
 
   /** Runs the user's start code. Ownership is announced even on failure, so that senders learn the cause. */
-  async #begin(
+  async #startProgram(
     context: UnitContext,
     snapshot: Snapshot | undefined,
     saveState: SaveState | undefined,
@@ -427,8 +434,8 @@ export class UnitSupervisor {
       return await withTimeout(Promise.resolve(started), this.#ports.runtime.clock, abandonAfterMs, late)
     } catch (error) {
       const what = snapshot === undefined ? 'started' : `restored from its snapshot ${snapshot.version}`
-      this.#trouble = `it could not be ${what}: ${textOf(error)}`
-      if (this.#reason === undefined) this.#ports.started(context.fence)
+      this.#whyNotStarted = `it could not be ${what}: ${textOf(error)}`
+      if (this.#stopReason === undefined) this.#ports.started(context.fence)
       throw error
     }
   }
@@ -440,12 +447,12 @@ export class UnitSupervisor {
   async #runUntilStopped(): Promise<void> {
     const incarnation = this.#running
     if (incarnation === undefined) return
-    const { signal } = this.#control
+    const { signal } = this.#abortController
     const stopped = new Promise<void>((resolve) => {
       if (signal.aborted) resolve()
       else signal.addEventListener('abort', () => resolve(), { once: true })
     })
-    const broken = new Promise<void>((_resolve, reject) =>
+    const snapshotFailed = new Promise<void>((_resolve, reject) =>
       this.#scheduleSnapshot(
         reject,
         this.#ports.runtime.clock.nowMs() + this.#program.intervalMs,
@@ -456,12 +463,12 @@ export class UnitSupervisor {
     const { work } = incarnation.unit
     // The unit keeps handling messages after its background work has returned.
     const failed = work === undefined ? stopped : work.then(() => stopped)
-    await Promise.race([stopped, broken, failed])
+    await Promise.race([stopped, snapshotFailed, failed])
     await work?.catch((error) => {
       if (!signal.aborted) throw error
     })
     this.#lateSnapshots?.throwIfFound()
-    if (this.#reason === 'closed' || this.#reason === 'fenced') return
+    if (this.#stopReason === 'closed' || this.#stopReason === 'fenced') return
     this.#isUnsaved = true
     await this.#saveAs('automatic', (snapshot) => this.#mailbox.turn(snapshot))
     this.#isUnsaved = false
@@ -489,12 +496,12 @@ export class UnitSupervisor {
     })
   }
 
-  async #end(): Promise<void> {
+  async #endIncarnation(): Promise<void> {
     const incarnation = this.#running
     this.#running = undefined
     this.#timer?.cancel()
     if (incarnation === undefined) return
-    if (this.#reason === undefined) this.#idleSinceMs = this.#ports.runtime.clock.nowMs()
+    if (this.#stopReason === undefined) this.#idleSinceMs = this.#ports.runtime.clock.nowMs()
     // Wait for all activity, so that none overlaps the next incarnation. Queued messages are declined, and go
     // to the next owner.
     await Promise.allSettled([
@@ -511,25 +518,25 @@ export class UnitSupervisor {
 
   #failed(error: unknown): void {
     if (isCode(error, 'ERR_SKEIN_FENCED')) this.stop('fenced')
-    else if (this.#reason !== undefined) this.#stopFailed(error)
+    else if (this.#stopReason !== undefined) this.#stopFailed(error)
     else {
       // Reset the backoff after a long healthy run.
       const { retryMaxMs } = UNIT_LIMITS
       if (this.#running !== undefined && this.#ports.runtime.clock.nowMs() > this.#startedMs + retryMaxMs)
         this.#failures = 0
       this.#failures += 1
-      this.#control.abort(error)
-      this.#control = sharedController()
+      this.#abortController.abort(error)
+      this.#abortController = sharedController()
       this.#ports.runtime.publish({ type: 'unitFailed', unit: this.name, error })
     }
   }
 
-  #pause(): Promise<void> {
+  #backOff(): Promise<void> {
     const { retryMs, retryMaxMs } = UNIT_LIMITS
     const delayMs = backoffMs(retryMs, retryMaxMs, this.#failures - 1)
     return new Promise((resolve) => {
       const timer = this.#ports.runtime.clock.schedule(delayMs, resolve)
-      this.#endPause = () => {
+      this.#endBackoff = () => {
         timer.cancel()
         resolve()
       }

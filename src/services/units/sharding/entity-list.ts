@@ -30,6 +30,7 @@ interface Query {
 interface Answer {
   readonly count: number
   readonly running: readonly string[]
+  /** Entities that are not in memory. The key is part of the wire format. */
   readonly resting: readonly string[]
 }
 
@@ -48,7 +49,7 @@ export function entityList(shards: readonly string[], unitOf: (name: string) => 
       })
       return readAnswer(shard, answer)
     } catch (error) {
-      throw isSkeinError(error) && error.message.includes(UNNAMED) ? tooOld(shard, error) : error
+      throw isSkeinError(error) && error.message.includes(OLD_RELEASE_ERROR) ? tooOld(shard, error) : error
     }
   }
   return {
@@ -88,7 +89,7 @@ function partOf(id: string, parts: number): number {
 }
 
 /** The error with which release 0.1.0 answers a query. */
-const UNNAMED = 'this message names no entity'
+const OLD_RELEASE_ERROR = 'this message names no entity'
 
 function tooOld(shard: string, cause: SkeinError): SkeinError {
   const what = `${shard} runs on a node of an earlier release, which cannot list its entities`

@@ -1,6 +1,9 @@
 /**
  * The states of one shard's entities, which are recorded only with `remember`. Running entities then restart
  * when the shard moves; passivated (`resting`) ones start with their next message.
+ *
+ * A checkpoint copies no state: its bytes are written later, if at all, while entities keep changing. An undo
+ * log lets it reconstruct the entries as they were.
  */
 import { type ShellClock, systemClock } from '../../../time/clock.js'
 import type { Checkpoint } from '../../snapshots/changes/checkpoint.js'
@@ -31,9 +34,11 @@ export class EntityStates implements UnitState {
   }
 
   /** Reads the shard's last snapshot. Call it first. */
-  *load(kept: Uint8Array): Sliced<void> {
-    this.#entries = yield* readTable(kept)
-    yield* visitAll(this.#entries.values(), SNAPSHOT_LIMITS.sliceEntries, (entry) => this.#count(entry, 1))
+  *load(snapshot: Uint8Array): Sliced<void> {
+    this.#entries = yield* readTable(snapshot)
+    yield* visitAll(this.#entries.values(), SNAPSHOT_LIMITS.sliceEntries, (entry) =>
+      this.#adjustTotals(entry, 1),
+    )
   }
 
   get revision(): number {
@@ -82,11 +87,15 @@ export class EntityStates implements UnitState {
     const undo: Undo = { entries: new Map(), next: undefined }
     this.#undo.next = undo
     this.#undo = undo
-    return { size: this.#size, change, bytes: () => inSlices(writeTable(this.#before(undo)), this.#clock) }
+    return {
+      size: this.#size,
+      change,
+      bytes: () => inSlices(writeTable(this.#entriesBefore(undo)), this.#clock),
+    }
   }
 
   /** The entries as they were when `first` began. Changes during the iteration do not affect it. */
-  *#before(first: Undo): Generator<Entry> {
+  *#entriesBefore(first: Undo): Generator<Entry> {
     const former = new Map<string, Entry | undefined>()
     for (let undo: Undo | undefined = first; undo !== undefined; undo = undo.next)
       for (const [id, entry] of undo.entries) if (!former.has(id)) former.set(id, entry)
@@ -98,12 +107,12 @@ export class EntityStates implements UnitState {
     if (!this.#undo.entries.has(id)) this.#undo.entries.set(id, last)
     if (next === undefined) this.#entries.delete(id)
     else this.#entries.set(id, next)
-    this.#count(last, -1)
-    this.#count(next, 1)
+    this.#adjustTotals(last, -1)
+    this.#adjustTotals(next, 1)
     this.#revision += 1
   }
 
-  #count(entry: Entry | undefined, sign: 1 | -1): void {
+  #adjustTotals(entry: Entry | undefined, sign: 1 | -1): void {
     if (entry === undefined) return
     this.#size += sign * entryBytes(entry)
     if (entry.isResting) this.#restingCount += sign

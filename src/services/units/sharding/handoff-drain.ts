@@ -2,6 +2,8 @@
  * Delays the stop of a shard until no message is in progress. Liveness: a handler may await another entity of
  * this or another draining shard, and declining that message would deadlock the handoff. So a draining shard
  * still accepts messages from members that may run such handlers.
+ *
+ * `UnitSupervisor` counts the messages here, and `receiver.ts` decides which senders are accepted.
  */
 import type { ShellClock } from '../../../time/clock.js'
 import { UNIT_LIMITS } from '../limits.js'
@@ -9,14 +11,14 @@ import { UNIT_LIMITS } from '../limits.js'
 export class Drain {
   readonly #clock: ShellClock
   #inProgress = 0
-  #begun: { readonly timer: { cancel(): void }; readonly stop: () => void } | undefined
+  #pendingStop: { readonly timer: { cancel(): void }; readonly stop: () => void } | undefined
 
   constructor(clock: ShellClock) {
     this.#clock = clock
   }
 
   get isOn(): boolean {
-    return this.#begun !== undefined
+    return this.#pendingStop !== undefined
   }
 
   /** Counts a message as in progress. */
@@ -26,17 +28,17 @@ export class Drain {
 
   leave(): void {
     this.#inProgress -= 1
-    if (this.#inProgress === 0) this.#begun?.stop()
+    if (this.#inProgress === 0) this.#pendingStop?.stop()
   }
 
   /** Calls `stop` once idle, or after `drainMs`, because a handler may be waiting for the stop signal. */
   begin(stop: () => void): void {
     if (this.#inProgress === 0) stop()
-    else this.#begun ??= { timer: this.#clock.schedule(UNIT_LIMITS.drainMs, stop), stop }
+    else this.#pendingStop ??= { timer: this.#clock.schedule(UNIT_LIMITS.drainMs, stop), stop }
   }
 
   end(): void {
-    this.#begun?.timer.cancel()
-    this.#begun = undefined
+    this.#pendingStop?.timer.cancel()
+    this.#pendingStop = undefined
   }
 }

@@ -1,4 +1,7 @@
-/** Tracks idle entities in the order in which they became idle, with one timer for all. */
+/**
+ * Tracks idle entities in the order in which they became idle, with one timer for all. A shard uses it for
+ * `passivateAfterMs`. All entries have the same timeout, so the first in the map expires first.
+ */
 import type { ShellClock } from '../../../time/clock.js'
 
 export class IdleTracker<T> {

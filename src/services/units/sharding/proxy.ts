@@ -46,17 +46,17 @@ export function shardNumberOf(id: string, shards: number): number {
   return hashOf(id) % shards
 }
 
-export function proxyOf(post: UnitSender, name: string, shards: number): ShardedProxy {
+export function proxyOf(sender: UnitSender, name: string, shards: number): ShardedProxy {
   const all = () => Array.from({ length: shards }, (_, shard) => shardOf(name, shard))
-  const used: ((id: string) => Unit)[] = new Array(shards)
+  const proxyFactories: ((id: string) => Unit)[] = new Array(shards)
   return {
     name,
     entity: (id) => {
       const shard = shardNumberOf(entityId(id, 'id'), shards)
-      used[shard] ??= post.shard(shardOf(name, shard))
-      return used[shard](id)
+      proxyFactories[shard] ??= sender.shard(shardOf(name, shard))
+      return proxyFactories[shard](id)
     },
-    entities: () => entityList(all(), (shard) => post.unit(shard)),
+    entities: () => entityList(all(), (shard) => sender.unit(shard)),
   }
 }
 

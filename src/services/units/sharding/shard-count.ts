@@ -30,7 +30,7 @@ export interface ShardCountPorts {
   self(): SnapshotOwner
 }
 
-type Placed = { readonly shard: number; readonly hash: number }
+type SampledEntity = { readonly shard: number; readonly hash: number }
 
 export function recordedShardCount(directory: Pick<Directory, 'get'>, name: string): number | undefined {
   return asCount(directory.get(SHARD_COUNT_PREFIX + name)?.value)
@@ -81,6 +81,7 @@ export class ShardCount {
     await claim?.save(Buffer.from(`${this.shards}`))
   }
 
+  /** The unit name under which an external store keeps the number. */
   get #recordUnit(): string {
     return `${this.name}${SHARD_SIGN}shards`
   }
@@ -115,26 +116,27 @@ export class ShardCount {
       const isIndexed = range(0, recorded).some((shard) => ports.snapshots?.holders?.(shardOf(name, shard)))
       return isIndexed || (await this.#sample(range(0, recorded))).length > 0 ? recorded : undefined
     }
+    // No number is recorded. Find one that maps every sampled entity to the shard in which it is stored.
     const started = ports.directory.list(UNIT_PREFIX + name + SHARD_SIGN).length
     const end = Math.max(started, ports.isExternal ? Math.max(2 * shards, UNIT_LIMITS.shards) : 0)
-    const placed = [
+    const sampled = [
       ...(await this.#sample(range(0, Math.min(shards, end)))),
       ...(await this.#sample(range(shards, end))),
     ]
-    const fits = (count: number) => placed.every(({ shard, hash }) => hash % count === shard)
+    const fits = (count: number) => sampled.every(({ shard, hash }) => hash % count === shard)
     return [shards, started, ...range(1, UNIT_LIMITS.shardsMax + 1)].find(fits)
   }
 
-  async #sample(shards: readonly number[]): Promise<readonly Placed[]> {
+  async #sample(shards: readonly number[]): Promise<readonly SampledEntity[]> {
     const read = async (shard: number) => {
       const [newest] = (await this.ports.snapshots?.history(shardOf(this.name, shard))) ?? []
       const entries = atOnce(readTable(newest?.bytes ?? new Uint8Array()))
       return [...entries.keys()].map((id) => ({ shard, hash: hashOf(id) }))
     }
-    let placed: readonly Placed[] = []
-    for (let at = 0; at < shards.length && placed.length < SAMPLE_ENTITIES; at += READS_AT_ONCE)
-      placed = placed.concat(...(await Promise.all(shards.slice(at, at + READS_AT_ONCE).map(read))))
-    return placed
+    let sampled: readonly SampledEntity[] = []
+    for (let at = 0; at < shards.length && sampled.length < SAMPLE_ENTITIES; at += READS_AT_ONCE)
+      sampled = sampled.concat(...(await Promise.all(shards.slice(at, at + READS_AT_ONCE).map(read))))
+    return sampled
   }
 }
 

@@ -36,8 +36,8 @@ interface Resident {
   /** The context that was passed to the factory. */
   context: HeaderContext | undefined
   /** The numbers of the last requested and the last recorded snapshot, which may complete out of order. */
-  asked: number
-  noted: number
+  lastRequested: number
+  lastRecorded: number
   /** True while a shard snapshot waits for this entity's state. */
   isAwaited: boolean
   /** Its last snapshot was undefined. */
@@ -76,7 +76,7 @@ export class Entities {
   readonly #touched: Set<Resident> | undefined
   #isPolling = false
   /** Set after the final snapshot. Later changes are not saved. */
-  #isOver = false
+  #isPastFinalSave = false
   #hasStopped = false
   #stoppingSinceMs: number | undefined
   /** An entity that is not busy has had a message refused, because this shard is stopping. */
@@ -90,7 +90,9 @@ export class Entities {
     this.#ports = ports
     this.#touched = ports.saveState && new Set()
     this.#states = states
-    this.#idle = new IdleTracker(ports.clock, ports.passivateAfterMs, (resident) => this.#retire(resident))
+    this.#idle = new IdleTracker(ports.clock, ports.passivateAfterMs, (resident) =>
+      this.#passivateIfIdle(resident),
+    )
   }
 
   /** Restarts the entities that were running. One that fails is retried with its next message. */
@@ -100,13 +102,14 @@ export class Entities {
       if (this.#context.signal.aborted) return undefined
       const resident = this.#residentOf(id)
       return resident.mailbox
-        .turn(() => this.#entityOf(resident))
+        .turn(() => this.#createEntity(resident))
         .catch((error) => this.#ports.failed(id, error))
     })
     // A slow factory delays only its own entity.
-    if (made.length > 0) await this.#settleSoon(made)
+    if (made.length > 0) await this.#waitBriefly(made)
   }
 
+  /** Called for each message that is declined because this shard is stopping. */
   refused(bytes: Uint8Array): void {
     const { id = '' } = readEntityMessage(bytes)
     this.#blocksOthers ||= this.#residents.get(id)?.mailbox.isIdle !== false
@@ -120,8 +123,8 @@ export class Entities {
     headers = NO_HEADERS,
     mayUseInPlace = true,
   ): NowOrLater<Payload | undefined> {
-    const { id, message: lent } = readEntityMessage(bytes)
-    if (id === undefined) return answerQuery(lent, this.#all(), this.#count)
+    const { id, message: borrowed } = readEntityMessage(bytes)
+    if (id === undefined) return answerQuery(borrowed, this.#all(), this.#count)
     if (!this.#ports.isHere(id))
       throw new Error(
         `${id} is in another shard here; offer this name with the same number of shards on all members`,
@@ -129,7 +132,7 @@ export class Entities {
     const resident = this.#residentOf(id)
     const { mailbox, entity } = resident
     const inPlace = mayUseInPlace && mailbox.isIdle ? inPlaceOf(entity?.handle) : undefined
-    const message = inPlace !== undefined ? lent : new Uint8Array(lent)
+    const message = inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
     return mailbox.message(message.length, refuseLate, () =>
       this.#answer(resident, message, refuseLate, headers, inPlace),
     )
@@ -144,19 +147,21 @@ export class Entities {
     if (isLast) this.#stoppingSinceMs ??= this.#ports.clock.nowMs()
     const turnMs = isLast ? (this.#ports.abandonAfterMs ?? UNIT_LIMITS.turnMs) : UNIT_LIMITS.entityTurnMs
     const collect = (resident: Resident) =>
-      !isLast && (resident.isAwaited || this.#isOver) ? undefined : this.#collectState(resident, turnMs)
+      !isLast && (resident.isAwaited || this.#isPastFinalSave)
+        ? undefined
+        : this.#collectState(resident, turnMs)
     const { snapshotIdle } = this.#ports
-    const asksAll = isLast || (snapshotIdle && this.#residents.size <= UNIT_LIMITS.sliceEntities)
-    const asked = new Set(asksAll ? undefined : this.#touched)
-    const slow = await this.#beginAll(asksAll ? this.#residents.values() : asked, collect)
+    const collectsAll = isLast || (snapshotIdle && this.#residents.size <= UNIT_LIMITS.sliceEntities)
+    const touched = new Set(collectsAll ? undefined : this.#touched)
+    const slow = await this.#beginAll(collectsAll ? this.#residents.values() : touched, collect)
     // Polling all idle entities of a busy node can take long, so the changes of messages do not wait for it.
-    if (snapshotIdle && !asksAll && !this.#isPolling)
-      slow.push(this.#pollIdle((resident) => (asked.has(resident) ? undefined : collect(resident))))
-    const hasAll = slow.length === 0 || (await this.#settleSoon(slow))
+    if (snapshotIdle && !collectsAll && !this.#isPolling)
+      slow.push(this.#pollIdle((resident) => (touched.has(resident) ? undefined : collect(resident))))
+    const hasAll = slow.length === 0 || (await this.#waitBriefly(slow))
     // Save each state as it arrives, because the node may exit first. The last save retries failures.
     const save = () => saveState(this.#states, 'automatic')
     if (isLast && !hasAll) await Promise.allSettled([save(), ...slow.map((one) => one.then(save))])
-    if (isLast) this.#isOver = true
+    if (isLast) this.#isPastFinalSave = true
     return save()
   }
 
@@ -186,7 +191,7 @@ export class Entities {
   }
 
   /** Waits briefly for the promises. Resolves with false if some are still pending. */
-  #settleSoon(states: readonly Promise<unknown>[]): Promise<boolean> {
+  #waitBriefly(states: readonly Promise<unknown>[]): Promise<boolean> {
     const { clock, intervalMs } = this.#ports
     const soonMs = Math.min(UNIT_LIMITS.entityTurnMs, intervalMs / UNIT_LIMITS.entityWaitShare)
     return new Promise((resolve) => {
@@ -199,7 +204,7 @@ export class Entities {
   }
 
   async stop(): Promise<void> {
-    this.#isOver = true
+    this.#isPastFinalSave = true
     this.#idle.end()
     const count = this.#residents.size
     const stops = await this.#beginAll(this.#residents.values(), (resident) =>
@@ -226,6 +231,8 @@ export class Entities {
       }
       const timer = clock.schedule(leftMs, () => {
         this.#abandonIfDue = () => {
+          // By default, hung entities are abandoned only if others wait for the move: one has stopped, or has
+          // had a message refused.
           if (abandonAfterMs === undefined && !this.#blocksOthers && this.#residents.size === count) return
           for (const { id, mailbox } of this.#residents.values()) {
             mailbox.refuseWaiting()
@@ -255,7 +262,7 @@ export class Entities {
       return withHeaders(resident.context!, headers, () => handler.call(entity, message))
     }
     const startAndHandle = async () => {
-      const entity = await this.#entityOf(resident)
+      const entity = await this.#createEntity(resident)
       if (!this.#hasStopped) refuseLate()
       return await handle(entity)
     }
@@ -266,7 +273,7 @@ export class Entities {
     return whenDone(
       () => (resident.entity === undefined ? startAndHandle() : handle(resident.entity)),
       (answer) => {
-        if (!this.#isOver || (this.#ports.saveState === undefined && !this.#hasStopped))
+        if (!this.#isPastFinalSave || (this.#ports.saveState === undefined && !this.#hasStopped))
           return answer ?? undefined
         return fail(
           new Error(
@@ -294,8 +301,8 @@ export class Entities {
       mailbox,
       entity: undefined,
       context: undefined,
-      asked: 0,
-      noted: 0,
+      lastRequested: 0,
+      lastRecorded: 0,
       isAwaited: false,
     }
     this.#residents.set(id, resident)
@@ -303,7 +310,7 @@ export class Entities {
   }
 
   /** Creates the entity, within a mailbox turn. After a failure, the next message tries again. */
-  async #entityOf(resident: Resident): Promise<Entity> {
+  async #createEntity(resident: Resident): Promise<Entity> {
     const { id } = resident
     const context = this.#contextOf(resident)
     const { clock, abandonAfterMs } = this.#ports
@@ -330,7 +337,7 @@ export class Entities {
       headers: NO_HEADERS,
       ready,
       save: withReceipt(() => this.#saveOne(resident), this.#ports.copies),
-      passivate: () => void this.#end(resident),
+      passivate: () => void this.#passivate(resident),
     }
   }
 
@@ -339,15 +346,15 @@ export class Entities {
     const { saveState } = this.#ports
     if (saveState === undefined) return this.#ignoreSave(resident, 'notRemembered')
     if (resident.context === undefined) return this.#ignoreSave(resident, 'starting')
-    const isAsked = resident.entity !== undefined
+    const wasRunning = resident.entity !== undefined
     // The next message could modify the snapshot before it is copied.
     resident.mailbox.deferNext()
-    await this.#ask(resident)
-    if (this.#hasStopped) throw notHere(resident.id)
+    await this.#takeSnapshot(resident)
+    if (this.#hasStopped) throw shardStoppedError(resident.id)
     // Even without a state, the write records that the entity runs.
     const version = await saveState(this.#states)
     if (resident.isStateless) return this.#ignoreSave(resident, 'noSnapshot')
-    return isAsked ? version : undefined
+    return wasRunning ? version : undefined
   }
 
   #ignoreSave({ id }: Resident, reason: IgnoredReason): typeof NOT_STORED {
@@ -363,7 +370,7 @@ export class Entities {
     this.#touched?.delete(resident)
     if (!resident.mailbox.isIdle) return this.#collectInTurn(resident, turnMs)
     try {
-      const pending = this.#ask(resident)
+      const pending = this.#takeSnapshot(resident)
       if (pending !== undefined) return this.#collectInTurn(resident, turnMs, pending)
     } catch (error) {
       this.#touched?.add(resident)
@@ -382,7 +389,7 @@ export class Entities {
           'ERR_SKEIN_TIMEOUT',
           `${id} has handled one message for ${turnMs} ms; its state is not saved`,
         )
-      const turn = mailbox.turn(() => pending ?? this.#ask(resident), true)
+      const turn = mailbox.turn(() => pending ?? this.#takeSnapshot(resident), true)
       await withTimeout(turn, this.#ports.clock, turnMs, late)
     } catch (error) {
       this.#touched?.add(resident)
@@ -393,44 +400,44 @@ export class Entities {
   }
 
   /** Takes and records a snapshot. Returns undefined if that was synchronous. */
-  #ask(resident: Resident): Promise<void> | undefined {
+  #takeSnapshot(resident: Resident): Promise<void> | undefined {
     if (resident.entity === undefined) return undefined
-    const asked = ++resident.asked
+    const sequence = ++resident.lastRequested
     const snapshot = resident.entity.snapshot?.()
     if (isThenable(snapshot))
-      return Promise.resolve(snapshot).then((state) => this.#note(resident, asked, state))
-    this.#note(resident, asked, snapshot)
+      return Promise.resolve(snapshot).then((state) => this.#recordSnapshot(resident, sequence, state))
+    this.#recordSnapshot(resident, sequence, snapshot)
     return undefined
   }
 
-  #note(resident: Resident, asked: number, snapshot: unknown): void {
+  #recordSnapshot(resident: Resident, sequence: number, snapshot: unknown): void {
     const { id } = resident
-    if (asked < resident.noted) return
+    if (sequence < resident.lastRecorded) return
     resident.isStateless = snapshot === undefined
     if (snapshot === null) {
       this.#states.rest(id, undefined)
-      void this.#end(resident)
+      void this.#passivate(resident)
     } else this.#states.record(id, stateOf(id, snapshot))
-    resident.noted = asked
+    resident.lastRecorded = sequence
   }
 
   /** Passivates an entity whose idle time has expired. */
-  #retire(resident: Resident): void {
-    if (resident.mailbox.isIdle) void this.#end(resident)
+  #passivateIfIdle(resident: Resident): void {
+    if (resident.mailbox.isIdle) void this.#passivate(resident)
   }
 
   /** Passivates the entity after its current message. Queued messages go to the next instance. */
-  async #end(resident: Resident, isNext = true): Promise<void> {
+  async #passivate(resident: Resident, isNext = true): Promise<void> {
     const { id, mailbox, entity } = resident
     const end = async () => {
       if (resident.entity === undefined || (entity !== undefined && resident.entity !== entity)) return
       if (this.#ports.saveState !== undefined) {
-        const asked = ++resident.asked
+        const sequence = ++resident.lastRequested
         const snapshot = await resident.entity.snapshot?.()
         // A newer state was saved meanwhile. Try again after the queued messages.
-        if (asked < resident.asked) return void this.#end(resident, false)
+        if (sequence < resident.lastRequested) return void this.#passivate(resident, false)
         this.#states.rest(id, snapshot === null ? undefined : stateOf(id, snapshot))
-        resident.noted = asked
+        resident.lastRecorded = sequence
       }
       await stopOne(resident)
     }
@@ -439,18 +446,18 @@ export class Entities {
 
   get #count(): number {
     const running = [...this.#residents.values()].filter(({ entity }) => entity !== undefined).length
-    return running + this.#unmade.length + this.#states.restingCount
+    return running + this.#notRecreated.length + this.#states.restingCount
   }
 
   /** Entities that ran before and could not be recreated. */
-  get #unmade(): readonly string[] {
+  get #notRecreated(): readonly string[] {
     return [...this.#states.running].filter((id) => this.#residents.get(id)?.entity === undefined)
   }
 
   *#all(): Generator<EntityInfo> {
     for (const { id, entity } of this.#residents.values())
       if (entity !== undefined) yield { id, isRunning: true }
-    for (const id of this.#unmade) yield { id, isRunning: false }
+    for (const id of this.#notRecreated) yield { id, isRunning: false }
     for (const id of this.#states.resting) yield { id, isRunning: false }
   }
 }
@@ -461,7 +468,7 @@ async function stopOne(resident: Resident): Promise<void> {
   await entity?.stop?.()
 }
 
-function notHere(id: string): SkeinError {
+function shardStoppedError(id: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_FENCED',
     `the shard of ${id} has stopped on this node and can no longer save. The next instance starts from the last snapshot`,

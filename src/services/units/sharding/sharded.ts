@@ -73,15 +73,18 @@ const KEYS = namesOf<ShardedOptions>({
 const interval = integer(10, 86_400_000)
 const delayCheck = integer(1, TIMER_DELAY_MAX_MS)
 
-/** The fractions of its multiples are evenly spread, also for the few shards of one node. */
+/**
+ * Staggers the periodic snapshots of the shards, so that they do not all write at once. The fractions of its
+ * multiples are evenly spread, also for the few shards of one node.
+ */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2
 
 export function sharded(
   units: UnitService,
-  post: UnitSender,
+  sender: UnitSender,
   name: string,
   options: ShardedOptions,
-  stored?: ShardCountPorts,
+  countPorts?: ShardCountPorts,
 ): Sharded {
   const reader = new Reader(options, '', KEYS, new Map())
   const factory = reader.required('factory', callable<EntityFactory>())
@@ -92,8 +95,8 @@ export function sharded(
   const abandonAfterMs = reader.optional('abandonAfterMs', interval, undefined)
   const isPersisted = reader.optional('remember', flag, false)
   const count =
-    stored &&
-    new ShardCount(name, shards, { ...stored, snapshots: isPersisted ? stored.snapshots : undefined })
+    countPorts &&
+    new ShardCount(name, shards, { ...countPorts, snapshots: isPersisted ? countPorts.snapshots : undefined })
   const running = new Map<string, Entities>()
   const offer = { group: name, placement: 'spread', shards, standBy: undefined } as const
   units.offer(offer, {
@@ -101,11 +104,11 @@ export function sharded(
     refused: (shard, bytes) => running.get(shard)?.refused(bytes),
     intervalMs,
     fault: () => count?.fault,
-    start: async (context, kept, saveState) => {
+    start: async (context, snapshot, saveState) => {
       if (count !== undefined) await count.verify(context.name, context.fence)
       const number = Number(context.name.slice(name.length + SHARD_SIGN.length))
       const states = new EntityStates(units.clock)
-      if (kept !== undefined) await inSlices(states.load(kept), units.clock)
+      if (snapshot !== undefined) await inSlices(states.load(snapshot), units.clock)
       const entities = new Entities(factory, context, states, {
         clock: units.clock,
         saveState,
@@ -131,7 +134,7 @@ export function sharded(
     },
   })
   return {
-    ...proxyOf(post, name, shards),
+    ...proxyOf(sender, name, shards),
     get shardsHere() {
       return units.countOf(name)
     },

@@ -1,4 +1,7 @@
-/** The typed state of one running entity, singleton or job. It knows whether the state needs a save. */
+/**
+ * The typed state of one running entity, singleton or job. It knows whether the state needs a save. User code
+ * modifies the state in place, so a change is detected by encoding it and comparing the bytes.
+ */
 import type { UnitContext } from '../unit.js'
 import type { StateFormat } from './state-format.js'
 
@@ -17,7 +20,7 @@ export class LiveState {
   /** The last snapshot that was taken, by `save` or by the periodic timer. */
   #latest: Version | undefined
   /** The last snapshot that passed the check. */
-  #valid: Uint8Array | undefined
+  #lastValidBytes: Uint8Array | undefined
 
   constructor(format: StateFormat, owner: string, value: object) {
     this.#format = format
@@ -27,18 +30,18 @@ export class LiveState {
 
   /** Throws or rejects with `ERR_SKEIN_INVALID_STATE`. */
   snapshot(): Uint8Array | Promise<Uint8Array> {
-    return this.#version().checked
+    return this.#currentVersion().checked
   }
 
   /** Saves the state unless this instance has already saved it. `canUndo`: an invalid state is reverted. */
   async save(context: UnitContext, canUndo: boolean): Promise<void> {
     let version: Version
     try {
-      version = this.#version()
+      version = this.#currentVersion()
       await version.checked
     } catch (error) {
-      if (canUndo && this.#valid !== undefined)
-        this.value = await this.#format.decode(new Uint8Array(this.#valid), this.#owner)
+      if (canUndo && this.#lastValidBytes !== undefined)
+        this.value = await this.#format.decode(new Uint8Array(this.#lastValidBytes), this.#owner)
       throw error
     }
     if (version.isSaved) return
@@ -46,11 +49,11 @@ export class LiveState {
     version.isSaved = true
   }
 
-  #version(): Version {
+  #currentVersion(): Version {
     const bytes = this.#format.encode(this.value, this.#owner)
     if (this.#latest !== undefined && Buffer.compare(bytes, this.#latest.bytes) === 0) return this.#latest
     const accept = () => {
-      this.#valid = bytes
+      this.#lastValidBytes = bytes
       return bytes
     }
     const check = this.#format.check(this.value, bytes, this.#owner)

@@ -36,7 +36,7 @@ const KEYS = {
   }),
 }
 /** Other names for `state`. They select this form, so that its error names the right option. */
-const GUESSES = ['initial', 'initialState', 'init']
+const MISTAKEN_STATE_KEYS = ['initial', 'initialState', 'init']
 const isFunction = callable()
 
 /** An instance of a class may have a field named `state`, so only an object literal declares one. */
@@ -45,15 +45,15 @@ export function hasState(options: unknown): options is StateOptions<object> {
   // A literal of another realm has a different `Object.prototype`.
   const prototype = Object.getPrototypeOf(options)
   if (prototype === null || Object.getPrototypeOf(prototype) !== null) return false
-  return ['state', ...GUESSES].some((key) => key in options)
+  return ['state', ...MISTAKEN_STATE_KEYS].some((key) => key in options)
 }
 
 export function entitiesWithState(name: string, options: StatefulShardedOptions<object>): ShardedOptions {
-  const { open, autoSave } = read(name, options, KEYS.sharded)
+  const { open, autoSave } = readStateOptions(name, options, KEYS.sharded)
   const { handle, stop, shards, intervalMs, passivateAfterMs, snapshotIdle, abandonAfterMs } = options
   checkHandle(handle)
-  const factory: ShardedOptions['factory'] = async (id, given, kept) => {
-    const state = await open(id, `${name}/${id}`, kept)
+  const factory: ShardedOptions['factory'] = async (id, given, stored) => {
+    const state = await open(id, `${name}/${id}`, stored)
     let isDeleted = false
     // The shard sets the headers on `given`, so the context must be that object.
     const context = Object.assign(given, {
@@ -81,7 +81,7 @@ export function unitWithState(
   name: string,
   options: StatefulHostOptions<object>,
 ): HostOptions<LiveState> {
-  const { open, autoSave } = read(name, options, KEYS[kind])
+  const { open, autoSave } = readStateOptions(name, options, KEYS[kind])
   const { run, handle, stop, intervalMs, abandonAfterMs, standBy } = options
   if (handle !== undefined) checkHandle(handle)
   if (run !== undefined) isFunction(run, 'run')
@@ -105,10 +105,14 @@ export function unitWithState(
   }
 }
 
-function read(name: string, options: StateOptions<object> & { stop?: unknown }, keys: readonly string[]) {
-  const guess = GUESSES.find((key) => key in options)
-  if (guess !== undefined)
-    throw new InvalidOptionError(guess, '(not shown)', 'state (no option has this name)')
+function readStateOptions(
+  name: string,
+  options: StateOptions<object> & { stop?: unknown },
+  keys: readonly string[],
+) {
+  const mistakenKey = MISTAKEN_STATE_KEYS.find((key) => key in options)
+  if (mistakenKey !== undefined)
+    throw new InvalidOptionError(mistakenKey, '(not shown)', 'state (no option has this name)')
   const reader = new Reader(options, '', keys, new Map())
   const { state, schema } = options
   if (typeof state !== 'function') checkState(state)
@@ -120,8 +124,8 @@ function read(name: string, options: StateOptions<object> & { stop?: unknown }, 
   )
   const create = async (id: string) =>
     typeof state === 'function' ? checkState(await state(id)) : structuredClone(state)
-  const open = async (id: string, owner: string, kept: Uint8Array | undefined) => {
-    const live = new LiveState(format, owner, await (kept ? format.decode(kept, owner) : create(id)))
+  const open = async (id: string, owner: string, stored: Uint8Array | undefined) => {
+    const live = new LiveState(format, owner, await (stored ? format.decode(stored, owner) : create(id)))
     // Refuse an invalid initial state before any handler runs.
     await live.snapshot()
     return live
