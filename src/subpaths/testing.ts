@@ -81,7 +81,7 @@ export async function testCluster(
   return cluster as unknown as TestCluster
 }
 
-const spelling = spellingOf<{ latency: unknown; seed: unknown }>({ latency: true, seed: true })
+const checkOptionNames = spellingOf<{ latency: unknown; seed: unknown }>({ latency: true, seed: true })
 
 /**
  * Creates an in-memory network. `latency` is one-way (default: 0.1 to 0.5 ms); `seed` makes it repeatable.
@@ -89,7 +89,7 @@ const spelling = spellingOf<{ latency: unknown; seed: unknown }>({ latency: true
 export function memoryNetwork(
   options: { readonly latency?: LatencyRange; readonly seed?: number } = {},
 ): TestNetwork {
-  spelling(options)
+  checkOptionNames(options)
   networkSpelling(options.latency, 'latency.')
   return testNetwork({ ...options, clock: new RealClock() })
 }

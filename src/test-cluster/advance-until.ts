@@ -9,48 +9,49 @@ import type { TestTime } from './test-time.js'
 /** A timeout error quotes at most this many characters of the condition's source. */
 const QUOTED_MAX = 120
 
-const spelling = spellingOf<AdvanceOptions>({ timeoutMs: true })
+const checkOptionNames = spellingOf<AdvanceOptions>({ timeoutMs: true })
 
 export async function advanceUntil(
   time: TestTime,
   goal: (() => unknown) | PromiseLike<unknown>,
   options: AdvanceOptions | undefined,
 ): Promise<unknown> {
-  spelling(options)
+  checkOptionNames(options)
   const timeoutMs = duration(options?.timeoutMs ?? TEST_LIMITS.untilMs, 'timeoutMs')
   if (isPromise(goal)) {
     if (await time.raceFor(goal, timeoutMs)) return goal
     throw timedOut('the promise has not settled', timeoutMs)
   }
   if (typeof goal !== 'function') throw new InvalidOptionError('condition', goal, 'a function, or a promise')
-  if (await time.race(timeoutMs, asking(time, goal))) return undefined
+  if (await time.race(timeoutMs, toPollable(time, goal))) return undefined
   throw timedOut(`\`${String(goal).replace(/\s+/g, ' ').slice(0, QUOTED_MAX)}\` does not hold`, timeoutMs)
 }
 
 /**
- * Adapts a possibly async condition for polling. Time advances while a call is pending; calls never overlap.
+ * Adapts a possibly async condition for polling. Calls never overlap. While one is pending, polls return
+ * false and time advances, because the condition may await the cluster's timers.
  */
-function asking(time: TestTime, condition: () => unknown): () => boolean {
-  let next: () => boolean
-  const ask = (): boolean => {
-    const answer = condition()
-    if (!isPromise(answer)) return Boolean(answer)
-    next = () => false
-    answer.then(
+function toPollable(time: TestTime, condition: () => unknown): () => boolean {
+  let nextPoll: () => boolean
+  const evaluate = (): boolean => {
+    const result = condition()
+    if (!isPromise(result)) return Boolean(result)
+    nextPoll = () => false
+    result.then(
       (holds) => {
-        if (holds) next = () => true
-        else time.schedule(TEST_LIMITS.askAgainMs, () => (next = ask))
+        if (holds) nextPoll = () => true
+        else time.schedule(TEST_LIMITS.askAgainMs, () => (nextPoll = evaluate))
       },
       (error: unknown) => {
-        next = () => {
+        nextPoll = () => {
           throw error
         }
       },
     )
     return false
   }
-  next = ask
-  return () => next()
+  nextPoll = evaluate
+  return () => nextPoll()
 }
 
 function isPromise(value: unknown): value is PromiseLike<unknown> {

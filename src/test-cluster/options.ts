@@ -22,7 +22,7 @@ export const TEST_LIMITS = {
   closeMs: 60_000,
 } as const
 
-const OF_SOCKETS: readonly OfSockets[] = [
+const SOCKET_OPTIONS: readonly OfSockets[] = [
   'listen',
   'advertise',
   'transport',
@@ -56,7 +56,7 @@ export function nodeOptions<Options extends TestNodeOptions>(given: Options | un
   if (given !== undefined && (typeof given !== 'object' || given === null))
     throw new InvalidOptionError('options', given, 'an object')
   const entries = Object.entries(given ?? {}).filter(([, value]) => value !== undefined)
-  const refused = OF_SOCKETS.find((name) => entries.some(([key]) => key === name))
+  const refused = SOCKET_OPTIONS.find((name) => entries.some(([key]) => key === name))
   if (refused !== undefined)
     throw new InvalidOptionError(
       refused,

@@ -1,4 +1,7 @@
-/** The public interface of the in-memory network. */
+/**
+ * The in-memory network of `skein/testing`: a `MemoryNetwork` with a transport factory. Its fault methods
+ * check their options for misspellings, which would otherwise silently inject a different fault.
+ */
 import { spellingOf } from '../options/spelling.js'
 import type { TransportFactory } from '../options/types.js'
 import type { LatencyRange, WayOptions } from '../transport/memory/link-faults.js'
@@ -32,16 +35,16 @@ export const networkSpelling = spellingOf<WayOptions & LatencyRange & Parameters
 })
 
 /** Each of these methods takes two endpoints, followed by its parameters. */
-const FAULTS = ['cut', 'flap', 'clog', 'loss', 'reorder', 'duplicate', 'limit', 'setLatency'] as const
+const FAULT_METHODS = ['cut', 'flap', 'clog', 'loss', 'reorder', 'duplicate', 'limit', 'setLatency'] as const
 
 export function testNetwork(options: MemoryNetworkOptions): TestNetwork {
   const network = new MemoryNetwork(options)
   const transport: TransportFactory = (given) => network.createTransport(given)
-  for (const name of FAULTS) {
-    const begin = network[name].bind(network) as (...given: unknown[]) => void
+  for (const name of FAULT_METHODS) {
+    const inject = network[name].bind(network) as (...given: unknown[]) => void
     network[name] = (...given: unknown[]) => {
-      for (const described of given.slice(2)) networkSpelling(described)
-      begin(...given)
+      for (const parameter of given.slice(2)) networkSpelling(parameter)
+      inject(...given)
     }
   }
   return Object.assign(network, { transport })

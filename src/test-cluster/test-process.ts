@@ -1,4 +1,7 @@
-/** One simulated process of a test cluster. A restart creates a new process on the same machine. */
+/**
+ * One simulated process of a test cluster. A restart creates a new process on the same machine.
+ * `VirtualCluster` starts it. It runs a real node, with a pausable clock and an in-memory network and disk.
+ */
 
 import { keepMajority } from '../core/downing/strategies/keep-majority.js'
 import type { Address } from '../core/model/address.js'
@@ -17,7 +20,7 @@ import type { TestNetwork } from './test-network.js'
 import { disposedError, type TestTime } from './test-time.js'
 
 /** The addresses through which a new process finds the running ones. */
-type Others = Pick<JoinOptions, 'seeds' | 'dataCenterContacts'>
+type Contacts = Pick<JoinOptions, 'seeds' | 'dataCenterContacts'>
 
 export interface TestWorld {
   readonly test: TestCluster
@@ -48,12 +51,12 @@ export class TestProcess {
   readonly #clock: ProcessClock
   readonly #setUp = new Deferred<void>()
 
-  constructor(world: TestWorld, machine: TestMachine, options: TestNodeOptions, others: Others) {
+  constructor(world: TestWorld, machine: TestMachine, options: TestNodeOptions, contacts: Contacts) {
     this.machine = machine
     this.options = options
     this.#network = world.network
     this.#clock = new ProcessClock(world.time)
-    this.joined = this.#join(world, others)
+    this.joined = this.#join(world, contacts)
     this.setUpEnded = Promise.race([this.#setUp.promise, this.joined.catch(() => {})])
   }
 
@@ -84,24 +87,24 @@ export class TestProcess {
     await this.node?.close()
   }
 
-  async #join(world: TestWorld, others: Others): Promise<Cluster> {
+  async #join(world: TestWorld, contacts: Contacts): Promise<Cluster> {
     const { disk } = this.machine
     const { snapshots, dataDir = snapshots === 'replicated' ? 'data' : undefined } = this.options
     try {
       if (dataDir !== undefined) text(STORAGE_LIMITS.pathBytesMax)(dataDir, 'dataDir')
       const membersStore = dataDir === undefined ? undefined : disk.membersStoreOf(this)
       const faults = new FaultFeed()
-      const opened = dataDir === undefined ? undefined : disk.open(this, dataDir, faults.note)
-      const made = (node: SkeinNode): void => {
-        this.#made(node)
+      const serviceDisk = dataDir === undefined ? undefined : disk.open(this, dataDir, faults.note)
+      const onCreated = (node: SkeinNode): void => {
+        this.#onNodeCreated(node)
         faults.listen((fault) => node.reportStorageFault(fault))
       }
       const node = await joinWithDependencies(
-        this.#joinOptions(world, others),
+        this.#joinOptions(world, contacts),
         membersStore,
-        made,
+        onCreated,
         this.#clock,
-        opened,
+        serviceDisk,
       )
       this.hasJoined = true
       return node
@@ -111,13 +114,13 @@ export class TestProcess {
     }
   }
 
-  #joinOptions({ test, network, bucket }: TestWorld, others: Others): JoinOptions {
+  #joinOptions({ test, network, bucket }: TestWorld, contacts: Contacts): JoinOptions {
     const { name = 'test', setup = () => {}, dataDir: _, snapshots, ...given } = this.options
     callable()(setup, 'setup')
     return {
       name,
       nodeId: `node-${this.machine.index}`,
-      ...others,
+      ...contacts,
       downing: keepMajority(),
       // Tests inject faults on purpose, so suppress process warnings.
       logger: silent,
@@ -133,7 +136,7 @@ export class TestProcess {
     }
   }
 
-  #made(node: Cluster): void {
+  #onNodeCreated(node: Cluster): void {
     if (this.hasEnded) throw disposedError()
     this.node = node
     node.once('closed', () => {

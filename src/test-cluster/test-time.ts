@@ -8,7 +8,7 @@ import { SkeinError } from '../errors.js'
 import { type Clock, type Timer, VirtualClock } from '../time/virtual-clock.js'
 
 /** A fixed step: a busy machine slows virtual time down, and does not cause virtual timeouts. */
-const PACE_MS = 1
+const REAL_TIME_STEP_MS = 1
 
 /** A pending request to advance the clock. */
 interface Goal {
@@ -26,7 +26,7 @@ export class TestTime implements Clock {
   #isRunning = false
   #isStopped = false
   /** Keeps the process alive while something is scheduled, as the timers of real nodes do. */
-  #pace: NodeJS.Timeout | undefined
+  #realTimer: NodeJS.Timeout | undefined
 
   nowMs(): number {
     return this.#clock.nowMs()
@@ -34,7 +34,7 @@ export class TestTime implements Clock {
 
   schedule(delayMs: number, run: () => void): Timer {
     const timer = this.#clock.schedule(delayMs, run)
-    this.#keepPace()
+    this.#followRealTime()
     return timer
   }
 
@@ -42,7 +42,7 @@ export class TestTime implements Clock {
   race(forMs: number, isReached: () => boolean = never): Promise<boolean> {
     if (this.#isStopped) return Promise.reject(disposedError())
     return new Promise((resolve, reject) => {
-      this.#add({ untilMs: this.nowMs() + forMs, isReached, resolve, reject })
+      this.#addGoal({ untilMs: this.nowMs() + forMs, isReached, resolve, reject })
     })
   }
 
@@ -59,40 +59,45 @@ export class TestTime implements Clock {
   /** Stops all timers permanently. */
   stop(): void {
     this.#isStopped = true
-    clearTimeout(this.#pace)
+    clearTimeout(this.#realTimer)
     for (const goal of this.#goals) goal.reject(disposedError())
     this.#goals.clear()
   }
 
-  #add(goal: Goal): void {
+  #addGoal(goal: Goal): void {
     this.#goals.add(goal)
     if (this.#isRunning) return
     this.#isRunning = true
     setImmediate(this.#turn)
   }
 
-  #keepPace(): void {
-    if (this.#isRunning || this.#isStopped || this.#pace !== undefined) return
-    this.#pace = setTimeout(() => {
-      this.#pace = undefined
+  #followRealTime(): void {
+    if (this.#isRunning || this.#isStopped || this.#realTimer !== undefined) return
+    this.#realTimer = setTimeout(() => {
+      this.#realTimer = undefined
       if (this.#isRunning) return
-      this.#add({ untilMs: this.nowMs() + PACE_MS, isReached: never, resolve: () => {}, reject: () => {} })
-    }, PACE_MS)
+      this.#addGoal({
+        untilMs: this.nowMs() + REAL_TIME_STEP_MS,
+        isReached: never,
+        resolve: () => {},
+        reject: () => {},
+      })
+    }, REAL_TIME_STEP_MS)
   }
 
   /** A timer's error becomes an uncaught exception, and the clock keeps running. */
   readonly #turn = (): void => {
     try {
       // Resume waiting callers before the clock advances.
-      if (!this.#endReached()) this.#step()
+      if (!this.#settleReachedGoals()) this.#step()
     } finally {
       this.#isRunning = this.#goals.size > 0
       if (this.#isRunning) setImmediate(this.#turn)
-      else if (this.#clock.nextEventMs() !== undefined) this.#keepPace()
+      else if (this.#clock.nextEventMs() !== undefined) this.#followRealTime()
     }
   }
 
-  #endReached(): boolean {
+  #settleReachedGoals(): boolean {
     const before = this.#goals.size
     for (const goal of this.#goals) {
       try {

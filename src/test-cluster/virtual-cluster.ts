@@ -42,8 +42,8 @@ export class VirtualCluster implements TestCluster {
         const isUp = await this.#time.raceFor(started.joined, TEST_LIMITS.spreadMs)
         if (isUp) await started.joined
       }
-      for (const started of [...this.#processes]) await this.#admitted(started)
-      await this.#settle()
+      for (const started of [...this.#processes]) await this.#awaitJoin(started)
+      await this.#awaitConvergence()
     } catch (error) {
       await this.close()
       throw error
@@ -79,12 +79,12 @@ export class VirtualCluster implements TestCluster {
     new Promise((resolve) => void this.#time.schedule(Math.max(1, duration(ms, 'ms')), resolve))
 
   cut(a: TestSide, b?: TestSide, options?: WayOptions): void {
-    for (const [from, to] of this.#waysBetween(a, b)) this.network.cut(from, to, options)
+    for (const [from, to] of this.#linksBetween(a, b)) this.network.cut(from, to, options)
   }
 
   heal(a?: TestSide, b?: TestSide): void {
     if (a === undefined) return this.network.healAll()
-    for (const [from, to] of this.#waysBetween(a, b)) this.network.heal(from, to)
+    for (const [from, to] of this.#linksBetween(a, b)) this.network.heal(from, to)
   }
 
   crash(node: Cluster): void {
@@ -111,12 +111,12 @@ export class VirtualCluster implements TestCluster {
     const { machine, options: before } = this.#processOf(node)
     const merged = { ...before, ...nodeOptions(options) }
     for (const process of this.#processes) if (process.machine === machine) process.crash()
-    return this.#settled(this.#start(machine, merged))
+    return this.#awaitJoinAndConvergence(this.#start(machine, merged))
   }
 
   async add(options?: TestNodeOptions): Promise<Cluster> {
     const merged = { ...this.#plan.optionsOf(this.#machines.length), ...nodeOptions(options) }
-    return this.#settled(this.#start(this.#newMachine(), merged))
+    return this.#awaitJoinAndConvergence(this.#start(this.#newMachine(), merged))
   }
 
   close(): Promise<void> {
@@ -150,9 +150,12 @@ export class VirtualCluster implements TestCluster {
   /** Uses the running nodes of the same data centre as seeds. If there are none, the node is its own seed. */
   #start(machine: TestMachine, options: TestNodeOptions): TestProcess {
     if (this.#closing !== undefined) throw disposedError()
-    const running = (isHere: boolean) =>
+    const running = (isSameDataCenter: boolean) =>
       this.#processes
-        .filter((other) => !other.hasEnded && (other.options.dataCenter === options.dataCenter) === isHere)
+        .filter(
+          (other) =>
+            !other.hasEnded && (other.options.dataCenter === options.dataCenter) === isSameDataCenter,
+        )
         .slice(0, CORE_LIMITS.seedsMax)
         .map((other) => other.machine.address)
     const seeds = running(true).length === 0 ? [machine.address] : running(true)
@@ -162,7 +165,7 @@ export class VirtualCluster implements TestCluster {
     return started
   }
 
-  async #admitted(started: TestProcess): Promise<Cluster> {
+  async #awaitJoin(started: TestProcess): Promise<Cluster> {
     await started.setUpEnded
     if (!(await this.#time.raceFor(started.joined, TEST_LIMITS.joinMs))) {
       started.crash()
@@ -174,9 +177,9 @@ export class VirtualCluster implements TestCluster {
     return started.joined
   }
 
-  async #settled(started: TestProcess): Promise<Cluster> {
-    const node = await this.#admitted(started)
-    await this.#settle()
+  async #awaitJoinAndConvergence(started: TestProcess): Promise<Cluster> {
+    const node = await this.#awaitJoin(started)
+    await this.#awaitConvergence()
     return node
   }
 
@@ -184,12 +187,12 @@ export class VirtualCluster implements TestCluster {
    * Waits for convergence. A new member counts towards a quorum only then, and the test may crash a node
    * next.
    */
-  async #settle(): Promise<void> {
+  async #awaitConvergence(): Promise<void> {
     await this.#time.race(TEST_LIMITS.settleMs)
     await this.#time.race(TEST_LIMITS.spreadMs, () => this.running.every(({ state }) => state.converged))
   }
 
-  #waysBetween(a: TestSide, b: TestSide | undefined): (readonly [Address, Address])[] {
+  #linksBetween(a: TestSide, b: TestSide | undefined): (readonly [Address, Address])[] {
     const here = this.#machinesOf(a)
     const there = b === undefined ? this.#machines : this.#machinesOf(b)
     const others = there.filter((machine) => !here.includes(machine))

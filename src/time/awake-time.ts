@@ -1,4 +1,8 @@
-/** Measures the time for which this process was running. A pause or clock jump counts as at most one tick. */
+/**
+ * Measures the time for which this process was running. A pause or clock jump counts as at most one tick. It
+ * counts timer ticks instead of reading the clock. Snapshot replication times its waits for other members
+ * with it, so that a local pause does not use them up.
+ */
 import type { ShellClock } from './clock.js'
 
 const TICK_MS = 500

@@ -1,4 +1,7 @@
-/** The injectable clock of the I/O layer. Tests and the simulator supply a virtual one. */
+/**
+ * The injectable clock of the I/O layer (the *shell* around the sans-IO core), and `OneTimer`, which drives a
+ * state machine's next deadline. Tests and the simulator supply a virtual clock.
+ */
 
 /** Monotonic milliseconds and one-shot timers. */
 export interface ShellClock {

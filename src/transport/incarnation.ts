@@ -1,4 +1,7 @@
-/** Generates incarnation uids from the wall clock and random bits. */
+/**
+ * Generates incarnation uids from the wall clock and random bits. An incarnation is one membership of a node.
+ * Uids sort by their start time, which tells peers which of two incarnations is the newer.
+ */
 import { randomInt } from 'node:crypto'
 import { makeUid, startOf, type Uid } from '../core/model/address.js'
 

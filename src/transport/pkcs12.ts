@@ -12,7 +12,7 @@ export interface Pkcs12 {
 }
 
 /** An ASN.1 value. */
-interface Value {
+interface Asn1Value {
   readonly tag: number
   /** The encoding, including tag and length. */
   readonly whole: Buffer
@@ -53,35 +53,35 @@ const UNKNOWN_CIPHER = 'its certificates are encrypted with neither AES-CBC nor 
 export function readPkcs12(file: Buffer, passphrase: string): Pkcs12 {
   const found: Pkcs12 = { keys: [], certificates: [] }
   const [, authenticated] = partsOf(valueAt(file))
-  for (const safe of partsOf(valueAt(opened(authenticated!, passphrase))))
-    collect(valueAt(opened(safe, passphrase)), passphrase, found)
+  for (const safe of partsOf(valueAt(decryptedContent(authenticated!, passphrase))))
+    collect(valueAt(decryptedContent(safe, passphrase)), passphrase, found)
   return found
 }
 
-function collect(bags: Value, passphrase: string, found: Pkcs12): void {
+function collect(bags: Asn1Value, passphrase: string, found: Pkcs12): void {
   for (const bag of partsOf(bags)) {
-    const [kind, value] = typed(bag)
+    const [kind, value] = oidAndValue(bag)
     if (kind === KEY_BAG || kind === SHROUDED_KEY_BAG)
       found.keys.push(createPrivateKey({ key: value.whole, format: 'der', type: 'pkcs8', passphrase }))
-    else if (kind === CERTIFICATE_BAG) found.certificates.push(octetsOf(typed(value)[1]))
+    else if (kind === CERTIFICATE_BAG) found.certificates.push(octetsOf(oidAndValue(value)[1]))
     else if (kind === NESTED_BAGS) collect(value, passphrase, found)
   }
 }
 
 /** Returns the content of a ContentInfo, decrypted if necessary. */
-function opened(info: Value, passphrase: string): Buffer {
-  const [kind, value] = typed(info)
+function decryptedContent(info: Asn1Value, passphrase: string): Buffer {
+  const [kind, value] = oidAndValue(info)
   if (kind === DATA) return octetsOf(value)
   if (kind !== ENCRYPTED_DATA) throw new Error('it is encrypted with a public key instead of a passphrase')
-  const [, algorithm, sealed] = partsOf(partsOf(value)[1]!)
+  const [, algorithm, encrypted] = partsOf(partsOf(value)[1]!)
   const [cipher, key, iv] = cipherOf(algorithm!, passphrase)
   const decipher = createDecipheriv(cipher, key, iv)
-  return Buffer.concat([decipher.update(octetsOf(sealed!)), decipher.final()])
+  return Buffer.concat([decipher.update(octetsOf(encrypted!)), decipher.final()])
 }
 
-function cipherOf(algorithm: Value, passphrase: string): [name: string, key: Buffer, iv: Buffer] {
+function cipherOf(algorithm: Asn1Value, passphrase: string): [name: string, key: Buffer, iv: Buffer] {
   const [scheme, parameters] = partsOf(algorithm)
-  const [first, second] = partsOf(parameters!) as [Value, Value]
+  const [first, second] = partsOf(parameters!) as [Asn1Value, Asn1Value]
   if (hexOf(scheme!) === SHA1_AND_TRIPLE_DES) {
     const derive = (purpose: number, bytes: number) =>
       legacyKey(passphrase, first.content, numberOf(second), purpose, bytes)
@@ -122,27 +122,27 @@ function legacyKey(passphrase: string, salt: Buffer, rounds: number, purpose: nu
 }
 
 /** Unpacks a SEQUENCE of an object identifier and an explicitly tagged value. */
-function typed(value: Value): [kind: string, value: Value] {
+function oidAndValue(value: Asn1Value): [kind: string, value: Asn1Value] {
   const [kind, wrapped] = partsOf(value)
   return [hexOf(kind!), valueAt(wrapped!.content)]
 }
 
-const hexOf = (value: Value) => value.content.toString('hex')
-const numberOf = (value: Value) => value.content.readUIntBE(0, value.content.length)
+const hexOf = (value: Asn1Value) => value.content.toString('hex')
+const numberOf = (value: Asn1Value) => value.content.readUIntBE(0, value.content.length)
 
 /** Reads an OCTET STRING, which BER may split into parts. */
-function octetsOf(value: Value): Buffer {
+function octetsOf(value: Asn1Value): Buffer {
   return (value.tag & CONSTRUCTED) === 0 ? value.content : Buffer.concat(partsOf(value).map(octetsOf))
 }
 
-function partsOf({ content }: Value): Value[] {
-  const parts: Value[] = []
+function partsOf({ content }: Asn1Value): Asn1Value[] {
+  const parts: Asn1Value[] = []
   for (let at = 0; at < content.length; at += parts.at(-1)!.whole.length)
     parts.push(valueAt(content.subarray(at)))
   return parts
 }
 
-function valueAt(bytes: Buffer): Value {
+function valueAt(bytes: Buffer): Asn1Value {
   const [tag, first] = [bytes.readUInt8(0), bytes.readUInt8(1)]
   if (first === INDEFINITE) {
     let end = 2

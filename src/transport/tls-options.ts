@@ -18,7 +18,7 @@ interface Certificate {
 }
 
 /** The node's certificate chain and private key. */
-interface Own {
+interface Identity {
   readonly certificates: readonly Certificate[]
   readonly key: KeyObject
 }
@@ -37,34 +37,35 @@ type Kind = (typeof KINDS)[keyof typeof KINDS]
  * `ERR_SKEIN_INVALID_OPTION`, and never quotes a key.
  */
 export function checkTls(given: CertificateOptions): TlsOptions {
-  return checked(given, true)
+  return normalise(given, true)
 }
 
 /** Like `checkTls`, for a server without client certificates. `ca` defaults to its own chain. */
 export function checkServerTls(given: CertificateOptions): TlsOptions {
-  return checked(given, false)
+  return normalise(given, false)
 }
 
-function checked(given: CertificateOptions, needsCa: boolean): TlsOptions {
+function normalise(given: CertificateOptions, needsCa: boolean): TlsOptions {
   if (typeof given !== 'object' || given === null)
     throw new BadTlsOption('', 'not an object', 'an object with cert, key and ca')
   if (given.passphrase !== undefined && typeof given.passphrase !== 'string')
     throw new BadTlsOption('passphrase', 'not a string', 'the passphrase of the key or of the pfx')
   const isPfx = given.pfx !== undefined
-  const { certificates, key } = isPfx ? ownOfPfx(given) : ownOfParts(given)
-  const own = certificates.find(({ parsed }) => parsed.checkPrivateKey(key))
-  if (own === undefined) {
+  const { certificates, key } = isPfx ? identityFromPfx(given) : identityFromCertAndKey(given)
+  const leaf = certificates.find(({ parsed }) => parsed.checkPrivateKey(key))
+  if (leaf === undefined) {
     const expected = `the key of ${subjectOf(certificates[0]!.parsed)}`
     throw new BadTlsOption(isPfx ? 'pfx' : 'key', 'the key of another certificate', expected)
   }
-  const chain = certificates.filter((each) => each !== own)
+  const chain = certificates.filter((each) => each !== leaf)
   // Trust the CAs in a pfx, as `node:tls` does, but only if `ca` is not set.
-  const brought = isPfx && given.ca === undefined ? chain.filter(({ parsed }) => parsed.ca) : []
-  const named = () => (needsCa || given.ca !== undefined ? certificatesOf('ca', given.ca) : certificates)
+  const pfxCas = isPfx && given.ca === undefined ? chain.filter(({ parsed }) => parsed.ca) : []
+  const configuredCas = () =>
+    needsCa || given.ca !== undefined ? certificatesOf('ca', given.ca) : certificates
   const tls: TlsOptions = {
-    cert: joined([own, ...chain]),
+    cert: joined([leaf, ...chain]),
     key: key.export({ type: 'pkcs8', format: 'pem' }) as string,
-    ca: joined(brought.length > 0 ? brought : named()),
+    ca: joined(pfxCas.length > 0 ? pfxCas : configuredCas()),
     ...revocationsOf(given.crl),
   }
   try {
@@ -95,7 +96,7 @@ export function subjectOf(certificate: X509Certificate): string {
 
 const joined = (certificates: readonly Certificate[]) => certificates.map(({ pem }) => pem).join('')
 
-function ownOfParts(given: CertificateOptions): Own {
+function identityFromCertAndKey(given: CertificateOptions): Identity {
   const certificates = certificatesOf('cert', given.cert)
   const [source, passphrase] = singleItem('key', given.key, 'pem', given.passphrase)
   const bytes = bytesOf(source)
@@ -134,7 +135,7 @@ function isEncrypted(key: string | Buffer): boolean {
   }
 }
 
-function ownOfPfx(given: CertificateOptions): Own {
+function identityFromPfx(given: CertificateOptions): Identity {
   if (given.cert !== undefined || given.key !== undefined)
     throw new BadTlsOption('pfx', 'set together with cert or key', 'either pfx, or cert and key')
   const [source, passphrase] = singleItem('pfx', given.pfx, 'buf', given.passphrase)
@@ -225,12 +226,12 @@ function blocksOf(field: string, value: unknown, kind: Kind): string[] {
     const blocks = pemBlocks(text)
     const wanted = blocks?.filter(({ label }) => kind.labels.test(label)) ?? []
     if (wanted.length > 0) return wanted.map((block) => block.text)
-    throw refuse(`${mistakeIn(text, blocks?.[0]?.label)}${where}`)
+    throw refuse(`${diagnoseInput(text, blocks?.[0]?.label)}${where}`)
   })
 }
 
 /** Diagnoses common input mistakes. `label` is that of the first PEM block. */
-function mistakeIn(text: string, label: string | undefined): string {
+function diagnoseInput(text: string, label: string | undefined): string {
   if (label !== undefined) return `PEM that holds a ${label}`
   if (text.trim() === '') return 'empty'
   if (text.includes('-----\\n')) return 'PEM with \\n in place of its line breaks'

@@ -1,4 +1,8 @@
-/** Encodes and decodes the roll call answers that accompany a delta. */
+/**
+ * Encodes and decodes the answers to roll calls (cluster-wide liveness probes) that accompany a gossip delta.
+ * Each roll call has a bitmap with one bit per member, and `members` is the digest of that member list. The
+ * bitmaps have equal lengths, so they are concatenated without separators.
+ */
 import type { Builder } from 'flatbuffers'
 import type { AnswerBitmaps } from '../core/model/messages.js'
 import { readDigest } from './decode-cluster-state.js'

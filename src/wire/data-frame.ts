@@ -134,9 +134,9 @@ const TIMEOUT_MIN_MS = 9
  */
 export function encodeTimeout(timeoutMs: number): number {
   if (timeoutMs <= TIMEOUT_MIN_MS) return 1
-  const doubled = 28 - Math.clz32(timeoutMs)
+  const exponent = 28 - Math.clz32(timeoutMs)
   // A mantissa that rounds up to 16 carries into the exponent.
-  return (doubled << 3) + ((timeoutMs - 1) >>> doubled) - 7
+  return (exponent << 3) + ((timeoutMs - 1) >>> exponent) - 7
 }
 
 export function decodeTimeout(code: number): number {

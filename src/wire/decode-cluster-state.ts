@@ -1,6 +1,9 @@
 /**
  * Decodes cluster-wide state: committed members, view digests, lineage and merge decisions. Nodes of 0.1.0
  * send none of it.
+ *
+ * In the schema, committed members are `settled`, and a merge decision is `yieldsTo` and `yieldsBy`. `Halves`
+ * is a 64-bit uid or digest as two u32s, and a presence is one member's per-node state.
  */
 import type { Address } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
@@ -58,7 +61,7 @@ export function readAddresses(root: Message, tables: DecodeTables): Address[] {
 /** Reads the view digest of each presence entry. Equal digests share one object, to save memory. */
 export class Views {
   private readonly views: readonly Digest[]
-  private readonly only: Digest | undefined
+  private readonly commonView: Digest | undefined
 
   constructor(private readonly root: Message) {
     const halves = new Halves()
@@ -67,14 +70,14 @@ export class Views {
       const [high, low] = [halves.high(), halves.low()]
       return high === 0 && low === 0 ? malformed(`views[${i}]: 0`) : { high, low }
     })
-    this.only = readDigest(root.digest())
+    this.commonView = readDigest(root.digest())
     const count = root.viewRefsLength()
     if (this.views.length > 0 && count !== root.presencesLength())
       malformed(`viewRefs: ${count} of ${root.presencesLength()}`)
   }
 
   of(index: number): Digest | undefined {
-    if (this.views.length === 0) return this.only
+    if (this.views.length === 0) return this.commonView
     const reference = this.root.viewRefs(index) as number
     if (reference > this.views.length) malformed(`viewRefs[${index}]: ${reference} of ${this.views.length}`)
     return reference === 0 ? undefined : this.views[reference - 1]

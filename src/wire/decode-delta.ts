@@ -1,6 +1,9 @@
 /**
  * Decodes a verified gossip delta into core entries. A duplicate uid in a list is malformed, because the core
  * merges by uid. For speed, each list reuses one accessor, and empty lists return early.
+ *
+ * `rows` are an observer's reachability records, a presence is one member's per-node state, and `vector` is
+ * the version vector. Entries are interned by `entry-cache.ts`.
  */
 
 import { deltaOf } from '../core/model/entry-factories.js'

@@ -1,6 +1,9 @@
 /**
  * Decodes membership messages from untrusted bytes, without throwing. It verifies the buffer's structure
  * first, then checks values, references, duplicates and counts, so that the core can rely on them.
+ *
+ * All kinds of message share one root table, so the meaning of `reply`, `number` and `digest` depends on the
+ * kind (see `schema/messages.fbs`).
  */
 
 import { ByteBuffer } from 'flatbuffers'
@@ -44,8 +47,8 @@ export type Decoded =
 export function decodeMessage(bytes: Uint8Array): Decoded {
   const known = cachedMessage(bytes)
   if (known !== undefined) return { ok: true, message: known }
-  const misshapen = verifyBuffer(bytes, MESSAGE_SHAPE, MESSAGE_IDENTIFIER)
-  if (misshapen !== undefined) return { ok: false, reason: 'malformed', detail: misshapen }
+  const structureError = verifyBuffer(bytes, MESSAGE_SHAPE, MESSAGE_IDENTIFIER)
+  if (structureError !== undefined) return { ok: false, reason: 'malformed', detail: structureError }
   try {
     const message = readMessage(Root.getRootAsMessage(bufferOf(bytes)))
     cacheMessage(bytes, message)
@@ -178,6 +181,11 @@ function readReport(root: Root, tables: DecodeTables): Message {
   }
 }
 
+/**
+ * With `reply`, an `initJoinAck` names a founder. Otherwise it carries a card: the lineage, configuration and
+ * leader of the sender's cluster, which merges use too. `number` is 0 without evidence, and 2 if it is
+ * vouched.
+ */
 function readAck(root: Root, tables: DecodeTables): Message {
   const body = root.reply() ? optional('founder', readUid(root.digest(), 'founder')) : readCard(root, tables)
   if (root.number() === 0) return { type: 'initJoinAck', ...body }

@@ -1,4 +1,8 @@
-/** Encodes cluster-wide state: committed members, view digests, lineage and merge decisions. */
+/**
+ * Encodes cluster-wide state: committed members, view digests, lineage and merge decisions. In the schema,
+ * committed members are `settled`, and a merge decision is `yieldsTo` and `yieldsBy`. FlatBuffers cannot
+ * write a vector while a table is open, so the writers work in two steps.
+ */
 import type { Builder, Offset } from 'flatbuffers'
 import type { Address } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'

@@ -2,6 +2,9 @@
  * Encodes membership messages as FlatBuffers. It checks most of the decoder's limits, so that an invalid
  * message fails here instead of at the peer. It skips the duplicate checks, because the core keys entries by
  * uid.
+ *
+ * All kinds of message share one root table, so the meaning of `reply`, `number` and `digest` depends on the
+ * kind. FlatBuffers are built back to front, so vectors precede the root and are written in reverse.
  */
 
 import { Builder, type Offset } from 'flatbuffers'
@@ -47,10 +50,10 @@ import { withLabels } from './site-labels.js'
 type Vector = readonly (readonly [origin: Uid, seq: number])[]
 
 /** Caches messages without fields. They are a third of all messages while links open. */
-const bare = new Map<Message['type'], Uint8Array>()
+const fieldlessCache = new Map<Message['type'], Uint8Array>()
 
 /** Caches the last message of each type, because the same welcome or gossip goes to several peers. */
-const latest = new Map<Message['type'], { readonly message: Message; readonly bytes: Uint8Array }>()
+const lastByType = new Map<Message['type'], { readonly message: Message; readonly bytes: Uint8Array }>()
 
 /** Reused for every message. Its buffer grows to fit the largest. */
 const builder = new Builder(64 * 1024)
@@ -62,13 +65,13 @@ const builder = new Builder(64 * 1024)
 export function encodeMessage(message: Message): Uint8Array {
   const { type } = message
   if ((type === 'initJoin' && !message.isAboutToFound) || type === 'follow' || type === 'unfollow') {
-    if (!bare.has(type)) bare.set(type, encode(message))
-    return bare.get(type) as Uint8Array
+    if (!fieldlessCache.has(type)) fieldlessCache.set(type, encode(message))
+    return fieldlessCache.get(type) as Uint8Array
   }
-  const before = latest.get(type)
+  const before = lastByType.get(type)
   if (before !== undefined && isSameMessage(before.message, message)) return before.bytes
   const bytes = encode(message)
-  latest.set(type, { message, bytes })
+  lastByType.set(type, { message, bytes })
   return bytes
 }
 
@@ -92,7 +95,7 @@ function encode(message: Message): Uint8Array {
     case 'joinRefused': {
       const lines = configuration(tables, message.configuration)
       const texts = lines.length === 0 ? 0 : Root.createTextsVector(builder, lines)
-      return finishWith(builder, tables.write(builder), message.type, () => {
+      return finishWithTables(builder, tables.write(builder), message.type, () => {
         Root.addRefusal(builder, JoinRefusal[message.reason])
         Root.addTexts(builder, texts)
         addAbove(message.above)
@@ -115,7 +118,7 @@ function encode(message: Message): Uint8Array {
         message.members.map((member) => uid(tables, member, 'reporter')),
       )
       const leader = uid(tables, message.leader, 'leader')
-      return finishWith(builder, tables.write(builder), message.type, () => {
+      return finishWithTables(builder, tables.write(builder), message.type, () => {
         Root.addNumber(builder, counter(message.number, 'number', 1))
         Root.addLeader(builder, leader)
         Root.addReporters(builder, reporters)
@@ -189,7 +192,7 @@ function encodeVector(
 ): Uint8Array {
   const vectorAt = writeVector(builder, tables, vector)
   const floorAt = tables.uid(floor)
-  return finishWith(builder, tables.write(builder), type, () => {
+  return finishWithTables(builder, tables.write(builder), type, () => {
     Root.addVector(builder, vectorAt)
     Root.addFloor(builder, floorAt)
     Root.addReply(builder, reply)
@@ -233,7 +236,7 @@ function encodeAck(
 ): Uint8Array {
   const addEvidence = evidence && writeEvidence(builder, tables, evidence)
   const address = writeAddresses(builder, tables, leader === undefined ? [] : [leader])
-  return finishWith(builder, tables.write(builder), 'initJoinAck', () => {
+  return finishWithTables(builder, tables.write(builder), 'initJoinAck', () => {
     addEvidence?.()
     if (founder !== undefined) return addUidAndFlag(builder, founder, true)
     address()
@@ -248,7 +251,7 @@ function encodeJoin(builder: Builder, tables: EncodeTables, request: JoinRequest
   const { publicKey, signature } = checkedProof(request)
   const publicKeyAt = publicKey === undefined ? 0 : Root.createPublicKeyVector(builder, publicKey)
   const signatureAt = signature === undefined ? 0 : Root.createSignatureVector(builder, signature)
-  return finishWith(builder, tables.write(builder), 'join', () => {
+  return finishWithTables(builder, tables.write(builder), 'join', () => {
     Root.addPublicKey(builder, publicKeyAt)
     Root.addSignature(builder, signatureAt)
     Root.addJoinRoles(builder, roles)
@@ -286,7 +289,7 @@ function encodeDelta(
   type: Message['type'],
   delta: Delta,
   answers: boolean,
-  further?: () => void,
+  addExtraFields?: () => void,
 ): Uint8Array {
   const members = writeMembers(builder, tables, delta.members)
   const rows = writeRows(builder, tables, delta.rows)
@@ -295,10 +298,10 @@ function encodeDelta(
   const vector = writeVector(builder, tables, delta.vector)
   const userData = writeUserData(builder, tables, delta)
   const clusterState = writeClusterState(builder, tables, delta)
-  return finishWith(builder, tables.write(builder), type, () => {
+  return finishWithTables(builder, tables.write(builder), type, () => {
     userData()
     clusterState()
-    further?.()
+    addExtraFields?.()
     Root.addReply(builder, answers)
     Root.addMembers(builder, members)
     Root.addRows(builder, rows)
@@ -308,7 +311,7 @@ function encodeDelta(
   })
 }
 
-function finishWith(
+function finishWithTables(
   builder: Builder,
   tables: TableOffsets,
   type: Message['type'],

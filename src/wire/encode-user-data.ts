@@ -1,4 +1,8 @@
-/** Encodes the application data in a gossip delta: member metadata and broadcasts. */
+/**
+ * Encodes the application data in a gossip delta: member metadata and broadcasts. The pairs and broadcasts of
+ * all members are concatenated, and each member's record has its count. FlatBuffers are built back to front,
+ * so records are written in reverse.
+ */
 import type { Builder, Offset } from 'flatbuffers'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type { BroadcastsEntry, Delta, MetadataEntry } from '../core/model/model.js'

@@ -11,22 +11,23 @@ const SMALL_BYTES_MAX = 1024
 /** The number of larger messages cached, by weak reference. */
 const LARGE_MAX = 4
 
-interface Known {
+interface CacheEntry {
   readonly bytes: Uint8Array
   readonly message: Message
 }
 
-const small: (Known | undefined)[] = new Array(SLOTS).fill(undefined)
-const large: WeakRef<Known>[] = []
+const small: (CacheEntry | undefined)[] = new Array(SLOTS).fill(undefined)
+const large: WeakRef<CacheEntry>[] = []
 
 export function cachedMessage(bytes: Uint8Array): Message | undefined {
   if (bytes.length <= SMALL_BYTES_MAX) {
-    const known = small[slotOf(bytes)]
-    return known !== undefined && isSame(known.bytes, bytes) ? known.message : undefined
+    const cached = small[slotOf(bytes)]
+    return cached !== undefined && isSame(cached.bytes, bytes) ? cached.message : undefined
   }
   for (const reference of large) {
-    const known = reference.deref()
-    if (known?.bytes.length === bytes.length && Buffer.compare(known.bytes, bytes) === 0) return known.message
+    const cached = reference.deref()
+    if (cached?.bytes.length === bytes.length && Buffer.compare(cached.bytes, bytes) === 0)
+      return cached.message
   }
   return undefined
 }
@@ -34,9 +35,9 @@ export function cachedMessage(bytes: Uint8Array): Message | undefined {
 export function cacheMessage(bytes: Uint8Array, message: Message): void {
   if (hasBytes(message)) return
   // Copy into unpooled memory, so that the cache does not pin a slab.
-  const known = { bytes: new Uint8Array(bytes), message }
-  if (bytes.length <= SMALL_BYTES_MAX) small[slotOf(bytes)] = known
-  else if (large.unshift(new WeakRef(known)) > LARGE_MAX) large.pop()
+  const cached = { bytes: new Uint8Array(bytes), message }
+  if (bytes.length <= SMALL_BYTES_MAX) small[slotOf(bytes)] = cached
+  else if (large.unshift(new WeakRef(cached)) > LARGE_MAX) large.pop()
 }
 
 /** Whether the message contains byte arrays. Users may modify those, so they cannot be shared. */

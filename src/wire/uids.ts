@@ -1,62 +1,66 @@
-/** Assigns uid references for the encoder. Parsed uids are cached across messages. */
+/**
+ * Assigns uid references for the encoder: a message lists each uid once, and its records refer to it by
+ * index. Parsed uids are cached across messages. A slot is stamped with the message that last used it, so a
+ * new message need not reset the references.
+ */
 import type { Uid } from '../core/model/address.js'
 import { WIRE_LIMITS } from './limits.js'
 
 /** Twice the uids of one message, because the cache is cleared only between messages. */
-const NUMBERS_MAX = 2 * (WIRE_LIMITS.referencesMax + 1)
+const SLOTS = 2 * (WIRE_LIMITS.referencesMax + 1)
 
-const numbers = new Map<Uid, number>()
-const numberedHighs = new Uint32Array(NUMBERS_MAX)
-const numberedLows = new Uint32Array(NUMBERS_MAX)
+const slotByUid = new Map<Uid, number>()
+const highs = new Uint32Array(SLOTS)
+const lows = new Uint32Array(SLOTS)
 /** Per cached uid: the last message that used it, and its reference in that message. */
-const messages = new Float64Array(NUMBERS_MAX)
-const references = new Uint16Array(NUMBERS_MAX)
+const lastMessages = new Float64Array(SLOTS)
+const references = new Uint16Array(SLOTS)
 let messageCount = 0
 
 /** Must not be called while a message is being encoded. */
 export function clearUidCache(): void {
-  numbers.clear()
+  slotByUid.clear()
 }
 
 /** Numbers the uids of one message from 1, in order of first use. Only one instance may be in use. */
 export class UidReferences {
   private readonly message = ++messageCount
-  private readonly used: number[] = []
+  private readonly usedSlots: number[] = []
 
   constructor() {
-    if (numbers.size > WIRE_LIMITS.referencesMax) numbers.clear()
+    if (slotByUid.size > WIRE_LIMITS.referencesMax) slotByUid.clear()
   }
 
   get count(): number {
-    return this.used.length
+    return this.usedSlots.length
   }
 
   /** Returns the uid's reference, or undefined if this message has not used it. */
   get(uid: Uid): number | undefined {
-    const number = numbers.get(uid)
-    return number !== undefined && messages[number] === this.message ? references[number] : undefined
+    const slot = slotByUid.get(uid)
+    return slot !== undefined && lastMessages[slot] === this.message ? references[slot] : undefined
   }
 
   /** Adds a uid and returns its reference. `halves` parses it on a cache miss. */
   add(uid: Uid, halves: (uid: Uid) => { readonly high: number; readonly low: number }): number {
-    let number = numbers.get(uid)
-    if (number === undefined) {
+    let slot = slotByUid.get(uid)
+    if (slot === undefined) {
       const { high, low } = halves(uid)
-      number = numbers.size
-      numbers.set(uid, number)
-      numberedHighs[number] = high
-      numberedLows[number] = low
+      slot = slotByUid.size
+      slotByUid.set(uid, slot)
+      highs[slot] = high
+      lows[slot] = low
     }
-    messages[number] = this.message
-    references[number] = this.used.push(number)
-    return this.used.length
+    lastMessages[slot] = this.message
+    references[slot] = this.usedSlots.push(slot)
+    return this.usedSlots.length
   }
 
   high(index: number): number {
-    return numberedHighs[this.used[index] as number] as number
+    return highs[this.usedSlots[index] as number] as number
   }
 
   low(index: number): number {
-    return numberedLows[this.used[index] as number] as number
+    return lows[this.usedSlots[index] as number] as number
   }
 }

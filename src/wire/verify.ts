@@ -62,7 +62,7 @@ export function verifyBuffer(bytes: Uint8Array, shape: TableShape, identifier: s
 class Verifier {
   private readonly bytes: Uint8Array
   private readonly view: DataView
-  private claimed = 0
+  private accountedBytes = 0
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes
@@ -77,7 +77,7 @@ class Verifier {
     for (let i = 0; i < IDENTIFIER_BYTES; i++) {
       if (this.bytes[OFFSET_BYTES + i] !== identifier.charCodeAt(i)) return 'buffer: not this kind of message'
     }
-    this.claimed = OFFSET_BYTES + IDENTIFIER_BYTES
+    this.accountedBytes = OFFSET_BYTES + IDENTIFIER_BYTES
     return this.reference(0, 'root', (at) => this.table(at, shape, 'root', 1))
   }
 
@@ -96,7 +96,7 @@ class Verifier {
     }
     if (vtable + vtableBytes > length) return `${path}: vtable runs past the end`
     if (tableBytes < OFFSET_BYTES || tableBytes > TABLE_BYTES_MAX) return `${path}: table has no valid size`
-    const overrun = this.claim(at, tableBytes, path)
+    const overrun = this.accountFor(at, tableBytes, path)
     if (overrun !== undefined) return overrun
     let slot = vtable + VTABLE_HEADER_BYTES
     for (const name in shape) {
@@ -108,8 +108,8 @@ class Verifier {
       const fieldPath = depth === 1 ? name : `${path}.${name}`
       const size = field.kind === 'inline' ? field.size : OFFSET_BYTES
       if (offset < OFFSET_BYTES || offset + size > tableBytes) return `${fieldPath}: outside its table`
-      const wrong = this.field(at + offset, field, fieldPath, depth)
-      if (wrong !== undefined) return wrong
+      const problem = this.field(at + offset, field, fieldPath, depth)
+      if (problem !== undefined) return problem
     }
     return undefined
   }
@@ -150,15 +150,15 @@ class Verifier {
     if (at % OFFSET_BYTES !== 0 || (at + OFFSET_BYTES) % align !== 0) return `${path}: misaligned`
     const count = this.view.getUint32(at, true)
     if (count > countMax) return `${path}: ${count} elements, at most ${countMax}`
-    return this.claim(at, OFFSET_BYTES + count * size, path)
+    return this.accountFor(at, OFFSET_BYTES + count * size, path)
   }
 
   private string(at: number, bytesMax: number, path: string): string | undefined {
-    const wrong = this.vector(at, 1, 1, bytesMax, path)
-    if (wrong !== undefined) return wrong
+    const problem = this.vector(at, 1, 1, bytesMax, path)
+    if (problem !== undefined) return problem
     const start = at + OFFSET_BYTES
     const end = start + this.view.getUint32(at, true)
-    const unterminated = this.claim(end, 1, path)
+    const unterminated = this.accountFor(end, 1, path)
     if (unterminated !== undefined) return unterminated
     if (this.bytes[end] !== 0) return `${path}: string is not terminated`
     try {
@@ -170,8 +170,8 @@ class Verifier {
   }
 
   private strings(at: number, bytesMax: number, countMax: number, path: string): string | undefined {
-    const wrong = this.vector(at, OFFSET_BYTES, OFFSET_BYTES, countMax, path)
-    if (wrong !== undefined) return wrong
+    const problem = this.vector(at, OFFSET_BYTES, OFFSET_BYTES, countMax, path)
+    if (problem !== undefined) return problem
     const count = this.view.getUint32(at, true)
     for (let i = 0; i < count; i++) {
       const element = at + OFFSET_BYTES * (i + 1)
@@ -182,10 +182,10 @@ class Verifier {
   }
 
   /** Accounts for one object's bytes. The total can exceed the buffer only if objects overlap. */
-  private claim(at: number, size: number, path: string): string | undefined {
+  private accountFor(at: number, size: number, path: string): string | undefined {
     if (at + size > this.bytes.length) return `${path}: runs past the end`
-    this.claimed += size
-    if (this.claimed > this.bytes.length) return `${path}: overlaps something else`
+    this.accountedBytes += size
+    if (this.accountedBytes > this.bytes.length) return `${path}: overlaps something else`
     return undefined
   }
 }

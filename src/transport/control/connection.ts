@@ -32,7 +32,10 @@ export class Connection {
   readonly deadline: Deadline
   /** When it was dialled or accepted. */
   startedMs = 0
-  /** Connections of one pair are ranked by dial number, then by the dialler's uid. */
+  /**
+   * Connections of one pair are ranked by dial number, then by the dialler's uid. Both ends keep the highest
+   * as their control link, so they agree even if they dial at the same time.
+   */
   dial = 0
   dialUid: Uid = ''
   /** The peer's hello or hello ack. */

@@ -1,6 +1,9 @@
 /**
  * Maintains the single control link of each pair of incarnations: establishes, replaces and closes it, and
  * handles the frames that arrive on it.
+ *
+ * Both ends may dial at once. Each ranks connections by `(dial number, dialler's uid)` and keeps the highest,
+ * so they choose the same one. The other is *superseded*.
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import {

@@ -2,6 +2,9 @@
  * The control plane as a sans-IO state machine, specified in docs/internals/protocol.md. It maps timestamped
  * inputs to effects and never throws because of a peer. It is deterministic: randomness is injected and
  * iteration follows insertion order. `native/core/control_plane.h` is the C++ equivalent.
+ *
+ * It manages handshakes, control links, heartbeats and failure detection. This file connects those parts,
+ * routes inputs to them, and discounts local pauses. `driver.ts` runs it.
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import { encodeFrame, FRAME_OVERHEAD_BYTES, FrameKind, GoodbyeReason } from '../../wire/frame.js'

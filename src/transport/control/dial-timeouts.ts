@@ -9,7 +9,7 @@ const { dialGrowthMax, dialTimeoutMaxMs, dialMargin, unansweredConnectMaxMs } = 
 
 export class DialTimeouts {
   /** Only timeouts above the configured one are stored. They outlive the targets of on-demand dials. */
-  private readonly raised = new Map<string, number>()
+  private readonly raisedTimeouts = new Map<string, number>()
 
   constructor(private readonly baseMs: number) {}
 
@@ -18,7 +18,7 @@ export class DialTimeouts {
    * sockets, which do not retransmit a SYN and so gain nothing from a longer connect.
    */
   allowedMs(address: string, isOpen: boolean, progress: DialProgress | undefined): number {
-    const timeoutMs = this.raised.get(address) ?? this.baseMs
+    const timeoutMs = this.raisedTimeouts.get(address) ?? this.baseMs
     if (progress === undefined) return isOpen ? timeoutMs : this.baseMs
     const { lookupMs, connectMs } = progress
     if (connectMs === undefined) return lookupMs + Math.min(timeoutMs, this.unansweredMaxMs)
@@ -26,7 +26,7 @@ export class DialTimeouts {
   }
 
   onTimeout(address: string, isOpen: boolean, progress: DialProgress | undefined): void {
-    const timeoutMs = this.raised.get(address) ?? this.baseMs
+    const timeoutMs = this.raisedTimeouts.get(address) ?? this.baseMs
     if (isOpen || progress?.connectMs !== undefined) this.set(address, 2 * timeoutMs)
     else if (progress !== undefined) this.set(address, Math.max(timeoutMs, this.unansweredMaxMs))
   }
@@ -45,11 +45,11 @@ export class DialTimeouts {
   }
 
   private set(address: string, wantedMs: number): void {
-    const { raised } = this
+    const { raisedTimeouts } = this
     const timeoutMs = this.bounded(wantedMs)
-    raised.delete(address)
+    raisedTimeouts.delete(address)
     if (timeoutMs <= this.baseMs) return
-    if (raised.size >= TRANSPORT_LIMITS.wantedPeersMax) raised.clear()
-    raised.set(address, timeoutMs)
+    if (raisedTimeouts.size >= TRANSPORT_LIMITS.wantedPeersMax) raisedTimeouts.clear()
+    raisedTimeouts.set(address, timeoutMs)
   }
 }

@@ -2,6 +2,9 @@
  * Decides which addresses to dial, and when. Each address has at most one dial in flight, and retries use
  * exponential backoff with full jitter. A dial's outcome can also show whether the incarnations expected at
  * the address are alive or gone.
+ *
+ * A *target* is the dial state of one address. It is wanted by a `connect`, by a *watch* (heartbeat
+ * monitoring of an incarnation) or by a *probe* (a single liveness check).
  */
 import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
@@ -156,8 +159,8 @@ export class Dialler {
         continue
       const { dialing } = target
       if (dialing !== undefined) {
-        const isLost = nowMs >= target.lastDialMs + CONTROL_LINK_LIMITS.connectLostMs
-        if (dialing.phase !== 'connecting' || !isLost) continue
+        const isSynLost = nowMs >= target.lastDialMs + CONTROL_LINK_LIMITS.connectLostMs
+        if (dialing.phase !== 'connecting' || !isSynLost) continue
         this.abandon(target, dialing)
       }
       target.backoffMs = options.dial.backoffMinMs
@@ -216,8 +219,9 @@ export class Dialler {
     target.dialMax = Math.max(target.dialMax, dial)
     this.peers.get(uid)?.noteDial(dial)
     target.supersededInRow += 1
-    const isEndless = target.supersededInRow > CONTROL_LINK_LIMITS.supersededRetriesMax
-    if (isEndless && this.nextDialPlan(target) !== undefined) return this.onFailure(connection, 'handshake')
+    const hasTooManyRefusals = target.supersededInRow > CONTROL_LINK_LIMITS.supersededRetriesMax
+    if (hasTooManyRefusals && this.nextDialPlan(target) !== undefined)
+      return this.onFailure(connection, 'handshake')
     target.dialing = undefined
     target.notBeforeMs = Number.NEGATIVE_INFINITY
     this.schedule(target)
@@ -324,8 +328,8 @@ export class Dialler {
     if (target.blockedBy !== undefined) return undefined
     const { notBeforeMs } = target
     // Liveness: dials for a dead incarnation must not starve the one that now has its address.
-    const met = target.unexpectedUid === undefined ? undefined : target.watches.get(target.unexpectedUid)
-    if (met?.wantsDial) return { expected: met.uid, notBeforeMs }
+    const answered = target.unexpectedUid === undefined ? undefined : target.watches.get(target.unexpectedUid)
+    if (answered?.wantsDial) return { expected: answered.uid, notBeforeMs }
     if (target.connectWanted && !this.isConnected(target)) return { expected: target.expected, notBeforeMs }
     const watch = this.watchToDial(target)
     return watch === undefined ? undefined : { expected: watch.uid, notBeforeMs }
@@ -338,11 +342,11 @@ export class Dialler {
 
   /** Returns the watch of the newest incarnation at this address that needs a dial. */
   private watchToDial(target: Target): Watch | undefined {
-    const here = this.peers.linkedAt(target.key)
+    const linkedHere = this.peers.linkedAt(target.key)
     // Skip incarnations older than the one linked at this address: the dial would only reach that one.
     let best: Watch | undefined
     for (const watch of target.watches.values()) {
-      if (!watch.wantsDial || (here !== undefined && here.uid > watch.uid)) continue
+      if (!watch.wantsDial || (linkedHere !== undefined && linkedHere.uid > watch.uid)) continue
       if (best === undefined || watch.uid > best.uid) best = watch
     }
     return best

@@ -1,6 +1,9 @@
 /**
  * The three-way handshake (hello, helloAck, ready) of control links and data lanes. Both sides run the same
  * checks on the peer's hello. If one fails, an acceptor sends a refusal and a dialler closes.
+ *
+ * With shared secrets (`context.admission`), the ack and `ready` carry proofs: see `auth.ts`. Dial numbers
+ * rank the connections of one pair: see `control-links.ts`.
  */
 import { NO_UID, type Uid } from '../../core/model/address.js'
 import {
@@ -89,11 +92,11 @@ export class Handshake {
     const canProve = this.context.admission === undefined || hello.nonce !== undefined
     const fault = this.faultOf(connection, hello, () => canProve)
     if (fault !== undefined) {
-      const isStranger = fault === 'unauthenticated' && !canProve
+      const sharesNoSecret = fault === 'unauthenticated' && !canProve
       this.context.countBadInput(
         connection,
         fault,
-        isStranger ? { peer: identityOf(hello), secrets: 'onlyHere' } : undefined,
+        sharesNoSecret ? { peer: identityOf(hello), secrets: 'onlyHere' } : undefined,
       )
       return this.refuse(connection, fault, received)
     }
@@ -207,7 +210,11 @@ export class Handshake {
   }
 
   /** Verifies the ack's proofs. On success, stores our own proof in `connection.proof`. */
-  private answersProof(connection: Connection, ackBody: Uint8Array, answer: AckProofs | undefined): boolean {
+  private verifyAckProofs(
+    connection: Connection,
+    ackBody: Uint8Array,
+    answer: AckProofs | undefined,
+  ): boolean {
     const { admission } = this.context
     if (admission === undefined) return true
     if (answer === undefined) return false
@@ -224,21 +231,22 @@ export class Handshake {
     if (!overlaps) return 'versionUnsupported'
     if (hello.cluster !== options.identity.cluster) return 'clusterMismatch'
     if (hello.uid === this.context.uid) return 'sameUid'
-    const isKnown = isAdmitted() && options.authorize?.(connection.id, hello) !== false
-    if (!isKnown) return 'unauthenticated'
+    const isAuthenticated = isAdmitted() && options.authorize?.(connection.id, hello) !== false
+    if (!isAuthenticated) return 'unauthenticated'
     return this.peers.quarantineReason(hello.uid) === undefined ? undefined : 'quarantined'
   }
 
   private onAck(connection: Connection, frame: Frame): void {
     if (!hasHelloMagic(frame.body)) return this.closeForBadInput(connection, 'badMagic')
     const hello = decodeHello(frame.body)
-    const isAnswer = hello?.dial === connection.dial && hello.lane === connection.lane
+    const matchesOwnHello = hello?.dial === connection.dial && hello.lane === connection.lane
     const answer = hello?.nonce === undefined ? undefined : decodeAckProofs(frame.body)
     // A node without secrets ignores the proofs.
     const isTruncated =
       this.context.admission !== undefined && hello?.nonce !== undefined && answer === undefined
-    if (hello === undefined || !isAnswer || isTruncated) return this.closeForBadInput(connection, 'badHello')
-    const fault = this.faultOf(connection, hello, () => this.answersProof(connection, frame.body, answer))
+    if (hello === undefined || !matchesOwnHello || isTruncated)
+      return this.closeForBadInput(connection, 'badHello')
+    const fault = this.faultOf(connection, hello, () => this.verifyAckProofs(connection, frame.body, answer))
     if (fault === 'quarantined' && connection.target !== undefined) {
       const { target } = connection
       // A peer normally learns of its quarantine when it dials this node. A probe also notifies it, because
@@ -250,8 +258,8 @@ export class Handshake {
       this.dialler.onAnswer(target, hello.uid)
       return this.dialler.onFinalRefusal(connection, hello.uid)
     }
-    const isStranger = fault === 'unauthenticated' && this.lacksProof(connection)
-    if (isStranger) return this.rejectAcceptor(connection, hello)
+    const sharesNoSecret = fault === 'unauthenticated' && this.lacksProof(connection)
+    if (sharesNoSecret) return this.rejectAcceptor(connection, hello)
     if (fault !== undefined) return this.closeForBadInput(connection, fault)
     connection.hello = hello
     connection.transcript = undefined

@@ -58,9 +58,9 @@ export class SocketInputs {
     const connection = this.connections.get(input.connection)
     if (connection === undefined) return
     // An old link may be held open for this handshake. Release it if the handshake fails.
-    const couldSucceed = connection.phase === 'awaitReady'
+    const wasAwaitingReady = connection.phase === 'awaitReady'
     this.route(connection, input)
-    if (couldSucceed) this.links.releaseHeld(connection.hello!.uid)
+    if (wasAwaitingReady) this.links.releaseHeld(connection.hello!.uid)
   }
 
   private route(connection: Connection, input: SocketInput): void {
@@ -142,9 +142,9 @@ export class SocketInputs {
     connection.buffer.push(bytes)
     while (!connection.unreadable) {
       // Recheck the limit per frame: a large frame may follow the handshake in the same chunk.
-      const isComplete = connection.peer !== undefined
+      const isPastHandshake = connection.peer !== undefined
       const { controlFrameBytesMax, helloFrameBytesMax } = TRANSPORT_LIMITS
-      const step = connection.buffer.next(isComplete ? controlFrameBytesMax : helloFrameBytesMax)
+      const step = connection.buffer.next(isPastHandshake ? controlFrameBytesMax : helloFrameBytesMax)
       if (step === undefined) return
       if (typeof step === 'string') return this.closeForBadInput(connection, step)
       this.context.counters.framesIn += 1

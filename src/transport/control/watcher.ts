@@ -109,8 +109,8 @@ export class Watcher {
     const stalled = loopAgeMs >= this.context.heartbeat.stalledAfterMs
     const sinceMs = this.context.nowMs - loopAgeMs
     // The first heartbeat after a silence may be old, and understate the stall. Later ones correct it.
-    const isEarlier = stalled && sinceMs + STALL_CORRECTION_MS <= watch.stalledSinceMs
-    if (stalled === watch.stalled && !isEarlier) return
+    const beganEarlier = stalled && sinceMs + STALL_CORRECTION_MS <= watch.stalledSinceMs
+    if (stalled === watch.stalled && !beganEarlier) return
     watch.stalled = stalled
     watch.stalledSinceMs = sinceMs
     this.context.emit({ type: 'stalled', uid: watch.uid, stalled, loopAgeMs })
@@ -189,9 +189,12 @@ export class Watcher {
     }
     const { context } = this
     // Postpone the suspicion if the timeout has grown, or once if most other peers are late too.
-    const early = this.suspectAtMs(watch, detector) > context.detectorMs + ROUNDING_MS
-    if (early || (!watch.hasExtraInterval && context.uses('sharedLateness') && this.mostAreLate())) {
-      watch.hasExtraInterval ||= !early
+    const hasTimeoutGrown = this.suspectAtMs(watch, detector) > context.detectorMs + ROUNDING_MS
+    if (
+      hasTimeoutGrown ||
+      (!watch.hasExtraInterval && context.uses('sharedLateness') && this.mostAreLate())
+    ) {
+      watch.hasExtraInterval ||= !hasTimeoutGrown
       this.rearm(watch)
       return
     }
@@ -204,16 +207,16 @@ export class Watcher {
   /** Whether most unsuspected peers are late, which suggests a local fault. */
   private mostAreLate(): boolean {
     const { detectorMs } = this.context
-    let trusted = 0
+    let unsuspected = 0
     let late = 0
     for (const { detector, suspected } of this.watches.values()) {
       if (suspected || detector === undefined) continue
-      trusted += 1
+      unsuspected += 1
       if (detector.silentMs(detectorMs) * 2 > detector.suspectAfterMs()) late += 1
     }
     return (
-      trusted >= CONTROL_LINK_LIMITS.sharedLatenessPeersMin &&
-      late * 100 >= trusted * CONTROL_LINK_LIMITS.sharedLatenessPercentMin
+      unsuspected >= CONTROL_LINK_LIMITS.sharedLatenessPeersMin &&
+      late * 100 >= unsuspected * CONTROL_LINK_LIMITS.sharedLatenessPercentMin
     )
   }
 
@@ -237,6 +240,7 @@ export class Watcher {
 
   private raiseSuspicion(watch: Watch, cause: 'silence' | 'gone'): void {
     const { detectorMs, heartbeat } = this.context
+    // With both causes set, the peer was suspected already, and the first cause keeps the start time.
     if (!(watch.suspectedSilent && watch.suspectedGone)) watch.suspectedMs = detectorMs
     const measured = watch.detector?.phi(detectorMs, this.context.healthMultiplier(watch.detector)) ?? 0
     // Rounding must not make the reported phi fall below the threshold that triggered it.

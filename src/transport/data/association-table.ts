@@ -1,4 +1,8 @@
-/** Indexes associations by uid and address. Also tracks control links, with or without an association. */
+/**
+ * Indexes associations by uid and address. Also tracks control links, with or without an association. An
+ * association is the data plane's state for one peer incarnation. One that is created by address has the uid
+ * `''` until a handshake identifies the peer.
+ */
 import { addressKey, type Uid } from '../../core/model/address.js'
 import type { PeerHello } from '../transport.js'
 import type { Association } from './association.js'
@@ -37,7 +41,7 @@ export class AssociationTable<T, C> {
 
   add(association: Association<T, C>): void {
     this.all.add(association)
-    if (association.uid !== '') this.learn(association, association.uid)
+    if (association.uid !== '') this.assignUid(association, association.uid)
   }
 
   /** Indexes the association by its address, unless another one holds that address. */
@@ -47,10 +51,10 @@ export class AssociationTable<T, C> {
   }
 
   /** Assigns `uid` to an association that was created by address. Undefined if it already has a uid. */
-  identify(waiting: Association<T, C> | undefined, uid: Uid): Association<T, C> | undefined {
-    if (waiting === undefined || waiting.uid !== '') return undefined
-    this.learn(waiting, uid)
-    return waiting
+  identify(unidentified: Association<T, C> | undefined, uid: Uid): Association<T, C> | undefined {
+    if (unidentified === undefined || unidentified.uid !== '') return undefined
+    this.assignUid(unidentified, uid)
+    return unidentified
   }
 
   remove(association: Association<T, C>): void {
@@ -100,7 +104,7 @@ export class AssociationTable<T, C> {
     return this.linkedAt.get(name) ?? ''
   }
 
-  private learn(association: Association<T, C>, uid: Uid): void {
+  private assignUid(association: Association<T, C>, uid: Uid): void {
     const link = this.links.get(uid)
     association.uid = uid
     association.linked = link !== undefined

@@ -46,16 +46,16 @@ export class Association<T, C> {
   /** Reopen attempts since the last ack. Determines the backoff. */
   failures = 0
   /** The timer's total lag when the wait for a socket began. Infinite once the wait has been extended. */
-  lateMs = 0
+  lagAtWaitStartMs = 0
   /** Created lazily, because most associations never need them. */
-  private retryMade: Deadline | undefined
-  private lostMade: Deadline | undefined
+  private lazyRetry: Deadline | undefined
+  private lazyUnreachableDeadline: Deadline | undefined
 
   constructor(
     uid: Uid,
     address: Address,
     private readonly onRetry: (association: Association<T, C>) => void,
-    private readonly onLost: (association: Association<T, C>) => void,
+    private readonly onUnreachableDeadline: (association: Association<T, C>) => void,
   ) {
     this.uid = uid
     this.address = address
@@ -63,22 +63,22 @@ export class Association<T, C> {
 
   /** The next lane dial. */
   get retry(): Deadline {
-    this.retryMade ??= new Deadline(() => this.onRetry(this))
-    return this.retryMade
+    this.lazyRetry ??= new Deadline(() => this.onRetry(this))
+    return this.lazyRetry
   }
 
   /** The `unreachableTimeoutMs` deadline. Runs while work is pending and no lane is open. */
-  get lost(): Deadline {
-    this.lostMade ??= new Deadline(() => this.onLost(this))
-    return this.lostMade
+  get unreachableDeadline(): Deadline {
+    this.lazyUnreachableDeadline ??= new Deadline(() => this.onUnreachableDeadline(this))
+    return this.lazyUnreachableDeadline
   }
 
   get isRetrying(): boolean {
-    return this.retryMade !== undefined && this.retryMade.index >= 0
+    return this.lazyRetry !== undefined && this.lazyRetry.index >= 0
   }
 
-  get isLost(): boolean {
-    return this.lostMade !== undefined && this.lostMade.index >= 0
+  get hasUnreachableDeadline(): boolean {
+    return this.lazyUnreachableDeadline !== undefined && this.lazyUnreachableDeadline.index >= 0
   }
 
   laneOf(name: DataLane): Lane<T> | undefined {

@@ -8,6 +8,8 @@
  *
  * Backpressure withholds acks and keeps reading: acks travel on the lane, so two nodes that both stopped
  * reading would deadlock. The sender also bounds its outbox, and streams use credit.
+ *
+ * A lane is a data connection (`lane.ts`), and an association holds one peer's lanes (`association.ts`).
  */
 import { type Address, addressKey, type Uid } from '../../core/model/address.js'
 import type { Deadline } from '../../time/deadlines.js'
@@ -82,7 +84,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       onReopen: () => {
         this.counters.lanesReopened += 1
       },
-      onLost: (association) => this.end(association, 'unreachable'),
+      onTimedOut: (association) => this.end(association, 'unreachable'),
     })
     this.health = this.makeHealth()
     this.maintenance = this.makeMaintenance()
@@ -113,7 +115,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
 
   /** The total timer lag of this process. */
   get lateMs(): number {
-    return this.timer.lateMs
+    return this.timer.totalLagMs
   }
 
   get isHeld(): boolean {
@@ -180,7 +182,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     association.ended = reason
     this.counters.associationsEnded += 1
     if (association.isRetrying) this.timer.clear(association.retry)
-    if (association.isLost) this.timer.clear(association.lost)
+    if (association.hasUnreachableDeadline) this.timer.clear(association.unreachableDeadline)
     this.table.remove(association)
     // Release the link before the callbacks, which may connect to the same address again.
     this.dials.releaseLink(association)
@@ -275,8 +277,8 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (this.onDrained === undefined) return
     for (const association of this.table.values()) {
       if (this.held && association.uid === this.selfUid) continue
-      const hopeless = association.gatedUntilMs !== undefined && !association.hasSocket
-      if (association.hasUnackedData && !hopeless) return
+      const cannotConnect = association.gatedUntilMs !== undefined && !association.hasSocket
+      if (association.hasUnackedData && !cannotConnect) return
     }
     this.stop()
   }
@@ -291,7 +293,12 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   private create(uid: Uid, address: Address): Association<T, C> {
-    const association = new Association<T, C>(uid, address, this.dials.onRetry, this.dials.onLost)
+    const association = new Association<T, C>(
+      uid,
+      address,
+      this.dials.onRetry,
+      this.dials.onUnreachableDeadline,
+    )
     association.client = this.user.clientOf(association)
     this.table.add(association)
     const former = this.table.at(addressKey(address))
@@ -303,9 +310,9 @@ export class DataPlane<T, C extends AssociationClient<T>> {
 
   private onLinkUp(peer: PeerHello): void {
     this.table.linkUp(peer)
-    const there = this.table.at(addressKey(peer.address))
-    this.endReplaced(there, peer.uid)
-    const association = this.table.get(peer.uid) ?? this.table.identify(there, peer.uid)
+    const atAddress = this.table.at(addressKey(peer.address))
+    this.endReplaced(atAddress, peer.uid)
+    const association = this.table.get(peer.uid) ?? this.table.identify(atAddress, peer.uid)
     if (association === undefined) return
     // Whatever broke the previous link, such as a firewall that lost its state, has probably broken the lanes.
     const isReplacement = association.linked || association.hasLinkFailed
@@ -322,7 +329,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     association.linked = false
     association.hasLinkFailed = reason !== 'goodbye' && reason !== 'disconnected'
     for (const lane of association.lanes()) lane.mayBeHalfOpen = true
-    if (association.hasWork) this.dials.startLost(association)
+    if (association.hasWork) this.dials.startUnreachableDeadline(association)
   }
 
   private onGated({ address, reason, retryInMs, lookupFailure }: EventOf<'gated'>): void {
@@ -346,10 +353,10 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     // While closing, accept only lanes that still have work to finish.
     if ((this.closing && table.get(peer.uid)?.laneOf(name)?.isNeeded !== true) || this.gone.has(peer.uid))
       return event.socket.destroy()
-    const there = table.at(addressKey(peer.address))
-    this.endReplaced(there, peer.uid)
+    const atAddress = table.at(addressKey(peer.address))
+    this.endReplaced(atAddress, peer.uid)
     const association =
-      table.get(peer.uid) ?? table.identify(there, peer.uid) ?? this.createIfRoom(peer.uid, peer.address)
+      table.get(peer.uid) ?? table.identify(atAddress, peer.uid) ?? this.createIfRoom(peer.uid, peer.address)
     if (association === undefined) {
       this.counters.lanesRefused += 1
       return event.socket.destroy()
@@ -359,11 +366,11 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     association.lookupFailure = undefined
     const lane = this.lane(association, name)
     if (association.opening === lane && event.socket.via === undefined) association.opening = undefined
-    const had = lane.socket !== undefined
+    const hadSocket = lane.socket !== undefined
     lane.dialHighest = Math.max(lane.dialHighest, event.dial)
     if (!lane.adopt(event.socket, event.dial, event.dialler)) return event.socket.destroy()
     if (this.held) lane.setHeld(true)
-    if (!had) this.openLanes += 1
+    if (!hadSocket) this.openLanes += 1
     lane.usedAtMs = this.turnMs
     if (association.isRetrying) this.timer.clear(association.retry)
     this.maintenance.onOpened(this.turnMs)
@@ -394,7 +401,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       },
       onResumed: (lane) => {
         const association = this.associationOf(lane)
-        if (association.isLost) this.timer.clear(association.lost)
+        if (association.hasUnreachableDeadline) this.timer.clear(association.unreachableDeadline)
       },
       onAcknowledged: (lane) => {
         this.associationOf(lane).failures = 0

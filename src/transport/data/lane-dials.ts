@@ -1,4 +1,8 @@
-/** Gets sockets for lanes: requests the control link, dials one lane per peer at a time, and retries. */
+/**
+ * Gets sockets for the data plane's lanes: requests the control link, dials one lane per peer at a time, and
+ * retries with backoff. It also times out an association (the state for one peer) that has had no open lane
+ * for `unreachableTimeoutMs`.
+ */
 import { addressKey } from '../../core/model/address.js'
 import { backoffMs } from '../../time/delays.js'
 import { DATA_LIMITS } from '../limits.js'
@@ -18,7 +22,7 @@ export interface DialPorts<T, C> {
   onFailing(association: Association<T, C>): void
   onReopen(): void
   /** The association has had no socket for `unreachableTimeoutMs`. */
-  onLost(association: Association<T, C>): void
+  onTimedOut(association: Association<T, C>): void
 }
 
 const DIAL_MAX = 0xffff_ffff
@@ -38,13 +42,17 @@ export class LaneDials<T, C> {
     this.openNext(association)
   }
 
-  readonly onLost = (association: Association<T, C>): void => {
+  readonly onUnreachableDeadline = (association: Association<T, C>): void => {
+    // No message is waiting, and ending the association would lose the receive position that the peer needs.
     if (association.isOnlyProbed) return
     // Extend the wait once by the local timer lag, because the peer's answer may be waiting unread.
-    const ownMs = Math.min(this.timer.lateMs - association.lateMs, this.unreachableTimeoutMs)
-    association.lateMs = Number.POSITIVE_INFINITY
-    if (ownMs > 0) this.timer.set(association.lost, this.ports.turnMs() + ownMs)
-    else this.ports.onLost(association)
+    const localLagMs = Math.min(
+      this.timer.totalLagMs - association.lagAtWaitStartMs,
+      this.unreachableTimeoutMs,
+    )
+    association.lagAtWaitStartMs = Number.POSITIVE_INFINITY
+    if (localLagMs > 0) this.timer.set(association.unreachableDeadline, this.ports.turnMs() + localLagMs)
+    else this.ports.onTimedOut(association)
   }
 
   /**
@@ -64,11 +72,11 @@ export class LaneDials<T, C> {
       association.wanted = true
       this.connect(association)
     }
-    if (!association.linked) return this.startLost(association)
+    if (!association.linked) return this.startUnreachableDeadline(association)
     if (association.opening !== undefined || association.isRetrying) return
     association.opening = lane
     lane.needsRedial = false
-    this.startLost(association)
+    this.startUnreachableDeadline(association)
     this.transport.openLane(association.uid, lane.name, this.takeDial(lane))
   }
 
@@ -104,15 +112,15 @@ export class LaneDials<T, C> {
     else this.openNext(association)
   }
 
-  startLost(association: Association<T, C>): void {
-    if (association.isLost || association.hasSocket || this.ports.isSelf(association)) return
-    association.lateMs = this.timer.lateMs
-    this.timer.set(association.lost, this.ports.turnMs() + this.unreachableTimeoutMs)
+  startUnreachableDeadline(association: Association<T, C>): void {
+    if (association.hasUnreachableDeadline || association.hasSocket || this.ports.isSelf(association)) return
+    association.lagAtWaitStartMs = this.timer.totalLagMs
+    this.timer.set(association.unreachableDeadline, this.ports.turnMs() + this.unreachableTimeoutMs)
   }
 
   planReopen(association: Association<T, C>): void {
     if (!association.hasWork || association.ended !== undefined) return
-    this.startLost(association)
+    this.startUnreachableDeadline(association)
     this.ports.onFailing(association)
     if (association.isRetrying) return
     const { reopenMinMs, reopenMaxMs } = DATA_LIMITS

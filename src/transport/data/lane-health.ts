@@ -101,8 +101,8 @@ export class LaneHealth<T, C> {
     if (progress.owesRedial) this.redialIfRoom(association, lane)
     if (progress.quietTicks < DATA_LIMITS.stallTicks) return
     const cause = progress.likelyCause(lane.socket !== undefined)
-    const isNews = cause === 'largePackets' ? progress.stall !== cause : progress.stall === undefined
-    if (isNews && (cause === 'largePackets' || !this.ports.isExcused(association)))
+    const isUnreported = cause === 'largePackets' ? progress.stall !== cause : progress.stall === undefined
+    if (isUnreported && (cause === 'largePackets' || !this.ports.isExcused(association)))
       this.report(association, lane, cause)
   }
 

@@ -1,4 +1,7 @@
-/** Periodic work on open lanes: sends delayed acks, replaces stuck sockets, closes idle lanes and trims their pool. */
+/**
+ * The data plane's periodic work on open lanes: sends delayed acks, replaces stuck sockets, closes idle lanes
+ * and trims the pool of outbox buffers. Each job has one deadline for all lanes.
+ */
 import { Deadline } from '../../time/deadlines.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { Association } from './association.js'
@@ -20,7 +23,7 @@ export interface MaintenancePorts<T, C> {
 export class LaneMaintenance<T, C> {
   readonly pool = new SegmentPool(() => this.trimLater())
   private readonly trimDeadline = new Deadline(() => this.pool.trim())
-  private owing: Lane<T>[] = []
+  private owingAcks: Lane<T>[] = []
   private readonly ackDeadline = new Deadline(() => this.sendAcks())
   private readonly stuckDeadline = new Deadline(() => this.replaceStuck())
   private readonly idleDeadline = new Deadline(() => this.closeIdle())
@@ -35,10 +38,11 @@ export class LaneMaintenance<T, C> {
     if (this.idleDeadline.index < 0) this.ports.set(this.idleDeadline, nowMs + this.laneIdleMs)
   }
 
+  /** Schedules a delayed ack for the lane. */
   owe(lane: Lane<T>, nowMs: number): void {
     if (lane.isOwing) return
     lane.isOwing = true
-    this.owing.push(lane)
+    this.owingAcks.push(lane)
     if (this.ackDeadline.index < 0) this.ports.set(this.ackDeadline, nowMs + DATA_LIMITS.ackDelayMs)
   }
 
@@ -48,8 +52,8 @@ export class LaneMaintenance<T, C> {
   }
 
   sendAcks(): void {
-    const lanes = this.owing
-    this.owing = []
+    const lanes = this.owingAcks
+    this.owingAcks = []
     for (const lane of lanes) {
       lane.isOwing = false
       if (lane.socket !== undefined) lane.acknowledge()

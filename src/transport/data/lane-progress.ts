@@ -1,4 +1,8 @@
-/** What `LaneHealth` knows about one lane. */
+/**
+ * Counts the ticks of `LaneHealth` for which one lane has had no ack, and infers the likely cause. The
+ * evidence is the `resume`, the small first frame on each new socket: if it arrives promptly while acks do
+ * not, the network may be dropping large packets.
+ */
 import { DATA_LIMITS } from '../limits.js'
 import type { StallCause } from '../transport.js'
 import type { Outbox } from './outbox.js'
@@ -9,21 +13,21 @@ export class LaneProgress {
   /** The ticks for which data has waited since the last ack frame. */
   quietTicks = 0
   /** Whether the peer has answered promptly on a new socket during those ticks. */
-  private hasResumed = false
+  private hasResumedPromptly = false
   /** The ticks for which the lane has waited for that answer. */
   private closedTicks = 0
   /** The lane has been quiet for long enough, and waits for its turn to get a new connection. */
   owesRedial = false
-  /** The acknowledged position at the first of those ticks. */
-  private quietAt = 0
+  /** The acknowledged position at the first quiet tick. */
+  private ackedAtQuietStart = 0
 
   constructor(private readonly outbox: Outbox) {}
 
   onQuietTick(isOpen: boolean): void {
     if (this.quietTicks === 0) {
-      this.hasResumed = false
+      this.hasResumedPromptly = false
       this.closedTicks = 0
-      this.quietAt = this.outbox.ackedPosition
+      this.ackedAtQuietStart = this.outbox.ackedPosition
     }
     this.quietTicks += 1
     if (!isOpen) this.closedTicks += 1
@@ -31,15 +35,15 @@ export class LaneProgress {
 
   /** A `resume` is small. If it is slow too, the peer is overloaded, and packet size explains nothing. */
   onResumed(): void {
-    this.hasResumed ||= this.closedTicks <= 1
+    this.hasResumedPromptly ||= this.closedTicks <= 1
     this.closedTicks = 0
   }
 
   likelyCause(hasSocket: boolean): StallCause {
-    if (!this.hasResumed) return hasSocket ? 'noResponse' : 'cannotConnect'
+    if (!this.hasResumedPromptly) return hasSocket ? 'noResponse' : 'cannotConnect'
     const { unackedBytes, ackedPosition } = this.outbox
     // If a `resume` has confirmed our data, the peer's acks are stuck behind a large packet of its own.
-    const isLarge = unackedBytes > DATA_LIMITS.smallPacketBytes || ackedPosition > this.quietAt
+    const isLarge = unackedBytes > DATA_LIMITS.smallPacketBytes || ackedPosition > this.ackedAtQuietStart
     return isLarge ? 'largePackets' : 'noResponse'
   }
 }

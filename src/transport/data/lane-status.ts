@@ -22,8 +22,8 @@ export function withLanes(
   system?: Associations,
 ): readonly PeerStatus[] {
   return peers.map((peer) => {
-    const own = openLanes(system?.get(peer.uid)).map((lane) => ({ ...lane, isSystem: true as const }))
-    const lanes = [...openLanes(user.get(peer.uid)), ...own]
+    const systemLanes = openLanes(system?.get(peer.uid)).map((lane) => ({ ...lane, isSystem: true as const }))
+    const lanes = [...openLanes(user.get(peer.uid)), ...systemLanes]
     return lanes.length === 0 ? peer : { ...peer, lanes }
   })
 }

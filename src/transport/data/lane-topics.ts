@@ -1,6 +1,8 @@
 /**
  * The topic numbers of a lane. Once all are in use, they are reassigned round-robin if the peer supports
  * that, so both ends hold at most `topicsMax` names.
+ *
+ * A frame carries a number instead of its topic's name. A `topic` frame announces each assignment.
  */
 import { DataKind } from '../../wire/data-frame.js'
 import { DATA_LIMITS } from '../limits.js'

@@ -2,6 +2,9 @@
  * A data lane: one reliable, ordered stream of frames in each direction, which survives reconnects. On each
  * new socket, both ends send a `resume` frame with their receive position, and retransmit from the peer's.
  * The lane parses, checks and acknowledges incoming frames. It never throws because of a peer.
+ *
+ * An *epoch* identifies one direction's stream, and changes when its sender discards it. See
+ * docs/internals/data-lanes.md.
  */
 import { inCleanContext } from '../../platform/async-context.js'
 import { share } from '../../platform/shared-buffers.js'
@@ -254,7 +257,7 @@ export class Lane<T> implements LaneSocketHandler {
     this.needsRedial = false
     this.blocked = false
     this.streamAllowed = this.outbox.isFresh
-    const { received, frames } = this.limited(this.received, this.receivedFrames)
+    const { received, frames } = this.ackUpToLimit(this.received, this.receivedFrames)
     const resume = { epoch: this.outbox.epoch, seenEpoch: this.inEpoch, received, frames }
     this.outbox.queueResume(encodeResume(this.number, resume, DataFlag.reassignsTopics))
     this.acknowledged = received
@@ -300,20 +303,23 @@ export class Lane<T> implements LaneSocketHandler {
   acknowledge(): void {
     if (!this.owesAck && !this.isPaused) return
     // The peer rejects an ack beyond what it has sent on this socket.
-    const ack = this.limited(this.received - this.repeatedBytes, this.receivedFrames - this.repeatedFrames)
+    const ack = this.ackUpToLimit(
+      this.received - this.repeatedBytes,
+      this.receivedFrames - this.repeatedFrames,
+    )
     // A partly written ack cannot be replaced, so try again later.
     const isRepeat = ack.received === this.acknowledged
     if (!(isRepeat && this.isHeld) && this.outbox.queueAck(encodeAck(this.number, ack))) {
       this.acknowledged = ack.received
       this.acknowledgedFrames = ack.frames
     }
-    if (this.isPaused) this.excuseSilence()
+    if (this.isPaused) this.discountSilence()
     if (this.owesAck || this.isPaused) this.owner.onOwesAck(this)
     this.owner.onWork(this)
   }
 
   /** Returns how much to acknowledge of the stream up to this position. */
-  private limited(received: number, frames: number): Ack {
+  private ackUpToLimit(received: number, frames: number): Ack {
     if (Math.min(received, this.ackLimit) <= this.acknowledged)
       return { received: this.acknowledged, frames: this.acknowledgedFrames }
     return this.ackLimit < received
@@ -322,7 +328,7 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   /** The peer's acks lie unread while reading is paused, so their absence must not count against it. */
-  private excuseSilence(): void {
+  private discountSilence(): void {
     this.arrivals = (this.arrivals + 1) & 0xfff_ffff
     this.ackedAtLastCheck = undefined
     this.progress.quietTicks = 0
@@ -359,7 +365,7 @@ export class Lane<T> implements LaneSocketHandler {
     this.arrivals = (this.arrivals + 1) & 0xfff_ffff
     this.owner.onBatchBegin(this)
     try {
-      const taken = this.takeFrames(bytes, from, to)
+      const taken = this.handleFrames(bytes, from, to)
       if (this.socket === socket) {
         if (typeof taken === 'string') this.end(taken)
         else this.noteReceived()
@@ -394,7 +400,7 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   /** Handles the complete frames in `bytes[from..to)`. Returns the bytes consumed, or a fault. */
-  private takeFrames(bytes: Uint8Array, from: number, to: number): number | LaneFault | 'error' {
+  private handleFrames(bytes: Uint8Array, from: number, to: number): number | LaneFault | 'error' {
     const { socket, receiver } = this
     const offset = bytes.byteOffset
     const view = this.viewOf(bytes.buffer)
@@ -420,7 +426,7 @@ export class Lane<T> implements LaneSocketHandler {
         const topicNumber = view.getUint32(offset + at + TOPIC_AT, true)
         const topic = topicNumber === 0 ? undefined : this.topicsIn[topicNumber - 1]
         if (topicNumber !== 0 && topic === undefined) return 'badTopic'
-        this.count(end - at)
+        this.countReceived(end - at)
         const correlation = view.getUint32(offset + at + CORRELATION_AT, true)
         receiver.onFrame(this, kind, (head >>> 8) & 0xff, topic, correlation, bytes, at + BODY_AT, end)
         // If the handler closed the socket, discard the remaining bytes.
@@ -428,7 +434,7 @@ export class Lane<T> implements LaneSocketHandler {
         // If it detached the buffer, the peer must resend them on a new socket.
         if (bytes.length === 0 && end < to) return 'error'
       } else {
-        const fault = this.takeOwn(kind, view, bytes, at, end)
+        const fault = this.handleLaneFrame(kind, view, bytes, at, end)
         if (fault !== undefined) return fault
       }
       at = end
@@ -464,7 +470,7 @@ export class Lane<T> implements LaneSocketHandler {
     )
   }
 
-  private count(bytes: number): void {
+  private countReceived(bytes: number): void {
     this.bytesBeforeFrame = this.received
     this.receivedFrames += 1
     this.received += bytes
@@ -472,7 +478,7 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   /** Handles a `resume`, `ack` or `topic` frame. */
-  private takeOwn(
+  private handleLaneFrame(
     kind: number,
     view: DataView,
     bytes: Uint8Array,
@@ -480,19 +486,19 @@ export class Lane<T> implements LaneSocketHandler {
     end: number,
   ): LaneFault | undefined {
     const offset = bytes.byteOffset
-    if (kind <= ACK) return this.takeResumeOrAck(kind, view, offset + at + BODY_AT, offset + end)
+    if (kind <= ACK) return this.handleResumeOrAck(kind, view, offset + at + BODY_AT, offset + end)
     if (!this.hasPeerResumed) return 'unexpectedFrame'
     if (view.getUint32(offset + at + SEQUENCE_AT, true) !== this.expected) return 'sequenceGap'
-    this.count(end - at)
+    this.countReceived(end - at)
     const number = view.getUint32(offset + at + TOPIC_AT, true)
     return this.learnTopic(number, bytes, at + BODY_AT, end) ? undefined : 'badTopic'
   }
 
-  private takeResumeOrAck(kind: number, view: DataView, at: number, end: number): LaneFault | undefined {
+  private handleResumeOrAck(kind: number, view: DataView, at: number, end: number): LaneFault | undefined {
     if (kind === RESUME && !this.hasPeerResumed) {
       this.hasPeerResumed = true
       this.owner.onResumed(this)
-      return this.takeResume(view, at, end)
+      return this.handleResume(view, at, end)
     }
     if (kind !== ACK || !this.hasPeerResumed) return 'unexpectedFrame'
     const ack = decodeAck(view, at, end)
@@ -507,7 +513,7 @@ export class Lane<T> implements LaneSocketHandler {
     return undefined
   }
 
-  private takeResume(view: DataView, at: number, end: number): LaneFault | undefined {
+  private handleResume(view: DataView, at: number, end: number): LaneFault | undefined {
     const resume = decodeResume(view, at, end)
     if (resume === undefined) return 'frameTooShort'
     if (resume.epoch === 0) return 'badPosition'
@@ -516,11 +522,11 @@ export class Lane<T> implements LaneSocketHandler {
     if (resume.epoch !== inEpoch) this.beginPeerEpoch(resume.epoch)
     this.progress.onResumed()
     this.reassignsTopics = (view.getUint8(at - BODY_AT + FLAGS_AT) & DataFlag.reassignsTopics) !== 0
-    const isUnreadable = !this.reassignsTopics && this.topicsOut?.hasReassigned === true
-    if (resume.seenEpoch === outbox.epoch && !isUnreadable) {
+    const hasUnreadableTopics = !this.reassignsTopics && this.topicsOut?.hasReassigned === true
+    if (resume.seenEpoch === outbox.epoch && !hasUnreadableTopics) {
       // A fresh stream has already started on this socket and needs no rewind.
       if (!this.streamAllowed && !outbox.restart(resume.received, resume.frames)) return 'badPosition'
-    } else if (isUnreadable || outbox.hasAcknowledged || (hasPeerRestarted && !this.streamAllowed)) {
+    } else if (hasUnreadableTopics || outbox.hasAcknowledged || (hasPeerRestarted && !this.streamAllowed)) {
       // Safety: the peer may have delivered some of these frames, so a resend could duplicate them.
       this.owner.onForgotten(this)
       return undefined
@@ -533,7 +539,7 @@ export class Lane<T> implements LaneSocketHandler {
 
   private beginPeerEpoch(epoch: number): void {
     // If nothing of the old epoch arrived, there is no partial message to discard.
-    const isLoss = this.received > 0
+    const hadReceived = this.received > 0
     this.inEpoch = epoch
     this.received = 0
     this.receivedFrames = 0
@@ -543,7 +549,7 @@ export class Lane<T> implements LaneSocketHandler {
     this.repeatedBytes = 0
     this.repeatedFrames = 0
     this.topicsIn = []
-    if (isLoss) this.owner.onPeerReset(this)
+    if (hadReceived) this.owner.onPeerReset(this)
   }
 
   private learnTopic(number: number, bytes: Uint8Array, from: number, to: number): boolean {

@@ -7,7 +7,7 @@ export class PlaneTimer {
    * The sum of all lags of at least `DATA_LIMITS.lateMs`. Only the unreachable timeout is extended by it
    * (`lane-dials.ts`). `relayed-peers.ts` reads it to detect that this process is busy.
    */
-  lateMs = 0
+  totalLagMs = 0
   private readonly deadlines = new DeadlineHeap()
   private armedMs: number | undefined
 
@@ -18,15 +18,17 @@ export class PlaneTimer {
     if (this.armedMs === undefined || atMs < this.armedMs) this.rearm()
   }
 
+  /** Leaves the timer armed. If it fires with nothing due, it only rearms. */
   clear(deadline: Deadline): void {
     this.deadlines.clear(deadline)
   }
 
   /** Runs the deadlines that are due. */
   fire(nowMs: number): void {
-    const lateMs = nowMs - (this.armedMs ?? nowMs)
-    if (lateMs >= DATA_LIMITS.lateMs) this.lateMs += lateMs
+    const lagMs = nowMs - (this.armedMs ?? nowMs)
+    if (lagMs >= DATA_LIMITS.lateMs) this.totalLagMs += lagMs
     this.armedMs = undefined
+    // Bound the loop, because a callback may set another deadline that is already due.
     for (let left = this.deadlines.size; left > 0; left -= 1) {
       const due = this.deadlines.popDue(nowMs)
       if (due === undefined) break

@@ -37,11 +37,11 @@ export class SegmentPool {
   take(size: number, bytes: number): Segment {
     let at = size
     while (at < segmentBytes.length - 1 && segmentBytes[at]! < bytes) at += 1
-    const kept = this.free[at]!.pop()
-    if (kept === undefined) return new Segment(new Uint8Array(segmentBytes[at]!), at)
-    this.freeBytes -= kept.bytes.length
+    const reused = this.free[at]!.pop()
+    if (reused === undefined) return new Segment(new Uint8Array(segmentBytes[at]!), at)
+    this.freeBytes -= reused.bytes.length
     this.unneeded[at] = Math.min(this.unneeded[at]!, this.free[at]!.length)
-    return kept
+    return reused
   }
 
   give(segment: Segment): void {

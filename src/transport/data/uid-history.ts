@@ -1,4 +1,8 @@
-/** An exact set of the latest `capacity` uids that were added. Each takes 16 bytes, outside the JS heap. */
+/**
+ * An exact set of the latest `capacity` uids that were added. Each takes 16 bytes, outside the JS heap. The
+ * data plane records in it the incarnations that have left or are quarantined, to refuse new lanes with them.
+ * Lookups are binary searches.
+ */
 import { isUid, type Uid } from '../../core/model/address.js'
 
 const GROWTH_MIN = 64

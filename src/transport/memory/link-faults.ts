@@ -142,8 +142,8 @@ export abstract class LinkFaults implements Fabric {
   heal(a: End, b: End): void {
     const [nameA, nameB] = [nameOf(a), nameOf(b)]
     for (const flap of this.flaps) {
-      const isMeant = isNamed(nameA, flap.a) && isNamed(nameB, flap.b)
-      if (!isMeant && !(isNamed(nameB, flap.a) && isNamed(nameA, flap.b))) continue
+      const matches = isNamed(nameA, flap.a) && isNamed(nameB, flap.b)
+      if (!matches && !(isNamed(nameB, flap.a) && isNamed(nameA, flap.b))) continue
       flap.timer?.cancel()
       this.flaps.delete(flap)
     }

@@ -14,14 +14,14 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
   readonly hasUnwritten = false
   private handler: LaneSocketHandler | undefined
   /** Bytes that the handler has not consumed. */
-  private rest: Uint8Array = NOTHING
+  private unconsumed: Uint8Array = NOTHING
   private wantsReading = true
   private blocked = false
   private resumePosted = false
   /** An `onWritable` call is pending. */
   private writableOwed = false
-  private shut = false
-  private over = false
+  private hasSentFin = false
+  private isFinished = false
 
   /** `unread` holds bytes received with the handshake. `onGone` is called once, on end or destroy. */
   constructor(
@@ -39,16 +39,16 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
   }
 
   write(bytes: Uint8Array, from: number, to: number): number {
-    if (this.shut || this.over) return 0
+    if (this.hasSentFin || this.isFinished) return 0
     // Copied, as a kernel would.
     return this.stream.writeSome(bytes.slice(from, to))
   }
 
   setReading(on: boolean): void {
     // Redeliver the unconsumed bytes: they may hold a complete frame, and no more data may arrive.
-    if (on && !this.wantsReading && this.rest.length > 0) {
-      this.unread = this.rest
-      this.rest = NOTHING
+    if (on && !this.wantsReading && this.unconsumed.length > 0) {
+      this.unread = this.unconsumed
+      this.unconsumed = NOTHING
     }
     this.wantsReading = on
     if (on) this.postResume()
@@ -56,7 +56,7 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
   }
 
   shutdown(): void {
-    this.shut = true
+    this.hasSentFin = true
     this.stream.end()
   }
 
@@ -75,10 +75,10 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
   onOpened(): void {}
 
   onData(bytes: Uint8Array): void {
-    const whole = receiveBuffer(this.rest.length + bytes.length)
-    whole.set(this.rest)
-    whole.set(bytes, this.rest.length)
-    this.show(whole)
+    const whole = receiveBuffer(this.unconsumed.length + bytes.length)
+    whole.set(this.unconsumed)
+    whole.set(bytes, this.unconsumed.length)
+    this.deliver(whole)
   }
 
   onEnded(): void {
@@ -98,7 +98,7 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
   }
 
   private get canCall(): boolean {
-    return this.handler !== undefined && !this.blocked && !this.over
+    return this.handler !== undefined && !this.blocked && !this.isFinished
   }
 
   /** Schedules delivery, so that the handler is never called from inside one of its own calls. */
@@ -114,34 +114,34 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
   private resume(): void {
     if (this.writableOwed && this.canCall) {
       this.writableOwed = false
-      if (!this.shut) this.handler!.onWritable()
+      if (!this.hasSentFin) this.handler!.onWritable()
     }
     if (!this.canCall || !this.wantsReading) return
     if (this.unread.length === 0) return this.stream.setReading(true)
     const first = receiveBuffer(this.unread.length)
     first.set(this.unread)
     this.unread = NOTHING
-    this.show(first)
+    this.deliver(first)
     this.postResume()
   }
 
   /** Delivers the bytes and then overwrites them, like a reused receive buffer. */
-  private show(bytes: Uint8Array): void {
+  private deliver(bytes: Uint8Array): void {
     const taken = this.handler!.onData(bytes, 0, bytes.length)
-    this.rest = this.over || taken >= bytes.length ? NOTHING : bytes.slice(taken)
+    this.unconsumed = this.isFinished || taken >= bytes.length ? NOTHING : bytes.slice(taken)
     if (bytes.length > 0 && isReused(bytes.buffer)) bytes.fill(POISON)
   }
 
   private end(how: LaneEnd): void {
-    if (this.over) return
+    if (this.isFinished) return
     this.finish()
     this.handler!.onEnd(how)
   }
 
   private finish(): void {
-    if (this.over) return
-    this.over = true
-    this.rest = NOTHING
+    if (this.isFinished) return
+    this.isFinished = true
+    this.unconsumed = NOTHING
     this.onGone()
   }
 }

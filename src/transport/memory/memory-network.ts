@@ -62,10 +62,10 @@ export class MemoryNetwork extends LinkFaults {
   /** Resets all connections between the two, like a firewall that has lost its state. */
   reset(a: End, b: End): void {
     const names = [nameOf(a), nameOf(b)] as const
-    const isMeant = (x: string, y: string): boolean => isNamed(names[0], x) && isNamed(names[1], y)
+    const matches = (x: string, y: string): boolean => isNamed(names[0], x) && isNamed(names[1], y)
     const ends = [...this.hosts.values()]
       .flatMap((host) => host.openStreams)
-      .filter(({ host, remote }) => isMeant(host.key, remote) || isMeant(remote, host.key))
+      .filter(({ host, remote }) => matches(host.key, remote) || matches(remote, host.key))
     for (const end of ends) end.breakAtPeer()
   }
 
@@ -127,20 +127,20 @@ export class MemoryNetwork extends LinkFaults {
     const key = formatAddress(address)
     const stream = new MemoryStream(from, key, undefined)
     stream.handler = handler
-    const unknown = new MemoryHost(address, key, this.clock, undefined)
-    const outMs = this.travelMs(from, unknown, 0)
-    this.clock.schedule(outMs, () => this.onSyn(stream, this.hosts.get(key) ?? unknown, handler))
+    const absentHost = new MemoryHost(address, key, this.clock, undefined)
+    const outMs = this.travelMs(from, absentHost, 0)
+    this.clock.schedule(outMs, () => this.onSyn(stream, this.hosts.get(key) ?? absentHost, handler))
     return stream
   }
 
   /** Handles the arrival of a SYN. Link faults apply to both the SYN and its answer. */
   private onSyn(stream: MemoryStream, host: MemoryHost, handler: DialHandler): void {
-    if (stream.isDead || this.isStopped(stream.host, host)) return
+    if (stream.isDead || this.dropsPacket(stream.host, host)) return
     const { listener } = host
     const accepted = listener !== undefined && !host.isCrashed
     if (accepted && !host.takeBacklogSlot()) return
     this.clock.schedule(this.travelMs(host, stream.host, 0), () => {
-      if (stream.isDead || this.isStopped(host, stream.host)) return
+      if (stream.isDead || this.dropsPacket(host, stream.host)) return
       stream.host.whenAwake(() => {
         if (stream.isDead) return
         if (!accepted || host.isCrashed) {
@@ -151,24 +151,24 @@ export class MemoryNetwork extends LinkFaults {
         const acceptor = new MemoryStream(host, stream.host.key, listener)
         MemoryStream.connectPair(this, stream, acceptor)
         stream.open()
-        if (this.isDuplicated(stream.host, host)) this.connectAgain(stream, host)
+        if (this.isDuplicated(stream.host, host)) this.duplicateConnect(stream, host)
       })
     })
   }
 
-  private isStopped(from: MemoryHost, to: MemoryHost): boolean {
+  private dropsPacket(from: MemoryHost, to: MemoryHost): boolean {
     return this.isCut(from, to) || this.isLost(from, to)
   }
 
   /** Duplicates a connect and its first data. The duplicate answers any response with a reset. */
-  private connectAgain(stream: MemoryStream, host: MemoryHost): void {
-    const ghostHost = new MemoryHost(stream.host.address, stream.host.key, this.clock, undefined)
-    const ghost = new MemoryStream(ghostHost, host.key, undefined)
-    const reset = (): void => ghost.crash(true)
-    ghost.handler = { onOpened() {}, onData: reset, onEnded: reset, onClosed() {}, onWritten() {} }
-    MemoryStream.connectPair(this, ghost, new MemoryStream(host, stream.host.key, host.listener))
-    ghost.open()
-    for (const bytes of stream.travelling) ghost.write(bytes)
+  private duplicateConnect(stream: MemoryStream, host: MemoryHost): void {
+    const duplicateHost = new MemoryHost(stream.host.address, stream.host.key, this.clock, undefined)
+    const duplicate = new MemoryStream(duplicateHost, host.key, undefined)
+    const reset = (): void => duplicate.crash(true)
+    duplicate.handler = { onOpened() {}, onData: reset, onEnded: reset, onClosed() {}, onWritten() {} }
+    MemoryStream.connectPair(this, duplicate, new MemoryStream(host, stream.host.key, host.listener))
+    duplicate.open()
+    for (const bytes of stream.travelling) duplicate.write(bytes)
   }
 
   private drawPort(host: string): number {

@@ -1,6 +1,8 @@
 /**
  * Decodes the events that the control thread writes to the ring, in the layout of `native/io/event_record.h`.
  * All data is copied, because the ring is reused.
+ *
+ * All events but messages have the same head, so a field's meaning depends on the event's code.
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import { uidText } from '../../wire/uid-text.js'
@@ -64,6 +66,7 @@ export class EventDecoder {
     while (position < to) {
       const at = position % capacity
       const recordBytes = this.view.getUint32(at, true)
+      // A length of 0 skips the rest of the ring. The next record is at its start.
       if (recordBytes === 0) {
         position += capacity - at
         continue
@@ -119,36 +122,36 @@ export class EventDecoder {
           type: 'linkUp',
           peer: this.peerAt(at),
           session,
-          ...(this.isOn(at) && { hasSystemLanes: true }),
+          ...(this.flagAt(at) && { hasSystemLanes: true }),
         }
       case EventCode.linkDown:
-        return { type: 'linkDown', uid, session, reason: named(LINK_DOWN_REASONS, this.reasonAt(at)) }
+        return { type: 'linkDown', uid, session, reason: nameOfCode(LINK_DOWN_REASONS, this.reasonAt(at)) }
       case EventCode.suspicion: {
-        const cause = named(SUSPICION_CAUSES, this.reasonAt(at))
+        const cause = nameOfCode(SUSPICION_CAUSES, this.reasonAt(at))
         const phi = view.getFloat64(at + 24, true)
-        return { type: 'suspicion', uid, suspected: this.isOn(at), cause, phi, silentMs: ms }
+        return { type: 'suspicion', uid, suspected: this.flagAt(at), cause, phi, silentMs: ms }
       }
       case EventCode.stalled:
-        return { type: 'stalled', uid, stalled: this.isOn(at), loopAgeMs: ms }
+        return { type: 'stalled', uid, stalled: this.flagAt(at), loopAgeMs: ms }
       case EventCode.beat: {
         const sentMs = view.getFloat64(at + 24, true)
-        return { type: 'beat', uid, session, sequence: this.attemptsAt(at), sentMs, arrivedMs: ms }
+        return { type: 'beat', uid, session, sequence: this.numberAt(at), sentMs, arrivedMs: ms }
       }
       case EventCode.laneFailed: {
-        const reason = named(LANE_FAILED_REASONS, this.reasonAt(at))
+        const reason = nameOfCode(LANE_FAILED_REASONS, this.reasonAt(at))
         return {
           type: 'laneFailed',
           uid,
           lane: this.laneAt(at),
-          dial: this.attemptsAt(at),
+          dial: this.numberAt(at),
           reason,
           ...this.lookupAt(at),
         }
       }
       case EventCode.laneOpened: {
         const lane = this.laneAt(at)
-        const dial = this.attemptsAt(at)
-        const locality = this.isOn(at) ? { isSameHost: true as const } : {}
+        const dial = this.numberAt(at)
+        const locality = this.flagAt(at) ? { isSameHost: true as const } : {}
         return {
           type: 'laneHandOver',
           peer: this.peerAt(at),
@@ -160,7 +163,7 @@ export class EventDecoder {
         }
       }
       case EventCode.probed:
-        return { type: 'probed', uid, outcome: named(PROBE_OUTCOMES, this.reasonAt(at)) }
+        return { type: 'probed', uid, outcome: nameOfCode(PROBE_OUTCOMES, this.reasonAt(at)) }
       case EventCode.paused:
         return { type: 'paused', gapMs: ms }
       case EventCode.closed:
@@ -175,11 +178,11 @@ export class EventDecoder {
     const address = this.addressAt(at)
     switch (code) {
       case EventCode.gated: {
-        const attempts = this.attemptsAt(at)
+        const attempts = this.numberAt(at)
         return {
           type: 'gated',
           address,
-          reason: named(GATED_REASONS, reason),
+          reason: nameOfCode(GATED_REASONS, reason),
           attempts,
           retryInMs: ms,
           ...this.lookupAt(at),
@@ -190,20 +193,20 @@ export class EventDecoder {
           type: 'refused',
           address,
           by: uid,
-          reason: named(REFUSAL_REASONS, reason),
-          ...(this.isOn(at) ? { isUnproven: true } : {}),
+          reason: nameOfCode(REFUSAL_REASONS, reason),
+          ...(this.flagAt(at) ? { isUnproven: true } : {}),
         }
       case EventCode.identityChanged:
         return { type: 'identityChanged', address, expected: uid, actual: this.peerAt(at) }
       case EventCode.quarantinedBy:
-        return { type: 'quarantinedBy', uid, address, reason: named(QUARANTINE_REASONS, reason) }
+        return { type: 'quarantinedBy', uid, address, reason: nameOfCode(QUARANTINE_REASONS, reason) }
       case EventCode.badInput:
         return {
           type: 'badInput',
           remote: this.textAt(at),
-          reason: named(BAD_INPUT_REASONS, reason),
+          reason: nameOfCode(BAD_INPUT_REASONS, reason),
           ...(this.view.getUint32(at + 16, true) === 1 ? { isHttp: true as const } : {}),
-          ...this.strangerAt(at),
+          ...this.secretMismatchAt(at),
           ...this.certificateAt(at),
         }
       case EventCode.started:
@@ -221,15 +224,16 @@ export class EventDecoder {
     return this.view.getUint8(at + 5)
   }
 
-  private attemptsAt(at: number): number {
+  /** By event: the dial attempts, a lane's dial number, a heartbeat's sequence or a certificate fault. */
+  private numberAt(at: number): number {
     return this.view.getUint32(at + 20, true)
   }
 
   private laneAt(at: number): LaneName {
-    return named(DATA_LANES, this.view.getUint8(at + 7))
+    return nameOfCode(DATA_LANES, this.view.getUint8(at + 7))
   }
 
-  private isOn(at: number): boolean {
+  private flagAt(at: number): boolean {
     return this.view.getUint8(at + 6) !== 0
   }
 
@@ -260,14 +264,14 @@ export class EventDecoder {
   }
 
   /** Reads the secret mismatch of a `badInput` event. */
-  private strangerAt(at: number): Stranger | undefined {
+  private secretMismatchAt(at: number): Stranger | undefined {
     const secrets = SECRET_MISMATCHES[this.view.getUint8(at + 6)]
     return secrets === undefined ? undefined : { peer: this.peerAt(at), secrets }
   }
 
   /** Reads the certificate fault of a `badInput` event. */
   private certificateAt(at: number): { certificate: CertificateFault } | undefined {
-    const certificate = CERTIFICATE_FAULTS[this.attemptsAt(at)]
+    const certificate = CERTIFICATE_FAULTS[this.numberAt(at)]
     return certificate && { certificate }
   }
 
@@ -288,7 +292,7 @@ export class EventDecoder {
   }
 }
 
-function named<T>(names: readonly (T | undefined)[], code: number): T {
+function nameOfCode<T>(names: readonly (T | undefined)[], code: number): T {
   const name = names[code]
   if (name === undefined)
     throw new TypeError(

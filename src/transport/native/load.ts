@@ -27,8 +27,8 @@ export function nativeAvailable(): boolean {
 }
 
 function findAddon(): Addon {
-  const obstacle = obstacleOn(process)
-  if (obstacle !== undefined) throw new SkeinError('ERR_SKEIN_ADDON_LOAD', obstacle)
+  const unsupported = whyUnsupported(process)
+  if (unsupported !== undefined) throw new SkeinError('ERR_SKEIN_ADDON_LOAD', unsupported)
   const folder = ownFolder()
   if (folder === undefined) throw new SkeinError('ERR_SKEIN_ADDON_LOAD', NOT_FOUND)
   const root = join(folder, '..')
@@ -62,7 +62,7 @@ function findAddon(): Addon {
 const OTHER_RUNTIMES = { bun: 'Bun', deno: 'Deno', electron: 'Electron' } as const
 
 /** Returns why this runtime is unsupported. Trying the binary could crash it on a missing symbol. */
-function obstacleOn({ platform, versions }: NodeJS.Process): string | undefined {
+function whyUnsupported({ platform, versions }: NodeJS.Process): string | undefined {
   for (const [key, name] of Object.entries(OTHER_RUNTIMES)) {
     if (versions[key] === undefined) continue
     return `the native binary requires the libuv and OpenSSL of Node.js, which ${name} ${versions[key]} does not provide`

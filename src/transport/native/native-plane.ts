@@ -34,7 +34,7 @@ export class NativePlane implements ControlEngine {
   private readonly loopAgeMs: (nowMs: number) => number
   private plane: NativeControlPlane | undefined
   /** Commands queued until `started` supplies the addresses. */
-  private early: Input[] = []
+  private queuedInputs: Input[] = []
   private reportedLoopAgeMs = 0
   private deadlineMs: number | undefined
   private quarantinedFrames = 0
@@ -66,7 +66,7 @@ export class NativePlane implements ControlEngine {
     if (input.type === 'shutdown') this.closing = true
     if (plane !== undefined) return this.run(plane, input, nowMs)
     if (input.type === 'started') return this.start(input.bind, input.advertised, nowMs)
-    this.early.push(input)
+    this.queuedInputs.push(input)
     return []
   }
 
@@ -107,10 +107,10 @@ export class NativePlane implements ControlEngine {
     const options = { ...this.options, ...bind, advertisedHost: host, advertisedPort: port }
     const plane = new (loadAddon().core.ControlPlane)(options, LOG.memory, toUs(nowMs))
     this.plane = plane
-    const early = this.early
-    this.early = []
+    const queuedInputs = this.queuedInputs
+    this.queuedInputs = []
     // Read the log even without commands, to get the first deadline.
-    return [...this.read(plane.takeLog()), ...early.flatMap((input) => this.run(plane, input, nowMs))]
+    return [...this.read(plane.takeLog()), ...queuedInputs.flatMap((input) => this.run(plane, input, nowMs))]
   }
 
   private run(plane: NativeControlPlane, input: Input, nowMs: number): readonly Effect[] {

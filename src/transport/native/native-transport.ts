@@ -45,7 +45,7 @@ class NativeTransport implements Transport {
   readonly reportsStalls = true
   private readonly native: NativeHandle
   private readonly lanes: LaneSockets
-  private readonly own = new OwnCertificate()
+  private readonly ownCertificate = new OwnCertificate()
   private readonly mover: LaneMover
   private decoder: EventDecoder | undefined
   /** Ring position up to which events were decoded. */
@@ -53,7 +53,7 @@ class NativeTransport implements Transport {
   private delivering = false
   private sink: Sink | undefined
   /** Commands queued until `start`. */
-  private early: (() => void)[] | undefined = []
+  private queuedCommands: (() => void)[] | undefined = []
   private starting: Promise<Address> | undefined
   private closing: Promise<void> | undefined
   private onStarted: ((event: LifecycleEvent) => void) | undefined
@@ -79,14 +79,14 @@ class NativeTransport implements Transport {
     const reason = this.native.setTls(checked)
     if (reason !== undefined)
       throw new BadTlsOption('', `refused by OpenSSL (${reason})`, 'certificates and a key for TLS 1.3')
-    this.own.use(checked)
+    this.ownCertificate.use(checked)
   }
 
   start(sink: Sink): Promise<Address> {
     if (this.closing !== undefined) {
       return Promise.reject(new SkeinError('ERR_SKEIN_CLOSED', 'this transport is closed; create a new one'))
     }
-    this.starting ??= this.listen(this.mover.before(this.own.before(sink)))
+    this.starting ??= this.listen(this.mover.before(this.ownCertificate.before(sink)))
     return this.starting
   }
 
@@ -169,8 +169,8 @@ class NativeTransport implements Transport {
 
   private command(run: () => void): void {
     if (this.closing !== undefined) return
-    if (this.early === undefined) run()
-    else this.early.push(run)
+    if (this.queuedCommands === undefined) run()
+    else this.queuedCommands.push(run)
   }
 
   private listen(sink: Sink): Promise<Address> {
@@ -178,7 +178,7 @@ class NativeTransport implements Transport {
       this.onStarted = (event) => {
         this.onStarted = undefined
         if (event.type === 'started') {
-          this.own.advertise(event.address.host)
+          this.ownCertificate.advertise(event.address.host)
           return resolve(event.address)
         }
         this.native.dispose()
@@ -190,16 +190,16 @@ class NativeTransport implements Transport {
       this.decoder = new EventDecoder(ring)
       if (!this.native.start(ring, () => this.drain()))
         return this.onStarted({ type: 'startFailed', message: 'the control thread could not be started' })
-      const early = this.early ?? []
-      this.early = undefined
-      for (const run of early) run()
+      const queuedCommands = this.queuedCommands ?? []
+      this.queuedCommands = undefined
+      for (const run of queuedCommands) run()
     })
   }
 
   private async shutdown(): Promise<void> {
     this.mover.close()
     this.sink = undefined
-    this.early = undefined
+    this.queuedCommands = undefined
     const started = await this.starting?.then(
       () => true,
       () => false,

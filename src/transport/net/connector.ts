@@ -53,7 +53,9 @@ export class Connector {
     else {
       this.progress.isLookingUp = true
       const runningMs = route.resolver.ask(host, this.endLookup)
-      const waitMs = this.known().length === 0 ? lookupTimeoutMs : Math.max(0, lookupWaitMs - runningMs)
+      // With an address to fall back on, a slow name server delays the dial only briefly.
+      const waitMs =
+        this.knownAddresses().length === 0 ? lookupTimeoutMs : Math.max(0, lookupWaitMs - runningMs)
       this.timer = setTimeout(this.endLookup, waitMs)
     }
   }
@@ -68,11 +70,11 @@ export class Connector {
   }
 
   /** The last good answer. Without a fresh one, a lane also tries the address of its link. */
-  private known(): string[] {
+  private knownAddresses(): string[] {
     const { resolver, linkIp } = this.route
     const found = resolver.lastGood(this.address.host)
-    const isEnough = found.length > 0 && resolver.isFresh(this.address.host)
-    return linkIp === undefined || isEnough || found.includes(linkIp) ? [...found] : [...found, linkIp]
+    const hasFreshAnswer = found.length > 0 && resolver.isFresh(this.address.host)
+    return linkIp === undefined || hasFreshAnswer || found.includes(linkIp) ? [...found] : [...found, linkIp]
   }
 
   private readonly endLookup = (): void => {
@@ -81,7 +83,7 @@ export class Connector {
     this.progress.isLookingUp = false
     this.progress.lookupMs = performance.now() - this.startedMs
     this.isStale = !resolver.isFresh(this.address.host)
-    const hosts = this.known()
+    const hosts = this.knownAddresses()
     try {
       // Without file descriptors, the resolver reports an unknown name. This throws the real error.
       if (hosts.length === 0) closeSync(openSync(devNull, 'r'))
@@ -132,8 +134,8 @@ export function withNamedZone(host: string): string {
   const [, literal, zone] = /^(.*)%(\d+)$/.exec(host) ?? []
   if (zone === undefined || process.platform === 'win32') return host
   try {
-    const isMeant = ({ scopeid }: { scopeid?: number | undefined }) => scopeid === Number(zone)
-    const [name] = Object.entries(networkInterfaces()).find(([, list]) => list?.some(isMeant)) ?? []
+    const hasZone = ({ scopeid }: { scopeid?: number | undefined }) => scopeid === Number(zone)
+    const [name] = Object.entries(networkInterfaces()).find(([, list]) => list?.some(hasZone)) ?? []
     return name === undefined ? host : `${literal}%${name}`
   } catch {
     // The process is out of file descriptors. Opening the socket reports that next.

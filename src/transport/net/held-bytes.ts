@@ -1,4 +1,7 @@
-/** Buffers the bytes that a lane's handler has not consumed, usually the start of one frame. */
+/**
+ * Buffers the bytes that a lane's handler has not consumed, usually the start of one frame. Each
+ * `NetLaneSocket` has one, because Node's chunks do not end at frame boundaries.
+ */
 import { isReused, receiveBuffer } from '../../platform/shared-buffers.js'
 import { FRAME_LENGTH_BYTES } from '../../wire/frame.js'
 

@@ -42,14 +42,14 @@ export class MutualTls {
     // would close silently. `onSecure` checks `authorized` before any data is read.
     this.server = createServer({ ...options, requestCert: true, rejectUnauthorized: false })
     this.server.on('secureConnection', (socket) => {
-      const handshake = this.take(socket)
+      const handshake = this.takeHandshake(socket)
       // The connection may have closed during the handshake.
       if (handshake === undefined) socket.destroy()
       else handshake.onSecure(withHalfOpen(socket))
     })
     this.server.on('tlsClientError', (error, socket) => {
       const fault = tlsFault(socket, error)
-      if (fault !== undefined) this.take(socket)?.onFault(fault, error)
+      if (fault !== undefined) this.takeHandshake(socket)?.onFault(fault, error)
     })
   }
 
@@ -78,22 +78,22 @@ export class MutualTls {
 
   /** Starts a server handshake. The socket must not have `allowHalfOpen`. */
   accept(socket: Socket, handshake: TlsHandshake): void {
-    const path = pathOf(socket)
+    const addressPair = addressPairOf(socket)
     // The socket has already disconnected.
-    if (path === undefined) return void socket.destroy()
-    this.handshakes.set(path, handshake)
+    if (addressPair === undefined) return void socket.destroy()
+    this.handshakes.set(addressPair, handshake)
     socket.once('close', () => {
-      if (this.handshakes.get(path) === handshake) this.handshakes.delete(path)
+      if (this.handshakes.get(addressPair) === handshake) this.handshakes.delete(addressPair)
     })
     this.server.emit('connection', socket)
   }
 
   /** Finds and removes a handshake by its address pair, because the server emits a new wrapper socket. */
-  private take(socket: TLSSocket): TlsHandshake | undefined {
-    const path = pathOf(socket)
-    if (path === undefined) return undefined
-    const handshake = this.handshakes.get(path)
-    this.handshakes.delete(path)
+  private takeHandshake(socket: TLSSocket): TlsHandshake | undefined {
+    const addressPair = addressPairOf(socket)
+    if (addressPair === undefined) return undefined
+    const handshake = this.handshakes.get(addressPair)
+    this.handshakes.delete(addressPair)
     return handshake
   }
 }
@@ -127,7 +127,7 @@ function withHalfOpen(socket: TLSSocket): TLSSocket {
   return socket
 }
 
-function pathOf(socket: Socket): string | undefined {
+function addressPairOf(socket: Socket): string | undefined {
   const { remoteAddress, remotePort, localAddress, localPort } = socket
   return remotePort === undefined ? undefined : `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`
 }

@@ -14,17 +14,17 @@ export class NetLaneSocket implements LaneSocket {
   private begun = false
   private reading = true
   private readonly held = new HeldBytes()
-  private offerPosted = false
+  private redeliveryPosted = false
   private readonly unsentBytesMax: number
   private isCorked = false
   /** A write was partial, so `onWritable` must follow. */
   private wantsRoom = false
-  private finished = false
+  private isWriteEnded = false
   private failure: NodeJS.ErrnoException | undefined
   /** How the peer's side ended, stored until the handler can be notified. */
-  private ending: LaneEnd | undefined
+  private pendingEnd: LaneEnd | undefined
   /** The socket has ended or was destroyed. The handler is not called again. */
-  private over = false
+  private isClosed = false
 
   /** Takes ownership of a socket. `unread` holds bytes that were already read from it. */
   constructor(
@@ -70,7 +70,7 @@ export class NetLaneSocket implements LaneSocket {
 
   write(bytes: Uint8Array, from: number, to: number): number {
     const { socket } = this
-    if (from === to || this.over || this.finished || socket.destroyed) return 0
+    if (from === to || this.isClosed || this.isWriteEnded || socket.destroyed) return 0
     const count = Math.min(to - from, this.unsentBytesMax - socket.writableLength)
     if (count < to - from) this.wantsRoom = true
     if (count <= 0) return 0
@@ -80,7 +80,7 @@ export class NetLaneSocket implements LaneSocket {
   }
 
   setReading(on: boolean): void {
-    if (this.over || on === this.reading) return
+    if (this.isClosed || on === this.reading) return
     this.reading = on
     if (!this.begun) return
     if (!on) {
@@ -88,17 +88,17 @@ export class NetLaneSocket implements LaneSocket {
       return
     }
     this.socket.resume()
-    if (this.held.length > 0 || this.ending !== undefined) this.postOffer()
+    if (this.held.length > 0 || this.pendingEnd !== undefined) this.postRedelivery()
   }
 
   shutdown(): void {
-    this.finished = true
+    this.isWriteEnded = true
     this.wantsRoom = false
     this.socket.end()
   }
 
   destroy(): void {
-    this.over = true
+    this.isClosed = true
     this.handler = undefined
     this.held.clear()
     this.socket.destroy()
@@ -112,26 +112,26 @@ export class NetLaneSocket implements LaneSocket {
     const { socket } = this
     const write = socket._write.bind(socket)
     const writev = socket._writev!.bind(socket)
-    const noting = (done: (error?: Error | null) => void) => (error?: Error | null) => {
+    const hidingReset = (done: (error?: Error | null) => void) => (error?: Error | null) => {
       if (!error || !isReset(error)) return done(error)
       this.failure = error
-      this.finished = true
+      this.isWriteEnded = true
       this.wantsRoom = false
       done()
     }
-    socket._write = (chunk, encoding, done) => write(chunk, encoding, noting(done))
-    socket._writev = (chunks, done) => writev(chunks, noting(done))
+    socket._write = (chunk, encoding, done) => write(chunk, encoding, hidingReset(done))
+    socket._writev = (chunks, done) => writev(chunks, hidingReset(done))
   }
 
   private begin(): void {
-    if (this.over) return
+    if (this.isClosed) return
     this.begun = true
     this.socket.on('data', (chunk: Buffer) => {
       // Pass a plain Uint8Array, because `Buffer.slice` does not copy.
       this.receive(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength))
     })
-    this.offer()
-    if (this.over) return
+    this.redeliver()
+    if (this.isClosed) return
     if (this.reading) this.socket.resume()
     // The socket may have drained before the handler was attached.
     if (this.socket.writableLength === 0) this.onDrain()
@@ -139,43 +139,43 @@ export class NetLaneSocket implements LaneSocket {
 
   private receive(chunk: Uint8Array): void {
     // A destroyed TLS socket still emits data that it had decrypted.
-    if (this.over) return
+    if (this.isClosed) return
     const { held } = this
     let from = 0
     if (held.length > 0) {
       from = held.complete(chunk)
-      this.offerHeld()
-      if (this.over) return
+      this.deliverHeld()
+      if (this.isClosed) return
       if (held.length > 0 && from < chunk.length) {
         held.append(chunk, from, chunk.length)
-        return this.offerHeld()
+        return this.deliverHeld()
       }
     }
     if (from === chunk.length) return
     const { length } = chunk
     const taken = this.reading ? this.handler!.onData(chunk, from, length) : 0
-    if (!this.over) held.append(chunk, from + taken, length)
+    if (!this.isClosed) held.append(chunk, from + taken, length)
   }
 
-  private offerHeld(): void {
+  private deliverHeld(): void {
     if (!this.reading) return
     const { held } = this
     const taken = this.handler!.onData(held.bytes, 0, held.length)
-    if (!this.over) held.drop(taken)
+    if (!this.isClosed) held.drop(taken)
   }
 
   /** Redelivers unconsumed bytes, then reports a pending end. */
-  private offer(): void {
-    if (this.held.length > 0) this.offerHeld()
+  private redeliver(): void {
+    if (this.held.length > 0) this.deliverHeld()
     this.reportEnd()
   }
 
-  private postOffer(): void {
-    if (this.offerPosted) return
-    this.offerPosted = true
+  private postRedelivery(): void {
+    if (this.redeliveryPosted) return
+    this.redeliveryPosted = true
     setImmediate(() => {
-      this.offerPosted = false
-      if (!this.over && this.reading) this.offer()
+      this.redeliveryPosted = false
+      if (!this.isClosed && this.reading) this.redeliver()
     })
   }
 
@@ -190,22 +190,22 @@ export class NetLaneSocket implements LaneSocket {
   }
 
   private onDrain(): void {
-    if (!this.wantsRoom || !this.begun || this.over) return
+    if (!this.wantsRoom || !this.begun || this.isClosed) return
     this.wantsRoom = false
     this.handler!.onWritable()
   }
 
   private onEnding(how: LaneEnd): void {
-    if (this.over || this.ending !== undefined) return
-    this.ending = how
+    if (this.isClosed || this.pendingEnd !== undefined) return
+    this.pendingEnd = how
     // A pending redelivery must come before the end.
-    if (this.begun && !this.offerPosted) this.reportEnd()
+    if (this.begun && !this.redeliveryPosted) this.reportEnd()
   }
 
   private reportEnd(): void {
-    if (this.ending === undefined || !this.reading || this.over) return
-    this.over = true
+    if (this.pendingEnd === undefined || !this.reading || this.isClosed) return
+    this.isClosed = true
     this.held.clear()
-    this.handler!.onEnd(this.ending)
+    this.handler!.onEnd(this.pendingEnd)
   }
 }

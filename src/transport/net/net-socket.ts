@@ -57,7 +57,7 @@ export class NetSocket {
   address: Address | undefined
   progress: DialProgress | undefined
   /** The first bytes from the peer, as Latin-1. */
-  private opening = ''
+  private firstBytes = ''
   private isHttpOnTls = false
   private queue: Uint8Array[] = []
   private queuedBytes = 0
@@ -115,8 +115,8 @@ export class NetSocket {
         this.listen()
         if (socket.authorized) return
         // Node reports an unknown issuer even if the peer presented no certificate.
-        const isShown = socket.getPeerX509Certificate() !== undefined
-        this.certificateFault = isShown ? certificateFault(socket) : 'missing'
+        const hasCertificate = socket.getPeerX509Certificate() !== undefined
+        this.certificateFault = hasCertificate ? certificateFault(socket) : 'missing'
         this.events.onRejected('unauthenticated')
       },
       onFault: (fault, error) => {
@@ -127,7 +127,7 @@ export class NetSocket {
   }
 
   get isHttp(): boolean {
-    return this.isHttpOnTls || HTTP_OPENINGS.has(this.opening)
+    return this.isHttpOnTls || HTTP_OPENINGS.has(this.firstBytes)
   }
 
   /** The peer's IP address. An IPv4 peer of a dual-stack listener has its plain form. */
@@ -244,7 +244,7 @@ export class NetSocket {
   }
 
   private readonly onData = (chunk: Buffer): void => {
-    if (this.opening.length < 4) this.opening += chunk.toString('latin1', 0, 4 - this.opening.length)
+    if (this.firstBytes.length < 4) this.firstBytes += chunk.toString('latin1', 0, 4 - this.firstBytes.length)
     this.events.onData(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength))
   }
 

@@ -44,7 +44,7 @@ class NetTransport extends EngineTransport {
   private readonly resolver = new Resolver()
   private readonly timer: LoopTimer
   private readonly tls: MutualTls | undefined
-  private readonly own = new OwnCertificate()
+  private readonly ownCertificate = new OwnCertificate()
   private readonly mover: LaneMover
   private server: Server | undefined
   private starting: Promise<Address> | undefined
@@ -57,7 +57,7 @@ class NetTransport extends EngineTransport {
     this.timer = new LoopTimer(() => this.driver.onDeadline())
     const tls = options.tls === undefined ? undefined : checkTls(options.tls)
     this.tls = tls === undefined ? undefined : new MutualTls(tls)
-    if (tls !== undefined) this.own.use(tls)
+    if (tls !== undefined) this.ownCertificate.use(tls)
     const certificateFaultOf = (connection: ConnectionId) => this.sockets.get(connection)?.certificateFault
     const authorize = (connection: ConnectionId, { advertised }: Hello) =>
       this.sockets.get(connection)?.certificateMatches(advertised.host) === true
@@ -91,7 +91,7 @@ class NetTransport extends EngineTransport {
     requireTls(this.tls)
     const checked = checkTls(tls)
     this.tls.replace(checked)
-    this.own.use(checked)
+    this.ownCertificate.use(checked)
   }
 
   override quarantine(uid: Uid, reason: QuarantineReason): void {
@@ -107,7 +107,7 @@ class NetTransport extends EngineTransport {
     if (this.closing !== undefined) {
       return Promise.reject(new SkeinError('ERR_SKEIN_CLOSED', 'this transport is closed; create a new one'))
     }
-    this.starting ??= this.listen(this.mover.before(this.own.before(sink)))
+    this.starting ??= this.listen(this.mover.before(this.ownCertificate.before(sink)))
     return this.starting
   }
 
@@ -121,7 +121,7 @@ class NetTransport extends EngineTransport {
     const bind = await bindServer(server, listen)
     this.server = server
     const advertised = advertisedAddress(bind, advertise)
-    this.own.advertise(advertised.host)
+    this.ownCertificate.advertise(advertised.host)
     this.driver.start(sink, bind, advertised)
     return advertised
   }

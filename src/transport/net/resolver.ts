@@ -1,6 +1,9 @@
 /**
  * Looks up host names for one transport, like `native/io/resolver.h`. It runs one lookup per name at a time,
  * and remembers the last good answer and the last failure.
+ *
+ * `connector.ts` dials the last good answer if a lookup is slow or fails, so that peers stay reachable during
+ * a DNS outage.
  */
 import type { LookupAddress } from 'node:dns'
 import { lookup } from 'node:dns/promises'
@@ -8,7 +11,7 @@ import { TRANSPORT_LIMITS } from '../limits.js'
 
 const { lookupWaitMs, answerFreshMs, missingNameMs, resolvedAddressesMax, wantedPeersMax } = TRANSPORT_LIMITS
 
-interface Name {
+interface HostRecord {
   addresses: readonly string[]
   answeredAtMs: number
   /** When the name server first said that the name does not exist. */
@@ -20,7 +23,7 @@ interface Name {
 }
 
 export class Resolver {
-  private readonly names = new Map<string, Name>()
+  private readonly names = new Map<string, HostRecord>()
 
   constructor(
     private readonly find = (host: string) => lookup(host, { all: true, verbatim: true }),
@@ -72,10 +75,10 @@ export class Resolver {
     if (name?.addresses.includes(ip) === false) name.addresses = []
   }
 
-  private add(host: string): Name {
+  private add(host: string): HostRecord {
     if (this.names.size >= wantedPeersMax)
       for (const [key, { askedAtMs }] of this.names) if (askedAtMs === undefined) this.names.delete(key)
-    const name: Name = {
+    const name: HostRecord = {
       addresses: [],
       answeredAtMs: Number.NEGATIVE_INFINITY,
       missingAtMs: undefined,
@@ -87,7 +90,7 @@ export class Resolver {
     return name
   }
 
-  private finish(name: Name, addresses: string[] | undefined, failure: string | undefined): void {
+  private finish(name: HostRecord, addresses: string[] | undefined, failure: string | undefined): void {
     name.askedAtMs = undefined
     name.failure = failure
     if (addresses !== undefined) {
@@ -103,9 +106,9 @@ export class Resolver {
 
 /** Removes duplicates and alternates IPv4 and IPv6, so that a broken family costs only one attempt. */
 function interleaveFamilies(found: readonly LookupAddress[]): string[] {
-  const [first = [], second = []] = [true, false].map((isFirst) => [
+  const [first = [], second = []] = [true, false].map((isFirstFamily) => [
     ...new Set(
-      found.filter(({ family }) => (family === found[0]?.family) === isFirst).map((one) => one.address),
+      found.filter(({ family }) => (family === found[0]?.family) === isFirstFamily).map((one) => one.address),
     ),
   ])
   return found.flatMap((_, at) => [first[at] ?? [], second[at] ?? []].flat()).slice(0, resolvedAddressesMax)

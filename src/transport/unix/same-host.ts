@@ -1,4 +1,7 @@
-/** Detects whether two processes share a host and network namespace, with no proxy between them. */
+/**
+ * Detects whether two processes share a host and network namespace, with no proxy between them. Only then may
+ * a lane between them move from TCP to a Unix socket (`lane-move.ts`).
+ */
 import { createHash } from 'node:crypto'
 import { readFileSync, readlinkSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'

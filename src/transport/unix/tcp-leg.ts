@@ -1,6 +1,7 @@
 /**
- * Wraps a lane's TCP connection during a move, in which each end sends at most one message. If the lane stays
- * on TCP, this becomes its socket and passes on the bytes after that message.
+ * Wraps a lane's TCP connection while `lane-move.ts` negotiates its move to a Unix socket. Each end sends at
+ * most one message. If the lane stays on TCP, this becomes its socket and passes on the bytes after that
+ * message.
  */
 import { FRAME_LENGTH_BYTES, viewOf } from '../../wire/frame.js'
 import { decodeMove, encodeMove, type MoveMessage } from '../../wire/lane-move.js'
@@ -19,7 +20,7 @@ export class TcpLeg implements LaneSocket {
   private owner: LaneSocketHandler | undefined
   private ownerReads = true
   /** The socket became writable before the owner attached. */
-  private owesRoom = false
+  private owesWritable = false
   private hasMessage = false
 
   constructor(
@@ -58,7 +59,7 @@ export class TcpLeg implements LaneSocket {
   attach(handler: LaneSocketHandler): void {
     this.owner = handler
     this.socket.setReading(this.ownerReads)
-    if (this.owesRoom) setImmediate(() => this.owner?.onWritable())
+    if (this.owesWritable) setImmediate(() => this.owner?.onWritable())
   }
 
   write(bytes: Uint8Array, from: number, to: number): number {
@@ -98,7 +99,7 @@ export class TcpLeg implements LaneSocket {
   }
 
   private onWritable(): void {
-    if (this.owner === undefined) this.owesRoom = true
+    if (this.owner === undefined) this.owesWritable = true
     else this.owner.onWritable()
   }
 
