@@ -13,10 +13,10 @@ export type CallCheck = (
   topic: string | { readonly topic: string },
 ) => void
 
-export function callCheck(spelling: Spelling): CallCheck {
+export function callCheck(checkOptionNames: Spelling): CallCheck {
   return (options, topic) => {
     try {
-      spelling(options)
+      checkOptionNames(options)
       const lane: unknown = (options as SendOptions | null)?.lane
       if (typeof lane === 'string' && lane !== 'large' && lane !== 'ordinary')
         throw new InvalidOptionError('lane', lane, "'ordinary' or 'large'")

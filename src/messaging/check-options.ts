@@ -101,8 +101,8 @@ function propertyNames(value: unknown, path: string): readonly string[] {
 }
 
 function handlerMap(value: unknown, path: string): Readonly<Record<string, Handler>> {
-  const functions = typeof value === 'object' && value !== null && !Array.isArray(value)
-  if (!functions) throw new InvalidOptionError(path, value, 'an object with a function for each topic')
+  const isRecord = typeof value === 'object' && value !== null && !Array.isArray(value)
+  if (!isRecord) throw new InvalidOptionError(path, value, 'an object with a function for each topic')
   for (const [topic, handler] of Object.entries(value)) {
     if (typeof handler !== 'function') throw new InvalidOptionError(`${path}.${topic}`, handler, 'a function')
   }

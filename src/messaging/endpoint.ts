@@ -278,9 +278,10 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   }
 
   /**
-   * Returns a predicate that becomes true once connected peers have acknowledged everything queued so far.
+   * Returns a predicate that becomes true once connected peers have acknowledged everything queued so far. It
+   * also waits for peers that await a relay, but not for a lane whose outbox has been reset since.
    */
-  arrival(endOf = (lane: Lane<Topic>) => lane.dataEnd, isExcused = (_: PeerLink) => false): () => boolean {
+  arrival(endOf = (lane: Lane<Topic>) => lane.dataEnd, isExempt = (_: PeerLink) => false): () => boolean {
     const marks = [...this.plane.associations()].flatMap((association) =>
       association.lanes().map((lane) => ({ association, lane, epoch: lane.outbox.epoch, end: endOf(lane) })),
     )
@@ -288,7 +289,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
       marks.every(
         ({ association, lane: { outbox, socket }, epoch, end }) =>
           (socket === undefined && !association.awaitsRelay) ||
-          isExcused(association.client) ||
+          isExempt(association.client) ||
           outbox.epoch !== epoch ||
           outbox.ackedPosition >= end,
       )

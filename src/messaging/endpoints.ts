@@ -79,7 +79,7 @@ export class Endpoints {
 
   /** Moves a peer's system traffic to the user lanes, until a direct connection opens again. */
   detour(uid: Uid): void {
-    this.share(uid, 'detoured')
+    this.moveToUserLanes(uid, 'detoured')
   }
 
   /** Clears the state of a removed member. */
@@ -99,7 +99,7 @@ export class Endpoints {
       }
       case 'linkUp':
         deliver(this.user, event)
-        if (event.hasSystemLanes !== true) return this.share(event.peer.uid, 'released')
+        if (event.hasSystemLanes !== true) return this.moveToUserLanes(event.peer.uid, 'released')
         this.forget(event.peer.uid)
         return deliver(this.system, event)
       case 'linkDown':
@@ -132,7 +132,7 @@ export class Endpoints {
     await Promise.all(this.both.map((endpoint) => endpoint.close(...how)))
   }
 
-  private share(uid: Uid, why: 'released' | 'detoured'): void {
+  private moveToUserLanes(uid: Uid, why: 'released' | 'detoured'): void {
     if (this.sharing.get(uid) !== 'released') this.sharing.set(uid, why)
     const association = this.system.plane.get(uid)
     if (association === undefined) return

@@ -19,7 +19,7 @@ describe('the receiving half', () => {
       grant: (bytes) => feedback.push(bytes),
       onLeft: () => feedback.push('left'),
     })
-    return { half, feedback, take: (bytes: number) => half.take(new Uint8Array(bytes), 0, bytes) }
+    return { half, feedback, take: (bytes: number) => half.receive(new Uint8Array(bytes), 0, bytes) }
   }
 
   it('gives credit by quarters of the window, and the rest at the end', () => {

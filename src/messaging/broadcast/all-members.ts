@@ -1,5 +1,7 @@
 /**
  * Implements `requestAll`. On a member, it also answers and forwards the `requestAll` calls of other members.
+ * Up to `directMax` recipients get direct requests. With more, some of them act as delegates and forward the
+ * request to the others (delegation.ts), which limits the caller's connections.
  */
 import type { Uid } from '../../core/model/address.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
@@ -80,6 +82,7 @@ export class AllMembers {
     const bytes = endpoint.checkMessage(topic, type?.input.encode(value) ?? (value as Payload))
     checkNames(options)
     const { headers, signal, directMax = REQUEST_ALL_LIMITS.directMax } = options
+    // Only validates the headers.
     encodeHeaders(headers)
     integer(0, CORE_LIMITS.membersMax)(directMax, 'directMax')
     const timeoutMs = endpoint.timeoutOf(options.timeoutMs)
@@ -112,9 +115,9 @@ export class AllMembers {
     if (role !== undefined) text(CORE_LIMITS.roleBytesMax)(role, 'role')
     if (zone !== undefined) text(CORE_LIMITS.siteNameBytesMax)(zone, 'zone')
     if (where !== undefined) callable()(where, 'where')
-    const left = flag(includeSelf, 'includeSelf') ? undefined : this.ports.endpoint.self?.uid
+    const excludedUid = flag(includeSelf, 'includeSelf') ? undefined : this.ports.endpoint.self?.uid
     return this.ports.state().members.filter((member) => {
-      if ((member.status !== 'up' && member.status !== 'weaklyUp') || member.uid === left) return false
+      if ((member.status !== 'up' && member.status !== 'weaklyUp') || member.uid === excludedUid) return false
       if (zone !== undefined && member.zone !== zone) return false
       return (role === undefined || member.roles.includes(role)) && (where === undefined || where(member))
     })

@@ -34,7 +34,7 @@ export class Collector<T> implements Answers<T> {
   #unread: Answer<T>[] = []
   #end: { readonly error?: unknown } | undefined
   #wake: (() => void) | undefined
-  #loop: AsyncGenerator<Answer<T>, readonly Silence[]> | undefined
+  #iterator: AsyncGenerator<Answer<T>, readonly Silence[]> | undefined
   readonly #onAbort = () => this.#finish({ error: abortedError(this.#ports.topic) })
 
   constructor(members: readonly Member[], ports: CollectorPorts) {
@@ -55,7 +55,7 @@ export class Collector<T> implements Answers<T> {
           (value) => this.#answered(member, value),
           (error) => this.#failed(member, error),
         )
-      else this.#lose(member, new UnsentError(member, lostText(topic, member)), false)
+      else this.#failAsUnreachable(member, new UnsentError(member, unreachableText(topic, member)), false)
     }
   }
 
@@ -63,12 +63,16 @@ export class Collector<T> implements Answers<T> {
   giveUp(uid: Uid): void {
     const member = this.#awaited.get(uid)
     if (member !== undefined)
-      this.#lose(member, unreachableError(member, lostText(this.#ports.topic, member)), true)
+      this.#failAsUnreachable(
+        member,
+        unreachableError(member, unreachableText(this.#ports.topic, member)),
+        true,
+      )
   }
 
   [Symbol.asyncIterator](): AsyncGenerator<Answer<T>, readonly Silence[]> {
-    this.#loop ??= this.#read()
-    return this.#loop
+    this.#iterator ??= this.#read()
+    return this.#iterator
   }
 
   async collect(): Promise<{ answers: Answer<T>[]; silent: readonly Silence[] }> {
@@ -95,7 +99,7 @@ export class Collector<T> implements Answers<T> {
     }
   }
 
-  #lose(member: Member, error: unknown, maybeHandled: boolean): void {
+  #failAsUnreachable(member: Member, error: unknown, maybeHandled: boolean): void {
     const { uid, nodeId, address } = member
     this.#failed(member, about(error, { uid, nodeId, address }, this.#ports.topic, maybeHandled))
   }
@@ -131,6 +135,6 @@ export class Collector<T> implements Answers<T> {
   }
 }
 
-function lostText(topic: string, member: Member): string {
+function unreachableText(topic: string, member: Member): string {
   return `request ${JSON.stringify(topic)}: ${peerText(member)} is unreachable`
 }

@@ -54,14 +54,15 @@ export class Delegate {
   }
 }
 
+/** One request that this node forwards. The caller, `asker`, long-polls for the replies with `fetch`. */
 class Group {
   private readonly replies: IndexedReply[] = []
   /** The members that have not replied, by their index in `pass.to`. */
   private readonly awaited = new Map<number, PeerLink>()
   private readonly controller = new AbortController()
   private readonly expiry = new Deadline(() => this.end())
-  private readonly due = new Deadline(() => this.deliver())
-  private fetching: ((replies: Uint8Array) => void) | undefined
+  private readonly deliveryDeadline = new Deadline(() => this.deliver())
+  private resolveFetch: ((replies: Uint8Array) => void) | undefined
 
   constructor(
     private readonly ports: RequestAllPorts,
@@ -95,16 +96,16 @@ class Group {
         headers: headers[at]!,
       } as const
       link.request(ASK_TOPIC, pack(question, bytes), options).then(
-        (bytes) => this.take(index, bytes),
-        () => this.take(index, reply(REPLY.askYourself)),
+        (bytes) => this.onReply(index, bytes),
+        () => this.onReply(index, reply(REPLY.askYourself)),
       )
     }
   }
 
   fetch(): Promise<Uint8Array> {
-    this.fetching?.(packReplies([]))
+    this.resolveFetch?.(packReplies([]))
     return new Promise((resolve) => {
-      this.fetching = resolve
+      this.resolveFetch = resolve
       if (this.replies.length > 0) this.deliver()
       else this.deliverWithin(LIMITS.holdMs)
     })
@@ -117,10 +118,10 @@ class Group {
     this.end()
   }
 
-  private take(index: number, bytes: Uint8Array): void {
+  private onReply(index: number, bytes: Uint8Array): void {
     if (!this.awaited.delete(index)) return
     this.replies.push([index, bytes])
-    if (this.fetching === undefined) return
+    if (this.resolveFetch === undefined) return
     if (this.awaited.size === 0) this.deliver()
     else this.deliverWithin(LIMITS.gatherMs)
   }
@@ -128,28 +129,28 @@ class Group {
   private deliverWithin(ms: number): void {
     const { plane } = this.ports.endpoint
     const atMs = plane.nowMs() + ms
-    if (atMs < this.due.atMs) plane.set(this.due, atMs)
+    if (atMs < this.deliveryDeadline.atMs) plane.set(this.deliveryDeadline, atMs)
   }
 
   private deliver(): void {
-    this.ports.endpoint.plane.clear(this.due)
+    this.ports.endpoint.plane.clear(this.deliveryDeadline)
     let bytes = 0
-    const fits = this.replies.findIndex(([, { length }]) => {
+    const fittingCount = this.replies.findIndex(([, { length }]) => {
       bytes += length
       return bytes > LIMITS.batchBytesMax
     })
-    const batch = this.replies.splice(0, fits < 0 ? this.replies.length : Math.max(1, fits))
-    this.fetching?.(packReplies(batch))
-    this.fetching = undefined
+    const batch = this.replies.splice(0, fittingCount < 0 ? this.replies.length : Math.max(1, fittingCount))
+    this.resolveFetch?.(packReplies(batch))
+    this.resolveFetch = undefined
     if (this.awaited.size === 0 && this.replies.length === 0) this.end()
   }
 
   private end(): void {
     const { plane } = this.ports.endpoint
     plane.clear(this.expiry)
-    plane.clear(this.due)
-    this.fetching?.(packReplies([]))
-    this.fetching = undefined
+    plane.clear(this.deliveryDeadline)
+    this.resolveFetch?.(packReplies([]))
+    this.resolveFetch = undefined
     if (this.awaited.size > 0) this.controller.abort()
     this.awaited.clear()
     this.ended()

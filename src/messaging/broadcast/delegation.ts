@@ -35,6 +35,7 @@ export class Numbering {
     return this.last
   }
 
+  /** The caller waits for no request below this number, so responders may drop those from their caches. */
   get floor(): number {
     return this.open.values().next().value ?? this.last
   }
@@ -67,15 +68,15 @@ interface Assignment {
   /** This delegate and those tried before it. */
   readonly tried: readonly Uid[]
   /** The number of outstanding replies. */
-  owed: number
+  pendingReplies: number
   quietTicks: number
-  isHeard: boolean
+  hasReplied: boolean
   isReplaced: boolean
 }
 
 const senderOf = ({ uid, nodeId, address }: Member): Sender => ({ uid, nodeId, address })
-const isUnknownThere = (error: unknown) => isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER'
-const jsonOf = ({ headers }: MemberRequest) => JSON.stringify({ ...headers })
+const isNoHandlerError = (error: unknown) => isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER'
+const headersJsonOf = ({ headers }: MemberRequest) => JSON.stringify({ ...headers })
 
 export class Delegation {
   private readonly open = new Set<MemberRequest>()
@@ -97,7 +98,7 @@ export class Delegation {
   ) {
     // Use a power of two, so that the groups stay stable under small membership changes.
     this.groups = 2 ** Math.round(Math.log2(count) / 2)
-    this.silentTicksMax = Math.max(this.leftMs / 3, LIMITS.holdMs + LIMITS.tickMs) / LIMITS.tickMs
+    this.silentTicksMax = Math.max(this.remainingMs / 3, LIMITS.holdMs + LIMITS.tickMs) / LIMITS.tickMs
     const first = numbering.next()
     numbering.open.add(first)
     asked.signal.addEventListener('abort', () => {
@@ -117,12 +118,12 @@ export class Delegation {
     })
   }
 
-  private get leftMs(): number {
+  private get remainingMs(): number {
     return Math.max(1, Math.ceil(this.asked.untilMs - this.ports.endpoint.plane.nowMs()))
   }
 
   private get requestOptions() {
-    return { timeoutMs: this.leftMs, signal: this.asked.signal }
+    return { timeoutMs: this.remainingMs, signal: this.asked.signal }
   }
 
   private flush(): void {
@@ -144,7 +145,7 @@ export class Delegation {
 
   private assign(group: readonly MemberRequest[], tried: readonly Uid[]): void {
     const requests = group.filter((request) => this.isDelegated(request))
-    const via = this.choose(group, tried)
+    const via = this.chooseDelegate(group, tried)
     const link = via && this.ports.endpoint.plane.ensureIfRoom(via.uid, via.address, via.nodeId)?.client
     if (link === undefined || requests.length < 2) {
       for (const request of requests) void this.askDirectly(request)
@@ -155,28 +156,28 @@ export class Delegation {
       link,
       requests,
       tried: [...tried, link.sender.uid],
-      owed: requests.length,
+      pendingReplies: requests.length,
       quietTicks: 0,
-      isHeard: false,
+      hasReplied: false,
       isReplaced: false,
     }
     this.assignments.push(assignment)
-    this.follow(assignment).catch(() => this.replace(assignment))
+    this.pollDelegate(assignment).catch(() => this.replace(assignment))
   }
 
   /** Chooses a group's delegate. The ranking differs per caller, to spread the load. */
-  private choose(group: readonly MemberRequest[], tried: readonly Uid[]): Member | undefined {
+  private chooseDelegate(group: readonly MemberRequest[], tried: readonly Uid[]): Member | undefined {
     if (tried.length >= LIMITS.delegatesMax) return undefined
     const seed = hashText(this.ports.endpoint.self!.nodeId, 4)
     const ranked = group
       .map(({ member }) => ({ member, rank: hashText(member.nodeId, seed) }))
       .sort((a, b) => a.rank - b.rank)
       .map(({ member }) => member)
-    const isLeft = ({ uid }: Member) => !tried.includes(uid) && !this.isGone(uid)
-    const isQuick = (member: Member) =>
-      isLeft(member) && memberOf(this.ports, member.uid)?.reachability === 'reachable'
+    const isCandidate = ({ uid }: Member) => !tried.includes(uid) && !this.isGone(uid)
+    const isReachableCandidate = (member: Member) =>
+      isCandidate(member) && memberOf(this.ports, member.uid)?.reachability === 'reachable'
     // Fall back to a stalled member: if all are stalled, direct requests would be no faster.
-    return ranked.find(isQuick) ?? ranked.find(isLeft)
+    return ranked.find(isReachableCandidate) ?? ranked.find(isCandidate)
   }
 
   /** True if the member is unreachable or dials to it fail, which shows before the cluster state changes. */
@@ -186,24 +187,24 @@ export class Delegation {
     return (memberOf(this.ports, uid)?.reachability ?? 'unreachable') === 'unreachable'
   }
 
-  private async follow(assignment: Assignment): Promise<void> {
+  private async pollDelegate(assignment: Assignment): Promise<void> {
     const { id, link, requests } = assignment
     let frame = pack(this.passOf(assignment), this.asked.bytes)
     while (requests.some((request) => this.isDelegated(request))) {
       const replies = await link.request(ASK_TOPIC, frame, this.requestOptions)
       this.slowestTicks = Math.max(this.slowestTicks, assignment.quietTicks)
       assignment.quietTicks = 0
-      assignment.isHeard = true
+      assignment.hasReplied = true
       for (const [index, bytes] of unpackReplies(replies)) {
-        assignment.owed -= 1
-        this.take(requests[index]!, bytes)
+        assignment.pendingReplies -= 1
+        this.onReply(requests[index]!, bytes)
       }
       frame = pack({ kind: 'more', id })
     }
   }
 
   private passOf({ id, requests }: Assignment): Pass {
-    const texts = requests.map(jsonOf)
+    const texts = requests.map(headersJsonOf)
     const headers = [...new Set(texts)]
     const to = requests.map(
       ({ member, number }, at) => [member.uid, number, headers.indexOf(texts[at]!)] as const,
@@ -214,7 +215,7 @@ export class Delegation {
   private terms() {
     return {
       topic: this.asked.topic,
-      timeoutMs: this.leftMs,
+      timeoutMs: this.remainingMs,
       floor: this.numbering.floor,
       wantsDetails: true as const,
     }
@@ -226,7 +227,7 @@ export class Delegation {
     if (!this.expire()) this.assign(assignment.requests, assignment.tried)
   }
 
-  private take(request: MemberRequest, reply: Uint8Array): void {
+  private onReply(request: MemberRequest, reply: Uint8Array): void {
     if (!this.open.has(request)) return
     if (reply[0] === REPLY.answered) {
       this.open.delete(request)
@@ -249,13 +250,13 @@ export class Delegation {
       request.link = link
       const asker = this.ports.endpoint.self!.uid
       const question = pack(
-        { kind: 'question', asker, number, headers: jsonOf(request), ...this.terms() },
+        { kind: 'question', asker, number, headers: headersJsonOf(request), ...this.terms() },
         bytes,
       )
       const reply = await link.request(ASK_TOPIC, question, this.requestOptions).catch((error) => {
-        if (!isUnknownThere(error)) throw error
+        if (!isNoHandlerError(error)) throw error
       })
-      if (reply !== undefined) return this.take(request, reply)
+      if (reply !== undefined) return this.onReply(request, reply)
     } catch (error) {
       if (isSkeinError(error) && error.code === 'ERR_SKEIN_TIMEOUT') return this.timeOut(request)
       if (isSkeinError(error))
@@ -317,12 +318,12 @@ export class Delegation {
       )
     const silenceThreshold = this.silenceThreshold()
     for (const assignment of [...this.assignments]) {
-      if (assignment.isReplaced || assignment.owed === 0) continue
+      if (assignment.isReplaced || assignment.pendingReplies === 0) continue
       assignment.quietTicks += 1
       if (this.isGone(assignment.link.sender.uid)) this.replace(assignment)
       else if (
         assignment.quietTicks > silenceThreshold * assignment.tried.length &&
-        this.choose(assignment.requests, assignment.tried)
+        this.chooseDelegate(assignment.requests, assignment.tried)
       )
         this.replace(assignment)
     }
@@ -335,7 +336,7 @@ export class Delegation {
    * is slow everywhere.
    */
   private silenceThreshold(): number {
-    const heard = this.assignments.filter(({ isHeard }) => isHeard).length
+    const heard = this.assignments.filter(({ hasReplied }) => hasReplied).length
     if (2 * heard < this.assignments.length) return this.silentTicksMax
     return Math.min(this.silentTicksMax, Math.max(LIMITS.silentTicks, 2 * this.slowestTicks))
   }
@@ -343,7 +344,8 @@ export class Delegation {
   private end(): void {
     const { plane, self } = this.ports.endpoint
     plane.clear(this.ticker)
-    for (const { link, id, owed } of this.assignments) if (owed > 0) sendCancel(link, { kind: 'end', id })
+    for (const { link, id, pendingReplies } of this.assignments)
+      if (pendingReplies > 0) sendCancel(link, { kind: 'end', id })
     for (const request of [...this.open]) {
       const { link, number } = request
       if (link !== undefined) sendCancel(link, { kind: 'cancel', asker: self!.uid, number })

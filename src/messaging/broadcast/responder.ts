@@ -38,11 +38,14 @@ export class Responder {
   /** All cached requests, oldest first. */
   private readonly cache = new Set<CachedRequest>()
   private cachedBytes = 0
-  private handling = 0
+  private runningHandlers = 0
 
   constructor(private readonly ports: RequestAllPorts) {}
 
-  /** Runs the handler with the borrowed `bytes`, or returns the cached reply to a duplicate. */
+  /**
+   * Runs the handler with the borrowed `bytes`, or returns the cached reply to a duplicate. `carrier` is the
+   * context of the enclosing request, from a delegate or from the original caller (the asker).
+   */
   answer(question: Question, bytes: Uint8Array, carrier: MessageContext): Uint8Array | Promise<Uint8Array> {
     const from = this.senderOf(question, carrier.from)
     if (from === undefined) return reply(REPLY.askYourself)
@@ -59,21 +62,21 @@ export class Responder {
     const untilMs = plane.nowMs() + question.timeoutMs
     const headers = decodeHeaders(Buffer.from(question.headers))
     const context = new InboundContext(from, question.topic, carrier.lane, true, headers, untilMs)
-    const deadline = new Deadline(() => this.giveUp(one))
-    const one: CachedRequest = { asker, number: question.number, context, deadline, reply: undefined }
-    this.addToCache(one)
+    const deadline = new Deadline(() => this.discardReply(entry))
+    const entry: CachedRequest = { asker, number: question.number, context, deadline, reply: undefined }
+    this.addToCache(entry)
     plane.set(deadline, untilMs)
-    return this.keep(one, this.handle(bytes, context, question.wantsDetails === true))
+    return this.cacheReply(entry, this.handle(bytes, context, question.wantsDetails === true))
   }
 
   cancel(asker: Uid, number: number, from: Sender): void {
-    const one = this.askers.get(asker)?.questions.get(number)
-    if (one !== undefined && this.senderOf({ asker }, from) !== undefined) this.giveUp(one)
+    const entry = this.askers.get(asker)?.questions.get(number)
+    if (entry !== undefined && this.senderOf({ asker }, from) !== undefined) this.discardReply(entry)
   }
 
   /** Clears the state of a removed member. */
   forget(uid: Uid): void {
-    for (const one of this.askers.get(uid)?.questions.values() ?? []) this.drop(one)
+    for (const entry of this.askers.get(uid)?.questions.values() ?? []) this.drop(entry)
     this.askers.delete(uid)
   }
 
@@ -104,15 +107,15 @@ export class Responder {
 
   private raiseFloor(asker: Asker, floor: number): void {
     asker.floor = Math.max(asker.floor, floor)
-    for (const one of asker.questions.values()) {
-      if (one.number >= floor) break
-      this.drop(one)
+    for (const entry of asker.questions.values()) {
+      if (entry.number >= floor) break
+      this.drop(entry)
     }
   }
 
-  private addToCache(one: CachedRequest): void {
-    one.asker.questions.set(one.number, one)
-    this.cache.add(one)
+  private addToCache(entry: CachedRequest): void {
+    entry.asker.questions.set(entry.number, entry)
+    this.cache.add(entry)
     if (this.cache.size <= LIMITS.cachedMax) return
     // Evict the oldest entry. Its handler still runs and replies; only a duplicate is now refused.
     const oldest = this.cache.values().next().value!
@@ -134,7 +137,7 @@ export class Responder {
       : topics.handlerOf(topics.named(topic), bytes.length)
     if (handler === undefined) return failureReply(FailureCode.noHandler, '')
     if (endpoint.isLeaving) return failureReply(FailureCode.noHandler, 'it is leaving the cluster')
-    if (this.handling >= MESSAGING_LIMITS.inboundRequestsMax)
+    if (this.runningHandlers >= MESSAGING_LIMITS.inboundRequestsMax)
       return failureReply(FailureCode.busy, 'too many requests are being handled')
     const answered = (answer: Payload | undefined | void) =>
       reply(REPLY.answered, bytesFor(topic, answer ?? NO_BYTES))
@@ -150,25 +153,26 @@ export class Responder {
     try {
       const result = handler(bytes as BorrowedBytes, context)
       if (!isThenable(result)) return answered(result)
-      this.handling += 1
+      this.runningHandlers += 1
       return Promise.resolve(result)
         .then(answered)
         .catch(threw)
         .finally(() => {
-          this.handling -= 1
+          this.runningHandlers -= 1
         })
     } catch (error) {
       return threw(error)
     }
   }
 
-  private keep(
-    one: CachedRequest,
+  private cacheReply(
+    entry: CachedRequest,
     outcome: Uint8Array | Promise<Uint8Array>,
   ): Uint8Array | Promise<Uint8Array> {
-    one.reply = outcome
-    if (outcome instanceof Promise) void outcome.then((late) => one.reply === outcome && this.keep(one, late))
-    else if (this.cachedBytes + outcome.length > LIMITS.cachedBytesMax) one.reply = undefined
+    entry.reply = outcome
+    if (outcome instanceof Promise)
+      void outcome.then((late) => entry.reply === outcome && this.cacheReply(entry, late))
+    else if (this.cachedBytes + outcome.length > LIMITS.cachedBytesMax) entry.reply = undefined
     else this.cachedBytes += outcome.length
     return outcome
   }
@@ -176,17 +180,17 @@ export class Responder {
   /**
    * Discards the reply but keeps the sequence number, so that a late delegate cannot run the handler again.
    */
-  private giveUp(one: CachedRequest): void {
-    const { reply: kept } = one
-    one.reply = undefined
-    this.ports.endpoint.plane.clear(one.deadline)
-    if (kept instanceof Promise) one.context.abort()
+  private discardReply(entry: CachedRequest): void {
+    const { reply: kept } = entry
+    entry.reply = undefined
+    this.ports.endpoint.plane.clear(entry.deadline)
+    if (kept instanceof Promise) entry.context.abort()
     else this.cachedBytes -= kept?.length ?? 0
   }
 
-  private drop(one: CachedRequest): void {
-    this.giveUp(one)
-    one.asker.questions.delete(one.number)
-    this.cache.delete(one)
+  private drop(entry: CachedRequest): void {
+    this.discardReply(entry)
+    entry.asker.questions.delete(entry.number)
+    this.cache.delete(entry)
   }
 }

@@ -83,43 +83,46 @@ export function withCodec<To, T>(
 
 class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
   readonly #messaging: ByteMessaging<To>
-  readonly #asked: Codec<In>
-  readonly #answered: Codec<Out>
+  readonly #requestCodec: Codec<In>
+  readonly #responseCodec: Codec<Out>
 
-  constructor(messaging: ByteMessaging<To>, asked: Codec<In>, answered: Codec<Out>) {
+  constructor(messaging: ByteMessaging<To>, requestCodec: Codec<In>, responseCodec: Codec<Out>) {
     this.#messaging = messaging
-    this.#asked = asked
-    this.#answered = answered
+    this.#requestCodec = requestCodec
+    this.#responseCodec = responseCodec
   }
 
   send(to: To, topic: string, value: In, options?: SendOptions): boolean {
-    return this.#messaging.send(to, topic, encodeValue(this.#asked, topic, value), options)
+    return this.#messaging.send(to, topic, encodeValue(this.#requestCodec, topic, value), options)
   }
 
   async request(to: To, topic: string, value: In, options?: RequestOptions): Promise<Out> {
-    const bytes = encodeValue(this.#asked, topic, value)
-    return decodeValue(this.#answered, topic, await this.#messaging.request(to, topic, bytes, options))
+    const bytes = encodeValue(this.#requestCodec, topic, value)
+    return decodeValue(this.#responseCodec, topic, await this.#messaging.request(to, topic, bytes, options))
   }
 
   stream(to: To, topic: string, source?: AsyncIterable<In>, options?: StreamOptions): TypedStream<Out> {
-    const chunks = source === undefined ? undefined : encodeStream(this.#asked, topic, source)
-    return new DecodedStream(this.#messaging.stream(to, topic, chunks, options), this.#answered, topic)
+    const chunks = source === undefined ? undefined : encodeStream(this.#requestCodec, topic, source)
+    return new DecodedStream(this.#messaging.stream(to, topic, chunks, options), this.#responseCodec, topic)
   }
 
   handle(topic: string, handler: TypedHandler<In, Out>): () => void {
     const encode = (answer: Out | undefined | void): Uint8Array | undefined =>
-      answer === undefined ? undefined : encodeValue(this.#answered, topic, answer as Out)
-    const ofBytes = (bytes: Uint8Array, context: ByteContext) => {
-      const answer = handler(decodeValue(this.#asked, topic, bytes), withHeaders(context))
+      answer === undefined ? undefined : encodeValue(this.#responseCodec, topic, answer as Out)
+    const byteHandler = (bytes: Uint8Array, context: ByteContext) => {
+      const answer = handler(decodeValue(this.#requestCodec, topic, bytes), withHeaders(context))
       return answer instanceof Promise ? answer.then(encode) : encode(answer)
     }
-    return this.#messaging.handle(topic, this.#asked.borrows === false ? readsAtOnce(ofBytes) : ofBytes)
+    return this.#messaging.handle(
+      topic,
+      this.#requestCodec.borrows === false ? readsAtOnce(byteHandler) : byteHandler,
+    )
   }
 
   handleStream(topic: string, handler: TypedStreamHandler<In, Out>): () => void {
     return this.#messaging.handleStream(topic, (incoming, context) => {
-      const outgoing = handler(decodeStream(this.#asked, topic, incoming), withHeaders(context))
-      return Symbol.asyncIterator in outgoing ? encodeStream(this.#answered, topic, outgoing) : outgoing
+      const outgoing = handler(decodeStream(this.#requestCodec, topic, incoming), withHeaders(context))
+      return Symbol.asyncIterator in outgoing ? encodeStream(this.#responseCodec, topic, outgoing) : outgoing
     })
   }
 }

@@ -32,7 +32,7 @@ const IDENTIFIER = /^[\x20-\x7e]{4}$/
 /** The shortest valid buffer: the root offset, then the identifier or the start of the root's vtable. */
 const BYTES_MIN = 8
 
-const spelling = spellingOf<FlatbuffersCodecOptions<unknown>>({
+const checkOptionNames = spellingOf<FlatbuffersCodecOptions<unknown>>({
   name: true,
   encode: true,
   decode: true,
@@ -44,7 +44,7 @@ const spelling = spellingOf<FlatbuffersCodecOptions<unknown>>({
 
 /** Creates a FlatBuffers codec. Throws `ERR_SKEIN_INVALID_OPTION` for an invalid identifier. */
 export function flatbuffersCodec<T>(options: FlatbuffersCodecOptions<T>): Codec<T> {
-  spelling(options)
+  checkOptionNames(options)
   const { identifier, borrows = false, initialBytes = INITIAL_BYTES } = options
   if (identifier !== undefined && !IDENTIFIER.test(identifier)) {
     throw new InvalidOptionError('identifier', identifier, 'four ASCII characters')

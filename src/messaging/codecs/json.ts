@@ -11,7 +11,7 @@ export interface JsonCodecOptions<T> {
 
 const ENCODER = new TextEncoder()
 
-const spelling = spellingOf<JsonCodecOptions<unknown>>({ validate: true })
+const checkOptionNames = spellingOf<JsonCodecOptions<unknown>>({ validate: true })
 
 /**
  * Creates a codec that uses `JSON.stringify` and `JSON.parse`. A `Date` arrives as a string, a `Map` or `Set`
@@ -20,7 +20,7 @@ const spelling = spellingOf<JsonCodecOptions<unknown>>({ validate: true })
  */
 // biome-ignore lint/suspicious/noExplicitAny: with `unknown` no handler could look into its value
 export function jsonCodec<T = any>(options: JsonCodecOptions<T> = {}): Codec<T> {
-  spelling(options)
+  checkOptionNames(options)
   const { validate } = options
   return {
     name: 'json',

@@ -134,7 +134,7 @@ export function handlerOf(type: MessageType, handler: MessageHandler<unknown, un
   const respond = (result: unknown) => (result === undefined ? undefined : payloadOf(output, result))
   const handleLater = (value: Promise<unknown>, context: MessageContext) =>
     value.then((late) => handler(late, context))
-  const ofBytes: Handler = (bytes, context) => {
+  const byteHandler: Handler = (bytes, context) => {
     const value = input.read(bytes, refuse)
     const result = value instanceof Promise ? handleLater(value, context) : handler(value, context)
     // The result for a one-way message is never sent, so it need not be encodable.
@@ -143,5 +143,5 @@ export function handlerOf(type: MessageType, handler: MessageHandler<unknown, un
     if (context instanceof InterceptedContext) return answerOf(type, result)
     return isThenable(result) ? Promise.resolve(result).then(respond) : respond(result)
   }
-  return input.borrows === false ? readsAtOnce(ofBytes) : ofBytes
+  return input.borrows === false ? readsAtOnce(byteHandler) : byteHandler
 }

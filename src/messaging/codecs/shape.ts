@@ -64,8 +64,9 @@ export function codingOf<Value, Given>(
   // Test for a schema first, because zod schemas also have `encode` and `decode`.
   const schema = (shape as Partial<StandardSchema<Given, Value>> | null | undefined)?.['~standard']
   const codec = (shape === undefined || schema !== undefined ? defaultCodec : shape) as Codec<unknown> | null
-  const isSchema = schema === undefined || (schema.version === 1 && typeof schema.validate === 'function')
-  if (!isSchema || typeof codec?.encode !== 'function' || typeof codec.decode !== 'function')
+  const isSchemaValidOrAbsent =
+    schema === undefined || (schema.version === 1 && typeof schema.validate === 'function')
+  if (!isSchemaValidOrAbsent || typeof codec?.encode !== 'function' || typeof codec.decode !== 'function')
     throw new InvalidOptionError(path, shape, 'a codec such as jsonCodec(), or a Standard Schema (version 1)')
   const stringify = codec === JSON_CODEC ? (value: Given) => stringifyFor(topic, value) : undefined
   return {

@@ -40,7 +40,7 @@ export async function* decodeStream<T>(
   const reassembler = new Reassembler()
   let length: number | undefined
   const iterator = chunks[Symbol.asyncIterator]()
-  // One chunk can hold thousands of values.
+  // One chunk can hold thousands of values, so the loop also yields to the event loop between values.
   const pace = iterator instanceof IncomingHalf ? iterator.pace : undefined
   for await (const chunk of { [Symbol.asyncIterator]: () => iterator }) {
     reassembler.add(chunk)
@@ -85,7 +85,7 @@ function tooLong<T>(
 class Reassembler {
   #chunk: Uint8Array = NOTHING
   #at = 0
-  #held: Uint8Array = NOTHING
+  #partial: Uint8Array = NOTHING
   #filled = 0
 
   get isEmpty(): boolean {
@@ -110,20 +110,20 @@ class Reassembler {
     }
     const part = this.#chunk.subarray(this.#at, this.#at + count - this.#filled)
     this.#grow(this.#filled + part.length, count)
-    this.#held.set(part, this.#filled)
+    this.#partial.set(part, this.#filled)
     this.#filled += part.length
     this.#at += part.length
     if (this.#filled < count) return undefined
-    const taken = this.#held.subarray(0, count)
-    this.#held = NOTHING
+    const taken = this.#partial.subarray(0, count)
+    this.#partial = NOTHING
     this.#filled = 0
     return taken
   }
 
   #grow(size: number, count: number): void {
-    if (this.#held.length >= size) return
-    const grown = new Uint8Array(Math.min(count, Math.max(size, 2 * this.#held.length)))
-    grown.set(this.#held.subarray(0, this.#filled))
-    this.#held = grown
+    if (this.#partial.length >= size) return
+    const grown = new Uint8Array(Math.min(count, Math.max(size, 2 * this.#partial.length)))
+    grown.set(this.#partial.subarray(0, this.#filled))
+    this.#partial = grown
   }
 }

@@ -6,11 +6,11 @@
 import { MESSAGING_LIMITS } from '../limits.js'
 import { afterMicrotasks, type Backlog } from './backlog.js'
 
-const { turnMs, asyncBatchInitial, asyncBatchMax: FULL, asyncBatchKeptMs } = MESSAGING_LIMITS
-const INITIAL_COST = FULL / asyncBatchInitial
+const { turnMs, asyncBatchInitial, asyncBatchMax: BATCH_BUDGET, asyncBatchKeptMs } = MESSAGING_LIMITS
+const INITIAL_COST = BATCH_BUDGET / asyncBatchInitial
 
 interface Estimate {
-  /** The part of a batch that one handler takes, from 1 to `FULL`. */
+  /** The part of a batch that one handler takes, from 1 to `BATCH_BUDGET`. */
   cost: number
   /** When it was last in a batch that was not nearly empty. */
   neededAtMs: number
@@ -29,7 +29,7 @@ export class AsyncPace {
   constructor(private readonly backlog: Pick<Backlog, 'clock' | 'isTimed'>) {}
 
   get hasRoom(): boolean {
-    return this.used < FULL
+    return this.used < BATCH_BUDGET
   }
 
   /** `kind` identifies handlers that probably take equally long, such as those of one topic. */
@@ -59,15 +59,20 @@ export class AsyncPace {
     this.lastCost = estimate.cost
   }
 
+  /**
+   * Runs after the continuations of a batch. If the batch took longer than `turnMs`, the costs rise so that a
+   * full one would fit. If a full batch took at most half of `turnMs`, they are halved.
+   */
   private readonly adapt = (): void => {
     const { batch, used } = this
     const nowMs = this.backlog.clock.nowMs()
     const tookMs = nowMs - this.startedAtMs
     for (let estimate = batch.pop(); estimate !== undefined; estimate = batch.pop()) {
       const { cost } = estimate
-      if (tookMs > turnMs) estimate.cost = Math.min(FULL, Math.ceil((cost * tookMs * FULL) / (turnMs * used)))
-      else if (used >= FULL && 2 * tookMs <= turnMs) estimate.cost = Math.max(1, cost >> 1)
-      if (4 * used >= FULL) estimate.neededAtMs = nowMs
+      if (tookMs > turnMs)
+        estimate.cost = Math.min(BATCH_BUDGET, Math.ceil((cost * tookMs * BATCH_BUDGET) / (turnMs * used)))
+      else if (used >= BATCH_BUDGET && 2 * tookMs <= turnMs) estimate.cost = Math.max(1, cost >> 1)
+      if (4 * used >= BATCH_BUDGET) estimate.neededAtMs = nowMs
       estimate.isInBatch = false
     }
     this.used = 0

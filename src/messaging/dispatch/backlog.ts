@@ -48,7 +48,7 @@ export class Backlog {
   private sinceMs = Number.NEGATIVE_INFINITY
   private isMeasuring = false
   /** Identifies the latest `nextTurn` callback. Earlier ones do nothing. */
-  private posted = 0
+  private callbackId = 0
   /** Handler calls until the next clock reading, and between two readings. */
   private countdown = 1
   private stride = 1
@@ -88,7 +88,7 @@ export class Backlog {
     this.listed.push(work)
     if (this.isOpen) return
     this.isOpen = true
-    this.post()
+    this.scheduleTurn()
   }
 
   /** Like `hasTime`. All callers count as one source, so that many of them cannot crowd out the lanes. */
@@ -114,23 +114,23 @@ export class Backlog {
       const elapsedMs = Math.abs(nowMs - this.sinceMs)
       if (this.isMeasuring && elapsedMs >= TURN_MS) return false
       // A measurement costs a callback, so at most one starts per millisecond.
-      if (!this.isMeasuring && elapsedMs >= 1) this.measure(nowMs)
+      if (!this.isMeasuring && elapsedMs >= 1) this.startMeasuring(nowMs)
     }
     this.countdown = this.stride
     this.stride = Math.min(2 * this.stride, STRIDE_MAX)
     return true
   }
 
-  private measure(nowMs: number): void {
+  private startMeasuring(nowMs: number): void {
     this.isMeasuring = true
     this.sinceMs = nowMs
-    this.post()
+    this.scheduleTurn()
   }
 
-  private post(): void {
-    const posted = ++this.posted
+  private scheduleTurn(): void {
+    const callbackId = ++this.callbackId
     this.nextTurn(() => {
-      if (posted === this.posted) this.onTurn()
+      if (callbackId === this.callbackId) this.onTurn()
     })
   }
 
@@ -139,7 +139,7 @@ export class Backlog {
     this.turn = (this.turn + 1) & 0xfff_ffff
     if (!this.isOpen) return
     // Liveness: in virtual time a turn is only a tick, and repeated ticks would starve `afterMicrotasks`.
-    if (this.isTimed) this.measure(this.clock.nowMs())
+    if (this.isTimed) this.startMeasuring(this.clock.nowMs())
     if (this.current === undefined) this.runNext()
   }
 

@@ -10,9 +10,9 @@ import { expectsResponse } from './message-context.js'
 export class EarlyArrivals {
   private count = 0
   private bytes = 0
-  private begin!: () => void
-  private readonly begun = new Promise<void>((resolve) => {
-    this.begin = resolve
+  private release!: () => void
+  private readonly released = new Promise<void>((resolve) => {
+    this.release = resolve
   })
 
   /**
@@ -26,7 +26,7 @@ export class EarlyArrivals {
 
   /** Releases the buffered messages in arrival order, ahead of any later message. */
   end(): void {
-    this.begin()
+    this.release()
   }
 
   /** Returns a placeholder that waits for the topic's real handler, or undefined if the buffer is full. */
@@ -37,7 +37,7 @@ export class EarlyArrivals {
       const kept = lent.slice() as BorrowedBytes
       this.count += 1
       this.bytes += bytes
-      await this.begun
+      await this.released
       this.count -= 1
       this.bytes -= bytes
       const handler =
@@ -50,7 +50,7 @@ export class EarlyArrivals {
 
   /** Waits for the topic's stream handler. The stream is not accepted until then. */
   async streamHandlerOf(topic: Topic): Promise<StreamHandler | undefined> {
-    await this.begun
+    await this.released
     return this.current(topic).streamHandler
   }
 }

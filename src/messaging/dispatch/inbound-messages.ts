@@ -1,4 +1,7 @@
-/** Dispatches the one-way messages of one peer to their handlers. */
+/**
+ * Dispatches the one-way messages of one peer to their handlers. It also counts the async handlers that still
+ * run: while `hasRoom` is false, `LaneInbox` queues further messages.
+ */
 
 import type { DataLane } from '../../transport/transport.js'
 import { isThenable } from '../bytes.js'
@@ -13,7 +16,7 @@ import { RESERVED_TOPICS, type Topic } from './topics.js'
 const { runningMessagesMax, runningBytesMax, runningStalledMs, runningForgottenMs } = MESSAGING_LIMITS
 
 /** Counts the async handlers that have not finished. */
-class Running {
+class RunningHandlers {
   count = 0
   /** An estimate: a handler that finishes frees the average size. */
   bytes = 0
@@ -31,13 +34,16 @@ class Running {
 }
 
 export class InboundMessages {
-  private running: Running | undefined
+  private running: RunningHandlers | undefined
   private lastContext: InboundContext | undefined
   private lastContextOf: Topic | undefined
 
   constructor(private readonly link: Link) {}
 
-  /** Whether another handler may start. */
+  /**
+   * Whether another handler may start. If the handlers are at a limit and none finishes for
+   * `runningForgottenMs`, they are no longer counted, so that they cannot block the peer forever.
+   */
   get hasRoom(): boolean {
     const { running } = this
     if (running === undefined || (running.count < runningMessagesMax && running.bytes < runningBytesMax))
@@ -88,7 +94,7 @@ export class InboundMessages {
     try {
       const result = handler(view, context)
       if (result === undefined || !isThenable(result)) return false
-      this.follow(result, context, to - from)
+      this.trackAsyncHandler(result, context, to - from)
       return true
     } catch (error) {
       endpoint.handlerFailed(error, context)
@@ -97,8 +103,8 @@ export class InboundMessages {
   }
 
   /** A separate method, because a closure in `onMessage` would cost an allocation for every message. */
-  private follow(result: PromiseLike<unknown>, context: InboundContext, bytes: number): void {
-    this.running ??= new Running(this.link)
+  private trackAsyncHandler(result: PromiseLike<unknown>, context: InboundContext, bytes: number): void {
+    this.running ??= new RunningHandlers(this.link)
     const { running } = this
     running.count += 1
     running.bytes += bytes

@@ -70,15 +70,15 @@ export class Interceptors {
     const sent = new CallOutcome(() => send(kept))
     const result = this.run(call, sent)
     // The caller may reuse its buffer before a delayed `next()` reads it.
-    if (sent.mayComeAfter(result)) kept = new Uint8Array(bytes)
-    return sent.atOnce(result, failed) ?? true
+    if (sent.mayRunLater(result)) kept = new Uint8Array(bytes)
+    return sent.syncOutcome(result, failed) ?? true
   }
 
   request(call: Call, payload: Payload, ask: (payload: Payload) => Promise<Uint8Array>): unknown {
     let kept = payload
     const asked = new CallOutcome(() => ask(kept))
     const result = this.run(call, asked)
-    if (typeof payload !== 'string' && asked.mayComeAfter(result)) kept = new Uint8Array(payload)
+    if (typeof payload !== 'string' && asked.mayRunLater(result)) kept = new Uint8Array(payload)
     return result
   }
 
@@ -90,7 +90,7 @@ export class Interceptors {
     })
     const result = this.run(call, opened)
     isLate = true
-    const stream = opened.atOnce(result, failed)
+    const stream = opened.syncOutcome(result, failed)
     if (stream === undefined) throw notOpened(call.topic)
     return stream
   }
@@ -108,7 +108,7 @@ export class Interceptors {
       })
       const result = inOwnContext(() => this.run(call, handled))
       // Copy borrowed bytes for a delayed `next()`. Messages on the large lane own their memory.
-      if (context.lane !== 'large' && handled.mayComeAfter(result))
+      if (context.lane !== 'large' && handled.mayRunLater(result))
         kept = new Uint8Array(bytes) as BorrowedBytes
       return result as ReturnType<Handler>
     }
@@ -138,9 +138,9 @@ export class Interceptors {
     if (interceptor === undefined) return last.run()
     const inner = new CallOutcome(() => this.run(call, last, list, at + 1))
     const result = interceptor(call, () => inner.run())
-    if (result === undefined) return inner.again()
+    if (result === undefined) return inner.replay()
     if (result === inner.value || !isThenable(result)) return result
-    return Promise.resolve(result).then((late) => (late === undefined ? inner.again() : late))
+    return Promise.resolve(result).then((late) => (late === undefined ? inner.replay() : late))
   }
 }
 
@@ -163,13 +163,13 @@ export function callOf(
 /** Runs one step of the chain and records its latest result or error. */
 class CallOutcome<T> {
   value: T | undefined
-  private isRun = false
+  private hasRun = false
   private thrown: { readonly error: unknown } | undefined
 
   constructor(private readonly step: () => T) {}
 
   run(): T {
-    this.isRun = true
+    this.hasRun = true
     this.thrown = undefined
     try {
       this.value = this.step()
@@ -181,27 +181,27 @@ class CallOutcome<T> {
   }
 
   /** Returns or throws the recorded outcome without running the step again. */
-  again(): T | undefined {
+  replay(): T | undefined {
     if (this.thrown !== undefined) throw this.thrown.error
     return this.value
   }
 
   /** Whether interceptors that have returned `result` may still call `next()`, for the first time or again. */
-  mayComeAfter(result: unknown): boolean {
-    return !this.isRun || (result !== this.value && isThenable(result))
+  mayRunLater(result: unknown): boolean {
+    return !this.hasRun || (result !== this.value && isThenable(result))
   }
 
   /**
    * Returns or throws the step's outcome for a synchronous caller. A later interceptor error goes to
    * `failed`.
    */
-  atOnce(result: unknown, failed: (error: unknown) => void): T | undefined {
+  syncOutcome(result: unknown, failed: (error: unknown) => void): T | undefined {
     if (!isThenable(result)) return this.value
     const { thrown } = this
     Promise.resolve(result).catch((error) => {
       if (thrown === undefined || error !== thrown.error) failed(error)
     })
-    return this.again()
+    return this.replay()
   }
 }
 

@@ -45,7 +45,7 @@ export class LaneInbox implements Work {
   /** Undefined while nothing waits. */
   private waiting: WaitingFrames | undefined
   private obstacle: Obstacle | undefined
-  private lazyCheck: Deadline | undefined
+  private pollDeadline: Deadline | undefined
   private isEnded = false
 
   constructor(
@@ -73,16 +73,16 @@ export class LaneInbox implements Work {
   ): void {
     const { endpoint } = this.link
     const deadlineMs = kind === REQUEST ? endpoint.plane.nowMs() + decodeTimeout(flags) : 0
-    const isFree = this.waiting === undefined && this.obstacleOf(kind) === undefined && this.hasTime
-    if (isFree || this.overtakes(kind, flags, topic, correlation))
+    const canRunNow = this.waiting === undefined && this.obstacleOf(kind) === undefined && this.hasTime
+    if (canRunNow || this.skipsQueue(kind, flags, topic, correlation))
       return this.dispatch(kind, flags, topic, correlation, bytes, from, to, headers, deadlineMs, false)
     if (kind === REQUEST && this.waiting?.requests.has(correlation) === true) {
       endpoint.counters.requestsRepeated += 1
       return
     }
     // A reassembled message owns its memory.
-    const isOwn = this.lane.name === 'large' && (kind === MESSAGE || kind === REQUEST)
-    const kept = isOwn ? bytes : endpoint.slab.copy(bytes, from, to)
+    const ownsMemory = this.lane.name === 'large' && (kind === MESSAGE || kind === REQUEST)
+    const kept = ownsMemory ? bytes : endpoint.slab.copy(bytes, from, to)
     this.push(kind, flags, topic, correlation, kept, headers, deadlineMs)
   }
 
@@ -139,7 +139,7 @@ export class LaneInbox implements Work {
   /** The peer has lost the state of `lane`. Its one-way messages remain to be handled. */
   onPeerReset(lane: Lane<Topic>): void {
     if (lane === this.lane) for (const frame of this.waiting ?? []) frame.position = 0
-    this.forgetCalls(lane === this.lane)
+    this.discardCalls(lane === this.lane)
   }
 
   /**
@@ -149,7 +149,7 @@ export class LaneInbox implements Work {
   end(reason: AssociationEnd): void {
     const { link, backlog } = this
     this.isEnded = true
-    this.forgetCalls(true)
+    this.discardCalls(true)
     const { waiting } = this
     if (waiting === undefined) return
     const { plane, departed } = link.endpoint
@@ -164,11 +164,11 @@ export class LaneInbox implements Work {
     }
     letters.close()
     // The lane acknowledges nothing more, so that the sender reports these messages too.
-    this.rest()
+    this.becomeIdle()
   }
 
   /** Discards the waiting requests, and with `hasStreams` the stream frames. Their sender fails them. */
-  private forgetCalls(hasStreams: boolean): void {
+  private discardCalls(hasStreams: boolean): void {
     const { waiting } = this
     if (waiting === undefined) return
     for (const frame of waiting) {
@@ -178,10 +178,10 @@ export class LaneInbox implements Work {
     this.regulate()
   }
 
-  private rest(): void {
+  private becomeIdle(): void {
     this.waiting = undefined
     this.obstacle = undefined
-    if (this.lazyCheck !== undefined) this.link.endpoint.plane.clear(this.lazyCheck)
+    if (this.pollDeadline !== undefined) this.link.endpoint.plane.clear(this.pollDeadline)
     if (this.isEnded) this.link.endpoint.departed.delete(this)
   }
 
@@ -202,10 +202,10 @@ export class LaneInbox implements Work {
    * True for frames that skip the queue: internal ones (see `waitsInBacklog`), and requests that a leaving
    * node refuses.
    */
-  private overtakes(kind: number, flags: number, topic: Topic | undefined, correlation: number): boolean {
+  private skipsQueue(kind: number, flags: number, topic: Topic | undefined, correlation: number): boolean {
     const { link } = this
-    const isNamed = kind === MESSAGE || kind === REQUEST || kind === DataKind.streamOpen
-    if (!isNamed) return link.streams.topicOf(flags, correlation)?.startsWith(RESERVED_TOPICS) === true
+    const hasTopic = kind === MESSAGE || kind === REQUEST || kind === DataKind.streamOpen
+    if (!hasTopic) return link.streams.topicOf(flags, correlation)?.startsWith(RESERVED_TOPICS) === true
     if (topic === undefined || !waitsInBacklog(topic.name)) return true
     return (
       kind === REQUEST && link.endpoint.refusesWhileLeaving(link) && !topic.name.startsWith(RESERVED_TOPICS)
@@ -315,7 +315,7 @@ export class LaneInbox implements Work {
     const { lane, backlog, waiting } = this
     const first = waiting?.first
     if (waiting === undefined || first === undefined) {
-      this.rest()
+      this.becomeIdle()
       if (this.isEnded || lane.isMuted) return
       lane.setPaused(false)
       return lane.acknowledgeAll()
@@ -329,9 +329,10 @@ export class LaneInbox implements Work {
     if (this.isEnded || lane.isMuted) return
     // Running handlers may wait for these responses.
     if (isBlocked && waiting.responses.size > 0) this.releaseResponses(waiting)
-    const isCrowding = backlog.bytes > LIMITS.backlogBytesMax && waiting.bytes > LIMITS.waitingShareBytes
+    const exceedsShareOfFullBacklog =
+      backlog.bytes > LIMITS.backlogBytesMax && waiting.bytes > LIMITS.waitingShareBytes
     // Only acks make room for responses, so a lane that waits for room must keep reading.
-    lane.setPaused((isOverfull || isCrowding) && this.obstacle !== 'responses')
+    lane.setPaused((isOverfull || exceedsShareOfFullBacklog) && this.obstacle !== 'responses')
     if (this.readsAhead(waiting)) lane.acknowledgeAll()
     else lane.acknowledgeUpTo(first.position, first.frames)
   }
@@ -356,7 +357,7 @@ export class LaneInbox implements Work {
   /** Polls, because the oldest request may expire, and nothing signals when this node stops being fenced. */
   private checkLater(): void {
     const { plane } = this.link.endpoint
-    this.lazyCheck ??= new Deadline(() => this.backlog.add(this))
-    if (this.lazyCheck.index < 0) plane.set(this.lazyCheck, plane.nowMs() + LIMITS.blockedCheckMs)
+    this.pollDeadline ??= new Deadline(() => this.backlog.add(this))
+    if (this.pollDeadline.index < 0) plane.set(this.pollDeadline, plane.nowMs() + LIMITS.blockedCheckMs)
   }
 }

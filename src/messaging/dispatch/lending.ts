@@ -31,6 +31,7 @@ export function lendTo<Context, Result>(handler: Borrower<Context, Result>): Bor
     const bytes = copy === undefined ? lent : (copy(lent) as BorrowedBytes)
     const { length } = bytes
     const result = handler(bytes, context)
+    // The length changes only if the handler has detached the buffer, for example by a transfer.
     if (bytes.length !== length) copy = ownCopy
     else if (copy === lastingCopy || copy === ownCopy) return result
     else if (result !== undefined && isThenable(result)) {

@@ -31,7 +31,7 @@ export function isApplicationTopic(topic: string): boolean {
 /** Carries the messages of reliable sessions. */
 export const SESSION_TOPIC = 'skein:session'
 
-const FOR_USERS: ReadonlySet<string> = new Set([
+const ON_USER_LANES: ReadonlySet<string> = new Set([
   PUBLISHED_TOPIC,
   RELAY_TOPIC,
   ASK_TOPIC,
@@ -45,7 +45,7 @@ export function isSystemTopic(topic: string): boolean {
   // Speed: one character rules out almost every application topic.
   if (typeof topic !== 'string' || topic.length <= RESERVED_TOPICS.length) return false
   if (topic.charCodeAt(RESERVED_TOPICS.length - 1) !== COLON) return false
-  return !FOR_USERS.has(topic) && topic.startsWith(RESERVED_TOPICS)
+  return !ON_USER_LANES.has(topic) && topic.startsWith(RESERVED_TOPICS)
 }
 
 /** Whether a topic's frames take turns in the backlog. Sessions do so after their own receive buffer. */
@@ -171,11 +171,11 @@ export class TopicTable {
   }
 
   private wrapped(name: string, handler: Handler): Handler {
-    const own = this.withBytes(name, handler)
+    const own = this.withLendingPolicy(name, handler)
     return this.interceptors.isOn && isApplicationTopic(name) ? this.interceptors.around(own) : own
   }
 
-  private withBytes(name: string, handler: Handler): Handler {
+  private withLendingPolicy(name: string, handler: Handler): Handler {
     const { lendBytes, debugPoison } = this.lending
     // Units copy the bytes that reach application code.
     if (!lendBytes && isApplicationTopic(name) && name !== UNIT_TOPIC) return withOwnBytes(handler)

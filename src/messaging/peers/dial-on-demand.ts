@@ -26,16 +26,16 @@ interface Outage {
    * True if the peer refuses the handshake. The backoff then applies, because redials would only fill its
    * log.
    */
-  isRefusing: boolean
+  refusesHandshake: boolean
   /** The handshake result that explains the next `gated` event. */
-  answer: 'refusal' | 'successor' | undefined
+  handshakeResult: 'refusal' | 'successor' | undefined
   readonly redial: Deadline
 }
 
 export class OnDemandDialer {
   private readonly outages = new WeakMap<PeerLink, Outage>()
   /** Addresses that turned out to be aliases of this node. */
-  private readonly ownNames = new Set<string>()
+  private readonly ownAliases = new Set<string>()
   /** Unsent messages in transit between an ended association and its successor. */
   private handover: { readonly unsent: readonly Unsent[]; readonly successor: () => PeerLink } | undefined
 
@@ -50,9 +50,9 @@ export class OnDemandDialer {
     // Finish first, so that a send from a dead-letter listener cannot overtake the messages being moved.
     this.finishHandover()
     const { plane, self } = this.endpoint
-    const isOwn = this.ownNames.size > 0 && this.ownNames.has(addressKey(address))
+    const isOwn = this.ownAliases.size > 0 && this.ownAliases.has(addressKey(address))
     const link = plane.ensureAt(isOwn ? self!.address : address).client
-    if (!link.association.hasSocket) this.onWanted(link)
+    if (!link.association.hasSocket) this.prepareForSend(link)
     return link
   }
 
@@ -60,7 +60,7 @@ export class OnDemandDialer {
   of({ uid, address, nodeId }: Sender): PeerLink {
     this.finishHandover()
     const link = this.endpoint.plane.ensure(uid, address, nodeId).client
-    if (!link.association.hasSocket) this.onWanted(link).isPinned = true
+    if (!link.association.hasSocket) this.prepareForSend(link).isPinned = true
     return link
   }
 
@@ -71,18 +71,18 @@ export class OnDemandDialer {
         return this.onGated(event)
       case 'linkUp':
       case 'laneOpened':
-        this.onFound(event.peer.address, event.peer)
+        this.onIncarnationFound(event.peer.address, event.peer)
         break
       case 'identityChanged':
-        this.onFound(event.address, event.actual)
-        this.noteAnswer(event.address, 'successor')
+        this.onIncarnationFound(event.address, event.actual)
+        this.recordHandshakeResult(event.address, 'successor')
         break
       case 'refused':
         if (event.reason === 'sameUid' && event.isUnproven !== true) this.onSelfFound(event.address)
-        else if (!TRANSIENT_REFUSALS.has(event.reason)) this.noteAnswer(event.address, 'refusal')
+        else if (!TRANSIENT_REFUSALS.has(event.reason)) this.recordHandshakeResult(event.address, 'refusal')
         break
       case 'badInput':
-        this.noteAnswer(parseAddress(event.remote), 'refusal')
+        this.recordHandshakeResult(parseAddress(event.remote), 'refusal')
         break
       case 'laneFailed':
         if (event.reason === 'handshake') this.probeIdentity(event.uid)
@@ -99,15 +99,15 @@ export class OnDemandDialer {
       mark: undefined,
       isPinned: false,
       failedAtMs: Number.NEGATIVE_INFINITY,
-      isRefusing: false,
-      answer: undefined,
+      refusesHandshake: false,
+      handshakeResult: undefined,
       redial: new Deadline(() => this.redial(link)),
     }
     this.outages.set(link, outage)
     return outage
   }
 
-  private onWanted(link: PeerLink): Outage {
+  private prepareForSend(link: PeerLink): Outage {
     const { plane } = this.endpoint
     const { association } = link
     const outage = this.outageOf(link)
@@ -119,10 +119,10 @@ export class OnDemandDialer {
     }
     if (!association.hasUnacked && link.waitingBytes === 0) outage.isPinned = false
     const { gatedUntilMs } = association
-    if (gatedUntilMs === undefined || (outage.isRefusing && plane.nowMs() < gatedUntilMs)) return outage
+    if (gatedUntilMs === undefined || (outage.refusesHandshake && plane.nowMs() < gatedUntilMs)) return outage
     // Let the request wait for a new dial instead of failing because of the previous one.
     association.gatedUntilMs = undefined
-    if (association.wanted && !outage.isRefusing)
+    if (association.wanted && !outage.refusesHandshake)
       plane.set(outage.redial, outage.failedAtMs + this.dial.backoffMinMs)
     return outage
   }
@@ -135,21 +135,25 @@ export class OnDemandDialer {
     for (const lane of association.lanes()) if (lane.isNeeded) plane.queued(association, lane)
   }
 
-  private noteAnswer(address: Address | undefined, answer: Outage['answer']): void {
+  private recordHandshakeResult(
+    address: Address | undefined,
+    handshakeResult: Outage['handshakeResult'],
+  ): void {
     const link = address === undefined ? undefined : this.linkAt(address)
-    if (link !== undefined && !link.association.linked) this.outageOf(link).answer = answer
+    if (link !== undefined && !link.association.linked) this.outageOf(link).handshakeResult = handshakeResult
   }
 
+  /** The transport reports a failed dial, and is `gated`: it waits `retryInMs` before the next one. */
   private onGated(event: Extract<TransportEvent, { type: 'gated' }>): void {
     const { plane } = this.endpoint
     const link = this.linkAt(event.address)
     if (link === undefined || link.association.linked) return
     const outage = this.outageOf(link)
-    const answer = event.reason === 'handshake' ? outage.answer : undefined
-    outage.answer = undefined
+    const handshakeResult = event.reason === 'handshake' ? outage.handshakeResult : undefined
+    outage.handshakeResult = undefined
     // The failed dial was meant for the previous incarnation.
-    if (answer === 'successor') return
-    outage.isRefusing = answer === 'refusal'
+    if (handshakeResult === 'successor') return
+    outage.refusesHandshake = handshakeResult === 'refusal'
     outage.failedAtMs = plane.nowMs()
     plane.onTransportEvent(event)
     const { association } = link
@@ -157,7 +161,7 @@ export class OnDemandDialer {
     if (plane.isClosing) return plane.end(association, 'closed')
     const { backoffWatchedMaxMs } = this.dial
     if (!association.hasWork) plane.dials.releaseLink(association)
-    else if (event.retryInMs > backoffWatchedMaxMs && !outage.isRefusing)
+    else if (event.retryInMs > backoffWatchedMaxMs && !outage.refusesHandshake)
       plane.set(outage.redial, outage.failedAtMs + backoffWatchedMaxMs)
   }
 
@@ -169,7 +173,7 @@ export class OnDemandDialer {
     if (association !== undefined) this.transport.probe(uid, association.address)
   }
 
-  private onFound(address: Address, peer: PeerHello): void {
+  private onIncarnationFound(address: Address, peer: PeerHello): void {
     const { plane } = this.endpoint
     const link = this.linkAt(address)
     if (link?.association.isReplacedBy(peer.uid) !== true) return
@@ -178,8 +182,8 @@ export class OnDemandDialer {
   }
 
   private onSelfFound(address: Address): void {
-    if (this.ownNames.size >= MESSAGING_LIMITS.ownNamesMax) this.ownNames.clear()
-    this.ownNames.add(addressKey(address))
+    if (this.ownAliases.size >= MESSAGING_LIMITS.ownNamesMax) this.ownAliases.clear()
+    this.ownAliases.add(addressKey(address))
     const link = this.linkAt(address)
     if (link?.association.uid === '') this.handOver(link, () => this.at(address))
   }
@@ -197,7 +201,7 @@ export class OnDemandDialer {
     this.handover = undefined
     const successor = handover.successor()
     // Start a new outage record: the successor may also be replaced before anything is sent.
-    if (!successor.association.hasSocket) this.onWanted(successor)
+    if (!successor.association.hasSocket) this.prepareForSend(successor)
     passOn(handover.unsent, successor)
   }
 }

@@ -71,7 +71,7 @@ export class PeerLink implements DispatchingLink {
   private drainWaiters: (() => void)[] = []
   private letters: DeadLetterBox | undefined
   /** The cached value of `sender`. */
-  private known: Sender | undefined
+  private cachedSender: Sender | undefined
   /** The headers for the next frame on each lane. Undefined until the peer first sends headers. */
   private nextHeaders: Record<DataLane, MessageHeaders | undefined> | undefined
 
@@ -90,8 +90,9 @@ export class PeerLink implements DispatchingLink {
 
   get sender(): Sender {
     const { uid, nodeId, address } = this.association
-    if (this.known?.uid !== uid || this.known.nodeId !== nodeId) this.known = { uid, nodeId, address }
-    return this.known
+    if (this.cachedSender?.uid !== uid || this.cachedSender.nodeId !== nodeId)
+      this.cachedSender = { uid, nodeId, address }
+    return this.cachedSender
   }
 
   get transfers(): Transfers {
@@ -118,12 +119,13 @@ export class PeerLink implements DispatchingLink {
   send(topic: string, bytes: Payload, options?: SendOptions): boolean {
     const { endpoint } = this
     const isPlain = options === undefined && !endpoint.topics.interceptors.isOn && !endpoint.plane.isClosing
-    if (!isPlain || !this.postFast(MESSAGE, topic, 0, bytes, 0)) return this.sendAny(topic, bytes, options)
+    if (!isPlain || !this.postFast(MESSAGE, topic, 0, bytes, 0))
+      return this.sendGeneral(topic, bytes, options)
     endpoint.counters.messagesOut += 1
     return !this.writableNeedDrain
   }
 
-  private sendAny(topic: string, bytes: Payload, options: SendOptions | undefined): boolean {
+  private sendGeneral(topic: string, bytes: Payload, options: SendOptions | undefined): boolean {
     if (this.isIntercepted(topic)) return interceptSend(this, topic, bytes, options)
     return this.sendNow(topic, bytes, options)
   }
@@ -233,7 +235,7 @@ export class PeerLink implements DispatchingLink {
     const headers = given?.headers === undefined ? undefined : stringifyHeaders(given.headers)
     if (given?.lane !== 'large' && this.postFast(kind, topic, correlation, payload, timeoutCode, headers))
       return 'ordinary'
-    return this.postAny(kind, topic, correlation, payload, given, timeoutCode)
+    return this.postGeneral(kind, topic, correlation, payload, given, timeoutCode)
   }
 
   /**
@@ -267,7 +269,7 @@ export class PeerLink implements DispatchingLink {
     return !outbox.hasRoom(bytes, options.outboxBytesMax, options.outboxMessagesMax)
   }
 
-  private postAny(
+  private postGeneral(
     kind: number,
     topic: string,
     correlation: number,
@@ -301,8 +303,8 @@ export class PeerLink implements DispatchingLink {
    * Returns or assigns a topic's number on a lane. Throws if the topic is invalid or the lane has too many.
    */
   numberOf(lane: Lane<Topic>, topic: string, kind?: number): number {
-    const known = lane.knownTopic(topic)
-    if (known !== undefined) return known
+    const cachedSender = lane.knownTopic(topic)
+    if (cachedSender !== undefined) return cachedSender
     checkTopic(topic)
     const number = lane.topicNumber(topic, topic.startsWith(RESERVED_TOPICS) ? 0 : DATA_LIMITS.reservedTopics)
     // The receiver of a response needs only its correlation id.

@@ -25,12 +25,12 @@ import { OutgoingBody } from './outgoing-body.js'
 /**
  * Unsent bytes to keep in the outbox: enough to keep the lane busy, while new messages can still interleave.
  */
-const LANE_BYTES = 8 * DATA_LIMITS.frameBodyBytesMax
+const OUTBOX_TARGET_BYTES = 8 * DATA_LIMITS.frameBodyBytesMax
 /**
  * Total size of the transfers in progress. It is well below the receiver's limit. A larger message is sent
  * alone.
  */
-const BEGUN_BYTES = MESSAGING_LIMITS.assemblyBytesMax / 4
+const ACTIVE_BYTES_MAX = MESSAGING_LIMITS.assemblyBytesMax / 4
 
 /** A queued message or request. */
 export interface Queued {
@@ -54,7 +54,7 @@ interface Outgoing extends Omit<Queued, 'bytes'> {
 }
 
 /** A message that is completely in the outbox. It is tracked until acknowledged, in case of a dead letter. */
-interface HandedOver {
+interface AwaitingAck {
   readonly id: number
   readonly topic: string
   readonly bytes: number
@@ -70,7 +70,7 @@ interface Incoming {
   /** Undefined if the transfer was refused. Its remaining chunks are then skipped. */
   bytes: Uint8Array | undefined
   readonly total: number
-  taken: number
+  received: number
 }
 
 /** A fully reassembled message. */
@@ -89,14 +89,14 @@ export class Transfers {
   /** The size of the responses that are not yet completely in the outbox. */
   responseBytes = 0
   /** The transfers in progress. `waiting` holds those that have not started. */
-  private begun: Outgoing[] = []
-  private begunBytes = 0
+  private active: Outgoing[] = []
+  private activeBytes = 0
   private waiting: Outgoing[] = []
-  private handed: HandedOver[] = []
+  private awaitingAck: AwaitingAck[] = []
   /** Messages queued while the peer was disconnected. Cleared once the lane writes past `unsentAt`. */
   private unsent: (Queued & { readonly id: number })[] = []
   private unsentAt = 0
-  private turn = 0
+  private roundRobinIndex = 0
   private nextId = 1
   private readonly incoming = new Map<number, Incoming>()
   private assemblyBytes = 0
@@ -152,16 +152,16 @@ export class Transfers {
   pump(): void {
     const lane = this.link.lane('large')
     this.forgetSent()
-    if (this.handed.length > 0) this.forgetAcknowledged(lane.outbox.ackedPosition)
-    if (this.begun.length === 0 && this.waiting.length === 0) return
-    while (lane.outbox.unsentBytes < LANE_BYTES) {
+    if (this.awaitingAck.length > 0) this.forgetAcknowledged(lane.outbox.ackedPosition)
+    if (this.active.length === 0 && this.waiting.length === 0) return
+    while (lane.outbox.unsentBytes < OUTBOX_TARGET_BYTES) {
       this.startWaiting()
-      if (this.begun.length === 0) break
-      if (this.turn >= this.begun.length) this.turn = 0
-      const message = this.begun[this.turn]!
+      if (this.active.length === 0) break
+      if (this.roundRobinIndex >= this.active.length) this.roundRobinIndex = 0
+      const message = this.active[this.roundRobinIndex]!
       this.writeChunk(message)
-      if (message.body.sent < message.body.length) this.turn += 1
-      else this.handOver(message, lane.outbox.endPosition)
+      if (message.body.sent < message.body.length) this.roundRobinIndex += 1
+      else this.onLastChunkQueued(message, lane.outbox.endPosition)
     }
     this.link.queued(lane)
   }
@@ -170,16 +170,16 @@ export class Transfers {
    * Cancels a request. An unstarted transfer is removed; otherwise a `cancel` frame follows its last chunk.
    */
   cancel(correlation: number): void {
-    const isMeant = (message: Outgoing) =>
+    const isTheRequest = (message: Outgoing) =>
       message.kind === DataKind.request && message.correlation === correlation
-    const message = this.begun.find(isMeant) ?? this.waiting.find(isMeant)
+    const message = this.active.find(isTheRequest) ?? this.waiting.find(isTheRequest)
     if (message === undefined) return this.link.writeCancel(this.link.lane('large'), correlation)
     message.isCanceled = true
     if (message.body.sent > 0) return
     this.unsent = this.unsent.filter(({ id }) => id !== message.id)
     this.waitingBytes -= unsentOf(message)
-    this.begunBytes -= this.begun.includes(message) ? message.body.length : 0
-    this.begun = this.begun.filter((other) => other !== message)
+    this.activeBytes -= this.active.includes(message) ? message.body.length : 0
+    this.active = this.active.filter((other) => other !== message)
     this.waiting = this.waiting.filter((other) => other !== message)
     // Waiting transfers may fit now.
     this.pump()
@@ -199,24 +199,24 @@ export class Transfers {
   ): WholeMessage | undefined {
     let at = from
     if ((flags & DataFlag.first) !== 0) {
-      if (!this.begin(topic, id, bytes, from, to, headers)) return undefined
+      if (!this.beginReassembly(topic, id, bytes, from, to, headers)) return undefined
       at += CHUNK_HEAD_BYTES
     }
     const transfer = this.incoming.get(id)
     if (transfer === undefined) return undefined
     const length = to - at
     const last = (flags & DataFlag.last) !== 0
-    const fits = transfer.taken + length <= transfer.total
+    const fits = transfer.received + length <= transfer.total
     if (fits && transfer.bytes !== undefined) {
-      transfer.bytes.set(new Uint8Array(bytes.buffer, bytes.byteOffset + at, length), transfer.taken)
+      transfer.bytes.set(new Uint8Array(bytes.buffer, bytes.byteOffset + at, length), transfer.received)
     }
-    transfer.taken += length
+    transfer.received += length
     if (fits && !last) return undefined
     const whole = transfer.bytes
     this.forget(id, transfer)
     if (whole === undefined) return undefined
-    const { kind, topic: named, correlation, timeoutCode, taken, total } = transfer
-    if (taken === total)
+    const { kind, topic: named, correlation, timeoutCode, received, total } = transfer
+    if (received === total)
       return {
         kind,
         topic: named,
@@ -225,7 +225,10 @@ export class Transfers {
         bytes: whole,
         headers: transfer.headers,
       }
-    this.refuse(transfer, { code: FailureCode.tooLarge, text: `received ${taken} bytes instead of ${total}` })
+    this.refuse(transfer, {
+      code: FailureCode.tooLarge,
+      text: `received ${received} bytes instead of ${total}`,
+    })
     return undefined
   }
 
@@ -237,8 +240,8 @@ export class Transfers {
 
   /** Reports started messages as dead letters after the outbox was discarded. Unstarted ones stay queued. */
   onAbandoned(reason: AssociationEnd): void {
-    for (const { topic, bytes } of this.handed) this.link.deadLetters(reason).add(topic, bytes, true)
-    this.handed = []
+    for (const { topic, bytes } of this.awaitingAck) this.link.deadLetters(reason).add(topic, bytes, true)
+    this.awaitingAck = []
     this.unsent = []
     this.giveUp(reason, ({ body }) => body.sent > 0)
   }
@@ -249,11 +252,11 @@ export class Transfers {
    */
   takeUnsent(): readonly Queued[] {
     this.forgetSent()
-    const taken = new Set(this.unsent.map(({ id }) => id))
-    const stays = ({ id }: { readonly id: number }) => !taken.has(id)
-    this.begun = this.begun.filter(stays)
+    const takenIds = new Set(this.unsent.map(({ id }) => id))
+    const stays = ({ id }: { readonly id: number }) => !takenIds.has(id)
+    this.active = this.active.filter(stays)
     this.waiting = this.waiting.filter(stays)
-    this.handed = this.handed.filter(stays)
+    this.awaitingAck = this.awaitingAck.filter(stays)
     return this.unsent
   }
 
@@ -271,7 +274,7 @@ export class Transfers {
   }
 
   private giveUp(reason: AssociationEnd, isLost: (message: Outgoing) => boolean): void {
-    for (const message of [...this.begun, ...this.waiting]) {
+    for (const message of [...this.active, ...this.waiting]) {
       if (!isLost(message)) continue
       const { kind, body } = message
       this.waitingBytes -= unsentOf(message)
@@ -279,38 +282,39 @@ export class Transfers {
       if (kind === DataKind.message)
         this.link.deadLetters(reason).add(message.reportedTopic, body.length, body.sent > 0)
     }
-    this.begun = this.begun.filter((message) => !isLost(message))
+    this.active = this.active.filter((message) => !isLost(message))
     this.waiting = this.waiting.filter((message) => !isLost(message))
-    this.begunBytes = this.begun.reduce((sum, { body }) => sum + body.length, 0)
+    this.activeBytes = this.active.reduce((sum, { body }) => sum + body.length, 0)
   }
 
   private startWaiting(): void {
     while (this.waiting.length > 0) {
       const { length } = this.waiting[0]!.body
       const hasRoom =
-        this.begun.length < MESSAGING_LIMITS.transfersBegunMax && this.begunBytes + length <= BEGUN_BYTES
+        this.active.length < MESSAGING_LIMITS.transfersBegunMax &&
+        this.activeBytes + length <= ACTIVE_BYTES_MAX
       // A single transfer can always start, even if it exceeds the limit.
-      if (!hasRoom && this.begun.length > 0) return
-      this.begun.push(this.waiting.shift()!)
-      this.begunBytes += length
+      if (!hasRoom && this.active.length > 0) return
+      this.active.push(this.waiting.shift()!)
+      this.activeBytes += length
     }
   }
 
-  private handOver(message: Outgoing, endPosition: number): void {
-    this.begun.splice(this.turn, 1)
-    this.begunBytes -= message.body.length
+  private onLastChunkQueued(message: Outgoing, endPosition: number): void {
+    this.active.splice(this.roundRobinIndex, 1)
+    this.activeBytes -= message.body.length
     if (message.kind === DataKind.response) this.responseBytes -= message.body.length
     if (message.isCanceled) this.link.writeCancel(this.link.lane('large'), message.correlation)
     // A lost request or response rejects the caller's promise, so it needs no dead letter.
     if (message.kind !== DataKind.message) return
     const { id, body } = message
-    this.handed.push({ id, topic: message.reportedTopic, bytes: body.length, endPosition })
+    this.awaitingAck.push({ id, topic: message.reportedTopic, bytes: body.length, endPosition })
   }
 
   private forgetAcknowledged(position: number): void {
     let done = 0
-    while (done < this.handed.length && this.handed[done]!.endPosition <= position) done += 1
-    if (done > 0) this.handed.splice(0, done)
+    while (done < this.awaitingAck.length && this.awaitingAck[done]!.endPosition <= position) done += 1
+    if (done > 0) this.awaitingAck.splice(0, done)
   }
 
   private writeChunk(message: Outgoing): void {
@@ -326,7 +330,7 @@ export class Transfers {
     this.waitingBytes -= unsentBefore - (body.length - body.sent)
   }
 
-  private begin(
+  private beginReassembly(
     topic: Topic | undefined,
     id: number,
     bytes: Uint8Array,
@@ -339,7 +343,7 @@ export class Transfers {
     if (head === undefined || this.incoming.has(id)) return false
     const { kind, correlation, timeoutCode, total } = head
     const refusal = this.whyRefuse(total)
-    const transfer = { kind, topic, correlation, timeoutCode, headers, total, taken: 0 }
+    const transfer = { kind, topic, correlation, timeoutCode, headers, total, received: 0 }
     if (refusal === undefined) {
       this.assemblyBytes += total
       // The memory is not zeroed, because a message is delivered only if its chunks fill it.

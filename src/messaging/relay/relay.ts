@@ -1,6 +1,7 @@
 /**
  * The relay protocol: queries about whether a member reaches a peer, and the streams that tunnel a lane
- * through it.
+ * through it. A node plays all three roles here: opener, relay and target. `RelayedPeers` decides when to
+ * query and to tunnel.
  */
 import { isUid, type Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
@@ -50,7 +51,7 @@ export interface RelayPorts {
 
 export class Relay {
   /** The pending probe of each target, shared by all queries about it. */
-  private readonly calls = new Map<PeerLink, Promise<ReachResult>>()
+  private readonly pendingProbes = new Map<PeerLink, Promise<ReachResult>>()
   private readonly unregister: readonly (() => void)[]
 
   constructor(
@@ -59,11 +60,11 @@ export class Relay {
   ) {
     this.unregister = [
       endpoint.relayTopics.handle(TOPIC, async (bytes) =>
-        Uint8Array.of(await this.answer(Buffer.from(bytes).toString())),
+        Uint8Array.of(await this.answerQuery(Buffer.from(bytes).toString())),
       ),
       endpoint.relayTopics.handleStream(
         TOPIC,
-        (incoming, context) => this.take(incoming, context) ?? Promise.resolve(),
+        (incoming, context) => this.acceptTunnel(incoming, context) ?? Promise.resolve(),
       ),
     ]
   }
@@ -75,7 +76,7 @@ export class Relay {
 
   /** Counts this relay's own probes among the pending requests to a peer. */
   probesTo(link: PeerLink): number {
-    return this.calls.has(link) ? 1 : 0
+    return this.pendingProbes.has(link) ? 1 : 0
   }
 
   /** Asks `via` whether it reaches `to`. A release without relay support counts as `no`. */
@@ -87,9 +88,9 @@ export class Relay {
       // queries.
       const asked = link.lane('ordinary').asProbe(() => link.request(TOPIC, to, NO_TIMEOUT))
       const [result] = await new Promise<Uint8Array>((resolve, reject) => {
-        const late = new Deadline(reject as () => void)
-        plane.set(late, plane.nowMs() + RELAY_LIMITS.askTimeoutMs)
-        void asked.then(resolve, reject).finally(() => plane.clear(late))
+        const timeout = new Deadline(reject as () => void)
+        plane.set(timeout, plane.nowMs() + RELAY_LIMITS.askTimeoutMs)
+        void asked.then(resolve, reject).finally(() => plane.clear(timeout))
       })
       if (result === REACH.carries && this.endpoint.options.relay && !this.isShared(via.uid)) return result
       return result === REACH.carries || result === REACH.reaches ? REACH.reaches : REACH.no
@@ -107,7 +108,7 @@ export class Relay {
       const dial = plane.dials.takeDial(this.linkTo(peer).lane(name))
       const headers = { from: self!.uid, to: peer.uid, lane: name, dial: String(dial) }
       socket.readFrom(this.linkTo(via).stream(TOPIC, socket.outgoing(), { headers }))
-      this.adopt(peer, name, dial, self!.uid, socket)
+      this.attachToLane(peer, name, dial, self!.uid, socket)
       return true
     } catch (error) {
       if (!isSkeinError(error)) throw error
@@ -125,47 +126,48 @@ export class Relay {
     return this.ports.fallback?.isShared(uid) === true
   }
 
-  private async answer(uid: Uid): Promise<ReachResult> {
+  private async answerQuery(uid: Uid): Promise<ReachResult> {
     const { self, options, isLeaving } = this.endpoint
     if (uid === self?.uid) return options.relay ? REACH.carries : REACH.reaches
     const member = this.ports.member(uid)
     if (member?.reachability !== 'reachable' || !this.ports.isDirect(uid)) return REACH.no
-    const result = await this.call(member).catch(() => REACH.no)
+    const result = await this.probe(member).catch(() => REACH.no)
     if (isLeaving) return REACH.no
     return result === REACH.carries && (!options.relay || this.isShared(uid)) ? REACH.reaches : result
   }
 
-  private async call(member: Member): Promise<ReachResult> {
+  private async probe(member: Member): Promise<ReachResult> {
     const link = this.linkTo(member)
-    const known = this.calls.get(link)
+    const known = this.pendingProbes.get(link)
     if (known !== undefined) return known
-    const call = link
+    const probe = link
       .lane('ordinary')
       .asProbe(() => link.request(TOPIC, member.uid, NO_TIMEOUT))
       .then(
         ([result]) => (result === REACH.carries ? result : REACH.reaches),
         (error) => (error?.code === 'ERR_SKEIN_NO_HANDLER' ? REACH.reaches : REACH.no),
       )
-      .finally(() => this.calls.delete(link))
-    this.calls.set(link, call)
-    return call
+      .finally(() => this.pendingProbes.delete(link))
+    this.pendingProbes.set(link, probe)
+    return probe
   }
 
   /**
    * Accepts a tunnel as its target or relay. Returns undefined to refuse it; the opener then searches again.
    */
-  private take(incoming: AsyncIterable<Uint8Array>, context: MessageContext) {
+  private acceptTunnel(incoming: AsyncIterable<Uint8Array>, context: MessageContext) {
     const { from = '', to = '', lane, dial } = context.headers
     const { self, options } = this.endpoint
     const [opener, target] = [this.ports.member(from), this.ports.member(to)]
-    const isDial = /^[1-9]\d{0,9}$/.test(dial ?? '') && Number(dial) <= 0xffff_ffff
-    if (!options.relay || !isDataLane(lane) || !isDial || !isUid(from) || from === self?.uid) return undefined
+    const isValidDialNumber = /^[1-9]\d{0,9}$/.test(dial ?? '') && Number(dial) <= 0xffff_ffff
+    if (!options.relay || !isDataLane(lane) || !isValidDialNumber || !isUid(from) || from === self?.uid)
+      return undefined
     if (opener === undefined || target === undefined || !this.ports.member(context.from.uid)) return undefined
     if (this.isShared(to)) return undefined
     if (to !== self?.uid) return from === context.from.uid ? this.carry(incoming, target, context) : undefined
     const socket = new TunnelSocket(context.from.uid)
     socket.readFrom(incoming)
-    this.adopt(opener, lane, Number(dial), from, socket)
+    this.attachToLane(opener, lane, Number(dial), from, socket)
     return socket.outgoing()
   }
 
@@ -183,7 +185,13 @@ export class Relay {
     }
   }
 
-  private adopt(member: Member, lane: DataLane, dial: number, dialler: Uid, socket: TunnelSocket): void {
+  private attachToLane(
+    member: Member,
+    lane: DataLane,
+    dial: number,
+    dialler: Uid,
+    socket: TunnelSocket,
+  ): void {
     const { plane, counters } = this.endpoint
     const { uid, nodeId, address } = member
     const peer = { uid, nodeId, address, bind: address }

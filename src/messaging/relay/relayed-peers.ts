@@ -36,7 +36,10 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
    * Search thresholds raised after a needless search. They outlive the `Route`, which ends when all is
    * acknowledged.
    */
-  private readonly threshold = new WeakMap<PeerLink, { readonly ticks: number; readonly untilMs: number }>()
+  private readonly raisedThresholds = new WeakMap<
+    PeerLink,
+    { readonly ticks: number; readonly untilMs: number }
+  >()
   private readonly deadline = new Deadline(() => this.tickAll())
   private readonly lostDeadline = new Deadline(() => this.probeLost())
   private readonly relay: Relay
@@ -82,7 +85,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
 
   /** Clears the state of a member that was removed, or whose system traffic has moved to the user lanes. */
   forget(uid: Uid): void {
-    this.note(uid, DISTANCE.direct)
+    this.setDistance(uid, DISTANCE.direct)
     this.ports.log.forget(this, uid)
   }
 
@@ -131,7 +134,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
   private searchThreshold(link: PeerLink): number {
     // Local overload may explain the silence, and a search would add load by opening lanes.
     if (this.busyTicks > 0) return LIMITS.searchTicksBusy
-    const grown = this.threshold.get(link)
+    const grown = this.raisedThresholds.get(link)
     return grown !== undefined && grown.untilMs > this.endpoint.plane.nowMs()
       ? grown.ticks
       : LIMITS.searchTicks
@@ -157,17 +160,17 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     if (association.ended !== undefined) return this.end(route)
     if (route.isRelayed) this.maintainTunnels(route)
     route.tick()
-    const isHeard = route.quiet === 0 && association.hasSocket
+    const isHeard = route.silentTicks === 0 && association.hasSocket
     if (isHeard) this.onHeard(route)
-    if (route.outcome !== undefined) this.conclude(route, route.outcome)
-    const maySearch = route.quiet > 0 && this.searches < LIMITS.searchesMax
+    if (route.outcome !== undefined) this.applySearchOutcome(route, route.outcome)
+    const maySearch = route.silentTicks > 0 && this.searches < LIMITS.searchesMax
     if (maySearch && route.isDue(this.searchThreshold(link))) void this.search(route)
     if (isHeard || this.distances.get(association.uid) !== DISTANCE.lost)
-      this.note(association.uid, route.measure())
+      this.setDistance(association.uid, route.measure())
     if (route.isSettled) this.end(route)
   }
 
-  private end({ link, waited }: Route): void {
+  private end({ link, stuckTicks }: Route): void {
     const { association } = link
     const { uid, ended } = association
     this.routes.delete(link)
@@ -175,16 +178,17 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     association.awaitsRelay = false
     link.isCutOff = false
     // An unanswered probe alone does not mark a peer as lost.
-    const isMissed = waited > 0 || this.distances.get(uid) === DISTANCE.lost
+    const wasNeededOrLost = stuckTicks > 0 || this.distances.get(uid) === DISTANCE.lost
     // The cluster state already tracks a member that is unreachable for all, including its recovery.
-    const isLost = ended === 'unreachable' && isMissed && this.member(uid)?.reachability === 'reachable'
-    this.note(uid, isLost ? DISTANCE.lost : DISTANCE.direct)
+    const isLost =
+      ended === 'unreachable' && wasNeededOrLost && this.member(uid)?.reachability === 'reachable'
+    this.setDistance(uid, isLost ? DISTANCE.lost : DISTANCE.direct)
     if (!isLost) this.ports.log.forget(this, uid)
     // Make routers query the distance again, which triggers a new probe.
     if (isLost) this.ports.changed()
   }
 
-  private note(uid: Uid, distance: Distance): void {
+  private setDistance(uid: Uid, distance: Distance): void {
     if ((this.distances.get(uid) ?? DISTANCE.direct) === distance) return
     if (distance === DISTANCE.direct) this.distances.delete(uid)
     else this.distances.set(uid, distance)
@@ -266,22 +270,22 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
   /**
    * Picks random relay candidates, to spread the load. The current relays have just failed and are excluded.
    */
-  private draw(route: Route): Member[] {
+  private pickCandidates(route: Route): Member[] {
     const { vias } = route
     const all = this.candidates(route.link.association.uid).filter(({ uid }) => !vias.includes(uid))
     // Prefer members that are already connected, if there are enough of them.
-    const open = all.filter(({ uid }) => this.endpoint.plane.get(uid)?.hasSocket === true)
-    const enough = all.length > LIMITS.manyCandidates ? 1 : 2 * LIMITS.askedMax
-    const rest = route.misses === 0 && open.length >= enough ? open : all
-    const drawn: Member[] = []
-    while (drawn.length < LIMITS.askedMax && rest.length > 0)
-      drawn.push(...rest.splice(Math.floor(this.ports.random() * rest.length), 1))
-    return drawn
+    const connected = all.filter(({ uid }) => this.endpoint.plane.get(uid)?.hasSocket === true)
+    const connectedMin = all.length > LIMITS.manyCandidates ? 1 : 2 * LIMITS.askedMax
+    const pool = route.misses === 0 && connected.length >= connectedMin ? connected : all
+    const picked: Member[] = []
+    while (picked.length < LIMITS.askedMax && pool.length > 0)
+      picked.push(...pool.splice(Math.floor(this.ports.random() * pool.length), 1))
+    return picked
   }
 
   private async search(route: Route): Promise<void> {
     const { uid } = route.link.association
-    const asked = this.member(uid)?.reachability === 'reachable' ? this.draw(route) : []
+    const asked = this.member(uid)?.reachability === 'reachable' ? this.pickCandidates(route) : []
     let best: ReachResult = REACH.no
     route.onSearch()
     const cost = Math.min(1, asked.length)
@@ -297,16 +301,21 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     this.searches -= cost
     if (this.routes.get(route.link) !== route || this.endpoint.plane.isClosing) return
     route.outcome = { result: via === undefined ? best : REACH.carries, via, ticks: 0 }
-    this.conclude(route, route.outcome)
+    this.applySearchOutcome(route, route.outcome)
   }
 
-  private conclude(route: Route, outcome: SearchOutcome): void {
+  /**
+   * Acts on a finished search. If the peer has responded meanwhile, the search was needless. Otherwise the
+   * silent lanes move to the relay, or the search counts as a miss. Each tick calls this again during
+   * `graceTicks`.
+   */
+  private applySearchOutcome(route: Route, outcome: SearchOutcome): void {
     const { link } = route
-    if (route.quiet === 0) {
+    if (route.silentTicks === 0) {
       route.outcome = undefined
       const ticks = Math.min(LIMITS.searchTicksMax, 2 * this.searchThreshold(link))
       if (!route.isRelayed)
-        this.threshold.set(link, { ticks, untilMs: this.endpoint.plane.nowMs() + LIMITS.slowKeptMs })
+        this.raisedThresholds.set(link, { ticks, untilMs: this.endpoint.plane.nowMs() + LIMITS.slowKeptMs })
       return
     }
     const mayStillRespond = !route.isKnownCut
@@ -315,14 +324,15 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     const { via } = outcome
     const peer = this.member(link.association.uid)
     if (peer && via && route.silentLanes.every(({ name }) => this.relay.open(peer, name, via))) return
-    const isCutOff = outcome.result === REACH.reaches && (route.isGated || route.quiet >= LIMITS.cutOffTicks)
+    const isCutOff =
+      outcome.result === REACH.reaches && (route.isGated || route.silentTicks >= LIMITS.cutOffTicks)
     // An earlier release on the path can still relay the user lanes.
     if (isCutOff && this.fallback !== undefined) return this.fallback.detour(link.association.uid)
     route.misses += 1
-    route.rest = LIMITS.graceTicks
+    route.cooldownTicks = LIMITS.graceTicks
     if (route.isRelayed && peer?.reachability === 'reachable' && route.misses < LIMITS.missesMax) return
     route.isHopeless = true
-    route.rest = LIMITS.againTicks
+    route.cooldownTicks = LIMITS.againTicks
     if (isCutOff) this.cutOff(route)
     if (route.isGated) link.onUnreachable()
   }

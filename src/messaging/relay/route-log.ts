@@ -8,39 +8,41 @@ const ADVICE = 'Check the network between the two: routes, firewalls, network po
 
 export class RouteLog {
   /** The last problem that was logged for each peer, and the monitors that still see a problem. */
-  private readonly logged = new Map<Uid, { problem: 'relayed' | 'cutOff'; readonly by: Set<object> }>()
+  private readonly logged = new Map<Uid, { problem: 'relayed' | 'cutOff'; readonly monitors: Set<object> }>()
 
   constructor(private readonly logger: Logger) {}
 
-  relayed(by: object, peer: Sender, via: string): void {
-    if (!this.isNews(by, peer.uid, 'relayed')) return
+  relayed(monitor: object, peer: Sender, via: string): void {
+    if (!this.recordProblem(monitor, peer.uid, 'relayed')) return
     this.logger.warn(
       { peer, via },
       `${peerText(peer)} and this node do not reach each other, though ${via} reaches both. Messages are relayed until the link recovers, and routers prefer others. ${ADVICE}`,
     )
   }
 
-  cutOff(by: object, peer: Sender): void {
-    if (!this.isNews(by, peer.uid, 'cutOff')) return
+  cutOff(monitor: object, peer: Sender): void {
+    if (!this.recordProblem(monitor, peer.uid, 'cutOff')) return
     this.logger.warn(
       { peer },
       `${peerText(peer)} responds to other members but not to this node, and no member can relay (an earlier release, or messaging.relay is off). Requests to it are refused, and routers skip it. ${ADVICE}`,
     )
   }
 
-  direct(by: object, peer: Sender): void {
-    if (this.forget(by, peer.uid)) this.logger.info({ peer }, `${peerText(peer)} is reached directly again`)
+  direct(monitor: object, peer: Sender): void {
+    if (this.forget(monitor, peer.uid))
+      this.logger.info({ peer }, `${peerText(peer)} is reached directly again`)
   }
 
   /** Withdraws a monitor's report without logging. Returns true if it was the last one. */
-  forget(by: object, uid: Uid): boolean {
+  forget(monitor: object, uid: Uid): boolean {
     const known = this.logged.get(uid)
-    return known?.by.delete(by) === true && known.by.size === 0 && this.logged.delete(uid)
+    return known?.monitors.delete(monitor) === true && known.monitors.size === 0 && this.logged.delete(uid)
   }
 
-  private isNews(by: object, uid: Uid, problem: 'relayed' | 'cutOff'): boolean {
+  /** Returns true if the problem differs from the one last logged for the peer. */
+  private recordProblem(monitor: object, uid: Uid, problem: 'relayed' | 'cutOff'): boolean {
     const known = this.logged.get(uid)
-    this.logged.set(uid, { problem, by: (known?.by ?? new Set()).add(by) })
+    this.logged.set(uid, { problem, monitors: (known?.monitors ?? new Set()).add(monitor) })
     return known?.problem !== problem
   }
 }

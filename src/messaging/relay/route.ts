@@ -1,5 +1,7 @@
 /**
- * Tracks the route to one peer while it has unacknowledged data or is relayed. Times are counted in ticks.
+ * Tracks the route to one peer while it has unacknowledged data or is relayed. `RelayedPeers` calls `tick`
+ * every `tickMs`, and asks when to search for a relay and how routers should rate the peer. Times are counted
+ * in ticks.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
@@ -19,9 +21,9 @@ export interface SearchOutcome {
 
 export class Route {
   /** Ticks of silence on the lane that has been silent longest. */
-  quiet = 0
-  /** The part of `quiet` during which application traffic, not only probes, was waiting. */
-  waited = 0
+  silentTicks = 0
+  /** The part of `silentTicks` during which application traffic, not only probes, was waiting. */
+  stuckTicks = 0
   isSearching = false
   outcome: SearchOutcome | undefined
   /** True if a search has failed and the peer has been silent since. */
@@ -29,18 +31,18 @@ export class Route {
   /** Failed searches since the peer last responded. */
   misses = 0
   /** Ticks until the next search may start. */
-  rest = 0
+  cooldownTicks = 0
   /** True from the first tunnel until all lanes are direct again. */
   isRelayed = false
   relayedTicks = 0
   private readonly arrivals = [0, 0]
-  private readonly quiets = [0, 0]
-  private switches = 0
-  /** The value of `quiet` when the last search started. */
+  private readonly silentTicksByLane = [0, 0]
+  private switchesWithoutProgress = 0
+  /** The value of `silentTicks` when the last search started. */
   private searchedAt = 0
-  private ackedAtSwitch = 0
-  private directIn: number = LIMITS.directTicks
-  private directEvery: number = LIMITS.directTicks
+  private ackedAtLastTick = 0
+  private ticksUntilDirectDial: number = LIMITS.directTicks
+  private directDialBackoffTicks: number = LIMITS.directTicks
   private readonly wasLinked: boolean
 
   constructor(readonly link: PeerLink) {
@@ -67,12 +69,12 @@ export class Route {
    * True if application traffic is stuck. Probes alone must not trigger early searches, which would cascade.
    */
   get isWanted(): boolean {
-    return this.lanes.some((lane) => lane.isWanted && this.quiets[indexOf(lane)]! > 0)
+    return this.lanes.some((lane) => lane.isWanted && this.silentTicksByLane[indexOf(lane)]! > 0)
   }
 
   /** The lanes that are needed but make no progress. */
   get silentLanes(): Lane<Topic>[] {
-    return this.lanes.filter((lane) => this.quiets[indexOf(lane)]! > 0 && lane.isNeeded)
+    return this.lanes.filter((lane) => this.silentTicksByLane[indexOf(lane)]! > 0 && lane.isNeeded)
   }
 
   /** True if a silent lane has no socket and no dial is likely to succeed, so waiting is pointless. */
@@ -82,10 +84,10 @@ export class Route {
 
   /** Whether a search should start. `threshold` is the base number of silent ticks. */
   isDue(threshold: number): boolean {
-    if (this.isSearching || this.outcome !== undefined || this.rest > 0) return false
-    if (!this.isWanted || this.isOpening) return this.quiet - this.searchedAt >= this.probeThreshold
+    if (this.isSearching || this.outcome !== undefined || this.cooldownTicks > 0) return false
+    if (!this.isWanted || this.isOpening) return this.silentTicks - this.searchedAt >= this.probeThreshold
     if (this.isKnownCut) return true
-    return this.quiet >= Math.min(LIMITS.switchTicksMax, threshold * 2 ** this.switches)
+    return this.silentTicks >= Math.min(LIMITS.switchTicksMax, threshold * 2 ** this.switchesWithoutProgress)
   }
 
   /**
@@ -109,13 +111,13 @@ export class Route {
 
   onSearch(): void {
     this.isSearching = true
-    this.searchedAt = this.quiet
+    this.searchedAt = this.silentTicks
   }
 
   /** True if the route needs no more tracking: all is acknowledged, with no search or tunnel. */
   get isSettled(): boolean {
-    const isOwed = this.lanes.some((lane) => awaitsAck(lane))
-    return !isOwed && !this.isSearching && this.vias.length === 0
+    const isAckPending = this.lanes.some((lane) => awaitsAck(lane))
+    return !isAckPending && !this.isSearching && this.vias.length === 0
   }
 
   tick(): void {
@@ -124,38 +126,39 @@ export class Route {
       const index = indexOf(lane)
       const isHeard = lane.arrivals !== this.arrivals[index]
       this.arrivals[index] = lane.arrivals
-      this.quiets[index] = isHeard || !awaitsAck(lane) ? 0 : this.quiets[index]! + 1
+      this.silentTicksByLane[index] = isHeard || !awaitsAck(lane) ? 0 : this.silentTicksByLane[index]! + 1
       acked += lane.outbox.ackedPosition
     }
-    this.quiet = Math.max(this.quiets[0]!, this.quiets[1]!)
-    this.waited = this.isWanted ? Math.min(this.quiet, this.waited + 1) : 0
-    this.searchedAt = Math.min(this.searchedAt, this.quiet)
-    if (acked !== this.ackedAtSwitch) this.switches = 0
-    this.ackedAtSwitch = acked
-    if (this.rest > 0) this.rest -= 1
+    this.silentTicks = Math.max(this.silentTicksByLane[0]!, this.silentTicksByLane[1]!)
+    this.stuckTicks = this.isWanted ? Math.min(this.silentTicks, this.stuckTicks + 1) : 0
+    this.searchedAt = Math.min(this.searchedAt, this.silentTicks)
+    if (acked !== this.ackedAtLastTick) this.switchesWithoutProgress = 0
+    this.ackedAtLastTick = acked
+    if (this.cooldownTicks > 0) this.cooldownTicks -= 1
   }
 
   /** Restarts the silence counters for the new socket. */
   onTunnel(): void {
     this.isRelayed = true
-    this.switches += 1
-    this.quiets.fill(0)
-    this.rest = LIMITS.graceTicks
+    this.switchesWithoutProgress += 1
+    this.silentTicksByLane.fill(0)
+    this.cooldownTicks = LIMITS.graceTicks
   }
 
   /** Counts down to the next direct dial. Call it once per tick while the peer is relayed. */
   isTimeForDirect(): boolean {
-    this.directIn -= 1
-    if (this.directIn > 0) return false
-    this.directEvery = Math.min(LIMITS.directTicksMax, 2 * this.directEvery)
-    this.directIn = this.directEvery
+    this.ticksUntilDirectDial -= 1
+    if (this.ticksUntilDirectDial > 0) return false
+    this.directDialBackoffTicks = Math.min(LIMITS.directTicksMax, 2 * this.directDialBackoffTicks)
+    this.ticksUntilDirectDial = this.directDialBackoffTicks
     return true
   }
 
   measure(): Distance {
-    const isLost = this.link.isCutOff || this.waited >= LIMITS.lostTicks || (this.isHopeless && this.isGated)
+    const isLost =
+      this.link.isCutOff || this.stuckTicks >= LIMITS.lostTicks || (this.isHopeless && this.isGated)
     if (isLost) return DISTANCE.lost
-    if (this.quiet >= LIMITS.silentTicks) return DISTANCE.silent
+    if (this.silentTicks >= LIMITS.silentTicks) return DISTANCE.silent
     return this.isRelayed ? DISTANCE.relayed : DISTANCE.direct
   }
 }

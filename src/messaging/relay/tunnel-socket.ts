@@ -14,7 +14,7 @@ export class TunnelSocket implements LaneSocket {
   private bytes = 0
   private isFull = false
   private isReading = true
-  private isOver = false
+  private isDestroyed = false
   private incoming: AsyncIterator<Uint8Array> | undefined
   private wakeWriter: (() => void) | undefined
   private wakeReader: (() => void) | undefined
@@ -23,7 +23,7 @@ export class TunnelSocket implements LaneSocket {
 
   /** Yields the written bytes, as the source of the tunnel stream. */
   async *outgoing(): AsyncGenerator<Uint8Array> {
-    while (!this.isOver) {
+    while (!this.isDestroyed) {
       const { pieces, bytes } = this
       if (bytes === 0) {
         await new Promise<void>((resolve) => {
@@ -51,7 +51,7 @@ export class TunnelSocket implements LaneSocket {
   }
 
   write(bytes: Uint8Array, from: number, to: number): number {
-    if (this.isOver) return 0
+    if (this.isDestroyed) return 0
     this.isFull ||= this.bytes >= RELAY_LIMITS.tunnelBytesMax
     if (this.isFull) return 0
     this.pieces.push(new Uint8Array(bytes.subarray(from, to)))
@@ -77,8 +77,8 @@ export class TunnelSocket implements LaneSocket {
   }
 
   destroy(): void {
-    if (this.isOver) return
-    this.isOver = true
+    if (this.isDestroyed) return
+    this.isDestroyed = true
     this.handler = undefined
     this.pieces = []
     this.wakeWriter?.()
@@ -92,7 +92,7 @@ export class TunnelSocket implements LaneSocket {
     for (;;) {
       // An error is treated like a normal end: the lane looks for another socket.
       const next = await incoming.next().catch(() => undefined)
-      while (!this.isReading && !this.isOver) {
+      while (!this.isReading && !this.isDestroyed) {
         await new Promise<void>((resolve) => {
           this.wakeReader = resolve
         })

@@ -28,14 +28,15 @@ export function afterReading(
 ): void {
   const { lagMs, readQuietMs } = MESSAGING_LIMITS
   const afterPoll = (task: () => void) => (loop === undefined ? task() : loop.nextTurn(task))
-  const nowMs = plane.nowMs()
-  const lateMs = nowMs - dueMs
+  const firedAtMs = plane.nowMs()
+  const lateMs = firedAtMs - dueMs
   if (lateMs < lagMs) return afterPoll(expire)
-  const listen = () => {
+  const waitForQuiet = () => {
     if (plane.isClosing) return expire()
     const before = arrivals()
-    const check = () => (arrivals() !== before && plane.nowMs() < nowMs + lateMs ? listen() : expire())
+    const check = () =>
+      arrivals() !== before && plane.nowMs() < firedAtMs + lateMs ? waitForQuiet() : expire()
     plane.set(new Deadline(() => afterPoll(check)), plane.nowMs() + Math.min(lateMs, readQuietMs))
   }
-  listen()
+  waitForQuiet()
 }

@@ -17,9 +17,9 @@ import { RunningRequests } from './running-requests.js'
 const NO_BYTES = new Uint8Array(0)
 
 export class InboundRequests {
-  private readonly busy = new RunningRequests()
+  private readonly unanswered = new RunningRequests()
   /** The number of async handlers running, including those of canceled requests. */
-  private handling = 0
+  private runningHandlers = 0
   /** The application's handlers that still run although their callers have given up. */
   private abandoned: Map<InboundContext, Tally> | undefined
 
@@ -48,7 +48,7 @@ export class InboundRequests {
     const { endpoint } = link
     endpoint.counters.requestsIn += 1
     // Ignore a duplicate correlation id: the caller could not tell the two responses apart.
-    if (this.handling > 0 && this.busy.get(correlation) !== undefined) {
+    if (this.runningHandlers > 0 && this.unanswered.get(correlation) !== undefined) {
       endpoint.counters.requestsRepeated += 1
       return false
     }
@@ -58,7 +58,7 @@ export class InboundRequests {
     const topic = named!.name
     if (!hasWaited && endpoint.refusesWhileLeaving(link) && !topic.startsWith(RESERVED_TOPICS))
       return this.refuse(correlation, FailureCode.noHandler, 'it is leaving the cluster')
-    if (this.handling >= MESSAGING_LIMITS.inboundRequestsMax)
+    if (this.runningHandlers >= MESSAGING_LIMITS.inboundRequestsMax)
       return this.refuse(correlation, FailureCode.busy, 'too many requests of one peer are being handled')
     const context = new InboundContext(link.sender, topic, lane, true, headers, deadlineMs)
     return this.begin(handler, correlation, context, endpoint.views.view(bytes, from, to) as BorrowedBytes)
@@ -90,16 +90,16 @@ export class InboundRequests {
   }
 
   onCancel(correlation: number): void {
-    const context = this.busy.get(correlation)
+    const context = this.unanswered.get(correlation)
     if (context === undefined) return
-    this.busy.delete(correlation)
+    this.unanswered.delete(correlation)
     this.abandon(context)
   }
 
   /** Aborts the running requests, because the caller is gone. */
   abortAll(): void {
-    for (const context of this.busy.values()) this.abandon(context)
-    this.busy.clear()
+    for (const context of this.unanswered.values()) this.abandon(context)
+    this.unanswered.clear()
   }
 
   private abandon(context: InboundContext): void {
@@ -112,7 +112,7 @@ export class InboundRequests {
 
   /** Yields the topic of each request that application code has not answered yet. */
   *owed(): Generator<string> {
-    for (const { topic } of this.busy.values())
+    for (const { topic } of this.unanswered.values())
       if (!topic.startsWith(RESERVED_TOPICS) || topic === UNIT_TOPIC || topic === ASK_TOPIC) yield topic
   }
 
@@ -122,8 +122,8 @@ export class InboundRequests {
     result: Promise<Payload | undefined | void>,
   ): void {
     const { link } = this
-    this.busy.add(correlation, context)
-    this.handling += 1
+    this.unanswered.add(correlation, context)
+    this.runningHandlers += 1
     result.then(
       (bytes) => {
         if (!this.settle(correlation, context)) return
@@ -140,9 +140,9 @@ export class InboundRequests {
 
   /** Returns false if the caller has given up. Its correlation id may then belong to another request. */
   private settle(correlation: number, context: InboundContext): boolean {
-    this.handling -= 1
+    this.runningHandlers -= 1
     if (!context.isAborted) {
-      this.busy.delete(correlation)
+      this.unanswered.delete(correlation)
       return true
     }
     this.abandoned?.get(context)?.finish()

@@ -48,7 +48,7 @@ export class OutboundRequests {
   private lazySweep: Deadline | undefined
   private sweepAtMs = 0
   /** True while a sweep waits for the sockets to be read. */
-  private isReading = false
+  private isSweepWaiting = false
   /** The number of the latest task that made requests, and its cached time while it runs. */
   private task = 0
   private taskAtMs: number | undefined
@@ -189,6 +189,7 @@ export class OutboundRequests {
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - plane.nowMs()))
     try {
       this.begin(topic, bytes, { ...options, timeoutMs, signal }, pending.isJson === true, resolve, reject)
+      // The other link has counted this request already.
       counters.requestsOut -= 1
     } catch (error) {
       reject(about(error, this.link.sender, topic, false))
@@ -236,10 +237,10 @@ export class OutboundRequests {
   }
 
   private onSweep(): void {
-    if (this.isReading || this.table.size === 0) return
+    if (this.isSweepWaiting || this.table.size === 0) return
     const { endpoint, association } = this.link
     const dueMs = endpoint.plane.nowMs()
-    this.isReading = true
+    this.isSweepWaiting = true
     afterReading(
       endpoint,
       this.sweepAtMs,
@@ -250,7 +251,7 @@ export class OutboundRequests {
 
   private expireDue(dueMs: number): void {
     const { endpoint } = this.link
-    this.isReading = false
+    this.isSweepWaiting = false
     const earliest = this.table.takeDue(dueMs, (correlation, pending) => {
       if (pending.kept !== undefined) return this.settleKept(pending)
       if (pending.topic !== RELAY_TOPIC) endpoint.counters.requestsTimedOut += 1

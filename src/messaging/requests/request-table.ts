@@ -8,7 +8,7 @@ import { MESSAGING_LIMITS } from '../limits.js'
 
 const SLOT_BITS = 16
 export const SLOT_MASK = (1 << SLOT_BITS) - 1
-const USES_MASK = 0xffff
+const GENERATION_MASK = 0xffff
 
 /** A response or failure that has arrived, and waits behind earlier messages. */
 export interface KeptResponse {
@@ -36,7 +36,7 @@ export interface PendingRequest {
 
 export class RequestTable {
   private readonly slots: (PendingRequest | undefined)[] = []
-  private readonly uses: number[] = []
+  private readonly generations: number[] = []
   private readonly free: number[] = []
   size = 0
 
@@ -53,16 +53,16 @@ export class RequestTable {
       if (this.slots.length >= MESSAGING_LIMITS.requestsInFlightMax) return undefined
       slot = this.slots.length
       this.slots.push(undefined)
-      this.uses.push(this.origin & USES_MASK)
+      this.generations.push(this.origin & GENERATION_MASK)
     }
     this.slots[slot] = request
     this.size += 1
-    return ((this.uses[slot]! << SLOT_BITS) | slot) >>> 0
+    return ((this.generations[slot]! << SLOT_BITS) | slot) >>> 0
   }
 
   get(correlation: number): PendingRequest | undefined {
     const slot = correlation & SLOT_MASK
-    return this.uses[slot] === correlation >>> SLOT_BITS ? this.slots[slot] : undefined
+    return this.generations[slot] === correlation >>> SLOT_BITS ? this.slots[slot] : undefined
   }
 
   /** Postpones the deadlines of the requests that one task has made. */
@@ -74,9 +74,9 @@ export class RequestTable {
   take(correlation: number): PendingRequest | undefined {
     const slot = correlation & SLOT_MASK
     const request = this.slots[slot]
-    if (request === undefined || this.uses[slot] !== correlation >>> SLOT_BITS) return undefined
+    if (request === undefined || this.generations[slot] !== correlation >>> SLOT_BITS) return undefined
     this.slots[slot] = undefined
-    this.uses[slot] = (this.uses[slot]! + 1) & USES_MASK
+    this.generations[slot] = (this.generations[slot]! + 1) & GENERATION_MASK
     this.free.push(slot)
     this.size -= 1
     if (request.onAbort !== undefined) forgetAbort(request.signal, request.onAbort)
@@ -93,7 +93,7 @@ export class RequestTable {
         if (request.deadlineMs < earliest) earliest = request.deadlineMs
         continue
       }
-      const correlation = ((this.uses[slot]! << SLOT_BITS) | slot) >>> 0
+      const correlation = ((this.generations[slot]! << SLOT_BITS) | slot) >>> 0
       this.take(correlation)
       each(correlation, request)
     }

@@ -28,21 +28,21 @@ export function requestFailed(topic: string, role: string, failed: readonly Atte
   )
   if (rule === undefined)
     return isSkeinError(last.error) ? Object.assign(last.error, { maybeHandled }) : last.error
-  const open = rule.maybeHandled
+  const decisive = rule.maybeHandled
     ? last
     : (failed.findLast(({ error }) => retryRule(error)?.maybeHandled === true) ?? last)
-  const { error } = open
+  const { error } = decisive
   if (!isSkeinError(error)) return error
   const list = failed
     .map((attempt) => `${attempt.routee.member.nodeId} (${codeOf(attempt.error)})`)
     .join(', ')
   const to = role === ANY_ROLE ? '' : ` to the role ${JSON.stringify(role)}`
-  const whole = new SkeinError(
+  const combined = new SkeinError(
     error.code,
     `request ${JSON.stringify(topic)}${to} failed ${failed.length} times: ${list}. ${error.message}`,
     { cause: error, retryable: error.retryable },
   )
-  return about(whole, error.peer, topic, maybeHandled)
+  return about(combined, error.peer, topic, maybeHandled)
 }
 
 function codeOf(error: unknown): string {

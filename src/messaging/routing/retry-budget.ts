@@ -37,14 +37,14 @@ export class RetryBudget {
 
   /** Spends one retry, or returns false if the budget is exhausted. */
   withdraw(nowMs: number): boolean {
-    this.#turnTo(nowMs)
+    this.#advanceTo(nowMs)
     if (this.#balanceUnits + this.#reserveUnits < UNITS_PER_RETRY) return false
     this.#put(nowMs, -UNITS_PER_RETRY)
     return true
   }
 
   #put(nowMs: number, units: number): void {
-    this.#turnTo(nowMs)
+    this.#advanceTo(nowMs)
     const at = this.#slot % this.#slots.length
     this.#slots[at] = this.#slots[at]! + units
     this.#balanceUnits += units
@@ -53,7 +53,7 @@ export class RetryBudget {
   /**
    * Expires the buckets that have left the window. If the clock steps back, the newest bucket stays current.
    */
-  #turnTo(nowMs: number): void {
+  #advanceTo(nowMs: number): void {
     this.#originMs ??= nowMs
     const slot = Math.floor((nowMs - this.#originMs) / this.#slotMs)
     if (slot <= this.#slot) return

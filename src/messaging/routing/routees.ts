@@ -24,7 +24,7 @@ export class Routees {
   #builtFor: RoutedState | undefined
   #eligible: readonly Routee[] = []
   readonly #reach: Reach | undefined
-  #measuredAt: number | undefined
+  #reachVersion: number | undefined
   #inReach: readonly Routee[] = []
   #preferred: readonly Routee[] = []
   /** The time at which the cached `#preferred` expires, unless the state changes first. */
@@ -38,7 +38,7 @@ export class Routees {
 
   eligible(state: RoutedState): readonly Routee[] {
     if (state !== this.#builtFor) this.#build(state)
-    if (this.#reach?.version !== this.#measuredAt) this.#measure(this.#reach!)
+    if (this.#reach?.version !== this.#reachVersion) this.#updateDistances(this.#reach!)
     return this.#eligible
   }
 
@@ -81,7 +81,7 @@ export class Routees {
     const members = state.members.filter((member) => this.#hasRole(member))
     if (members.length === 0) return this.#role === ANY_ROLE ? 'none is known' : 'no member has it'
     const named = members.slice(0, ROUTING_LIMITS.namedMembersMax).map((member) => {
-      return `${member.nodeId} at ${formatAddress(member.address)} ${this.#obstacle(member, state) ?? 'is eligible'}`
+      return `${member.nodeId} at ${formatAddress(member.address)} ${this.#whyIneligible(member, state) ?? 'is eligible'}`
     })
     const rest = members.length - named.length
     return `${named.join('; ')}${rest === 0 ? '' : `; and ${rest} more`}`
@@ -104,8 +104,8 @@ export class Routees {
     return this.#preferred
   }
 
-  #measure(reach: Reach): void {
-    this.#measuredAt = reach.version
+  #updateDistances(reach: Reach): void {
+    this.#reachVersion = reach.version
     for (const routee of this.#eligible) routee.distance = reach.distanceOf(routee.member.uid)
     this.#inReach = nearestOf(this.#eligible, ({ distance }) =>
       distance === DISTANCE.lost ? distance : DISTANCE.direct,
@@ -124,18 +124,22 @@ export class Routees {
         routee.setAsideUntilMs = Number.NEGATIVE_INFINITY
       }
       known.set(member.uid, routee)
-      if (this.#obstacle(member, state, routee) === undefined) eligible.push(routee)
+      if (this.#whyIneligible(member, state, routee) === undefined) eligible.push(routee)
     }
     this.#known = known
     this.#builtFor = state
     this.#eligible = eligible
     this.#inReach = eligible
-    this.#measuredAt = undefined
+    this.#reachVersion = undefined
     this.#preferredUntilMs = Number.NEGATIVE_INFINITY
   }
 
   /** Returns the reason why a member is ineligible, or undefined if it is eligible. */
-  #obstacle(member: Member, state: RoutedState, routee = this.#known.get(member.uid)): string | undefined {
+  #whyIneligible(
+    member: Member,
+    state: RoutedState,
+    routee = this.#known.get(member.uid),
+  ): string | undefined {
     if (member.status !== 'up') return `is ${member.status}`
     if (member.reachability !== 'reachable') return `is ${member.reachability}`
     if (member.uid === state.self.uid && !this.#includeSelf)

@@ -181,7 +181,7 @@ class RoleRouter implements Router {
       this.#refuseIfClosed(topic)
       checkRouterStream(options, topic)
       const { key, headers, signal } = options
-      return this.#toOne(key, topic, (to) =>
+      return this.#withOneMember(key, topic, (to) =>
         this.#ports.messaging.stream(to, topic, chunks, { headers, signal }),
       )
     })
@@ -193,11 +193,13 @@ class RoleRouter implements Router {
     this.#counters.sends += 1
     const { lane, headers } = options
     const sendOptions: SendOptions = { ...(lane && { lane }), ...(headers !== undefined && { headers }) }
-    return this.#toOne(options.key, topic, (to) => this.#ports.messaging.send(to, topic, bytes, sendOptions))
+    return this.#withOneMember(options.key, topic, (to) =>
+      this.#ports.messaging.send(to, topic, bytes, sendOptions),
+    )
   }
 
-  /** Calls `send` with one member, and with another if it throws and `#afterSend` allows a retry. */
-  #toOne<T>(key: string | undefined, topic: string, send: (to: Member) => T): T {
+  /** Calls `send` with one member, and with another if it throws and `#nextForSend` allows a retry. */
+  #withOneMember<T>(key: string | undefined, topic: string, send: (to: Member) => T): T {
     const failed: Attempt[] = []
     let routee = this.#choose(key, topic)
     for (;;) {
@@ -208,7 +210,7 @@ class RoleRouter implements Router {
         const attempt = { routee, member, error }
         failed.push(attempt)
         this.#recordFailure(attempt)
-        const next = this.#afterSend(failed)
+        const next = this.#nextForSend(failed)
         if (next === undefined) throw error
         routee = next
       }
@@ -244,7 +246,7 @@ class RoleRouter implements Router {
         routee.inFlight -= 1
       }
       remainingMs = Math.floor(startedMs + timeoutMs - this.#ports.nowMs())
-      const next = remainingMs < 1 ? undefined : this.#afterRequest(failed, options)
+      const next = remainingMs < 1 ? undefined : this.#nextForRequest(failed, options)
       if (next === undefined) throw requestFailed(topic, this.role, failed)
       routee = next
     }
@@ -325,24 +327,24 @@ class RoleRouter implements Router {
   /**
    * Chooses the next member for a one-way message. Failed sends queued nothing, so this cannot duplicate it.
    */
-  #afterSend(failed: readonly Attempt[]): Routee | undefined {
+  #nextForSend(failed: readonly Attempt[]): Routee | undefined {
     const rule = retryRule(failed.at(-1)!.error)
     if (rule === undefined || rule.maybeHandled || this.#strategy.keyed) return undefined
     if (failed.length >= this.#options.attemptsMax) return undefined
-    return this.#another(failed, '')
+    return this.#chooseForRetry(failed, '')
   }
 
   /**
    * Chooses the member for a retry, or returns undefined. The budget is checked last, because the check
    * spends it.
    */
-  #afterRequest(failed: readonly Attempt[], options: RouterRequestOptions): Routee | undefined {
+  #nextForRequest(failed: readonly Attempt[], options: RouterRequestOptions): Routee | undefined {
     const rule = retryRule(failed.at(-1)!.error)
     if (rule === undefined || (rule.maybeHandled && options.idempotent !== true)) return undefined
     if (this.#closed || options.signal?.aborted === true || failed.length >= this.#options.attemptsMax) {
       return undefined
     }
-    const next = this.#another(failed, options.key ?? '')
+    const next = this.#chooseForRetry(failed, options.key ?? '')
     if (next === undefined) return undefined
     if (!this.#budget.withdraw(this.#ports.nowMs())) {
       this.#counters.retriesOverBudget += 1
@@ -356,18 +358,18 @@ class RoleRouter implements Router {
    * Prefers untried members, then members whose failure may be transient, and last the member that has just
    * failed.
    */
-  #another(failed: readonly Attempt[], key: string): Routee | undefined {
+  #chooseForRetry(failed: readonly Attempt[], key: string): Routee | undefined {
     const pool = this.#pool()
     const isUntried = (routee: Routee) => failed.every((attempt) => attempt.routee !== routee)
     const near = pool.filter(isUntried)
     const untried = near.length > 0 ? near : this.#routees.distant(this.#ports.state()).filter(isUntried)
     if (untried.length > 0) return this.#strategy.choose(untried, key)
-    const again = pool.filter((routee) =>
+    const retryable = pool.filter((routee) =>
       failed.every((attempt) => attempt.routee !== routee || retryRule(attempt.error)?.sameMember === true),
     )
     const last = failed.at(-1)!.routee
-    const others = again.filter((routee) => routee !== last)
-    const rest = others.length > 0 ? others : again
+    const others = retryable.filter((routee) => routee !== last)
+    const rest = others.length > 0 ? others : retryable
     return rest.length > 0 ? this.#strategy.choose(rest, key) : undefined
   }
 

@@ -3,7 +3,8 @@ import { copyRange } from '../bytes.js'
 
 /** The maximum size of a merged chunk, both here and in the sender's outbox. */
 export const JOINED_BYTES = 4096
-const SPENT_MAX = 64
+/** Chunks that were read are removed from the array in batches of this size. */
+const CONSUMED_MAX = 64
 
 export class ChunkQueue {
   private chunks: Uint8Array[] = []
@@ -33,8 +34,8 @@ export class ChunkQueue {
     this.head += 1
     if (this.isEmpty) {
       this.clear()
-    } else if (this.head === SPENT_MAX) {
-      this.chunks.splice(0, SPENT_MAX)
+    } else if (this.head === CONSUMED_MAX) {
+      this.chunks.splice(0, CONSUMED_MAX)
       this.head = 0
     }
     // Copy a small chunk, so that retaining it does not pin a mostly empty buffer.

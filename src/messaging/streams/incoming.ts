@@ -1,6 +1,7 @@
 /**
  * The receiving half of a stream, with credit-based flow control. The peer may send one window ahead, and
- * gets new credit as the reader consumes data.
+ * gets new credit as the reader consumes data. `Stream` passes in the peer's frames, and the application
+ * reads them as an async iterator.
  */
 
 import { copyRange } from '../bytes.js'
@@ -14,7 +15,7 @@ const GRANT_BYTES_MIN = WINDOW_BYTES / 4
 
 type Result = IteratorResult<Uint8Array, undefined>
 
-interface Reader {
+interface PendingRead {
   readonly resolve: (result: Result) => void
   readonly reject: (error: unknown) => void
 }
@@ -31,15 +32,15 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   isClaimed = false
   /** True once the peer has ended its direction. */
   isEnded = false
-  private readonly waiting = new ChunkQueue()
-  private readers: Reader[] = []
+  private readonly buffered = new ChunkQueue()
+  private pendingReads: PendingRead[] = []
   /** Bytes that the peer may still send. */
   private creditBytes: number = WINDOW_BYTES
   /** Bytes consumed but not yet returned as credit. */
-  private owedBytes = 0
+  private ungrantedBytes = 0
   private failure: { readonly error: unknown } | undefined
-  private isLeft = false
-  /** The reader has found nothing to read since the last grant. */
+  private hasReaderStopped = false
+  /** A read has waited for data since the last grant. Only then may the window grow (windows.ts). */
   private hasWaited = false
 
   constructor(
@@ -55,7 +56,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   /** Returns buffered chunks first. After those, every call on a failed stream rejects. */
   next(): Promise<Result> {
     this.isClaimed = true
-    const pause = this.waiting.isEmpty ? undefined : this.pace?.pause()
+    const pause = this.buffered.isEmpty ? undefined : this.pace?.pause()
     return pause === undefined ? this.read() : this.readAfter(pause)
   }
 
@@ -64,43 +65,43 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   }
 
   private read(): Promise<Result> {
-    const chunk = this.waiting.shift()
+    const chunk = this.buffered.shift()
     if (chunk !== undefined) {
-      this.noteTaken(chunk.length)
+      this.onConsumed(chunk.length)
       return Promise.resolve({ done: false, value: chunk })
     }
-    if (this.isLeft) return Promise.resolve({ done: true, value: undefined })
+    if (this.hasReaderStopped) return Promise.resolve({ done: true, value: undefined })
     if (this.failure !== undefined) return Promise.reject(this.failure.error)
     if (this.isEnded) return Promise.resolve({ done: true, value: undefined })
-    return new Promise((resolve, reject) => this.readers.push({ resolve, reject }))
+    return new Promise((resolve, reject) => this.pendingReads.push({ resolve, reject }))
   }
 
   /** Called when the reader breaks out of its loop. */
   return(): Promise<Result> {
-    const isComplete = this.isEnded && this.waiting.isEmpty
-    if (!this.isLeft && this.failure === undefined) {
-      this.isLeft = true
-      this.waiting.clear()
+    const isComplete = this.isEnded && this.buffered.isEmpty
+    if (!this.hasReaderStopped && this.failure === undefined) {
+      this.hasReaderStopped = true
+      this.buffered.clear()
       this.finishReaders()
       if (!isComplete) this.owner.onLeft()
     }
-    this.isLeft = true
+    this.hasReaderStopped = true
     return Promise.resolve({ done: true, value: undefined })
   }
 
   /** Copies `bytes[from..to)`. Returns false if the peer exceeded its credit or sent data after its end. */
-  take(bytes: Uint8Array, from: number, to: number): boolean {
+  receive(bytes: Uint8Array, from: number, to: number): boolean {
     const size = to - from
     if (size > this.creditBytes || this.isEnded) return false
     this.creditBytes -= size
     if (size === 0) return true
-    const reader = this.readers.shift()
+    const reader = this.pendingReads.shift()
     if (reader === undefined) {
-      this.waiting.push(bytes, from, to)
+      this.buffered.push(bytes, from, to)
     } else {
       this.hasWaited = true
       reader.resolve({ done: false, value: copyRange(bytes, from, to) })
-      this.noteTaken(size)
+      this.onConsumed(size)
     }
     return true
   }
@@ -113,36 +114,39 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   end(): void {
     if (this.isEnded) return
     this.isEnded = true
-    if (this.waiting.isEmpty) this.giveBack()
+    if (this.buffered.isEmpty) this.grantCredit()
     this.finishReaders()
   }
 
-  /** Fails this direction. Buffered chunks remain readable unless `discard` is set. */
+  /**
+   * Fails this direction. Without `discard`, buffered chunks remain readable, and a direction that the peer
+   * has already ended does not fail.
+   */
   fail(error: unknown, discard: boolean): void {
-    if (discard) this.waiting.clear()
+    if (discard) this.buffered.clear()
     else if (this.isEnded) return
     this.failure = { error }
-    const readers = this.readers
-    this.readers = []
-    for (const { reject } of readers) reject(error)
+    const pendingReads = this.pendingReads
+    this.pendingReads = []
+    for (const { reject } of pendingReads) reject(error)
   }
 
   private finishReaders(): void {
-    const readers = this.readers
-    this.readers = []
-    for (const { resolve } of readers) resolve({ done: true, value: undefined })
+    const pendingReads = this.pendingReads
+    this.pendingReads = []
+    for (const { resolve } of pendingReads) resolve({ done: true, value: undefined })
   }
 
-  private noteTaken(bytes: number): void {
-    this.owedBytes += bytes
+  private onConsumed(bytes: number): void {
+    this.ungrantedBytes += bytes
     // After the end, one final credit tells the sender that everything has been read.
-    if (this.isEnded ? this.waiting.isEmpty : this.owedBytes >= GRANT_BYTES_MIN) this.giveBack()
+    if (this.isEnded ? this.buffered.isEmpty : this.ungrantedBytes >= GRANT_BYTES_MIN) this.grantCredit()
   }
 
-  private giveBack(): void {
-    const bytes = this.owedBytes
+  private grantCredit(): void {
+    const bytes = this.ungrantedBytes
     if (bytes === 0) return
-    this.owedBytes = 0
+    this.ungrantedBytes = 0
     this.creditBytes += bytes
     this.owner.grant(bytes, this.hasWaited)
     this.hasWaited = false

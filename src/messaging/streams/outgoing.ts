@@ -27,7 +27,7 @@ export class OutgoingHalf {
   private source: AsyncIterator<Payload> | undefined
   /** Runs the source in the async context of its own stream, whichever event has made room for it. */
   private readonly inContext = bindContext((task: () => Promise<unknown>) => task())
-  private isReading = false
+  private isPulling = false
   private chunk: Uint8Array | undefined
   private chunkAt = 0
   private creditBytes = 0
@@ -69,7 +69,7 @@ export class OutgoingHalf {
   }
 
   get isReady(): boolean {
-    return this.source !== undefined && !this.isReading && this.creditBytes > 0
+    return this.source !== undefined && !this.isPulling && this.creditBytes > 0
   }
 
   /** Writes one frame of the current chunk, or pulls the next chunk. The lane must have room. */
@@ -77,7 +77,7 @@ export class OutgoingHalf {
     if (!this.isReady) return
     const { chunk, chunkAt: from } = this
     // The chunk can also be empty because the application has transferred its ArrayBuffer.
-    if (chunk === undefined || from >= chunk.length) void this.inContext(() => this.read(this.source!))
+    if (chunk === undefined || from >= chunk.length) void this.inContext(() => this.pull(this.source!))
     else this.writePart(chunk, from)
   }
 
@@ -96,7 +96,7 @@ export class OutgoingHalf {
     this.source = undefined
     this.chunk = undefined
     if (source?.return === undefined) return
-    call(() => this.inContext(() => source.return!())).then(undefined, (error) =>
+    callAsPromise(() => this.inContext(() => source.return!())).then(undefined, (error) =>
       this.owner.onSourceFailed(error),
     )
   }
@@ -106,8 +106,8 @@ export class OutgoingHalf {
   }
 
   /** Pulls chunks in a loop while each can be written immediately, which keeps small chunks cheap. */
-  private async read(source: AsyncIterator<Payload>): Promise<void> {
-    this.isReading = true
+  private async pull(source: AsyncIterator<Payload>): Promise<void> {
+    this.isPulling = true
     this.chunk = undefined
     for (;;) {
       const pause = this.pace?.pause()
@@ -124,12 +124,12 @@ export class OutgoingHalf {
       if (this.source !== source) break
       const value = typeof result?.value === 'string' ? Buffer.from(result.value) : result?.value
       if (result?.done === true) {
-        this.isReading = false
+        this.isPulling = false
         this.source = undefined
         return this.owner.onSourceEnd()
       }
       if (!isBytes(value)) {
-        this.isReading = false
+        this.isPulling = false
         return this.owner.onSourceFailed(notBytes(value, 'the stream was reset because a chunk', PAYLOAD))
       }
       if (value.length === 0) continue
@@ -139,19 +139,19 @@ export class OutgoingHalf {
       this.writePart(value, 0)
       if (this.chunk !== undefined || this.creditBytes <= 0 || !this.owner.isFree) break
     }
-    this.isReading = false
+    this.isPulling = false
     if (this.source === source) this.wake()
   }
 
   private onFailed(source: AsyncIterator<Payload>, error: unknown): void {
-    this.isReading = false
+    this.isPulling = false
     if (this.source === source) this.source = undefined
     this.owner.onSourceFailed(error)
   }
 }
 
 /** Calls application code and converts a synchronous result or exception to a promise. */
-function call<T>(what: () => Promise<T>): Promise<T> {
+function callAsPromise<T>(what: () => Promise<T>): Promise<T> {
   try {
     return Promise.resolve(what())
   } catch (error) {

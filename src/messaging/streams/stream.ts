@@ -35,7 +35,7 @@ export interface StreamHost {
 }
 
 /** A stream failure: the error for local readers, and the reset frame for the peer. */
-interface Break {
+interface StreamFailure {
   readonly error: unknown
   /** Whether to drop buffered chunks. */
   readonly discard?: boolean
@@ -67,12 +67,12 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   /** Handles a reset frame from the peer. */
   protected abstract onResetBy(peer: Sender, code: FailureCode, text: string, details?: MessageHeaders): void
   /** Called once when the stream is over. `broken` is undefined after a normal end. */
-  protected abstract onOver(broken: Break | undefined): void
+  protected abstract onOver(broken: StreamFailure | undefined): void
 
   // ---- frames
 
   onData(bytes: Uint8Array, from: number, to: number): void {
-    if (!this.incoming.take(bytes, from, to)) this.breach('data beyond its credit or after its end')
+    if (!this.incoming.receive(bytes, from, to)) this.breach('data beyond its credit or after its end')
   }
 
   onEnd(): void {
@@ -129,7 +129,7 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   abstract onSourceFailed(error: unknown): void
 
   /** Fails both directions. */
-  abort(how: Break): void {
+  abort(how: StreamFailure): void {
     if (this.isOver) return
     this.isOver = true
     this.table.forget(this)
@@ -211,8 +211,8 @@ export class OpenedStream extends Stream implements MessageStream {
   }
 
   protected override onProgress(): void {
-    const isTaken = this.isAccepted && this.outgoing.isRead
-    if (this.outgoing.isEnded && (isTaken || this.incoming.isEnded)) this.resolveSent()
+    const isFullyRead = this.isAccepted && this.outgoing.isRead
+    if (this.outgoing.isEnded && (isFullyRead || this.incoming.isEnded)) this.resolveSent()
     super.onProgress()
   }
 
@@ -227,7 +227,7 @@ export class OpenedStream extends Stream implements MessageStream {
     }
   }
 
-  protected onOver(broken: Break | undefined): void {
+  protected onOver(broken: StreamFailure | undefined): void {
     forgetAbort(this.signal, this.onAbort)
     if (broken === undefined) return this.resolveSent()
     // Leave an error from the source unchanged: it may concern another peer or topic.
@@ -307,7 +307,7 @@ export class AcceptedStream extends Stream {
     this.abort({ error: resetError(peer, this.topic, `reset by its opener (${why})`) })
   }
 
-  protected onOver(broken: Break | undefined): void {
+  protected onOver(broken: StreamFailure | undefined): void {
     if (broken === undefined) return
     this.failure = broken.error
     this.context.abort()

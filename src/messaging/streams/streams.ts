@@ -1,6 +1,7 @@
 /**
- * Multiplexes the streams of one peer over the large lane. The opener assigns the stream id and does not
- * reuse it, so late frames of a finished stream are recognized and ignored.
+ * Multiplexes the streams of one peer over the large lane. It routes incoming frames to their `Stream`, and
+ * lets the sending streams take turns. The opener assigns the stream id and does not reuse it, so late frames
+ * of a finished stream are recognized and ignored.
  */
 import { SkeinError } from '../../errors.js'
 import type { Lane } from '../../transport/data/lane.js'
@@ -32,7 +33,7 @@ const CREDIT_VIEW = new DataView(CREDIT_BODY.buffer)
  * Stream bytes appended to the outbox per round. The rest stays in the sources, so that other traffic can
  * interleave.
  */
-const LANE_BYTES = 4 * DATA_LIMITS.frameBodyBytesMax
+const ROUND_BYTES_MAX = 4 * DATA_LIMITS.frameBodyBytesMax
 
 /** The fields that identify a stream in a frame. */
 type StreamName = Pick<Stream, 'id' | 'isOpener'>
@@ -101,6 +102,7 @@ export class StreamTable implements StreamHost {
     to: number,
     headers?: MessageHeaders,
   ): void {
+    // Whether this node opened the stream. The flag describes the frame's sender.
     const isOpener = (flags & DataFlag.fromOpener) === 0
     if (kind === DataKind.streamOpen) {
       if (!isOpener) this.onOpen(topic, correlation, readCredit(bytes, from, to), headers)
@@ -206,7 +208,7 @@ export class StreamTable implements StreamHost {
     else this.accepted.delete(stream.id)
     this.windows.release(stream.window)
     this.notePeerGrowth(stream, -stream.peerGrowthBytes)
-    this.noteHeld()
+    this.updateLaneHold()
   }
 
   noteReset(): void {
@@ -354,11 +356,11 @@ export class StreamTable implements StreamHost {
   private noteOpened(): void {
     this.link.endpoint.counters.streamsOpened += 1
     if (this.size === 1) this.windows.onFirstStream()
-    this.noteHeld()
+    this.updateLaneHold()
   }
 
   /** Keeps the lane open while it has streams, even idle ones. */
-  private noteHeld(): void {
+  private updateLaneHold(): void {
     this.lane.held = this.size
   }
 
@@ -368,7 +370,7 @@ export class StreamTable implements StreamHost {
     if (this.peerGrowthBytes > 0 && 2 * unackedBytes > this.link.endpoint.options.largeOutboxBytesMax)
       return false
     if (endPosition - unsentBytes >= this.roundEnd) this.roundBytes = 0
-    return this.roundBytes < LANE_BYTES
+    return this.roundBytes < ROUND_BYTES_MAX
   }
 
   private isFull(lane: Lane<Topic>): boolean {
