@@ -39,7 +39,7 @@ export async function shrink(
     await endEarly(search)
     await dropFaults(search)
     await dropNodes(search)
-    await takeDefaults(search)
+    await resetSettings(search)
     await shortenTimes(search)
   } while (search.plan !== before)
   return search
@@ -82,20 +82,20 @@ async function endEarly(search: PlanSearch): Promise<void> {
 }
 
 async function dropFaults(search: PlanSearch): Promise<void> {
-  await dropPieces(search.plan.faults.length, (from, count) =>
+  await dropRanges(search.plan.faults.length, (from, count) =>
     search.accepts({ ...search.plan, faults: search.plan.faults.toSpliced(from, count) }),
   )
 }
 
 async function dropNodes(search: PlanSearch): Promise<void> {
-  await dropPieces(search.plan.nodes, (from, count) => {
+  await dropRanges(search.plan.nodes, (from, count) => {
     const smaller = withoutNodes(search.plan, from + 1, count)
     return smaller.nodes > 0 && search.accepts(smaller)
   })
 }
 
 /** Tries to drop ever smaller ranges of `length` items, starting from the end. */
-async function dropPieces(
+async function dropRanges(
   length: number,
   drop: (from: number, count: number) => boolean | Promise<boolean>,
 ): Promise<void> {
@@ -115,14 +115,14 @@ function withoutNodes(plan: Plan, first: number, count: number): Plan {
   const nodes = plan.nodes - count
   const faults = plan.faults.flatMap((fault): Fault[] => {
     const left = { ...fault, nodes: renumber(fault.nodes), others: renumber(fault.others) }
-    const isWhole = left.nodes.length > 0 && (left.others.length > 0 || fault.others.length === 0)
-    return isWhole ? [left] : []
+    const hasItsSides = left.nodes.length > 0 && (left.others.length > 0 || fault.others.length === 0)
+    return hasItsSides ? [left] : []
   })
   const minMembers = Math.min(plan.settings.minMembers, nodes)
   return { ...plan, nodes, faults, settings: { ...plan.settings, minMembers } }
 }
 
-async function takeDefaults(search: PlanSearch): Promise<void> {
+async function resetSettings(search: PlanSearch): Promise<void> {
   const names = Object.keys(PLAN_DEFAULTS) as (keyof PlanSettings)[]
   const differing = names.filter((name) => search.plan.settings[name] !== PLAN_DEFAULTS[name])
   if (differing.length === 0 || (await search.accepts({ ...search.plan, settings: PLAN_DEFAULTS }))) return

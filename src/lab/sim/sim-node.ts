@@ -28,6 +28,7 @@ export class SimNode {
   frozen = false
   /** The host lost its disk when this incarnation was killed. */
   hasLostDisk = false
+  /** The timers that came due while the node was `frozen`. They fire when it resumes. */
   readonly deferred: (() => void)[] = []
   /** Called before each disk write of the node is synced. */
   beforeSync: (() => void) | undefined

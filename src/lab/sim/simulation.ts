@@ -261,7 +261,7 @@ export class Simulation {
   resume(node: SimNode): void {
     node.frozen = false
     this.network.resume(node.address)
-    this.catchUp(node)
+    this.fireDeferredTimers(node)
   }
 
   blockLoop(node: SimNode): void {
@@ -272,7 +272,7 @@ export class Simulation {
   unblockLoop(node: SimNode): void {
     node.frozen = false
     this.network.unblockLoop(node.address)
-    this.catchUp(node)
+    this.fireDeferredTimers(node)
   }
 
   partition(a: readonly SimNode[], b: readonly SimNode[]): void {
@@ -415,7 +415,7 @@ export class Simulation {
     }
   }
 
-  private catchUp(node: SimNode): void {
+  private fireDeferredTimers(node: SimNode): void {
     for (const task of node.deferred.splice(0)) task()
   }
 }

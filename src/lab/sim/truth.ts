@@ -64,8 +64,8 @@ export class Truth {
     const next = new Map<Uid, Map<Uid, Fact>>()
     for (const observer of nodes) {
       if (!isAwake(observer)) continue
-      const heard = this.reach(observer, nodes, (from, to) => this.faultOf(to, from) !== 'closed')
-      const circle = this.reach(
+      const canSendToObserver = this.reach(observer, nodes, (from, to) => this.faultOf(to, from) !== 'closed')
+      const connectedEitherWay = this.reach(
         observer,
         nodes,
         (a, b) => this.faultOf(a, b) !== 'closed' || this.faultOf(b, a) !== 'closed',
@@ -73,7 +73,7 @@ export class Truth {
       const row = new Map<Uid, Fact>()
       for (const subject of nodes) {
         if (subject === observer) continue
-        const standing = this.standingOf(subject, heard, circle)
+        const standing = this.standingOf(subject, canSendToObserver, connectedEitherWay)
         const known = this.facts.get(observer.uid)?.get(subject.uid)
         row.set(subject.uid, known?.standing === standing ? known : { standing, sinceMs: nowMs })
       }
@@ -83,15 +83,19 @@ export class Truth {
     this.steadySinceMs = nowMs
   }
 
-  private standingOf(subject: SimNode, heard: ReadonlySet<SimNode>, circle: ReadonlySet<SimNode>): Standing {
-    if (!heard.has(subject) || !this.hasProcess(subject)) return 'silent'
-    const isOpen = [...circle].every(
+  private standingOf(
+    subject: SimNode,
+    canSendToObserver: ReadonlySet<SimNode>,
+    connectedEitherWay: ReadonlySet<SimNode>,
+  ): Standing {
+    if (!canSendToObserver.has(subject) || !this.hasProcess(subject)) return 'silent'
+    const hasFaultFreeLinks = [...connectedEitherWay].every(
       (other) =>
         other === subject ||
         !this.hasProcess(other) ||
         (this.faultOf(subject, other) === undefined && this.faultOf(other, subject) === undefined),
     )
-    if (!isOpen) return 'unclear'
+    if (!hasFaultFreeLinks) return 'unclear'
     return isAwake(subject) ? 'sound' : 'stalled'
   }
 
@@ -104,12 +108,12 @@ export class Truth {
   private reach(
     start: SimNode,
     nodes: readonly SimNode[],
-    leads: (from: SimNode, to: SimNode) => boolean,
+    hasEdge: (from: SimNode, to: SimNode) => boolean,
   ): Set<SimNode> {
     const found = new Set([start])
     for (const from of found) {
       if (!isAwake(from)) continue
-      for (const to of nodes) if (!found.has(to) && leads(from, to)) found.add(to)
+      for (const to of nodes) if (!found.has(to) && hasEdge(from, to)) found.add(to)
     }
     return found
   }

@@ -1,4 +1,8 @@
-/** All processes of a plan with units, and the hooks through which rules observe their services. */
+/**
+ * Runs the services (units, locks, leases, snapshots) on the simulated nodes of a plan with units, with one
+ * `SimProcess` per process. It is a `Rule` only to receive each step of the membership machines. The checks
+ * are in the `ServiceRule`s, whose hooks it calls.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
 import { type Offer, unitsOf } from '../../../services/units/allocation/offer.js'
@@ -46,7 +50,7 @@ export class SimProcesses implements Rule {
   /** In the order of their start. */
   readonly scratchWrites: ScratchWrite[] = []
   rules: readonly ServiceRule[] = []
-  /** The simulated operator has used the override (rule A7c in docs/internals/rules.md). */
+  /** The simulated operator has forced a new lease history (rule A7c in docs/internals/rules.md). */
   hasOverridden = false
   readonly areVotersDurable: boolean
   readonly units: readonly string[]
@@ -123,7 +127,10 @@ export class SimProcesses implements Rule {
     return state.members.flatMap(({ uid }) => this.byUid.get(uid) ?? [])
   }
 
-  /** Whether an unplanned fault with this probability happens. None does after the fault phase. */
+  /**
+   * Whether an unplanned fault with this probability happens. None does after the fault phase, or in a plan
+   * that checks `isolation`.
+   */
   chance(share: number): boolean {
     return this.random() < share && this.sim.nowMs < this.plan.faultsMs && !this.has('isolation')
   }
@@ -137,18 +144,19 @@ export class SimProcesses implements Rule {
     }
   }
 
+  /** A rejoin continues the host's process. A restart gets a new one, with the old disk if that survived. */
   private processFor(node: SimNode): SimProcess {
     const { fleet } = this
-    const lives = fleet.posts.find((host) => host.lives.includes(node))?.lives ?? []
-    const previous = lives[lives.indexOf(node) - 1]
-    const last = this.byUid.get(previous?.uid ?? '')
-    if (last === undefined) return new SimProcess(this, node, new SimulatedDisk())
+    const incarnations = fleet.posts.find((host) => host.lives.includes(node))?.lives ?? []
+    const previous = incarnations[incarnations.indexOf(node) - 1]
+    const previousProcess = this.byUid.get(previous?.uid ?? '')
+    if (previousProcess === undefined) return new SimProcess(this, node, new SimulatedDisk())
     if (fleet.startOf(node)?.isComeback === true) {
-      last.member.moveTo(node)
-      return last
+      previousProcess.member.moveTo(node)
+      return previousProcess
     }
-    last.member.isOver = true
+    previousProcess.member.isOver = true
     const keepsDisk = this.plan.settings.dataDir === 'kept' && previous?.hasLostDisk === false
-    return new SimProcess(this, node, keepsDisk ? last.disk : new SimulatedDisk())
+    return new SimProcess(this, node, keepsDisk ? previousProcess.disk : new SimulatedDisk())
   }
 }

@@ -7,8 +7,8 @@ import type { UnitRun } from './unit-run.js'
 const NAME = 'scratch'
 const GAP_MS = 6000
 /** The share of writes that are discards, and the share of owners that only read. */
-const DISCARDS = 0.5
-const READERS = 0.3
+const DISCARD_SHARE = 0.5
+const READER_SHARE = 0.3
 
 export interface ScratchWrite {
   readonly run: UnitRun
@@ -23,7 +23,7 @@ export async function useScratchState(
   context: UnitContext,
   store: SnapshotStore,
 ): Promise<void> {
-  const isReader = run.process.all.random() < READERS
+  const isReader = run.process.all.random() < READER_SHARE
   while (!context.signal.aborted) {
     try {
       return await claimAndWrite(run, context, store, isReader)
@@ -45,7 +45,7 @@ async function claimAndWrite(run: UnitRun, context: UnitContext, store: Snapshot
   while (!isReader) {
     await process.sleep(GAP_MS, context.signal)
     await context.ready()
-    const value = all.random() < DISCARDS ? undefined : `write ${all.scratchWrites.length}`
+    const value = all.random() < DISCARD_SHARE ? undefined : `write ${all.scratchWrites.length}`
     const write: ScratchWrite = { run, value, isAcknowledged: false }
     all.scratchWrites.push(write)
     await (value === undefined ? claim.discard() : claim.save(Buffer.from(value)))

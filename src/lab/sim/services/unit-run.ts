@@ -14,12 +14,13 @@ import { useScratchState } from './scratch-state.js'
 const STEP_MS = 8000
 const STOP_MS = 500
 /** The share of steps that throw. */
-const FAILING = 0.03
+const FAILING_STEP_SHARE = 0.03
 /** The share of runs that never change their state, and the longest wait before a failed save is repeated. */
-const UNCHANGING = 0.4
+const UNCHANGING_RUN_SHARE = 0.4
 const RETRY_MS = 1000
 /** The state has an entity for each of this many recent steps, so a missed change shows in later versions. */
 const STEPS_KEPT = 8
+/** The entity whose state is `<run number> <steps>`. The run number is an index into `SimProcesses.runs`. */
 const HEAD = 'head'
 
 export class UnitRun {
@@ -46,7 +47,7 @@ export class UnitRun {
     readonly process: SimProcess,
     private readonly context: UnitContext,
     snapshot: Uint8Array | undefined,
-    private readonly keep: SaveState | undefined,
+    private readonly saveState: SaveState | undefined,
   ) {
     const { runs } = process.all
     this.unit = context.name
@@ -93,13 +94,13 @@ export class UnitRun {
     const { all, services } = process
     if (all.has('discards') && this.unit === 'singleton' && services.snapshots !== undefined)
       useScratchState(this, context, services.snapshots).catch((error) => all.sim.runner.fail(error))
-    const isUnchanging = all.has('discards') && all.random() < UNCHANGING
+    const isUnchanging = all.has('discards') && all.random() < UNCHANGING_RUN_SHARE
     for (;;) {
       await process.sleep(this.unsavedSinceMs === undefined ? STEP_MS : RETRY_MS, context.signal)
       await context.ready()
       if (!isUnchanging) this.step()
       all.notify((rule) => rule.acted?.(this))
-      if (all.chance(FAILING)) throw new Error('a step has failed')
+      if (all.chance(FAILING_STEP_SHARE)) throw new Error('a step has failed')
       await this.saveNow()
     }
   }
@@ -122,15 +123,15 @@ export class UnitRun {
       throw error
     }
     this.unsavedSinceMs = undefined
-    if (this.hasSaved || this.keep === undefined) return
+    if (this.hasSaved || this.saveState === undefined) return
     this.hasSaved = true
     all.notify((rule) => rule.saved?.(this))
   }
 
   private async save(): Promise<number | undefined> {
-    const { keep, steps, states } = this
-    if (keep === undefined) return undefined
-    const version = await keep({ revision: steps, checkpoint: () => states.checkpoint() })
+    const { saveState, steps, states } = this
+    if (saveState === undefined) return undefined
+    const version = await saveState({ revision: steps, checkpoint: () => states.checkpoint() })
     if (steps > this.savedSteps) {
       this.savedSteps = steps
       this.process.all.notify((rule) => rule.saved?.(this))
@@ -139,7 +140,10 @@ export class UnitRun {
   }
 }
 
-/** Decodes a snapshot into the number of steps of each run. */
+/**
+ * Decodes a snapshot into the number of steps of each run. Throws unless the snapshot has exactly the
+ * entities that `step()` leaves behind.
+ */
 export function stepsIn(snapshot: Uint8Array, runs: readonly UnitRun[]): ReadonlyMap<UnitRun, number> {
   const entries = atOnce(readTable(snapshot))
   const [number, steps] = Buffer.from(entries.get(HEAD)?.state ?? [])

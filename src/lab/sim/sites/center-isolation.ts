@@ -11,11 +11,12 @@ import { centerName } from './layout.js'
 import type { OtherCenters } from './other-centers.js'
 
 /** The detector's timeout after a disturbance, plus a search of 3 s. */
-const MISSED_WITHIN_MS = 16_000
+const DETECTED_WITHIN_MS = 16_000
 
 /** A partition may still be reported this long after it has healed. */
 const HEALED_WITHIN_MS = 15_000
 
+/** After the plan's nodes have converged, all centres must know each other's members within this time. */
 export const KNOWN_WITHIN_MS = 30_000
 
 export class CentersStandApart implements Rule {
@@ -28,10 +29,10 @@ export class CentersStandApart implements Rule {
   step({ node, events, effects, before, after }: Step): void {
     const { centers, affected } = this.world
     const own = centers.findIndex(({ nodes }) => nodes.includes(node))
-    const stranger =
+    const foreignMember =
       after === before ? undefined : after.members.find((m) => m.dataCenter !== centerName(own))
-    if (stranger !== undefined)
-      this.fail(node, `has ${stranger.nodeId} of ${stranger.dataCenter} as a member`)
+    if (foreignMember !== undefined)
+      this.fail(node, `has ${foreignMember.nodeId} of ${foreignMember.dataCenter} as a member`)
     if (own > 0 && !affected.has(node) && effects.some(({ type }) => type === 'terminate'))
       this.fail(node, 'terminated without a fault')
     for (const event of events) {
@@ -47,7 +48,7 @@ export class CentersStandApart implements Rule {
   tick(): void {
     for (const [own, { nodes }] of this.world.centers.entries())
       for (const node of nodes) {
-        if (isAwake(node)) this.checkCuts(node, own)
+        if (isAwake(node)) this.checkPartitionsDetected(node, own)
         else this.awakeMs.delete(node)
       }
   }
@@ -78,12 +79,16 @@ export class CentersStandApart implements Rule {
     return this.world.centers[0]?.nowMs ?? 0
   }
 
-  private checkCuts(node: SimNode, own: number): void {
+  private checkPartitionsDetected(node: SimNode, own: number): void {
     const awakeMs = this.awakeMs.get(node) ?? this.nowMs
     this.awakeMs.set(node, awakeMs)
     for (const { name, reachability } of node.state.dataCenters ?? []) {
       const { isCut, sinceMs } = this.world.between(own, numberOf(name))
-      if (isCut && reachability === 'reachable' && this.nowMs > Math.max(sinceMs, awakeMs) + MISSED_WITHIN_MS)
+      if (
+        isCut &&
+        reachability === 'reachable' &&
+        this.nowMs > Math.max(sinceMs, awakeMs) + DETECTED_WITHIN_MS
+      )
         this.fail(
           node,
           `calls ${name} reachable, which has been cut off for ${Math.round(this.nowMs - sinceMs)} ms`,

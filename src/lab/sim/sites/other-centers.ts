@@ -11,10 +11,11 @@ import { centerHost, siteSettings } from './layout.js'
 /** A separate random stream, so that the rest of the run stays the same. */
 const SALT = 0xdc
 const NODES = 3
-const FORMED_MS = 15_000
+const FORMATION_MS = 15_000
 /** Long enough for a centre to recover before it loses the next node. */
-const BETWEEN_MS = [20_000, 30_000] as const
-const AWAY_MS = 2000
+const RESTART_GAP_MS = [20_000, 30_000] as const
+const RESTART_DELAY_MS = 2000
+/** The range for the length of a partition, and for the gap between two. */
 const CUT_MS = [2000, 70_000] as const
 
 export class OtherCenters {
@@ -34,9 +35,9 @@ export class OtherCenters {
     this.random = createRandom(seed ^ SALT)
     const others = Array.from({ length: settings.otherCenters }, (_, i) => {
       const settingsOf = (nodeId: string) => siteSettings(settings, i + 1, nodeId)
-      const own = randomInteger(this.random, 0, 2 ** 30)
+      const centerSeed = randomInteger(this.random, 0, 2 ** 30)
       return new Simulation({
-        seed: own,
+        seed: centerSeed,
         engine: home.engine,
         beside: home,
         host: centerHost(i + 1),
@@ -50,12 +51,12 @@ export class OtherCenters {
     const { clock } = this.home
     for (const center of this.centers.slice(1)) {
       for (let i = 0; i < NODES; i++) center.start()
-      const gapMs = () => randomInteger(this.random, ...BETWEEN_MS)
+      const gapMs = () => randomInteger(this.random, ...RESTART_GAP_MS)
       for (let atMs = gapMs(); atMs < this.plan.faultsMs; atMs += gapMs())
-        clock.schedule(atMs, () => this.replace(center))
+        clock.schedule(atMs, () => this.restartRandomNode(center))
     }
     for (let a = 0; a < this.centers.length; a++)
-      for (let b = a + 1; b < this.centers.length; b++) this.planCuts(a, b)
+      for (let b = a + 1; b < this.centers.length; b++) this.schedulePartitions(a, b)
   }
 
   between(a: number, b: number): { readonly isCut: boolean; readonly sinceMs: number } {
@@ -69,10 +70,10 @@ export class OtherCenters {
     })
   }
 
-  private planCuts(a: number, b: number): void {
+  private schedulePartitions(a: number, b: number): void {
     const { faultsMs } = this.plan
     const lengthMs = () => randomInteger(this.random, ...CUT_MS)
-    for (let atMs = FORMED_MS + lengthMs(); atMs < faultsMs; atMs += lengthMs()) {
+    for (let atMs = FORMATION_MS + lengthMs(); atMs < faultsMs; atMs += lengthMs()) {
       this.home.clock.schedule(atMs, () => this.setCut(a, b, true))
       atMs = Math.min(faultsMs, atMs + lengthMs())
       this.home.clock.schedule(atMs, () => this.setCut(a, b, false))
@@ -93,12 +94,12 @@ export class OtherCenters {
         if (a < b) for (const one of here.nodes) for (const other of there.nodes) visit(one, other, a, b)
   }
 
-  private replace(center: Simulation): void {
+  private restartRandomNode(center: Simulation): void {
     const node = pick(this.random, center.running)
     this.affected.add(node)
     if (this.random() < 0.5) center.crash(node)
     else center.command(node, { type: 'leave', uid: node.uid })
-    center.clock.schedule(AWAY_MS, () => center.start({ nodeId: node.nodeId, ...node.address }))
+    center.clock.schedule(RESTART_DELAY_MS, () => center.start({ nodeId: node.nodeId, ...node.address }))
   }
 }
 

@@ -9,19 +9,19 @@ import { ZonesAreTold } from './zone-events.js'
 export class Sites {
   readonly rules: readonly Rule[]
   private readonly others: OtherCenters
-  private readonly apart: CentersStandApart
-  private readonly placed = new Set<SimNode>()
+  private readonly isolationRule: CentersStandApart
+  private readonly nodesWithLatency = new Set<SimNode>()
 
   constructor(
     private readonly sim: Simulation,
     private readonly plan: Plan,
   ) {
     this.others = new OtherCenters(sim, plan)
-    this.apart = new CentersStandApart(this.others)
-    for (const center of this.others.centers.slice(1)) center.rules.push(this.apart)
+    this.isolationRule = new CentersStandApart(this.others)
+    for (const center of this.others.centers.slice(1)) center.rules.push(this.isolationRule)
     this.rules = [
       new ZonesAreTold(sim),
-      ...(plan.settings.otherCenters > 0 ? [this.apart] : []),
+      ...(plan.settings.otherCenters > 0 ? [this.isolationRule] : []),
       { name: 'links', truthChanged: () => this.reapplyLinkFaults() },
     ]
   }
@@ -33,25 +33,27 @@ export class Sites {
 
   /** Waits until all centres know each other's members. Called once the plan's nodes have converged. */
   async settle(): Promise<void> {
-    if (await this.sim.runner.runUntil(() => this.apart.mistake() === undefined, KNOWN_WITHIN_MS)) return
+    if (await this.sim.runner.runUntil(() => this.isolationRule.mistake() === undefined, KNOWN_WITHIN_MS))
+      return
     throw new Violation(
-      this.apart.name,
-      `${KNOWN_WITHIN_MS} ms after convergence, ${this.apart.mistake()}`,
+      this.isolationRule.name,
+      `${KNOWN_WITHIN_MS} ms after convergence, ${this.isolationRule.mistake()}`,
       'liveness',
     )
   }
 
+  /** Also adds `distanceMs` of latency between each new node and the nodes of other zones and centres. */
   private reapplyLinkFaults(): void {
     const { latencyMinMs, latencyMaxMs, distanceMs } = this.plan.settings
     const far = { minMs: latencyMinMs + distanceMs, maxMs: latencyMaxMs + distanceMs }
     for (const node of this.others.centers.flatMap(({ nodes }) => nodes)) {
-      if (this.placed.has(node)) continue
+      if (this.nodesWithLatency.has(node)) continue
       const { zone, dataCenter } = node.machine.self()
-      for (const other of this.placed) {
+      for (const other of this.nodesWithLatency) {
         const there = other.machine.self()
         if (there.zone !== zone || there.dataCenter !== dataCenter) this.sim.latency(node, other, far)
       }
-      this.placed.add(node)
+      this.nodesWithLatency.add(node)
     }
     this.others.reapplyLinkFaults()
   }

@@ -25,8 +25,9 @@ export class ZonesAreTold implements Rule {
       if (event.type !== 'zoneUnreachable' && event.type !== 'zoneReachable') continue
       const isLoss = event.type === 'zoneUnreachable'
       for (const name of event.zones) {
-        const isSo = zonesOf(after.members).find((zone) => zone.name === name)?.reachability === 'unreachable'
-        if (lost.has(name) === isLoss || isSo !== isLoss)
+        const isUnreachable =
+          zonesOf(after.members).find((zone) => zone.name === name)?.reachability === 'unreachable'
+        if (lost.has(name) === isLoss || isUnreachable !== isLoss)
           throw new Violation(
             this.name,
             `${node.nodeId} published a duplicate or false ${event.type} for ${name}`,
