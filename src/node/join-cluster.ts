@@ -34,19 +34,24 @@ export function joinCluster(options: JoinOptions): Promise<Cluster> {
 
 /**
  * `joinCluster` with injected dependencies, for the agent and the test cluster. `membersStore` stores the last
- * known members, `made` receives the node before it joins, and `disk` replaces a `dataDir`.
+ * known members, `onCreated` receives the node before it joins, and `disk` replaces a `dataDir`.
  */
 export async function joinWithDependencies(
   options: JoinOptions,
   membersStore: LastMembersStore | undefined,
-  made?: (node: SkeinNode) => void,
+  onCreated?: (node: SkeinNode) => void,
   clock?: ShellClock,
   disk?: ServiceDisk,
 ): Promise<Cluster> {
   checkNodeOptions(options)
   const { dataDir, snapshots, arbiter, failoverAfterMs, acceptOlderSnapshots = false } = options ?? {}
-  const join = (kept: NodeResources) =>
-    joinWith({ ...kept, snapshots, arbiter, failoverAfterMs, acceptOlderSnapshots }, options, made, clock)
+  const join = (resources: NodeResources) =>
+    joinWith(
+      { ...resources, snapshots, arbiter, failoverAfterMs, acceptOlderSnapshots },
+      options,
+      onCreated,
+      clock,
+    )
   if (dataDir === undefined) return join({ ...disk, lastMembers: membersStore })
   // Validate all options before writing to disk.
   describeOptions(options)
@@ -69,9 +74,9 @@ export async function joinWithDependencies(
 }
 
 async function joinWith(
-  keeping: NodeResources,
+  resources: NodeResources,
   options: Known<JoinOptions>,
-  made: ((node: SkeinNode) => void) | undefined,
+  onCreated: ((node: SkeinNode) => void) | undefined,
   clock: ShellClock | undefined,
 ): Promise<SkeinNode> {
   const { management, setup } = options ?? {}
@@ -81,13 +86,13 @@ async function joinWith(
       ? undefined
       : new (await import('./management.js')).NodeManagement(options, management)
   const makeNode = (...parts: ConstructorParameters<typeof MemberNode>) => {
-    const node = new SkeinNode({ ...keeping, server, gauges: clock ? undefined : systemGauges() }, ...parts)
-    made?.(node)
+    const node = new SkeinNode({ ...resources, server, gauges: clock ? undefined : systemGauges() }, ...parts)
+    onCreated?.(node)
     return node
   }
   const environment: JoinEnvironment = {
     clock,
-    lastMembers: keeping.lastMembers,
+    lastMembers: resources.lastMembers,
     setup: setup as ((node: Membership) => unknown) | undefined,
   }
   if (server === undefined) return startMember(makeNode, environment, options)

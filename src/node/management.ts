@@ -35,7 +35,7 @@ type Publish = Parameters<FindSeeds>[2]
 export class NodeManagement {
   readonly #options: JoinOptions
   readonly #management: ManagementOptions
-  readonly #checked: ResolvedManagementOptions
+  readonly #resolved: ResolvedManagementOptions
   readonly #bootstrap: ResolvedBootstrapOptions | undefined
   readonly #credentials: Credentials
   /** The server's current certificates. */
@@ -45,31 +45,31 @@ export class NodeManagement {
   /** Set if the server has its own certificate. The node monitors a shared one. */
   #certificate: CertificateMonitor | undefined
   #publish: Publish = () => {}
-  #isOver = false
+  #isNodeClosed = false
   /** The address of the current incarnation. */
   #self: UniqueAddress | undefined
   #search: SeedSearch | undefined
   #periodic: PeriodicDiscovery | undefined
   /** The hosts from the latest discovery lookup. Other nodes may use one of them to address this server. */
-  #named: readonly string[] = []
+  #discoveredHosts: readonly string[] = []
 
   /** Throws `ERR_SKEIN_INVALID_OPTION` before anything is started. */
   constructor(options: JoinOptions, management: ManagementOptions) {
     this.#options = options
     this.#management = management
-    this.#checked = resolveManagementOptions(management, 'management.')
+    this.#resolved = resolveManagementOptions(management, 'management.')
     const bootstrap = options.bootstrap && resolveBootstrapOptions(options.bootstrap)
     this.#bootstrap = bootstrap && { ...bootstrap, discovery: this.#recordingHosts(bootstrap.discovery) }
-    const { tls, readTokens } = this.#checked
+    const { tls, readTokens } = this.#resolved
     this.#credentials = new Credentials(readTokens, bootstrap?.allowPlainHttp)
-    if (tls !== undefined) this.#use(tls === true ? tlsOption(options.tls, 'tls') : tls)
+    if (tls !== undefined) this.#applyTls(tls === true ? tlsOption(options.tls, 'tls') : tls)
     if (typeof tls === 'object') this.#certificate = this.#monitor(tls)
   }
 
   /** Applies the node's new certificates, if the server shares them. */
   followTls(tls: CertificateOptions): void {
-    if (this.#checked.tls !== true) return
-    this.#use(plainTls(tls))
+    if (this.#resolved.tls !== true) return
+    this.#applyTls(plainTls(tls))
     this.#certificate?.stop()
     this.#certificate = undefined
   }
@@ -78,9 +78,9 @@ export class NodeManagement {
   setTls(tls: CertificateOptions): void {
     if (this.#tls === undefined) throw withoutTls()
     const monitor = this.#certificate ?? this.#monitor(this.#tls)
-    monitor.replace(serverTls(tls, 'management.tls'), (next) => this.#use(next))
+    monitor.replace(serverTls(tls, 'management.tls'), (next) => this.#applyTls(next))
     this.#certificate = monitor
-    if (this.#opening !== undefined && !this.#isOver) monitor.start()
+    if (this.#opening !== undefined && !this.#isNodeClosed) monitor.start()
   }
 
   #monitor(tls: TlsOptions): CertificateMonitor {
@@ -92,7 +92,7 @@ export class NodeManagement {
     })
   }
 
-  #use(tls: TlsOptions): void {
+  #applyTls(tls: TlsOptions): void {
     this.#server?.setTls(tls)
     this.#tls = tls
     if (this.#bootstrap !== undefined) this.#credentials.trust(secureContextOptions(tls))
@@ -103,7 +103,7 @@ export class NodeManagement {
       name: discovery.name,
       lookup: async (signal) => {
         const points = await discovery.lookup(signal)
-        this.#named = points.map(({ host }) => host)
+        this.#discoveredHosts = points.map(({ host }) => host)
         return points
       },
       watch: (changed) => discovery.watch?.(changed) ?? (() => {}),
@@ -114,11 +114,14 @@ export class NodeManagement {
     return this.#bootstrap?.requiredContactPoints
   }
 
-  /** Called for each incarnation. Only the first call opens the server. */
+  /**
+   * Called for each incarnation. Only the first call opens the server. With `bootstrap`, it then searches for
+   * seeds, and afterwards starts periodic discovery. Without it, it returns undefined.
+   */
   readonly findSeeds: FindSeeds = async (node, self, publish, lookFor, seeker) => {
-    if (this.#bootstrap !== undefined) this.#refuseHiddenServer(self.address)
+    if (this.#bootstrap !== undefined) this.#refuseLoopbackServer(self.address)
     const isFirst = this.#opening === undefined
-    this.#stop()
+    this.#stopDiscovery()
     const search =
       this.#bootstrap && new SeedSearch(this.#bootstrap, this.#options.name, self, publish, this.#credentials)
     this.#self = self
@@ -127,10 +130,10 @@ export class NodeManagement {
     this.#opening ??= this.#open(node)
     const server = await this.#opening
     // The join was abandoned in the meantime. The server closes with the node.
-    if (this.#isOver || this.#search !== search) return undefined
+    if (this.#isNodeClosed || this.#search !== search) return undefined
     if (isFirst) publish({ type: 'managementListening', url: server.url, host: server.host })
     const seeds = await search?.seeds(server.port, node, seeker)
-    if (this.#bootstrap !== undefined && !this.#isOver && this.#search === search) {
+    if (this.#bootstrap !== undefined && !this.#isNodeClosed && this.#search === search) {
       const contactPoint = { host: self.address.host, port: server.port }
       const clock = { clock: systemClock, random: Math.random }
       const parts = {
@@ -150,7 +153,7 @@ export class NodeManagement {
     return seeds
   }
 
-  #stop(): void {
+  #stopDiscovery(): void {
     this.#search?.stop()
     this.#periodic?.stop()
     this.#periodic = undefined
@@ -160,8 +163,8 @@ export class NodeManagement {
     this.#certificate?.start()
     void node.closed.then(() => {
       this.#certificate?.stop()
-      this.#isOver = true
-      this.#stop()
+      this.#isNodeClosed = true
+      this.#stopDiscovery()
       return this.closed()
     })
     const { name, logger } = this.#options
@@ -184,13 +187,13 @@ export class NodeManagement {
         },
         join: (seeds) => this.#search?.join(seeds) ?? false,
         bootstrap: () => this.#search?.explain(),
-        names: () => [...this.#named, (this.#self as UniqueAddress).address.host],
+        names: () => [...this.#discoveredHosts, (this.#self as UniqueAddress).address.host],
         node,
       },
     )
     this.#server = server
     // The certificates may have changed while the server was opening.
-    if (this.#tls !== tls) await catchUp(server, this.#tls!)
+    if (this.#tls !== tls) await setTlsOrClose(server, this.#tls!)
     return server
   }
 
@@ -203,8 +206,8 @@ export class NodeManagement {
   /**
    * Rejects a loopback-only server on a node that advertises a remote address: bootstrap could not finish.
    */
-  #refuseHiddenServer(advertised: Address): void {
-    const { listen } = this.#checked
+  #refuseLoopbackServer(advertised: Address): void {
+    const { listen } = this.#resolved
     if (!isLoopback(listen.host) || isLoopback(advertised.host)) return
     const expected = `an address that other machines reach, because bootstrap connects to it and this node is advertised as ${formatAddress(advertised)}`
     throw new InvalidOptionError('management.listen', formatAddress(listen), expected)
@@ -212,7 +215,7 @@ export class NodeManagement {
 }
 
 /** Applies certificates to a new server. Closes it on failure, because no caller holds it yet. */
-async function catchUp(server: ManagementServer, tls: TlsOptions): Promise<void> {
+async function setTlsOrClose(server: ManagementServer, tls: TlsOptions): Promise<void> {
   try {
     server.setTls(tls)
   } catch (error) {

@@ -1,5 +1,7 @@
 /**
  * The complete node: a cluster member with its services (directory, sessions, units, locks and snapshots).
+ * `Cluster` is the public interface. `SkeinNode`, which `joinCluster` creates, implements it by delegating to
+ * those services.
  */
 
 import type { AuthorityFacts } from '../cluster/diagnostics/authority-facts.js'

@@ -14,7 +14,10 @@ export type Check<T> = (value: unknown, path: string) => T
 /** Control characters would corrupt logs and terminals, and lone surrogates cannot be encoded as UTF-8. */
 const UNPRINTABLE = /[\p{Cc}\p{Surrogate}]/u
 
-/** Accepts a non-empty printable string of at most `bytesMax` UTF-8 bytes. */
+/**
+ * Accepts a non-empty printable string of at most `bytesMax` UTF-8 bytes. A UTF-16 code unit takes at most
+ * three bytes, so a short string needs no measuring.
+ */
 export function text(bytesMax: number): Check<string> {
   return (value, path) => {
     const valid =

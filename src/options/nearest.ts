@@ -15,7 +15,7 @@ export function nearest(key: string, known: readonly string[]): string | undefin
 }
 
 /** Words that are ignored when comparing names: time units, and the `abort` of `abortSignal`. */
-const SIDE_WORDS = /^(?:in|ms|msecs?|millis|milliseconds|s|secs?|seconds|minutes|abort)$/
+const IGNORED_WORDS = /^(?:in|ms|msecs?|millis|milliseconds|s|secs?|seconds|minutes|abort)$/
 /** Bounds the cost of a comparison. All option names are far shorter. */
 const KEY_LENGTH_MAX = 64
 
@@ -40,7 +40,7 @@ function wordsOf(name: string): string[] {
     .replace(/([a-z0-9])([A-Z])/g, '$1 $2')
     .toLowerCase()
     .split(/[\s_-]+/)
-    .filter((word) => word !== '' && !SIDE_WORDS.test(word))
+    .filter((word) => word !== '' && !IGNORED_WORDS.test(word))
 }
 
 /** Short names allow fewer edits, because similar strings are more likely to be real words. */

@@ -102,11 +102,11 @@ export function readDial(parent: Reader, withinMs = Number.POSITIVE_INFINITY): D
   const longTime = integer(10, HOUR_MS)
   const read = (key: keyof DialOptions, check: Check<number>, fallback: number) =>
     reader.optional(key, check, fallback, fallback === defaults[key] ? 'default' : 'derived')
-  const mostMs = reader.optional('backoffMaxMs', longTime, HOUR_MS)
-  const watchedMs = reader.optional('backoffWatchedMaxMs', time, mostMs)
-  const backoffMinMs = read('backoffMinMs', time, Math.min(defaults.backoffMinMs, watchedMs))
-  const followingMs = Math.max(backoffMinMs, Math.min(defaults.backoffWatchedMaxMs, mostMs))
-  const backoffWatchedMaxMs = read('backoffWatchedMaxMs', time, followingMs)
+  const watchedCeilingMs = reader.optional('backoffMaxMs', longTime, HOUR_MS)
+  const minCeilingMs = reader.optional('backoffWatchedMaxMs', time, watchedCeilingMs)
+  const backoffMinMs = read('backoffMinMs', time, Math.min(defaults.backoffMinMs, minCeilingMs))
+  const watchedDefaultMs = Math.max(backoffMinMs, Math.min(defaults.backoffWatchedMaxMs, watchedCeilingMs))
+  const backoffWatchedMaxMs = read('backoffWatchedMaxMs', time, watchedDefaultMs)
   const connectMs = defaults.connectTimeoutMs < withinMs ? defaults.connectTimeoutMs : withinMs >> 1
   return {
     connectTimeoutMs: read('connectTimeoutMs', time, connectMs),

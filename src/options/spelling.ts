@@ -9,10 +9,10 @@ import { intendedName, nearest } from './nearest.js'
 export type Spelling = (options: unknown, prefix?: string) => void
 
 /** The size limit of each check's cache of accepted keys. */
-const REMEMBERED_MAX = 256
+const CACHED_KEYS_MAX = 256
 
 /** `joinCluster` options that resemble `role` and `seed`. They pass if the object has other unknown keys. */
-const OF_A_NODE: readonly string[] = ['roles', 'seeds']
+const JOIN_OPTION_NAMES: readonly string[] = ['roles', 'seeds']
 
 /** Creates a check from all option names of `T`. A correct key costs one set lookup. */
 export function spellingOf<T>(names: Readonly<Record<keyof T, true>>): Spelling {
@@ -21,13 +21,14 @@ export function spellingOf<T>(names: Readonly<Record<keyof T, true>>): Spelling 
   const checkKey = (options: Readonly<Record<string, unknown>>, key: string, prefix: string): void => {
     const meant = intendedName(key, known)
     if (meant === undefined) {
-      if (harmless.size < REMEMBERED_MAX) harmless.add(key)
+      if (harmless.size < CACHED_KEYS_MAX) harmless.add(key)
       return
     }
     // The key is harmless if it has no value, or if the correct option is also set.
     if (options[key] === undefined || options[meant] !== undefined) return
-    const isWider = Object.keys(options).some((other) => other !== key && !known.includes(other))
-    if (!(isWider && OF_A_NODE.includes(key))) throw unknownOption(prefix, key, options[key], meant)
+    const hasOtherUnknownKeys = Object.keys(options).some((other) => other !== key && !known.includes(other))
+    if (!(hasOtherUnknownKeys && JOIN_OPTION_NAMES.includes(key)))
+      throw unknownOption(prefix, key, options[key], meant)
   }
   return (options, prefix = '') => {
     if (typeof options !== 'object') return

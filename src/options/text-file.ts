@@ -18,7 +18,7 @@ const HEAD_BYTES = 4
 const SAVE_AGAIN = 'save it as plain text in UTF-8'
 
 /** Magic numbers, as Latin-1 strings, of unsupported formats that users mistake for plain text. */
-const NO_TEXTS: readonly (readonly [head: string, what: string])[] = [
+const UNSUPPORTED_FORMATS: readonly (readonly [head: string, what: string])[] = [
   ['\xff\xfe\0\0', 'in UTF-32'],
   ['\0\0\xfe\xff', 'in UTF-32'],
   ['PK\x03\x04', 'a zip archive, as spreadsheets and word processors write'],
@@ -29,7 +29,7 @@ const NO_TEXTS: readonly (readonly [head: string, what: string])[] = [
 
 function encodingOf(head: Buffer): { readonly encoding: Encoding; readonly markBytes: number } {
   const begin = head.toString('latin1', 0, HEAD_BYTES)
-  const [, what] = NO_TEXTS.find(([known]) => begin.startsWith(known)) ?? []
+  const [, what] = UNSUPPORTED_FORMATS.find(([known]) => begin.startsWith(known)) ?? []
   if (what !== undefined) throw new BadText(`it is ${what}; ${SAVE_AGAIN}`)
   if (begin.startsWith('\xef\xbb\xbf')) return { encoding: 'utf8', markBytes: 3 }
   if (begin.startsWith('\xff\xfe')) return { encoding: 'utf16le', markBytes: 2 }
@@ -49,14 +49,14 @@ export class PlainBytes {
   push(chunk: Uint8Array): Buffer {
     const piece = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)
     const bytes = this.#held.length === 0 ? piece : Buffer.concat([this.#held, piece])
-    if (this.#encoding !== undefined || bytes.length >= HEAD_BYTES) return this.#plain(bytes)
+    if (this.#encoding !== undefined || bytes.length >= HEAD_BYTES) return this.#convert(bytes)
     this.#held = Buffer.from(bytes)
     return NO_BYTES
   }
 
   /** Flushes a file that was too short for encoding detection. */
   end(): Buffer {
-    return this.#encoding === undefined ? this.#plain(this.#held) : NO_BYTES
+    return this.#encoding === undefined ? this.#convert(this.#held) : NO_BYTES
   }
 
   /** After `end`: true if the file ends in the middle of a character. */
@@ -64,7 +64,7 @@ export class PlainBytes {
     return this.#held.length > 0
   }
 
-  #plain(given: Buffer): Buffer {
+  #convert(given: Buffer): Buffer {
     let bytes = given
     if (this.#encoding === undefined) {
       const { encoding, markBytes } = encodingOf(bytes)
@@ -78,8 +78,8 @@ export class PlainBytes {
   #ofUtf16(bytes: Buffer): Buffer {
     const units = Buffer.from(bytes.subarray(0, bytes.length & ~1))
     if (this.#encoding === 'utf16be') units.swap16()
-    const isHalfAPair = units.length > 0 && (units.at(-1)! & 0xfc) === 0xd8
-    const until = isHalfAPair ? units.length - 2 : units.length
+    const endsInHighSurrogate = units.length > 0 && (units.at(-1)! & 0xfc) === 0xd8
+    const until = endsInHighSurrogate ? units.length - 2 : units.length
     this.#held = Buffer.from(bytes.subarray(until))
     return Buffer.from(units.toString('utf16le', 0, until))
   }
@@ -109,9 +109,9 @@ export function afterMark(bytes: Uint8Array, from: number): number {
 export function textOf(bytes: Uint8Array): string {
   const plain = new PlainBytes()
   const lines = decodeText(Buffer.concat([plain.push(bytes), plain.end()])).split('\n')
-  const binary = plain.isTorn ? lines.length - 1 : lines.findIndex((line) => line.includes('\0'))
-  if (binary !== -1)
-    throw new BadText(`it is no text in line ${binary + 1}, or mixes UTF-8 and UTF-16; ${SAVE_AGAIN}`)
+  const badLineIndex = plain.isTorn ? lines.length - 1 : lines.findIndex((line) => line.includes('\0'))
+  if (badLineIndex !== -1)
+    throw new BadText(`it is no text in line ${badLineIndex + 1}, or mixes UTF-8 and UTF-16; ${SAVE_AGAIN}`)
   return lines.map((line) => line.trimEnd()).join('\n')
 }
 
@@ -122,11 +122,11 @@ export function readBytes(path: string, bytesMax: number): Buffer {
   let file: number | undefined
   try {
     file = openSync(path, 'r')
-    const room = Buffer.alloc(PIECE_BYTES)
-    for (let read = readSync(file, room); read > 0; read = readSync(file, room)) {
+    const buffer = Buffer.alloc(PIECE_BYTES)
+    for (let read = readSync(file, buffer); read > 0; read = readSync(file, buffer)) {
       length += read
       if (length > bytesMax) break
-      pieces.push(Buffer.from(room.subarray(0, read)))
+      pieces.push(Buffer.from(buffer.subarray(0, read)))
     }
   } catch (cause) {
     throw new BadText((cause as Error).message, { cause })

@@ -9,14 +9,14 @@ export type DowningFlags = ValuesOf<typeof DOWNING_SETTINGS>
 
 type Flag = Exclude<keyof DowningFlags, 'downing'>
 
-const TIMES: readonly Flag[] = ['stableAfterMs', 'downAllWhenUnstableMs', 'downRemovalMarginMs']
-const TAKES: Readonly<Record<DowningName, readonly Flag[]>> = {
-  staticQuorum: [...TIMES, 'quorumSize', 'countRole'],
-  keepMajority: [...TIMES, 'countRole'],
-  keepOldest: [...TIMES, 'downIfAlone', 'countRole'],
-  keepReferee: [...TIMES, 'referee', 'downAllIfLessThan'],
-  downAll: TIMES,
-  leaseMajority: [...TIMES, 'leaseFile', 'leaseTtlMs', 'countRole'],
+const TIMING_FLAGS: readonly Flag[] = ['stableAfterMs', 'downAllWhenUnstableMs', 'downRemovalMarginMs']
+const FLAGS_BY_STRATEGY: Readonly<Record<DowningName, readonly Flag[]>> = {
+  staticQuorum: [...TIMING_FLAGS, 'quorumSize', 'countRole'],
+  keepMajority: [...TIMING_FLAGS, 'countRole'],
+  keepOldest: [...TIMING_FLAGS, 'downIfAlone', 'countRole'],
+  keepReferee: [...TIMING_FLAGS, 'referee', 'downAllIfLessThan'],
+  downAll: TIMING_FLAGS,
+  leaseMajority: [...TIMING_FLAGS, 'leaseFile', 'leaseTtlMs', 'countRole'],
   manual: [],
   unsafeAutoDown: ['stableAfterMs'],
 }
@@ -24,12 +24,12 @@ const TAKES: Readonly<Record<DowningName, readonly Flag[]>> = {
 /** Describes the first conflict between the flags, if there is one. */
 export function misplacedFlag(flags: DowningFlags): string | undefined {
   const name = nameOf(flags)
-  const taken = name === undefined ? [] : TAKES[name]
-  const known = new Set(Object.values(TAKES).flat())
-  const stray = [...known].find((flag) => !taken.includes(flag) && isGiven(flags, flag))
+  const allowed = name === undefined ? [] : FLAGS_BY_STRATEGY[name]
+  const known = new Set(Object.values(FLAGS_BY_STRATEGY).flat())
+  const stray = [...known].find((flag) => !allowed.includes(flag) && isGiven(flags, flag))
   if (stray === undefined) return undefined
-  const takers = DOWNING_NAMES.filter((taker) => TAKES[taker].includes(stray))
-  return `${flagOf(stray, DOWNING_SETTINGS[stray])} goes with --downing ${takers.join(' or ')}, not with ${name ?? 'none'}`
+  const strategies = DOWNING_NAMES.filter((candidate) => FLAGS_BY_STRATEGY[candidate].includes(stray))
+  return `${flagOf(stray, DOWNING_SETTINGS[stray])} goes with --downing ${strategies.join(' or ')}, not with ${name ?? 'none'}`
 }
 
 /** Returns undefined if no strategy is chosen. `joinCluster` decides whether one is required. */
@@ -47,5 +47,6 @@ function nameOf({ downing, stableAfterMs }: DowningFlags): DowningName | undefin
 }
 
 function isGiven(flags: DowningFlags, flag: Flag): boolean {
+  // `downIfAlone` is on by default, so only `false` shows that it was given.
   return flag === 'downIfAlone' ? flags.downIfAlone === false : flags[flag] !== undefined
 }

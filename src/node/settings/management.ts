@@ -11,10 +11,11 @@ export type ManagementFlags = ValuesOf<typeof MANAGEMENT_SETTINGS>
 /** Describes the first conflict between the flags, if there is one. */
 export function managementFault(flags: ManagementFlags): string | undefined {
   const { management, discovery, requiredContactPoints } = flags
-  const [, alone] = OF_MANAGEMENT.find(([flag]) => flags[flag] !== undefined) ?? []
-  if (management === undefined && alone !== undefined) return `${alone} goes with --management <host:port>`
+  const [, dependentFlag] = NEED_MANAGEMENT.find(([flag]) => flags[flag] !== undefined) ?? []
+  if (management === undefined && dependentFlag !== undefined)
+    return `${dependentFlag} goes with --management <host:port>`
   if (discovery === undefined) {
-    const stray = OF_BOOTSTRAP.find(([isGiven]) => isGiven(flags))
+    const stray = NEED_DISCOVERY.find(([isGiven]) => isGiven(flags))
     return stray === undefined ? undefined : `${stray[1]} goes with --discovery <kind:value>`
   }
   if (management === undefined)
@@ -24,14 +25,14 @@ export function managementFault(flags: ManagementFlags): string | undefined {
   return undefined
 }
 
-const OF_MANAGEMENT: readonly (readonly [flag: keyof ManagementFlags, name: string])[] = [
+const NEED_MANAGEMENT: readonly (readonly [flag: keyof ManagementFlags, name: string])[] = [
   ['managementTokenFile', '--management-token-file'],
   ['managementReadTokenFile', '--management-read-token-file'],
   ['managementTls', '--management-tls'],
   ['managementAllowedHosts', '--management-allowed-hosts'],
 ]
 
-const OF_BOOTSTRAP: readonly (readonly [isGiven: (flags: ManagementFlags) => boolean, name: string])[] = [
+const NEED_DISCOVERY: readonly (readonly [isGiven: (flags: ManagementFlags) => boolean, name: string])[] = [
   [(flags) => flags.requiredContactPoints !== undefined, '--required-contact-points'],
   [(flags) => flags.probeIntervalMs !== undefined, '--probe-interval-ms'],
   [(flags) => flags.stableMarginMs !== undefined, '--stable-margin-ms'],

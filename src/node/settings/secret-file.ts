@@ -9,7 +9,7 @@ const { secretsMax, secretBytesMin, secretBytesMax } = TRANSPORT_LIMITS
 
 /** Strips byte order marks and surrounding whitespace. */
 export function readSecrets(file: string): readonly string[] {
-  return orUsageError(() => plainLines(readBytes(file, FILE_BYTES_MAX)))
+  return orBadSetting(() => plainLines(readBytes(file, FILE_BYTES_MAX)))
 }
 
 /**
@@ -17,10 +17,10 @@ export function readSecrets(file: string): readonly string[] {
  * Its reading of the file is appended, so that old and new nodes share a secret.
  */
 export function readClusterSecrets(file: string): readonly string[] {
-  const bytes = orUsageError(() => readBytes(file, FILE_BYTES_MAX))
+  const bytes = orBadSetting(() => readBytes(file, FILE_BYTES_MAX))
   const verbatim = verbatimLines(bytes)
-  if (verbatim.length === 0) return fitting(orUsageError(() => plainLines(bytes)))
-  const plain = plainLinesOrNone(bytes).filter(fits).slice(0, secretsMax)
+  if (verbatim.length === 0) return checkSecrets(orBadSetting(() => plainLines(bytes)))
+  const plain = plainLinesOrNone(bytes).filter(hasValidLength).slice(0, secretsMax)
   if (plain.length === secretsMax && !verbatim.some((line) => plain.includes(line))) {
     throw new BadSetting(
       `each of its ${secretsMax} secrets has blanks or a byte order mark around it, which older nodes treat as part of the secret. Accepting both forms would exceed the limit. Remove one line`,
@@ -55,25 +55,25 @@ function verbatimLines(bytes: Buffer): readonly string[] {
     .toString()
     .split(/\r?\n/)
     .filter((line) => line !== '')
-  if (lines.length > secretsMax || !lines.every(fits)) return []
+  if (lines.length > secretsMax || !lines.every(hasValidLength)) return []
   return lines.filter((line) => line.replaceAll('\0', '').trim() !== '')
 }
 
-function fits(secret: string): boolean {
+function hasValidLength(secret: string): boolean {
   const bytes = Buffer.byteLength(secret)
   return bytes >= secretBytesMin && bytes <= secretBytesMax
 }
 
-function fitting(secrets: readonly string[]): readonly string[] {
+function checkSecrets(secrets: readonly string[]): readonly string[] {
   const expected = `expected 1 to ${secretsMax} lines, each a secret of ${secretBytesMin} to ${secretBytesMax} bytes`
   if (secrets.length > secretsMax) throw new BadSetting(`it has ${secrets.length} lines: ${expected}`)
-  const wrong = secrets.findIndex((secret) => !fits(secret))
+  const wrong = secrets.findIndex((secret) => !hasValidLength(secret))
   if (wrong === -1) return secrets
   const bytes = Buffer.byteLength(secrets[wrong]!)
   throw new BadSetting(`secret ${wrong + 1} has ${bytes} bytes: ${expected}`)
 }
 
-function orUsageError<T>(read: () => T): T {
+function orBadSetting<T>(read: () => T): T {
   try {
     return read()
   } catch (error) {

@@ -54,7 +54,7 @@ export async function answerUnits(
   { id, prefix }: { readonly id: number; readonly prefix?: string | undefined },
 ): Promise<ControlReply> {
   try {
-    return { id, ok: true, ownership: await joined(controlled).operator.ownership({ prefix }) }
+    return { id, ok: true, ownership: await requireJoined(controlled).operator.ownership({ prefix }) }
   } catch (error) {
     return refusalOf(id, error)
   }
@@ -71,31 +71,31 @@ function execute(controlled: Controlled, command: ControlCommand): ControlAnswer
     case 'who':
       return { who: who(controlled) }
     case 'state':
-      return { state: joined(controlled).state }
+      return { state: requireJoined(controlled).state }
     case 'explain':
-      return { explanation: joined(controlled).explain() }
+      return { explanation: requireJoined(controlled).explain() }
     case 'detection':
-      return { detection: joined(controlled).detection() }
+      return { detection: requireJoined(controlled).detection() }
     case 'decide':
-      return { decisions: joined(controlled).operator.whatIf() }
+      return { decisions: requireJoined(controlled).operator.whatIf() }
     case 'counters':
-      return { counters: joined(controlled).counters() }
+      return { counters: requireJoined(controlled).counters() }
     case 'peers':
-      return { peers: joined(controlled).peers() }
+      return { peers: requireJoined(controlled).peers() }
     case 'leave':
       return leave(controlled, command.node)
     case 'down':
-      return down(joined(controlled), command)
+      return down(requireJoined(controlled), command)
     case 'found':
       return found(controlled)
     case 'goOnWithout':
-      return goOnWithout(joined(controlled), command.nodes)
+      return goOnWithout(requireJoined(controlled), command.nodes)
     default:
       throw new Refused('ERR_UNKNOWN_COMMAND', 'no such command; nothing changed')
   }
 }
 
-function joined(controlled: Controlled): Membership {
+function requireJoined(controlled: Controlled): Membership {
   const cluster = controlled.cluster()
   const why = controlled.outsider?.()?.why
   if (cluster !== undefined && why === undefined) return cluster
@@ -117,8 +117,8 @@ function leave(controlled: Controlled, node: string | undefined): ControlAnswer 
     controlled.leave()
     return {}
   }
-  const cluster = joined(controlled)
-  const { uid } = findMember(cluster.state.members, name(node))
+  const cluster = requireJoined(controlled)
+  const { uid } = findMember(cluster.state.members, checkNodeReference(node))
   if (uid === cluster.self.uid) controlled.leave()
   // The client observes the outcome in the cluster state.
   else cluster.leave({ uid }).catch(() => {})
@@ -126,7 +126,7 @@ function leave(controlled: Controlled, node: string | undefined): ControlAnswer 
 }
 
 function down(cluster: Membership, command: Extract<ControlCommand, { cmd: 'down' }>): ControlAnswer {
-  const member = findMember(cluster.state.members, name(command.node))
+  const member = findMember(cluster.state.members, checkNodeReference(command.node))
   if (command.onlyUnreachable === true && member.reachability !== 'unreachable') {
     throw new Refused(
       'ERR_REACHABLE',
@@ -151,12 +151,12 @@ function found(controlled: Controlled): ControlAnswer {
 function goOnWithout(cluster: Membership, nodes: unknown): ControlAnswer {
   if (!Array.isArray(nodes))
     throw new Refused('ERR_INVALID_ARGUMENT', 'nodes must be a list; nothing changed')
-  cluster.goOnWithout(nodes.map(name))
+  cluster.goOnWithout(nodes.map(checkNodeReference))
   return {}
 }
 
 /** Validates an untrusted node reference. */
-function name(node: unknown): string {
+function checkNodeReference(node: unknown): string {
   if (typeof node === 'string') return node
   throw new Refused('ERR_INVALID_ARGUMENT', 'node must be a nodeId, an address or a uid; nothing changed')
 }

@@ -47,17 +47,17 @@ export class ControlConnection {
       // it.
       if (socket.writableEnded) return
       this.#lines.push(chunk)
-      this.#proceed()
+      this.#processRequests()
     })
-    socket.on('drain', () => this.#proceed())
+    socket.on('drain', () => this.#processRequests())
     socket.on('end', () => {
       this.#hasClientEnded = true
-      this.#proceed()
+      this.#processRequests()
     })
     // A client may disconnect at any time.
     socket.on('error', () => socket.destroy())
     socket.on('close', () => this.#unsubscribe())
-    socket.setTimeout(this.#limits.idleMs, () => this.#idle())
+    socket.setTimeout(this.#limits.idleMs, () => this.#onIdle())
   }
 
   /** Sends an error after any queued replies, and closes the connection. */
@@ -84,7 +84,7 @@ export class ControlConnection {
   }
 
   /** Processes buffered requests until a reply has to wait. */
-  #proceed(): void {
+  #processRequests(): void {
     while (!this.#socket.writableEnded) {
       if (this.#socket.writableNeedDrain || this.#isAnswering) {
         this.#socket.pause()
@@ -92,7 +92,7 @@ export class ControlConnection {
       }
       const line = this.#lines.next()
       if (line === undefined) break
-      this.#take(line)
+      this.#handleLine(line)
     }
     if (this.#socket.writableEnded) return
     if (this.#lines.isTooLong) {
@@ -105,14 +105,14 @@ export class ControlConnection {
     else this.#socket.end()
   }
 
-  #take(line: string): void {
+  #handleLine(line: string): void {
     const request = parse(line)
     if (request === undefined) {
       return this.refuse('ERR_MALFORMED_REQUEST', 'expected a line such as {"v":1,"id":1,"cmd":"state"}')
     }
     if (request.v !== CONTROL_VERSION) {
-      const way = `this agent uses control protocol version ${CONTROL_VERSION}; use the skein command of the same release`
-      return this.refuse('ERR_UNSUPPORTED_VERSION', way)
+      const advice = `this agent uses control protocol version ${CONTROL_VERSION}; use the skein command of the same release`
+      return this.refuse('ERR_UNSUPPORTED_VERSION', advice)
     }
     if (request.cmd === 'watch') this.#startWatch(request.id, request.events === true)
     else if (request.cmd === 'record') this.#startRecording(request.id)
@@ -126,7 +126,7 @@ export class ControlConnection {
     this.#isAnswering = false
     if (!this.#socket.writable) return
     this.#send(reply)
-    this.#proceed()
+    this.#processRequests()
   }
 
   /** Sends the state now and on each change, optionally with events. Replaces an earlier watch. */
@@ -135,7 +135,7 @@ export class ControlConnection {
     this.#send(first)
     if (!first.ok) return
     this.#stopWatch()
-    const timer = setInterval(() => this.#push(), this.#limits.watchIntervalMs).unref()
+    const timer = setInterval(() => this.#sendWatchUpdate(), this.#limits.watchIntervalMs).unref()
     const feed = withEvents
       ? new SocketEventFeed(first.state!.self.uid, this.#limits.watchedEventsMax)
       : undefined
@@ -165,7 +165,7 @@ export class ControlConnection {
     this.#watch?.feed?.stop()
   }
 
-  #push(): void {
+  #sendWatchUpdate(): void {
     const watch = this.#watch
     const state = this.#controlled.cluster()?.state
     if (watch === undefined || this.#socket.writableNeedDrain) return
@@ -177,7 +177,7 @@ export class ControlConnection {
   }
 
   /** Only a subscriber without a backlog may stay idle. */
-  #idle(): void {
+  #onIdle(): void {
     if (this.#socket.writableLength > 0 || this.#socket.writableEnded) this.#socket.destroy()
     else if (this.#watch === undefined && this.#recording === undefined)
       this.refuse('ERR_IDLE', `no request within ${this.#limits.idleMs} ms`)

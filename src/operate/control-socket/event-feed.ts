@@ -14,13 +14,13 @@ export class SocketEventFeed {
 
   constructor(uid: Uid, eventsMax: number) {
     this.#eventsMax = eventsMax
-    let present = uid
+    let currentUid = uid
     // All nodes of this process share the channel.
     this.#listener = (message) => {
       const { uid: from, event } = message as DiagnosticsMessage
-      if (from !== present) return
-      if (event.type === 'rejoining') present = event.uid
-      this.#note(JSON.parse(eventJson(event)) as EventJson)
+      if (from !== currentUid) return
+      if (event.type === 'rejoining') currentUid = event.uid
+      this.#buffer(JSON.parse(eventJson(event)) as EventJson)
     }
     diagnostics.subscribe(EVENT_CHANNEL, this.#listener)
   }
@@ -39,7 +39,7 @@ export class SocketEventFeed {
   }
 
   /** On overflow, drops and counts the oldest event. */
-  #note(event: EventJson): void {
+  #buffer(event: EventJson): void {
     this.#events.push(event)
     if (this.#events.length <= this.#eventsMax) return
     this.#events.shift()

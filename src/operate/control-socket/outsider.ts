@@ -1,4 +1,7 @@
-/** Tracks why a joining or rejoining node is not in a cluster. */
+/**
+ * Tracks why a joining or rejoining node is not in a cluster. The control socket and the management server
+ * report that reason, and pass `skein found` to the node through this class.
+ */
 
 import { ABSENCES } from '../../cluster/diagnostics/health.js'
 import type { Membership } from '../../cluster/membership.js'

@@ -1,4 +1,7 @@
-/** Explains why `skein found` does not apply to a member. The command line checks this before it prompts. */
+/**
+ * Explains why `skein found` does not apply to a member. On a member, that command is an override: it lets
+ * units and locks resume without their quorum. The command line checks this before it prompts.
+ */
 import type { AuthorityFacts } from '../../cluster/diagnostics/authority-facts.js'
 import type { Member } from '../../core/model/model.js'
 

@@ -25,7 +25,7 @@ export class Recording {
   ) {
     this.#cluster = cluster
     this.#limits = limits
-    this.#stopBeats = cluster.operator.recordBeats((event) => this.#note(event))
+    this.#stopBeats = cluster.operator.recordBeats((event) => this.#buffer(event))
     this.#timer = setInterval(() => {
       if (this.#events.length > 0 && canSend()) send(this.take())
     }, limits.recordIntervalMs).unref()
@@ -48,7 +48,7 @@ export class Recording {
     this.#stopBeats()
   }
 
-  #note(event: BeatEvent): void {
+  #buffer(event: BeatEvent): void {
     if (this.#events.length < this.#limits.recordedEventsMax) this.#events.push(event)
     else this.#missed++
   }

@@ -23,7 +23,7 @@ export interface ControlOptions {
   readonly path?: string | undefined
 }
 
-const spelling = spellingOf<ControlOptions>({ path: true })
+const checkOptionNames = spellingOf<ControlOptions>({ path: true })
 
 /**
  * Opens a control socket, so that commands such as `skein members`, `explain` and `units` can reach this
@@ -35,7 +35,7 @@ export async function serveControl(
   cluster: Membership,
   options: ControlOptions = {},
 ): Promise<ControlSocket> {
-  spelling(options)
+  checkOptionNames(options)
   const { cluster: name } = cluster.state
   const outsider = new Outsider(cluster, { hasStarted: true })
   const socket = await openControl(

@@ -8,10 +8,10 @@ import { type Check, isLoopback, listOf } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { MANAGEMENT_LIMITS } from './limits.js'
 
-const EVERY = '*'
+const WILDCARD = '*'
 
 /** An attacker cannot register these names. Containers use the last two to reach their host. */
-const ALWAYS = ['localhost', '*.localhost', 'host.docker.internal', 'host.containers.internal']
+const ALWAYS_ALLOWED = ['localhost', '*.localhost', 'host.docker.internal', 'host.containers.internal']
 
 const PATTERN = /^(?:\*|(?:\*\.)?[\w-]+(?:\.[\w-]+)*\.?)$/
 const NAME_CHARACTERS_MAX = 254
@@ -39,7 +39,7 @@ export class AllowedHosts {
     const listen = plainName(listenHost)
     // Remote clients use names that this node cannot know, such as those of services and load balancers.
     const isChecked = given !== undefined || isLoopback(listen)
-    this.#patterns = isChecked ? [...ALWAYS, listen, ...(given ?? [])] : [EVERY]
+    this.#patterns = isChecked ? [...ALWAYS_ALLOWED, listen, ...(given ?? [])] : [WILDCARD]
     this.#isOwn = isOwn
   }
 
@@ -47,9 +47,10 @@ export class AllowedHosts {
   foreignName(header: string | undefined): string | undefined {
     if (header === undefined) return undefined
     const name = plainName(header.replace(/:\d*$/, ''))
+    // DNS rebinding needs a name, so any IP address is allowed.
     if (isIP(/^\[(.*)\]$/.exec(name)?.[1] ?? name) !== 0) return undefined
     const matches = (allowed: string) =>
-      allowed.startsWith(EVERY) ? name.endsWith(allowed.slice(EVERY.length)) : name === allowed
+      allowed.startsWith(WILDCARD) ? name.endsWith(allowed.slice(WILDCARD.length)) : name === allowed
     return this.#patterns.some(matches) || this.#isOwn(name) ? undefined : name
   }
 }

@@ -54,7 +54,7 @@ export class Answers {
   /** Cached responses, by command. */
   readonly #cache = new Map<string, { readonly reply: Reply | Promise<Reply>; readonly atMs: number }>()
   #state: { readonly of: ClusterState; readonly text: string } | undefined
-  #followed: Membership | undefined
+  #watchedForClose: Membership | undefined
   #closed = false
 
   constructor(controlled: Controlled, extras: ManagementExtras, metrics: Metrics, ageMaxMs: number) {
@@ -67,8 +67,8 @@ export class Answers {
   /** Undefined until this node has joined. */
   get cluster(): Membership | undefined {
     const cluster = this.#controlled.cluster()
-    if (cluster !== this.#followed) {
-      this.#followed = cluster
+    if (cluster !== this.#watchedForClose) {
+      this.#watchedForClose = cluster
       void cluster?.closed.then(() => {
         this.#closed = true
       })
@@ -86,25 +86,27 @@ export class Answers {
 
   members(): Reply {
     const text = this.#isOutside ? undefined : this.stateText()
-    return text === undefined ? this.#ask({ cmd: 'state' }, ({ state }) => state) : jsonText(200, text)
+    return text === undefined ? this.#runCommand({ cmd: 'state' }, ({ state }) => state) : jsonText(200, text)
   }
 
   member(node: string): Reply {
-    return this.#ask({ cmd: 'state' }, ({ state }) => findMember(state!.members, node))
+    return this.#runCommand({ cmd: 'state' }, ({ state }) => findMember(state!.members, node))
   }
 
   explain(): Reply {
-    return this.#cached('explain', () => this.#ask({ cmd: 'explain' }, ({ explanation }) => explanation))
+    return this.#cached('explain', () =>
+      this.#runCommand({ cmd: 'explain' }, ({ explanation }) => explanation),
+    )
   }
 
   peers(): Reply {
-    return this.#cached('peers', () => this.#ask({ cmd: 'peers' }, ({ peers }) => ({ peers })))
+    return this.#cached('peers', () => this.#runCommand({ cmd: 'peers' }, ({ peers }) => ({ peers })))
   }
 
   /** `own` holds the management server's counters. */
   counters(own: Readonly<Record<string, number>>): Reply {
     const named = Object.entries(own).map(([name, count]) => [`management.${name}`, count])
-    return this.#ask({ cmd: 'counters' }, ({ counters }) => ({
+    return this.#runCommand({ cmd: 'counters' }, ({ counters }) => ({
       counters: { ...counters, ...Object.fromEntries(named) },
     }))
   }
@@ -118,24 +120,26 @@ export class Answers {
   }
 
   decisions(): Reply {
-    return this.#cached('decide', () => this.#ask({ cmd: 'decide' }, ({ decisions }) => ({ decisions })))
+    return this.#cached('decide', () =>
+      this.#runCommand({ cmd: 'decide' }, ({ decisions }) => ({ decisions })),
+    )
   }
 
   down(node: string, onlyUnreachable: boolean): Reply {
-    return this.#ask({ cmd: 'down', node, onlyUnreachable }, () => ({ accepted: true }), 202)
+    return this.#runCommand({ cmd: 'down', node, onlyUnreachable }, () => ({ accepted: true }), 202)
   }
 
   leave(node: string): Reply {
-    return this.#ask({ cmd: 'leave', node }, () => ({ accepted: true }), 202)
+    return this.#runCommand({ cmd: 'leave', node }, () => ({ accepted: true }), 202)
   }
 
   found(): Reply {
     this.#cache.clear()
-    return this.#ask({ cmd: 'found' }, () => ({ accepted: true }), 202)
+    return this.#runCommand({ cmd: 'found' }, () => ({ accepted: true }), 202)
   }
 
   goOnWithout(nodes: readonly string[]): Reply {
-    return this.#ask({ cmd: 'goOnWithout', nodes }, () => ({ accepted: true }), 202)
+    return this.#runCommand({ cmd: 'goOnWithout', nodes }, () => ({ accepted: true }), 202)
   }
 
   join(seeds: readonly string[]): Reply {
@@ -174,13 +178,13 @@ export class Answers {
 
   startup(): Reply {
     if (this.cluster !== undefined) return json(200, { started: true })
-    return json(503, { started: false, why: this.#absence() })
+    return json(503, { started: false, why: this.#notInClusterText() })
   }
 
   #whyNotReady(): string | undefined {
     const cluster = this.cluster
     if (this.#closed) return ENDED
-    if (cluster === undefined || this.#isOutside) return this.#absence()
+    if (cluster === undefined || this.#isOutside) return this.#notInClusterText()
     return whyNotReady(cluster.state) ?? cluster.health().why
   }
 
@@ -188,13 +192,13 @@ export class Answers {
     return this.#controlled.outsider?.()?.why !== undefined
   }
 
-  #absence(): string {
+  #notInClusterText(): string {
     const why = this.#controlled.outsider?.()?.why
     const what = `this node ${this.cluster === undefined ? 'has not joined yet' : 'is not in a cluster now'}`
     return why === undefined ? what : `${what}: ${why}`
   }
 
-  #ask(command: ControlCommand, toBody: (answer: ControlAnswer) => unknown, status = 200): Reply {
+  #runCommand(command: ControlCommand, toBody: (answer: ControlAnswer) => unknown, status = 200): Reply {
     const replied = answer(this.#controlled, { id: 0, ...command })
     if (!replied.ok) return refusalOf(replied)
     try {

@@ -9,7 +9,7 @@ import { RequestRate } from './request-rate.js'
 export class ErrorBoundary {
   readonly #logger: Logger
   /** Limits logging to one line per second. */
-  readonly #lines = new RequestRate(1, 1)
+  readonly #logRate = new RequestRate(1, 1)
   #count = 0
 
   constructor(logger: Logger) {
@@ -20,19 +20,19 @@ export class ErrorBoundary {
     return this.#count
   }
 
-  /** Never throws. After an error, calls `giveUp` to close the affected connections. */
-  contain(run: () => void, giveUp?: (error: unknown) => void): void {
+  /** Never throws. After an error, calls `onError` to close the affected connections. */
+  contain(run: () => void, onError?: (error: unknown) => void): void {
     try {
       run()
     } catch (error) {
       this.note(error)
-      if (giveUp !== undefined) this.contain(() => giveUp(error))
+      if (onError !== undefined) this.contain(() => onError(error))
     }
   }
 
   note(error: unknown): void {
     this.#count += 1
-    if (!this.#lines.admits('', performance.now())) return
+    if (!this.#logRate.admits('', performance.now())) return
     const what = errorText(error)
     this.#logger.error(
       { err: error },

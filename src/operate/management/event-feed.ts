@@ -57,7 +57,7 @@ export class SharedEventFeed {
   #timer: NodeJS.Timeout | undefined
   #heartbeat: NodeJS.Timeout | undefined
   #sentAtMs = Number.NEGATIVE_INFINITY
-  #cutOff = 0
+  #dismissedSlowCount = 0
   #sent = 0
 
   constructor(limits: ManagementLimits, boundary: ErrorBoundary) {
@@ -77,7 +77,7 @@ export class SharedEventFeed {
   add(subscriber: Subscriber, uid: string, snapshot: string): void {
     // The snapshot already reflects pending events, so send them only to existing subscribers.
     this.#flush()
-    if (this.size === 0) this.#open(uid)
+    if (this.size === 0) this.#startListening(uid)
     this.#groupOf(subscriber).subscribers.add(subscriber)
     this.#backlogMax.set(subscriber, this.#limits.backlogBytesMax + Buffer.byteLength(snapshot))
     subscriber.begin(snapshot)
@@ -88,7 +88,7 @@ export class SharedEventFeed {
     const group = this.#groupOf(subscriber)
     group.subscribers.delete(subscriber)
     if (group.subscribers.size === 0) this.#groups.splice(this.#groups.indexOf(group), 1)
-    if (this.size === 0) this.#shut()
+    if (this.size === 0) this.#stopListening()
   }
 
   /** Flushes pending events and disconnects all subscribers. */
@@ -98,7 +98,7 @@ export class SharedEventFeed {
   }
 
   counters(): Record<string, number> {
-    return { eventsTold: this.#sent, subscribersCutOff: this.#cutOff }
+    return { eventsTold: this.#sent, subscribersCutOff: this.#dismissedSlowCount }
   }
 
   #dismiss(subscribers: Iterable<Subscriber>, code: number, reason: string): void {
@@ -122,21 +122,21 @@ export class SharedEventFeed {
     return group
   }
 
-  #open(uid: string): void {
+  #startListening(uid: string): void {
     this.#uid = uid
-    diagnostics.subscribe(EVENT_CHANNEL, this.#note)
+    diagnostics.subscribe(EVENT_CHANNEL, this.#onEvent)
     this.#heartbeat = setInterval(() => this.#beat(), this.#limits.heartbeatMs).unref()
   }
 
-  #shut(): void {
-    diagnostics.unsubscribe(EVENT_CHANNEL, this.#note)
+  #stopListening(): void {
+    diagnostics.unsubscribe(EVENT_CHANNEL, this.#onEvent)
     clearInterval(this.#heartbeat)
     clearTimeout(this.#timer)
     this.#timer = undefined
     this.#pending = []
   }
 
-  readonly #note = (message: unknown): void => {
+  readonly #onEvent = (message: unknown): void => {
     const { uid, event } = message as DiagnosticsMessage
     if (uid !== this.#uid) return
     // Follow the node to its next incarnation.
@@ -164,15 +164,15 @@ export class SharedEventFeed {
       const texts = wanted.map(({ text }) => text)
       if (texts.length > 0) this.#contain(group.subscribers, () => group.medium.broadcast(group, texts))
     }
-    this.#cutSlow()
+    this.#dismissSlow()
   }
 
-  #cutSlow(): void {
+  #dismissSlow(): void {
     const why = 'too slow: the event backlog is full; reconnect for a new snapshot'
     for (const [subscriber, max] of [...this.#backlogMax])
       this.#contain([subscriber], () => {
         if (subscriber.backlogBytes() <= max) return
-        this.#cutOff += 1
+        this.#dismissedSlowCount += 1
         this.#dismiss([subscriber], ENDED.tooSlow, why)
       })
   }

@@ -10,7 +10,7 @@ import { type Reply, type Request, refusal, reply } from './exchange.js'
 /** Does not exist if skein was bundled without its package directory. */
 const FOLDER = join(ownFolder() ?? '', 'operate/management')
 export const DASHBOARD_FOLDER = join(FOLDER, 'dashboard')
-const DESCRIPTION = join(FOLDER, 'openapi.json')
+const OPENAPI_PATH = join(FOLDER, 'openapi.json')
 
 const TYPES: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
@@ -32,10 +32,10 @@ const PAGE_HEADERS = {
 } as const
 
 /** Browsers must revalidate, because the file names contain no hash. */
-const KEPT_HEADERS = { 'cache-control': 'no-cache', vary: 'accept-encoding' } as const
+const CACHE_HEADERS = { 'cache-control': 'no-cache', vary: 'accept-encoding' } as const
 
 /** `q=0` declines the encoding. */
-const TAKES_GZIP = /\bgzip\b(?! *; *q=0(?:\.0*)? *(?:,|$))/i
+const ACCEPTS_GZIP = /\bgzip\b(?! *; *q=0(?:\.0*)? *(?:,|$))/i
 
 const NOT_BUILT = `The dashboard has not been built. Run "npm run build".
 Its data is available at /cluster/members, /cluster/explain and /events; /openapi.json describes them all.
@@ -46,12 +46,12 @@ interface File {
   readonly tag: string
   readonly bytes: Buffer
   /** The gzip version, if the build produced one. */
-  readonly packed: Buffer | undefined
+  readonly gzipped: Buffer | undefined
 }
 
 export class Files {
-  readonly #description = existsSync(DESCRIPTION)
-    ? reply(200, TYPES['.json']!, readFileSync(DESCRIPTION))
+  readonly #openApi = existsSync(OPENAPI_PATH)
+    ? reply(200, TYPES['.json']!, readFileSync(OPENAPI_PATH))
     : refusal(501, 'notInstalled', NOT_FOUND)
   readonly #page: File | undefined
   readonly #assets: ReadonlyMap<string, File>
@@ -72,7 +72,7 @@ export class Files {
   }
 
   description(): Reply {
-    return this.#description
+    return this.#openApi
   }
 
   page(request: Request): Reply {
@@ -92,19 +92,19 @@ export class Files {
 function fileAt(path: string, wanted: boolean): File | undefined {
   if (!wanted || !existsSync(path)) return undefined
   const bytes = readFileSync(path)
-  const packed = `${path}.gz`
+  const gzipped = `${path}.gz`
   return {
     type: TYPES[extname(path)] ?? 'application/octet-stream',
     tag: `W/"${createHash('sha256').update(bytes).digest('base64url')}"`,
     bytes,
-    packed: existsSync(packed) ? readFileSync(packed) : undefined,
+    gzipped: existsSync(gzipped) ? readFileSync(gzipped) : undefined,
   }
 }
 
 function serve(file: File, { headers }: Request, more: Readonly<Record<string, string>> = {}): Reply {
-  const common = { ...KEPT_HEADERS, ...more, etag: file.tag }
+  const common = { ...CACHE_HEADERS, ...more, etag: file.tag }
   if (headers['if-none-match']?.includes(file.tag) === true) return reply(304, file.type, '', common)
-  if (file.packed === undefined || !TAKES_GZIP.test(headers['accept-encoding'] ?? ''))
+  if (file.gzipped === undefined || !ACCEPTS_GZIP.test(headers['accept-encoding'] ?? ''))
     return reply(200, file.type, file.bytes, common)
-  return reply(200, file.type, file.packed, { ...common, 'content-encoding': 'gzip' })
+  return reply(200, file.type, file.gzipped, { ...common, 'content-encoding': 'gzip' })
 }

@@ -43,7 +43,7 @@ export class RequestRouter {
   readonly #parts: RouterParts
   readonly #rate: RequestRate
   /** Limits warnings to one per second. */
-  readonly #warnings = new RequestRate(1, 1)
+  readonly #warningRate = new RequestRate(1, 1)
   #requests = 0
   readonly #refused = new Map<string, number>()
 
@@ -62,7 +62,7 @@ export class RequestRouter {
   take(request: Request): Outcome {
     this.#requests += 1
     try {
-      const outcome = this.#take(request)
+      const outcome = this.#route(request)
       if ('reply' in outcome && !(outcome.reply instanceof Promise)) this.countRefusal(outcome.reply)
       return outcome
     } catch (error) {
@@ -114,7 +114,7 @@ export class RequestRouter {
     }
   }
 
-  #take(request: Request): Outcome {
+  #route(request: Request): Outcome {
     const { limits } = this.#parts
     const { method, path, query, remote } = request
     if (path.length + query.length > limits.urlBytesMax) {
@@ -132,8 +132,8 @@ export class RequestRouter {
     if (found === undefined) return { reply: refusal(404, 'notFound', 'no such path') }
     const { GET, POST } = found.route
     if (GET !== undefined && (method === 'GET' || (method === 'HEAD' && path !== EVENTS)))
-      return this.#read(request, GET, found.parameter)
-    if (POST !== undefined && method === 'POST') return this.#change(request, POST)
+      return this.#serveGet(request, GET, found.parameter)
+    if (POST !== undefined && method === 'POST') return this.#servePost(request, POST)
     const allow = GET === undefined ? 'POST' : path === EVENTS ? 'GET' : 'GET, HEAD'
     return { reply: refusal(405, 'methodNotAllowed', `only ${allow} is served here`, { allow }) }
   }
@@ -141,17 +141,17 @@ export class RequestRouter {
   #refuseName(host: string, remote: string): Reply {
     const why = `the host name ${JSON.stringify(host)} is not allowed; to allow it, add it to management.allowedHosts (agent: --management-allowed-hosts)`
     // Log it too, because scrapers and probes do not show the response.
-    if (this.#warnings.admits('', performance.now()))
+    if (this.#warningRate.admits('', performance.now()))
       this.#parts.logger.warn({ host, remote }, `management: ${remote} was refused: ${why}`)
     return refusal(403, 'foreignHost', why)
   }
 
-  #read(request: Request, read: NonNullable<Route['GET']>, parameter: string): Outcome {
+  #serveGet(request: Request, read: NonNullable<Route['GET']>, parameter: string): Outcome {
     const { answers, auth, files, feed, logger } = this.#parts
     const { path, remote, headers } = request
     const refused = path.startsWith(HEALTH) ? undefined : auth.refuseReading(headers.authorization)
     if (refused !== undefined) {
-      if (this.#warnings.admits('', performance.now()))
+      if (this.#warningRate.admits('', performance.now()))
         logger.warn(
           { path, remote },
           `management: ${remote} requested ${path} without a valid token, and was refused`,
@@ -165,12 +165,12 @@ export class RequestRouter {
     return { reply: refusal(503, 'tooManySubscribers', why) }
   }
 
-  #change(request: Request, change: NonNullable<Route['POST']>): Outcome {
+  #servePost(request: Request, change: NonNullable<Route['POST']>): Outcome {
     const { answers, auth, logger } = this.#parts
     const { path, remote, headers } = request
     const refused = auth.refuse(headers.authorization)
     if (refused !== undefined) {
-      if (refused.code === 'unauthorized' && this.#warnings.admits('', performance.now()))
+      if (refused.code === 'unauthorized' && this.#warningRate.admits('', performance.now()))
         logger.warn(
           { path, remote },
           `management: ${remote} requested ${path} without a valid token; nothing changed`,

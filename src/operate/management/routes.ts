@@ -1,4 +1,7 @@
-/** The route table of the management server. */
+/**
+ * The route table of the management server, and the validation of query parameters and event subscriptions.
+ * `RequestRouter` applies limits and authorization before it calls a route.
+ */
 
 import { EVENT_TYPES } from '../../cluster/events/types.js'
 import type { Answers } from './answers.js'
@@ -86,6 +89,7 @@ function events({ request, query, answers }: RouteContext): Outcome {
     const why = `the origin ${JSON.stringify(origin.slice(0, 80))} may not read events; a proxy must forward the Host header`
     return { reply: refusal(403, 'foreignOrigin', why) }
   }
+  // Before the join, `members()` returns the 503 response that says why.
   if (answers.cluster === undefined) return { reply: answers.members() }
   const subscription = { topic: types.join(), types: types.length === 0 ? undefined : new Set(types) }
   const overWebSocket = query.get('format') === 'lines' ? 'webSocketLines' : 'webSocket'

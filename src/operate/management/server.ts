@@ -69,7 +69,7 @@ export async function serveManagement(
   return server
 }
 
-const spelling = spellingOf<ManagementExtras>({
+const checkOptionNames = spellingOf<ManagementExtras>({
   contact: true,
   bootstrap: true,
   join: true,
@@ -85,7 +85,7 @@ export async function openManagement(
   extras: ManagementExtras = {},
   limits: ManagementLimits = MANAGEMENT_LIMITS,
 ): Promise<ManagementServer> {
-  spelling(extras)
+  checkOptionNames(extras)
   const options = resolveManagementOptions(given)
   const { tls } = options
   if (tls === true)

@@ -7,25 +7,25 @@ const BASIC = /^Basic +([\w+/=]+) *$/i
 
 export class TokenAuth {
   /** Digests have a fixed length, so comparing them does not leak a token's length. */
-  readonly #digests: readonly Buffer[]
+  readonly #writeDigests: readonly Buffer[]
   /** Empty if reading requires no token. */
-  readonly #ofReaders: readonly Buffer[]
+  readonly #readDigests: readonly Buffer[]
 
   constructor(tokens: readonly string[], readTokens: readonly string[] = []) {
-    this.#digests = tokens.map(digest)
-    this.#ofReaders = readTokens.length === 0 ? [] : [...readTokens, ...tokens].map(digest)
+    this.#writeDigests = tokens.map(digest)
+    this.#readDigests = readTokens.length === 0 ? [] : [...readTokens, ...tokens].map(digest)
   }
 
   /**
    * Returns the refusal for a change, or undefined if authorized. Requires a bearer token, to prevent CSRF.
    */
   refuse(authorization: string | undefined): Reply | undefined {
-    if (this.#digests.length === 0) {
+    if (this.#writeDigests.length === 0) {
       const why =
         'the management server is read-only because it has no token; set management.token or --management-token-file'
       return refusal(403, 'mutationsOff', why)
     }
-    if (isAmong(this.#digests, BEARER.exec(authorization ?? '')?.[1])) return undefined
+    if (isAmong(this.#writeDigests, BEARER.exec(authorization ?? '')?.[1])) return undefined
     const why = 'send the token of this server as "Authorization: Bearer <token>"; nothing changed'
     return refusal(401, 'unauthorized', why, { 'www-authenticate': 'Bearer' })
   }
@@ -35,9 +35,9 @@ export class TokenAuth {
    * for the dashboard. Browsers attach that to cross-site requests too, so it never authorizes a change.
    */
   refuseReading(authorization = ''): Reply | undefined {
-    if (this.#ofReaders.length === 0) return undefined
+    if (this.#readDigests.length === 0) return undefined
     const bearer = BEARER.exec(authorization)?.[1]
-    if (isAmong(this.#ofReaders, bearer ?? passwordIn(authorization))) return undefined
+    if (isAmong(this.#readDigests, bearer ?? passwordIn(authorization))) return undefined
     const why =
       'send a token of this server as "Authorization: Bearer <token>", or as the password of any user'
     const challenge =

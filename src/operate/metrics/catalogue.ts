@@ -1,4 +1,7 @@
-/** Defines all metrics of a node, in the order of the documentation. */
+/**
+ * Defines all metrics of a node, in the order of the documentation. The Prometheus and OpenTelemetry
+ * exporters both read `METRICS`. Each entry computes its value from one `Reading` per scrape.
+ */
 
 import { EVENT_TYPES } from '../../cluster/events/types.js'
 import { DOWNING_DECISIONS, MEMBER_STATUSES } from '../../core/model/model.js'
@@ -103,7 +106,8 @@ const MEMBERSHIP: readonly Metric[] = [
     'gauge',
     'join_duration',
     { unit: 's', help: 'Time that this node took to join; absent while it is not in a cluster' },
-    ({ counters, live }) => (live?.state.members.length === 0 ? undefined : of('joinMs')(counters) / 1000),
+    ({ counters, live }) =>
+      live?.state.members.length === 0 ? undefined : counterNamed('joinMs')(counters) / 1000,
   ),
   counter('events', { label: 'type', help: 'Events of this node, by type' }, byValue('events', EVENT_TYPES)),
   counter(
@@ -169,7 +173,7 @@ const DETECTION: readonly Metric[] = [
   counter(
     'paused',
     { unit: 's', help: 'Total time for which this process was paused' },
-    (counters) => of('selfPausedMs')(counters) / 1000,
+    (counters) => counterNamed('selfPausedMs')(counters) / 1000,
   ),
 ]
 
@@ -186,48 +190,52 @@ const TRAFFIC: readonly Metric[] = [
   counter(
     'outbox_full',
     { help: 'Messages and requests rejected because an outbox was full' },
-    of('outboxFull'),
+    counterNamed('outboxFull'),
   ),
   counter(
     'messages',
     { label: 'direction', help: 'Application messages, excluding requests' },
-    bothWays('messages'),
+    byDirection('messages'),
   ),
   counter(
     'requests',
     { label: 'direction', help: 'Application requests sent (out) and received (in)' },
-    bothWays('requests'),
+    byDirection('requests'),
   ),
   counter(
     'session_messages',
     { help: 'Messages received and handled over reliable sessions' },
-    of('sessionMessagesIn'),
+    counterNamed('sessionMessagesIn'),
   ),
   counter(
     'session_messages_lost',
     {
       help: 'Messages abandoned by reliable sessions of this node; dead letters have the reasons',
     },
-    of('sessionMessagesLost'),
+    counterNamed('sessionMessagesLost'),
   ),
-  counter('requests_timed_out', { help: 'Requests that timed out' }, of('requestsTimedOut')),
+  counter('requests_timed_out', { help: 'Requests that timed out' }, counterNamed('requestsTimedOut')),
   counter(
     'requests_refused',
     { help: 'Requests that this node answered with an error' },
-    of('requestsFailedIn'),
+    counterNamed('requestsFailedIn'),
   ),
-  counter('handlers_failed', { help: 'Message handlers that threw' }, of('handlersFailed')),
+  counter('handlers_failed', { help: 'Message handlers that threw' }, counterNamed('handlersFailed')),
   counter(
     'snapshots_elsewhere',
     { help: 'Snapshots stored only on other members because the local write failed' },
-    of('snapshotsElsewhere'),
+    counterNamed('snapshotsElsewhere'),
   ),
   counter(
     'snapshots_uncopied',
     { help: 'Snapshots that were not replicated to another member' },
-    of('snapshotsUncopied'),
+    counterNamed('snapshotsUncopied'),
   ),
-  counter('snapshots_failed', { help: 'Snapshots that could not be stored' }, of('snapshotsFailed')),
+  counter(
+    'snapshots_failed',
+    { help: 'Snapshots that could not be stored' },
+    counterNamed('snapshotsFailed'),
+  ),
   counter(
     'dead_letters',
     { label: 'reason', help: 'Messages that were not delivered, or whose delivery is unknown' },
@@ -236,17 +244,17 @@ const TRAFFIC: readonly Metric[] = [
   counter(
     'control_frames',
     { label: 'direction', help: 'Frames on control links: heartbeats, gossip, handshakes' },
-    bothWays('frames'),
+    byDirection('frames'),
   ),
   counter(
     'control_traffic',
     { unit: 'By', label: 'direction', help: 'Bytes on control links' },
-    bothWays('bytes'),
+    byDirection('bytes'),
   ),
   counter(
     'gossip_messages',
     { label: 'direction', help: 'Membership messages on control links' },
-    bothWays('gossip'),
+    byDirection('gossip'),
   ),
   counter(
     'gossip_dropped',
@@ -259,9 +267,9 @@ const TRAFFIC: readonly Metric[] = [
     { label: 'reason', help: 'Data connections to peers on this host that stayed on TCP, by reason' },
     byValue('lanesNotMoved', WHY_NOT_UNIX),
   ),
-  counter('dials', { help: 'Connection attempts to peers' }, of('dials')),
-  counter('dials_failed', { help: 'Failed connection attempts to peers' }, of('dialsFailed')),
-  counter('links_lost', { help: 'Control connections that closed' }, of('linksDown')),
+  counter('dials', { help: 'Connection attempts to peers' }, counterNamed('dials')),
+  counter('dials_failed', { help: 'Failed connection attempts to peers' }, counterNamed('dialsFailed')),
+  counter('links_lost', { help: 'Control connections that closed' }, counterNamed('linksDown')),
   gauge(
     'certificate_expiry',
     {
@@ -288,10 +296,10 @@ function roundTrips(watched: Live['watched']): number[] {
     .sort((a, b) => a - b)
 }
 
-function of(name: string): (counters: Counters) => number {
+function counterNamed(name: string): (counters: Counters) => number {
   return (counters) => counters[name] ?? 0
 }
 
-function bothWays(what: string): (counters: Counters) => Values {
+function byDirection(what: string): (counters: Counters) => Values {
   return (counters) => ({ in: counters[`${what}In`] ?? 0, out: counters[`${what}Out`] ?? 0 })
 }

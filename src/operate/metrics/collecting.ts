@@ -84,6 +84,7 @@ function make(
     })
   return new client.Counter({
     ...common,
+    // A prom-client counter cannot be set, so reset it and add the node's total.
     collect() {
       this.reset()
       for (const node of distinct(nodes)) eachValue(metric, node, (labels, value) => this.inc(labels, value))

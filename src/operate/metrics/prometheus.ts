@@ -4,7 +4,7 @@ import type { Membership } from '../../cluster/membership.js'
 import { spellingOf } from '../../options/spelling.js'
 import { type Collected, type CollectOptions, collectWith } from './collecting.js'
 
-const spelling = spellingOf<CollectOptions>({ registry: true })
+const checkOptionNames = spellingOf<CollectOptions>({ registry: true })
 
 /**
  * Registers a node's metrics. They are computed on each scrape, at no cost per message. Each has the labels
@@ -14,6 +14,6 @@ const spelling = spellingOf<CollectOptions>({ registry: true })
  * Throws `ERR_SKEIN_INVALID_OPTION`, and changes nothing, if the registry has other metrics with these names.
  */
 export function collectCluster(cluster: Membership, options: CollectOptions = {}): Collected {
-  spelling(options)
+  checkOptionNames(options)
   return collectWith(client, cluster, options)
 }

@@ -15,11 +15,11 @@ import { OpenSpans } from './open-spans.js'
 import { withTraceContext } from './trace-headers.js'
 
 /** The active instances. */
-const tracing = new Set<CallSpans>()
+const activeInstances = new Set<CallSpans>()
 
 /** Nodes never remove this interceptor, so all instances share it. It does nothing while none is active. */
 const INTERCEPTOR: Interceptor = (call, next) => {
-  if (tracing.size === 0) return next()
+  if (activeInstances.size === 0) return next()
   if (call.direction === 'in') return handle(call, next)
   // A request carries the context of its client span, which starts after the interceptors.
   if (call.kind !== 'request') Object.assign(call.headers, withTraceContext(context.active(), call.headers))
@@ -33,7 +33,7 @@ export class CallSpans {
     private readonly tracer: Tracer,
     private readonly conventions: Conventions,
   ) {
-    tracing.add(this)
+    activeInstances.add(this)
     FOR_NEW_NODES.add(INTERCEPTOR)
   }
 
@@ -52,23 +52,24 @@ export class CallSpans {
   }
 
   end(): void {
-    tracing.delete(this)
-    if (tracing.size === 0) FOR_NEW_NODES.delete(INTERCEPTOR)
+    activeInstances.delete(this)
+    if (activeInstances.size === 0) FOR_NEW_NODES.delete(INTERCEPTOR)
     this.open.endAll()
   }
 }
 
+/** A handler gets a span only if its caller has sent a span context. */
 function handle(call: Call, next: () => unknown): unknown {
   // Start from the root, because the active context belongs to the code that opened the connection.
-  let within = propagation.extract(ROOT_CONTEXT, call.headers)
-  if (trace.getSpanContext(within) !== undefined)
-    for (const spans of tracing) within = spans.begin(call, within)
-  else if (within === context.active()) return next()
+  let handlerContext = propagation.extract(ROOT_CONTEXT, call.headers)
+  if (trace.getSpanContext(handlerContext) !== undefined)
+    for (const spans of activeInstances) handlerContext = spans.begin(call, handlerContext)
+  else if (handlerContext === context.active()) return next()
   try {
-    const result = context.with(within, next)
-    if (!isThenable(result)) return conclude(call, within, result)
+    const result = context.with(handlerContext, next)
+    if (!isThenable(result)) return conclude(call, handlerContext, result)
     return Promise.resolve(result).then(
-      (late) => conclude(call, within, late),
+      (late) => conclude(call, handlerContext, late),
       (error) => fail(call, error),
     )
   } catch (error) {
@@ -77,20 +78,24 @@ function handle(call: Call, next: () => unknown): unknown {
 }
 
 /** Ends the span now or, for a stream, when the iteration ends. */
-function conclude(call: Call, within: Context, result: unknown): unknown {
+function conclude(call: Call, handlerContext: Context, result: unknown): unknown {
   const chunks = result as AsyncIterable<unknown> | undefined
   if (call.kind === 'stream' && typeof chunks?.[Symbol.asyncIterator] === 'function')
-    return chunksWithin(call, within, chunks)
+    return chunksWithin(call, handlerContext, chunks)
   end(call)
   return result
 }
 
 /** Restores the context for each step, because a generator runs in its consumer's context. */
-function chunksWithin(call: Call, within: Context, chunks: AsyncIterable<unknown>): AsyncIterable<unknown> {
+function chunksWithin(
+  call: Call,
+  handlerContext: Context,
+  chunks: AsyncIterable<unknown>,
+): AsyncIterable<unknown> {
   let iterator: AsyncIterator<unknown> | undefined
   const step = async (how: 'next' | 'return'): Promise<IteratorResult<unknown>> => {
     try {
-      const result = await context.with(within, () => {
+      const result = await context.with(handlerContext, () => {
         iterator ??= chunks[Symbol.asyncIterator]()
         return iterator[how]?.() ?? { done: true, value: undefined }
       })
@@ -104,11 +109,11 @@ function chunksWithin(call: Call, within: Context, chunks: AsyncIterable<unknown
 }
 
 function end(call: Call): void {
-  for (const { open } of tracing) open.end(call)
+  for (const { open } of activeInstances) open.end(call)
 }
 
 function fail(call: Call, error: unknown): never {
-  for (const { open } of tracing) open.fail(call, error)
+  for (const { open } of activeInstances) open.fail(call, error)
   end(call)
   throw error
 }

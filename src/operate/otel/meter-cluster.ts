@@ -33,7 +33,7 @@ export interface Metered {
   stop(): void
 }
 
-const spelling = spellingOf<MeterOptions>({ meterProvider: true, rpcDurations: true })
+const checkOptionNames = spellingOf<MeterOptions>({ meterProvider: true, rpcDurations: true })
 
 /**
  * Reports a node's metrics whenever the SDK collects, and records request durations (see `rpcDurations`).
@@ -41,7 +41,7 @@ const spelling = spellingOf<MeterOptions>({ meterProvider: true, rpcDurations: t
  * closes, its counters remain and `skein.ready` is 0 until you call `stop`.
  */
 export function meterCluster(cluster: Membership, options: MeterOptions = {}): Metered {
-  spelling(options)
+  checkOptionNames(options)
   const meter = (options.meterProvider ?? metrics).getMeter('skein')
   const node = new MeteredNode(cluster, '.')
   const instruments = METRICS.map((metric) => ({ metric, observable: instrument(meter, metric) }))

@@ -36,7 +36,7 @@ export class NodeSpans {
   begin(name: string, node: JoinTrace, subject?: UniqueAddress): Span {
     const attributes = { ...attributesOf(node), ...(subject && { 'skein.member.node_id': subject.nodeId }) }
     const span = this.tracer.startSpan(name, { attributes })
-    this.listen(node.uid, span)
+    this.collectEventsIn(node.uid, span)
     return span
   }
 
@@ -45,10 +45,10 @@ export class NodeSpans {
       const attributes = attributesOf({ cluster, nodeId, uid })
       const span = this.tracer.startSpan('skein.unreachable', { attributes, root: true })
       this.outages.set(uid, { span, unreachable: new Set() })
-      this.listen(uid, span)
+      this.collectEventsIn(uid, span)
     }
-    if (!FREQUENT_EVENTS.has(event.type)) this.emit(uid, event)
-    this.follow(uid, event)
+    if (!FREQUENT_EVENTS.has(event.type)) this.addSpanEvent(uid, event)
+    this.updateOutage(uid, event)
   }
 
   /** Ends the outage spans. */
@@ -58,12 +58,12 @@ export class NodeSpans {
     this.open.clear()
   }
 
-  private listen(uid: Uid, span: Span): void {
+  private collectEventsIn(uid: Uid, span: Span): void {
     const spans = this.open.get(uid) ?? new Set()
     this.open.set(uid, spans.add(span))
   }
 
-  private emit(uid: Uid, event: ShellEvent): void {
+  private addSpanEvent(uid: Uid, event: ShellEvent): void {
     const spans = this.open.get(uid)
     if (spans === undefined) return
     const message = eventText(event).text
@@ -75,7 +75,7 @@ export class NodeSpans {
   }
 
   /** An outage ends when all its members have recovered or were removed, or when the incarnation ends. */
-  private follow(uid: Uid, event: ShellEvent): void {
+  private updateOutage(uid: Uid, event: ShellEvent): void {
     const outage = this.outages.get(uid)
     if (outage === undefined) return
     const { span, unreachable } = outage

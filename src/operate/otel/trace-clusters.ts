@@ -23,7 +23,7 @@ export interface Traced {
   stop(): void
 }
 
-const spelling = spellingOf<TraceOptions>({ tracerProvider: true })
+const checkOptionNames = spellingOf<TraceOptions>({ tracerProvider: true })
 
 /**
  * Traces all nodes of this process. Call it before `joinCluster`. It creates a span for each join, leave and
@@ -32,7 +32,7 @@ const spelling = spellingOf<TraceOptions>({ tracerProvider: true })
  * caller's trace.
  */
 export function traceClusters(options: TraceOptions = {}): Traced {
-  spelling(options)
+  checkOptionNames(options)
   const tracer = (options.tracerProvider ?? trace).getTracer('skein')
   const nodes = new NodeSpans(tracer)
   const conventions = new Conventions(process.env['OTEL_SEMCONV_STABILITY_OPT_IN'])
@@ -40,9 +40,9 @@ export function traceClusters(options: TraceOptions = {}): Traced {
   const onEvent = (message: unknown) => nodes.note(message as DiagnosticsMessage)
   diagnostics.subscribe(EVENT_CHANNEL, onEvent)
   const ends = [
-    follow(joinChannel, (join) => nodes.begin('skein.join', join)),
-    follow(leaveChannel, (leave) => nodes.begin('skein.leave', leave, leave.member)),
-    follow(requestChannel, (request) => requestSpan(tracer, conventions, request)),
+    traceChannel(joinChannel, (join) => nodes.begin('skein.join', join)),
+    traceChannel(leaveChannel, (leave) => nodes.begin('skein.leave', leave, leave.member)),
+    traceChannel(requestChannel, (request) => requestSpan(tracer, conventions, request)),
   ]
   return {
     stop() {
@@ -55,7 +55,7 @@ export function traceClusters(options: TraceOptions = {}): Traced {
 }
 
 /** Creates a span for each call on a tracing channel. Returns a function that unsubscribes. */
-function follow<T extends JoinTrace | LeaveTrace | RequestTrace>(
+function traceChannel<T extends JoinTrace | LeaveTrace | RequestTrace>(
   channel: TracingChannel<T, T>,
   begin: (call: T) => Span,
 ): () => void {

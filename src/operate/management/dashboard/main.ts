@@ -58,7 +58,7 @@ const shownTab = tabs(place('tabs'), inTabs, show)
 
 const poller = new Poller({
   explanation: (explanation) => {
-    view.explain(explanation, heard())
+    view.explain(explanation, recordArrival())
     ring.update()
   },
   peers: (peers) => {
@@ -74,7 +74,7 @@ const poller = new Poller({
 
 const feed = new DashboardEventFeed({
   item: (item) => {
-    const atMs = heard()
+    const atMs = recordArrival()
     view.apply(item, atMs)
     log.note(item, atMs)
     if (FREQUENT_EVENTS.has(item.type)) return
@@ -98,7 +98,7 @@ const panels: readonly Show[] = [
   (all, nowMs) => inTabs[shownTab()]!.show(all, nowMs),
 ]
 
-function heard(): number {
+function recordArrival(): number {
   page.heardAtMs = Date.now()
   return page.heardAtMs
 }

@@ -17,12 +17,12 @@ const { Sender } = ws as unknown as {
 
 const TEXT = { fin: true, opcode: 1, mask: false, readOnly: true }
 
-interface Written extends Subscriber {
+interface WritableSubscriber extends Subscriber {
   write(bytes: Buffer): void
 }
 
 function writeToAll({ subscribers }: Audience, bytes: Buffer): void {
-  for (const subscriber of subscribers as ReadonlySet<Written>) subscriber.write(bytes)
+  for (const subscriber of subscribers as ReadonlySet<WritableSubscriber>) subscriber.write(bytes)
 }
 
 const webSockets: Medium = {
@@ -44,14 +44,14 @@ function endSoon(connection: Writable, farewellMs: number): void {
   connection.once('close', () => clearTimeout(timer))
 }
 
-export class WebSocketSubscriber implements Written {
+export class WebSocketSubscriber implements WritableSubscriber {
   readonly subscription: Subscription
   readonly medium: Medium
   readonly #client: ws.WebSocket
   /** Event frames bypass the `ws` client, which would frame them again for each subscriber. */
   readonly #socket: Socket
   readonly #limits: ManagementLimits
-  #unanswered = 0
+  #unansweredPings = 0
 
   constructor(subscription: Subscription, client: ws.WebSocket, socket: Socket, limits: ManagementLimits) {
     this.#limits = limits
@@ -60,7 +60,7 @@ export class WebSocketSubscriber implements Written {
     this.#client = client
     this.#socket = socket
     client.on('pong', () => {
-      this.#unanswered = 0
+      this.#unansweredPings = 0
     })
   }
 
@@ -78,9 +78,9 @@ export class WebSocketSubscriber implements Written {
   }
 
   beat(): void {
-    if (this.#unanswered >= this.#limits.unansweredPingsMax) this.#client.terminate()
+    if (this.#unansweredPings >= this.#limits.unansweredPingsMax) this.#client.terminate()
     else this.#client.ping()
-    this.#unanswered += 1
+    this.#unansweredPings += 1
   }
 
   end(code: number, reason: string): void {
@@ -89,7 +89,7 @@ export class WebSocketSubscriber implements Written {
   }
 }
 
-export class StreamSubscriber implements Written {
+export class StreamSubscriber implements WritableSubscriber {
   readonly subscription: Subscription
   readonly medium = eventStreams
   readonly #response: ServerResponse

@@ -1,4 +1,7 @@
-/** The management server on `node:http` and `ws`. It is the default. */
+/**
+ * The management server on `node:http` and `ws`. It is the default. It does only the I/O: `RequestRouter`
+ * decides whether a request gets a reply, has its body read, or subscribes to events.
+ */
 import { once } from 'node:events'
 import {
   createServer,
@@ -60,7 +63,7 @@ export class HttpHost implements Host {
   readonly #server: Server
   readonly #webSockets: WebSocketServer
   /** Sockets that the HTTP server does not track: upgraded ones, and those in a TLS handshake. */
-  readonly #uncounted = new Set<Socket>()
+  readonly #untrackedSockets = new Set<Socket>()
 
   private constructor(router: RequestRouter, limits: ManagementLimits, tls: TlsOptions | undefined) {
     this.#router = router
@@ -99,12 +102,12 @@ export class HttpHost implements Host {
     const handshakeTimeout = this.#limits.headersTimeoutMs
     const server = createSecureServer({ ...options, ...secureOptions(tls), handshakeTimeout })
     server.on('connection', (socket: Socket) => {
-      this.#uncounted.add(socket)
-      socket.on('close', () => this.#uncounted.delete(socket))
+      this.#untrackedSockets.add(socket)
+      socket.on('close', () => this.#untrackedSockets.delete(socket))
     })
     // Run before Node's listener, which would write an HTTP response to a failed TLS connection.
     server.prependListener('tlsClientError', ({ code }: NodeJS.ErrnoException, socket) => {
-      if (code !== 'ECONNRESET') this.#router.countRefusal(unreadable(code, this.#limits))
+      if (code !== 'ECONNRESET') this.#router.countRefusal(clientErrorReply(code, this.#limits))
       socket.destroy()
     })
     return server
@@ -144,7 +147,7 @@ export class HttpHost implements Host {
     this.#server.closeIdleConnections()
     const timer = setTimeout(() => {
       this.#server.closeAllConnections()
-      for (const socket of this.#uncounted) socket.destroy()
+      for (const socket of this.#untrackedSockets) socket.destroy()
     }, this.#limits.lingerMs)
     await closed
     clearTimeout(timer)
@@ -156,7 +159,7 @@ export class HttpHost implements Host {
 
   #serve(message: IncomingMessage, response: ServerResponse): void {
     const outcome = this.#router.take(requestOf(message))
-    if ('body' in outcome) this.#read(message, response, outcome.body)
+    if ('body' in outcome) this.#readBody(message, response, outcome.body)
     else if ('reply' in outcome) void this.#answer(message, response, outcome.reply)
     else if (outcome.subscribe.medium === 'eventStream') this.#stream(response, outcome.subscribe)
     else void this.#answer(message, response, this.#router.countRefusal(NO_HANDSHAKE))
@@ -165,9 +168,9 @@ export class HttpHost implements Host {
   async #answer(
     message: IncomingMessage,
     response: ServerResponse,
-    coming: Reply | Promise<Reply>,
+    reply: Reply | Promise<Reply>,
   ): Promise<void> {
-    const { status, headers, body } = coming instanceof Promise ? await this.#settle(coming) : coming
+    const { status, headers, body } = reply instanceof Promise ? await this.#awaitReply(reply) : reply
     this.#contain(message.socket, () => {
       // Close the connection instead of reading an unwanted body.
       if (!message.complete && hasBody(message)) response.shouldKeepAlive = false
@@ -178,15 +181,15 @@ export class HttpHost implements Host {
     })
   }
 
-  async #settle(coming: Promise<Reply>): Promise<Reply> {
+  async #awaitReply(reply: Promise<Reply>): Promise<Reply> {
     try {
-      return await coming
+      return await reply
     } catch (error) {
       return this.#router.fault(error)
     }
   }
 
-  #read(message: IncomingMessage, response: ServerResponse, wanted: BodyWanted): void {
+  #readBody(message: IncomingMessage, response: ServerResponse, wanted: BodyWanted): void {
     const { bodyBytesMax } = this.#limits
     const chunks: Buffer[] = []
     let bytes = 0
@@ -216,11 +219,11 @@ export class HttpHost implements Host {
   }
 
   #upgrade(message: IncomingMessage, socket: Socket, head: Buffer): void {
-    this.#uncounted.add(socket)
-    socket.on('close', () => this.#uncounted.delete(socket))
+    this.#untrackedSockets.add(socket)
+    socket.on('close', () => this.#untrackedSockets.delete(socket))
     socket.on('error', () => socket.destroy())
     const outcome = this.#router.take(requestOf(message))
-    if ('subscribe' in outcome) return this.#follow(message, socket, head, outcome.subscribe)
+    if ('subscribe' in outcome) return this.#acceptWebSocket(message, socket, head, outcome.subscribe)
     // Refuse the upgrade with an ordinary HTTP response.
     const response = new ServerResponse(message)
     response.shouldKeepAlive = false
@@ -229,7 +232,7 @@ export class HttpHost implements Host {
     void this.#answer(message, response, 'reply' in outcome ? outcome.reply : NO_HANDSHAKE)
   }
 
-  #follow(message: IncomingMessage, socket: Socket, head: Buffer, subscription: Subscription): void {
+  #acceptWebSocket(message: IncomingMessage, socket: Socket, head: Buffer, subscription: Subscription): void {
     this.#webSockets.handleUpgrade(message, socket, head, (client) => {
       const subscriber = new WebSocketSubscriber(subscription, client, socket, this.#limits)
       client.on('close', () => this.#router.dismiss(subscriber))
@@ -246,7 +249,7 @@ export class HttpHost implements Host {
       socket.destroy()
       return
     }
-    const { status, headers, body } = this.#router.countRefusal(unreadable(code, this.#limits))
+    const { status, headers, body } = this.#router.countRefusal(clientErrorReply(code, this.#limits))
     const lines = Object.entries({
       ...headers,
       'content-length': Buffer.byteLength(body),
@@ -263,7 +266,7 @@ function secureOptions({ cert, key }: TlsOptions) {
   return { cert, key, minVersion: 'TLSv1.2' } as const
 }
 
-function unreadable(code: string | undefined, limits: ManagementLimits): Reply {
+function clientErrorReply(code: string | undefined, limits: ManagementLimits): Reply {
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT' || code === 'ERR_TLS_HANDSHAKE_TIMEOUT')
     return refusal(408, 'tooSlow', 'the request timed out')
   if (code === 'HPE_HEADER_OVERFLOW')

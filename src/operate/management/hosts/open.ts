@@ -26,8 +26,8 @@ export async function openHost(
     const uws = host === 'uws' ? await loadUws() : undefined
     made = uws && { uws, app: tls === undefined ? uws.App() : secureApp(uws, tls) }
   } catch (error) {
-    const way = "install it (see docs/operating/management.md), or choose host 'http'"
-    throw failure(`uWebSockets.js cannot be used: ${(error as Error).message}`, way, error)
+    const remedy = "install it (see docs/operating/management.md), or choose host 'http'"
+    throw failure(`uWebSockets.js cannot be used: ${(error as Error).message}`, remedy, error)
   }
   try {
     if (made === undefined) return await HttpHost.open(listen, router, limits, tls)
@@ -48,6 +48,6 @@ export function renew(host: Host, tls: TlsOptions): void {
   }
 }
 
-function failure(what: string, way: string, cause: unknown): SkeinError {
-  return new SkeinError('ERR_SKEIN_MANAGEMENT', `${what}; ${way}`, { cause })
+function failure(what: string, remedy: string, cause: unknown): SkeinError {
+  return new SkeinError('ERR_SKEIN_MANAGEMENT', `${what}; ${remedy}`, { cause })
 }

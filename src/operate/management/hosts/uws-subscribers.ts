@@ -1,4 +1,7 @@
-/** Event subscribers on uWebSockets.js. */
+/**
+ * Event subscribers on uWebSockets.js: one class for WebSockets and one for server-sent events. `UwsHost`
+ * creates them, and `SharedEventFeed` sends each batch of events through their `Medium`.
+ */
 
 import type { ErrorBoundary } from '../error-boundary.js'
 import type { Medium, Subscriber } from '../event-feed.js'
@@ -38,7 +41,7 @@ export const webSocketLines: Medium = {
 }
 
 /** The result of `send` under backpressure. */
-const WAITS = 0
+const BACKPRESSURE = 0
 const FRAME_HEADER_BYTES_MAX = 10
 
 export class UwsWebSocketSubscriber implements Subscriber {
@@ -47,7 +50,9 @@ export class UwsWebSocketSubscriber implements Subscriber {
   readonly #client: UwsWebSocket
   readonly #setting: UwsSetting
   #isOpen = true
-  #farewell: { readonly code: number; readonly reason: string; readonly timer: NodeJS.Timeout } | undefined
+  #pendingClose:
+    | { readonly code: number; readonly reason: string; readonly timer: NodeJS.Timeout }
+    | undefined
 
   constructor(subscription: Subscription, medium: Medium, client: UwsWebSocket, setting: UwsSetting) {
     this.subscription = subscription
@@ -62,7 +67,7 @@ export class UwsWebSocketSubscriber implements Subscriber {
   }
 
   send(message: Uint8Array): void {
-    if (this.#client.send(message) !== WAITS || message.length < CORK_BYTES) return
+    if (this.#client.send(message) !== BACKPRESSURE || message.length < CORK_BYTES) return
     // Before September 2023, uWebSockets.js buffered only the header of a large message if the socket was
     // full, which corrupts the stream.
     if (this.backlogBytes() > FRAME_HEADER_BYTES_MAX) return
@@ -79,24 +84,24 @@ export class UwsWebSocketSubscriber implements Subscriber {
 
   /** Drains the backlog first, with a timeout, because a connection cannot be force-closed after `end`. */
   end(code: number, reason: string): void {
-    if (!this.#isOpen || this.#farewell !== undefined) return
+    if (!this.#isOpen || this.#pendingClose !== undefined) return
     const { limits, boundary } = this.#setting
     const timer = setTimeout(() => boundary.contain(() => this.#client.close()), limits.farewellMs).unref()
-    this.#farewell = { code, reason, timer }
+    this.#pendingClose = { code, reason, timer }
     this.#client.ping()
     if (this.medium !== webSocketLines) this.#client.unsubscribe(topicOf(this.subscription))
     this.drained()
   }
 
   drained(): void {
-    if (!this.#isOpen || this.#farewell === undefined || this.backlogBytes() > 0) return
-    const { code, reason } = this.#farewell
+    if (!this.#isOpen || this.#pendingClose === undefined || this.backlogBytes() > 0) return
+    const { code, reason } = this.#pendingClose
     this.#client.end(code, reason)
   }
 
   closed(): void {
     this.#isOpen = false
-    clearTimeout(this.#farewell?.timer)
+    clearTimeout(this.#pendingClose?.timer)
   }
 }
 
@@ -125,7 +130,7 @@ export class UwsStreamSubscriber implements Subscriber {
   #waiting: Uint8Array[] = []
   #waitingBytes = 0
   #finalEvent: string | undefined
-  #comment: NodeJS.Timeout | undefined
+  #commentTimer: NodeJS.Timeout | undefined
 
   constructor(subscription: Subscription, response: UwsResponse, setting: UwsSetting) {
     this.#setting = setting
@@ -150,8 +155,8 @@ export class UwsStreamSubscriber implements Subscriber {
     }
     this.#writeCorked(bytes)
     const waitMs = 2 * this.#setting.limits.tellIntervalMs
-    this.#comment ??= setTimeout(() => this.#contain(() => this.beat()), waitMs).unref()
-    this.#comment.refresh()
+    this.#commentTimer ??= setTimeout(() => this.#contain(() => this.beat()), waitMs).unref()
+    this.#commentTimer.refresh()
   }
 
   backlogBytes(): number {
@@ -172,7 +177,7 @@ export class UwsStreamSubscriber implements Subscriber {
 
   closed(): void {
     this.#isOpen = false
-    clearTimeout(this.#comment)
+    clearTimeout(this.#commentTimer)
   }
 
   /** With a writable callback, uWebSockets.js flushes its buffer only during a write. */

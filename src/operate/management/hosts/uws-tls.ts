@@ -17,7 +17,7 @@ import type { Uws, UwsApp } from './uws-api.js'
 /** Writes the key to a temporary file, encrypted with an in-memory passphrase. Throws if the write fails. */
 export function secureApp(uws: Uws, { cert, key }: TlsOptions): UwsApp {
   const passphrase = randomBytes(32).toString('hex')
-  const locked = createPrivateKey(key).export({
+  const encryptedKey = createPrivateKey(key).export({
     type: 'pkcs8',
     format: 'pem',
     cipher: 'aes-256-cbc',
@@ -27,7 +27,7 @@ export function secureApp(uws: Uws, { cert, key }: TlsOptions): UwsApp {
   const [certPath, keyPath] = [join(folder, 'cert'), join(folder, 'key')]
   try {
     writeFileSync(certPath, cert)
-    writeFileSync(keyPath, locked, { mode: 0o600 })
+    writeFileSync(keyPath, encryptedKey, { mode: 0o600 })
     return uws.SSLApp({ cert_file_name: certPath, key_file_name: keyPath, passphrase })
   } finally {
     rmSync(folder, { recursive: true, force: true })

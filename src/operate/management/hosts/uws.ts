@@ -1,5 +1,7 @@
 /**
- * The management server on uWebSockets.js. Callbacks must not throw, because that would crash the process.
+ * The management server on uWebSockets.js. It does only the I/O: `RequestRouter` decides whether a request
+ * gets a reply, has its body read, or subscribes to events. Callbacks must not throw, because that would
+ * crash the process.
  */
 import type { Address } from '../../../core/model/address.js'
 import { ENDED, type Medium } from '../event-feed.js'
@@ -35,7 +37,7 @@ import {
 } from './uws-subscribers.js'
 
 /** The user data of a WebSocket. */
-interface Following {
+interface WebSocketData {
   readonly subscription: Subscription
   subscriber?: UwsWebSocketSubscriber
 }
@@ -49,11 +51,11 @@ export class UwsHost implements Host {
   readonly #limits: ManagementLimits
   readonly #setting: UwsSetting
   readonly #webSockets: Medium
-  #listening: unknown
+  #listenSocket: unknown
   /** When a WebSocket last closed. Its client may still be reading. */
   #lastClosedAtMs = Number.NEGATIVE_INFINITY
   /** The number of open WebSockets. */
-  #following = 0
+  #openWebSockets = 0
   /** The number of open event streams. */
   #streams = 0
   #closing: Promise<void> | undefined
@@ -69,7 +71,7 @@ export class UwsHost implements Host {
     this.#webSockets = webSocketsOf(this.#app)
     this.#app
       .ws('/events', this.#behavior())
-      .any('/*', (response, request) => this.#asked(response, (answer) => this.#serve(answer, request)))
+      .any('/*', (response, request) => this.#withAnswer(response, (answer) => this.#serve(answer, request)))
     this.listen()
   }
 
@@ -77,25 +79,26 @@ export class UwsHost implements Host {
     return this.#address.port
   }
 
+  /** True while it has event subscribers. */
   get isFollowed(): boolean {
-    return this.#following + this.#streams > 0
+    return this.#openWebSockets + this.#streams > 0
   }
 
   /** Reuses the previous port, if any. Throws if it cannot be bound. */
   listen(): void {
     const { host, port } = this.#address
     this.#app.listen(host, port, EXCLUSIVE_PORT, (token) => {
-      this.#listening = token
+      this.#listenSocket = token
     })
-    if (this.#listening === false)
+    if (this.#listenSocket === false)
       throw new Error('the address is in use, or does not belong to this machine')
-    this.#address = { host, port: this.#uws.us_socket_local_port(this.#listening) }
+    this.#address = { host, port: this.#uws.us_socket_local_port(this.#listenSocket) }
   }
 
   /** Existing connections stay open. */
   stopListening(): void {
-    if (this.#listening !== false) this.#uws.us_listen_socket_close(this.#listening)
-    this.#listening = false
+    if (this.#listenSocket !== false) this.#uws.us_listen_socket_close(this.#listenSocket)
+    this.#listenSocket = false
   }
 
   close(): Promise<void> {
@@ -105,7 +108,7 @@ export class UwsHost implements Host {
 
   async #close(): Promise<void> {
     this.stopListening()
-    const closedAtMs = this.#following > 0 ? performance.now() : this.#lastClosedAtMs
+    const closedAtMs = this.#openWebSockets > 0 ? performance.now() : this.#lastClosedAtMs
     const waitMs = closedAtMs + this.#limits.lingerMs - performance.now()
     if (waitMs > 0) await new Promise((over) => setTimeout(over, waitMs))
     this.#app.close()
@@ -126,82 +129,82 @@ export class UwsHost implements Host {
       sendPingsAutomatically: true,
       maxBackpressure: 0,
       upgrade: (response, request, context) =>
-        this.#asked(response, (answer) => this.#upgrade(answer, request, context)),
+        this.#withAnswer(response, (answer) => this.#upgrade(answer, request, context)),
       open: contained((client) => this.#opened(client)),
       message: contained((client) => client.end(ENDED.policy, 'this WebSocket does not accept messages')),
-      drain: contained((client) => (client.getUserData() as Following).subscriber?.drained()),
+      drain: contained((client) => (client.getUserData() as WebSocketData).subscriber?.drained()),
       close: (client) => boundary.contain(() => this.#closed(client)),
     }
   }
 
-  #asked(response: UwsResponse, run: (answer: Answer) => void): void {
+  #withAnswer(response: UwsResponse, run: (answer: Answer) => void): void {
     const answer = new Answer(response)
     this.#contain(answer, () => run(answer))
   }
 
   #contain(answer: Answer, run: () => void): void {
-    this.#router.boundary.contain(run, () => answer.breakOff())
+    this.#router.boundary.contain(run, () => answer.abort())
   }
 
   #serve(answer: Answer, given: UwsRequest): void {
     const request = requestOf(answer.response, given)
     answer.withBody = request.method !== 'HEAD'
     const outcome = this.#router.take(request)
-    if ('body' in outcome) this.#read(answer, outcome.body)
-    else if ('reply' in outcome) this.#settle(answer, outcome.reply)
+    if ('body' in outcome) this.#readBody(answer, outcome.body)
+    else if ('reply' in outcome) this.#sendWhenReady(answer, outcome.reply)
     else if (outcome.subscribe.medium === 'eventStream') this.#stream(answer, outcome.subscribe)
-    else answer.give(this.#router.countRefusal(NO_HANDSHAKE))
+    else answer.send(this.#router.countRefusal(NO_HANDSHAKE))
   }
 
   /** uWebSockets.js treats every request with a Sec-WebSocket-Key header as a handshake. */
   #upgrade(answer: Answer, given: UwsRequest, context: unknown): void {
     const outcome = this.#router.take(requestOf(answer.response, given))
-    if ('reply' in outcome) return this.#settle(answer, outcome.reply)
-    if (!('subscribe' in outcome)) return answer.give(NO_HANDSHAKE)
+    if ('reply' in outcome) return this.#sendWhenReady(answer, outcome.reply)
+    if (!('subscribe' in outcome)) return answer.send(NO_HANDSHAKE)
     if (outcome.subscribe.medium === 'eventStream') return this.#stream(answer, outcome.subscribe)
     const [key, protocol, extensions] = ['key', 'protocol', 'extensions'].map((name) =>
       given.getHeader(`sec-websocket-${name}`),
     ) as [string, string, string]
-    const following: Following = { subscription: outcome.subscribe }
-    answer.response.upgrade(following, key, protocol, extensions, context)
+    const data: WebSocketData = { subscription: outcome.subscribe }
+    answer.response.upgrade(data, key, protocol, extensions, context)
   }
 
   #opened(client: UwsWebSocket): void {
-    this.#following += 1
-    const following = client.getUserData() as Following
-    const { subscription } = following
+    this.#openWebSockets += 1
+    const data = client.getUserData() as WebSocketData
+    const { subscription } = data
     const medium = subscription.medium === 'webSocketLines' ? webSocketLines : this.#webSockets
-    following.subscriber = new UwsWebSocketSubscriber(subscription, medium, client, this.#setting)
-    this.#router.admit(following.subscriber)
+    data.subscriber = new UwsWebSocketSubscriber(subscription, medium, client, this.#setting)
+    this.#router.admit(data.subscriber)
   }
 
   #closed(client: UwsWebSocket): void {
-    const { subscriber } = client.getUserData() as Following
+    const { subscriber } = client.getUserData() as WebSocketData
     this.#lastClosedAtMs = performance.now()
-    this.#following -= 1
+    this.#openWebSockets -= 1
     if (subscriber === undefined) return
     subscriber.closed()
     this.#router.dismiss(subscriber)
   }
 
-  #settle(answer: Answer, coming: Reply | Promise<Reply>): void {
-    if (!(coming instanceof Promise)) return answer.give(coming)
+  #sendWhenReady(answer: Answer, coming: Reply | Promise<Reply>): void {
+    if (!(coming instanceof Promise)) return answer.send(coming)
     void coming
       .catch((error: unknown) => this.#router.fault(error))
-      .then((reply) => this.#contain(answer, () => answer.give(reply)))
+      .then((reply) => this.#contain(answer, () => answer.send(reply)))
   }
 
-  #read(answer: Answer, wanted: BodyWanted): void {
+  #readBody(answer: Answer, wanted: BodyWanted): void {
     const chunks: Buffer[] = []
     let bytes = 0
     const take = (chunk: ArrayBuffer, isLast: boolean) => {
       bytes += chunk.byteLength
-      if (!answer.isWanted) return
+      if (!answer.isPending) return
       if (bytes > this.#limits.bodyBytesMax)
-        return answer.give(this.#router.countRefusal(bodyTooLong(this.#limits)), true)
+        return answer.send(this.#router.countRefusal(bodyTooLong(this.#limits)), true)
       // Copy the chunk, which is detached after this callback.
       chunks.push(Buffer.from(new Uint8Array(chunk)))
-      if (isLast) answer.give(wanted.take(Buffer.concat(chunks).toString()))
+      if (isLast) answer.send(wanted.take(Buffer.concat(chunks).toString()))
     }
     answer.response.onData((chunk, isLast) => this.#contain(answer, () => take(chunk, isLast)))
   }
@@ -228,24 +231,24 @@ export class UwsHost implements Host {
 class Answer {
   readonly response: UwsResponse
   withBody = true
-  #isWanted = true
+  #isPending = true
   onAborted = (): void => {}
 
   constructor(response: UwsResponse) {
     this.response = response
     response.onAborted(() => {
-      this.#isWanted = false
+      this.#isPending = false
       this.onAborted()
     })
   }
 
   /** False once the response is sent or the client has disconnected. */
-  get isWanted(): boolean {
-    return this.#isWanted
+  get isPending(): boolean {
+    return this.#isPending
   }
 
-  give({ status, headers, body }: Reply, closes = false): void {
-    if (!this.#isWanted) return
+  send({ status, headers, body }: Reply, closes = false): void {
+    if (!this.#isPending) return
     const { response } = this
     response.cork(() => {
       response.writeStatus(statusLine(status))
@@ -256,13 +259,13 @@ class Answer {
       // Close after HEAD. Older versions of uWebSockets.js would drop the connection at its next request.
       else response.endWithoutBody(Buffer.byteLength(body), true)
     })
-    this.#isWanted = false
+    this.#isPending = false
   }
 
   /** Closes the connection after an error, because the response may be partly written. */
-  breakOff(): void {
-    if (!this.#isWanted) return
-    this.#isWanted = false
+  abort(): void {
+    if (!this.#isPending) return
+    this.#isPending = false
     this.response.close()
   }
 }

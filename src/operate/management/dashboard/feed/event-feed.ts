@@ -1,4 +1,7 @@
-/** Streams the node's events over a WebSocket, and falls back to server-sent events. */
+/**
+ * Streams the node's events to the dashboard, and reconnects with backoff. It starts with a WebSocket. After
+ * a connection that delivered nothing, it switches between that and server-sent events.
+ */
 import type { StreamItem } from '../../../../cluster/events/events.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { apiUrl } from './api-url.js'
@@ -21,9 +24,9 @@ export class DashboardEventFeed {
   readonly #reader: FeedReader
   #attempt = 0
   #liveSinceMs = Number.POSITIVE_INFINITY
-  #overSocket = true
+  #usesWebSocket = true
   #timer: ReturnType<typeof setTimeout> | undefined
-  #drop: (() => void) | undefined
+  #disconnect: (() => void) | undefined
 
   constructor(reader: FeedReader) {
     this.#reader = reader
@@ -33,9 +36,9 @@ export class DashboardEventFeed {
   /** Reconnects now, dropping any current connection. */
   connect(): void {
     clearTimeout(this.#timer)
-    this.#drop?.()
+    this.#disconnect?.()
     this.#reader.state({ is: 'connecting' })
-    if (this.#overSocket) this.#openSocket()
+    if (this.#usesWebSocket) this.#openSocket()
     else this.#openStream()
   }
 
@@ -43,38 +46,38 @@ export class DashboardEventFeed {
     const url = apiUrl('events?format=lines')
     url.protocol = url.protocol === 'https:' ? 'wss:' : 'ws:'
     const socket = new WebSocket(url)
-    let heard = false
-    this.#drop = () => {
+    let hasReceived = false
+    this.#disconnect = () => {
       socket.onclose = null
       socket.onmessage = null
       socket.close()
     }
     socket.onmessage = ({ data }) => {
-      heard = true
+      hasReceived = true
       // An invalid line drops the connection, and with it the rest of the batch.
       for (const line of String(data).split('\n')) if (socket.onmessage !== null) this.#read(line)
     }
     socket.onclose = ({ code, reason }) => {
       // If nothing ever arrived, a proxy may be blocking WebSockets.
-      if (!heard) this.#overSocket = false
-      this.#lost(reason === '' ? closeText(code, heard) : endText(reason))
+      if (!hasReceived) this.#usesWebSocket = false
+      this.#scheduleReconnect(reason === '' ? closeText(code, hasReceived) : endText(reason))
     }
   }
 
   #openStream(): void {
     const source = new EventSource(apiUrl('events'))
-    let heard = false
-    this.#drop = () => source.close()
+    let hasReceived = false
+    this.#disconnect = () => source.close()
     source.onmessage = ({ data }) => {
-      heard = true
+      hasReceived = true
       this.#read(data)
     }
     // Server-sent events have no close codes, so the server sends a final event.
-    source.addEventListener('end', ({ data }) => this.#broken(endText(JSON.parse(data).reason)))
+    source.addEventListener('end', ({ data }) => this.#disconnectAndRetry(endText(JSON.parse(data).reason)))
     source.onerror = () => {
       source.close()
-      if (!heard) this.#overSocket = true
-      this.#lost(closeText(0, heard))
+      if (!hasReceived) this.#usesWebSocket = true
+      this.#scheduleReconnect(closeText(0, hasReceived))
     }
   }
 
@@ -83,7 +86,7 @@ export class DashboardEventFeed {
     try {
       item = JSON.parse(String(data))
     } catch {
-      return this.#broken('the node sent something that is not JSON')
+      return this.#disconnectAndRetry('the node sent something that is not JSON')
     }
     if (typeof item !== 'object' || item === null || !('type' in item)) return
     if (item.type === 'snapshot') {
@@ -93,12 +96,12 @@ export class DashboardEventFeed {
     this.#reader.item(revived(item as FeedItem))
   }
 
-  #broken(why: string): void {
-    this.#drop?.()
-    this.#lost(why)
+  #disconnectAndRetry(why: string): void {
+    this.#disconnect?.()
+    this.#scheduleReconnect(why)
   }
 
-  #lost(why: string): void {
+  #scheduleReconnect(why: string): void {
     // Reset the backoff only after a stable connection, or a slow client would reconnect in a tight loop.
     if (performance.now() - this.#liveSinceMs > DASHBOARD_LIMITS.reconnectMaxMs) this.#attempt = 0
     this.#liveSinceMs = Number.POSITIVE_INFINITY
@@ -114,9 +117,9 @@ function endText(reason: string): string {
 }
 
 /** 1001 is the close code "going away". */
-function closeText(code: number, heard: boolean): string {
+function closeText(code: number, hasReceived: boolean): string {
   if (code === 1001) return 'the node is shutting down'
-  return heard ? 'the connection to the node was lost' : 'the node does not answer'
+  return hasReceived ? 'the connection to the node was lost' : 'the node does not answer'
 }
 
 /** Decodes the base64 payload of a broadcast. */

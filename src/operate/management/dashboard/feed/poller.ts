@@ -1,5 +1,6 @@
 /**
  * Polls for data that events do not carry, periodically and after relevant events, while the page is visible.
+ * The panels also use its HTTP helpers, `ask` and `post`.
  */
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import type { WhatIf } from '../../../../core/downing/decide-all.js'
@@ -17,18 +18,18 @@ export interface PollListener {
 }
 
 export class Poller {
-  readonly #answers: PollListener
+  readonly #listener: PollListener
   #timer: ReturnType<typeof setTimeout> | undefined
   #dueMs = Number.POSITIVE_INFINITY
-  #asking = false
-  #askAgain = false
+  #isPolling = false
+  #isPollRequested = false
   /** Throttles polls during a burst of events. */
   #earliestMs = 0
   /** The number of undecided members at the last poll. Decisions are not refetched while it stays 0. */
   #undecided: number | undefined
 
-  constructor(answers: PollListener) {
-    this.#answers = answers
+  constructor(listener: PollListener) {
+    this.#listener = listener
     document.addEventListener('visibilitychange', () => {
       if (document.hidden) this.#cancel()
       else this.soon()
@@ -37,7 +38,7 @@ export class Poller {
 
   /** Schedules a poll. Calls in quick succession are coalesced. */
   soon(): void {
-    if (this.#asking) this.#askAgain = true
+    if (this.#isPolling) this.#isPollRequested = true
     else this.#schedule(Math.max(DASHBOARD_LIMITS.askSoonMs, this.#earliestMs - performance.now()))
   }
 
@@ -51,31 +52,31 @@ export class Poller {
     if (document.hidden || dueMs >= this.#dueMs) return
     clearTimeout(this.#timer)
     this.#dueMs = dueMs
-    this.#timer = setTimeout(() => void this.#ask(), delayMs)
+    this.#timer = setTimeout(() => void this.#poll(), delayMs)
   }
 
-  async #ask(): Promise<void> {
+  async #poll(): Promise<void> {
     this.#dueMs = Number.POSITIVE_INFINITY
-    this.#asking = true
+    this.#isPolling = true
     const startedMs = performance.now()
     try {
       const explanation = await ask<ClusterExplanation>('cluster/explain')
-      this.#answers.explanation(explanation)
-      this.#answers.peers((await ask<{ peers: PeerStatus[] }>('cluster/peers')).peers)
+      this.#listener.explanation(explanation)
+      this.#listener.peers((await ask<{ peers: PeerStatus[] }>('cluster/peers')).peers)
       const undecided = explanation.downing.undecided.length
       if (undecided > 0 || this.#undecided !== 0)
-        this.#answers.decisions((await ask<{ decisions: WhatIf[] }>('cluster/decisions')).decisions)
+        this.#listener.decisions((await ask<{ decisions: WhatIf[] }>('cluster/decisions')).decisions)
       this.#undecided = undecided
-      this.#answers.fault(undefined)
+      this.#listener.fault(undefined)
     } catch (error) {
-      this.#answers.fault(error instanceof Error ? error.message : String(error))
+      this.#listener.fault(error instanceof Error ? error.message : String(error))
     }
-    this.#asking = false
+    this.#isPolling = false
     const pauseMs = askDelayMs(performance.now() - startedMs)
     this.#earliestMs = performance.now() + pauseMs / 4
     this.#schedule(pauseMs)
-    if (this.#askAgain) this.soon()
-    this.#askAgain = false
+    if (this.#isPollRequested) this.soon()
+    this.#isPollRequested = false
   }
 }
 

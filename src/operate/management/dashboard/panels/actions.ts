@@ -42,12 +42,12 @@ function confirm(
   { uid, nodeId, address, status, reachability }: Member,
 ): void {
   const onlyUnreachable = path === DOWN.path && reachability === 'unreachable'
-  const spare = onlyUnreachable ? ' It is not downed if it has become reachable again.' : ''
-  const secret = element('input', { type: 'password', autocomplete: 'off', required: '' })
-  secret.value = token
+  const recoveryNote = onlyUnreachable ? ' It is not downed if it has become reachable again.' : ''
+  const tokenInput = element('input', { type: 'password', autocomplete: 'off', required: '' })
+  tokenInput.value = token
   const fault = element('p', { role: 'alert' })
   const cancel = element('button', { type: 'button' }, 'Cancel')
-  const go = element('button', { type: 'submit', class: 'go' }, `${name} ${nodeId}`)
+  const submit = element('button', { type: 'submit', class: 'go' }, `${name} ${nodeId}`)
   const form = element(
     'form',
     {},
@@ -55,26 +55,26 @@ function confirm(
     element(
       'p',
       {},
-      `${nodeText({ uid, nodeId, address })} is ${status} and ${reachability}. ${consequence}${spare}`,
+      `${nodeText({ uid, nodeId, address })} is ${status} and ${reachability}. ${consequence}${recoveryNote}`,
     ),
-    element('label', {}, 'Management token ', secret),
+    element('label', {}, 'Management token ', tokenInput),
     fault,
-    element('p', { class: 'orders' }, cancel, go),
+    element('p', { class: 'orders' }, cancel, submit),
   )
   const dialog = element('dialog', { 'aria-label': `${name} ${nodeId}?` }, form)
   cancel.addEventListener('click', () => dialog.close())
   dialog.addEventListener('close', () => dialog.remove())
   form.addEventListener('submit', (event) => {
     event.preventDefault()
-    token = secret.value
-    go.disabled = true
+    token = tokenInput.value
+    submit.disabled = true
     post(path, token, { node: uid, ...(onlyUnreachable ? { onlyUnreachable } : {}) })
       .then(() => dialog.close())
       .catch((error: Error) => {
         fault.textContent = error.message
       })
       .finally(() => {
-        go.disabled = false
+        submit.disabled = false
       })
   })
   document.body.append(dialog)

@@ -27,23 +27,23 @@ export function downingPanel(): Shown {
 
 function decided({ strategy, decision, down, atMs }: LastDecision): HTMLElement {
   const at = new Date(atMs).toISOString().slice(11, 19)
-  const whom = down.length === 0 ? 'no member' : names(down)
-  return element('p', {}, `At ${at} ${strategy} decided ${decision}: ${whom}.`)
+  const downed = down.length === 0 ? 'no member' : names(down)
+  return element('p', {}, `At ${at} ${strategy} decided ${decision}: ${downed}.`)
 }
 
 function whatIf({ strategy, settings, decision, down, evidence }: WhatIf): HTMLElement {
   const { why, ...counted } = evidence
-  const set = Object.entries(settings).map(([key, value]) => `${key} ${value}`)
-  const seen = Object.entries(counted).map(([key, value]) => `${key} ${value}`)
-  const whom = down.length === 0 ? [] : [element('p', {}, names(down))]
+  const settingTexts = Object.entries(settings).map(([key, value]) => `${key} ${value}`)
+  const evidenceTexts = Object.entries(counted).map(([key, value]) => `${key} ${value}`)
+  const downed = down.length === 0 ? [] : [element('p', {}, names(down))]
   return element(
     'div',
     { class: 'decision' },
     element('b', {}, strategy),
-    element('span', { class: 'muted' }, set.join(', ')),
+    element('span', { class: 'muted' }, settingTexts.join(', ')),
     element('b', { class: 'verdict' }, down.length === 0 ? 'downs none' : `downs ${down.length}`),
-    ...whom,
+    ...downed,
     element('p', { class: 'muted' }, [decision, ...(typeof why === 'string' ? [why] : [])].join(': ')),
-    element('p', { class: 'muted' }, seen.join(', ')),
+    element('p', { class: 'muted' }, evidenceTexts.join(', ')),
   )
 }

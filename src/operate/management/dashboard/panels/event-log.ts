@@ -19,8 +19,8 @@ export interface EventLog {
 export function eventLog({ focus }: Pick<PageState, 'focus'>): EventLog {
   const entries = new EventBuffer<Entry>()
   /** While paused: the frozen entries, and the number of new ones. */
-  let before: readonly Entry[] | undefined
-  let since = 0
+  let pausedEntries: readonly Entry[] | undefined
+  let newWhilePaused = 0
   let isDirty = true
   const openedAtMs = Date.now()
   let shownMax: number = DASHBOARD_LIMITS.eventsShown
@@ -39,8 +39,8 @@ export function eventLog({ focus }: Pick<PageState, 'focus'>): EventLog {
     const paused = pause.getAttribute('aria-pressed') !== 'true'
     pause.setAttribute('aria-pressed', String(paused))
     pause.textContent = paused ? 'Resume' : 'Pause'
-    before = paused ? [...entries.all] : undefined
-    since = 0
+    pausedEntries = paused ? [...entries.all] : undefined
+    newWhilePaused = 0
     isDirty = true
   })
   const more = element('button', { type: 'button', class: 'more' }, 'Show older events')
@@ -51,7 +51,7 @@ export function eventLog({ focus }: Pick<PageState, 'focus'>): EventLog {
   const show: Show = () => {
     if (!isDirty) return
     isDirty = false
-    const known = before ?? entries.all
+    const known = pausedEntries ?? entries.all
     const words = wordsOf(text.value)
     const wanted = known.filter(
       (entry) =>
@@ -64,11 +64,12 @@ export function eventLog({ focus }: Pick<PageState, 'focus'>): EventLog {
     if (wanted.length > shown.length) list.append(element('li', {}, more))
     if (shown.length === 0)
       list.append(element('li', { class: 'muted' }, emptyText(entries.all.length, openedAtMs)))
-    status.textContent = before === undefined ? `${wanted.length} of ${known.length}` : `${since} new`
+    status.textContent =
+      pausedEntries === undefined ? `${wanted.length} of ${known.length}` : `${newWhilePaused} new`
   }
   const note = entryWriter((entry) => {
     entries.add(entry)
-    if (before !== undefined) since++
+    if (pausedEntries !== undefined) newWhilePaused++
     offerType(type, entry.type)
     isDirty = true
   })

@@ -18,7 +18,7 @@ export interface TableRows<T> {
 
 /** Must match dashboard.css. */
 const ROW_HEIGHT = 26
-const ROWS_BEYOND = 8
+const OVERSCAN_ROWS = 8
 
 export class VirtualTable<T> {
   readonly element: HTMLElement
@@ -91,8 +91,8 @@ export class VirtualTable<T> {
   #draw(): void {
     const { scrollTop, clientHeight } = this.element
     const count = this.#ordered.length
-    const first = Math.max(0, Math.min(count, Math.floor(scrollTop / ROW_HEIGHT)) - ROWS_BEYOND)
-    const last = Math.min(count, first + Math.ceil(clientHeight / ROW_HEIGHT) + 2 * ROWS_BEYOND)
+    const first = Math.max(0, Math.min(count, Math.floor(scrollTop / ROW_HEIGHT)) - OVERSCAN_ROWS)
+    const last = Math.min(count, first + Math.ceil(clientHeight / ROW_HEIGHT) + 2 * OVERSCAN_ROWS)
     this.#above.style.height = `${first * ROW_HEIGHT}px`
     this.#below.style.height = `${(count - last) * ROW_HEIGHT}px`
     this.#table.setAttribute('aria-rowcount', String(count + 1))
@@ -104,10 +104,10 @@ export class VirtualTable<T> {
     again?.querySelector('button')?.focus({ preventScroll: true })
   }
 
-  #line(row: T, place: number): HTMLElement {
+  #line(row: T, ariaRowIndex: number): HTMLElement {
     const cells = this.#columns.map((column) => element('td', { class: kindOf(column) }, column.cell(row)))
     const kind = this.#rows.isSelected(row) ? 'selected' : undefined
-    const line = element('tr', { 'aria-rowindex': String(place), class: kind }, ...cells)
+    const line = element('tr', { 'aria-rowindex': String(ariaRowIndex), class: kind }, ...cells)
     line.dataset['id'] = this.#rows.id(row)
     line.addEventListener('click', () => this.#rows.select(row))
     return line

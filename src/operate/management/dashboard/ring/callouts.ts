@@ -27,7 +27,7 @@ interface Callout {
 }
 
 /** This many neighbours in the same state share one label. */
-const TOGETHER_MIN = 3
+const MERGED_MIN = 3
 
 export interface Scene {
   readonly on: CanvasRenderingContext2D
@@ -41,7 +41,7 @@ export interface Scene {
 }
 
 /** Whether there is room to label every member. */
-function namesAll({ members }: ClusterView, width: number, height: number): boolean {
+function fitsAllLabels({ members }: ClusterView, width: number, height: number): boolean {
   const { namesMax } = DASHBOARD_LIMITS
   return members.length <= namesMax && (members.length / 2) * LINE_HEIGHT < height && width > NAMES_WIDTH_MIN
 }
@@ -57,37 +57,38 @@ export function roomForNames(
   const text = Math.min(NAME_CHARACTERS_MAX, longest) * CHARACTER_WIDTH
   if (members.length <= DASHBOARD_LIMITS.namesNearMax)
     return { side: Math.min(width * 0.25, Math.max(text, NOTE_WIDTH) + GAP), top: 3 * LINE_HEIGHT }
-  const line = namesAll(view, width, height) ? text + NOTE_WIDTH : Math.max(1.8 * text, NOTE_WIDTH)
+  const line = fitsAllLabels(view, width, height) ? text + NOTE_WIDTH : Math.max(1.8 * text, NOTE_WIDTH)
   return { side: Math.min(width * 0.28, line + GAP), top: LINE_HEIGHT }
 }
 
 export function drawNames(scene: Scene): void {
-  const callouts = calledOut(scene)
+  const callouts = selectCallouts(scene)
   if (scene.view.members.length <= DASHBOARD_LIMITS.namesNearMax) {
     for (const callout of callouts) drawNear(scene, callout)
     return
   }
   const wantedHeight = ({ place }: Callout): number => -(scene.radius + GAP) * Math.cos(place.angle)
-  const isCrowd = !namesAll(scene.view, scene.width, scene.height)
-  const gap = isCrowd ? 2 * LINE_HEIGHT : LINE_HEIGHT
+  const isCrowded = !fitsAllLabels(scene.view, scene.width, scene.height)
+  const gap = isCrowded ? 2 * LINE_HEIGHT : LINE_HEIGHT
   const edge = scene.height / 2 - LINE_HEIGHT / 2
   for (const side of [-1, 1]) {
     const those = callouts
       .filter(({ place }) => (Math.sin(place.angle) >= -1e-9 ? 1 : -1) === side)
       .slice(0, Math.floor(scene.height / gap))
       .sort((a, b) => wantedHeight(a) - wantedHeight(b))
-    const heights = spread(those.map(wantedHeight), gap, -edge, isCrowd ? edge - LINE_HEIGHT : edge)
+    const heights = spread(those.map(wantedHeight), gap, -edge, isCrowded ? edge - LINE_HEIGHT : edge)
     those.forEach((callout, i) => {
-      drawBeside(scene, callout, side, heights[i]!, isCrowd)
+      drawBeside(scene, callout, side, heights[i]!, isCrowded)
     })
   }
 }
 
 /** Selects the members to label: all if they fit, otherwise the most important. */
-function calledOut({ view, focus, layout, width, height }: Scene): Callout[] {
+function selectCallouts({ view, focus, layout, width, height }: Scene): Callout[] {
   const { members } = view
-  const all = members.length <= DASHBOARD_LIMITS.namesNearMax || namesAll(view, width, height)
-  const weigh = ({ uid, status, reachability }: Member): number => {
+  const all = members.length <= DASHBOARD_LIMITS.namesNearMax || fitsAllLabels(view, width, height)
+  // A lower rank is more important. Rank 5 gets a label only if all members do.
+  const rankOf = ({ uid, status, reachability }: Member): number => {
     if (uid === focus.selected || uid === focus.pointed) return 0
     if (uid === view.leader || uid === view.oldest?.uid || uid === view.self) return 1
     if (reachability !== 'reachable' && status !== 'down') return 2
@@ -95,42 +96,40 @@ function calledOut({ view, focus, layout, width, height }: Scene): Callout[] {
     return focus.found?.has(uid) === true ? 4 : 5
   }
   const callouts = members.flatMap((member, i) => {
-    const weight = weigh(member)
-    if (!all && weight === 5) return []
+    const rank = rankOf(member)
+    if (!all && rank === 5) return []
     const notes = notesOf(view, member)
-    return [
-      { member, weight, notes, name: shortened(member.nodeId), place: layout.places[i]!, from: i, to: i },
-    ]
+    return [{ member, rank, notes, name: shortened(member.nodeId), place: layout.places[i]!, from: i, to: i }]
   })
   if (all) return callouts
-  return together(callouts, layout)
-    .sort((a, b) => a.weight - b.weight)
+  return mergeNeighbours(callouts, layout)
+    .sort((a, b) => a.rank - b.rank)
     .slice(0, DASHBOARD_LIMITS.calloutsMax)
 }
 
 /** A label for the members at indexes `from` to `to`. */
-interface Weighed extends Callout {
-  readonly weight: number
+interface RankedCallout extends Callout {
+  readonly rank: number
   readonly from: number
   readonly to: number
 }
 
 /** Merges the labels of neighbours in the same state, such as a failed rack. */
-function together(callouts: readonly Weighed[], { places }: RingLayout): Weighed[] {
-  const runs: Weighed[][] = []
+function mergeNeighbours(callouts: readonly RankedCallout[], { places }: RingLayout): RankedCallout[] {
+  const runs: RankedCallout[][] = []
   for (const callout of callouts) {
     const last = runs.at(-1)?.at(-1)
     const continues =
       last !== undefined &&
       last.to + 1 === callout.from &&
-      last.weight === callout.weight &&
-      last.weight > 1 &&
+      last.rank === callout.rank &&
+      last.rank > 1 &&
       last.notes.join() === callout.notes.join()
     if (continues) runs.at(-1)!.push(callout)
     else runs.push([callout])
   }
   return runs.flatMap((run) => {
-    if (run.length < TOGETHER_MIN) return run
+    if (run.length < MERGED_MIN) return run
     const [first, last] = [run[0]!, run.at(-1)!]
     const name = `${first.name} … ${last.name}`
     const notes = [`${run.length} ${first.notes.join(', ')}`]
@@ -138,7 +137,7 @@ function together(callouts: readonly Weighed[], { places }: RingLayout): Weighed
   })
 }
 
-function inkOf({ focus, colours }: Scene, { member, notes }: Callout) {
+function styleOf({ focus, colours }: Scene, { member, notes }: Callout) {
   const { uid, reachability } = member
   const isFocused = uid === focus.selected || uid === focus.pointed
   const isTrouble = reachability !== 'reachable'
@@ -156,7 +155,7 @@ const NOTE_FONT = '11px system-ui, sans-serif'
 function drawNear(scene: Scene, callout: Callout): void {
   const { on, radius, width } = scene
   const { name, place, notes } = callout
-  const ink = inkOf(scene, callout)
+  const style = styleOf(scene, callout)
   const [across, up] = [Math.sin(place.angle), Math.cos(place.angle)]
   const isAside = Math.abs(across) > 0.35
   const lines = notes.length === 0 ? 0 : LINE_HEIGHT
@@ -166,11 +165,11 @@ function drawNear(scene: Scene, callout: Callout): void {
   const room = isAside ? width / 2 - Math.abs(x) : width / 2
   on.textAlign = isAside ? (across > 0 ? 'left' : 'right') : 'center'
   on.textBaseline = 'middle'
-  on.font = ink.font
-  on.fillStyle = ink.name
+  on.font = style.font
+  on.fillStyle = style.name
   on.fillText(name, x, y, room)
   on.font = NOTE_FONT
-  on.fillStyle = ink.notes
+  on.fillStyle = style.notes
   on.fillText(notes.join(', '), x, y + LINE_HEIGHT, room)
 }
 
@@ -178,9 +177,9 @@ function drawNear(scene: Scene, callout: Callout): void {
 function drawBeside(scene: Scene, callout: Callout, side: number, y: number, isBelow: boolean): void {
   const { on, layout, radius, width } = scene
   const { name, place, notes } = callout
-  const ink = inkOf(scene, callout)
+  const style = styleOf(scene, callout)
   const x = side * (radius + GAP)
-  on.strokeStyle = ink.line
+  on.strokeStyle = style.line
   on.lineWidth = 1
   on.beginPath()
   for (const [px, py] of leaderLine(place, layout, radius)) on.lineTo(px, py)
@@ -189,13 +188,13 @@ function drawBeside(scene: Scene, callout: Callout, side: number, y: number, isB
   on.textAlign = side > 0 ? 'left' : 'right'
   on.textBaseline = 'middle'
   const room = width / 2 - Math.abs(x) - 2
-  on.font = ink.font
-  on.fillStyle = ink.name
+  on.font = style.font
+  on.fillStyle = style.name
   on.fillText(name, x, y, room)
   const nameWidth = isBelow ? 0 : Math.min(room, on.measureText(name).width) + 5
   if (notes.length === 0 || room - nameWidth < 30) return
   on.font = NOTE_FONT
-  on.fillStyle = ink.notes
+  on.fillStyle = style.notes
   on.fillText(notes.join(', '), x + side * nameWidth, isBelow ? y + 13 : y, room - nameWidth)
 }
 

@@ -23,20 +23,20 @@ export function linesOf(view: ClusterView, uid: Uid | undefined): readonly Line[
     const all = explanation.members.flatMap(({ uid: to, observers }) =>
       observers.map((from): Line => ({ from, to, colour: 'rule', kind: 'quiet' })),
     )
-    return [...all, ...accusations(view), ...bad]
+    return [...all, ...suspicionLines(view), ...bad]
   }
   const watchedBy = (view.facts(uid)?.observers ?? []).map((from) => arrow(from, uid, 'accent'))
   const watches = explanation.members
     .filter(({ observers }) => observers.includes(uid))
     .map((subject) => arrow(uid, subject.uid, 'muted'))
-  const faults = [...accusations(view).filter(({ from, to }) => from === uid || to === uid), ...bad]
-  const sound = [...watches, ...watchedBy].filter(
+  const faults = [...suspicionLines(view).filter(({ from, to }) => from === uid || to === uid), ...bad]
+  const healthy = [...watches, ...watchedBy].filter(
     (line) => !faults.some(({ from, to }) => from === line.from && to === line.to),
   )
-  return [...sound, ...faults]
+  return [...healthy, ...faults]
 }
 
-function accusations({ explanation }: ClusterView): Line[] {
+function suspicionLines({ explanation }: ClusterView): Line[] {
   return (explanation?.members ?? []).flatMap(({ uid, accusers }) =>
     accusers.map(({ observer, status }) => broken(observer, uid, status)),
   )
@@ -55,7 +55,7 @@ function broken(from: Uid, to: Uid, colour: ColourName): Line {
  * are.
  */
 const BEND = 0.55
-const HEAD = 6
+const ARROWHEAD_LENGTH = 6
 
 export function drawLine(
   on: CanvasRenderingContext2D,
@@ -93,7 +93,7 @@ function towards(from: Point, to: Point, by: number): Point {
 function drawHead(on: CanvasRenderingContext2D, { x, y }: Point, angle: number): void {
   on.beginPath()
   for (const side of [-0.45, 0.45]) {
-    on.moveTo(x - HEAD * Math.cos(angle + side), y - HEAD * Math.sin(angle + side))
+    on.moveTo(x - ARROWHEAD_LENGTH * Math.cos(angle + side), y - ARROWHEAD_LENGTH * Math.sin(angle + side))
     on.lineTo(x, y)
   }
   on.stroke()

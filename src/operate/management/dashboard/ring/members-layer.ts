@@ -18,36 +18,36 @@ interface Scene {
 
 export class MembersLayer {
   readonly #canvas = document.createElement('canvas')
-  #drawn: Scene | undefined
+  #cachedScene: Scene | undefined
 
-  /** The origin must be the centre. If `lit` is set, other reachable members are dimmed. */
-  draw(on: CanvasRenderingContext2D, scene: Scene, lit: ReadonlySet<Uid> | undefined): void {
+  /** The origin must be the centre. If `highlighted` is set, other reachable members are dimmed. */
+  draw(on: CanvasRenderingContext2D, scene: Scene, highlighted: ReadonlySet<Uid> | undefined): void {
     const { members, layout, sprites, width, height } = scene
     if (!this.#isFresh(scene)) this.#repaintCache(scene)
-    on.globalAlpha = lit === undefined ? 1 : DIMMED
+    on.globalAlpha = highlighted === undefined ? 1 : DIMMED
     on.drawImage(this.#canvas, -width / 2, -height / 2, width, height)
     on.globalAlpha = 1
     for (const [i, member] of members.entries()) {
       // Draw unhealthy and highlighted members on top.
-      if (member.reachability === 'reachable' && lit?.has(member.uid) !== true) continue
+      if (member.reachability === 'reachable' && highlighted?.has(member.uid) !== true) continue
       const { x, y } = layout.places[i]!
       sprites.draw(on, member, x, y)
     }
   }
 
   #isFresh({ version, sprites, width, height }: Scene): boolean {
-    const drawn = this.#drawn
+    const cached = this.#cachedScene
     return (
-      drawn?.version === version &&
-      drawn.sprites === sprites &&
-      drawn.width === width &&
-      drawn.height === height
+      cached?.version === version &&
+      cached.sprites === sprites &&
+      cached.width === width &&
+      cached.height === height
     )
   }
 
   #repaintCache(scene: Scene): void {
     const { members, layout, sprites, width, height } = scene
-    this.#drawn = scene
+    this.#cachedScene = scene
     const { density } = sprites
     Object.assign(this.#canvas, { width: Math.round(width * density), height: Math.round(height * density) })
     const on = this.#canvas.getContext('2d')!

@@ -12,7 +12,7 @@ import { MembersLayer } from './members-layer.js'
 import { RING_RADIUS } from './signs.js'
 import { Sprites } from './sprites.js'
 
-const EDGE = 16
+const MARGIN = 16
 const SHAPE_RADIUS_MAX = 10
 
 export class Ring {
@@ -28,7 +28,7 @@ export class Ring {
   readonly #members = new MembersLayer()
   /** Cached, because reading it in each frame would force a layout. */
   #size = { width: 0, height: 0 }
-  #frame = 0
+  #animationFrame = 0
 
   constructor(box: HTMLElement, view: ClusterView, focus: Focus) {
     this.#box = box
@@ -51,11 +51,11 @@ export class Ring {
 
   /** Draws with the next frame. */
   update(): void {
-    if (this.#frame === 0) this.#frame = requestAnimationFrame(() => this.#draw())
+    if (this.#animationFrame === 0) this.#animationFrame = requestAnimationFrame(() => this.#draw())
   }
 
   #draw(): void {
-    this.#frame = 0
+    this.#animationFrame = 0
     const { width, height } = this.#size
     if (width === 0 || height === 0) return
     const density = devicePixelRatio
@@ -67,28 +67,31 @@ export class Ring {
     on.clearRect(0, 0, width, height)
     on.translate(width / 2, height / 2)
     const { side, top } = roomForNames(this.#view, width, height)
-    const radius = Math.max(20, Math.min(width / 2 - side, height / 2 - top) - EDGE)
+    const radius = Math.max(20, Math.min(width / 2 - side, height / 2 - top) - MARGIN)
     this.#layout = ringLayout(this.#view.members.length, radius)
-    const shape = Math.min(SHAPE_RADIUS_MAX, (this.#layout.cell * 0.46) / Math.sqrt(RING_RADIUS))
-    if (this.#sprites?.radius !== shape || this.#sprites.density !== density)
-      this.#sprites = new Sprites(this.#colours, shape, density)
-    const near = this.#drawLines(on)
+    const shapeRadius = Math.min(SHAPE_RADIUS_MAX, (this.#layout.cell * 0.46) / Math.sqrt(RING_RADIUS))
+    if (this.#sprites?.radius !== shapeRadius || this.#sprites.density !== density)
+      this.#sprites = new Sprites(this.#colours, shapeRadius, density)
+    const highlighted = this.#drawLines(on)
     const [view, focus, layout, colours] = [this.#view, this.#focus, this.#layout, this.#colours]
     drawNames({ on, view, focus, layout, colours, radius, width, height })
     const { members, signs: version } = view
     const scene = { members, version, layout, sprites: this.#sprites, width, height }
-    this.#members.draw(on, scene, focus.found ?? near)
-    this.#drawFrames(on, shape)
+    this.#members.draw(on, scene, focus.found ?? highlighted)
+    this.#drawFocusOutlines(on, shapeRadius)
     this.#announce()
   }
 
-  /** Returns the members to highlight, or undefined for no highlighting. */
+  /**
+   * Draws the monitoring lines. Returns the members at their ends, to highlight, but only if a member is
+   * focused and the ring has several rows.
+   */
   #drawLines(on: CanvasRenderingContext2D): ReadonlySet<Uid> | undefined {
     const { members } = this.#view
     const at = new Map(members.map(({ uid }, i) => [uid, this.#layout.places[i]!]))
     const gap = Math.min(18, this.#layout.cell * 0.7)
-    const about = this.#focus.pointed ?? this.#focus.selected
-    const lines = linesOf(this.#view, about)
+    const focused = this.#focus.pointed ?? this.#focus.selected
+    const lines = linesOf(this.#view, focused)
     for (const line of lines) {
       const [from, to] = [at.get(line.from), at.get(line.to)]
       if (from === undefined || to === undefined) continue
@@ -96,11 +99,11 @@ export class Ring {
       on.lineWidth = line.kind === 'quiet' ? 1 : 1.3
       drawLine(on, line, from, to, gap)
     }
-    if (about === undefined || this.#layout.rows === 1) return undefined
+    if (focused === undefined || this.#layout.rows === 1) return undefined
     return new Set(lines.flatMap(({ from, to }) => [from, to]))
   }
 
-  #drawFrames(on: CanvasRenderingContext2D, radius: number): void {
+  #drawFocusOutlines(on: CanvasRenderingContext2D, radius: number): void {
     const { members } = this.#view
     on.strokeStyle = this.#colours.text
     for (const [uid, width] of [
@@ -132,15 +135,15 @@ export class Ring {
   }
 
   #listen(): void {
-    const under = ({ offsetX, offsetY }: MouseEvent) => {
+    const memberAt = ({ offsetX, offsetY }: MouseEvent) => {
       const { width, height } = this.#size
       const at = nearest(this.#layout, offsetX - width / 2, offsetY - height / 2)
       return this.#view.members[at]?.uid
     }
-    this.#canvas.addEventListener('pointermove', (event) => this.#focus.point(under(event)))
+    this.#canvas.addEventListener('pointermove', (event) => this.#focus.point(memberAt(event)))
     this.#canvas.addEventListener('pointerleave', () => this.#focus.point(undefined))
     this.#canvas.addEventListener('click', (event) => {
-      const uid = under(event)
+      const uid = memberAt(event)
       this.#focus.select(uid === this.#focus.selected ? undefined : uid)
     })
     this.#box.addEventListener('blur', () => this.#focus.point(undefined))

@@ -4,10 +4,10 @@ import type { Colours } from './colours.js'
 import { RING_RADIUS, RINGS, SHAPE_STROKE, SHAPES } from './signs.js'
 
 /** From the centre to the edge of a sprite, in radii of the shape. */
-const REACH = RING_RADIUS + 0.5
+const EXTENT = RING_RADIUS + 0.5
 
 export class Sprites {
-  readonly #made = new Map<string, HTMLCanvasElement>()
+  readonly #cache = new Map<string, HTMLCanvasElement>()
 
   constructor(
     readonly colours: Colours,
@@ -18,10 +18,10 @@ export class Sprites {
 
   draw(on: CanvasRenderingContext2D, { status, reachability }: Member, x: number, y: number): void {
     const key = `${status} ${reachability}`
-    let sprite = this.#made.get(key)
+    let sprite = this.#cache.get(key)
     if (sprite === undefined) {
       sprite = this.#make(status, reachability)
-      this.#made.set(key, sprite)
+      this.#cache.set(key, sprite)
     }
     const size = sprite.width / this.density
     on.drawImage(sprite, x - size / 2, y - size / 2, size, size)
@@ -29,7 +29,7 @@ export class Sprites {
 
   #make(status: MemberStatus, reachability: RowStatus): HTMLCanvasElement {
     const canvas = document.createElement('canvas')
-    canvas.width = Math.ceil(2 * REACH * this.radius * this.density)
+    canvas.width = Math.ceil(2 * EXTENT * this.radius * this.density)
     canvas.height = canvas.width
     const on = canvas.getContext('2d')!
     on.translate(canvas.width / 2, canvas.width / 2)
@@ -40,7 +40,9 @@ export class Sprites {
       // Mask the neighbours behind an unhealthy member.
       on.fillStyle = this.colours.page
       on.fill(
-        new Path2D(`M0-${REACH}A${REACH} ${REACH} 0 1 1 0 ${REACH}A${REACH} ${REACH} 0 1 1 0-${REACH}Z`),
+        new Path2D(
+          `M0-${EXTENT}A${EXTENT} ${EXTENT} 0 1 1 0 ${EXTENT}A${EXTENT} ${EXTENT} 0 1 1 0-${EXTENT}Z`,
+        ),
       )
       on.strokeStyle = this.colours[reachability]
       on.lineWidth = ring.width

@@ -32,7 +32,7 @@ export function findings(view: ClusterView): readonly Finding[] {
     ...ofNode(explanation),
     ...ofMembers(view),
     ...ofLinks(explanation),
-    ...outside(explanation),
+    ...ofAdmissions(explanation),
   ]
     .map((finding, place) => ({ finding, place }))
     .sort(
@@ -126,14 +126,14 @@ function ofMembers(view: ClusterView): Finding[] {
   }
   return [...groups.values()].flatMap((those) => {
     const [{ uid, status, reachability }] = those as [Member]
-    const isWell = reachability === 'reachable'
+    const isReachable = reachability === 'reachable'
     const severity =
-      reachability === 'unreachable' ? 'alarm' : !isWell || status === 'down' ? 'warning' : 'change'
+      reachability === 'unreachable' ? 'alarm' : !isReachable || status === 'down' ? 'warning' : 'change'
     if (those.length <= LISTED_MAX)
       return those.map(
         (m): Finding => ({ severity, about: m.nodeId, why: view.facts(m.uid)!.why, uid: m.uid }),
       )
-    const about = `${those.length} ${isWell ? status : reachability}`
+    const about = `${those.length} ${isReachable ? status : reachability}`
     return [{ severity, about, why: `${names(those)}. The first: ${view.facts(uid)!.why}`, uid }]
   })
 }
@@ -143,6 +143,6 @@ function ofLinks({ badLinks }: ClusterExplanation): Finding[] {
 }
 
 /** Nodes waiting for admission. */
-function outside({ admissions }: ClusterExplanation): Finding[] {
+function ofAdmissions({ admissions }: ClusterExplanation): Finding[] {
   return admissions.map(({ nodeId, why }) => ({ severity: 'change', about: nodeId, why }))
 }

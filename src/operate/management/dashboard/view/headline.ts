@@ -32,15 +32,15 @@ export function headline(view: ClusterView, nowMs: number): Headline {
       'This node was paused or has no quorum; its work is suspended until its membership is confirmed',
     )
   return (
-    split(view) ??
+    splitBrain(view) ??
     unreachableMembers(view, nowMs) ??
-    blocked(view) ??
+    authorityWait(view) ??
     resourceProblem(view) ??
     stalledOrDown(view, nowMs) ??
     waitingWork(view) ??
     remoteOutage(view) ??
     changing(view) ??
-    settled(view)
+    allUp(view)
   )
 }
 
@@ -51,7 +51,7 @@ function absenceText(absence = 'this node knows no members yet'): string {
 }
 
 /** Reports another cluster of the same name. */
-function split({ cluster, otherClusters }: ClusterView): Headline | undefined {
+function splitBrain({ cluster, otherClusters }: ClusterView): Headline | undefined {
   const [first] = otherClusters
   if (first === undefined) return undefined
   return plain(
@@ -62,11 +62,11 @@ function split({ cluster, otherClusters }: ClusterView): Headline | undefined {
 
 /** Reports unreachable members that have not been downed. */
 function unreachableMembers(view: ClusterView, nowMs: number): Headline | undefined {
-  const away = view.members.filter((m) => m.reachability === 'unreachable' && m.status !== 'down')
-  if (away.length === 0) return undefined
-  const sinceMs = Math.min(...away.map((m) => view.since(m.uid)?.reachabilityMs ?? nowMs))
-  const what = `${away.length} of ${figure(view.members.length)} unreachable`
-  const who = awayText(away, view.members)
+  const unreachable = view.members.filter((m) => m.reachability === 'unreachable' && m.status !== 'down')
+  if (unreachable.length === 0) return undefined
+  const sinceMs = Math.min(...unreachable.map((m) => view.since(m.uid)?.reachabilityMs ?? nowMs))
+  const what = `${unreachable.length} of ${numberText(view.members.length)} unreachable`
+  const who = unreachableText(unreachable, view.members)
   return {
     severity: 'alarm',
     text: `${what} for ${seconds(nowMs - sinceMs)}: ${who}${decisionText(view, nowMs)}`,
@@ -75,12 +75,12 @@ function unreachableMembers(view: ClusterView, nowMs: number): Headline | undefi
 }
 
 /** Names a fully unreachable zone instead of its members. */
-function awayText(away: readonly Member[], members: readonly Member[]): string {
+function unreachableText(unreachable: readonly Member[], members: readonly Member[]): string {
   const lost = zonesOf(members).flatMap(({ name, reachability }) =>
     reachability === 'unreachable' ? name : [],
   )
-  if (lost.length === 0) return names(away)
-  const rest = away.filter(({ zone }) => zone === undefined || !lost.includes(zone))
+  if (lost.length === 0) return names(unreachable)
+  const rest = unreachable.filter(({ zone }) => zone === undefined || !lost.includes(zone))
   return rest.length === 0 ? zonesText(lost) : `${zonesText(lost)}, ${names(rest)}`
 }
 
@@ -99,7 +99,7 @@ function decisionText({ explanation, explainedAtMs }: ClusterView, nowMs: number
 }
 
 /** Membership can look healthy while exclusive work waits. The list of problems has the remedy. */
-function blocked({ explanation }: ClusterView): Headline | undefined {
+function authorityWait({ explanation }: ClusterView): Headline | undefined {
   const wait = explanation?.authority?.wait
   if (wait === undefined) return undefined
   const missing = wait.missing.map(({ address, nodeId = address }) => ({ nodeId }))
@@ -128,7 +128,7 @@ function stalledOrDown(view: ClusterView, nowMs: number): Headline | undefined {
   const stalled = members.filter((m) => m.reachability === 'stalled')
   if (stalled.length > 0) {
     const sinceMs = Math.min(...stalled.map((m) => view.since(m.uid)?.reachabilityMs ?? nowMs))
-    const what = `${stalled.length} of ${figure(members.length)} stalled`
+    const what = `${stalled.length} of ${numberText(members.length)} stalled`
     const text = `${what} for ${seconds(nowMs - sinceMs)}: ${names(stalled)}`
     return { severity: 'warning', text, spoken: `${what}: ${names(stalled)}` }
   }
@@ -176,12 +176,12 @@ function changing({ members, formed, shutdown, explanation }: ClusterView): Head
   })
   return plain(
     'change',
-    `${figure(members.length - moving.length)} of ${figure(members.length)} up; ${parts.join('; ')}`,
+    `${numberText(members.length - moving.length)} of ${numberText(members.length)} up; ${parts.join('; ')}`,
   )
 }
 
-function settled({ members, converged, blockers, explanation }: ClusterView): Headline {
-  const all = members.length === 1 ? 'The only member is up' : `All ${figure(members.length)} members up`
+function allUp({ members, converged, blockers, explanation }: ClusterView): Headline {
+  const all = members.length === 1 ? 'The only member is up' : `All ${numberText(members.length)} members up`
   const bad = explanation?.badLinks.length ?? 0
   const links = bad === 0 ? '' : `, ${bad} bad link${bad === 1 ? '' : 's'}`
   if (converged) return plain(bad === 0 ? 'calm' : 'warning', `${all}, converged${links}`)
@@ -194,10 +194,10 @@ function plain(severity: Severity, text: string): Headline {
 }
 
 function count(members: number): string {
-  return members === 1 ? '1 member' : `${figure(members)} members`
+  return members === 1 ? '1 member' : `${numberText(members)} members`
 }
 
-function figure(value: number): string {
+function numberText(value: number): string {
   return value.toLocaleString('en')
 }
 
