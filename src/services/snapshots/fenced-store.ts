@@ -1,4 +1,8 @@
-/** Implements `SnapshotStore` on any backend: claims a unit, restores its state, and fences former owners. */
+/**
+ * Implements `SnapshotStore` on any backend: claims a unit, restores its state, and fences former owners. A
+ * claim reads the unit's record, stores a fencing token above all in it, and retries if another node was
+ * faster. The resulting `FencedClaim` numbers the owner's saves.
+ */
 import type { ShellEvent } from '../../cluster/events/events.js'
 import { isUid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
@@ -32,7 +36,7 @@ const checkFence = integer(0, Number.MAX_SAFE_INTEGER)
 const checkLength = integer(0, SNAPSHOT_LIMITS.snapshotBytesMax)
 
 /** A claim, and the last version that it has used. */
-interface Versions extends SnapshotPosition {
+interface VersionCounter extends SnapshotPosition {
   version: number
 }
 
@@ -41,9 +45,9 @@ export class FencedStore implements SnapshotStore {
   readonly #onConflict: OnConflict
   readonly #onMissing: OnMissing
   /** Serialises claims, because two concurrent ones of the same owner would be indistinguishable. */
-  readonly #claims = new UnitQueue()
+  readonly #claimQueue = new UnitQueue()
   /** The last claim of each unit through this store. */
-  readonly #latest = new Map<string, Versions>()
+  readonly #latestClaims = new Map<string, VersionCounter>()
 
   constructor(backend: SnapshotBackend, onConflict: OnConflict, onMissing: OnMissing = () => false) {
     this.#backend = backend
@@ -55,28 +59,30 @@ export class FencedStore implements SnapshotStore {
     checkUnit(unit, 'unit')
     if (!isUid(owner.uid)) throw new InvalidOptionError('owner.uid', owner.uid, 'the uid of a node')
     checkFence(fence, 'fence')
-    return this.#claims.take(unit, () => this.#claim(unit, owner, fence))
+    return this.#claimQueue.take(unit, () => this.#claim(unit, owner, fence))
   }
 
   async #claim(unit: string, owner: SnapshotOwner, fence: number): Promise<SnapshotClaim> {
     for (let attempt = 0; attempt < SNAPSHOT_LIMITS.claimAttemptsMax; attempt += 1) {
+      // A `fence` of 0 means that the caller has no token from the coordinator, so the store counts one.
       const takeover = (fence > 0 && this.#backend.takeover?.()) || this.#backend
       const record = await takeover.look(unit, true)
       // Uids rise only within a cluster. After a clock was set back, a legitimate owner may have a lower one.
+      // So a claim with a `fence` is checked only if this incarnation has claimed the unit before.
       const mayBeReplaced =
-        this.#latest.get(unit)?.owner.uid === owner.uid && this.#backend.knowsMembers !== true
-      if (fence === 0 || mayBeReplaced) refuseEarlier(unit, owner, record.claim)
+        this.#latestClaims.get(unit)?.owner.uid === owner.uid && this.#backend.knowsMembers !== true
+      if (fence === 0 || mayBeReplaced) refuseReplacedIncarnation(unit, owner, record.claim)
       // Check before claiming, so that a running owner is not fenced in vain.
-      if (!this.#mayRestore(unit, record)) throw olderOnly(unit, record)
-      const isOwn = record.claim?.fence === fence && record.claim.owner.uid === owner.uid
+      if (!this.#mayRestore(unit, record)) throw latestMissingError(unit, record)
+      const isRepeatedClaim = record.claim?.fence === fence && record.claim.owner.uid === owner.uid
       const { nodeId, uid } = owner
       const claim = {
-        fence: isOwn ? fence : Math.max(fence, nextFence(record)),
+        fence: isRepeatedClaim ? fence : Math.max(fence, nextFence(record)),
         owner: { nodeId, uid },
-        ...historyOf(record),
+        ...inheritedFields(record),
       }
-      const standing = await takeover.claim(unit, claim, claim.fence !== fence)
-      if (compareClaims(standing, claim) === 0) return this.#begin(unit, claim, takeover)
+      const claimInForce = await takeover.claim(unit, claim, claim.fence !== fence)
+      if (compareClaims(claimInForce, claim) === 0) return this.#restore(unit, claim, takeover)
     }
     const why = 'other nodes keep claiming it first'
     throw new SkeinError('ERR_SKEIN_FENCED', `unit ${unit} was not claimed: ${why}`, { retryable: true })
@@ -85,9 +91,9 @@ export class FencedStore implements SnapshotStore {
   async history(unit: string): Promise<readonly Snapshot[]> {
     const { snapshots } = await this.#backend.look(checkUnit(unit, 'unit'))
     const found: Snapshot[] = []
-    for (const mark of snapshots) {
-      const bytes = await this.#backend.read(unit, mark)
-      if (bytes !== undefined) found.push(snapshotOf(unit, mark, bytes))
+    for (const meta of snapshots) {
+      const bytes = await this.#backend.read(unit, meta)
+      if (bytes !== undefined) found.push(snapshotOf(unit, meta, bytes))
     }
     return found
   }
@@ -102,56 +108,66 @@ export class FencedStore implements SnapshotStore {
 
   /**
    * Restores the state. It reads the record again, because the previous owner could write until the claim.
-   * `lost` is the snapshot that an earlier attempt could not read.
+   * `unreadable` is the snapshot that an earlier attempt could not read.
    */
-  async #begin(
+  async #restore(
     unit: string,
     claim: ClaimMeta,
     takeover: Takeover,
-    lost?: SnapshotMeta,
+    unreadable?: SnapshotMeta,
   ): Promise<SnapshotClaim> {
     const record = await takeover.look(unit, true)
-    if (!this.#mayRestore(unit, record)) throw olderOnly(unit, record)
+    if (!this.#mayRestore(unit, record)) throw latestMissingError(unit, record)
     const { snapshots, overruled } = record
-    const current = { ...claim, ...historyOf(record) }
-    for (const [i, mark] of snapshots.entries()) {
-      const bytes = await this.#backend.read(unit, mark, true)
+    const current = { ...claim, ...inheritedFields(record) }
+    for (const [i, meta] of snapshots.entries()) {
+      const bytes = await this.#backend.read(unit, meta, true)
       // The newest versions may share a damaged part. Another lookup repairs it, or lists older, intact ones.
-      if (bytes === undefined && lost === undefined) return this.#begin(unit, claim, takeover, mark)
+      if (bytes === undefined && unreadable === undefined) return this.#restore(unit, claim, takeover, meta)
       if (bytes === undefined) continue
       const conflicts: SnapshotPosition[] = [...conflictsOf(snapshots.slice(i))]
       if (overruled && conflicts.every((other) => compareClaims(other, overruled) !== 0))
         conflicts.push(overruled)
       for (const other of conflicts)
-        this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
-      const damaged = lost && newestFirst(lost, mark) !== 0 ? lost.version : undefined
+        this.#onConflict({
+          type: 'snapshotConflict',
+          unit,
+          kept: eventPosition(meta),
+          other: eventPosition(other),
+        })
+      const damaged = unreadable && newestFirst(unreadable, meta) !== 0 ? unreadable.version : undefined
       const [snapshot, versions] = [
-        snapshotOf(unit, mark, bytes),
-        this.#versionsOf(unit, claim, record, mark),
+        snapshotOf(unit, meta, bytes),
+        this.#versionCounterFor(unit, claim, record, meta),
       ]
-      const held = new FencedClaim(this.#backend, unit, current, versions, snapshot, damaged, mark)
+      const held = new FencedClaim(this.#backend, unit, current, versions, snapshot, damaged, meta)
       // Save the winner under the new, highest token. Its rank depended on membership, which is forgotten.
-      if (conflicts.some((other) => compareClaims(other, mark) > 0)) await held.save(bytes)
+      if (conflicts.some((other) => compareClaims(other, meta) > 0)) await held.save(bytes)
       return held
     }
-    const versions = this.#versionsOf(unit, claim, record)
-    return new FencedClaim(this.#backend, unit, current, versions, undefined, lost?.version)
+    const versions = this.#versionCounterFor(unit, claim, record)
+    return new FencedClaim(this.#backend, unit, current, versions, undefined, unreadable?.version)
   }
 
   /**
    * Safety: an owner can claim again with the same token. Its saves must then outrank its own tombstone, and
    * its failed saves on disks that are away.
    */
-  #versionsOf(unit: string, claim: ClaimMeta, record: UnitRecord, restored?: SnapshotMeta): Versions {
+  #versionCounterFor(
+    unit: string,
+    claim: ClaimMeta,
+    record: UnitRecord,
+    restored?: SnapshotMeta,
+  ): VersionCounter {
     const { fence, owner } = claim
     const isSame = (other: SnapshotPosition | undefined): other is SnapshotPosition =>
       other !== undefined && compareClaims(other, claim) === 0
-    const latest = this.#latest.get(unit)
-    const versions: Versions = isSame(latest) ? latest : { fence, owner, version: 0 }
+    const latest = this.#latestClaims.get(unit)
+    const versions: VersionCounter = isSame(latest) ? latest : { fence, owner, version: 0 }
     const used = [versions, record.claim?.discarded, ...record.snapshots].filter(isSame)
     versions.version = Math.max(restored?.version ?? 0, ...used.map(({ version }) => version))
-    this.#latest.set(unit, versions)
-    evictOldest(this.#latest)
+    this.#latestClaims.set(unit, versions)
+    evictOldest(this.#latestClaims)
     return versions
   }
 }
@@ -163,7 +179,7 @@ export class FencedClaim implements UnitClaim {
   readonly #backend: SnapshotBackend
   readonly #unit: string
   readonly #origins: readonly Origin[] | undefined
-  readonly #versions: Versions
+  readonly #versions: VersionCounter
   readonly #backlog = new ChangeBacklog()
   #claim: ClaimMeta
   #isBusy = false
@@ -172,7 +188,7 @@ export class FencedClaim implements UnitClaim {
     backend: SnapshotBackend,
     unit: string,
     claim: ClaimMeta,
-    versions: Versions,
+    versions: VersionCounter,
     snapshot: Snapshot | undefined,
     damaged: number | undefined,
     /** The metadata of `snapshot`. */
@@ -198,28 +214,28 @@ export class FencedClaim implements UnitClaim {
   }
 
   save(bytes: Uint8Array): Promise<number> {
-    return this.#alone(async () => {
-      const mark = this.#nextMark(bytes.length)
-      this.#refuseIf(await this.#backend.write(this.#unit, mark, bytes))
-      return mark.version
+    return this.#exclusively(async () => {
+      const meta = this.#nextMeta(bytes.length)
+      this.#throwIfFenced(await this.#backend.write(this.#unit, meta, bytes))
+      return meta.version
     })
   }
 
-  saveChange(take: () => Checkpoint): Promise<number> {
-    return this.#alone(async () => {
-      const [backend, unit, checkpoint] = [this.#backend, this.#unit, take()]
+  saveChange(takeCheckpoint: () => Checkpoint): Promise<number> {
+    return this.#exclusively(async () => {
+      const [backend, unit, checkpoint] = [this.#backend, this.#unit, takeCheckpoint()]
       // Safety: this checkpoint is refused below, so the next change would have no base.
       if (checkpoint.size > SNAPSHOT_LIMITS.snapshotBytesMax) this.#backlog.clear()
-      const mark = this.#nextMark(checkpoint.size)
+      const meta = this.#nextMeta(checkpoint.size)
       const written =
-        backend.update?.(unit, mark, this.#backlog.add(mark.version, checkpoint)) ??
-        backend.write(unit, mark, await checkpoint.bytes())
-      this.#refuseIf(await written)
-      return mark.version
+        backend.update?.(unit, meta, this.#backlog.add(meta.version, checkpoint)) ??
+        backend.write(unit, meta, await checkpoint.bytes())
+      this.#throwIfFenced(await written)
+      return meta.version
     })
   }
 
-  #nextMark(size: number): SnapshotMeta {
+  #nextMeta(size: number): SnapshotMeta {
     checkLength(size, 'bytes.length')
     // Never reuse a version, because a failed save may have left data behind.
     this.#versions.version += 1
@@ -237,17 +253,17 @@ export class FencedClaim implements UnitClaim {
   }
 
   discard(): Promise<void> {
-    return this.#alone(async () => {
+    return this.#exclusively(async () => {
       this.#backlog.clear()
       const { fence, owner } = this.#claim
       const history = this.#backend.branchAfter?.(undefined)?.history
       // A failed discard may also leave its tombstone behind, so later saves carry it in any case.
       this.#claim = { ...this.#claim, discarded: { fence, owner, version: this.#versions.version, history } }
-      this.#refuseIf(await this.#backend.discard(this.#unit, this.#claim))
+      this.#throwIfFenced(await this.#backend.discard(this.#unit, this.#claim))
     })
   }
 
-  async #alone<T>(task: () => Promise<T>): Promise<T> {
+  async #exclusively<T>(task: () => Promise<T>): Promise<T> {
     if (this.#isBusy)
       throw new InvalidOptionError('save', this.#unit, 'one call at a time: await the previous save')
     this.#isBusy = true
@@ -258,16 +274,21 @@ export class FencedClaim implements UnitClaim {
     }
   }
 
-  #refuseIf(later: ClaimMeta | undefined): void {
-    if (later !== undefined) throw fenced(this.#unit, later)
+  #throwIfFenced(later: ClaimMeta | undefined): void {
+    if (later !== undefined) throw fencedError(this.#unit, later)
   }
 }
 
-function refuseEarlier(unit: string, owner: SnapshotOwner, standing: ClaimMeta | undefined): void {
-  if (standing?.owner.nodeId === owner.nodeId && standing.owner.uid > owner.uid) throw fenced(unit, standing)
+function refuseReplacedIncarnation(
+  unit: string,
+  owner: SnapshotOwner,
+  claimInForce: ClaimMeta | undefined,
+): void {
+  if (claimInForce?.owner.nodeId === owner.nodeId && claimInForce.owner.uid > owner.uid)
+    throw fencedError(unit, claimInForce)
 }
 
-function olderOnly(unit: string, { missing, snapshots: [found] }: UnitRecord): SkeinError {
+function latestMissingError(unit: string, { missing, snapshots: [found] }: UnitRecord): SkeinError {
   const last = `snapshot ${missing?.version} or a later one, on ${missing?.at.join(' and ')}`
   const here = found === undefined ? 'no snapshot' : `only snapshot ${found.version}`
   return new SkeinError(
@@ -277,7 +298,7 @@ function olderOnly(unit: string, { missing, snapshots: [found] }: UnitRecord): S
   )
 }
 
-function fenced(unit: string, { fence, owner }: ClaimMeta): SkeinError {
+function fencedError(unit: string, { fence, owner }: ClaimMeta): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_FENCED',
     `unit ${unit} belongs to ${owner.nodeId} (${owner.uid}) with fencing token ${fence}. Nothing was written, and this instance must stop`,
@@ -288,15 +309,15 @@ function nextFence({ claim, snapshots, missing }: UnitRecord): number {
   return 1 + Math.max(claim?.fence ?? 0, missing?.fence ?? 0, ...snapshots.map(({ fence }) => fence))
 }
 
-function historyOf({ claim, snapshots }: UnitRecord): Pick<ClaimMeta, 'from' | 'discarded'> {
+function inheritedFields({ claim, snapshots }: UnitRecord): Pick<ClaimMeta, 'from' | 'discarded'> {
   return { from: Math.max(0, ...snapshots.map(({ version }) => version)), discarded: claim?.discarded }
 }
 
-function snapshotOf(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Snapshot {
-  const { fence, version, owner, savedAtMs } = mark
+function snapshotOf(unit: string, meta: SnapshotMeta, bytes: Uint8Array): Snapshot {
+  const { fence, version, owner, savedAtMs } = meta
   return { unit, fence, version, owner, savedAtMs, bytes }
 }
 
-function ofEvent({ fence, version }: SnapshotPosition): Pick<SnapshotMeta, 'fence' | 'version'> {
+function eventPosition({ fence, version }: SnapshotPosition): Pick<SnapshotMeta, 'fence' | 'version'> {
   return { fence, version }
 }

@@ -62,6 +62,7 @@ export class StoreMonitor {
     }
     return {
       ...wrapWrites(claim, (save) => this.#monitor(unit, save())),
+      // `saveChange` would bypass a `save` that user code has wrapped, so such a claim gets full snapshots.
       ...(!FencedClaim.isUnmodified(claim) && { saveChange: undefined }),
       hasEarlierReaders: this.hasEarlierReaders,
       discard: () => claim.discard(),

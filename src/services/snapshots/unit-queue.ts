@@ -4,20 +4,21 @@ const RESOLVED = Promise.resolve()
 
 export class UnitQueue {
   /** The tail of each non-empty queue. It never rejects. */
-  readonly #last = new Map<string, Promise<void>>()
+  readonly #tails = new Map<string, Promise<void>>()
 
+  /** Runs `task` once the unit's earlier tasks have settled, even if they have failed. */
   take<T>(unit: string, task: () => Promise<T>): Promise<T> {
-    const turn = (this.#last.get(unit) ?? RESOLVED).then(task)
+    const result = (this.#tails.get(unit) ?? RESOLVED).then(task)
     const end = () => {
-      if (this.#last.get(unit) === ended) this.#last.delete(unit)
+      if (this.#tails.get(unit) === ended) this.#tails.delete(unit)
     }
-    const ended = turn.then(end, end)
-    this.#last.set(unit, ended)
-    return turn
+    const ended = result.then(end, end)
+    this.#tails.set(unit, ended)
+    return result
   }
 
   /** Resolves when all queued tasks have settled. */
   async settled(): Promise<void> {
-    await Promise.allSettled(this.#last.values())
+    await Promise.allSettled(this.#tails.values())
   }
 }

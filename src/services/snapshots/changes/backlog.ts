@@ -16,24 +16,26 @@ export class ChangeBacklog {
   /** The free end of the memory for small changes. Each would otherwise pin a slab of the buffer pool. */
   #chunk = new Uint8Array()
   /** The largest state in each of the last two series of changes. The store may retain a snapshot of each. */
-  #peaks: [current: number, previous: number] = [0, 0]
+  #peakSizes: [current: number, previous: number] = [0, 0]
 
+  /** Records a save, and returns the `Update` from which a backend takes the changes or the full state. */
   add(version: number, checkpoint: Checkpoint): Update {
     const { size } = checkpoint
-    // Deletions are small changes, so they would never cause a compaction.
-    const hasShrunk = Math.max(...this.#peaks) > Math.max(2 * size, SNAPSHOT_LIMITS.compactBytesMin)
+    // Write a full snapshot once the state has halved, to free disk space. Deletions are small changes, so
+    // they would never cause a compaction.
+    const hasShrunk = Math.max(...this.#peakSizes) > Math.max(2 * size, SNAPSHOT_LIMITS.compactBytesMin)
     const change = version === this.#version + 1 && !hasShrunk ? checkpoint.change : undefined
     if (change === undefined) {
       this.clear()
-      this.#peaks = [0, this.#peaks[0]]
+      this.#peakSizes = [0, this.#peakSizes[0]]
     } else this.#push(change, size)
-    this.#peaks[0] = Math.max(this.#peaks[0], size)
+    this.#peakSizes[0] = Math.max(this.#peakSizes[0], size)
     this.#version = version
-    let whole: Promise<Uint8Array> | undefined
+    let fullState: Promise<Uint8Array> | undefined
     return {
       size,
       since: (base) => (base === version - 1 ? change : this.#between(base, version)),
-      bytes: () => (whole ??= checkpoint.bytes()),
+      bytes: () => (fullState ??= checkpoint.bytes()),
     }
   }
 

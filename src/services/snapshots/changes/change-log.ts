@@ -1,6 +1,6 @@
 /**
- * The change records of all units on one disk, in the node's key-value store. Keys are sequence numbers, so that
- * LevelDB rarely has to merge new records with old ones. Rule numbers refer to docs/internals/rules.md.
+ * The change records of all units on one disk, in the node's key-value store. Keys are sequence numbers, so
+ * that LevelDB rarely has to merge new records with old ones. Rule numbers refer to docs/internals/rules.md.
  */
 import { SkeinError } from '../../../errors.js'
 import type { EventLoop } from '../../../time/clock.js'
@@ -17,8 +17,8 @@ export class ChangeLog {
   readonly #storage: Storage
   readonly #part: StoragePart
   readonly #groups: RecordGroups<number>
-  #next = 0
-  #barring: Promise<void> | undefined
+  #nextSequence = 0
+  #releaseBarrier: Promise<void> | undefined
   /** The sequence numbers of failed appends. The records may exist, so the next deletion includes them. */
   readonly #failed = new Set<number>()
 
@@ -28,7 +28,7 @@ export class ChangeLog {
     this.#groups = new RecordGroups(loop, (records) => this.#commit(records), true)
   }
 
-  /** Call it first. */
+  /** Yields the metadata of all stored records. Call it first, because it finds the next sequence number. */
   async *load(): AsyncGenerator<Link> {
     for await (const [key, bytes] of this.#part.entries()) {
       const [sequence, record] = [Number.parseInt(key, 16), this.reader.read(bytes)]
@@ -37,7 +37,7 @@ export class ChangeLog {
           'ERR_SKEIN_STORAGE',
           `${this.#storage.dataDir} has saved changes in an unknown format; nothing was changed. Start the release that wrote them`,
         )
-      this.#next = Math.max(this.#next, sequence + 1)
+      this.#nextSequence = Math.max(this.#nextSequence, sequence + 1)
       yield linkOf(record, sequence, bytes)
     }
   }
@@ -72,9 +72,9 @@ export class ChangeLog {
     const { groupRecordsMax } = SNAPSHOT_LIMITS
     const all = [...this.#failed, ...links.map(({ sequence }) => sequence)]
     for (let at = 0; at < all.length; at += groupRecordsMax) {
-      const some = all.slice(at, at + groupRecordsMax)
-      await this.#part.write(some.map((sequence) => ({ key: keyOf(sequence), value: undefined })))
-      for (const sequence of some) this.#failed.delete(sequence)
+      const batch = all.slice(at, at + groupRecordsMax)
+      await this.#part.write(batch.map((sequence) => ({ key: keyOf(sequence), value: undefined })))
+      for (const sequence of batch) this.#failed.delete(sequence)
     }
   }
 
@@ -86,12 +86,12 @@ export class ChangeLog {
 
   async #commit(records: readonly Uint8Array[]): Promise<readonly number[]> {
     // Safety: an earlier release would ignore the log, and start from the last full snapshots (P5).
-    this.#barring ??= this.#storage.barEarlierReleases?.(true).catch((error) => {
-      this.#barring = undefined
+    this.#releaseBarrier ??= this.#storage.barEarlierReleases?.(true).catch((error) => {
+      this.#releaseBarrier = undefined
       throw error
     })
-    await this.#barring
-    const sequences = records.map(() => this.#next++)
+    await this.#releaseBarrier
+    const sequences = records.map(() => this.#nextSequence++)
     try {
       await this.#part.write(records.map((value, i) => ({ key: keyOf(sequences[i]!), value })))
       return sequences

@@ -1,7 +1,8 @@
 /**
- * Adds a change log to a member's disk (P3, P4). To its callers, every version looks like a full snapshot. The
- * files and the log are not updated atomically, so the chains (a full snapshot and the changes after it) are
- * derived again whenever the files may differ. Rule numbers refer to docs/internals/rules.md.
+ * Adds a change log to a member's disk (P3), and compacts it into full snapshots in the background (P4). To
+ * its callers, every version looks like a full snapshot. The files and the log are not updated atomically, so
+ * the chains (a full snapshot and the changes after it) are derived again whenever the files may differ. Rule
+ * numbers refer to docs/internals/rules.md.
  */
 import { SkeinError } from '../../../errors.js'
 import type { ShellClock } from '../../../time/clock.js'
@@ -58,15 +59,18 @@ export class LoggedBackend implements LocalBackend {
   readonly #queue = new UnitQueue()
   /** Taken before `#queue`, so that a call that waits for a large file does not hold up appends. */
   readonly #fileQueue = new UnitQueue()
+  /** Each unit's links: the metadata of its log records. The changes themselves stay on disk. */
   readonly #links = new Map<string, Link[]>()
-  /** Links of the latest versions that have lost their base. A copy of that base makes them readable again. */
+  /**
+   * Links of the latest versions that have lost their base. A copy of that base makes them readable again.
+   */
   readonly #orphans = new Map<string, readonly Link[]>()
   readonly #tails = new Map<string, Tail>()
   /** Links that no retained version needs, until they are deleted. */
   readonly #garbage = new Map<string, readonly Link[]>()
   /** The units that wait for compaction, and those whose compaction has failed. */
-  readonly #due = new Set<string>()
-  readonly #stuck = new Set<string>()
+  readonly #awaitingCompaction = new Set<string>()
+  readonly #compactionFailed = new Set<string>()
   #background: Promise<void> = Promise.resolve()
   #appendFault: string | undefined
   #isClosed = false
@@ -111,17 +115,17 @@ export class LoggedBackend implements LocalBackend {
     return this.#changeFiles(unit, () => this.#files.claim(unit, claim))
   }
 
-  write(unit: string, mark: SnapshotMeta, bytes: Uint8Array, header?: Uint8Array) {
+  write(unit: string, meta: SnapshotMeta, bytes: Uint8Array, header?: Uint8Array) {
     return this.#changeFiles(unit, async () => {
-      const later = await this.#files.write(unit, mark, bytes, header)
-      this.#stuck.delete(unit)
+      const later = await this.#files.write(unit, meta, bytes, header)
+      this.#compactionFailed.delete(unit)
       this.#appendFault = undefined
       return later
     })
   }
 
-  add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
-    return this.#changeFiles(unit, () => this.#files.add(unit, mark, bytes))
+  add(unit: string, meta: SnapshotMeta, bytes: Uint8Array): Promise<void> {
+    return this.#changeFiles(unit, () => this.#files.add(unit, meta, bytes))
   }
 
   discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
@@ -134,12 +138,12 @@ export class LoggedBackend implements LocalBackend {
     return this.#queue.take(record.header.unit, () => this.#append(record, bytes))
   }
 
-  async read(unit: string, mark: SnapshotMeta): Promise<Uint8Array | undefined> {
+  async read(unit: string, meta: SnapshotMeta): Promise<Uint8Array | undefined> {
     let tried: Chain | undefined
     for (;;) {
       const { chains, snapshots, unwritten } = await this.#layoutOf(unit)
-      if (unwritten !== undefined && newestFirst(snapshots[0]!, mark) === 0) return unwritten
-      const path = pathTo(chains, mark)
+      if (unwritten !== undefined && newestFirst(snapshots[0]!, meta) === 0) return unwritten
+      const path = pathTo(chains, meta)
       // A compaction may have replaced the path during the attempt.
       if (path === undefined || path.root.version === tried?.root.version) return undefined
       const snapshot = await this.#fileQueue.take(unit, () => this.#files.read(unit, path.root))
@@ -151,20 +155,20 @@ export class LoggedBackend implements LocalBackend {
     }
   }
 
-  async recordSince(unit: string, mark: SnapshotMeta, base: number): Promise<Uint8Array | undefined> {
-    const path = pathTo((await this.#layoutOf(unit)).chains, mark)
+  async recordSince(unit: string, meta: SnapshotMeta, base: number): Promise<Uint8Array | undefined> {
+    const path = pathTo((await this.#layoutOf(unit)).chains, meta)
     const links = path && path.root.version <= base ? path.links.filter(({ version }) => version > base) : []
     const [last, bytes] = [links.at(-1), links.reduce((sum, link) => sum + link.bytes, 0)]
     if (last === undefined || bytes > SNAPSHOT_LIMITS.changeBytesMax) return undefined
     const changes = await this.#log.read(links)
     if (changes.length < links.length) return undefined
-    return encodeRecord(unit, mark, { base, size: last.size, change: Buffer.concat(changes) })
+    return encodeRecord(unit, meta, { base, size: last.size, change: Buffer.concat(changes) })
   }
 
   /**
-   * Refuses further changes, and writes every retained version as a full snapshot, so that earlier releases can
-   * open the folder. Resolves with false if `limitMs` did not suffice, or if changes wait for their base. Without
-   * a limit, it deletes those changes.
+   * Refuses further changes, and writes every retained version as a full snapshot, so that earlier releases
+   * can open the folder. Resolves with false if `limitMs` did not suffice, or if changes wait for their base.
+   * Without a limit, it deletes those changes.
    */
   async compactAll(limitMs = Number.POSITIVE_INFINITY): Promise<boolean> {
     const { clock } = this.#parts
@@ -195,6 +199,7 @@ export class LoggedBackend implements LocalBackend {
     return this.#files.close()
   }
 
+  /** The reply `{ has }` asks the owner for the changes since that version, or with 0 for the full state. */
   async #append(record: ChangeRecord, bytes: Uint8Array): Promise<Appended> {
     const { header, version, base, size } = record
     const { unit } = header
@@ -206,9 +211,10 @@ export class LoggedBackend implements LocalBackend {
     if (later !== undefined) return { later }
     if (tail === undefined || compareClaims(tail.root, header) !== 0) return { has: 0 }
     if (tail.version >= version) return {}
-    const dueBytes = Math.max(size, compactBytesMin)
+    const compactAboveBytes = Math.max(size, compactBytesMin)
     // A full snapshot does the work of a compaction that fails or falls behind.
-    if (this.#stuck.has(unit) || tail.bytes > SNAPSHOT_LIMITS.logFactorMax * dueBytes) return { has: 0 }
+    if (this.#compactionFailed.has(unit) || tail.bytes > SNAPSHOT_LIMITS.logFactorMax * compactAboveBytes)
+      return { has: 0 }
     if (tail.version < base) return { has: tail.version }
     try {
       this.#addLink(await this.#log.append(record, bytes))
@@ -219,12 +225,12 @@ export class LoggedBackend implements LocalBackend {
     }
     tail.version = version
     tail.bytes += bytes.length
-    if (tail.bytes > dueBytes) this.#compactSoon(unit)
+    if (tail.bytes > compactAboveBytes) this.#compactSoon(unit)
     return {}
   }
 
   async #findTail(unit: string): Promise<Tail | undefined> {
-    const { claim, chains } = await this.#derive(unit)
+    const { claim, chains } = await this.#deriveLayout(unit)
     const [chain] = chains
     if (chain === undefined) return undefined
     await this.#files.syncFiles?.(unit)
@@ -256,13 +262,13 @@ export class LoggedBackend implements LocalBackend {
       this.#tails.delete(unit)
       const result = await change()
       // This only finds garbage, which the next call would also do.
-      if (this.#links.has(unit) || this.#orphans.has(unit)) await this.#derive(unit).catch(() => {})
+      if (this.#links.has(unit) || this.#orphans.has(unit)) await this.#deriveLayout(unit).catch(() => {})
       return result
     })
   }
 
   #layoutOf(unit: string): Promise<Layout> {
-    return this.#exclusively(unit, () => this.#derive(unit))
+    return this.#exclusively(unit, () => this.#deriveLayout(unit))
   }
 
   #exclusively<T>(unit: string, task: () => Promise<T>): Promise<T> {
@@ -270,23 +276,26 @@ export class LoggedBackend implements LocalBackend {
   }
 
   /** Matches the links with the current files, and drops those that no retained version needs. */
-  async #derive(unit: string, mayRescue = true): Promise<Layout> {
+  async #deriveLayout(unit: string, mayWriteOrphan = true): Promise<Layout> {
     const { claim, snapshots: files } = await this.#files.look(unit)
-    const reported = this.#orphans.get(unit) ?? []
-    const all = reported.concat(this.#links.get(unit) ?? [])
+    const knownOrphans = this.#orphans.get(unit) ?? []
+    const all = knownOrphans.concat(this.#links.get(unit) ?? [])
     const { chains, loose } = chainsOf(files, all)
     const [tail, first] = [this.#tails.get(unit), chains[0]]
     if (tail && (!first || newestFirst(first.root, tail.root) !== 0 || headOf(first) !== tail.version))
       this.#tails.delete(unit)
     if (all.length === 0) return { claim, snapshots: files, chains }
     const snapshots = retainedIn(chains)
+    // `isDiscarded` only compares positions: an orphan is newer than every readable version and the
+    // tombstone.
     const isOrphan = ({ header: { fence, owner }, version }: Link) =>
       [snapshots[0], claim?.discarded].every((last) => !isDiscarded({ fence, owner, version }, last))
     const orphans = loose.filter(isOrphan)
     const last = orphans.at(-1)
-    const whole = last && (await this.#wholeStateIn(last))
-    if (last && whole && mayRescue && (await this.#rescue(last, whole))) return this.#derive(unit, false)
-    if (last && !whole && !reported.includes(last)) this.#reportLoss(last)
+    const orphanState = last && (await this.#wholeStateIn(last))
+    if (last && orphanState && mayWriteOrphan && (await this.#writeOrphanAsFile(last, orphanState)))
+      return this.#deriveLayout(unit, false)
+    if (last && !orphanState && !knownOrphans.includes(last)) this.#reportLoss(last)
     if (last) this.#orphans.set(unit, orphans)
     else this.#orphans.delete(unit)
     const unused = chains.filter((chain) => retainedLinks(chain, snapshots).length === 0)
@@ -295,7 +304,8 @@ export class LoggedBackend implements LocalBackend {
     const needed = ([] as Link[]).concat(...chains.map(({ links }) => links))
     if (needed.length > 0) this.#links.set(unit, needed)
     else this.#links.delete(unit)
-    if (last && whole) return { claim, snapshots: [metaOf(last), ...snapshots], chains, unwritten: whole }
+    if (last && orphanState)
+      return { claim, snapshots: [metaOf(last), ...snapshots], chains, unwritten: orphanState }
     return { claim, snapshots, chains, incomplete: last && metaOf(last) }
   }
 
@@ -305,7 +315,7 @@ export class LoggedBackend implements LocalBackend {
   }
 
   /** Writes the state of an orphan as a file. The disk reports its own failures. */
-  #rescue(link: Link, state: Uint8Array): Promise<boolean> {
+  #writeOrphanAsFile(link: Link, state: Uint8Array): Promise<boolean> {
     return this.#files.add(link.header.unit, metaOf(link), state).then(
       () => true,
       () => false,
@@ -326,27 +336,29 @@ export class LoggedBackend implements LocalBackend {
   }
 
   #compactSoon(unit: string): void {
-    if (this.#due.has(unit)) return
-    this.#due.add(unit)
+    if (this.#awaitingCompaction.has(unit)) return
+    this.#awaitingCompaction.add(unit)
     this.#background = this.#background.then(async () => {
       // The disk reports its own failures.
-      if (!this.#isClosed) await this.#compact(unit).catch(() => this.#stuck.add(unit))
-      this.#due.delete(unit)
+      if (!this.#isClosed) await this.#compact(unit).catch(() => this.#compactionFailed.add(unit))
+      this.#awaitingCompaction.delete(unit)
     })
   }
 
-  /** Writes the oldest retained version of the newest chain as a full snapshot. Later ones then build on it. */
+  /**
+   * Writes the oldest retained version of the newest chain as a full snapshot. Later ones then build on it.
+   */
   async #compact(unit: string): Promise<void> {
     const { chains, snapshots } = await this.#layoutOf(unit)
     const chain = chains.find(({ links }) => links.length > 0)
-    const mark = chain && retainedLinks(chain, snapshots).at(-1)
-    const bytes = mark && (await this.read(unit, mark))
-    if (mark === undefined) return
-    if (bytes !== undefined) await this.#fileQueue.take(unit, () => this.#files.add(unit, mark, bytes))
-    if (pathTo((await this.#layoutOf(unit)).chains, mark)?.links.length)
+    const meta = chain && retainedLinks(chain, snapshots).at(-1)
+    const bytes = meta && (await this.read(unit, meta))
+    if (meta === undefined) return
+    if (bytes !== undefined) await this.#fileQueue.take(unit, () => this.#files.add(unit, meta, bytes))
+    if (pathTo((await this.#layoutOf(unit)).chains, meta)?.links.length)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
-        `snapshot ${mark.version} of unit ${unit} cannot be compacted`,
+        `snapshot ${meta.version} of unit ${unit} cannot be compacted`,
       )
   }
 

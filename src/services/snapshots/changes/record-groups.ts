@@ -14,8 +14,8 @@ export class RecordGroups<Result> {
   #committing: Promise<unknown> | undefined
 
   /**
-   * `commit` resolves with the result of each record. Its calls may overlap. If the target `isSerial`, as a disk
-   * is, a group stays open until the running commit has ended.
+   * `commit` resolves with the result of each record. Its calls may overlap. If the target `isSerial`, as a
+   * disk is, a group stays open until the running commit has ended.
    */
   constructor(
     private readonly loop: EventLoop | undefined,
@@ -27,13 +27,13 @@ export class RecordGroups<Result> {
     const { groupBytesMax, groupRecordsMax } = SNAPSHOT_LIMITS
     const open = this.#open
     const fits = open && open.bytes + record.length <= groupBytesMax && open.records.length < groupRecordsMax
-    const group = fits ? open : this.#begin()
+    const group = fits ? open : this.#openGroup()
     const at = group.records.push(record) - 1
     group.bytes += record.length
     return group.results.then((results) => results[at]!)
   }
 
-  #begin(): Group<Result> {
+  #openGroup(): Group<Result> {
     const records: Uint8Array[] = []
     const nextTurn = () => turnEnds(this.loop)
     const results = (this.#committing?.then(nextTurn, nextTurn) ?? nextTurn()).then(() => {

@@ -16,8 +16,9 @@ export function turnEnds(loop: EventLoop | undefined): Promise<void> {
 }
 
 /**
- * Runs the first slice at once. The others share one time budget per turn with all work on this clock, so many
- * computations delay I/O no more than one. `background` computations run one at a time, and mostly after others.
+ * Runs the first slice at once. The others share one time budget per turn with all work on this clock, so
+ * many computations delay I/O no more than one. `background` computations run one at a time, and mostly after
+ * others.
  */
 export async function inSlices<T>(
   work: Sliced<T>,
@@ -65,10 +66,10 @@ class Scheduler {
     const { awaited, background } = this.#queues
     this.#isRunning = true
     while (awaited.length + background.length > 0) {
-      const pausedMs = clock.nowMs()
+      const pausedAtMs = clock.nowMs()
       await turnEnds(clock.loop)
       const nowMs = clock.nowMs()
-      const endMs = nowMs + Math.min(SHARE_MAX_MS, Math.max(SHARE_MIN_MS, (nowMs - pausedMs) / 2))
+      const endMs = nowMs + Math.min(SHARE_MAX_MS, Math.max(SHARE_MIN_MS, (nowMs - pausedAtMs) / 2))
       // Liveness: both queues advance in every turn.
       if (awaited.length > 0 && background[0]?.()) background.shift()
       do {

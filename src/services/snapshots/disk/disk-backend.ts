@@ -39,7 +39,7 @@ export class DiskBackend implements LocalBackend {
   /** Unit names by folder name. */
   readonly #units = new Map<string, string>()
   /** Caches file headers by path. On a busy machine, waiting for the thread pool dominates a handover. */
-  readonly #marks = new Map<string, SnapshotMeta>()
+  readonly #headerCache = new Map<string, SnapshotMeta>()
   #isClosed = false
 
   constructor(folder: string, onFault: OnFault) {
@@ -70,7 +70,7 @@ export class DiskBackend implements LocalBackend {
       for (const name of names) {
         if (parseSnapshotFile(name) === undefined) continue
         const path = join(folder, name)
-        const mark = this.#marks.get(path) ?? (await this.#readMeta(path, unit))
+        const mark = this.#headerCache.get(path) ?? (await this.#readMeta(path, unit))
         if (mark !== undefined) snapshots.push(mark)
       }
       return mergeRecords([{ claim: await this.#latestClaim(folder, names), snapshots }])
@@ -80,9 +80,9 @@ export class DiskBackend implements LocalBackend {
   claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
     return this.#enqueue(unit, 'cannot store the claim', async (folder) => {
       const names = await namesIn(folder)
-      const standing = await this.#latestClaim(folder, names)
-      if (standing !== undefined && standing.fence >= claim.fence) return standing
-      await this.#writeClaim(folder, names, claim, standing)
+      const storedClaim = await this.#latestClaim(folder, names)
+      if (storedClaim !== undefined && storedClaim.fence >= claim.fence) return storedClaim
+      await this.#writeClaim(folder, names, claim, storedClaim)
       return claim
     })
   }
@@ -91,7 +91,7 @@ export class DiskBackend implements LocalBackend {
    * Takes the lock early if the folder exists. A failure is ignored, because the next operation repeats it.
    */
   prepare(): Promise<void> {
-    const openIfThere = () => stat(this.#folder).then(() => this.#open())
+    const openIfThere = () => stat(this.#folder).then(() => this.#ensureLocked())
     return this.#queue.take('', openIfThere).catch(() => {})
   }
 
@@ -115,7 +115,7 @@ export class DiskBackend implements LocalBackend {
   }
 
   async add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
-    await this.#writeSnapshot(unit, mark, bytes, (standing) => isDiscarded(mark, standing.discarded))
+    await this.#writeSnapshot(unit, mark, bytes, (storedClaim) => isDiscarded(mark, storedClaim.discarded))
   }
 
   write(
@@ -124,23 +124,29 @@ export class DiskBackend implements LocalBackend {
     bytes: Uint8Array,
     header?: Uint8Array,
   ): Promise<ClaimMeta | undefined> {
-    return this.#writeSnapshot(unit, mark, bytes, (standing) => forbids(standing, mark) !== undefined, header)
+    return this.#writeSnapshot(
+      unit,
+      mark,
+      bytes,
+      (storedClaim) => forbids(storedClaim, mark) !== undefined,
+      header,
+    )
   }
 
   #writeSnapshot(
     unit: string,
     mark: SnapshotMeta,
     bytes: Uint8Array,
-    isRefused: (standing: ClaimMeta) => boolean,
+    isRefused: (storedClaim: ClaimMeta) => boolean,
     encoded?: Uint8Array,
   ): Promise<ClaimMeta | undefined> {
     return this.#enqueue(unit, 'cannot store the snapshot', async (folder) => {
       const names = await namesIn(folder)
-      const standing = await this.#latestClaim(folder, names)
-      if (standing !== undefined && isRefused(standing)) return standing
+      const storedClaim = await this.#latestClaim(folder, names)
+      if (storedClaim !== undefined && isRefused(storedClaim)) return storedClaim
       // A replica implies its writer's claim.
-      if (standing === undefined || forbids(mark, standing))
-        await this.#writeClaim(folder, names, mark, standing)
+      if (storedClaim === undefined || forbids(mark, storedClaim))
+        await this.#writeClaim(folder, names, mark, storedClaim)
       const { fence, version, owner } = mark
       const name = snapshotFile({ fence, version, uid: owner.uid })
       const header = encoded ?? (await snapshotHeader(unit, mark, bytes))
@@ -167,10 +173,10 @@ export class DiskBackend implements LocalBackend {
   discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
     return this.#enqueue(unit, 'could not be cleared', async (folder) => {
       const names = await namesIn(folder)
-      const standing = await this.#latestClaim(folder, names)
-      const later = forbids(standing, claim)
+      const storedClaim = await this.#latestClaim(folder, names)
+      const later = forbids(storedClaim, claim)
       if (later !== undefined) return later
-      await this.#writeClaim(folder, names, claim, standing)
+      await this.#writeClaim(folder, names, claim, storedClaim)
       for (const name of await namesIn(folder))
         if (parseClaimFile(name) === undefined) await this.#remove(join(folder, name))
       await syncFolder(folder)
@@ -190,10 +196,10 @@ export class DiskBackend implements LocalBackend {
     await lock?.release()
   }
 
-  async #open(): Promise<void> {
+  async #ensureLocked(): Promise<void> {
     if (this.#isClosed)
       throw new SkeinError('ERR_SKEIN_CLOSED', `${this.#folder} is closed; nothing was changed`)
-    this.#lock ??= this.#writes.over(() => this.#begin())
+    this.#lock ??= this.#writes.over(() => this.#lockAndSweep())
     try {
       await this.#lock
     } catch (error) {
@@ -203,7 +209,7 @@ export class DiskBackend implements LocalBackend {
     }
   }
 
-  async #begin(): Promise<FolderLock> {
+  async #lockAndSweep(): Promise<FolderLock> {
     await makeFolder(this.#folder)
     const lock = await lockFolder(this.#folder)
     const oldestMs = Date.now() - SNAPSHOT_LIMITS.doneKeptMs
@@ -217,15 +223,15 @@ export class DiskBackend implements LocalBackend {
     return lock
   }
 
-  async #enqueue<T>(unit: string, failed: string, task: (folder: string) => Promise<T>): Promise<T> {
+  async #enqueue<T>(unit: string, failureText: string, task: (folder: string) => Promise<T>): Promise<T> {
     const folder = join(this.#folder, folderOf(unit))
     try {
       return await this.#queue.take(unit, async () => {
-        await this.#open()
+        await this.#ensureLocked()
         return task(folder)
       })
     } catch (error) {
-      throw storageError(`${folder} ${failed}; earlier snapshots are intact`, error)
+      throw storageError(`${folder} ${failureText}; earlier snapshots are intact`, error)
     }
   }
 
@@ -242,7 +248,7 @@ export class DiskBackend implements LocalBackend {
     const { name, ...bare } = last
     if (name.endsWith(DAMAGED)) return bare
     const path = join(folder, name)
-    const mark = this.#marks.get(path) ?? readHeader(await readFile(path))?.meta
+    const mark = this.#headerCache.get(path) ?? readHeader(await readFile(path))?.meta
     if (mark !== undefined) {
       const { owner, from, discarded } = this.#cache(path, mark)
       return { ...bare, owner, from, discarded }
@@ -255,10 +261,10 @@ export class DiskBackend implements LocalBackend {
     folder: string,
     names: readonly string[],
     claim: ClaimMeta,
-    standing: ClaimMeta | undefined,
+    storedClaim: ClaimMeta | undefined,
   ): Promise<void> {
     const { fence, owner, from } = claim
-    const discarded = lastDiscarded([claim, standing])
+    const discarded = lastDiscarded([claim, storedClaim])
     const name = claimFile({ fence, uid: owner.uid })
     const nothing = new Uint8Array()
     const mark = { fence, owner, from, discarded, version: 0, savedAtMs: Date.now() }
@@ -269,9 +275,9 @@ export class DiskBackend implements LocalBackend {
     })
     this.#cache(join(folder, name), mark)
     for (const old of names) {
-      const place = positionOf(old)
+      const position = positionOf(old)
       const isObsolete =
-        parseClaimFile(old) !== undefined || (place !== undefined && isDiscarded(place, discarded))
+        parseClaimFile(old) !== undefined || (position !== undefined && isDiscarded(position, discarded))
       if (old !== name && isObsolete) await this.#remove(join(folder, old))
     }
   }
@@ -315,19 +321,19 @@ export class DiskBackend implements LocalBackend {
 
   #cache(path: string, meta: SnapshotMeta): SnapshotMeta {
     const mark = bareMeta(meta)
-    this.#marks.set(path, mark)
-    evictOldest(this.#marks)
+    this.#headerCache.set(path, mark)
+    evictOldest(this.#headerCache)
     return mark
   }
 
   #remove(path: string): Promise<void> {
-    this.#marks.delete(path)
+    this.#headerCache.delete(path)
     return unlink(path)
   }
 
   async #setAside(path: string): Promise<void> {
     const setAside = path + DAMAGED
-    this.#marks.delete(path)
+    this.#headerCache.delete(path)
     await rename(path, setAside)
     this.#onFault({ path, fault: 'it is damaged, and not used', setAside })
   }
@@ -370,8 +376,8 @@ async function orMissing<T>(reading: Promise<T>): Promise<T | undefined> {
 /** The files to delete after a save: obsolete snapshots and unfinished writes. */
 function obsoleteFiles(names: readonly string[]): readonly string[] {
   const marks = names.flatMap((name) => {
-    const place = positionOf(name)
-    return place === undefined ? [] : [{ ...place, from: 0, savedAtMs: 0, name }]
+    const position = positionOf(name)
+    return position === undefined ? [] : [{ ...position, from: 0, savedAtMs: 0, name }]
   })
   const old = new Set(obsoleteSnapshots(marks))
   const isObsolete = (name: string) =>

@@ -19,14 +19,14 @@ export interface DiskSnapshotsOptions extends SnapshotStoreOptions {
   readonly onFault?: OnFault | undefined
 }
 
-const spelling = spellingOf<DiskSnapshotsOptions>({ onFault: true, onConflict: true })
+const checkOptionNames = spellingOf<DiskSnapshotsOptions>({ onFault: true, onConflict: true })
 
 /**
  * Stores each snapshot in a local file. A save resolves once the file is synced. The folder is created if
  * needed, and only one process can use it at a time.
  */
 export function diskSnapshots(folder: string, options: DiskSnapshotsOptions = {}): SnapshotStore {
-  spelling(options)
+  checkOptionNames(options)
   const { onFault = () => {}, onConflict = () => {} } = options
   return new FencedStore(new DiskBackend(resolve(folder), onFault), onConflict)
 }

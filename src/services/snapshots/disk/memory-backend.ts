@@ -67,7 +67,7 @@ export class MemoryBackend implements LocalBackend {
 
   write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
     const added = { mark, bytes: new Uint8Array(bytes) }
-    return this.#change(unit, mark, (standing) => forbids(standing, mark) !== undefined, added)
+    return this.#change(unit, mark, (storedClaim) => forbids(storedClaim, mark) !== undefined, added)
   }
 
   async add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void> {
@@ -76,27 +76,27 @@ export class MemoryBackend implements LocalBackend {
   }
 
   discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
-    return this.#change(unit, claim, (standing) => forbids(standing, claim) !== undefined)
+    return this.#change(unit, claim, (storedClaim) => forbids(storedClaim, claim) !== undefined)
   }
 
   close(): Promise<void> {
     return this.#queue.settled()
   }
 
-  /** Resolves with the standing claim if that refuses the change. */
+  /** Resolves with the stored claim if that refuses the change. */
   #change(
     unit: string,
     claim: ClaimMeta,
-    isRefused: (standing: ClaimMeta) => boolean,
+    isRefused: (storedClaim: ClaimMeta) => boolean,
     added?: Stored,
   ): Promise<ClaimMeta | undefined> {
     return this.#queue.take(unit, async () => {
       await this.#access.read()
-      const { claim: standing, stored = [] } = this.#contents.get(unit) ?? {}
-      if (standing !== undefined && isRefused(standing)) return standing
+      const { claim: storedClaim, stored = [] } = this.#contents.get(unit) ?? {}
+      if (storedClaim !== undefined && isRefused(storedClaim)) return storedClaim
       await this.#access.write()
-      const { fence, owner, from } = forbids(standing, claim) ?? claim
-      const discarded = lastDiscarded([claim, standing])
+      const { fence, owner, from } = forbids(storedClaim, claim) ?? claim
+      const discarded = lastDiscarded([claim, storedClaim])
       const all = added
         ? [added, ...stored.filter(({ mark }) => newestFirst(mark, added.mark) !== 0)]
         : stored

@@ -33,20 +33,20 @@ export interface ChangeRecord {
 const HEADER = json.openObject<ChangeHeader>({ ...META_FIELDS, unit: json.text })
 
 /** The last header of each claim, by its owner object. A discard or another history changes it. */
-const headers = new WeakMap<
+const headerCache = new WeakMap<
   object,
   { readonly unit: string; readonly mark: SnapshotMeta; readonly encoded: Uint8Array }
 >()
 
 function headerOf(unit: string, mark: SnapshotMeta): Uint8Array {
-  const last = headers.get(mark.owner)
-  if (last?.unit === unit && haveOneHeader(last.mark, mark)) return last.encoded
+  const last = headerCache.get(mark.owner)
+  if (last?.unit === unit && haveSameHeader(last.mark, mark)) return last.encoded
   const encoded = json.encode(HEADER, { unit, ...bareMeta(mark), version: 0, savedAtMs: 0 })
-  headers.set(mark.owner, { unit, mark, encoded })
+  headerCache.set(mark.owner, { unit, mark, encoded })
   return encoded
 }
 
-function haveOneHeader(a: SnapshotMeta, b: SnapshotMeta): boolean {
+function haveSameHeader(a: SnapshotMeta, b: SnapshotMeta): boolean {
   return (
     a.fence === b.fence &&
     a.from === b.from &&

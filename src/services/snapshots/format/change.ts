@@ -1,6 +1,7 @@
 /**
- * A change is a list of operations: one byte for the kind, and an entry as in `entity-table.ts`. Each operation
- * overwrites. So consecutive changes can be concatenated, and the result also applies to any version in between.
+ * A change is a list of operations: one byte for the kind, and an entry as in `entity-table.ts`. Each
+ * operation overwrites. So consecutive changes can be concatenated, and the result also applies to any
+ * version in between.
  */
 import type { Sliced } from '../changes/slices.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
@@ -16,7 +17,7 @@ import {
 } from './entity-table.js'
 
 /** `REPLACE` has an empty id, and the whole state of a unit. */
-const [RUNNING, RESTING, DELETE, REPLACE] = [0, 1, 2, 3]
+const [RUNNING, PASSIVATED, DELETE, REPLACE] = [0, 1, 2, 3]
 
 /**
  * Encodes the current entries of `ids`, of which the absent ones are deleted. Returns undefined if a full
@@ -34,7 +35,7 @@ export function changeOf(
   for (const id of ids) {
     const found = entries.get(id)
     const entry = found ?? { id, state: undefined, isResting: false }
-    operations.push([found === undefined ? DELETE : found.isResting ? RESTING : RUNNING, entry])
+    operations.push([found === undefined ? DELETE : found.isResting ? PASSIVATED : RUNNING, entry])
     length += 1 + entryBytes(entry)
     if (length > lengthMax) return undefined
   }
@@ -74,7 +75,7 @@ export function* applyChanges(snapshot: Uint8Array, changes: readonly Uint8Array
   for (const change of changes) {
     const bytes = bufferOf(change)
     for (let at = 0; at < bytes.length; at = entryEnd(bytes, at + 1)) {
-      const entry = readEntry(bytes, at + 1, bytes[at] === RESTING)
+      const entry = readEntry(bytes, at + 1, bytes[at] === PASSIVATED)
       if (bytes[at] === REPLACE) [whole, entries] = [entry.state ?? new Uint8Array(), undefined]
       else {
         entries ??= yield* readTable(whole)

@@ -30,14 +30,14 @@ const HEADER = json.openObject<FileHeader>({
 /** Encodes everything that precedes the payload. */
 export async function snapshotHeader(
   unit: string,
-  mark: SnapshotMeta,
+  snapshot: SnapshotMeta,
   bytes: Uint8Array,
 ): Promise<Uint8Array> {
   const meta = json.encode(HEADER, {
     unit,
-    ...bareMeta(mark),
+    ...bareMeta(snapshot),
     length: bytes.length,
-    sum: await sumOf(bytes),
+    sum: await crc32InSlices(bytes),
   })
   const lead = Buffer.alloc(8)
   lead.writeUInt32LE(zlib.crc32(meta), 0)
@@ -62,11 +62,11 @@ export async function readSnapshot(file: Buffer): Promise<Uint8Array | undefined
   if (header === undefined) return undefined
   const { length, sum } = header.meta
   const bytes = new Uint8Array(file.buffer, file.byteOffset + header.bytesAt, file.length - header.bytesAt)
-  return bytes.length === length && (await sumOf(bytes)) === sum ? bytes : undefined
+  return bytes.length === length && (await crc32InSlices(bytes)) === sum ? bytes : undefined
 }
 
 /** Yields to the event loop between slices, because 100 MB take about 100 ms. */
-async function sumOf(bytes: Uint8Array): Promise<number> {
+async function crc32InSlices(bytes: Uint8Array): Promise<number> {
   let sum = 0
   for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
     if (at > 0) await setImmediate()

@@ -69,7 +69,9 @@ export interface UnitRecord {
   readonly snapshots: readonly SnapshotMeta[]
   /** Set if a later snapshot exists, and none of its holders has answered. */
   readonly missing?: Missing | undefined
-  /** A tombstone or index entry that has a higher token than the first snapshot, but a losing history (A8). */
+  /**
+   * A tombstone or index entry that has a higher token than the first snapshot, but a losing history (A8).
+   */
   readonly overruled?: SnapshotPosition | undefined
   /** On one disk: a later version whose change is intact, but whose base is damaged or missing (P3). */
   readonly incomplete?: SnapshotPosition | undefined
@@ -102,9 +104,9 @@ export interface SnapshotBackend {
   /** True if only current members can claim, so that no replaced incarnation can. */
   readonly knowsMembers?: boolean
   /** The origins of the snapshots that continue from this one. */
-  originsAfter?(mark: SnapshotMeta): readonly Origin[] | undefined
+  originsAfter?(meta: SnapshotMeta): readonly Origin[] | undefined
   /** The branch of a snapshot that is saved now, and continues from this one. */
-  branchAfter?(mark: SnapshotMeta | undefined): Branch | undefined
+  branchAfter?(meta: SnapshotMeta | undefined): Branch | undefined
   /** A cheaper `look` and `claim` for one claim of a unit that the coordinator has assigned. */
   takeover?(): Takeover
   /** Reads a unit's record. With `isToClaim` the result is restored from, so it must be complete. */
@@ -115,15 +117,15 @@ export interface SnapshotBackend {
    */
   claim(unit: string, claim: ClaimMeta, isCounted?: boolean): Promise<ClaimMeta>
   /** Writes a snapshot. Resolves with undefined, or with the later claim that has fenced the writer. */
-  write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined>
+  write(unit: string, meta: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined>
   /** Like `write`, but stores only a change where it can. */
   readonly update?:
-    | ((unit: string, mark: SnapshotMeta, update: Update) => Promise<ClaimMeta | undefined>)
+    | ((unit: string, meta: SnapshotMeta, update: Update) => Promise<ClaimMeta | undefined>)
     | undefined
   /** See `UnitClaim`. */
   readonly barsEarlierReleases?: ((unit: string) => boolean) | undefined
   /** Returns undefined if it is missing or damaged. With `isToClaim`, may reject to prevent a fallback. */
-  read(unit: string, mark: SnapshotMeta, isToClaim?: boolean): Promise<Uint8Array | undefined>
+  read(unit: string, meta: SnapshotMeta, isToClaim?: boolean): Promise<Uint8Array | undefined>
   /** Deletes all snapshots, but retains the claim and its tombstone. Resolves like `write`. */
   discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined>
   close(): Promise<void>
@@ -143,14 +145,14 @@ export interface LocalBackend extends SnapshotBackend {
    */
   write(
     unit: string,
-    mark: SnapshotMeta,
+    meta: SnapshotMeta,
     bytes: Uint8Array,
     header?: Uint8Array,
   ): Promise<ClaimMeta | undefined>
   /** Stores a change record. A disk without it accepts only full snapshots. */
   append?(record: Uint8Array): Promise<Appended>
-  /** A change record from the version `base` of the same claim to `mark`, if the log has all of it. */
-  recordSince?(unit: string, mark: SnapshotMeta, base: number): Promise<Uint8Array | undefined>
+  /** A change record from the version `base` of the same claim to `meta`, if the log has all of it. */
+  recordSince?(unit: string, meta: SnapshotMeta, base: number): Promise<Uint8Array | undefined>
   /** Makes all that `look` has found durable. An interrupted write can leave a file whose name is not. */
   syncFiles?(unit: string): Promise<void>
   /** Initialises early, to speed up the first claim. Never rejects. */
@@ -160,5 +162,5 @@ export interface LocalBackend extends SnapshotBackend {
   /** Omits units that surely have no claim or snapshot here. Cheaper than `look`, and never rejects. */
   knownAmong?(units: readonly string[]): Promise<readonly string[]>
   /** Stores a replica of an existing snapshot, even if the unit has a later claim. */
-  add(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<void>
+  add(unit: string, meta: SnapshotMeta, bytes: Uint8Array): Promise<void>
 }

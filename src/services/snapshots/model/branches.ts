@@ -1,15 +1,18 @@
 /**
- * A8: if two histories have saved a unit, the winner's snapshots come first, whatever their tokens.
- * Rule numbers refer to docs/internals/rules.md.
+ * Ranks a unit's snapshots and tombstones after two histories have met. A history is one unbroken sequence of
+ * authority records; each side of a split brain has its own. If both have saved a unit, the winner's
+ * snapshots come first, whatever their tokens, unless the loser's continue from them (A8). The parameter
+ * `history` is always that of this node's lease, and so the winner. Rule numbers refer to
+ * docs/internals/rules.md.
  */
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Branch, HistoryPosition, SnapshotMeta, SnapshotPosition, UnitRecord } from './backend.js'
 import { isDiscarded, lastDiscarded, mergeRecords } from './order.js'
 
-/** The branch of the snapshots that continue from `mark` in `history`. */
-export function branchAfter(mark: SnapshotMeta | undefined, history: string): Branch {
-  if (mark?.branch === undefined) return { history, forks: [] }
-  const { branch, fence, version } = mark
+/** The branch of the snapshots that continue from `meta` in `history`. */
+export function branchAfter(meta: SnapshotMeta | undefined, history: string): Branch {
+  if (meta?.branch === undefined) return { history, forks: [] }
+  const { branch, fence, version } = meta
   if (branch.history === history) return branch
   const fork = { history: branch.history, fence, version }
   return { history, forks: [fork, ...branch.forks].slice(0, SNAPSHOT_LIMITS.originsMax) }
@@ -27,7 +30,7 @@ export function losingSnapshots(
   if (own === undefined) return undefined
   return snapshots
     .slice(0, snapshots.indexOf(own))
-    .filter((mark) => mark.branch && !forksAfter(mark, own, history))
+    .filter((meta) => meta.branch && !forksAfter(meta, own, history))
 }
 
 /** Whether a snapshot of another history continues from this position in `history`, or from a later one. */
@@ -42,35 +45,41 @@ export function forksAfter(
 }
 
 /** False if either history is unknown. */
-export function isOfOtherHistory(place: HistoryPosition | undefined, history: string | undefined): boolean {
-  return history !== undefined && place?.history !== undefined && place.history !== history
+export function isOfOtherHistory(
+  position: HistoryPosition | undefined,
+  history: string | undefined,
+): boolean {
+  return history !== undefined && position?.history !== undefined && position.history !== history
 }
 
 /**
  * Like `mergeRecords`, but the tombstone of another history discards nothing that `history` has saved. That
  * includes `indexed`, whose holders may be away.
  *
- * Safety: the next claim carries the resulting tombstone, and disks apply it by position alone. So this history
- * either withholds the other's tombstone, or adopts it. An adopted one replaces its own earlier tombstones.
+ * Safety: the next claim carries the resulting tombstone, and disks apply it by position alone. So this
+ * history either withholds the other's tombstone, or adopts it. An adopted one replaces its own earlier
+ * tombstones.
  */
 export function mergeInHistory(
   records: readonly UnitRecord[],
   history: string | undefined,
   indexed: HistoryPosition | undefined,
 ): UnitRecord {
-  const marks = records.flatMap(({ snapshots }) => snapshots)
-  const claims = [...records.map(({ claim }) => claim), ...marks]
-  const last = lastDiscarded(claims)
-  if (last === undefined || !isOfOtherHistory(last, history)) return mergeRecords(records)
+  const metas = records.flatMap(({ snapshots }) => snapshots)
+  const claims = [...records.map(({ claim }) => claim), ...metas]
+  const lastTombstone = lastDiscarded(claims)
+  if (lastTombstone === undefined || !isOfOtherHistory(lastTombstone, history)) return mergeRecords(records)
   const own = lastDiscarded(claims.filter((claim) => !isOfOtherHistory(claim?.discarded, history)))
-  const saved: SnapshotPosition[] = marks.filter(({ branch }) => branch?.history === history)
+  const saved: SnapshotPosition[] = metas.filter(({ branch }) => branch?.history === history)
   if (indexed !== undefined && indexed.history === history) saved.push(indexed)
-  const spared = saved.filter((place) => isDiscarded(place, last) && !isDiscarded(place, own))
+  const spared = saved.filter(
+    (position) => isDiscarded(position, lastTombstone) && !isDiscarded(position, own),
+  )
   const { claim, snapshots } = mergeRecords(records, spared)
   const [first] = snapshots
   return {
-    claim: claim && { ...claim, discarded: spared.length > 0 ? own : { ...last, history } },
+    claim: claim && { ...claim, discarded: spared.length > 0 ? own : { ...lastTombstone, history } },
     snapshots,
-    overruled: first !== undefined && isDiscarded(first, last) ? last : undefined,
+    overruled: first !== undefined && isDiscarded(first, lastTombstone) ? lastTombstone : undefined,
   }
 }

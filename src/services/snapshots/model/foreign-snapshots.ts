@@ -1,7 +1,8 @@
 /**
  * Ranks snapshots that a returning disk brings from another cluster. Between clusters, fencing tokens depend
  * on wall clocks, which may be wrong. So this cluster's snapshot wins, unless the foreign one descends from
- * it.
+ * it. A snapshot's `origins` show its descent. An owner is a `stranger` if it was never in this cluster, and
+ * `forgotten` if it is too old to tell.
  */
 import type { Affiliation } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
@@ -44,50 +45,56 @@ export function ownFirst(
         !record.snapshots.some(({ owner }) => owner.uid === uid) ||
         (Array.isArray(strangers) && strangers.includes(uid)),
     )
-  const ahead = snapshots.slice(0, own).filter(isForeign)
-  const last = snapshots[own] as SnapshotMeta
-  const without = ahead.filter((mark) => contains(mark, last, affiliationOf) === false)
+  const foreignAhead = snapshots.slice(0, own).filter(isForeign)
+  const latestOwn = snapshots[own] as SnapshotMeta
+  const lackingOwnState = foreignAhead.filter(
+    (meta) => includesStateOf(meta, latestOwn, affiliationOf) === false,
+  )
   // If a snapshot lacks that state, so do its ancestors.
-  const lacksToo = (mark: SnapshotMeta) => without.some((later) => descendsFrom(later, mark))
-  const hasLast = (mark: SnapshotMeta) =>
-    contains(mark, last, affiliationOf) ?? (lacksToo(mark) ? false : undefined)
+  const lacksToo = (meta: SnapshotMeta) => lackingOwnState.some((later) => descendsFrom(later, meta))
+  const hasOwnState = (meta: SnapshotMeta) =>
+    includesStateOf(meta, latestOwn, affiliationOf) ?? (lacksToo(meta) ? false : undefined)
   // Without origins, fall back on versions: it may come from a later owner of the same state.
-  const seemsTaken = ahead.some((mark) => hasLast(mark) !== false && seemsToContinue(mark, last, findings))
-  const passed = ahead.filter((mark) => !(hasLast(mark) ?? (seemsTaken && mark.from >= last.version)))
-  return [...snapshots.filter((mark) => !passed.includes(mark)), ...passed]
+  const seemsContinued = foreignAhead.some(
+    (meta) => hasOwnState(meta) !== false && seemsToContinue(meta, latestOwn, findings),
+  )
+  const demoted = foreignAhead.filter(
+    (meta) => !(hasOwnState(meta) ?? (seemsContinued && meta.from >= latestOwn.version)),
+  )
+  return [...snapshots.filter((meta) => !demoted.includes(meta)), ...demoted]
 }
 
-/** True if the owner was in another cluster, and started from state older than `kept`. */
+/** True if the owner was in another cluster, and started from state older than `indexed`. */
 export function beganWithout(
-  mark: SnapshotMeta,
-  kept: SnapshotPosition,
+  meta: SnapshotMeta,
+  indexed: SnapshotPosition,
   affiliationOf: AffiliationOf,
 ): boolean {
-  if (affiliationOf(mark.owner.uid) !== 'stranger') return false
-  return !(contains(mark, kept, affiliationOf) ?? mark.from >= kept.version)
+  if (affiliationOf(meta.owner.uid) !== 'stranger') return false
+  return !(includesStateOf(meta, indexed, affiliationOf) ?? meta.from >= indexed.version)
 }
 
-/** The origins for successors of `mark`. Versions alone cannot show descent across several owners. */
+/** The origins for successors of `meta`. Versions alone cannot show descent across several owners. */
 export function originsAfter(
-  mark: SnapshotMeta,
+  meta: SnapshotMeta,
   affiliationOf: AffiliationOf,
 ): readonly Origin[] | undefined {
-  const { fence, owner, version, origins } = mark
+  const { fence, owner, version, origins } = meta
   if (affiliationOf(owner.uid) === 'member') return origins
   return [{ fence, uid: owner.uid, version }, ...(origins ?? [])].slice(0, SNAPSHOT_LIMITS.originsMax)
 }
 
 /** Whether a foreign snapshot descends from `own` or a later one. Undefined if its origins do not show it. */
-function contains(
-  mark: SnapshotMeta,
+function includesStateOf(
+  meta: SnapshotMeta,
   own: SnapshotPosition,
   affiliationOf: AffiliationOf,
 ): boolean | undefined {
-  const { origins = [] } = mark
+  const { origins = [] } = meta
   const origin = origins.find(({ uid }) => affiliationOf(uid) !== 'stranger')
   // A full list may have been truncated.
-  const namesAll = origins.length > 0 && origins.length < SNAPSHOT_LIMITS.originsMax
-  if (origin === undefined) return namesAll ? false : undefined
+  const isListComplete = origins.length > 0 && origins.length < SNAPSHOT_LIMITS.originsMax
+  if (origin === undefined) return isListComplete ? false : undefined
   if (affiliationOf(origin.uid) === 'forgotten') return undefined
   return newestFirst({ ...origin, owner: { nodeId: '', uid: origin.uid } }, own) <= 0
 }
@@ -100,8 +107,8 @@ function descendsFrom({ origins = [] }: SnapshotMeta, { fence, owner, version }:
 }
 
 /** A heuristic: the versions suggest that the other cluster continued from `own`. */
-function seemsToContinue(mark: SnapshotMeta, own: SnapshotMeta, findings: readonly Finding[]): boolean {
+function seemsToContinue(meta: SnapshotMeta, own: SnapshotMeta, findings: readonly Finding[]): boolean {
   const hasBoth = ({ record }: Finding): boolean =>
-    [mark, own].every((wanted) => record.snapshots.some((one) => newestFirst(one, wanted) === 0))
-  return mark.from === own.version || (mark.from > own.version && findings.some(hasBoth))
+    [meta, own].every((wanted) => record.snapshots.some((one) => newestFirst(one, wanted) === 0))
+  return meta.from === own.version || (meta.from > own.version && findings.some(hasBoth))
 }

@@ -16,9 +16,9 @@ export function newestFirst(a: SnapshotPosition, b: SnapshotPosition): number {
   return compareClaims(b, a) || b.version - a.version
 }
 
-/** Returns `standing` if it fences `claim`. */
-export function forbids(standing: ClaimMeta | undefined, claim: ClaimMeta): ClaimMeta | undefined {
-  return standing !== undefined && compareClaims(standing, claim) > 0 ? standing : undefined
+/** Returns `storedClaim` if it fences `claim`. */
+export function forbids(storedClaim: ClaimMeta | undefined, claim: ClaimMeta): ClaimMeta | undefined {
+  return storedClaim !== undefined && compareClaims(storedClaim, claim) > 0 ? storedClaim : undefined
 }
 
 /** Merges the records of several replicas, and omits discarded snapshots unless they are `spared`. */
@@ -27,15 +27,15 @@ export function mergeRecords(
   spared: readonly SnapshotPosition[] = [],
 ): UnitRecord {
   const claims = records.flatMap(({ claim }) => claim ?? [])
-  const marks = records.flatMap(({ snapshots }) => snapshots)
-  const discarded = lastDiscarded([...claims, ...marks])
+  const metas = records.flatMap(({ snapshots }) => snapshots)
+  const discarded = lastDiscarded([...claims, ...metas])
   const [claim] = claims.sort((a, b) => compareClaims(b, a))
   const snapshots = new Map<string, SnapshotMeta>()
-  for (const mark of marks) {
-    if (isDiscarded(mark, discarded) && !spared.includes(mark)) continue
-    const key = `${mark.fence} ${mark.owner.uid} ${mark.version}`
+  for (const meta of metas) {
+    if (isDiscarded(meta, discarded) && !spared.includes(meta)) continue
+    const key = `${meta.fence} ${meta.owner.uid} ${meta.version}`
     // Members of 0.1.0 report the same snapshot without its origins.
-    if (snapshots.get(key)?.origins === undefined) snapshots.set(key, mark)
+    if (snapshots.get(key)?.origins === undefined) snapshots.set(key, meta)
   }
   return { claim: claim && { ...claim, discarded }, snapshots: [...snapshots.values()].sort(newestFirst) }
 }
@@ -44,8 +44,8 @@ export function lastDiscarded(claims: readonly (ClaimMeta | undefined)[]): Histo
   return claims.flatMap((claim) => claim?.discarded ?? []).sort(newestFirst)[0]
 }
 
-export function isDiscarded(mark: SnapshotPosition, last: SnapshotPosition | undefined): boolean {
-  return last !== undefined && newestFirst(mark, last) >= 0
+export function isDiscarded(meta: SnapshotPosition, tombstone: SnapshotPosition | undefined): boolean {
+  return tombstone !== undefined && newestFirst(meta, tombstone) >= 0
 }
 
 /**
@@ -56,12 +56,12 @@ export function conflictsOf(snapshots: readonly SnapshotMeta[]): readonly Snapsh
   const [newest, ...others] = snapshots
   if (newest === undefined) return []
   const lost = new Map<string, SnapshotMeta>()
-  for (const mark of others) {
-    const lineage = `${mark.fence} ${mark.owner.uid}`
-    const order = compareClaims(mark, newest)
+  for (const meta of others) {
+    const claimKey = `${meta.fence} ${meta.owner.uid}`
+    const order = compareClaims(meta, newest)
     // A later claim ranks behind the winner only if it comes from another cluster.
-    const isBeside = order > 0 || (order < 0 && mark.version > newest.from)
-    if (isBeside && !lost.has(lineage)) lost.set(lineage, mark)
+    const isConcurrent = order > 0 || (order < 0 && meta.version > newest.from)
+    if (isConcurrent && !lost.has(claimKey)) lost.set(claimKey, meta)
   }
   return [...lost.values()]
 }
@@ -70,8 +70,8 @@ export function conflictsOf(snapshots: readonly SnapshotMeta[]): readonly Snapsh
 export function obsoleteSnapshots(snapshots: readonly SnapshotMeta[]): readonly SnapshotMeta[] {
   const { newestKept, formerOwnersKept } = SNAPSHOT_LIMITS
   const owners = new Set<string>()
-  return [...snapshots].sort(newestFirst).filter((mark, i) => {
-    const owner = `${mark.fence} ${mark.owner.uid}`
+  return [...snapshots].sort(newestFirst).filter((meta, i) => {
+    const owner = `${meta.fence} ${meta.owner.uid}`
     const isLastOfOwner = !owners.has(owner)
     owners.add(owner)
     return i >= newestKept && !(isLastOfOwner && owners.size <= 1 + formerOwnersKept)

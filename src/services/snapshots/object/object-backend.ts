@@ -78,12 +78,12 @@ export class ObjectBackend implements SnapshotBackend {
   readonly #prefix: string
   readonly #unused = new UnusedObjects((unit, place) => this.#key(unit, place))
   /** The latest claim seen for each unit. It keeps fencing earlier owners if the store loses it. */
-  readonly #seen = new Map<string, ClaimMeta>()
+  readonly #latestClaims = new Map<string, ClaimMeta>()
   readonly #changes: ChangeStore | undefined
   /** With changes: each unit's record as this process has written it, which saves a read before the swap. */
-  readonly #written = new Map<string, Found>()
+  readonly #recordCache = new Map<string, Found>()
   /** The units whose latest version may have changes. */
-  readonly #barring = new Map<string, true>()
+  readonly #unitsWithChanges = new Map<string, true>()
   readonly #logs = new Map<string, Log>()
   readonly update: SnapshotBackend['update']
   readonly barsEarlierReleases: SnapshotBackend['barsEarlierReleases']
@@ -91,7 +91,7 @@ export class ObjectBackend implements SnapshotBackend {
   constructor(store: ObjectStore, prefix: string, changes?: ChangeStore) {
     this.#changes = changes
     this.update = changes && ((unit, mark, update) => this.#update(unit, mark, update))
-    this.barsEarlierReleases = changes && ((unit) => this.#barring.has(unit))
+    this.barsEarlierReleases = changes && ((unit) => this.#unitsWithChanges.has(unit))
     this.#store = store
     this.#prefix = prefix
   }
@@ -102,7 +102,7 @@ export class ObjectBackend implements SnapshotBackend {
 
   async claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
     let abandoned: SnapshotPosition | undefined
-    const standing = await this.#edit(unit, (record) => {
+    const fencedBy = await this.#edit(unit, (record) => {
       if (record.claim !== undefined && record.claim.fence >= claim.fence) return record.claim
       // The previous owner may have crashed between uploading its next snapshot and committing it.
       const version = 1 + Math.max(0, ...record.snapshots.map((mark) => mark.version))
@@ -111,9 +111,9 @@ export class ObjectBackend implements SnapshotBackend {
       return { claim, snapshots: record.snapshots }
     })
     // Safety: until it is fenced, the previous owner may still commit that object.
-    if (standing === undefined && abandoned !== undefined)
+    if (fencedBy === undefined && abandoned !== undefined)
       await this.#unused.clear(unit, [abandoned], (key) => this.#store.delete(key))
-    return standing ?? claim
+    return fencedBy ?? claim
   }
 
   async write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
@@ -134,24 +134,33 @@ export class ObjectBackend implements SnapshotBackend {
       )
   }
 
+  /** Stores only the change if the record ends with the previous version, and otherwise a full snapshot. */
   async #update(unit: string, mark: SnapshotMeta, update: Update): Promise<ClaimMeta | undefined> {
     const { compactBytesMin, sharedChangesMax, logFactorMax } = SNAPSHOT_LIMITS
     const change = update.since(mark.version - 1)
     const log = this.#logs.get(unit) ?? { bytes: 0, count: 0 }
-    const load = Math.max(log.bytes / Math.max(update.size, compactBytesMin), log.count / sharedChangesMax)
+    // Above 1 a compaction starts. Above `logFactorMax` it has fallen behind, and a full snapshot replaces
+    // it.
+    const logFill = Math.max(log.bytes / Math.max(update.size, compactBytesMin), log.count / sharedChangesMax)
     const { place, isStored } = log.compaction ?? {}
     // Safety: an upload changes no etag, so the swap cannot tell whether a failover has lost it.
-    const isLost = () =>
+    const isCompactionLost = () =>
       this.#request(async () => !(await this.#changes?.hasObject(this.#key(unit, place ?? mark))))
-    if (change === undefined || isStored === false || load > logFactorMax || (isStored && (await isLost())))
+    if (
+      change === undefined ||
+      isStored === false ||
+      logFill > logFactorMax ||
+      (isStored && (await isCompactionLost()))
+    )
       return this.write(unit, mark, await update.bytes())
-    const compacting = isStored ? undefined : (place ?? (load > 1 ? mark : undefined))
-    let isNext = false
+    const compacting = isStored ? undefined : (place ?? (logFill > 1 ? mark : undefined))
+    let followsLastVersion = false
     const append: Edit = (record) => {
       const [last] = record.snapshots
-      isNext = last !== undefined && compareClaims(last, mark) === 0 && last.version === mark.version - 1
+      followsLastVersion =
+        last !== undefined && compareClaims(last, mark) === 0 && last.version === mark.version - 1
       const refusal = forbids(record.claim, mark)
-      if (refusal !== undefined || last === undefined || !isNext) return refusal
+      if (refusal !== undefined || last === undefined || !followsLastVersion) return refusal
       const root = isStored && place && compareClaims(place, mark) === 0 ? place : objectOf(last)
       return { compacting, ...withVersion(record, { base: root.version, ...mark }) }
     }
@@ -159,7 +168,8 @@ export class ObjectBackend implements SnapshotBackend {
     evictOldest(this.#logs)
     const later = await this.#edit(unit, append, { mark, change })
     if (later !== undefined) return later
-    if (!isNext || (isStored && (await isLost()))) return this.write(unit, mark, await update.bytes())
+    if (!followsLastVersion || (isStored && (await isCompactionLost())))
+      return this.write(unit, mark, await update.bytes())
     log.bytes += change.length
     log.count += 1
     if (isStored) log.compaction = undefined
@@ -192,7 +202,7 @@ export class ObjectBackend implements SnapshotBackend {
     const changes = snapshot && (await this.#request(async () => this.#changes?.read(key, mark, base)))
     if (snapshot && changes) return inSlices(applyChanges(snapshot, changes), systemClock)
     // Safety: the version before it shares these parts, and there may be no other.
-    if (isToClaim) throw partIsLost(key, mark)
+    if (isToClaim) throw partLostError(key, mark)
     return undefined
   }
 
@@ -204,7 +214,7 @@ export class ObjectBackend implements SnapshotBackend {
     if (!isToClaim) return undefined
     // The owner may have replaced it since the lookup. If it is still the latest, it was lost.
     const [last] = (await this.look(unit)).snapshots
-    if (last !== undefined && newestFirst(last, mark) === 0) throw lastIsGone(key, this.#recordKey(unit))
+    if (last !== undefined && newestFirst(last, mark) === 0) throw latestGoneError(key, this.#recordKey(unit))
     return undefined
   }
 
@@ -221,8 +231,8 @@ export class ObjectBackend implements SnapshotBackend {
   async #edit(unit: string, edit: Edit, added?: Swap['added']): Promise<ClaimMeta | undefined> {
     const remove = (key: string) => this.#store.delete(key)
     for (let attempt = 0; attempt < SNAPSHOT_LIMITS.editAttemptsMax; attempt += 1) {
-      const cached = added && this.#written.get(unit)
-      this.#written.delete(unit)
+      const cached = added && this.#recordCache.get(unit)
+      this.#recordCache.delete(unit)
       const { record, etag, refusal } = cached ?? (await this.#read(unit))
       const edited = edit(record)
       if (edited === undefined || 'fence' in edited) {
@@ -236,11 +246,12 @@ export class ObjectBackend implements SnapshotBackend {
       const unused = this.#unused.of(unit, edited.snapshots.map(objectOf))
       const retained = added === undefined || unused.length > 0 ? edited.snapshots : undefined
       if (await this.#request(() => this.#swap(unit, edited, unused, { etag, added, retained }))) {
-        this.#see(unit, edited.claim)
+        this.#rememberClaim(unit, edited.claim)
         await this.#unused.clear(unit, unused, remove)
         return undefined
       }
-      if (refusal !== undefined) throw mayNotRead(this.#recordKey(unit), refusal)
+      // The conditional create has failed, so the record exists and the read was really denied.
+      if (refusal !== undefined) throw accessDeniedError(this.#recordKey(unit), refusal)
     }
     const why = 'too many concurrent updates; nothing was changed. Try again'
     throw new SkeinError('ERR_SKEIN_STORAGE', `${this.#recordKey(unit)}: ${why}`, { retryable: true })
@@ -260,11 +271,11 @@ export class ObjectBackend implements SnapshotBackend {
         swap.etag === undefined ? { ifNoneMatch: '*' } : { ifMatch: swap.etag },
       )
     const hasChanges = record.snapshots[0]?.base !== undefined
-    if (hasChanges) evictOldest(this.#barring.set(unit, true))
+    if (hasChanges) evictOldest(this.#unitsWithChanges.set(unit, true))
     const etag = await this.#changes.swap(key, json, swap)
     if (etag === undefined) return false
-    if (!hasChanges) this.#barring.delete(unit)
-    evictOldest(this.#written.set(unit, { record, etag }))
+    if (!hasChanges) this.#unitsWithChanges.delete(unit)
+    evictOldest(this.#recordCache.set(unit, { record, etag }))
     return true
   }
 
@@ -272,7 +283,8 @@ export class ObjectBackend implements SnapshotBackend {
     const key = this.#recordKey(unit)
     const found = await this.#request(() => this.#store.get(key).catch(refusalOf))
     if (found === undefined || 'refusal' in found) {
-      if (this.#seen.has(unit)) throw found === undefined ? isGone(key) : mayNotRead(key, found.refusal)
+      if (this.#latestClaims.has(unit))
+        throw found === undefined ? recordGoneError(key) : accessDeniedError(key, found.refusal)
       return { record: { claim: undefined, snapshots: [] }, ...found }
     }
     const stored = decodeShared(found.bytes)
@@ -283,16 +295,16 @@ export class ObjectBackend implements SnapshotBackend {
       )
     const { record, unused } = stored
     this.#unused.touch(unit, [...unused, ...record.snapshots.map(objectOf)])
-    return { record: { ...record, claim: this.#see(unit, record.claim) }, etag: found.etag }
+    return { record: { ...record, claim: this.#rememberClaim(unit, record.claim) }, etag: found.etag }
   }
 
   /** Returns the latest claim seen so far. After a failover, the store may return an older one. */
-  #see(unit: string, claim: ClaimMeta | undefined): ClaimMeta | undefined {
-    const seen = this.#seen.get(unit)
+  #rememberClaim(unit: string, claim: ClaimMeta | undefined): ClaimMeta | undefined {
+    const seen = this.#latestClaims.get(unit)
     if (claim === undefined || (seen !== undefined && compareClaims(seen, claim) > 0)) return seen
-    this.#seen.delete(unit)
-    this.#seen.set(unit, claim)
-    evictOldest(this.#seen)
+    this.#latestClaims.delete(unit)
+    this.#latestClaims.set(unit, claim)
+    evictOldest(this.#latestClaims)
     return claim
   }
 
@@ -334,7 +346,7 @@ function refusalOf(error: unknown): { readonly refusal: unknown } {
   throw error
 }
 
-function mayNotRead(key: string, cause: unknown): SkeinError {
+function accessDeniedError(key: string, cause: unknown): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
     `access to ${key} is denied, or it is gone; nothing was changed. Check the credentials, and allow s3:GetObject`,
@@ -344,21 +356,21 @@ function mayNotRead(key: string, cause: unknown): SkeinError {
 
 const NO_EVICTION = 'The store must not expire or evict objects: Redis needs maxmemory-policy noeviction'
 
-function lastIsGone(key: string, recordKey: string): SkeinError {
+function latestGoneError(key: string, recordKey: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
     `${key} is gone. It held the latest state of its unit, which will not start from an older one. ${NO_EVICTION}. Restore the object from a backup, or delete ${recordKey} and restart all nodes to start the unit without state`,
   )
 }
 
-function partIsLost(key: string, { version }: SnapshotPosition): SkeinError {
+function partLostError(key: string, { version }: SnapshotPosition): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
     `a part of snapshot ${version} in ${key} is damaged or missing. Its unit will not start from an older state. Restore the unit's keys from a backup, or delete this one and restart all nodes to start it without state`,
   )
 }
 
-function isGone(key: string): SkeinError {
+function recordGoneError(key: string): SkeinError {
   const what = `${key} is gone. It recorded the owner of its unit, so writes are refused`
   return new SkeinError(
     'ERR_SKEIN_STORAGE',

@@ -20,7 +20,11 @@ export interface ObjectSnapshotsOptions extends SnapshotStoreOptions {
   readonly timeoutMs?: number | undefined
 }
 
-const spelling = spellingOf<ObjectSnapshotsOptions>({ prefix: true, timeoutMs: true, onConflict: true })
+const checkOptionNames = spellingOf<ObjectSnapshotsOptions>({
+  prefix: true,
+  timeoutMs: true,
+  onConflict: true,
+})
 
 /**
  * Stores snapshots in an object store that all nodes share, such as S3. They are as durable as its objects.
@@ -35,7 +39,7 @@ export function sharedSnapshots(
   options: ObjectSnapshotsOptions,
   changesWith?: (timer: RequestTimer) => ChangeStore,
 ): SnapshotStore {
-  spelling(options)
+  checkOptionNames(options)
   const timer = new RequestTimer(timeoutOf(options))
   const { prefix = 'skein/', onConflict = () => {} } = options
   return new FencedStore(

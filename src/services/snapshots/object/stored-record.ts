@@ -15,7 +15,10 @@ export interface SharedRecord extends UnitRecord {
 }
 
 interface StoredRecord extends Pick<SharedRecord, 'claim' | 'compacting'> {
-  /** The full snapshots. Safety: it is absent if the latest version is not one, so earlier releases refuse (P5). */
+  /**
+   * The full snapshots. Safety: it is absent if the latest version is not one, so earlier releases refuse
+   * (P5).
+   */
   readonly snapshots: readonly SnapshotMeta[] | undefined
   /** All versions, if any of them has changes. Earlier releases drop it. */
   readonly versions?: readonly StoredVersion[] | undefined
@@ -49,14 +52,14 @@ export function encodeShared(
   unused: readonly SnapshotPosition[],
 ): Buffer {
   const changed = snapshots.filter(({ base }) => base !== undefined)
-  const isReadable = snapshots[0]?.base === undefined
+  const suitsEarlierReleases = snapshots[0]?.base === undefined
   const stored = {
     claim,
-    snapshots: isReadable ? snapshots.filter(({ base }) => base === undefined) : undefined,
+    snapshots: suitsEarlierReleases ? snapshots.filter(({ base }) => base === undefined) : undefined,
     versions: changed.length > 0 ? snapshots : undefined,
     compacting,
     // An earlier release then deletes the objects of the versions that it drops.
-    unused: isReadable ? [...unused, ...changed.map(objectOf)] : unused,
+    unused: suitsEarlierReleases ? [...unused, ...changed.map(objectOf)] : unused,
   }
   return json.encode(STORED_RECORD, stored)
 }

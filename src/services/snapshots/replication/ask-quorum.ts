@@ -1,9 +1,12 @@
-/** Asks the shortest prefix of the members that is a quorum, and the rest after a failure or a delay. */
+/**
+ * Asks the shortest prefix of the members that is a quorum, and the rest after a failure or a delay.
+ * `IndexRelay` uses it, so that a round in a large cluster need not contact every member.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { ShellClock } from '../../../time/clock.js'
 
-/** Counting a quorum visits all voters, so a round counts only about this often. */
-const COUNTS_MAX = 16
+/** `isQuorum` visits all voters, so a round calls it only about this often, not for each reply. */
+const QUORUM_CHECKS_MAX = 16
 
 export interface QuorumRound {
   /** In order of preference. */
@@ -19,27 +22,29 @@ export interface QuorumRound {
 /** Resolves with true once a quorum has succeeded, and with false if too many members have failed. */
 export function askQuorum({ members, clock, hedgeMs, isQuorum, ask }: QuorumRound): Promise<boolean> {
   if (!isQuorum(new Set(members))) return Promise.resolve(false)
-  const chosen = shortestQuorum(members, isQuorum)
-  const stride = Math.ceil(members.length / COUNTS_MAX)
-  const done = new Set<Uid>()
-  let [asked, settled, isMet] = [0, 0, false]
+  const prefixLength = shortestQuorum(members, isQuorum)
+  const stride = Math.ceil(members.length / QUORUM_CHECKS_MAX)
+  const succeeded = new Set<Uid>()
+  let [asked, replied, isMet] = [0, 0, false]
   return new Promise((resolve, reject) => {
     const hedge = clock.schedule(hedgeMs, () => askUpTo(members.length))
-    const take = (uid: Uid, isDone: boolean) => {
+    const onReply = (uid: Uid, hasSucceeded: boolean) => {
       if (isMet) return
-      settled += 1
-      if (isDone) done.add(uid)
+      replied += 1
+      if (hasSucceeded) succeeded.add(uid)
       else askUpTo(members.length)
-      if (settled === asked || done.size === chosen || settled % stride === 0) isMet = isQuorum(done)
-      if (!isMet && settled < members.length) return
+      if (replied === asked || succeeded.size === prefixLength || replied % stride === 0)
+        isMet = isQuorum(succeeded)
+      if (!isMet && replied < members.length) return
       hedge.cancel()
       resolve(isMet)
     }
     const askUpTo = (end: number) => {
-      for (const uid of members.slice(asked, end)) ask(uid).then((isDone) => take(uid, isDone), reject)
+      for (const uid of members.slice(asked, end))
+        ask(uid).then((hasSucceeded) => onReply(uid, hasSucceeded), reject)
       asked = end
     }
-    askUpTo(chosen)
+    askUpTo(prefixLength)
   })
 }
 

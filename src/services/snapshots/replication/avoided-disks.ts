@@ -1,4 +1,8 @@
-/** The members, this one included, whose disks have failed or delayed this node's saves. */
+/**
+ * The members, this one included, whose disks have failed or delayed this node's saves. `writeReplicas`
+ * prefers other disks. After each back-off it also sends an avoided disk a trial: a write that the save
+ * normally does not wait for. One write that succeeds in time ends the avoidance.
+ */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
@@ -37,7 +41,9 @@ export class AvoidedDisks {
     return this.#avoided.has(uid)
   }
 
-  /** Returns true if the member is avoided and its back-off has elapsed. The next back-off is twice as long. */
+  /**
+   * Returns true if the member is avoided and its back-off has elapsed. The next back-off is twice as long.
+   */
   beginTrial({ uid }: Member): boolean {
     const avoided = this.#avoided.get(uid)
     const nowMs = this.#runtime.clock.nowMs()

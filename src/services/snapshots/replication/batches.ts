@@ -1,4 +1,7 @@
-/** Combines concurrent calls into bounded rounds, which run one at a time. */
+/**
+ * Combines concurrent calls into bounded rounds, which run one at a time. `IndexRelay` uses it to serve the
+ * index requests of many units with one quorum round.
+ */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { sleep } from '../../../time/delays.js'
@@ -13,7 +16,7 @@ interface Round<Item, Result> {
 export class Batches<Item, Result> {
   /** The rounds that have not started yet. Only the last one can have room. */
   readonly #waiting: Round<Item, Result>[] = []
-  #last: Promise<unknown> = Promise.resolve()
+  #lastRound: Promise<unknown> = Promise.resolve()
   #hasWarned = false
 
   /** `gatherMs`: how long a round waits for further items. */
@@ -35,13 +38,13 @@ export class Batches<Item, Result> {
 
   #enqueue(): Round<Item, Result> {
     const items = new Map<string, Item>()
-    const result = this.#last.then(async () => {
+    const result = this.#lastRound.then(async () => {
       await sleep(this.runtime.clock, this.gatherMs())
       this.#waiting.shift()
       if (this.#waiting.length === 0) this.#hasWarned = false
       return this.run([...items.values()])
     })
-    this.#last = result.catch(() => {})
+    this.#lastRound = result.catch(() => {})
     this.#waiting.push({ items, result })
     return { items, result }
   }

@@ -9,17 +9,20 @@ import { SNAPSHOT_LIMITS } from '../limits.js'
 
 const KEY = 'names'
 
-/** Records the current nodeId. Returns the recent former ones, and any in `named`. Never rejects. */
+/**
+ * Records the current nodeId. Returns the recent former ones, and older ones that the index still names.
+ * Never rejects.
+ */
 export async function formerNames(
   part: StoragePart,
   nodeId: string,
-  named: ReadonlySet<string>,
+  indexedNodeIds: ReadonlySet<string>,
 ): Promise<readonly string[]> {
   // The storage reports its own faults.
   const stored = await part.get(KEY).catch(() => undefined)
   const before = readNames(stored && parse(stored))
   const former = before.filter(
-    (name, i) => name !== nodeId && (i < SNAPSHOT_LIMITS.formerNames || named.has(name)),
+    (name, i) => name !== nodeId && (i < SNAPSHOT_LIMITS.formerNames || indexedNodeIds.has(name)),
   )
   const value = Buffer.from(JSON.stringify([nodeId, ...former]))
   if (before[0] !== nodeId) await part.write([{ key: KEY, value }]).catch(() => {})

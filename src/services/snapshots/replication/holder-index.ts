@@ -4,7 +4,11 @@
  * owner or the holders, not with each save: every later snapshot goes to the same members.
  *
  * The entry of a discarded unit is a tombstone, written here as a holding without holders. It has other JSON
- * keys, so that releases before 0.4.0 see no entry. Rule numbers refer to docs/internals/rules.md.
+ * keys, so that releases before 0.4.0 see no entry.
+ *
+ * The directory has one entry per unit, and a returning disk or a merge can replace it with that of another
+ * cluster, or of another history (sequence of authority records). So this class also remembers the entries of
+ * its own cluster and history, in memory. Rule numbers refer to docs/internals/rules.md.
  */
 import { contextNeutral } from '../../../platform/async-context.js'
 import { HOLDERS_PREFIX } from '../../authority/quorum-index.js'
@@ -40,10 +44,10 @@ export class HolderIndex {
   readonly #onFailure: (error: unknown) => void
   readonly #dateMs: () => number
   /** Each unit's latest entry from this cluster. One from another cluster may replace it in the directory. */
-  readonly #own = new Map<string, Holding>()
+  readonly #ownClusterEntries = new Map<string, Holding>()
   readonly #history: () => string | undefined
   /** Each unit's latest entry, except that one of another history does not replace one of this history. */
-  readonly #preferred = new Map<string, Holding>()
+  readonly #ownHistoryEntries = new Map<string, Holding>()
   #sweptAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -63,9 +67,9 @@ export class HolderIndex {
         if (!record.key.startsWith(KEPT)) return
         const unit = record.key.slice(KEPT.length)
         const holding = holdingIn(record)
-        this.#prefer(record)
-        if (holding === undefined) this.#own.delete(unit)
-        else if (this.#isOwn(holding)) this.#own.set(unit, holding)
+        this.#trackHistoryEntry(record)
+        if (holding === undefined) this.#ownClusterEntries.delete(unit)
+        else if (this.#isOfOwnCluster(holding)) this.#ownClusterEntries.set(unit, holding)
       }),
     )
   }
@@ -91,12 +95,12 @@ export class HolderIndex {
   /** Scans the entries loaded from disk, which emit no change. Call it once this node is up. */
   rememberOwn(): void {
     for (const [unit, holding] of holdingsIn(this.#directory))
-      if (this.#isOwn(holding)) this.#own.set(unit, holding)
+      if (this.#isOfOwnCluster(holding)) this.#ownClusterEntries.set(unit, holding)
   }
 
   /** Scans the entries loaded from disk. Call it before this node meets another history. */
   rememberLoaded(): void {
-    for (const record of this.#directory.list(KEPT)) this.#prefer(record)
+    for (const record of this.#directory.list(KEPT)) this.#trackHistoryEntry(record)
   }
 
   /** The unit's entry, if another history has written it. */
@@ -107,11 +111,11 @@ export class HolderIndex {
 
   /**
    * The latest entry of this history that a `foreign` one has replaced, here or on the members that have
-   * `reported` theirs (A8).
+   * `reported` theirs. When two histories meet, the next owner waits only for the winner's holders (A8).
    */
   replaced(unit: string, reported: readonly unknown[] = []): Holding | undefined {
     if (this.foreign(unit) === undefined) return undefined
-    const entries = [this.#preferred.get(unit), ...reported].filter(isHolding)
+    const entries = [this.#ownHistoryEntries.get(unit), ...reported].filter(isHolding)
     // A tombstone has the position of the last snapshot, and follows it.
     entries.sort((a, b) => newestFirst(a, b) || a.at.length - b.at.length)
     return entries.find(({ history }) => history === this.#history())
@@ -119,49 +123,51 @@ export class HolderIndex {
 
   /** This node's report for `replaced` on another member. */
   preferred(unit: string): Holding | undefined {
-    return this.#preferred.get(unit)
+    return this.#ownHistoryEntries.get(unit)
   }
 
   /** Call it on a rejoin, because the next incarnation may join another cluster. */
   forgetOwn(): void {
-    this.#own.clear()
+    this.#ownClusterEntries.clear()
   }
 
   /** The latest known entry written by an owner in this cluster. */
   own(unit: string): Holding | undefined {
-    const [entry, last] = [this.of(unit), this.#own.get(unit)]
-    if (entry !== undefined && this.#isOwn(entry)) return entry
-    // Also accept an owner whose tombstone has expired.
+    const [entry, last] = [this.of(unit), this.#ownClusterEntries.get(unit)]
+    if (entry !== undefined && this.#isOfOwnCluster(entry)) return entry
+    // Also accept a `forgotten` owner, which was removed too long ago for membership to know it.
     return last !== undefined && this.#affiliationOf(last.owner.uid) !== 'stranger' ? last : undefined
   }
 
   /** The entry that a new owner must satisfy. The members' `own` entries win over another cluster's. */
-  awaited(unit: string, owns: readonly unknown[]): Holding | undefined {
+  awaited(unit: string, ownEntries: readonly unknown[]): Holding | undefined {
     const entry = this.of(unit)
     if (entry === undefined || this.#affiliationOf(entry.owner.uid) !== 'stranger') return entry
-    return owns.filter(isHolding).sort(newestFirst)[0] ?? entry
+    return ownEntries.filter(isHolding).sort(newestFirst)[0] ?? entry
   }
 
-  /** Records that the members `at` hold this snapshot and its successors. If `at` is empty, it is discarded. */
-  note(unit: string, place: Indexed, at: readonly string[]): void {
-    if (!this.has(unit, place, at) && this.after(unit, place) === undefined)
-      this.#put(unit, place, listOf(at))
+  /**
+   * Records that the members `at` hold this snapshot and its successors. If `at` is empty, it is discarded.
+   */
+  note(unit: string, position: Indexed, at: readonly string[]): void {
+    if (!this.has(unit, position, at) && this.after(unit, position) === undefined)
+      this.#put(unit, position, holderList(at))
   }
 
   /** True if the index already has this claim and these holders, or this tombstone. */
-  has(unit: string, place: Indexed, at: readonly string[]): boolean {
+  has(unit: string, position: Indexed, at: readonly string[]): boolean {
     const [entry, tombstone] = [this.of(unit), this.tombstoneOf(unit)]
-    if (at.length === 0) return tombstone !== undefined && newestFirst(place, tombstone) === 0
+    if (at.length === 0) return tombstone !== undefined && newestFirst(position, tombstone) === 0
     // Safety: no reader waits for the holders of a discarded snapshot, so the next save needs a new entry.
-    if (entry === undefined || isDiscarded(entry, place.discarded)) return false
-    if (isOfOtherHistory(entry, place.branch?.history)) return false
-    return compareClaims(place, entry) === 0 && entry.at.join() === listOf(at).join()
+    if (entry === undefined || isDiscarded(entry, position.discarded)) return false
+    if (isOfOtherHistory(entry, position.branch?.history)) return false
+    return compareClaims(position, entry) === 0 && entry.at.join() === holderList(at).join()
   }
 
   /** The entry of a later owner, if there is one. */
-  after(unit: string, place: SnapshotPosition): SnapshotPosition | undefined {
+  after(unit: string, position: SnapshotPosition): SnapshotPosition | undefined {
     const entry = this.#positionOf(unit)
-    return entry !== undefined && compareClaims(entry, place) > 0 ? entry : undefined
+    return entry !== undefined && compareClaims(entry, position) > 0 ? entry : undefined
   }
 
   /** The nodeIds of the recorded owners and holders of all units. */
@@ -180,10 +186,12 @@ export class HolderIndex {
     return this.#directory.handOut(KEPT + unit)
   }
 
+  /** Merges another member's `record` into the local directory. */
   learn(from: string, unit: string, record: unknown): boolean {
     return this.#directory.takeIn(from, KEPT + unit, record)
   }
 
+  /** Waits for the local disk to store the entries so far. Resolves with false if that fails. */
   stored(): Promise<boolean> {
     return this.#directory.stored()
   }
@@ -192,15 +200,15 @@ export class HolderIndex {
    * Adds holders after a repair. Removes those that `lacked` the snapshot, because a nodeId may return with
    * an empty disk. No later snapshot may be written meanwhile. Returns false if it needs a retry.
    */
-  add(unit: string, place: Indexed, at: readonly string[], lacked: readonly string[] = []): boolean {
+  add(unit: string, position: Indexed, at: readonly string[], lacked: readonly string[] = []): boolean {
     const before = this.of(unit)
-    if (before === undefined || compareClaims(place, before) !== 0) return true
+    if (before === undefined || compareClaims(position, before) !== 0) return true
     // Before the initial sync, the local entry may be stale.
     if (!this.#directory.isWhole) return false
     // If the list is too long, keep the current holders.
     const others = before.at.filter((nodeId) => !at.includes(nodeId) && !lacked.includes(nodeId))
     const all = [...others, ...at].slice(-SNAPSHOT_LIMITS.holdersMax)
-    if (all.length > 0) this.note(unit, place, all)
+    if (all.length > 0) this.note(unit, position, all)
     return true
   }
 
@@ -208,30 +216,30 @@ export class HolderIndex {
     return this.of(unit) ?? this.tombstoneOf(unit)
   }
 
-  #prefer(record: DirectoryRecord): void {
+  #trackHistoryEntry(record: DirectoryRecord): void {
     const [unit, entry, history] = [record.key.slice(KEPT.length), entryIn(record), this.#history()]
-    if (entry?.history === undefined) this.#preferred.delete(unit)
-    else if (!isOfOtherHistory(entry, history) || this.#preferred.get(unit)?.history !== history)
-      this.#preferred.set(unit, entry)
+    if (entry?.history === undefined) this.#ownHistoryEntries.delete(unit)
+    else if (!isOfOtherHistory(entry, history) || this.#ownHistoryEntries.get(unit)?.history !== history)
+      this.#ownHistoryEntries.set(unit, entry)
   }
 
-  #isOwn({ owner }: Holding): boolean {
+  #isOfOwnCluster({ owner }: Holding): boolean {
     return this.#affiliationOf(owner.uid) === 'member'
   }
 
-  #put(unit: string, place: Indexed, at: readonly string[]): void {
-    const { fence, version } = place
-    const { nodeId, uid } = place.owner
+  #put(unit: string, position: Indexed, at: readonly string[]): void {
+    const { fence, version } = position
+    const { nodeId, uid } = position.owner
     const before = this.of(unit)
-    const isSameOwner = before !== undefined && compareClaims(before, place) === 0
+    const isSameOwner = before !== undefined && compareClaims(before, position) === 0
     const rank = isSameOwner ? fence : Math.max(fence, (this.versionOf(unit) ?? 0) + VERSION_LEAD)
-    const history = place.branch?.history ?? place.history
+    const history = position.branch?.history ?? position.history
     const origin = history === undefined ? undefined : { history }
     const value =
       at.length > 0
         ? { fence, version, nodeId, uid, at, ...origin }
         : { discarded: { fence, version, owner: { nodeId, uid }, ...origin }, atMs: this.#dateMs() }
-    this.#change(() => this.#directory.put(KEPT + unit, value, rank))
+    this.#tryChange(() => this.#directory.put(KEPT + unit, value, rank))
     if (at.length === 0) this.#removeExpiredTombstones()
   }
 
@@ -243,11 +251,14 @@ export class HolderIndex {
     this.#sweptAtMs = nowMs
     for (const record of this.#directory.list(KEPT))
       if ((tombstoneIn(record)?.atMs ?? nowMs) + indexTombstoneMs < nowMs)
-        this.#change(() => this.#directory.remove(record.key))
+        this.#tryChange(() => this.#directory.remove(record.key))
   }
 
-  /** Only reports a full directory. `Witnesses.writeQuorum` fails the save if voters need the entry. */
-  #change(change: () => void): void {
+  /**
+   * Reports a full directory instead of throwing. `Witnesses.writeQuorum` fails the save if voters need the
+   * entry.
+   */
+  #tryChange(change: () => void): void {
     try {
       change()
     } catch (error) {
@@ -256,7 +267,7 @@ export class HolderIndex {
   }
 }
 
-function listOf(nodeIds: readonly string[]): readonly string[] {
+function holderList(nodeIds: readonly string[]): readonly string[] {
   return [...new Set(nodeIds)].sort().slice(0, SNAPSHOT_LIMITS.holdersMax)
 }
 

@@ -2,6 +2,9 @@
  * Reads and writes the holder index through the coordinator. An optimisation for large clusters with leases:
  * the coordinator has a lane to every member already, and serves all units that move with one quorum round.
  *
+ * An owner sends `locate` (read) or `publish` (write) to the coordinator. The coordinator batches these into
+ * rounds of `survey` or `store` requests to the voters. This class plays all three roles.
+ *
  * Safety does not depend on which node relays. Each round starts after the requests that it serves, and
  * counts the same quorum of voters as the owner would (A4). Rule numbers refer to docs/internals/rules.md.
  */
@@ -31,7 +34,7 @@ import { type Located, SurveyCoverage } from './survey.js'
 /** A round waits for further requests for one millisecond per so many members. */
 const MEMBERS_PER_GATHER_MS = 4
 /** A chosen member counts as slow after the request timeout divided by this. */
-const HEDGE_SHARE = 8
+const HEDGE_DIVISOR = 8
 /** In request timeouts: a relayed request may wait for the running round before its own. */
 const RELAY_TIMEOUTS = 3
 
@@ -175,8 +178,11 @@ export class IndexRelay {
       answers.set(uid, summaries)
       return true
     }
-    const needed = this.#coverage.begin(units, runtime.cluster.state.members)
-    const reads = new Map(this.#reachable().flatMap((uid) => (needed.has(uid) ? [[uid, read(uid)]] : [])))
+    // A disk can bring snapshots that the index lacks, so also wait for members that were never asked.
+    const notYetAsked = this.#coverage.begin(units, runtime.cluster.state.members)
+    const reads = new Map(
+      this.#reachableByPreference().flatMap((uid) => (notYetAsked.has(uid) ? [[uid, read(uid)]] : [])),
+    )
     const [isMet] = await Promise.all([
       this.#askQuorum(quorum, (uid) => reads.get(uid) ?? read(uid)),
       ...reads.values(),
@@ -206,9 +212,9 @@ export class IndexRelay {
 
   #askQuorum(quorum: IndexQuorum, ask: (uid: Uid) => Promise<boolean>): Promise<boolean> {
     const { runtime, peers } = this.#parts
-    const hedgeMs = Math.ceil(peers.requestTimeoutMs / HEDGE_SHARE)
+    const hedgeMs = Math.ceil(peers.requestTimeoutMs / HEDGE_DIVISOR)
     return askQuorum({
-      members: this.#reachable(),
+      members: this.#reachableByPreference(),
       clock: runtime.clock,
       hedgeMs,
       isQuorum: quorum.isMetBy,
@@ -217,7 +223,7 @@ export class IndexRelay {
   }
 
   /** This node, and then the oldest members, which are the most likely to be voters. */
-  #reachable(): readonly Uid[] {
+  #reachableByPreference(): readonly Uid[] {
     const { runtime, peers } = this.#parts
     const rank = ({ upNumber }: Member) => upNumber || Number.MAX_SAFE_INTEGER
     return [runtime.cluster.self, ...peers.witnesses.sort((a, b) => rank(a) - rank(b))].map(({ uid }) => uid)

@@ -7,30 +7,31 @@ import { AwakeTime } from '../../../time/awake-time.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 
 export class LateJoin {
-  readonly #entered: AwakeTime
-  #outsideSinceMs: number | undefined
+  readonly #sinceLateJoin: AwakeTime
+  #joiningSinceMs: number | undefined
 
   constructor({ cluster, clock }: ServiceRuntime) {
     const { lateJoinMs } = SNAPSHOT_LIMITS
-    this.#entered = new AwakeTime(clock)
+    this.#sinceLateJoin = new AwakeTime(clock)
     for (const type of ['listening', 'rejoining'] as const)
       cluster.on(type, () => {
-        this.#outsideSinceMs ??= clock.nowMs()
+        this.#joiningSinceMs ??= clock.nowMs()
       })
     // A founder already knows which other nodes are waiting.
     cluster.on('clusterFounded', () => {
-      this.#outsideSinceMs = undefined
+      this.#joiningSinceMs = undefined
     })
     for (const type of ['memberJoined', 'memberUp'] as const)
       cluster.on(type, () => {
-        if (this.#outsideSinceMs === undefined) return
-        if (clock.nowMs() >= this.#outsideSinceMs + lateJoinMs) this.#entered.start(lateJoinMs)
-        this.#outsideSinceMs = undefined
+        if (this.#joiningSinceMs === undefined) return
+        if (clock.nowMs() >= this.#joiningSinceMs + lateJoinMs) this.#sinceLateJoin.start(lateJoinMs)
+        this.#joiningSinceMs = undefined
       })
-    cluster.on('closed', () => this.#entered.stop())
+    cluster.on('closed', () => this.#sinceLateJoin.stop())
   }
 
+  /** True for `lateJoinMs` after a join that took at least as long. `elapsedMs` is infinite otherwise. */
   get mayOthersFollow(): boolean {
-    return Number.isFinite(this.#entered.elapsedMs)
+    return Number.isFinite(this.#sinceLateJoin.elapsedMs)
   }
 }

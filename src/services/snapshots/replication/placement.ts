@@ -6,7 +6,7 @@ import { hashText } from '../../../messaging/routing/hash.js'
 type Sited = Pick<Member, 'address' | 'host' | 'zone'>
 
 /**
- * Sorts the candidates by preference, given the holders in `taken`:
+ * Sorts the candidates by preference, given the current `holders`:
  * - one member of each host that has no replica;
  * - the other members of those hosts;
  * - members that share a host with a holder.
@@ -16,28 +16,28 @@ type Sited = Pick<Member, 'address' | 'host' | 'zone'>
 export function inOrder<T extends Sited & Pick<Member, 'nodeId'>>(
   unit: string,
   candidates: readonly T[],
-  taken: readonly Sited[],
+  holders: readonly Sited[],
 ): T[] {
   const weighted = candidates.map((candidate) => ({
     candidate,
     weight: hashText(`${unit}\n${candidate.nodeId}`, 0),
   }))
-  const hosts = new Set(taken.map(machineOf))
-  const chosen = new Set<string>()
-  const [elsewhere, rest, beside]: [T[], T[], T[]] = [[], [], []]
+  const hosts = new Set(holders.map(machineOf))
+  const seenHosts = new Set<string>()
+  const [firstOnNewHost, laterOnNewHost, onHolderHost]: [T[], T[], T[]] = [[], [], []]
   for (const { candidate } of weighted.sort((a, b) => b.weight - a.weight)) {
     const host = machineOf(candidate)
-    if (hosts.has(host)) beside.push(candidate)
-    else if (chosen.has(host)) rest.push(candidate)
-    else elsewhere.push(candidate)
-    chosen.add(host)
+    if (hosts.has(host)) onHolderHost.push(candidate)
+    else if (seenHosts.has(host)) laterOnNewHost.push(candidate)
+    else firstOnNewHost.push(candidate)
+    seenHosts.add(host)
   }
-  const zones = zonesIn(taken)
-  return [elsewhere, rest, beside].flatMap((group) => furtherZonesFirst(group, zones))
+  const zones = zonesIn(holders)
+  return [firstOnNewHost, laterOnNewHost, onHolderHost].flatMap((group) => newZonesFirst(group, zones))
 }
 
 /** Also adds the new zones to `zones`. */
-function furtherZonesFirst<T extends Sited>(members: readonly T[], zones: Set<string>): T[] {
+function newZonesFirst<T extends Sited>(members: readonly T[], zones: Set<string>): T[] {
   const [ahead, others]: [T[], T[]] = [[], []]
   for (const member of members) {
     if (member.zone === undefined || zones.has(member.zone)) others.push(member)
@@ -50,12 +50,12 @@ function furtherZonesFirst<T extends Sited>(members: readonly T[], zones: Set<st
 }
 
 /** The replicas still needed to cover `wanted` members, hosts and zones, as far as `all` has that many. */
-export function copiesMissing(taken: readonly Sited[], all: readonly Sited[], wanted: number): number {
+export function copiesMissing(holders: readonly Sited[], all: readonly Sited[], wanted: number): number {
   const hosts = (members: readonly Sited[]) => new Set(members.map(machineOf)).size
-  const few = Math.min(wanted, all.length) - taken.length
-  const together = Math.min(wanted, hosts(all)) - hosts(taken)
-  const near = Math.min(wanted, zonesIn(all).size) - zonesIn(taken).size
-  return Math.max(0, few, together, near)
+  const membersMissing = Math.min(wanted, all.length) - holders.length
+  const hostsMissing = Math.min(wanted, hosts(all)) - hosts(holders)
+  const zonesMissing = Math.min(wanted, zonesIn(all).size) - zonesIn(holders).size
+  return Math.max(0, membersMissing, hostsMissing, zonesMissing)
 }
 
 function zonesIn(members: readonly Sited[]): Set<string> {

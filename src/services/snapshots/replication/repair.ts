@@ -1,7 +1,10 @@
 /**
  * Restores the number of replicas after membership changes. A unit may never save again, so a holder of its
  * latest snapshot copies that to members that lack it. A leaving member does so before it exits.
- * Rule numbers refer to docs/internals/rules.md.
+ *
+ * A round asks the other members for their newest snapshot of each unit on this disk. The responsible holder
+ * (`isResponsible`) sends the missing copies, and adds their holders to the index. Rule numbers refer to
+ * docs/internals/rules.md.
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
@@ -27,22 +30,25 @@ const REPAIR_EVENTS = [
 ] as const
 
 /** A member's newest snapshot of each queried unit, in the order of the query. */
-interface Known {
+interface MemberSnapshots {
   readonly member: Member
   /** False for a member of an earlier release that does not repair replicas. */
   readonly canRepair: boolean
   readonly newest: readonly (SnapshotMeta | undefined)[]
 }
 
-/** `order` is negative if the member's snapshot of one unit is newer than this disk's, and positive for older or none. */
-interface Compared extends Known {
+/**
+ * `order` is negative if the member's snapshot of one unit is newer than this disk's, and positive for older
+ * or none.
+ */
+interface Compared extends MemberSnapshots {
   readonly theirs: SnapshotMeta | undefined
   readonly order: number
 }
 
 export interface RepairParts {
   readonly disk: LocalBackend
-  readonly copied: ReplicatedBackend
+  readonly replicated: ReplicatedBackend
   readonly peers: ReplicaClient
   readonly holders: HolderIndex
   readonly runtime: ServiceRuntime
@@ -175,58 +181,60 @@ export class ReplicaRepair {
     )
     if (places.length + absent === 0) return true
     const { repairBatchUnits, fewMembers } = SNAPSHOT_LIMITS
-    const kept = await disk.units()
-    const units = places.length > fewMembers ? await this.#inDoubt(kept, isLeaving) : kept
+    const localUnits = await disk.units()
+    const units =
+      places.length > fewMembers ? await this.#repairAllByIndex(localUnits, isLeaving) : localUnits
     let isHealthy = true
     let asked = places
     for (let at = 0; at < units.length && !this.#isClosed; at += repairBatchUnits) {
-      const some = units.slice(at, at + repairBatchUnits)
-      const known = await Promise.all(asked.map((member) => this.#ask(member, some)))
-      const there = known.filter((one) => one !== undefined)
+      const batch = units.slice(at, at + repairBatchUnits)
+      const known = await Promise.all(asked.map((member) => this.#ask(member, batch)))
+      const answered = known.filter((one) => one !== undefined)
       // A silent member delays the round only once.
-      asked = there.map(({ member }) => member)
-      const silent = places.length - there.length + absent
+      asked = answered.map(({ member }) => member)
+      const silent = places.length - answered.length + absent
       // A leaver needs only enough replicas, not an answer from every member.
       isHealthy &&= isLeaving || silent === 0
-      const restored = some.map((unit, i) => this.#replicate(unit, { there, silent }, i, isLeaving))
+      const restored = batch.map((unit, i) => this.#replicate(unit, { answered, silent }, i, isLeaving))
       const areHealthy = await Promise.all(restored)
       isHealthy &&= !areHealthy.includes(false)
-      if (isLeaving) for (const unit of some.filter((_, i) => areHealthy[i])) this.unreplicated.delete(unit)
+      if (isLeaving) for (const unit of batch.filter((_, i) => areHealthy[i])) this.unreplicated.delete(unit)
     }
     return isHealthy
   }
 
   /**
-   * Selects the units for which all members must be queried. An optimisation for large clusters: otherwise
-   * each join would make every holder open a lane to every member.
+   * Repairs what the index alone allows, and returns the other units, for which all members must be queried.
+   * An optimisation for large clusters: otherwise each join would make every holder open a lane to every
+   * member.
    */
-  async #inDoubt(units: readonly string[], isLeaving: boolean): Promise<readonly string[]> {
+  async #repairAllByIndex(units: readonly string[], isLeaving: boolean): Promise<readonly string[]> {
     const { repairBatchUnits } = SNAPSHOT_LIMITS
-    const doubted: string[] = []
+    const unresolved: string[] = []
     for (let at = 0; at < units.length && !this.#isClosed; at += repairBatchUnits) {
-      const some = units.slice(at, at + repairBatchUnits)
-      const areHealthy = await Promise.all(some.map((unit) => this.#repairByIndex(unit, isLeaving)))
-      doubted.push(...some.filter((_, i) => !areHealthy[i]))
-      if (isLeaving) for (const unit of some.filter((_, i) => areHealthy[i])) this.unreplicated.delete(unit)
+      const batch = units.slice(at, at + repairBatchUnits)
+      const areHealthy = await Promise.all(batch.map((unit) => this.#repairByIndex(unit, isLeaving)))
+      unresolved.push(...batch.filter((_, i) => !areHealthy[i]))
+      if (isLeaving) for (const unit of batch.filter((_, i) => areHealthy[i])) this.unreplicated.delete(unit)
     }
-    return doubted
+    return unresolved
   }
 
   /** Contacts only the indexed holders and their replacements. Returns false if that does not suffice. */
   async #repairByIndex(unit: string, isLeaving: boolean): Promise<boolean> {
     const { disk, peers, holders, runtime, copies } = this.#parts
-    const [mark] = (await disk.look(unit)).snapshots
-    if (mark === undefined) return true
+    const [meta] = (await disk.look(unit)).snapshots
+    if (meta === undefined) return true
     const { at = [] } = holders.of(unit) ?? {}
     const { places } = peers
     const indexed = places.filter(({ nodeId }) => at.includes(nodeId))
     const known = await Promise.all(indexed.map((member) => this.#ask(member, [unit])))
-    const compared = known.flatMap((one) => (one === undefined ? [] : compare(one, 0, mark)))
+    const compared = known.flatMap((one) => (one === undefined ? [] : compare(one, 0, meta)))
     if (compared.some(({ order }) => order < 0)) return true
-    const having = compared.filter(({ order }) => order === 0)
+    const upToDate = compared.filter(({ order }) => order === 0)
     const { self } = runtime.cluster.state
-    if (!isLeaving && !isResponsible(self, mark, having)) return true
-    if (having.length < indexed.length || !(isLeaving || at.includes(self.nodeId))) return false
+    if (!isLeaving && !isResponsible(self, meta, upToDate)) return true
+    if (upToDate.length < indexed.length || !(isLeaving || at.includes(self.nodeId))) return false
     const own = isLeaving ? [] : [self]
     const missing = copiesMissing([...indexed, ...own], [...places, ...own], copies + 1)
     if (missing === 0) return true
@@ -236,10 +244,10 @@ export class ReplicaRepair {
     const next = inOrder(unit, others, [...indexed, ...own]).slice(0, missing)
     const added = await Promise.all(next.map((member) => this.#ask(member, [unit])))
     if (!added.every((one) => one !== undefined)) return false
-    return this.#replicate(unit, { there: [...having, ...added], silent: 0 }, 0, isLeaving)
+    return this.#replicate(unit, { answered: [...upToDate, ...added], silent: 0 }, 0, isLeaving)
   }
 
-  async #ask(member: Member, units: readonly string[]): Promise<Known | undefined> {
+  async #ask(member: Member, units: readonly string[]): Promise<MemberSnapshots | undefined> {
     const { peers } = this.#parts
     const newest = await peers.newestAt(member, units)
     if (newest !== 'unknown') return newest && { member, canRepair: true, newest }
@@ -247,39 +255,43 @@ export class ReplicaRepair {
     return { member, canRepair: false, newest: records.map((record) => record?.snapshots[0]) }
   }
 
+  /**
+   * Repairs one unit, which has the index `at` in the answers. `silent` counts the members that gave none.
+   * Returns false if it needs a retry.
+   */
   async #replicate(
     unit: string,
-    { there, silent }: { readonly there: readonly Known[]; readonly silent: number },
+    { answered, silent }: { readonly answered: readonly MemberSnapshots[]; readonly silent: number },
     at: number,
     isLeaving: boolean,
   ): Promise<boolean> {
     const { disk, peers, runtime, copies } = this.#parts
-    const [mark] = (await disk.look(unit)).snapshots
-    if (mark === undefined) return true
-    const compared = there.map((one) => compare(one, at, mark))
+    const [meta] = (await disk.look(unit)).snapshots
+    if (meta === undefined) return true
+    const compared = answered.map((one) => compare(one, at, meta))
     // The holder of the newer snapshot is responsible.
     if (compared.some(({ order }) => order < 0)) return true
     const holders = compared.filter(({ order }) => order === 0)
     const { self } = runtime.cluster.state
-    if (!isLeaving && !isResponsible(self, mark, holders)) return true
-    const taken = [...holders.map(({ member }) => member), ...(isLeaving ? [] : [self])]
+    if (!isLeaving && !isResponsible(self, meta, holders)) return true
+    const currentHolders = [...holders.map(({ member }) => member), ...(isLeaving ? [] : [self])]
     const lacking = compared.filter(({ order }) => order > 0)
-    const all = [...lacking.map(({ member }) => member), ...taken]
-    const missing = copiesMissing(taken, all, copies + 1)
+    const all = [...lacking.map(({ member }) => member), ...currentHolders]
+    const missing = copiesMissing(currentHolders, all, copies + 1)
     const accepted = await (missing === 0
-      ? this.#checkCopies(unit, mark, taken)
-      : this.#copy(unit, mark, { missing, lacking, taken }))
+      ? this.#checkCopies(unit, meta, currentHolders)
+      : this.#copy(unit, meta, { missing, lacking, currentHolders }))
     if (accepted === undefined) return true
     if (accepted === 'later') {
       this.#scheduleRound(SNAPSHOT_LIMITS.repairAfterMs)
       return !isLeaving
     }
-    const isIndexed = this.#indexHolders(unit, mark, [...taken, ...accepted], { holders, lacking })
+    const isIndexed = this.#indexHolders(unit, meta, [...currentHolders, ...accepted], { holders, lacking })
     if (!isLeaving) return isIndexed && accepted.length === missing
     // Liveness: once another member has the snapshot, a leaver does not wait for a disk that refuses it.
     const refusing = lacking.filter(({ member }) => peers.isRefusing(member)).length
-    const able = Math.max(1, there.length + silent - refusing)
-    return isIndexed && taken.length + accepted.length >= Math.min(copies, able)
+    const able = Math.max(1, answered.length + silent - refusing)
+    return isIndexed && currentHolders.length + accepted.length >= Math.min(copies, able)
   }
 
   /**
@@ -288,21 +300,21 @@ export class ReplicaRepair {
    */
   async #copy(
     unit: string,
-    mark: SnapshotMeta,
+    meta: SnapshotMeta,
     to: {
       readonly missing: number
       readonly lacking: readonly Compared[]
-      readonly taken: readonly Member[]
+      readonly currentHolders: readonly Member[]
     },
   ): Promise<readonly Member[] | undefined | 'later'> {
-    const { disk, copied, peers, runtime } = this.#parts
+    const { disk, replicated, peers, runtime } = this.#parts
     // Only the writer knows the current holders without a quorum.
-    const isOwn = mark.owner.uid === runtime.cluster.self.uid
-    const record = await (isOwn ? copied.look(unit) : copied.lookAsOwner(unit))
+    const isOwn = meta.owner.uid === runtime.cluster.self.uid
+    const record = await (isOwn ? replicated.look(unit) : replicated.lookAsOwner(unit))
     if (record === undefined) return 'later'
     // Do not resurrect a discarded snapshot.
     const [newest] = record.snapshots
-    if (newest === undefined || newestFirst(newest, mark) !== 0) return undefined
+    if (newest === undefined || newestFirst(newest, meta) !== 0) return undefined
     let bytes: Uint8Array | undefined
     const byUid = new Map(to.lacking.map((one) => [one.member.uid, one]))
     // Safety: readers trust an indexed holder to have the latest snapshot. So a holder that has lost its disk
@@ -310,35 +322,38 @@ export class ReplicaRepair {
     const barred = record.missing?.at ?? []
     const candidates = to.lacking.map(({ member }) => member).filter(({ nodeId }) => !barred.includes(nodeId))
     const accepted: Member[] = []
-    for (const member of inOrder(unit, candidates, to.taken)) {
+    for (const member of inOrder(unit, candidates, to.currentHolders)) {
       if (accepted.length === to.missing) break
       const target = byUid.get(member.uid)!
-      if (await this.#catchUp(unit, mark, target)) accepted.push(member)
+      if (await this.#catchUp(unit, meta, target)) accepted.push(member)
       else {
-        bytes ??= await disk.read(unit, mark)
+        bytes ??= await disk.read(unit, meta)
         if (bytes === undefined) return undefined
-        if (await peers.copyTo(target, unit, mark, bytes)) accepted.push(member)
+        if (await peers.copyTo(target, unit, meta, bytes)) accepted.push(member)
       }
     }
     return record.missing === undefined ? accepted : undefined
   }
 
-  /** Like `#copy`, if no copy is needed. Safety: an unindexed one may be a damaged holder's older version (P3). */
-  async #checkCopies(unit: string, mark: SnapshotMeta, taken: readonly Member[]) {
-    const { copied, holders, runtime } = this.#parts
+  /**
+   * Like `#copy`, if no copy is needed. Safety: an unindexed one may be a damaged holder's older version
+   * (P3).
+   */
+  async #checkCopies(unit: string, meta: SnapshotMeta, currentHolders: readonly Member[]) {
+    const { replicated, holders, runtime } = this.#parts
     const at = holders.of(unit)?.at
-    if (at === undefined || taken.every(({ nodeId }) => at.includes(nodeId))) return []
-    const isOwn = mark.owner.uid === runtime.cluster.self.uid
-    const record = await (isOwn ? copied.look(unit) : copied.lookAsOwner(unit))
+    if (at === undefined || currentHolders.every(({ nodeId }) => at.includes(nodeId))) return []
+    const isOwn = meta.owner.uid === runtime.cluster.self.uid
+    const record = await (isOwn ? replicated.look(unit) : replicated.lookAsOwner(unit))
     if (record === undefined) return 'later'
     return record.missing === undefined ? [] : undefined
   }
 
   /** Sends only the changes that the member has missed. Full copies of all units would make it late again. */
-  async #catchUp(unit: string, mark: SnapshotMeta, { member, theirs }: Compared): Promise<boolean> {
+  async #catchUp(unit: string, meta: SnapshotMeta, { member, theirs }: Compared): Promise<boolean> {
     const { disk, peers } = this.#parts
-    if (theirs === undefined || compareClaims(theirs, mark) !== 0) return false
-    const record = await disk.recordSince?.(unit, mark, theirs.version)
+    if (theirs === undefined || compareClaims(theirs, meta) !== 0) return false
+    const record = await disk.recordSince?.(unit, meta, theirs.version)
     const answer = record && (await peers.append(member, record))
     return answer !== undefined && answer.has === undefined && answer.later === undefined
   }
@@ -346,23 +361,26 @@ export class ReplicaRepair {
   /** Adds holders to the index, unless the writer may have saved since. Returns false if it needs a retry. */
   #indexHolders(
     unit: string,
-    mark: SnapshotMeta,
+    meta: SnapshotMeta,
     at: readonly Member[],
-    { holders, lacking }: { readonly holders: readonly Known[]; readonly lacking: readonly Known[] },
+    {
+      holders,
+      lacking,
+    }: { readonly holders: readonly MemberSnapshots[]; readonly lacking: readonly MemberSnapshots[] },
   ): boolean {
-    const { copied, runtime, holders: known } = this.#parts
+    const { replicated, runtime, holders: known } = this.#parts
     const { self, members } = runtime.cluster.state
-    const { uid } = mark.owner
-    const begun = copied.begun(unit)
-    const isLast =
+    const { uid } = meta.owner
+    const begun = replicated.begun(unit)
+    const isWritersLast =
       uid === self.uid
-        ? begun === undefined || newestFirst(begun, mark) === 0
+        ? begun === undefined || newestFirst(begun, meta) === 0
         : !members.some((member) => member.uid === uid)
-    const found = new Map([self, ...holders.map(({ member }) => member)].map(({ nodeId }) => [nodeId, mark]))
-    if (!isLast || !isLastFound(known.of(unit), found)) return true
+    const found = new Map([self, ...holders.map(({ member }) => member)].map(({ nodeId }) => [nodeId, meta]))
+    if (!isWritersLast || !isLastFound(known.of(unit), found)) return true
     return known.add(
       unit,
-      mark,
+      meta,
       at.map(({ nodeId }) => nodeId),
       // For an earlier release, silence looks like an empty disk.
       lacking.filter(({ canRepair }) => canRepair).map(({ member }) => member.nodeId),
@@ -370,13 +388,17 @@ export class ReplicaRepair {
   }
 }
 
-function compare(one: Known, at: number, mark: SnapshotMeta): Compared {
+function compare(one: MemberSnapshots, at: number, meta: SnapshotMeta): Compared {
   const theirs = one.newest[at]
-  return { ...one, theirs, order: theirs === undefined ? 1 : newestFirst(theirs, mark) }
+  return { ...one, theirs, order: theirs === undefined ? 1 : newestFirst(theirs, meta) }
 }
 
 /** The writer repairs a snapshot while it holds it. Otherwise the capable holder with the lowest uid does. */
-function isResponsible({ uid }: Member, { owner }: SnapshotMeta, holders: readonly Known[]): boolean {
+function isResponsible(
+  { uid }: Member,
+  { owner }: SnapshotMeta,
+  holders: readonly MemberSnapshots[],
+): boolean {
   if (owner.uid === uid) return true
   const others = holders.filter(({ canRepair }) => canRepair).map(({ member }) => member.uid)
   return !others.includes(owner.uid) && !others.some((other) => other < uid)

@@ -1,4 +1,8 @@
-/** The client side of the replication protocol. Most methods skip a member that does not answer. */
+/**
+ * The client side of the replication protocol (replica-server.ts), for saves, claims and repairs. It also
+ * tracks which members can hold replicas: a member without the handler has no `dataDir`. Most methods skip a
+ * member that does not answer.
+ */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
@@ -43,13 +47,13 @@ export class ReplicaClient {
   readonly #refusing = new Set<string>()
   /** Incarnations that accept no changes, such as those of earlier releases. */
   readonly #fullOnly = new Set<Uid>()
-  readonly #groups = new Map<Uid, RecordGroups<Appended | undefined>>()
+  readonly #appendGroups = new Map<Uid, RecordGroups<Appended | undefined>>()
   /** The pending streams, with their targets. */
   readonly #streams = new Map<AbortController, Uid>()
   /** Aborts all requests to a member. */
-  readonly #requests = new Map<Uid, AbortController>()
+  readonly #requestAborts = new Map<Uid, AbortController>()
   /** Caches `placesFor`, until the members or their disks change. */
-  #placed:
+  #placementCache:
     | { readonly members: readonly Member[]; readonly byUnit: Map<string, readonly Member[]> }
     | undefined
 
@@ -61,8 +65,8 @@ export class ReplicaClient {
       this.#diskless.delete(uid)
       this.#refusing.delete(uid)
       this.#fullOnly.delete(uid)
-      this.#groups.delete(uid)
-      this.#requests.delete(uid)
+      this.#appendGroups.delete(uid)
+      this.#requestAborts.delete(uid)
     })
   }
 
@@ -93,8 +97,8 @@ export class ReplicaClient {
   /** `places`, in the order in which the unit's owner prefers them. */
   placesFor(unit: string): readonly Member[] {
     const { members, self } = this.#cluster.state
-    if (this.#placed?.members !== members) this.#placed = { members, byUnit: new Map() }
-    const { byUnit } = this.#placed
+    if (this.#placementCache?.members !== members) this.#placementCache = { members, byUnit: new Map() }
+    const { byUnit } = this.#placementCache
     const places = byUnit.get(unit) ?? inOrder(unit, this.places, [self])
     byUnit.set(unit, places)
     if (byUnit.size * members.length > SNAPSHOT_LIMITS.placesKnownMax) byUnit.clear()
@@ -144,7 +148,7 @@ export class ReplicaClient {
     const answers = asked.map(async (member) => ({
       member,
       answer: await this.#askWitness(member.uid, { type: 'look', unit, stamp }).catch((error) =>
-        isRefusal(error, 'ERR_SKEIN_NO_HANDLER') ? {} : undefined,
+        hasErrorCode(error, 'ERR_SKEIN_NO_HANDLER') ? {} : undefined,
       ),
     }))
     return (await Promise.all(answers)).filter(({ answer }) => answer !== undefined)
@@ -165,12 +169,15 @@ export class ReplicaClient {
     }
   }
 
-  /** Sends an index entry, and returns true once it is stored. Members of 0.1.0 get it from the directory. */
+  /**
+   * Sends an index entry, and returns true once it is stored. Members of 0.1.0 reject the request, and get
+   * the entry from the directory. So a rejection counts as stored, unless voters are counted (`stamp`).
+   */
   async sendIndexEntry({ uid }: Member, unit: string, record: unknown, stamp?: Stamp): Promise<boolean> {
     try {
       return (await this.#askWitness(uid, { type: 'holders', unit, record, stamp })) === true
     } catch (error) {
-      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER') && stamp === undefined
+      return hasErrorCode(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER') && stamp === undefined
     }
   }
 
@@ -189,16 +196,17 @@ export class ReplicaClient {
     const endMs = this.#clock.nowMs() + forMs
     const stays = () => cluster.self.uid === asker && !DEPARTING.has(cluster.self.status)
     const mayAnswer = ({ status, reachability }: Member) => status === 'up' || reachability !== 'unreachable'
-    const isThere = () => cluster.state.members.some((member) => member.uid === uid && mayAnswer(member))
+    const mayStillAnswer = () =>
+      cluster.state.members.some((member) => member.uid === uid && mayAnswer(member))
     do {
       try {
         return readRecord(await this.#ask(uid, { type: 'look', unit }))
       } catch (error) {
         this.#noteFailure(uid, error)
-        if (isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER', 'ERR_SKEIN_CLOSED')) break
+        if (hasErrorCode(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER', 'ERR_SKEIN_CLOSED')) break
       }
       await sleep(this.#clock, SNAPSHOT_LIMITS.witnessesAgainMs)
-    } while (this.#clock.nowMs() < endMs && stays() && isThere())
+    } while (this.#clock.nowMs() < endMs && stays() && mayStillAnswer())
     return undefined
   }
 
@@ -209,7 +217,7 @@ export class ReplicaClient {
       await this.#ask(uid, question)
       return 'answered'
     } catch (error) {
-      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER') ? 'refused' : 'silent'
+      return hasErrorCode(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER') ? 'refused' : 'silent'
     }
   }
 
@@ -221,7 +229,7 @@ export class ReplicaClient {
     topic: 'keep' | 'copy',
     parts: readonly [header: Uint8Array, bytes: Uint8Array],
   ): Promise<Verdict | undefined> {
-    const answer = await this.#exchange(uid, WIRE_TOPICS[topic], parts, timeoutFor(parts[1].length))
+    const answer = await this.#exchange(uid, WIRE_TOPICS[topic], parts, transferTimeoutFor(parts[1].length))
     if (answer === 'refused') this.#refusing.add(uid)
     else this.#refusing.delete(uid)
     return typeof answer === 'string' || answer.length === 0
@@ -232,10 +240,10 @@ export class ReplicaClient {
   /** Sends a change record, together with the others of this turn. Returns undefined if the member fails. */
   append({ uid }: Member, record: Uint8Array): Promise<Appended | undefined> {
     if (this.#fullOnly.has(uid)) return Promise.resolve({ has: 0 })
-    let groups = this.#groups.get(uid)
+    let groups = this.#appendGroups.get(uid)
     if (groups === undefined) {
       groups = new RecordGroups(this.#clock.loop, (records) => this.#appendAll(uid, records))
-      if (this.#isReachable(uid)) this.#groups.set(uid, groups)
+      if (this.#isReachable(uid)) this.#appendGroups.set(uid, groups)
     }
     return groups.add(record)
   }
@@ -243,7 +251,7 @@ export class ReplicaClient {
   async #appendAll(uid: Uid, records: readonly Uint8Array[]): Promise<readonly (Appended | undefined)[]> {
     if (!this.#isReachable(uid)) return []
     const batch = encodeBatch(records)
-    const timeoutMs = timeoutFor(batch.length)
+    const timeoutMs = transferTimeoutFor(batch.length)
     try {
       const reply = decodeReply(
         await (batch.length > SNAPSHOT_LIMITS.requestBytesMax
@@ -255,7 +263,7 @@ export class ReplicaClient {
       else this.#refusing.delete(uid)
       return reply.map((one) => (isAppended(one) ? one : undefined))
     } catch (error) {
-      if (!isRefusal(error, 'ERR_SKEIN_NO_HANDLER')) return []
+      if (!hasErrorCode(error, 'ERR_SKEIN_NO_HANDLER')) return []
       this.#fullOnly.add(uid)
       return records.map(() => ({ has: 0 }))
     }
@@ -280,7 +288,7 @@ export class ReplicaClient {
     mark: SnapshotMeta,
   ): Promise<Uint8Array | undefined | 'failed'> {
     const question: ReadRequest = { unit, mark }
-    const timeoutMs = timeoutFor(SNAPSHOT_LIMITS.snapshotBytesMax)
+    const timeoutMs = transferTimeoutFor(SNAPSHOT_LIMITS.snapshotBytesMax)
     const file = await this.#exchange(uid, WIRE_TOPICS.read, [encodeRequest(question)], timeoutMs)
     return typeof file === 'string' ? 'failed' : readSnapshot(file)
   }
@@ -314,11 +322,12 @@ export class ReplicaClient {
   }
 
   #request(uid: Uid, topic: string, bytes: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    const control = this.#requests.get(uid) ?? new AbortController()
-    if (memberByUid(this.#cluster.state.members, uid) !== undefined) this.#requests.set(uid, control)
+    const control = this.#requestAborts.get(uid) ?? new AbortController()
+    if (memberByUid(this.#cluster.state.members, uid) !== undefined) this.#requestAborts.set(uid, control)
     return this.#cluster.request({ uid }, topic, bytes, { timeoutMs, signal: control.signal })
   }
 
+  /** Streams a request. The reply is empty if the member has no disk, and `refused` if its handler threw. */
   async #exchange(
     uid: Uid,
     topic: string,
@@ -332,7 +341,7 @@ export class ReplicaClient {
     } catch (error) {
       this.#noteFailure(uid, error)
       if (this.#diskless.has(uid)) return Buffer.alloc(0)
-      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR') ? 'refused' : 'failed'
+      return hasErrorCode(error, 'ERR_SKEIN_REMOTE_ERROR') ? 'refused' : 'failed'
     }
   }
 
@@ -362,9 +371,9 @@ export class ReplicaClient {
   /** Liveness: aborts requests to unreachable members, because a unit blocks while its save is pending. */
   #abortUnreachable(): void {
     for (const [control, uid] of this.#streams) if (!this.#isReachable(uid)) control.abort()
-    for (const [uid, control] of this.#requests) {
+    for (const [uid, control] of this.#requestAborts) {
       if (this.#isReachable(uid)) continue
-      this.#requests.delete(uid)
+      this.#requestAborts.delete(uid)
       control.abort()
     }
   }
@@ -373,7 +382,7 @@ export class ReplicaClient {
     if (!isSkeinError(error)) throw error
     if (error.code !== 'ERR_SKEIN_NO_HANDLER') return
     this.#diskless.add(uid)
-    this.#placed = undefined
+    this.#placementCache = undefined
   }
 }
 
@@ -382,7 +391,8 @@ function isAppended(value: Appended | null): value is Appended {
   return Number.isSafeInteger(value.has ?? 0) && (value.later === undefined || isClaim(value.later))
 }
 
-function isRefusal(error: unknown, ...codes: readonly SkeinError['code'][]): boolean {
+/** Rethrows anything but a `SkeinError`. */
+function hasErrorCode(error: unknown, ...codes: readonly SkeinError['code'][]): boolean {
   if (!isSkeinError(error)) throw error
   return codes.includes(error.code)
 }
@@ -393,6 +403,6 @@ function requestTimeoutFor(members: number): number {
   return Math.min(answerTimeoutMaxMs, answerTimeoutMs + answerEachMs * Math.max(0, members - 1 - fewMembers))
 }
 
-function timeoutFor(bytes: number): number {
+function transferTimeoutFor(bytes: number): number {
   return SNAPSHOT_LIMITS.copyTimeoutMs + Math.ceil(bytes / SNAPSHOT_LIMITS.copyBytesPerMs)
 }

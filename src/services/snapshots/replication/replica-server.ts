@@ -22,11 +22,13 @@ type StreamHandler = Parameters<ServiceCluster['handleStream']>[1]
 
 /** Requests are JSON. Streams carry snapshots in their file format, including the checksums. */
 export const WIRE_TOPICS = {
+  /** The requests of type `Question`. */
   ask: 'skein:snapshots',
   /** The requests `look` and `holders`, for a member that stores no snapshots. */
   witness: 'skein:snapshots:witness',
   /** The requests of `IndexRelay`. Releases before 0.3.0 do not have it. */
   index: 'skein:snapshots:index',
+  /** A new full snapshot from its owner. The reply is a `Verdict`. */
   keep: 'skein:snapshots:keep',
   /** Like `keep`, for a repair. It is accepted even after a later claim. */
   copy: 'skein:snapshots:copy',
@@ -67,7 +69,7 @@ export interface WitnessReport {
   readonly awaits?: unknown
   /** The owners of its snapshots that were never members of this cluster. */
   readonly strangers?: unknown
-  /** The members with disks that continued when it last left a cluster (S1). */
+  /** The members with disks that continued when it last left a cluster, and may have newer state (S1). */
   readonly successors?: unknown
 }
 
@@ -106,7 +108,8 @@ export interface Verdict {
   readonly later?: ClaimMeta | undefined
 }
 
-// Messages are their own JSON form, so the names of their fields never change. Receivers validate what they use.
+// Messages are their own JSON form, so the names of their fields never change. Receivers validate what they
+// use.
 export const encodeRequest: (request: Question | IndexQuestion | ReadRequest) => Uint8Array = json
 export const decodeRequest = parse
 export const encodeReply = json
@@ -128,7 +131,7 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
   cluster.handle(WIRE_TOPICS.ask, async (bytes, { from }) =>
     encodeReply(await answer(parts, from.uid, decodeRequest(bytes))),
   )
-  const receiving = (write: (file: Buffer) => Promise<unknown>): StreamHandler =>
+  const boundedHandler = (write: (file: Buffer) => Promise<unknown>): StreamHandler =>
     async function* (incoming) {
       let ownBytes = 0
       try {
@@ -147,17 +150,18 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
     }
   cluster.handleStream(
     WIRE_TOPICS.keep,
-    receiving(async (file) => {
-      const { unit, mark, bytes } = await read(file)
+    boundedHandler(async (file) => {
+      const { unit, mark, bytes } = await parseSnapshot(file)
       return { later: await backend.write(unit, mark, bytes) }
     }),
   )
   cluster.handleStream(
     WIRE_TOPICS.copy,
-    receiving(async (file) => {
-      const { unit, mark, bytes } = await read(file)
+    boundedHandler(async (file) => {
+      const { unit, mark, bytes } = await parseSnapshot(file)
       await backend.add(unit, mark, bytes)
-      // A disk skips a snapshot that its tombstone covers, even that of a losing history. It is no holder then.
+      // A disk skips a snapshot that its tombstone covers, even that of a losing history. It is no holder
+      // then.
       const { claim } = await backend.look(unit)
       return { later: isDiscarded(mark, claim?.discarded) ? claim : undefined } satisfies Verdict
     }),
@@ -165,7 +169,7 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
   cluster.handle(WIRE_TOPICS.append, async (batch) => encodeReply(await appendAll(backend, batch)))
   cluster.handleStream(
     WIRE_TOPICS.appendLarge,
-    receiving((batch) => appendAll(backend, batch)),
+    boundedHandler((batch) => appendAll(backend, batch)),
   )
   cluster.handleStream(WIRE_TOPICS.read, async function* (incoming) {
     const { unit, mark } = (decodeRequest(await collect(incoming, SNAPSHOT_LIMITS.headerBytesMax)) ??
@@ -181,7 +185,7 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
 function appendAll(disk: LocalBackend, batch: Uint8Array): Promise<readonly (Appended | undefined)[]> {
   const records = decodeBatch(batch)
   if (records === undefined) throw new Error('the changes arrived damaged')
-  return Promise.all(records.map((record) => disk.append?.(record).catch(nothingFromDisk) ?? { has: 0 }))
+  return Promise.all(records.map((record) => disk.append?.(record).catch(ignoreStorageError) ?? { has: 0 }))
 }
 
 /** Serves the index on a member that stores no snapshots, but still counts towards the quorum. */
@@ -200,11 +204,8 @@ export function serveIndex(cluster: ServiceCluster, holders: HolderIndex, author
   })
 }
 
-/**
- * A member with a failed disk still answers if it has an index entry. Without one it must fail, because the
- * latest snapshot may be on that disk.
- */
-function nothingFromDisk(error: unknown): undefined {
+/** Rethrows all other errors. */
+function ignoreStorageError(error: unknown): undefined {
   if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_STORAGE') throw error
 }
 
@@ -219,11 +220,13 @@ async function answer(
   question: unknown,
 ): Promise<unknown> {
   const { type, unit, units, claim, record, stamp } = (question ?? {}) as Readonly<Record<string, unknown>>
-  if (type === 'newest') return newest(backend, units)
+  if (type === 'newest') return newestSnapshots(backend, units)
   const name = checkUnit(unit, 'unit')
   if (authority.isOutdated(stamp)) return false
   if (type === 'look') {
-    const found = await backend.look(name).catch(holders.of(name) && nothingFromDisk)
+    // A member with a failed disk still answers if it has an index entry. Without one it must fail, because
+    // the latest snapshot may be on that disk.
+    const found = await backend.look(name).catch(holders.of(name) && ignoreStorageError)
     const strangers = foreignOwnersIn(found, affiliationOf)
     return { ...found, ...(await witnessReport(name)), ...(strangers.length > 0 && { strangers }) }
   }
@@ -247,14 +250,17 @@ export async function summarizeDisk(
   return Promise.all(units.map((unit) => (known.has(unit) ? summarize(unit) : {})))
 }
 
-async function newest(backend: SnapshotBackend, units: unknown): Promise<readonly (SnapshotMeta | null)[]> {
+async function newestSnapshots(
+  backend: SnapshotBackend,
+  units: unknown,
+): Promise<readonly (SnapshotMeta | null)[]> {
   if (!Array.isArray(units) || units.length > SNAPSHOT_LIMITS.repairBatchUnits)
     throw new Error('malformed list of units')
   const records = units.map(async (unit) => backend.look(checkUnit(unit, 'units')))
   return (await Promise.all(records)).map(({ snapshots }) => snapshots[0] ?? null)
 }
 
-async function read(file: Buffer) {
+async function parseSnapshot(file: Buffer) {
   const bytes = await readSnapshot(file)
   const meta = readHeader(file)?.meta
   if (bytes === undefined || meta === undefined) throw new Error('the snapshot arrived damaged')

@@ -1,6 +1,7 @@
 /**
- * Writes one snapshot to enough disks, and stops waiting for a slow one once two have it (P2).
- * Rule numbers refer to docs/internals/rules.md.
+ * Writes one snapshot to enough disks, and stops waiting for a slow one once two have it (P2). If a disk
+ * fails or is late, the next member in order of preference replaces it. Rule numbers refer to
+ * docs/internals/rules.md.
  */
 import type { Member } from '../../../core/model/model.js'
 import type { ShellClock } from '../../../time/clock.js'
@@ -30,6 +31,7 @@ export interface Written extends Verdict {
 
 interface Attempt {
   readonly member: Member
+  /** The write tests whether an avoided disk has recovered. */
   readonly isTrial: boolean
   /** False for a trial, and once the write is late. */
   isAwaited: boolean
@@ -71,16 +73,18 @@ class ReplicaWrites {
     return count
   }
 
+  /** Starts the writes that are still needed, and resolves once none is left to wait for. */
   advance(): void {
     const hasMin = this.#written.length >= this.#disksMin
     if (!this.#isDone) this.#askMore()
     // Lateness is relative to the other disks, so that load on the whole cluster makes no member late.
-    if (hasMin) for (const attempt of this.#pending) attempt.timer ??= this.#watch(attempt)
+    if (hasMin) for (const attempt of this.#pending) attempt.timer ??= this.#startLateTimer(attempt)
     if (this.#isDone || (hasMin ? this.#awaitedCount : this.#pending.size) > 0) return
     this.#isDone = true
     this.#resolve(this.#written.slice())
   }
 
+  /** Asks good disks until `wanted` is covered. Falls back on avoided ones only to reach `#disksMin`. */
   #askMore(): void {
     const { members, wanted, avoided } = this.#round
     for (const member of members) {
@@ -101,11 +105,11 @@ class ReplicaWrites {
     this.#pending.add(attempt)
     this.#round
       .write(member)
-      .then((verdict) => this.#take(attempt, verdict))
+      .then((verdict) => this.#onReply(attempt, verdict))
       .catch(this.#reject)
   }
 
-  #take(attempt: Attempt, verdict: Verdict | undefined): void {
+  #onReply(attempt: Attempt, verdict: Verdict | undefined): void {
     const { member, isTrial, isLate } = attempt
     attempt.timer?.cancel()
     this.#pending.delete(attempt)
@@ -115,10 +119,10 @@ class ReplicaWrites {
     this.advance()
   }
 
-  #watch(attempt: Attempt): { cancel(): void } {
+  #startLateTimer(attempt: Attempt): { cancel(): void } {
     const { clock, bytes, avoided } = this.#round
     const halfMs = SNAPSHOT_LIMITS.copyLateMs / 2
-    const giveUp = () => {
+    const markLate = () => {
       attempt.isLate = true
       attempt.isAwaited = false
       avoided.failed(attempt.member, attempt.isTrial)
@@ -126,7 +130,7 @@ class ReplicaWrites {
     }
     // Two timers, so that a blocked event loop on this node does not make the member late.
     return clock.schedule(halfMs, () => {
-      attempt.timer = clock.schedule(halfMs + Math.floor(bytes() / SNAPSHOT_LIMITS.copyBytesPerMs), giveUp)
+      attempt.timer = clock.schedule(halfMs + Math.floor(bytes() / SNAPSHOT_LIMITS.copyBytesPerMs), markLate)
     })
   }
 }

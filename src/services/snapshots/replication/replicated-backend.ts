@@ -1,7 +1,11 @@
 /**
  * A backend that writes each snapshot to the local disk and to `copies` reachable members, chosen by the
- * unit's name. If the local disk is bad, one more member gets a copy. If both sides of a partition have saved,
- * their versions reveal the conflict afterwards. Rule numbers refer to docs/internals/rules.md.
+ * unit's name. If the local disk is bad, one more member gets a copy. If both sides of a partition have
+ * saved, their versions reveal the conflict afterwards.
+ *
+ * A lookup merges the members' records, and checks them against the holder index. If the latest snapshot is
+ * on none of the disks that answered, the record says `missing`, and `FencedStore` decides whether the unit
+ * waits. Rule numbers refer to docs/internals/rules.md.
  */
 
 import type { Member } from '../../../core/model/model.js'
@@ -91,15 +95,16 @@ export class ReplicatedBackend implements SnapshotBackend {
     return this.#begun.get(unit)
   }
 
-  originsAfter(mark: SnapshotMeta): readonly Origin[] | undefined {
-    return originsAfter(mark, this.#parts.affiliationOf)
+  originsAfter(meta: SnapshotMeta): readonly Origin[] | undefined {
+    return originsAfter(meta, this.#parts.affiliationOf)
   }
 
-  branchAfter(mark: SnapshotMeta | undefined): Branch | undefined {
+  branchAfter(meta: SnapshotMeta | undefined): Branch | undefined {
     const history = this.#parts.history?.()
-    return history === undefined ? undefined : branchAfter(mark, history)
+    return history === undefined ? undefined : branchAfter(meta, history)
   }
 
+  /** With the relay, one claim contacts only the members in its `Scope`, unless those prove insufficient. */
   takeover(): Takeover {
     const { peers, witnesses, copies } = this.#parts
     if (!witnesses.usesRelay) return this
@@ -122,13 +127,15 @@ export class ReplicatedBackend implements SnapshotBackend {
     const { peers, witnesses } = this.#parts
     if (isToClaim) return this.#lookToClaim(unit)
     const relayed = witnesses.usesRelay ? await this.lookAsOwner(unit) : undefined
-    return relayed ?? this.#recordOf(unit, await peers.askAll({ type: 'look', unit }))
+    return relayed ?? this.#mergeAnswers(unit, await peers.askAll({ type: 'look', unit }))
   }
 
-  /** P3: a disk that has later changes without their base first gets the newest intact version of that claim. */
+  /**
+   * P3: a disk that has later changes without their base first gets the newest intact version of that claim.
+   */
   async #lookToClaim(unit: string, scope?: Scope): Promise<UnitRecord> {
     const { local, peers, witnesses, self } = this.#parts
-    const record = await this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
+    const record = await this.#mergeAnswers(unit, await witnesses.readQuorum(unit, scope))
     const [base] = record.snapshots
     const bytes = base && record.needingBase.length > 0 && (await this.read(unit, base))
     if (!base || !bytes) return record
@@ -137,14 +144,14 @@ export class ReplicatedBackend implements SnapshotBackend {
         ? orStorageError(local.add(unit, base, bytes))
         : peers.copyTo({ member, canRepair: true }, unit, base, bytes)
     await Promise.all(record.needingBase.map(copyTo))
-    return this.#recordOf(unit, await witnesses.readQuorum(unit, scope))
+    return this.#mergeAnswers(unit, await witnesses.readQuorum(unit, scope))
   }
 
   /** The record that a new owner would find, or undefined if too few members answer. */
   async lookAsOwner(unit: string): Promise<UnitRecord | undefined> {
     const read = async (scope?: Scope) => {
       const answers = await this.#parts.witnesses.tryReadQuorum(unit, scope)
-      return answers && this.#recordOf(unit, answers)
+      return answers && this.#mergeAnswers(unit, answers)
     }
     const scope: Scope = { including: [] }
     const record = await read(scope)
@@ -172,7 +179,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     if (theirs === undefined || theirs.snapshots.length === 0) return false
     // This node's claim records any discard that the member has missed.
     const own = await local.look(unit).catch(() => undefined)
-    const isTheirs = (mark: SnapshotMeta) => theirs.snapshots.some((one) => newestFirst(one, mark) === 0)
+    const isTheirs = (meta: SnapshotMeta) => theirs.snapshots.some((one) => newestFirst(one, meta) === 0)
     const newest = own && mergeRecords([own, theirs]).snapshots.find(isTheirs)
     return newest !== undefined && (after === undefined || continuesFrom(newest, after))
   }
@@ -188,10 +195,10 @@ export class ReplicatedBackend implements SnapshotBackend {
   }
 
   /** `holding` names the holders that a new owner needs. The other `entries` add claims and tombstones. */
-  #indexOf(unit: string, answers: readonly Answer[]) {
+  #indexEntriesOf(unit: string, answers: readonly Answer[]) {
     const { holders } = this.#parts
     const reports = answers.map(witnessReportOf)
-    const owns = [holders.own(unit), ...reports.map(({ ownHolders }) => ownHolders)]
+    const ownClusterEntries = [holders.own(unit), ...reports.map(({ ownHolders }) => ownHolders)]
     const [foreign, tombstone] = [holders.foreign(unit), holders.tombstoneOf(unit)]
     const replaced = holders.replaced(
       unit,
@@ -199,12 +206,16 @@ export class ReplicatedBackend implements SnapshotBackend {
     )
     // If this history has saved the unit, the new owner needs its holders, and not those of the loser (A8).
     const winning = replaced?.at.length ? replaced : undefined
-    const holding = replaced ?? holders.awaited(unit, owns)
+    const holding = replaced ?? holders.awaited(unit, ownClusterEntries)
     const entries = [tombstone && { ...tombstone, at: [] }, foreign, replaced].flatMap((entry) => entry ?? [])
-    return { owns, foreign, winning, holding, entries }
+    return { ownClusterEntries, foreign, winning, holding, entries }
   }
 
-  async #recordOf(unit: string, answers: readonly Answer[]): Promise<MergedRecord> {
+  /**
+   * Merges the answers with the local disk, ranks the snapshots, and sets `missing` if the indexed one is not
+   * among them.
+   */
+  async #mergeAnswers(unit: string, answers: readonly Answer[]): Promise<MergedRecord> {
     const { local, witnesses, self, affiliationOf } = this.#parts
     const own = await orStorageError(local.look(unit))
     const records = answers.flatMap((one) => {
@@ -217,12 +228,12 @@ export class ReplicatedBackend implements SnapshotBackend {
     if (!(own instanceof SkeinError))
       records.push({ member: self(), names, record: own, strangers: foreignOwnersIn(own, affiliationOf) })
     const history = this.#parts.history?.()
-    const { owns, foreign, winning, holding, entries } = this.#indexOf(unit, answers)
+    const { ownClusterEntries, foreign, winning, holding, entries } = this.#indexEntriesOf(unit, answers)
     const all = [...records.map(({ record }) => record), ...entries.map(recordOfEntry)]
     const { claim, snapshots, overruled } = mergeInHistory(all, history, holding)
     const losers = losingSnapshots(snapshots, history)
     const ranked = losers
-      ? [...snapshots.filter((mark) => !losers.includes(mark)), ...losers]
+      ? [...snapshots.filter((meta) => !losers.includes(meta)), ...losers]
       : ownFirst(snapshots, records, affiliationOf)
     const [first] = ranked
     const isEntryOverruled = winning && foreign && first && compareClaims(foreign, first) > 0
@@ -237,46 +248,51 @@ export class ReplicatedBackend implements SnapshotBackend {
       overruled: isEntryOverruled ? foreign : overruled,
     }
     const members = answers.map(({ member }) => member)
-    for (const mark of ranked) this.#foundAmong.set(mark, members)
+    for (const meta of ranked) this.#foundAmong.set(meta, members)
     // Safety: without an index entry, the latest snapshot may be on the unreadable local disk. A quorum of
     // other voters may skip that disk, as it would for any other owner.
-    const isVouched = () => witnesses.usesRelay || witnesses.areVoterQuorum(members) === true
-    if (own instanceof SkeinError && holding === undefined && !isVouched()) throw own
-    if (holding !== undefined && losers?.some((mark) => compareClaims(mark, holding) === 0)) return merged
+    const hasQuorumWithoutSelf = () => witnesses.usesRelay || witnesses.areVoterQuorum(members) === true
+    if (own instanceof SkeinError && holding === undefined && !hasQuorumWithoutSelf()) throw own
+    // The entry belongs to a losing history, so the new owner does not wait for its holders (A8).
+    if (holding !== undefined && losers?.some((meta) => compareClaims(meta, holding) === 0)) return merged
     // A demoted snapshot of another cluster is no evidence of a later owner.
     const isOwnHolding =
-      holding !== undefined && (owns.includes(holding) || affiliationOf(holding.owner.uid) === 'member')
-    const whole = (mark: SnapshotMeta) => snapshots.find((one) => newestFirst(one, mark) === 0) ?? mark
+      holding !== undefined &&
+      (ownClusterEntries.includes(holding) || affiliationOf(holding.owner.uid) === 'member')
+    const withMergedMeta = (meta: SnapshotMeta) =>
+      snapshots.find((one) => newestFirst(one, meta) === 0) ?? meta
     // Safety: an entry does not follow each save, so only a holder knows whether a fork has missed some.
-    const counts = (mark: SnapshotMeta, name: string) =>
+    const countsAsFound = (meta: SnapshotMeta, name: string) =>
       winning
-        ? mark.branch?.history === history ||
+        ? meta.branch?.history === history ||
           (winning.at.includes(name) && first && forksAfter(first, winning, history))
         : !isOwnHolding ||
-          (compareClaims(mark, first ?? mark) <= 0 && !beganWithout(whole(mark), holding, affiliationOf))
+          (compareClaims(meta, first ?? meta) <= 0 &&
+            !beganWithout(withMergedMeta(meta), holding, affiliationOf))
     // Safety: a holder that is away may have the version that is damaged on another.
     const haveAllAnswered = holding?.at.every((nodeId) => records.some(({ names }) => names.includes(nodeId)))
     const trusted = haveAllAnswered ? records : records.filter((one) => !damaged.includes(one))
     const found = trusted.flatMap(({ names, record }) =>
-      names.map((name) => [name, record.snapshots.find((mark) => counts(mark, name))] as const),
+      names.map((name) => [name, record.snapshots.find((meta) => countsAsFound(meta, name))] as const),
     )
-    const isOver = holding !== undefined && isDiscarded(holding, merged.claim?.discarded)
-    return isOver || isLastFound(holding, found) ? merged : { ...merged, missing: holding }
+    const isHoldingDiscarded = holding !== undefined && isDiscarded(holding, merged.claim?.discarded)
+    return isHoldingDiscarded || isLastFound(holding, found) ? merged : { ...merged, missing: holding }
   }
 
   async claim(unit: string, claim: ClaimMeta, isCounted = false, scope?: Scope): Promise<ClaimMeta> {
     const { local, peers, witnesses, self } = this.#parts
-    const [standing, answers] = await Promise.all([
+    const [localResult, answers] = await Promise.all([
       orStorageError(local.claim(unit, claim)),
       peers.askAll({ type: 'claim', unit, claim }, scope?.uids),
     ])
-    if (!(standing instanceof SkeinError) && compareClaims(standing, claim) !== 0) return standing
+    if (!(localResult instanceof SkeinError) && compareClaims(localResult, claim) !== 0) return localResult
     const claims = answers.map(({ answer }) => answer).filter(isClaim)
-    if (standing instanceof SkeinError && claims.length === 0) throw standing
+    if (localResult instanceof SkeinError && claims.length === 0) throw localResult
     const stored = [
       ...answers.map(({ member }) => member),
-      ...(standing instanceof SkeinError ? [] : [self()]),
+      ...(localResult instanceof SkeinError ? [] : [self()]),
     ]
+    // The next claim must find a counted token. Members without a disk cannot store it, and are exempt.
     if (isCounted && witnesses.areVoterQuorum([...stored, ...peers.diskless]) === false)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
@@ -286,14 +302,14 @@ export class ReplicatedBackend implements SnapshotBackend {
     return claims.reduce(later, claim)
   }
 
-  write(unit: string, mark: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
-    return this.update(unit, mark, { size: bytes.length, since: () => undefined, bytes: async () => bytes })
+  write(unit: string, meta: SnapshotMeta, bytes: Uint8Array): Promise<ClaimMeta | undefined> {
+    return this.update(unit, meta, { size: bytes.length, since: () => undefined, bytes: async () => bytes })
   }
 
-  async update(unit: string, mark: SnapshotMeta, update: Update): Promise<ClaimMeta | undefined> {
+  async update(unit: string, meta: SnapshotMeta, update: Update): Promise<ClaimMeta | undefined> {
     const { local, peers, avoided, clock, copies } = this.#parts
     this.#begun.delete(unit)
-    this.#begun.set(unit, mark)
+    this.#begun.set(unit, meta)
     evictOldest(this.#begun)
     const self = this.#parts.self()
     const members = [self, ...peers.placesFor(unit)]
@@ -309,10 +325,10 @@ export class ReplicatedBackend implements SnapshotBackend {
           : peers.append(member, record),
       write: (member, [header, bytes]) =>
         member === self
-          ? local.write(unit, mark, bytes, header).then((later) => ({ later }), ownFailed)
+          ? local.write(unit, meta, bytes, header).then((later) => ({ later }), ownFailed)
           : peers.write(member, 'keep', [header, bytes]),
     }
-    const sender = new UpdateSender(unit, mark, update, disks, this.#transfers)
+    const sender = new UpdateSender(unit, meta, update, disks, this.#transfers)
     const written = await writeReplicas({
       members,
       wanted: copies + 1,
@@ -324,34 +340,34 @@ export class ReplicatedBackend implements SnapshotBackend {
     if (written.length === 0) throw ownError
     const own = written.find(({ member }) => member === self)
     if (own?.later !== undefined) return own.later
-    const forbidding = written.map((one) => one.later).filter(isClaim)
-    if (forbidding.length > 0) {
-      const last = forbidding.reduce(later)
+    const fencedBy = written.map((one) => one.later).filter(isClaim)
+    if (fencedBy.length > 0) {
+      const last = fencedBy.reduce(later)
       await orStorageError(local.claim(unit, last))
       return last
     }
-    const next = await this.#index(
+    const next = await this.#writeIndexEntry(
       unit,
-      mark,
+      meta,
       written.map(({ member }) => member.nodeId),
     )
     if (next !== undefined) return next
     const others = written.length - (own === undefined ? 0 : 1)
-    this.#count(own === undefined, others)
+    this.#countDegradedSave(own === undefined, others)
     if (others < Math.min(copies, members.length - 1)) this.#parts.refused?.()
     return undefined
   }
 
-  async read(unit: string, mark: SnapshotMeta): Promise<Uint8Array | undefined> {
+  async read(unit: string, meta: SnapshotMeta): Promise<Uint8Array | undefined> {
     const { local, peers, holders } = this.#parts
-    const own = await orStorageError(local.read(unit, mark))
+    const own = await orStorageError(local.read(unit, meta))
     if (own !== undefined && !(own instanceof SkeinError)) return own
     const { at = [] } = holders.of(unit) ?? {}
     const isHolder = ({ nodeId }: Member) => at.includes(nodeId)
     const silent: string[] = []
-    const members = this.#foundAmong.get(mark) ?? peers.others
+    const members = this.#foundAmong.get(meta) ?? peers.others
     for (const member of members.toSorted((a, b) => Number(isHolder(b)) - Number(isHolder(a)))) {
-      const bytes = await peers.readAt(member, unit, mark)
+      const bytes = await peers.readAt(member, unit, meta)
       if (bytes === 'failed') silent.push(member.nodeId)
       else if (bytes !== undefined) return bytes
     }
@@ -368,21 +384,25 @@ export class ReplicatedBackend implements SnapshotBackend {
   /** Safety: a disk that is away keeps its snapshots, so a quorum must have the tombstone in its index. */
   async discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
     const { local, peers } = this.#parts
-    const standing = await orStorageError(local.discard(unit, claim))
-    if (standing !== undefined && !(standing instanceof SkeinError)) return standing
+    const localResult = await orStorageError(local.discard(unit, claim))
+    if (localResult !== undefined && !(localResult instanceof SkeinError)) return localResult
     const answers = await peers.askAll({ type: 'discard', unit, claim })
-    const forbidding = answers.map(({ answer }) => (answer as Verdict | undefined)?.later).find(isClaim)
+    const fencedBy = answers.map(({ answer }) => (answer as Verdict | undefined)?.later).find(isClaim)
     this.#begun.delete(unit)
-    if (forbidding !== undefined) return forbidding
-    if (standing !== undefined && answers.length === 0) throw standing
-    return claim.discarded && this.#index(unit, claim.discarded, [])
+    if (fencedBy !== undefined) return fencedBy
+    if (localResult !== undefined && answers.length === 0) throw localResult
+    return claim.discarded && this.#writeIndexEntry(unit, claim.discarded, [])
   }
 
   /** Writes the index entry to a quorum. Resolves with the claim of a later owner, if the index has one. */
-  async #index(unit: string, place: Indexed, at: readonly string[]): Promise<ClaimMeta | undefined> {
+  async #writeIndexEntry(
+    unit: string,
+    position: Indexed,
+    at: readonly string[],
+  ): Promise<ClaimMeta | undefined> {
     const { holders, witnesses } = this.#parts
-    await witnesses.writeQuorum(unit, place, at)
-    const next = holders.after(unit, place)
+    await witnesses.writeQuorum(unit, position, at)
+    const next = holders.after(unit, position)
     return next && { fence: next.fence, owner: next.owner, from: 0 }
   }
 
@@ -390,17 +410,17 @@ export class ReplicatedBackend implements SnapshotBackend {
     return this.#parts.local.close()
   }
 
-  #count(isRefused: boolean, others: number): void {
+  #countDegradedSave(lacksLocalCopy: boolean, others: number): void {
     const { elsewhere, uncopied } = this.#counts
-    if (isRefused) this.#counts = { elsewhere: elsewhere + 1, uncopied }
+    if (lacksLocalCopy) this.#counts = { elsewhere: elsewhere + 1, uncopied }
     else if (others === 0) this.#counts = { elsewhere, uncopied: uncopied + 1 }
   }
 }
 
 /** A higher fencing token is not enough: an owner in another cluster may have started from older state. */
-function continuesFrom(mark: SnapshotMeta, earlier: SnapshotPosition): boolean {
-  const order = compareClaims(mark, earlier)
-  return order === 0 ? mark.version > earlier.version : order > 0 && mark.from >= earlier.version
+function continuesFrom(meta: SnapshotMeta, earlier: SnapshotPosition): boolean {
+  const order = compareClaims(meta, earlier)
+  return order === 0 ? meta.version > earlier.version : order > 0 && meta.from >= earlier.version
 }
 
 /** Whether a copy of `base` may make this disk's incomplete version readable. */

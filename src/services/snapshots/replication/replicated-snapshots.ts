@@ -84,7 +84,7 @@ export function replicatedSnapshots(
     witnessReport: (unit) => witnesses.witnessReport(unit),
   })
   const avoided = new AvoidedDisks(runtime)
-  const copied = new ReplicatedBackend({
+  const replicated = new ReplicatedBackend({
     avoided,
     clock: runtime.clock,
     local: disk,
@@ -97,10 +97,10 @@ export function replicatedSnapshots(
     history: () => authority.history,
     refused: () => repair.refused(),
   })
-  const repair: ReplicaRepair = new ReplicaRepair({ disk, copied, peers, holders, runtime, copies })
+  const repair: ReplicaRepair = new ReplicaRepair({ disk, replicated, peers, holders, runtime, copies })
   runtime.shutdown.add('replicateState', (signal) => repair.handOver(signal))
   runtime.shutdown.reportRisks(() => repair.unreplicated)
-  const store = new FencedStore(copied, publish, reportMissing(runtime, acceptOlder))
+  const store = new FencedStore(replicated, publish, reportMissing(runtime, acceptOlder))
   return {
     claim: (unit, owner, fence = 0) => {
       const claim = () => store.claim(unit, owner, fence)
@@ -108,10 +108,10 @@ export function replicatedSnapshots(
     },
     history: (unit) => store.history(unit),
     holders: (unit) => holders.of(unit)?.at,
-    hasSnapshotAt: (unit, member, after) => copied.hasSnapshotAt(unit, member, after),
+    hasSnapshotAt: (unit, member, after) => replicated.hasSnapshotAt(unit, member, after),
     handOver: (signal) => repair.handOver(signal),
     facts: () => snapshotHealth(directory, cluster.self.nodeId, disk.fault, avoided.confirmed),
-    counters: () => countersOf(copied.counts),
+    counters: () => countersOf(replicated.counts),
     close: async () => {
       await repair.close()
       await store.close()
@@ -127,6 +127,7 @@ export function witnessSnapshots(
 ): void {
   const holders = holdersIn(runtime, directory, authority)
   serveIndex(runtime.cluster, holders, authority)
+  // The constructor registers the handler with which this node answers as a voter or as the coordinator.
   new IndexRelay({ runtime, peers: new ReplicaClient(runtime), holders, authority })
 }
 

@@ -1,6 +1,10 @@
 /**
  * The waits of a new cluster for members of the previous one, which may be about to return with newer
  * snapshots. They are a best effort, and are needed only while the holder index may be incomplete.
+ *
+ * The founder names the awaited nodes in its reply to each index read, and `Witnesses` repeats the read until
+ * they have answered. It names all known owners and holders for `foundedMs`. After that, and up to
+ * `removalMs`, it names only those that are known to be back.
  */
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
@@ -10,20 +14,20 @@ import type { HolderIndex } from './holder-index.js'
 import { LateJoin } from './late-join.js'
 
 /** In an older cluster, a unit without an entry counts as new, and returning nodes no longer delay it. */
-const YOUNG_MS = 60_000
+const YOUNG_CLUSTER_MS = 60_000
 
 export class ReturningMembers {
   readonly #runtime: ServiceRuntime
   readonly #holders: HolderIndex
   readonly #removalMs: number
   /** How long this founder has waited for former members. Process pauses do not count. */
-  readonly #founded: AwakeTime
+  readonly #waitTime: AwakeTime
   /** This node's uid when it formed a cluster. */
   #founder: Uid | undefined
-  /** The time since each awaited node first joined. */
+  /** The time since each awaited node first joined. It becomes infinite after `foundedMs`. */
   readonly #arrivals = new Map<string, AwakeTime>()
   readonly #lateJoin: LateJoin
-  #foundedAtMs = 0
+  #waitStartedAtMs = 0
   #awaited: readonly string[] = []
   /** The awaited nodes that answered during formation. */
   #returning: ReadonlySet<string> = new Set()
@@ -33,7 +37,7 @@ export class ReturningMembers {
     this.#runtime = runtime
     this.#holders = holders
     this.#removalMs = removalMs
-    this.#founded = new AwakeTime(runtime.clock)
+    this.#waitTime = new AwakeTime(runtime.clock)
     this.#lateJoin = new LateJoin(runtime)
     runtime.cluster.on('clusterFounded', ({ returning = [] }) => {
       this.#founder = runtime.cluster.self.uid
@@ -50,8 +54,8 @@ export class ReturningMembers {
     // After a process pause, the founder admits no node until it is confirmed. So restart the wait then.
     let wasWaiting = false
     runtime.cluster.on('selfFenced', () => {
-      const waitsLonger = this.#awaited.some((nodeId) => this.#isOnItsWay(nodeId))
-      wasWaiting = this.#founded.elapsedMs <= (waitsLonger ? this.#removalMs : SNAPSHOT_LIMITS.foundedMs)
+      const waitsLonger = this.#awaited.some((nodeId) => this.#isAboutToJoin(nodeId))
+      wasWaiting = this.#waitTime.elapsedMs <= (waitsLonger ? this.#removalMs : SNAPSHOT_LIMITS.foundedMs)
     })
     runtime.cluster.on('selfConfirmed', () => {
       if (wasWaiting) this.#beginWaiting()
@@ -66,7 +70,9 @@ export class ReturningMembers {
     return this.#awaited.length > 0
   }
 
-  /** True if the unit has no known state, and this node joined so late that a holder may be just behind it. */
+  /**
+   * True if the unit has no known state, and this node joined so late that a holder may be just behind it.
+   */
   mayBringState(unit: string): boolean {
     return this.#lateJoin.mayOthersFollow && this.#holders.of(unit) === undefined
   }
@@ -76,19 +82,19 @@ export class ReturningMembers {
     const { uid, status } = this.#runtime.cluster.self
     // Other members may be up, and ask, before the founder sees itself as up.
     const isForming = uid === this.#founder && status === 'joining'
-    const isNew =
-      isForming || this.#founded.elapsedMs < SNAPSHOT_LIMITS.foundedMs || this.#hasHolderArrived(unit)
-    return isNew ? this.#awaited : this.#overdue()
+    const awaitsAll =
+      isForming || this.#waitTime.elapsedMs < SNAPSHOT_LIMITS.foundedMs || this.#hasHolderArrived(unit)
+    return awaitsAll ? this.#awaited : this.#awaitedAndBack()
   }
 
   #beginWaiting(): void {
-    this.#foundedAtMs = this.#runtime.clock.nowMs()
+    this.#waitStartedAtMs = this.#runtime.clock.nowMs()
     this.#awaited = [...new Set([...this.#holders.knownNodeIds(), ...this.#awaited])]
-    if (this.#awaited.length > 0) this.#founded.start(Math.max(SNAPSHOT_LIMITS.foundedMs, this.#removalMs))
+    if (this.#awaited.length > 0) this.#waitTime.start(Math.max(SNAPSHOT_LIMITS.foundedMs, this.#removalMs))
   }
 
   #stopWaiting(): void {
-    for (const time of [this.#founded, ...this.#arrivals.values()]) time.stop()
+    for (const time of [this.#waitTime, ...this.#arrivals.values()]) time.stop()
     this.#arrivals.clear()
   }
 
@@ -107,7 +113,7 @@ export class ReturningMembers {
    */
   #hasHolderArrived(unit: string): boolean {
     // If this node stopped before the first snapshot, any awaited node may be a holder.
-    const isYoung = this.#runtime.clock.nowMs() < this.#foundedAtMs + YOUNG_MS
+    const isYoung = this.#runtime.clock.nowMs() < this.#waitStartedAtMs + YOUNG_CLUSTER_MS
     const { owner, at = isYoung ? [...this.#arrivals.keys()] : [] } = this.#holders.of(unit) ?? {}
     const hasJustArrived = (nodeId: string) => Number.isFinite(this.#arrivals.get(nodeId)?.elapsedMs)
     return (
@@ -118,15 +124,15 @@ export class ReturningMembers {
   /**
    * The nodes that are known to have returned. If they fall silent, wait until they can have been removed.
    */
-  #overdue(): readonly string[] | undefined {
-    if (this.#founded.elapsedMs >= this.#removalMs) return undefined
+  #awaitedAndBack(): readonly string[] | undefined {
+    if (this.#waitTime.elapsedMs >= this.#removalMs) return undefined
     const { cluster } = this.#runtime
-    const here = new Set(cluster.state.members.map(({ nodeId }) => nodeId))
-    const overdue = this.#awaited.filter((nodeId) => here.has(nodeId) || this.#isOnItsWay(nodeId))
-    return overdue.length > 0 ? overdue : undefined
+    const memberNodeIds = new Set(cluster.state.members.map(({ nodeId }) => nodeId))
+    const back = this.#awaited.filter((nodeId) => memberNodeIds.has(nodeId) || this.#isAboutToJoin(nodeId))
+    return back.length > 0 ? back : undefined
   }
 
-  #isOnItsWay(nodeId: string): boolean {
+  #isAboutToJoin(nodeId: string): boolean {
     const isFounder = this.#runtime.cluster.self.uid === this.#founder
     return isFounder && this.#returning.has(nodeId) && !this.#arrivals.has(nodeId)
   }

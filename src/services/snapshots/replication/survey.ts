@@ -14,7 +14,10 @@ import type { UnitSummary } from './replica-server.js'
 export interface Located {
   /** The members that know something of the unit, or have yet to say. */
   readonly sources: readonly Uid[]
-  /** The sources that must answer, because they stand for other members. */
+  /**
+   * The sources that must answer, because each is the one chosen to supply the latest claim, tombstone or
+   * index entry. The owner does not ask the other members that have it.
+   */
   readonly required: readonly Uid[]
 }
 
@@ -26,8 +29,8 @@ export class SurveyCoverage {
   /** Numbers the members in the order in which this node has seen them. */
   #arrivals = new Map<Uid, number>()
   #lastArrival = 0
-  /** For each unit: the members up to the number `through` have nothing to add, except for `sources`. */
-  readonly #units = new Map<string, Located & { readonly through: number }>()
+  /** For each unit: the members up to the number `askedUpTo` have nothing to add, except for `sources`. */
+  readonly #units = new Map<string, Located & { readonly askedUpTo: number }>()
 
   /** Starts a survey. Returns the members that have not been asked about all these units. */
   begin(units: readonly string[], members: readonly Member[]): ReadonlySet<Uid> {
@@ -36,33 +39,35 @@ export class SurveyCoverage {
     // Safety: any member may know what a lost source stood for.
     for (const unit of units)
       if (this.#units.get(unit)?.required.some((uid) => !reachable.has(uid))) this.#units.delete(unit)
-    const through = units.reduce(
-      (least, unit) => Math.min(least, this.#units.get(unit)?.through ?? 0),
+    const askedUpTo = units.reduce(
+      (least, unit) => Math.min(least, this.#units.get(unit)?.askedUpTo ?? 0),
       this.#lastArrival,
     )
-    return new Set([...this.#arrivals].flatMap(([uid, arrival]) => (arrival > through ? uid : [])))
+    return new Set([...this.#arrivals].flatMap(([uid, arrival]) => (arrival > askedUpTo ? uid : [])))
   }
 
-  /** Completes the survey of a unit. */
+  /**
+   * Completes the survey of a unit. `isOwnEntry`: it has no index entry, or one by an owner in this cluster.
+   */
   end(
     unit: string,
     members: readonly Member[],
     summaries: ReadonlyMap<Uid, UnitSummary>,
     isOwnEntry: boolean,
   ): Located {
-    const unanswered = this.#open(unit, members).filter((uid) => !summaries.has(uid))
-    const earlier = this.#units.get(unit)?.required.filter((uid) => !summaries.has(uid)) ?? []
-    const required = [...new Set([...earlier, ...requiredIn(summaries, isOwnEntry)])]
+    const unanswered = this.#possibleSources(unit, members).filter((uid) => !summaries.has(uid))
+    const stillRequired = this.#units.get(unit)?.required.filter((uid) => !summaries.has(uid)) ?? []
+    const required = [...new Set([...stillRequired, ...requiredIn(summaries, isOwnEntry)])]
     const sources = [...new Set([...unanswered, ...sourcesIn(summaries, members), ...required])]
-    this.#units.set(unit, { through: this.#lastArrival, sources, required })
+    this.#units.set(unit, { askedUpTo: this.#lastArrival, sources, required })
     evictOldest(this.#units)
     return { sources, required }
   }
 
-  #open(unit: string, members: readonly Member[]): readonly Uid[] {
-    const { through = 0, sources } = this.#units.get(unit) ?? {}
+  #possibleSources(unit: string, members: readonly Member[]): readonly Uid[] {
+    const { askedUpTo = 0, sources } = this.#units.get(unit) ?? {}
     const known = new Set(sources)
-    const isNew = (uid: Uid) => (this.#arrivals.get(uid) ?? Number.POSITIVE_INFINITY) > through
+    const isNew = (uid: Uid) => (this.#arrivals.get(uid) ?? Number.POSITIVE_INFINITY) > askedUpTo
     return members.map(({ uid }) => uid).filter((uid) => isNew(uid) || known.has(uid))
   }
 }

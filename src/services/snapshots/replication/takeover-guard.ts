@@ -24,7 +24,7 @@ export interface TakeoverParts {
 export class TakeoverGuard {
   readonly #parts: TakeoverParts
   /** This node's latest claim of each unit. */
-  readonly #begun = new Map<string, { readonly uid: string; readonly fence: number }>()
+  readonly #ownClaims = new Map<string, { readonly uid: string; readonly fence: number }>()
 
   constructor(parts: TakeoverParts) {
     this.#parts = parts
@@ -36,14 +36,14 @@ export class TakeoverGuard {
    */
   async follow(unit: string, fence: number, claim: () => Promise<SnapshotClaim>): Promise<SnapshotClaim> {
     const { uid } = this.#parts.cluster.self
-    const last = this.#begun.get(unit)
+    const last = this.#ownClaims.get(unit)
     // Consecutive tokens rule out another owner in between, so a local restart needs no other member.
-    const isAgain = last?.uid === uid && fence >= last.fence && fence <= last.fence + 1
-    if (!isAgain) await this.#queryLastOwner(unit)
+    const isLocalRestart = last?.uid === uid && fence >= last.fence && fence <= last.fence + 1
+    if (!isLocalRestart) await this.#queryLastOwner(unit)
     const claimed = await claim()
-    if (!isAgain) await this.#registerClaim(unit)
-    this.#begun.set(unit, { uid, fence: claimed.fence })
-    evictOldest(this.#begun)
+    if (!isLocalRestart) await this.#registerClaim(unit)
+    this.#ownClaims.set(unit, { uid, fence: claimed.fence })
+    evictOldest(this.#ownClaims)
     return claimed
   }
 

@@ -1,6 +1,8 @@
 /**
- * Brings one disk to a new version of a unit, with as little data as that disk needs (P3).
- * Rule numbers refer to docs/internals/rules.md.
+ * Brings one disk to a new version of a unit, with as little data as that disk needs (P3). It tries the
+ * latest change, then all changes since the version that the disk `has`, and then the full state.
+ * `ReplicatedBackend` creates one sender per save, so that all disks share the encoded data. Rule numbers
+ * refer to docs/internals/rules.md.
  */
 import type { Member } from '../../../core/model/model.js'
 import { encodeRecord } from '../format/change-record.js'
@@ -23,8 +25,8 @@ export class UpdateSender {
   /** The size of the most that any disk has needed so far. */
   bytes = 0
   /** The change since the previous version. */
-  readonly #record: Uint8Array | undefined
-  #file: Promise<File> | undefined
+  readonly #latestChange: Uint8Array | undefined
+  #fullSnapshot: Promise<File> | undefined
 
   constructor(
     private readonly unit: string,
@@ -33,14 +35,14 @@ export class UpdateSender {
     private readonly disks: Disks,
     private readonly transfers: Transfers,
   ) {
-    this.#record = this.#recordSince(mark.version - 1)
+    this.#latestChange = this.#recordSince(mark.version - 1)
   }
 
   async sendTo(member: Member): Promise<Verdict | undefined> {
-    if (this.#record === undefined) return this.#sendFull(member)
-    // A change that overtook a late snapshot would cause another one.
+    if (this.#latestChange === undefined) return this.#sendFull(member)
+    // Wait for a full snapshot in flight to this disk. Without that base, it would ask for another one.
     if (this.transfers.size > 0) await this.transfers.get(this.#keyOf(member))
-    let answer = await this.disks.append(member, this.#record)
+    let answer = await this.disks.append(member, this.#latestChange)
     const missed = answer?.has === undefined ? undefined : this.#recordSince(answer.has)
     if (missed !== undefined) answer = await this.disks.append(member, missed)
     return answer?.has === undefined ? answer : this.#sendFull(member)
@@ -55,8 +57,13 @@ export class UpdateSender {
   async #sendFull(member: Member): Promise<Verdict | undefined> {
     const { unit, mark, update, transfers } = this
     this.bytes = Math.max(this.bytes, update.size)
-    this.#file ??= update.bytes().then(async (bytes) => [await snapshotHeader(unit, mark, bytes), bytes])
-    const [key, transfer] = [this.#keyOf(member), this.#file.then((file) => this.disks.write(member, file))]
+    this.#fullSnapshot ??= update
+      .bytes()
+      .then(async (bytes) => [await snapshotHeader(unit, mark, bytes), bytes])
+    const [key, transfer] = [
+      this.#keyOf(member),
+      this.#fullSnapshot.then((file) => this.disks.write(member, file)),
+    ]
     transfers.set(key, transfer)
     try {
       return await transfer

@@ -1,9 +1,18 @@
 /**
- * Writes and reads the holder index with a quorum. Safety: the surviving side of a partition must know where
- * each unit's latest snapshot is. So a save that changes the holders completes only when a quorum has the new
- * entry, and a claim reads from a quorum. Any two quorums intersect, but some downing strategies have no
- * quorum. The reachable members then suffice, and a read can miss an entry (see takeover-guard.ts). A witness
- * is any reachable member that can answer for the index, whether or not it stores snapshots.
+ * Writes and reads the holder index (holder-index.ts) with a quorum, for the claims and saves of
+ * `ReplicatedBackend`. A witness is any reachable member that can answer for the index, whether or not it
+ * stores snapshots.
+ *
+ * Safety: the surviving side of a partition must know where each unit's latest snapshot is. So a save that
+ * changes the owner or the holders completes only when a quorum has the new entry, and a claim reads from a
+ * quorum. Any two quorums intersect. What counts as one depends on the cluster:
+ * - If the authority has voters (`indexQuorum()` is defined), it is a quorum of those. In a large cluster,
+ *   the coordinator then asks them on this node's behalf (index-relay.ts).
+ * - Otherwise it is all members, or a set that the downing strategy's `isEnough` accepts.
+ * - If the strategy has no `isEnough`, the reachable members suffice. A read can then miss an entry (see
+ *   takeover-guard.ts).
+ *
+ * In a newly formed cluster, a read may also wait for members of the previous one (returning-members.ts).
  * Rule numbers refer to docs/internals/rules.md.
  */
 
@@ -47,6 +56,7 @@ export interface WitnessParts {
   readonly downing: DowningStrategy
   readonly storage: Storage
   readonly authority: Authority
+  /** The option `acceptOlderSnapshots`. */
   readonly acceptOlder?: boolean
 }
 
@@ -58,18 +68,24 @@ export class Witnesses {
   readonly #downing: DowningStrategy
   readonly #authority: Authority
   readonly #acceptOlder: boolean
-  readonly #isEnough: DowningStrategy['isEnough']
-  /** For each unit, the version of its entry that a quorum has. */
-  readonly #known = new Map<string, number | undefined>()
-  /** Like `#known`, for relayed writes. It outlasts membership changes, because A4 copies the index. */
-  readonly #published = new Map<string, string>()
-  /** The members that have stored each entry. This avoids resending it after every membership change. */
-  readonly #storedBy = new Map<
+  readonly #isStrategyQuorum: DowningStrategy['isEnough']
+  /** For each unit, the version of its entry that a quorum has. Further saves then skip the index. */
+  readonly #versionAtQuorum = new Map<string, number | undefined>()
+  /**
+   * For each unit, the `#entryId` that the coordinator has stored on a quorum of voters. It outlasts
+   * membership changes, because a change of voters copies the index to the new ones (A4).
+   */
+  readonly #relayedEntryIds = new Map<string, string>()
+  /**
+   * For each unit, the members that have acknowledged a direct write of its entry. After a membership change,
+   * the next save counts them again, and sends the entry only to the others.
+   */
+  readonly #entryAcks = new Map<
     string,
     { readonly version: number | undefined; readonly uids: readonly Uid[] }
   >()
   readonly #returning: ReturningMembers
-  #formerly: Promise<readonly string[]> | undefined
+  #formerNodeIds: Promise<readonly string[]> | undefined
   #isClosed = false
 
   constructor({
@@ -91,9 +107,9 @@ export class Witnesses {
     this.#downing = downing
     this.#returning = new ReturningMembers(runtime, holders, this.quorumTimeoutMs)
     // With `downAll` no side survives, and any node may restart first, so all members are required.
-    this.#isEnough = downing.name === 'downAll' ? () => false : downing.isEnough?.bind(downing)
+    this.#isStrategyQuorum = downing.name === 'downAll' ? () => false : downing.isEnough?.bind(downing)
     runtime.cluster.once('listening', () => {
-      this.#formerly = formerNames(
+      this.#formerNodeIds = formerNames(
         storage.part('snapshots'),
         runtime.cluster.self.nodeId,
         holders.knownNodeIds(),
@@ -101,7 +117,7 @@ export class Witnesses {
     })
     // After these events, the members that have an entry may no longer be a quorum.
     for (const type of ['memberUp', 'memberExited', 'memberDowned', 'memberRemoved'] as const)
-      runtime.cluster.on(type, () => this.#known.clear())
+      runtime.cluster.on(type, () => this.#versionAtQuorum.clear())
     runtime.cluster.on('closed', () => {
       this.#isClosed = true
     })
@@ -109,7 +125,7 @@ export class Witnesses {
 
   /** False if the strategy has no quorum, so that the reachable members suffice. */
   get needsQuorum(): boolean {
-    return this.#isEnough !== undefined
+    return this.#isStrategyQuorum !== undefined
   }
 
   /** Long enough for the downing strategy to resolve a partition. */
@@ -117,8 +133,9 @@ export class Witnesses {
     return this.#downing.stableAfterMs + SNAPSHOT_LIMITS.witnessesMs
   }
 
+  /** What this node adds to its reply to `look`, besides the snapshots on its disk. */
   async witnessReport(unit: string): Promise<WitnessReport> {
-    const formerly = await this.#formerly
+    const formerly = await this.#formerNodeIds
     return {
       holders: this.#holders.record(unit),
       ownHolders: this.#holders.own(unit),
@@ -134,11 +151,15 @@ export class Witnesses {
     return this.#returning.areAwaited && !this.#isIndexComplete ? this.#returning.awaitedFor(unit) : undefined
   }
 
-  /** Reads a unit's records, and retries until a quorum answers. Rejects with `ERR_SKEIN_STORAGE`. */
+  /**
+   * Returns the other members' replies to `look`, and merges their entries into the local index. Retries
+   * until a quorum answers. Rejects with `ERR_SKEIN_STORAGE`.
+   */
   async readQuorum(unit: string, scope?: Scope): Promise<readonly Answer[]> {
     let answers: readonly Answer[] = []
     const isTooEarly = () => !this.#isIndexComplete && this.#returning.mayBringState(unit)
-    await this.#until(`unit ${unit} was not claimed`, async () => {
+    await this.#retryUntil(`unit ${unit} was not claimed`, async () => {
+      // The first read fixes a scope's members, so it must not run before the holder can have joined.
       if (scope !== undefined && isTooEarly()) return false
       const answered = await this.tryReadQuorum(unit, scope)
       answers = answered ?? []
@@ -157,11 +178,12 @@ export class Witnesses {
     // A member that has joined meanwhile may be the only remaining one with the entry.
     if (this.#peers.witnesses.some(({ uid }) => !asked.has(uid)))
       answers = await this.#peers.queryWitnesses(unit, quorum?.stamp)
+    // A member answers false if it knows later voters than those that `quorum` counts (A4).
     if (answers.some(({ answer }) => answer === false)) return undefined
     const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.witnessReport(unit) }]
     for (const one of answers) this.#holders.learn(one.member.uid, unit, witnessReportOf(one).holders)
     const uids = all.map(({ member }) => member.uid)
-    if (!this.#isQuorum(uids, quorum)) return undefined
+    if (!this.#isQuorumWithSelf(uids, quorum)) return undefined
     return this.#isIndexComplete || this.#haveEarlierHoldersAnswered(answers, all) ? answers : undefined
   }
 
@@ -174,7 +196,10 @@ export class Witnesses {
     return haveAwaitedAnswered(all) && !this.#lacksOlderMember(others.map(({ member }) => member))
   }
 
-  /** True if a read with a `Scope` goes through the coordinator. */
+  /**
+   * True if a read with a `Scope` goes through the coordinator. While this node needs an answer from an older
+   * member, the coordinator must be one.
+   */
   get usesRelay(): boolean {
     if (!this.#relay.isInUse) return false
     const { members } = this.#runtime.cluster.state
@@ -206,15 +231,19 @@ export class Witnesses {
   }
 
   /**
-   * True if this cluster continues the history of an earlier one. A quorum of voters then knows every
-   * snapshot (A4), so the waits for returning members are unnecessary.
+   * True if this cluster continues the history (the sequence of authority records) of an earlier one, which
+   * shows in that none of its members started the history. Each change of voters has copied the index (A4). A
+   * quorum of voters then knows every snapshot, so the waits for returning members are unnecessary.
    */
   get #isIndexComplete(): boolean {
     const record = this.#authority.indexQuorum() && this.#authority.record
     return record !== undefined && this.#runtime.affiliationOf(record.history.startedBy) !== 'member'
   }
 
-  /** True if an older member must still answer. New members can form a quorum without holding any entry. */
+  /**
+   * True if an older member must still answer, because new members can form a quorum without holding any
+   * entry. Applies only until this node has received the entries written before it joined.
+   */
   #lacksOlderMember(answered: readonly Member[]): boolean {
     if (!this.needsQuorum || this.#holders.areHandedOver) return false
     const { members, self } = this.#runtime.cluster.state
@@ -223,44 +252,48 @@ export class Witnesses {
   }
 
   /**
-   * Resolves when a quorum knows the holders, at once if unchanged. Without holders, the entry is a tombstone.
-   * Rejects with `ERR_SKEIN_STORAGE`.
+   * Resolves when a quorum knows the holders, at once if unchanged. Without holders, the entry is a
+   * tombstone. Rejects with `ERR_SKEIN_STORAGE`.
    */
-  async writeQuorum(unit: string, place: Indexed, at: readonly string[]): Promise<void> {
+  async writeQuorum(unit: string, position: Indexed, holderNodeIds: readonly string[]): Promise<void> {
     const holders = this.#holders
-    if (holders.has(unit, place, at) && this.#isKnown(unit)) return
-    const what = at.length === 0 ? 'the deletion' : `snapshot ${place.version}`
-    await this.#until(`${what} of unit ${unit} is not acknowledged`, async () => {
+    if (holders.has(unit, position, holderNodeIds) && this.#isEntryAtQuorum(unit)) return
+    const what = holderNodeIds.length === 0 ? 'the deletion' : `snapshot ${position.version}`
+    await this.#retryUntil(`${what} of unit ${unit} is not acknowledged`, async () => {
       // Write no entry without a reachable quorum: the next owner would wait for an unacknowledged save.
       const quorum = this.#authority.indexQuorum()
       if (
-        !this.#isQuorum(
+        !this.#isQuorumWithSelf(
           this.#peers.witnesses.map(({ uid }) => uid),
           quorum,
         )
       )
         return false
-      holders.note(unit, place, at)
+      holders.note(unit, position, holderNodeIds)
       const version = holders.versionOf(unit)
-      const isIndexed = holders.has(unit, place, at) || holders.after(unit, place) !== undefined
+      const isIndexed =
+        holders.has(unit, position, holderNodeIds) || holders.after(unit, position) !== undefined
+      // A full directory refuses the entry. With voters that fails the save; without, it is only logged.
       if (quorum !== undefined && !isIndexed) return false
-      const stored = holders.stored()
+      const localWrite = holders.stored()
       // Liveness: a quorum of voters can do without this node's disk.
-      const [isKnown] = await Promise.all([
+      const [isAtQuorum] = await Promise.all([
         version === undefined ||
-          (quorum && this.#relay.isInUse ? this.#publish(unit, quorum) : this.#spread(unit, quorum, stored)),
-        quorum === undefined && stored,
+          (quorum && this.#relay.isInUse
+            ? this.#writeThroughRelay(unit, quorum)
+            : this.#writeDirectly(unit, quorum, localWrite)),
+        quorum === undefined && localWrite,
       ])
-      if (isKnown) this.#known.set(unit, version)
-      return isKnown
+      if (isAtQuorum) this.#versionAtQuorum.set(unit, version)
+      return isAtQuorum
     })
-    evictOldest(this.#known)
+    evictOldest(this.#versionAtQuorum)
   }
 
-  #isKnown(unit: string): boolean {
+  #isEntryAtQuorum(unit: string): boolean {
     return (
-      this.#known.get(unit) === this.#holders.versionOf(unit) ||
-      this.#published.get(unit) === this.#entryId(unit)
+      this.#versionAtQuorum.get(unit) === this.#holders.versionOf(unit) ||
+      this.#relayedEntryIds.get(unit) === this.#entryId(unit)
     )
   }
 
@@ -269,46 +302,50 @@ export class Witnesses {
     return `${this.#authority.history} ${this.#holders.versionOf(unit)}`
   }
 
-  async #publish(unit: string, quorum: IndexQuorum): Promise<boolean> {
+  async #writeThroughRelay(unit: string, quorum: IndexQuorum): Promise<boolean> {
     const id = this.#entryId(unit)
     if (!(await this.#relay.publish(unit, quorum))) return false
-    this.#published.set(unit, id)
-    evictOldest(this.#published)
+    this.#relayedEntryIds.set(unit, id)
+    evictOldest(this.#relayedEntryIds)
     return true
   }
 
   /** Sends the entry, and waits for a quorum. If the strategy has none, waits for all reachable members. */
-  #spread(unit: string, quorum: IndexQuorum | undefined, stored: Promise<boolean>): Promise<boolean> {
+  #writeDirectly(
+    unit: string,
+    quorum: IndexQuorum | undefined,
+    localWrite: Promise<boolean>,
+  ): Promise<boolean> {
     const record = this.#holders.record(unit)
     const { witnesses } = this.#peers
     const version = this.#holders.versionOf(unit)
-    const before = this.#storedBy.get(unit)
-    const storedBefore = new Set(before?.version === version ? before?.uids : [])
-    const storedBy = witnesses.flatMap(({ uid }) => (storedBefore.has(uid) ? uid : []))
-    this.#storedBy.set(unit, { version, uids: storedBy })
-    evictOldest(this.#storedBy)
+    const before = this.#entryAcks.get(unit)
+    const ackedBefore = new Set(before?.version === version ? before?.uids : [])
+    const ackedBy = witnesses.flatMap(({ uid }) => (ackedBefore.has(uid) ? uid : []))
+    this.#entryAcks.set(unit, { version, uids: ackedBy })
+    evictOldest(this.#entryAcks)
     // Safety: among voters, this node also counts only once its own disk has the entry.
     let isStoredHere = false
     const isMet = () =>
       quorum === undefined || isStoredHere
-        ? this.#isQuorum(storedBy, quorum)
-        : quorum.isMetBy(new Set(storedBy))
-    let isKnown = false
+        ? this.#isQuorumWithSelf(ackedBy, quorum)
+        : quorum.isMetBy(new Set(ackedBy))
+    let isAtQuorum = false
     return new Promise((resolve, reject) => {
       const check = () => {
-        isKnown ||= this.#isEnough !== undefined && isMet()
-        if (isKnown) resolve(true)
+        isAtQuorum ||= this.#isStrategyQuorum !== undefined && isMet()
+        if (isAtQuorum) resolve(true)
       }
-      const own = stored.then((isStored) => {
+      const own = localWrite.then((isStored) => {
         isStoredHere = isStored
-        if (storedBy.length > 0) check()
+        if (ackedBy.length > 0) check()
       })
       const all = witnesses
-        .filter(({ uid }) => !storedBefore.has(uid))
+        .filter(({ uid }) => !ackedBefore.has(uid))
         .map(async (member) => {
-          if (await this.#peers.sendIndexEntry(member, unit, record, quorum?.stamp)) storedBy.push(member.uid)
+          if (await this.#peers.sendIndexEntry(member, unit, record, quorum?.stamp)) ackedBy.push(member.uid)
           // Optimisation: a check scans all members, so a large cluster does not run one for each reply.
-          if (storedBy.length % Math.ceil(witnesses.length / QUORUM_CHECKS_MAX) === 0) check()
+          if (ackedBy.length % Math.ceil(witnesses.length / QUORUM_CHECKS_MAX) === 0) check()
         })
       Promise.all([own, ...all]).then(() => resolve(isMet()), reject)
     })
@@ -319,8 +356,8 @@ export class Witnesses {
     return this.#authority?.indexQuorum()?.isMetBy(new Set(members.map(({ uid }) => uid)))
   }
 
-  /** Whether these members and this node are a quorum. */
-  #isQuorum(uids: readonly Uid[], quorum: IndexQuorum | undefined): boolean {
+  /** Whether these members and this node are a quorum, of one of the three kinds in the file header. */
+  #isQuorumWithSelf(uids: readonly Uid[], quorum: IndexQuorum | undefined): boolean {
     const { members, self } = this.#runtime.cluster.state
     const reached = new Set([self.uid, ...uids])
     if (quorum !== undefined) return quorum.isMetBy(reached)
@@ -328,17 +365,20 @@ export class Witnesses {
       .filter(({ upNumber, status }) => upNumber > 0 && status !== 'exiting')
       .sort((a, b) => compareAddress(a.address, b.address))
       .map((member) => ({ ...member, reachable: reached.has(member.uid) }))
-    return counted.every(({ reachable }) => reachable) || (this.#isEnough?.(counted, reached) ?? true)
+    return counted.every(({ reachable }) => reachable) || (this.#isStrategyQuorum?.(counted, reached) ?? true)
   }
 
-  async #until(failed: string, isDone: () => Promise<boolean>): Promise<void> {
+  /**
+   * Rejects after `quorumTimeoutMs`, or once this incarnation is no member, even if the attempt succeeded.
+   */
+  async #retryUntil(failureText: string, attempt: () => Promise<boolean>): Promise<void> {
     const { clock, cluster } = this.#runtime
     const { witnessesAgainMs } = SNAPSHOT_LIMITS
     const { uid } = cluster.self
     const endMs = clock.nowMs() + this.quorumTimeoutMs
     const isMember = () => !this.#isClosed && cluster.self.uid === uid && cluster.self.status !== 'down'
     while (isMember() && clock.nowMs() < endMs) {
-      if ((await isDone()) && isMember()) return
+      if ((await attempt()) && isMember()) return
       await sleep(clock, witnessesAgainMs)
     }
     const why = isMember()
@@ -347,7 +387,7 @@ export class Witnesses {
       : 'this node is no longer a member'
     throw new SkeinError(
       'ERR_SKEIN_STORAGE',
-      `${failed}: ${why}. Earlier snapshots are intact. Try again when a quorum is reachable`,
+      `${failureText}: ${why}. Earlier snapshots are intact. Try again when a quorum is reachable`,
       { retryable: true },
     )
   }
