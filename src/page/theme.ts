@@ -14,14 +14,14 @@ export function themeSwitch(): HTMLElement {
   const choose = (choice: string): void => {
     document.documentElement.dataset['theme'] = choice
     for (const button of buttons) button.setAttribute('aria-pressed', String(button.value === choice))
-    remember(choice)
+    saveChoice(choice)
   }
-  choose(remembered())
+  choose(loadChoice())
   return element('div', { class: 'choice', role: 'group', 'aria-label': 'Colours' }, ...buttons)
 }
 
 /** Reads the saved theme. Storage may be unavailable on a `file:` page. */
-function remembered(): string {
+function loadChoice(): string {
   try {
     const choice = localStorage.getItem(KEY)
     return choice !== null && choice in CHOICES ? choice : 'auto'
@@ -30,7 +30,7 @@ function remembered(): string {
   }
 }
 
-function remember(choice: string): void {
+function saveChoice(choice: string): void {
   try {
     localStorage.setItem(KEY, choice)
   } catch {

@@ -21,12 +21,12 @@ export function importPackage(name: string): Promise<unknown> {
   return import(/* webpackIgnore: true */ /* @vite-ignore */ name)
 }
 
-let found: string | undefined
+let cachedFolder: string | undefined
 
 /** Returns the package's `src` or `dist` folder, or undefined in a bundle that cannot resolve the package. */
 export function ownFolder(): string | undefined {
-  found ??= findFolder()
-  return found
+  cachedFolder ??= findFolder()
+  return cachedFolder
 }
 
 /** The error message for when `ownFolder` returns undefined. */

@@ -87,7 +87,7 @@ export class Services {
   readonly #replicated: ReplicatedStore | undefined
   readonly #monitor: StoreMonitor | undefined
   #snapshotDisk: LoggedBackend | undefined
-  #compact: (() => Promise<void>) | undefined
+  #compactOnClose: (() => Promise<void>) | undefined
 
   constructor(runtime: ServiceRuntime, given: ServiceResources) {
     const watchdog =
@@ -117,7 +117,8 @@ export class Services {
     this.#runtime = runtime
     this.directory = directory
     this.authority = authority
-    this.#replicated = this.#replicate(resources)
+    this.#replicated = this.#createReplicatedStore(resources)
+    // A node that holds no snapshots still counts in the quorum of the index of their holders.
     if (this.#replicated === undefined) witnessSnapshots(runtime, directory, authority)
     this.snapshots = resources.snapshots ?? this.#replicated
     const support = new MemberSupport(runtime.cluster, runtime.clock, authority)
@@ -159,7 +160,7 @@ export class Services {
     const [disk, storage] = [this.#snapshotDisk, this.#storage]
     await disk?.load()
     if (disk && storage?.barEarlierReleases)
-      this.#compact = closingCompaction(this.#runtime, disk, storage.dataDir)
+      this.#compactOnClose = closingCompaction(this.#runtime, disk, storage.dataDir)
     await this.directory.load()
     await this.authority.load()
     await this.units.load()
@@ -176,7 +177,7 @@ export class Services {
     await this.units.close()
     await this.authority.close()
     await this.directory.close()
-    await this.#compact?.()
+    await this.#compactOnClose?.()
     await this.#replicated?.close()
   }
 
@@ -200,7 +201,7 @@ export class Services {
 
   readonly #reportFault: OnFault = (fault) => this.#runtime.publish({ type: 'storageFault', ...fault })
 
-  #replicate(resources: ServiceResources): ReplicatedStore | undefined {
+  #createReplicatedStore(resources: ServiceResources): ReplicatedStore | undefined {
     const { disk, snapshots, arbiter, downing, acceptOlderSnapshots } = resources
     // Safety: an arbiter grants leases without a quorum of members, so their disks could all be stale.
     if (disk === undefined || snapshots !== undefined || arbiter !== undefined) return undefined

@@ -1,6 +1,7 @@
 /**
- * Runs the machine's reads and writes against the user's arbiter (A9), each with a deadline.
- * Rule numbers refer to docs/internals/rules.md.
+ * Runs the authority machine's reads and writes against the user's arbiter, each with a deadline. An arbiter
+ * is an external store, such as etcd, whose compare-and-swap replaces the quorum of voters (A9). Rule numbers
+ * refer to docs/internals/rules.md.
  */
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import { errorText } from '../../errors.js'
@@ -9,7 +10,7 @@ import { decodeArbiterValue, encodeArbiterValue, TEXT_LENGTH_MAX } from './codec
 import type { ArbiterResult, ArbiterValue } from './protocol/machine-io.js'
 
 export class ArbiterClient {
-  #abort: (() => void) | undefined
+  #abortCurrent: (() => void) | undefined
 
   constructor(
     private readonly arbiter: Arbiter,
@@ -17,7 +18,7 @@ export class ArbiterClient {
   ) {}
 
   read(timeoutMs: number): Promise<ArbiterResult> {
-    return this.#within(timeoutMs, async (signal) => {
+    return this.#withDeadline(timeoutMs, async (signal) => {
       const stored = await this.arbiter.read(signal)
       if (stored === undefined) return { type: 'absent' }
       const value = decodeArbiterValue(Buffer.from(stored.value))
@@ -28,18 +29,21 @@ export class ArbiterClient {
   }
 
   write(expected: string | undefined, value: ArbiterValue, timeoutMs: number): Promise<ArbiterResult> {
-    return this.#within(timeoutMs, async (signal) => {
+    return this.#withDeadline(timeoutMs, async (signal) => {
       const revision = await this.arbiter.compareAndSwap(expected, encodeArbiterValue(value), signal)
       return revision === undefined ? { type: 'conflict' } : { type: 'found', revision, value }
     })
   }
 
   close(): void {
-    this.#abort?.()
+    this.#abortCurrent?.()
   }
 
   /** Never rejects, and does not rely on the arbiter to heed the signal. */
-  #within(timeoutMs: number, task: (signal: AbortSignal) => Promise<ArbiterResult>): Promise<ArbiterResult> {
+  #withDeadline(
+    timeoutMs: number,
+    task: (signal: AbortSignal) => Promise<ArbiterResult>,
+  ): Promise<ArbiterResult> {
     return new Promise((resolve) => {
       const control = new AbortController()
       const finish = (result: ArbiterResult) => {
@@ -48,19 +52,19 @@ export class ArbiterClient {
       }
       const fail = (why: string) =>
         finish({ type: 'failed', detail: `${this.arbiter.description}: ${why}`.slice(0, TEXT_LENGTH_MAX) })
-      const late = `no answer within ${timeoutMs} ms`
-      this.#abort = () => {
-        fail(late)
+      const timeoutText = `no answer within ${timeoutMs} ms`
+      this.#abortCurrent = () => {
+        fail(timeoutText)
         control.abort()
       }
       let timer = this.clock.schedule(timeoutMs, () => {
         // An arbiter that is still retrying rejects at once, with the cause of its failed attempts.
-        timer = this.clock.schedule(0, () => fail(late))
+        timer = this.clock.schedule(0, () => fail(timeoutText))
         control.abort()
       })
       task(control.signal).then(finish, (error) => {
         const cause = errorText(error)
-        fail(control.signal.aborted ? `${late} (${cause})` : cause)
+        fail(control.signal.aborted ? `${timeoutText} (${cause})` : cause)
       })
     })
   }

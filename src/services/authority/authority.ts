@@ -2,7 +2,9 @@
  * The authority service of a node: the lease that units, locks, elections and saves need. It costs no timer,
  * message or file until one of them is used, the node finds a record on its disk, or another member starts
  * the protocol. With neither a quorum strategy nor an arbiter, removal margins replace leases.
- * Rule numbers refer to docs/internals/rules.md.
+ *
+ * This class is the facade for the other services. `AuthorityMachine` makes the decisions, and
+ * `AuthorityDriver` does its I/O. Rule numbers refer to docs/internals/rules.md.
  */
 import type { AuthorityFacts, AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
@@ -69,10 +71,10 @@ export class Authority {
   readonly #register: Register | undefined
   readonly #index: QuorumIndex | undefined
   readonly #notice: WaitNotice
-  #user: LeaseUser | undefined
-  #loaded: VoterState | undefined
+  #leaseUser: LeaseUser | undefined
+  #loadedState: VoterState | undefined
   #driver: AuthorityDriver | undefined
-  #hasEnded = false
+  #hasIncarnationEnded = false
   #isRetiring = false
   #isReleased = false
   readonly #exitWaiters: (() => void)[] = []
@@ -85,7 +87,7 @@ export class Authority {
     this.#register = storage && registerIn(storage, 'authority')
     this.#notice = new WaitNotice(runtime)
     cluster.on('rejoining', () => {
-      this.#hasEnded = this.#isRetiring = this.#isReleased = false
+      this.#hasIncarnationEnded = this.#isRetiring = this.#isReleased = false
       this.#driver?.resume()
     })
     if (this.#rule === undefined) {
@@ -93,13 +95,14 @@ export class Authority {
       return
     }
     this.#index = new QuorumIndex(runtime, directory, this.#rule, () => this.#machine)
-    // V2: the quorum must not depend on a leaver whose handover misses the deadline.
+    // V2: the quorum must not depend on a leaver whose handover misses the deadline. So a leaver gives up its
+    // vote after half of that time.
     runtime.shutdown.add('stopTakingWork', (signal, timeoutMs) => {
-      const timer = runtime.clock.schedule(Math.floor(timeoutMs / 2), () => this.#retire())
+      const timer = runtime.clock.schedule(Math.floor(timeoutMs / 2), () => this.#giveUpVote())
       signal.addEventListener('abort', () => timer.cancel())
     })
     cluster.once('listening', () => {
-      if (this.#loaded?.record !== undefined) this.start()
+      if (this.#loadedState?.record !== undefined) this.start()
     })
     cluster.handle(this.#topic, (bytes, { from }) => {
       const message = decodeMessage(bytes)
@@ -114,7 +117,7 @@ export class Authority {
   }
 
   get #machine(): AuthorityMachine | undefined {
-    return this.#hasEnded ? undefined : this.#driver?.machine
+    return this.#hasIncarnationEnded ? undefined : this.#driver?.machine
   }
 
   get protection(): Protection {
@@ -167,7 +170,7 @@ export class Authority {
   }
 
   attach(user: LeaseUser): void {
-    this.#user = user
+    this.#leaseUser = user
   }
 
   /** To be called before the node joins. Rejects with `ERR_SKEIN_STORAGE`. */
@@ -176,7 +179,7 @@ export class Authority {
     const bytes = await this.#register?.read()
     const state = bytes && decodeState(bytes)
     if (state?.cluster !== this.#options.clusterName) return
-    if (this.#rule !== undefined && this.#options.arbiter === undefined) this.#loaded = state
+    if (this.#rule !== undefined && this.#options.arbiter === undefined) this.#loadedState = state
     // The record would be stale by the time that the user switches back to a quorum of voters.
     else if (state.record !== undefined) await this.#store(withoutRecord(state))
   }
@@ -187,7 +190,7 @@ export class Authority {
     if (this.#driver !== undefined || rule === undefined || index === undefined) return
     const { runtime, arbiter } = this.#options
     // A uid is unique and has a random part, so it serves as the id of a new voter.
-    const state = this.#loaded ?? {
+    const state = this.#loadedState ?? {
       id: runtime.cluster.self.uid,
       promisedTerm: 0,
       promisedTo: '',
@@ -201,15 +204,17 @@ export class Authority {
       store: (next) => this.#store(next),
       notify: (effect) => {
         if (effect.type === 'committed') this.#onCommitted(effect.record)
-        else if (this.#user?.lost() === true) runtime.publish({ type: 'leaseExpired', cause: effect.cause })
+        else if (this.#leaseUser?.lost() === true)
+          runtime.publish({ type: 'leaseExpired', cause: effect.cause })
       },
       stepped: () => this.#onStep(),
     })
     if (this.#isRetiring) this.#driver.submit({ type: 'retire' })
     if (this.#isReleased) this.#driver.submit({ type: 'release' })
-    if (this.#hasEnded) this.#driver.suspend()
+    if (this.#hasIncarnationEnded) this.#driver.suspend()
   }
 
+  /** If this node coordinates that term, it stands for election again, which gives it a higher one. */
   endTerm(term: number): void {
     this.#driver?.submit({ type: 'endTerm', term })
   }
@@ -224,7 +229,10 @@ export class Authority {
     if (term !== undefined) this.#driver?.submit({ type: 'copies', copies: { term, uids } })
   }
 
-  /** A7c. Returns false if this node knows of no wait that an override can end. */
+  /**
+   * The operator's override (A7c): continues without the missing nodes. Returns false if this node knows of
+   * no wait that an override can end.
+   */
   force(): boolean {
     if (this.staleStart !== undefined) return this.staleStart.force()
     const reason = this.#wait?.reason
@@ -253,8 +261,8 @@ export class Authority {
 
   /** The incarnation has ended, and its lease with it. */
   stop(): void {
-    if (this.#hasEnded) return
-    this.#hasEnded = true
+    if (this.#hasIncarnationEnded) return
+    this.#hasIncarnationEnded = true
     this.#driver?.suspend()
     this.staleStart?.incarnationEnded()
     for (const resolve of this.#exitWaiters.splice(0)) resolve()
@@ -321,12 +329,12 @@ export class Authority {
       formation: runtime.formation,
       leaseMs: () => leaseTimeMs(failoverAfterMs ?? stableAfterMs, detectionMs()),
       isIndexBehind: () => storage?.fault !== undefined,
-      termMin: () => this.#user?.termMin() ?? 0,
+      termMin: () => this.#leaseUser?.termMin() ?? 0,
       isOwnCluster: (uid) => runtime.affiliationOf(uid) === 'member',
     }
   }
 
-  #retire(): void {
+  #giveUpVote(): void {
     this.#isRetiring = true
     this.#driver?.submit({ type: 'retire' })
   }
@@ -338,6 +346,7 @@ export class Authority {
   #onCommitted(record: AuthorityRecord): void {
     const { history, term, version, voters } = record
     this.#options.onCommitted?.(record)
+    // Only the first record of a history is announced.
     if (term !== history.term || version > 0) return
     const started = { history: history.id, reason: history.reason, voters: voters.length }
     this.#options.runtime.publish({ type: 'historyStarted', ...started })
@@ -349,6 +358,6 @@ export class Authority {
     else if (this.hasLease || this.protection === 'margins') this.#notice.ended()
     if (this.#exitWaiters.length > 0 && this.#machine?.mayExit !== false)
       for (const resolve of this.#exitWaiters.splice(0)) resolve()
-    this.#user?.changed()
+    this.#leaseUser?.changed()
   }
 }

@@ -1,7 +1,9 @@
 /**
- * The JSON form of authority messages and stored state. The field names below are the keys on the wire and
- * on disk, and never change. Each decoder returns undefined for anything that does not fit.
- * Rule numbers refer to docs/internals/rules.md.
+ * The JSON form of authority messages and stored state. The field names below are the keys on the wire and on
+ * disk, and never change. Each decoder returns undefined for anything that does not fit.
+ *
+ * A node can be downgraded to release 0.3.0, so a stored record has two layers (see `Layered`). Large calls
+ * may arrive compressed. Rule numbers refer to docs/internals/rules.md.
  */
 import { deflateSync, inflateSync } from 'node:zlib'
 import type { Address } from '../../core/model/address.js'
@@ -81,10 +83,10 @@ const patchFields = openObject<RecordPatch>({
   revocations: optional(list(openObject<Revocation>({ uid, term: count, version: count }))),
   copies: optional(openObject<TableCopies>({ term: count, uids: list(uid) })),
 })
-const isWhole = (one: RecordPatch) =>
+const isConsistentPatch = (one: RecordPatch) =>
   (one.voters === undefined) !== (one.guardedVoters === undefined) &&
   (one.holders === undefined) === ((one.rules ?? one.previousRules) === undefined)
-const patch = json.where(patchFields, isWhole)
+const patch = json.where(patchFields, isConsistentPatch)
 
 const wait = openObject<Wait>({
   reason: oneOf(...WAIT_REASONS),
@@ -148,8 +150,8 @@ export interface StoredState extends VoterState {
 }
 
 /**
- * On disk and in the arbiter, `record` is what release 0.3.0 may see, and `full` turns it into the real one. That
- * release keeps `full` when it rewrites its file, but the patch then no longer applies.
+ * On disk and in the arbiter, `record` is what release 0.3.0 may see, and `full` turns it into the real one.
+ * That release keeps `full` when it rewrites its file, but the patch then no longer applies.
  */
 type Layered<T> = T & { readonly full?: RecordPatch | undefined }
 
@@ -218,7 +220,10 @@ export function compress(encoded: Uint8Array): Uint8Array {
   return encoded.length > INFLATED_BYTES_MAX ? encoded : deflateSync(encoded, { level: 1 })
 }
 
-/** All members get the same record, so the nodes of one process share its voters. */
+/**
+ * Caches the last compressed call. All members get the same one, so the nodes of one process decode it once
+ * and share its voters.
+ */
 let lastInflated: { readonly bytes: Buffer; readonly message: Message | undefined } | undefined
 
 export function decodeMessage(bytes: Uint8Array): Message | undefined {

@@ -1,4 +1,8 @@
-/** Connects the authority machine to the node: members, messages, a timer, the disk and the arbiter. */
+/**
+ * Connects the authority machine to the node: members, messages, a timer, the disk and the arbiter.
+ * `Authority` creates it when the protocol starts. It queues inputs, runs a step, and carries out the
+ * effects.
+ */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
@@ -32,7 +36,9 @@ const MEMBERS_PER_BATCH_MS = 20
 /** A call of this size carries many voters. It is not repeated while one is in flight to the same member. */
 const LARGE_CALL_BYTES = 8192
 
-/** With more members, a `prepare` is not repeated while one is in flight. They would pile up during formation. */
+/**
+ * With more members, a `prepare` is not repeated while one is in flight. They would pile up during formation.
+ */
 const REPEATING_MEMBERS_MAX = 128
 
 /** Most members get the same call. */
@@ -57,10 +63,10 @@ export class AuthorityDriver {
    * The members to which a call that must not overlap is in flight (see `#send`), and whether another one was
    * withheld meanwhile.
    */
-  readonly #receiving = new Map<Uid, boolean>()
+  readonly #exclusiveCalls = new Map<Uid, boolean>()
   #lastTicket = 0
   #inputs: AuthorityInput[] = []
-  #isQueued = false
+  #isStepQueued = false
   #isViewStale = true
   /** The incarnation has ended. Results from the disk and the arbiter wait for the next one. */
   #isSuspended = false
@@ -80,10 +86,10 @@ export class AuthorityDriver {
   /** The step runs after the current task, when the membership has published a consistent state. */
   submit(...inputs: readonly AuthorityInput[]): void {
     this.#inputs.push(...inputs)
-    if (this.#isQueued) return
-    this.#isQueued = true
+    if (this.#isStepQueued) return
+    this.#isStepQueued = true
     queueMicrotask(() => {
-      this.#isQueued = false
+      this.#isStepQueued = false
       this.#step()
     })
   }
@@ -93,7 +99,7 @@ export class AuthorityDriver {
     if (this.#isSuspended) return undefined
     const ticket = ++this.#lastTicket
     const input = { type: 'message', from, message, ticket } as const
-    if (message.type === 'wake') this.#collect(input)
+    if (message.type === 'wake') this.#submitBatched(input)
     else this.submit(input)
     return new Promise((resolve) => void this.#replies.set(ticket, resolve))
   }
@@ -136,6 +142,7 @@ export class AuthorityDriver {
     formation.probe(this.machine.probed)
     if (this.machine.hasDurableRecord) formation.announceRecord()
     this.parts.stepped()
+    // `#isVoting` is the opposite of `mayExit`, so different values mean that nothing has changed.
     if (this.#isVoting !== this.machine.mayExit) return
     this.#isVoting = !this.machine.mayExit
     formation.setVoting(this.#isVoting)
@@ -176,32 +183,32 @@ export class AuthorityDriver {
     const { runtime, topic } = this.parts
     const encoded = encodedOnce(message)
     const isLarge = encoded.length >= LARGE_CALL_BYTES
-    const isSingle =
+    const mustNotOverlap =
       isLarge || (message.type === 'prepare' && runtime.cluster.state.members.length > REPEATING_MEMBERS_MAX)
-    if (isSingle && this.#receiving.has(to)) return void this.#receiving.set(to, true)
-    if (isSingle) this.#receiving.set(to, false)
-    // Liveness: a single call that is lost must be repeated well within one lease.
-    const timeoutMs = Math.ceil(this.machine.leaseMs / (isSingle ? 2 : 1))
+    if (mustNotOverlap && this.#exclusiveCalls.has(to)) return void this.#exclusiveCalls.set(to, true)
+    if (mustNotOverlap) this.#exclusiveCalls.set(to, false)
+    // Liveness: such a call blocks the next one, and if it is lost it must be repeated well within one lease.
+    const timeoutMs = Math.ceil(this.machine.leaseMs / (mustNotOverlap ? 2 : 1))
     // As plain JSON, a record of 400 voters would open a large lane to every member.
     const payload = isLarge && this.machine.hasIsolatingRules(to) ? compressedOnce(encoded) : encoded
     runtime.cluster.request({ uid: to }, topic, payload, { timeoutMs }).then(
       (bytes) => {
-        const isOwed = isSingle && this.#receiving.get(to) === true
-        if (isSingle) this.#receiving.delete(to)
+        const wasCallWithheld = mustNotOverlap && this.#exclusiveCalls.get(to) === true
+        if (mustNotOverlap) this.#exclusiveCalls.delete(to)
         const status = decodeStatus(bytes)
-        if (status !== undefined) this.#collect({ type: 'status', from: to, status })
+        if (status !== undefined) this.#submitBatched({ type: 'status', from: to, status })
         // The machine awaits an answer to the withheld call, so make it call again.
-        if (isOwed) void this.receive(to, { type: 'wake' })
+        if (wasCallWithheld) void this.receive(to, { type: 'wake' })
       },
       (error) => {
-        if (isSingle) this.#receiving.delete(to)
+        if (mustNotOverlap) this.#exclusiveCalls.delete(to)
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER')
           this.submit({ type: 'unsupported', from: to })
       },
     )
   }
 
-  #collect(input: AuthorityInput): void {
+  #submitBatched(input: AuthorityInput): void {
     if (this.#isSuspended) return
     const { cluster, clock } = this.parts.runtime
     const delayMs = Math.floor(cluster.state.members.length / MEMBERS_PER_BATCH_MS)

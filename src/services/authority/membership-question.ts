@@ -1,4 +1,7 @@
-/** Where leases do not apply, a node that was paused asks other members whether it is still one of them. */
+/**
+ * Where leases do not apply, a node that was paused asks other members whether it is still one of them. See
+ * pause-check.ts for when it asks.
+ */
 import type { ServiceCluster } from '../../cluster/service-runtime.js'
 import { isSkeinError } from '../../errors.js'
 

@@ -8,7 +8,7 @@ import { RENEWAL_TIMEOUT_MS } from './protocol/timing.js'
 
 const TICK_MS = 500
 /** The node asks for a confirmation from this sum on, well before the limit. */
-const ASKS_FROM_MS = 1000
+const ASK_THRESHOLD_MS = 1000
 /** The sum decays by this share of the running time, because every timer is a little late. */
 const DECAY = 0.02
 
@@ -25,11 +25,11 @@ export interface PauseCheckPorts {
 export class PauseCheck {
   readonly #timer: OneTimer
   #pausedMs = 0
-  #tickAtMs: number | undefined
+  #nextTickAtMs: number | undefined
   #overLimitSinceMs: number | undefined
   #isAsking = false
   /** A question failed before the limit was reached, so the node does not wait for another one. */
-  #hasAskedInVain = false
+  #wasUnconfirmed = false
 
   constructor(
     private readonly ports: PauseCheckPorts,
@@ -38,42 +38,45 @@ export class PauseCheck {
     this.#timer = new OneTimer(ports.clock, () => this.#tick())
   }
 
-  /** Idempotent. The sum starts at zero: otherwise members that were all paused could never confirm each other. */
+  /**
+   * Idempotent. The sum starts at zero: otherwise members that were all paused could never confirm each
+   * other.
+   */
   start(): void {
-    if (this.#tickAtMs !== undefined) return
+    if (this.#nextTickAtMs !== undefined) return
     this.#pausedMs = 0
     this.#overLimitSinceMs = undefined
     this.#arm()
   }
 
   stop(): void {
-    this.#tickAtMs = undefined
+    this.#nextTickAtMs = undefined
     this.#timer.arm(undefined)
   }
 
   /** Reads the clock, so it is right even before the first timer after a pause has run. */
   get isWithinLimit(): boolean {
-    if (this.#tickAtMs === undefined) return true
-    return this.#pausedMs + Math.max(0, this.ports.clock.nowMs() - this.#tickAtMs) < this.limitMs
+    if (this.#nextTickAtMs === undefined) return true
+    return this.#pausedMs + Math.max(0, this.ports.clock.nowMs() - this.#nextTickAtMs) < this.limitMs
   }
 
   #arm(): void {
-    this.#tickAtMs = this.ports.clock.nowMs() + TICK_MS
-    this.#timer.arm(this.#tickAtMs)
+    this.#nextTickAtMs = this.ports.clock.nowMs() + TICK_MS
+    this.#timer.arm(this.#nextTickAtMs)
   }
 
   #tick(): void {
     const nowMs = this.ports.clock.nowMs()
-    const lateMs = Math.max(0, nowMs - (this.#tickAtMs ?? nowMs))
-    this.#pausedMs = Math.max(0, this.#pausedMs + lateMs - DECAY * TICK_MS)
+    const timerLagMs = Math.max(0, nowMs - (this.#nextTickAtMs ?? nowMs))
+    this.#pausedMs = Math.max(0, this.#pausedMs + timerLagMs - DECAY * TICK_MS)
     this.#arm()
-    if (this.#pausedMs >= ASKS_FROM_MS && !this.#isAsking) void this.#ask(this.#pausedMs)
+    if (this.#pausedMs >= ASK_THRESHOLD_MS && !this.#isAsking) void this.#ask(this.#pausedMs)
     if (this.#pausedMs < this.limitMs) this.#overLimitSinceMs = undefined
     else this.#overLimitSinceMs ??= nowMs
-    if (this.#pausedMs < ASKS_FROM_MS) this.#hasAskedInVain = false
+    if (this.#pausedMs < ASK_THRESHOLD_MS) this.#wasUnconfirmed = false
     const sinceMs = this.#overLimitSinceMs
-    if (sinceMs !== undefined && (this.#hasAskedInVain || nowMs >= sinceMs + RENEWAL_TIMEOUT_MS)) {
-      this.#hasAskedInVain = false
+    if (sinceMs !== undefined && (this.#wasUnconfirmed || nowMs >= sinceMs + RENEWAL_TIMEOUT_MS)) {
+      this.#wasUnconfirmed = false
       this.#overLimitSinceMs = nowMs
       this.ports.lost()
     }
@@ -85,7 +88,7 @@ export class PauseCheck {
     this.#isAsking = true
     const isMember = await this.ports.ask()
     this.#isAsking = false
-    if (isMember || this.isWithinLimit) this.#hasAskedInVain = !isMember
+    if (isMember || this.isWithinLimit) this.#wasUnconfirmed = !isMember
     if (!isMember) return
     this.#pausedMs = Math.max(0, this.#pausedMs - pausedMs)
     if (this.isWithinLimit) this.#overLimitSinceMs = undefined

@@ -60,14 +60,15 @@ export class QuorumIndex {
     return this.#transfer(joint, { ...joint, previous: undefined })
   }
 
+  /** Reads from a quorum of `record`, and writes to one of `target`. Equal digests save the transfer. */
   async #transfer(record: AuthorityRecord, target: AuthorityRecord): Promise<boolean> {
     const stamp = stampOf(record)
     const digest = this.#digest()
-    const equal = new Map<Uid, string>()
+    const inSync = new Map<Uid, string>()
     const read = async (uid: Uid): Promise<string | undefined> => {
       let reply = await this.#ask(uid, record, { stamp, digest, acceptsUnstored: true })
       if (reply !== undefined && reply.entries === undefined && !reply.isUnstored)
-        equal.set(uid, reply.voterId)
+        inSync.set(uid, reply.voterId)
       while (reply?.entries !== undefined) {
         if (!this.#merge(uid, reply.entries)) return undefined
         if (reply.entries.length < PAGE_ENTRIES) break
@@ -77,10 +78,10 @@ export class QuorumIndex {
     }
     if (!(await this.#untilQuorum(record, read))) return false
     const isUnchanged = this.#digest() === digest
-    if (isUnchanged && isQuorum(this.rule, target, new Set(equal.values()))) return true
+    if (isUnchanged && isQuorum(this.rule, target, new Set(inSync.values()))) return true
     const all = this.#entriesOf(this.#keys())
     return this.#untilQuorum(target, async (uid) => {
-      if (isUnchanged && equal.has(uid)) return equal.get(uid)
+      if (isUnchanged && inSync.has(uid)) return inSync.get(uid)
       for (let at = 0; ; at += PAGE_ENTRIES) {
         const reply = await this.#ask(uid, record, { stamp, entries: all.slice(at, at + PAGE_ENTRIES) })
         if (reply === undefined || at + PAGE_ENTRIES >= all.length) return reply?.voterId
@@ -88,13 +89,16 @@ export class QuorumIndex {
     })
   }
 
-  /** `task` resolves with the member's voter id if it has succeeded there. Slow members are not waited for. */
+  /**
+   * `task` resolves with the member's voter id if it has succeeded there. Slow members are not waited for.
+   */
   #untilQuorum(record: AuthorityRecord, task: (uid: Uid) => Promise<string | undefined>): Promise<boolean> {
     const members = this.runtime.cluster.state.members.filter((one) => one.reachability !== 'unreachable')
     const stamp = stampOf(record)
     const done = new Set<string>()
     const failed = new Set<Uid>()
-    // Liveness: after a refusal, a new attempt is quicker than a wait for a member that may not answer at all.
+    // Liveness: after a refusal, a new attempt is quicker than a wait for a member that may not answer at
+    // all.
     const stalled = new Set(members.flatMap((one) => (one.reachability === 'stalled' ? one.uid : [])))
     const mayYetSucceed = () => {
       const own = this.voter()?.record

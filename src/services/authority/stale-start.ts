@@ -28,7 +28,7 @@ export class StaleStart {
   wait: AuthorityWait | undefined
   #successors: readonly Successor[] = []
   /** The members with disks that were up when the last incarnation ended. */
-  #remaining: readonly Successor[] = []
+  #lastDurablePeers: readonly Successor[] = []
   #writing: Promise<void> | undefined
 
   constructor(
@@ -40,8 +40,8 @@ export class StaleStart {
     const { cluster } = runtime
     for (const type of ['rejoining', 'closed'] as const)
       cluster.on(type, ({ reason }) => {
-        const wasPutOut = reason === 'left' || reason === 'downed' || reason === 'quarantined'
-        if (wasPutOut && this.#successors.length === 0) this.#store(this.#remaining)
+        const hasClusterContinued = reason === 'left' || reason === 'downed' || reason === 'quarantined'
+        if (hasClusterContinued && this.#successors.length === 0) this.#store(this.#lastDurablePeers)
       })
     cluster.on('memberUp', ({ member }) => {
       if (this.#successors.some(({ nodeId }) => nodeId === member.nodeId)) this.#store([])
@@ -66,7 +66,7 @@ export class StaleStart {
   incarnationEnded(): void {
     if (this.directory.list(NODE).length < 2) return
     const { members, self } = this.runtime.cluster.state
-    this.#remaining = members
+    this.#lastDurablePeers = members
       .filter(
         ({ uid, nodeId, status }) => status === 'up' && uid !== self.uid && this.directory.get(NODE + nodeId),
       )
@@ -78,7 +78,7 @@ export class StaleStart {
   allowsRestore(lists: readonly unknown[], present: ReadonlySet<string>): boolean {
     const unmet = lists.filter(areSuccessors).find((list) => !list.some(({ nodeId }) => present.has(nodeId)))
     if (unmet !== undefined && this.#isOverdue(unmet)) this.#override()
-    const awaited = unmet === undefined || this.#isSettled() ? undefined : unmet
+    const awaited = unmet === undefined || this.#hasWaitEnded() ? undefined : unmet
     this.wait = awaited && { ...waitFor('members', awaited), reason: 'newerState' }
     this.runtime.formation.probe(awaited?.map(({ address }) => address) ?? [])
     if (this.wait === undefined) this.notice.ended()
@@ -100,7 +100,7 @@ export class StaleStart {
   }
 
   #override(): void {
-    if (!this.#isSettled()) this.directory.put(OVERRIDE_KEY, { uid: this.runtime.cluster.self.uid })
+    if (!this.#hasWaitEnded()) this.directory.put(OVERRIDE_KEY, { uid: this.runtime.cluster.self.uid })
   }
 
   #isOverdue(missing: readonly Successor[]): boolean {
@@ -114,7 +114,7 @@ export class StaleStart {
     return waitedMs >= formation.explicitFoundAloneAfterMs || allRefuse
   }
 
-  #isSettled(): boolean {
+  #hasWaitEnded(): boolean {
     return [OVERRIDE_KEY, HOLDERS_PREFIX].some((prefix) =>
       this.directory.list(prefix).some((one) => this.#endsWait(one)),
     )

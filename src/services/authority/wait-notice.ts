@@ -1,4 +1,7 @@
-/** Publishes that exclusive work waits, and that it continues. */
+/**
+ * Publishes `authorityWaits` when units and locks have been blocked for a while, and `authorityRestored` when
+ * such a published wait ends. `Authority` and `StaleStart` report their waits here.
+ */
 import type { AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { authorityWaitText } from '../../cluster/text/authority.js'
@@ -8,7 +11,7 @@ const NOTICE_AFTER_MS = 5000
 
 export class WaitNotice {
   #sinceMs: number | undefined
-  #published: string | undefined
+  #publishedText: string | undefined
 
   constructor(private readonly runtime: ServiceRuntime) {}
 
@@ -20,15 +23,15 @@ export class WaitNotice {
   waits(wait: AuthorityWait): void {
     this.#sinceMs ??= this.runtime.clock.nowMs()
     const why = authorityWaitText(wait)
-    if (this.waitedMs < NOTICE_AFTER_MS || why === this.#published) return
-    this.#published = why
+    if (this.waitedMs < NOTICE_AFTER_MS || why === this.#publishedText) return
+    this.#publishedText = why
     const { reason, missing, missingCount } = wait
     this.runtime.publish({ type: 'authorityWaits', reason, missing, missingCount, why })
   }
 
   ended(): void {
-    const [{ waitedMs }, wasPublished] = [this, this.#published !== undefined]
-    this.#sinceMs = this.#published = undefined
+    const [{ waitedMs }, wasPublished] = [this, this.#publishedText !== undefined]
+    this.#sinceMs = this.#publishedText = undefined
     if (wasPublished) this.runtime.publish({ type: 'authorityRestored', waitedMs })
   }
 }

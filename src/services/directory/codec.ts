@@ -44,18 +44,24 @@ export function encodeMessage(message: DirectoryMessage): Uint8Array {
   return isBroadcast(message) ? encodeOnce(message) : encode(message)
 }
 
-/** The nodes of one process share the latest broadcasts. Those carry no records of the application. */
-const broadcasts: { readonly bytes: Buffer; readonly message: DirectoryMessage }[] = []
-/** A lagging process reads all waiting broadcasts of one node before the next. Answers to lookups count too. */
+/**
+ * A cache, so that the nodes of one process decode each broadcast once and share the result. Those carry no
+ * records of the application.
+ */
+const decodedBroadcasts: { readonly bytes: Buffer; readonly message: DirectoryMessage }[] = []
+/**
+ * A lagging process reads all waiting broadcasts of one node before the next. Answers to lookups count too.
+ */
 const BROADCASTS_MAX = 64
 
 export function decodeMessage(bytes: Uint8Array): DirectoryMessage | undefined {
   if (bytes.length > messageBytesMax) return undefined
-  const known = broadcasts.find((one) => one.bytes.equals(bytes))
+  const known = decodedBroadcasts.find((one) => one.bytes.equals(bytes))
   if (known !== undefined) return known.message
   const message = json.decode(MESSAGE, bytes)
   if (message === undefined || !isBroadcast(message)) return message
-  if (broadcasts.unshift({ bytes: Buffer.from(bytes), message }) > BROADCASTS_MAX) broadcasts.pop()
+  if (decodedBroadcasts.unshift({ bytes: Buffer.from(bytes), message }) > BROADCASTS_MAX)
+    decodedBroadcasts.pop()
   return message
 }
 

@@ -42,10 +42,10 @@ export class LiveDirectory implements SyncedDirectory {
   #pendingChanges: DirectoryRecord[] = []
   #isNotifying = false
   /** The membership has changed since it was last passed to the replica. */
-  #isStale = true
+  #haveMembersChanged = true
   #isListening = false
-  #looking: { cancel(): void } | undefined
-  #asking: { cancel(): void } | undefined
+  #membersTimer: { cancel(): void } | undefined
+  #syncRequestTimer: { cancel(): void } | undefined
   #isClosed = false
   #malformed = 0
   #refused = 0
@@ -72,10 +72,10 @@ export class LiveDirectory implements SyncedDirectory {
     })
     // Coalesce membership events, because a thousand may arrive at once.
     const onMembers = () => {
-      this.#isStale = true
+      this.#haveMembersChanged = true
       if (this.#replica.isEmpty || this.#isClosed) return
-      this.#looking ??= clock.schedule(0, () => {
-        this.#looking = undefined
+      this.#membersTimer ??= clock.schedule(0, () => {
+        this.#membersTimer = undefined
         this.#submit([])
       })
     }
@@ -97,7 +97,7 @@ export class LiveDirectory implements SyncedDirectory {
     cluster.on('rejoining', ({ uid }) => {
       const records = this.#replica.records(clock.nowMs())
       this.#replica = new Replica({ self: uid, author: nodeId, random })
-      this.#isStale = true
+      this.#haveMembersChanged = true
       this.#submit([{ type: 'restore', records }])
     })
   }
@@ -117,13 +117,13 @@ export class LiveDirectory implements SyncedDirectory {
 
   /** Requests the initial sync, even if the local replica is empty. */
   ask(): void {
-    if (this.#asking !== undefined || this.#isClosed) return
+    if (this.#syncRequestTimer !== undefined || this.#isClosed) return
     // Defer: the membership machine calls this during a step, when its state cannot be read.
-    this.#asking = this.#runtime.clock.schedule(0, () => {
-      this.#asking = undefined
+    this.#syncRequestTimer = this.#runtime.clock.schedule(0, () => {
+      this.#syncRequestTimer = undefined
       if (this.isWhole) return
-      this.#isStale = false
-      this.#submit([this.#members(), { type: 'ask' }])
+      this.#haveMembersChanged = false
+      this.#submit([this.#membersInput(), { type: 'ask' }])
     })
   }
 
@@ -143,8 +143,8 @@ export class LiveDirectory implements SyncedDirectory {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#timer.arm(undefined)
-    this.#looking?.cancel()
-    this.#asking?.cancel()
+    this.#membersTimer?.cancel()
+    this.#syncRequestTimer?.cancel()
     this.#lookups.close()
     await this.#store?.close()
   }
@@ -187,10 +187,10 @@ export class LiveDirectory implements SyncedDirectory {
   }
 
   takeIn(from: Uid, key: string, record: unknown): boolean {
-    const carried = readRecord(record)
-    if (carried?.record.key !== key) return false
+    const wireRecord = readRecord(record)
+    if (wireRecord?.record.key !== key) return false
     // The digest -1 never matches, so the sender is not marked as in sync.
-    const message = { type: 'records', digest: -1n, records: [carried], part: 'news' } as const
+    const message = { type: 'records', digest: -1n, records: [wireRecord], part: 'news' } as const
     if (this.#isClosed || !this.#accepts(from, message)) return false
     this.#submit([{ type: 'message', from, message }])
     return true
@@ -221,9 +221,9 @@ export class LiveDirectory implements SyncedDirectory {
     const nowMs = this.#runtime.clock.nowMs()
     const effects = [...this.#replica.handle(this.#withNeighbours(inputs), nowMs)]
     // Optimisation: an empty replica sends nothing, so it does not need the member list.
-    if (this.#isStale && this.#isListening && !this.#replica.isEmpty) {
-      this.#isStale = false
-      effects.push(...this.#replica.handle([this.#members()], nowMs))
+    if (this.#haveMembersChanged && this.#isListening && !this.#replica.isEmpty) {
+      this.#haveMembersChanged = false
+      effects.push(...this.#replica.handle([this.#membersInput()], nowMs))
     }
     for (const effect of effects) this.#apply(effect)
     this.#timer.arm(this.#replica.nextDeadline())
@@ -231,15 +231,15 @@ export class LiveDirectory implements SyncedDirectory {
   }
 
   /**
-   * An empty replica needs its neighbours before its first update, or it cannot forward it. Each hop would then
-   * need a comparison and a pull, and a sparse graph has many hops.
+   * An empty replica needs its neighbours before its first update, or it cannot forward it. Each hop would
+   * then need a comparison and a pull, and a sparse graph has many hops.
    */
   #withNeighbours(inputs: readonly ReplicaInput[]): readonly ReplicaInput[] {
-    if (!this.#isStale || !this.#isListening || !this.#replica.isEmpty) return inputs
+    if (!this.#haveMembersChanged || !this.#isListening || !this.#replica.isEmpty) return inputs
     if (!inputs.some(({ type }) => type === 'write' || type === 'message' || type === 'lookUp')) return inputs
     if (this.#runtime.cluster.state.members.length <= DENSE_MAX) return inputs
-    this.#isStale = false
-    return [this.#members(), ...inputs]
+    this.#haveMembersChanged = false
+    return [this.#membersInput(), ...inputs]
   }
 
   /** Accepts messages only from members. Before this node has joined, it accepts `compare` from any node. */
@@ -249,7 +249,7 @@ export class LiveDirectory implements SyncedDirectory {
     return isKnown(from) || (type === 'compare' && !isKnown(self.uid))
   }
 
-  #members(): ReplicaInput {
+  #membersInput(): ReplicaInput {
     const { members, self } = this.#runtime.cluster.state
     const uids = reachableUids(members)
     const own = uids.indexOf(self.uid)
@@ -285,13 +285,13 @@ export class LiveDirectory implements SyncedDirectory {
     // The loop also visits the changes that listeners add.
     inCleanContext(() => {
       for (const record of this.#pendingChanges)
-        for (const listener of this.#listeners) this.#call(listener, record)
+        for (const listener of this.#listeners) this.#callListener(listener, record)
     })
     this.#pendingChanges = []
     this.#isNotifying = false
   }
 
-  #call(listener: Listener, record: DirectoryRecord): void {
+  #callListener(listener: Listener, record: DirectoryRecord): void {
     try {
       listener(record)
     } catch (err) {

@@ -1,4 +1,8 @@
-/** Repeats the lookup of records for which callers wait. A member cannot tell whether it has missed a broadcast. */
+/**
+ * Repeats the lookup of records for which callers wait. A member cannot tell whether it has missed a
+ * broadcast. `LiveDirectory` uses it only in large clusters, where a hub broadcasts the records of unit
+ * owners (see replica.ts).
+ */
 import type { ShellClock } from '../../time/clock.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 

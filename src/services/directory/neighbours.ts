@@ -1,6 +1,7 @@
 /**
  * Chooses the members with which a node compares its replica. The relation is symmetric and the graph is
- * connected, so all replicas agree once all pairs do. The number of neighbours is bounded.
+ * connected, so all replicas agree once all pairs do. The number of neighbours is bounded. They are its
+ * predecessor and successor on each of several hash rings.
  */
 import type { Uid } from '../../core/model/address.js'
 import { ringPosition } from '../../core/model/hash.js'
@@ -22,12 +23,14 @@ export interface Neighbours {
   readonly downstream: ReadonlySet<Uid>
 }
 
-/** `shared` is an immutable list of the others, which may include `self`. Nodes that share it hash it once. */
+/**
+ * `shared` is an immutable list of the others, which may include `self`. Nodes that share it hash it once.
+ */
 export function neighboursOf(self: Uid, others: readonly Uid[], shared = others): Neighbours {
   if (others.length <= NEIGHBOURS_MAX) return { all: new Set(others), downstream: new Set(others) }
   const isDense = others.length <= DENSE_MAX
   const length = isDense ? NEIGHBOURS_MAX / 2 : SPARSE_RINGS
-  const pairs = Array.from({ length }, (_, ring) => besides(self, shared, ring))
+  const pairs = Array.from({ length }, (_, ring) => ringNeighbours(self, shared, ring))
   const all = new Set(pairs.flat())
   return { all, downstream: isDense ? all : new Set(pairs.map(([, after]) => after)) }
 }
@@ -36,12 +39,12 @@ export function neighboursOf(self: Uid, others: readonly Uid[], shared = others)
 const ringsOf = memoized((_: readonly Uid[]): number[][] => [])
 
 /** Returns the predecessor and the successor of `self` on one hash ring. */
-function besides(self: Uid, uids: readonly Uid[], ring: number): [Uid, Uid] {
+function ringNeighbours(self: Uid, uids: readonly Uid[], ring: number): [Uid, Uid] {
   const own = ringPosition(self, ring)
   let before = self
   let after = before
-  let least = Number.POSITIVE_INFINITY
-  let most = Number.NEGATIVE_INFINITY
+  let distanceMin = Number.POSITIVE_INFINITY
+  let distanceMax = Number.NEGATIVE_INFINITY
   const rings = ringsOf(uids)
   rings[ring] ??= uids.map((uid) => ringPosition(uid, ring))
   const positions = rings[ring]
@@ -51,13 +54,13 @@ function besides(self: Uid, uids: readonly Uid[], ring: number): [Uid, Uid] {
     if (at === own && uid === self) continue
     // Uids break ties between equal positions.
     const isAfter = at > own || (at === own && uid > self)
-    const ahead = isAfter ? at - own : at - own + 2 ** 32
-    if (ahead < least || (ahead === least && uid < after)) {
-      least = ahead
+    const distance = isAfter ? at - own : at - own + 2 ** 32
+    if (distance < distanceMin || (distance === distanceMin && uid < after)) {
+      distanceMin = distance
       after = uid
     }
-    if (ahead > most || (ahead === most && uid > before)) {
-      most = ahead
+    if (distance > distanceMax || (distance === distanceMax && uid > before)) {
+      distanceMax = distance
       before = uid
     }
   }

@@ -10,7 +10,7 @@ const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex')
 export function proofOf(secret: Uint8Array, cluster: string, self: UniqueAddress): IdentityProof {
   const seed = Buffer.from(hkdfSync('sha256', secret, '', `skein node key ${self.nodeId}`, 32))
   const key = createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, seed]), format: 'der', type: 'pkcs8' })
-  return { publicKey: publicBytes(key), signature: sign(null, claimOf(cluster, self), key) }
+  return { publicKey: publicBytes(key), signature: sign(null, signedBytes(cluster, self), key) }
 }
 
 export function isProven(
@@ -21,7 +21,7 @@ export function isProven(
   try {
     const x = Buffer.from(publicKey).toString('base64url')
     const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' })
-    return verify(null, claimOf(cluster, peer), key, signature)
+    return verify(null, signedBytes(cluster, peer), key, signature)
   } catch {
     // The bytes are not a valid public key.
     return false
@@ -32,6 +32,6 @@ function publicBytes(key: KeyObject): Uint8Array {
   return Buffer.from(createPublicKey(key).export({ format: 'jwk' }).x as string, 'base64url')
 }
 
-function claimOf(cluster: string, { nodeId, uid, address }: UniqueAddress): Uint8Array {
+function signedBytes(cluster: string, { nodeId, uid, address }: UniqueAddress): Uint8Array {
   return Buffer.from(JSON.stringify(['skein join', cluster, nodeId, uid, formatAddress(address)]))
 }

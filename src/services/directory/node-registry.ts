@@ -41,9 +41,9 @@ export class NodeRegistry {
   readonly #settings: RegistrySettings
   #proof: IdentityProof | undefined
   /** This node's own record. */
-  #noted: { readonly key: string; readonly note: NodeRecord } | undefined
+  #ownRecord: { readonly key: string; readonly record: NodeRecord } | undefined
   /** The keys of joiners that this node admitted under an unbound nodeId, until they are up. */
-  readonly #claims = new Map<Uid, { readonly nodeId: string; readonly key: string }>()
+  readonly #pendingKeys = new Map<Uid, { readonly nodeId: string; readonly key: string }>()
   /** The times of this node's recent impostor reports. */
   #reportedMs: readonly number[] = []
 
@@ -54,21 +54,21 @@ export class NodeRegistry {
     const { cluster } = runtime
     const departed = new DepartedMembers(directory)
     cluster.on('memberUp', ({ member }) => {
-      if (member.uid === cluster.self.uid) this.#enter(member)
+      if (member.uid === cluster.self.uid) this.#recordSelf(member)
       else this.#bindKey(member)
     })
     cluster.on('memberRemoved', ({ member }) => {
-      this.#claims.delete(member.uid)
+      this.#pendingKeys.delete(member.uid)
       if (cluster.state.leader?.uid !== cluster.self.uid) return
-      this.#noteEnd(member)
+      this.#recordRemoval(member)
       if (!directory.isClosed) departed.onRemoved(member, cluster.state.members)
     })
     cluster.on('joinRejected', ({ node, reason }) => {
-      if (reason === 'notTheOwner') this.#report(node)
+      if (reason === 'notTheOwner') this.#reportImpostor(node)
     })
     directory.onChange(
       contextNeutral(({ key, value }) => {
-        if (key === this.#noted?.key) this.#repairOwnRecord(value)
+        if (key === this.#ownRecord?.key) this.#repairOwnRecord(value)
         if (key.startsWith(IMPOSTOR)) this.#emitImpostor(value)
       }),
     )
@@ -83,22 +83,22 @@ export class NodeRegistry {
 
   /** Sorted by nodeId. */
   known(): readonly KnownNode[] {
-    const units = this.#units()
+    const units = this.#unitsByNodeId()
     const known = new Map<string, KnownNode>()
     const add = (nodeId: string, rest: Omit<KnownNode, 'nodeId' | 'isBound' | 'units'>) => {
       const isBound = this.#keyOf(nodeId) !== undefined
       known.set(nodeId, { nodeId, ...rest, isBound, units: units.get(nodeId) ?? [] })
     }
     for (const { key, value } of this.#directory.list(NODE)) {
-      const note = readNodeRecord(value)
-      if (note !== undefined) add(key.slice(NODE.length), { ...note, status: 'gone' })
+      const record = readNodeRecord(value)
+      if (record !== undefined) add(key.slice(NODE.length), { ...record, status: 'gone' })
     }
     for (const { nodeId, uid, address, roles, status } of this.#runtime.cluster.state.members)
       add(nodeId, { uid, address: formatAddress(address), roles, status, seenAtMs: Date.now() })
     return [...known.values()].sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1))
   }
 
-  #units(): ReadonlyMap<string, string[]> {
+  #unitsByNodeId(): ReadonlyMap<string, string[]> {
     const units = new Map<string, string[]>()
     for (const { key, value } of this.#directory.list(UNIT)) {
       const { nodeId } = fieldsOf(value)
@@ -112,13 +112,15 @@ export class NodeRegistry {
   #identify(peer: UniqueAddress, proof: IdentityProof | undefined): IdentityVerdict {
     const key = this.#keyOf(peer.nodeId)
     if (proof !== undefined && !isProven(proof, this.#settings.cluster, peer)) return 'impostor'
-    if (key !== undefined) return proof !== undefined && key === textOf(proof) ? 'owner' : 'impostor'
+    if (key !== undefined) return proof !== undefined && key === publicKeyText(proof) ? 'owner' : 'impostor'
+    // Before the initial sync, a missing key does not prove that the nodeId is unbound.
     if (!this.#directory.isWhole) {
       this.#directory.ask()
       return 'unknown'
     }
-    if (proof !== undefined) this.#claims.set(peer.uid, { nodeId: peer.nodeId, key: textOf(proof) })
-    if (this.#claims.size > claimsMax) this.#claims.delete(this.#claims.keys().next().value!)
+    if (proof !== undefined)
+      this.#pendingKeys.set(peer.uid, { nodeId: peer.nodeId, key: publicKeyText(proof) })
+    if (this.#pendingKeys.size > claimsMax) this.#pendingKeys.delete(this.#pendingKeys.keys().next().value!)
     return 'owner'
   }
 
@@ -127,8 +129,8 @@ export class NodeRegistry {
    * would be lost if the member crashed first.
    */
   #bindKey({ nodeId, uid }: Member): void {
-    const claim = this.#claims.get(uid)
-    this.#claims.delete(uid)
+    const claim = this.#pendingKeys.get(uid)
+    this.#pendingKeys.delete(uid)
     if (claim?.nodeId === nodeId && this.#keyOf(nodeId) === undefined) this.#put(KEY + nodeId, claim.key)
   }
 
@@ -140,23 +142,23 @@ export class NodeRegistry {
   /**
    * Records this node once it is up. Of two nodes that claim a new nodeId at once, only one gets this far.
    */
-  #enter({ nodeId, uid, address, roles }: Member): void {
-    if (this.#proof !== undefined) this.#put(KEY + nodeId, textOf(this.#proof))
+  #recordSelf({ nodeId, uid, address, roles }: Member): void {
+    if (this.#proof !== undefined) this.#put(KEY + nodeId, publicKeyText(this.#proof))
     if (this.#proof === undefined && !this.#settings.isDurable) return
-    const note = { uid, address: formatAddress(address), roles, seenAtMs: Date.now() }
-    this.#noted = { key: NODE + nodeId, note }
-    this.#put(NODE + nodeId, note)
+    const record = { uid, address: formatAddress(address), roles, seenAtMs: Date.now() }
+    this.#ownRecord = { key: NODE + nodeId, record }
+    this.#put(NODE + nodeId, record)
   }
 
   /** Rewrites this node's record if, for example, the removal of its predecessor has overwritten it. */
   #repairOwnRecord(value: JsonValue | undefined): void {
-    if (this.#noted === undefined || readNodeRecord(value)?.uid === this.#noted.note.uid) return
-    this.#put(this.#noted.key, this.#noted.note)
+    if (this.#ownRecord === undefined || readNodeRecord(value)?.uid === this.#ownRecord.record.uid) return
+    this.#put(this.#ownRecord.key, this.#ownRecord.record)
   }
 
-  #noteEnd({ nodeId, uid }: Member): void {
-    const note = readNodeRecord(this.#directory.get(NODE + nodeId)?.value)
-    if (note?.uid === uid) this.#put(NODE + nodeId, { ...note, seenAtMs: Date.now() })
+  #recordRemoval({ nodeId, uid }: Member): void {
+    const record = readNodeRecord(this.#directory.get(NODE + nodeId)?.value)
+    if (record?.uid === uid) this.#put(NODE + nodeId, { ...record, seenAtMs: Date.now() })
   }
 
   /** Only logs a failure, because a full directory must not break the delivery of membership events. */
@@ -169,12 +171,12 @@ export class NodeRegistry {
   }
 
   /** Reports an impostor to all members, with a rate limit. */
-  #report(node: UniqueAddress): void {
+  #reportImpostor(node: UniqueAddress): void {
     const nowMs = this.#runtime.clock.nowMs()
-    const lately = this.#reportedMs.filter((atMs) => atMs + impostorsWithinMs > nowMs)
+    const recent = this.#reportedMs.filter((atMs) => atMs + impostorsWithinMs > nowMs)
     // Report only bound nodeIds. An invalid proof can carry any name, and could fill the directory.
-    if (this.#keyOf(node.nodeId) === undefined || lately.length >= impostorsMax) return
-    this.#reportedMs = [...lately, nowMs]
+    if (this.#keyOf(node.nodeId) === undefined || recent.length >= impostorsMax) return
+    this.#reportedMs = [...recent, nowMs]
     const { self, state } = this.#runtime.cluster
     const { nodeId, uid, address } = self
     const by = { nodeId, uid, address: formatAddress(address) }
@@ -196,6 +198,6 @@ export class NodeRegistry {
   }
 }
 
-function textOf({ publicKey }: IdentityProof): string {
+function publicKeyText({ publicKey }: IdentityProof): string {
   return Buffer.from(publicKey).toString('base64url')
 }

@@ -8,13 +8,16 @@ import { BUCKETS, type Entry, order, precedence, type Written } from './record.j
 
 const { removedKeepMs, recordsMax, bytesMax, overshootMax } = DIRECTORY_LIMITS
 
-/** An expired tombstone is ignored for this long, because peers may expire theirs slightly later. */
-const IGNORE_MS = removedKeepMs / 24
+/**
+ * An expired tombstone is remembered for this long, outside the digest. Peers may expire theirs slightly
+ * later, and would otherwise send it back.
+ */
+const EXPIRED_KEEP_MS = removedKeepMs / 24
 
 export class RecordMap {
   readonly #entries = new Map<string, Entry>()
-  readonly #removed = new Map<string, Entry>()
-  readonly #forgotten = new Map<string, { readonly entry: Entry; readonly untilMs: number }>()
+  readonly #tombstones = new Map<string, Entry>()
+  readonly #expiredTombstones = new Map<string, { readonly entry: Entry; readonly untilMs: number }>()
   readonly #buckets = new BigUint64Array(BUCKETS)
   /** A typed array is updated without allocating a bigint. */
   readonly #digest = new BigUint64Array(1)
@@ -40,7 +43,7 @@ export class RecordMap {
 
   /** The newest known version of the key, including that of a recently expired tombstone, or 0. */
   versionOf(key: string): number {
-    return this.#remembered(key)?.record.version ?? 0
+    return this.#latestKnown(key)?.record.version ?? 0
   }
 
   entries(): IterableIterator<Entry> {
@@ -57,29 +60,29 @@ export class RecordMap {
   /** Whether a record of `bytes` fits the limits. `factor` is 1 for local writes. */
   hasRoom(key: string, bytes: number, factor: number = overshootMax): boolean {
     const before = this.#entries.get(key)
-    const isFew = before !== undefined || this.#entries.size < factor * recordsMax
-    return isFew && this.#bytes + bytes - (before?.bytes ?? 0) <= factor * bytesMax
+    const fitsCount = before !== undefined || this.#entries.size < factor * recordsMax
+    return fitsCount && this.#bytes + bytes - (before?.bytes ?? 0) <= factor * bytesMax
   }
 
   /** True if this map has the same record or a newer one. */
   knows(written: Written): boolean {
-    const before = this.#remembered(written.record.key)
+    const before = this.#latestKnown(written.record.key)
     return before !== undefined && precedence(written, before) <= 0
   }
 
   merge(entry: Entry): 'changed' | 'known' | 'full' {
     const { key } = entry.record
-    const before = this.#remembered(key)
+    const before = this.#latestKnown(key)
     if (before !== undefined && precedence(entry, before) <= 0) return 'known'
     if (!this.hasRoom(key, entry.bytes)) return 'full'
     if (before !== undefined) {
       this.#drop(key)
-      this.#forgotten.delete(key)
+      this.#expiredTombstones.delete(key)
     }
     this.#entries.set(key, entry)
-    this.#count(entry, 1)
+    this.#updateTotals(entry, 1)
     if (entry.removedAtMs !== undefined) {
-      this.#removed.set(key, entry)
+      this.#tombstones.set(key, entry)
       this.#dueMs = Math.min(this.#dueMs, entry.removedAtMs + removedKeepMs)
     }
     return 'changed'
@@ -95,7 +98,7 @@ export class RecordMap {
     if (nowMs < this.#dueMs) return []
     const keys: string[] = []
     this.#dueMs = Number.POSITIVE_INFINITY
-    for (const [key, entry] of this.#removed) {
+    for (const [key, entry] of this.#tombstones) {
       const atMs = (entry.removedAtMs as number) + removedKeepMs
       if (atMs > nowMs) {
         this.#dueMs = Math.min(this.#dueMs, atMs)
@@ -103,28 +106,29 @@ export class RecordMap {
       }
       keys.push(key)
       this.#drop(key)
-      this.#forgotten.set(key, { entry, untilMs: nowMs + IGNORE_MS })
+      this.#expiredTombstones.set(key, { entry, untilMs: nowMs + EXPIRED_KEEP_MS })
     }
-    for (const [key, { untilMs }] of this.#forgotten) {
-      if (untilMs <= nowMs) this.#forgotten.delete(key)
+    for (const [key, { untilMs }] of this.#expiredTombstones) {
+      if (untilMs <= nowMs) this.#expiredTombstones.delete(key)
       else this.#dueMs = Math.min(this.#dueMs, untilMs)
     }
     return keys
   }
 
-  #remembered(key: string): Entry | undefined {
-    return this.#entries.get(key) ?? this.#forgotten.get(key)?.entry
+  #latestKnown(key: string): Entry | undefined {
+    return this.#entries.get(key) ?? this.#expiredTombstones.get(key)?.entry
   }
 
   #drop(key: string): void {
     const entry = this.#entries.get(key)
     if (entry === undefined) return
     this.#entries.delete(key)
-    this.#removed.delete(key)
-    this.#count(entry, -1)
+    this.#tombstones.delete(key)
+    this.#updateTotals(entry, -1)
   }
 
-  #count({ bucket, hash, bytes }: Entry, sign: 1 | -1): void {
+  /** A digest is the XOR of its entries' hashes, so the same operation adds and removes an entry. */
+  #updateTotals({ bucket, hash, bytes }: Entry, sign: 1 | -1): void {
     this.#buckets[bucket] = (this.#buckets[bucket] as bigint) ^ hash
     this.#digest[0]! ^= hash
     this.#bytes += sign * bytes

@@ -13,7 +13,7 @@ export class RecordStore {
   readonly #part: StoragePart
   readonly #clock: ShellClock
   readonly #logger: Logger
-  #waiting = new Map<string, WireRecord | undefined>()
+  #queued = new Map<string, WireRecord | undefined>()
   #writing: Promise<void> | undefined
   /** The latest write. */
   #batch: Promise<void> | undefined
@@ -33,11 +33,11 @@ export class RecordStore {
     for await (const [, bytes] of this.#part.entries()) {
       const stored = parse(bytes)
       const [atMs, plain] = Array.isArray(stored) ? stored : []
-      const carried = readRecord(plain)
-      if (carried === undefined) damaged += 1
-      else if (carried.text === '' && Number.isFinite(atMs))
-        records.push({ ...carried, removedForMs: Math.max(0, Date.now() - atMs) })
-      else records.push(carried)
+      const record = readRecord(plain)
+      if (record === undefined) damaged += 1
+      else if (record.text === '' && Number.isFinite(atMs))
+        records.push({ ...record, removedForMs: Math.max(0, Date.now() - atMs) })
+      else records.push(record)
     }
     if (damaged > 0)
       this.#logger.warn({ damaged }, `${damaged} records of the directory on disk could not be read`)
@@ -45,12 +45,15 @@ export class RecordStore {
   }
 
   /** Queues a write. Undefined deletes the key. */
-  note(key: string, carried: WireRecord | undefined): void {
-    this.#waiting.set(key, carried)
+  note(key: string, record: WireRecord | undefined): void {
+    this.#queued.set(key, record)
     this.#start()
   }
 
-  /** Resolves with whether the queued changes have been written. They are in this batch or the next. */
+  /**
+   * Resolves with whether the queued changes have been written. They are in this batch or the next, so it
+   * waits twice.
+   */
   async stored(): Promise<boolean> {
     await this.#batch
     await this.#batch
@@ -62,7 +65,7 @@ export class RecordStore {
     this.#isClosing = true
     this.#retry?.cancel()
     await this.#writing
-    if (this.#waiting.size > 0) await this.#write()
+    if (this.#queued.size > 0) await this.#write()
   }
 
   #start(): void {
@@ -73,7 +76,7 @@ export class RecordStore {
   async #writeAll(): Promise<void> {
     // Batch the changes of one turn.
     await undefined
-    while (this.#waiting.size > 0 && this.#retry === undefined && !this.#isClosing) {
+    while (this.#queued.size > 0 && this.#retry === undefined && !this.#isClosing) {
       this.#batch = this.#write()
       await this.#batch
     }
@@ -81,14 +84,14 @@ export class RecordStore {
   }
 
   async #write(): Promise<void> {
-    const batch = this.#waiting
-    this.#waiting = new Map()
+    const batch = this.#queued
+    this.#queued = new Map()
     try {
       await this.#part.write(
-        [...batch].map(([key, carried]) => ({ key, value: carried && bytesOf(carried) }) satisfies Change),
+        [...batch].map(([key, record]) => ({ key, value: record && bytesOf(record) }) satisfies Change),
       )
     } catch (err) {
-      this.#waiting = new Map([...batch, ...this.#waiting])
+      this.#queued = new Map([...batch, ...this.#queued])
       this.#logger.warn({ err }, 'the directory could not be written to disk; retrying until the node closes')
       if (this.#isClosing) return
       this.#retry = this.#clock.schedule(RETRY_MS, () => {
@@ -100,6 +103,6 @@ export class RecordStore {
 }
 
 /** Includes the wall-clock time of a removal, because the monotonic clock restarts with the process. */
-function bytesOf(carried: WireRecord): Uint8Array {
-  return Buffer.from(JSON.stringify([Date.now() - carried.removedForMs, plainRecord(carried)]))
+function bytesOf(record: WireRecord): Uint8Array {
+  return Buffer.from(JSON.stringify([Date.now() - record.removedForMs, plainRecord(record)]))
 }

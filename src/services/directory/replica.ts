@@ -32,7 +32,7 @@ export interface ReplicaSettings {
 /** Updates within this time are sent together. */
 const GATHER_MS = 1
 /** The minimum interval between pushes in a large cluster, where every member forwards every update. */
-const APART_MS = 50
+const PUSH_INTERVAL_MIN_MS = 50
 /** The timeout of the initial sync. By then, a neighbour that has records has offered them repeatedly. */
 const SYNC_TIMEOUT_MS = 5000
 /**
@@ -55,11 +55,11 @@ export class Replica {
   isCompared = false
   readonly #settings: ReplicaSettings
   readonly #map = new RecordMap()
-  readonly #edges: SyncSchedule
+  readonly #schedule: SyncSchedule
   /** The keys to push, each with the neighbour from which its update came. */
   readonly #updates = new Map<string, Uid | undefined>()
   readonly #broadcasts = new BroadcastQueue()
-  readonly #requests = new HubRequests()
+  readonly #hubRequests = new HubRequests()
   /** The other members on whose broadcasts this replica has relied. */
   readonly #hubs = new Set<Uid>()
   #others: readonly Uid[] = []
@@ -76,10 +76,10 @@ export class Replica {
    * Keys written without a rank before the first sync. Each wins once over a received record of any version.
    * Undefined after that sync.
    */
-  #early: Set<string> | undefined = new Set()
+  #preSyncWrites: Set<string> | undefined = new Set()
   /** When the initial sync counts as finished. */
   #syncedAtMs = Number.POSITIVE_INFINITY
-  #isAsking = false
+  #isSyncRequested = false
   #isMember = false
   /** A node that offered records before this node had joined. The replica pulls from it after the join. */
   #earlyPeer: Uid | undefined
@@ -88,7 +88,7 @@ export class Replica {
 
   constructor(settings: ReplicaSettings) {
     this.#settings = settings
-    this.#edges = new SyncSchedule(settings.random)
+    this.#schedule = new SyncSchedule(settings.random)
   }
 
   /** True if there are neither records nor tombstones. */
@@ -121,19 +121,19 @@ export class Replica {
 
   /** Whether a local write fits the limits. */
   hasRoom(key: string, text: string): boolean {
-    return this.#map.hasRoom(key, this.#written(key, null, text).bytes, 1)
+    return this.#map.hasRoom(key, this.#localEntry(key, null, text).bytes, 1)
   }
 
   handle(inputs: readonly ReplicaInput[], nowMs: number): readonly ReplicaEffect[] {
     this.#nowMs = nowMs
-    for (const input of inputs) this.#take(input)
+    for (const input of inputs) this.#handleInput(input)
     for (const key of this.#map.expire(nowMs)) this.#effects.push({ type: 'forgotten', key })
     if (this.#updates.size > 0 && nowMs >= this.#pushAtMs) this.#pushUpdates()
     this.#broadcasts.flush(nowMs, this.#broadcast)
     this.#repeatRequests()
-    if (this.#isAsking && this.isWhole(nowMs)) this.#isAsking = false
-    if (!this.isEmpty || this.#isAsking)
-      for (const to of this.#edges.due(nowMs)) this.#send(to, this.#comparison(false))
+    if (this.#isSyncRequested && this.isWhole(nowMs)) this.#isSyncRequested = false
+    if (!this.isEmpty || this.#isSyncRequested)
+      for (const to of this.#schedule.due(nowMs)) this.#send(to, this.#comparison(false))
     const effects = this.#effects
     this.#effects = []
     return effects
@@ -143,14 +143,14 @@ export class Replica {
     const all = [
       this.#map.nextDeadline(),
       this.#broadcasts.nextDeadline(),
-      this.#requests.nextDeadline(),
+      this.#hubRequests.nextDeadline(),
       this.#updates.size > 0 ? this.#pushAtMs : undefined,
-      this.isEmpty && !this.#isAsking ? undefined : this.#edges.nextDeadline(),
+      this.isEmpty && !this.#isSyncRequested ? undefined : this.#schedule.nextDeadline(),
     ].filter((at) => at !== undefined)
     return all.length === 0 ? undefined : Math.min(...all)
   }
 
-  #take(input: ReplicaInput): void {
+  #handleInput(input: ReplicaInput): void {
     switch (input.type) {
       case 'members':
         return this.#setMembers(input.others, input.shared)
@@ -159,12 +159,12 @@ export class Replica {
       case 'joined':
         return this.#join(input.isAlone)
       case 'ask':
-        this.#isAsking = true
+        this.#isSyncRequested = true
         return
       case 'lookUp':
         return this.#lookUp(input.keys, input.hub)
       case 'restore':
-        for (const carried of input.records) this.#map.merge(this.#received(carried))
+        for (const wireRecord of input.records) this.#map.merge(this.#receivedEntry(wireRecord))
         return
       case 'message':
         return this.#onMessage(input.from, input.message)
@@ -177,25 +177,25 @@ export class Replica {
     this.#isSparse = others.length > DENSE_MAX
     const [[before], [successor]] = [this.#downstream, downstream]
     this.#downstream = downstream
-    this.#edges.replace(all, this.#nowMs)
+    this.#schedule.replace(all, this.#nowMs)
     // The new successor may be an old neighbour, with which no broadcast was verified.
     if (successor !== before && successor !== undefined && Number.isFinite(this.#broadcastAtMs))
-      this.#edges.verifyLater(successor, this.#nowMs)
+      this.#schedule.verifyLater(successor, this.#nowMs)
     this.#broadcasts.setMembers(others, this.#nowMs)
     this.#others = others
     // Liveness: a hub that has failed may have sent an update to only some members, or to none.
     for (const hub of this.#hubs) {
       if (others.includes(hub)) continue
       this.#hubs.delete(hub)
-      this.#edges.askAll(this.#nowMs)
+      this.#schedule.askAll(this.#nowMs)
     }
   }
 
   #onMessage(from: Uid, message: DirectoryMessage): void {
-    if (message.type === 'records') this.#learn(from, message)
-    else if (message.type === 'buckets') this.#fill(from, message)
+    if (message.type === 'records') this.#onRecords(from, message)
+    else if (message.type === 'buckets') this.#onBuckets(from, message)
     else if (message.digest === this.digest) {
-      this.#agree(from)
+      this.#markInSync(from)
       // Before the join, the sender may not be a member. The replica compares again after the join.
       if (message.isWhole && this.#isMember) {
         this.#syncedAtMs = Math.min(this.#syncedAtMs, this.#nowMs)
@@ -211,7 +211,7 @@ export class Replica {
     this.#syncedAtMs = Math.min(this.#syncedAtMs, this.#nowMs + (isAlone ? 0 : SYNC_TIMEOUT_MS))
     if (this.#earlyPeer !== undefined) this.#pullFrom(this.#earlyPeer)
     this.#earlyPeer = undefined
-    this.#edges.askAll(this.#nowMs)
+    this.#schedule.askAll(this.#nowMs)
   }
 
   /** Pulls from one neighbour. Others wait, because this pull may already repair the difference. */
@@ -242,27 +242,29 @@ export class Replica {
   }
 
   /** Sends the records of the buckets that differ, and requests the peer's. */
-  #fill(to: Uid, { buckets, isAnswer }: BucketsMessage): void {
+  #onBuckets(to: Uid, { buckets, isAnswer }: BucketsMessage): void {
     const own = this.#map.buckets
     const differing = new Set(own.flatMap((hash, at) => (hash === (buckets.get(at) ?? 0n) ? [] : at)))
-    if (differing.size === 0) this.#agree(to)
+    if (differing.size === 0) this.#markInSync(to)
     const entries = [...this.#map.entries()].filter(({ bucket }) => differing.has(bucket))
     this.#sendRecords(to, entries, 'last')
     if (!isAnswer && differing.size > 0)
       this.#send(to, { type: 'buckets', buckets: this.#buckets(), isAnswer: true })
   }
 
-  #learn(from: Uid, { digest, records, part, isForAll, isBroadcast }: RecordsMessage): void {
-    // On two rings, a pull that overtakes a push must not end it.
+  #onRecords(from: Uid, { digest, records, part, isForAll, isBroadcast }: RecordsMessage): void {
+    // In a sparse graph, forward pulled records too. A push that arrives later is a duplicate, and stops
+    // here.
     const isPush = part === 'news' || (this.#isSparse && this.isWhole(this.#nowMs))
     const isHub = isForAll === true && this.#isSparse
     const wasEmpty = this.isEmpty
     let changes = 0
-    for (const carried of records) {
-      this.#confirmRequest(carried)
+    for (const wireRecord of records) {
+      this.#confirmRequest(wireRecord)
       // Optimisation: in a large cluster most records are duplicates, so skip hashing them.
-      if (this.#map.knows(carried)) continue
-      const entry = isBroadcast && carried.text !== '' ? sharedEntryOf(carried) : this.#received(carried)
+      if (this.#map.knows(wireRecord)) continue
+      const entry =
+        isBroadcast && wireRecord.text !== '' ? sharedEntryOf(wireRecord) : this.#receivedEntry(wireRecord)
       if (this.#repeatsEarlyWrite(entry)) continue
       const outcome = this.#map.merge(entry)
       if (outcome === 'full') this.#effects.push({ type: 'refused', key: entry.record.key, from })
@@ -274,10 +276,10 @@ export class Replica {
     }
     const reachesAll = isHub || (isBroadcast && this.#isUsableHub(from))
     if (changes > 0 && reachesAll) this.#relyOn(isHub ? this.#settings.self : from, wasEmpty)
-    else if (changes > 0) this.#changed(isPush)
+    else if (changes > 0) this.#scheduleComparisons(isPush)
     if (part === 'last' && this.#pull?.from === from && !this.#forwards) this.#pull = undefined
     if (digest !== this.digest) return
-    this.#agree(from)
+    this.#markInSync(from)
     // The reply confirms the initial sync.
     if (part === 'last') this.#send(from, this.#comparison(this.isWhole(this.#nowMs)))
   }
@@ -289,16 +291,16 @@ export class Replica {
   #repeatsEarlyWrite(theirs: Entry): boolean {
     const { key, version } = theirs.record
     const own = this.#map.get(key)
-    if (own === undefined || this.#early?.has(key) !== true) return false
-    this.#early.delete(key)
+    if (own === undefined || this.#preSyncWrites?.has(key) !== true) return false
+    this.#preSyncWrites.delete(key)
     if (own.text === theirs.text) return false
-    this.#put(this.#written(key, own.record.value, own.text, version))
+    this.#put(this.#localEntry(key, own.record.value, own.text, version))
     return true
   }
 
-  #agree(uid: Uid): void {
-    this.#edges.agrees(uid)
-    this.#early = this.#pullPostponedAtMs = undefined
+  #markInSync(uid: Uid): void {
+    this.#schedule.agrees(uid)
+    this.#preSyncWrites = this.#pullPostponedAtMs = undefined
   }
 
   #write({ key, value, text, rank = 0, hub }: Extract<ReplicaInput, { readonly type: 'write' }>): void {
@@ -306,11 +308,11 @@ export class Replica {
     const isSame = (before?.text ?? '') === text && rank <= this.#map.versionOf(key)
     if (isSame && (text === '' || before?.record.author === this.#settings.author)) return
     // A ranked write is never repeated: its rank orders it, and another node may have written since.
-    if (rank === 0) this.#early?.add(key)
-    this.#put(this.#written(key, value, text, Math.max(rank - 1, this.#map.versionOf(key))), hub)
+    if (rank === 0) this.#preSyncWrites?.add(key)
+    this.#put(this.#localEntry(key, value, text, Math.max(rank - 1, this.#map.versionOf(key))), hub)
   }
 
-  #written(
+  #localEntry(
     key: string,
     value: DirectoryRecord['value'],
     text: string,
@@ -327,34 +329,34 @@ export class Replica {
     this.#effects.push({ type: 'changed', entry })
     if (hub === undefined || !this.#isUsableHub(hub)) {
       this.#queueUpdate(entry.record.key, undefined)
-      return this.#changed(true)
+      return this.#scheduleComparisons(true)
     }
     if (hub === this.#settings.self) this.#broadcasts.add(entry.record.key, this.#nowMs + GATHER_MS)
     else {
-      this.#requests.add(entry.record.key, hub, this.#nowMs)
-      this.#request(hub, entry)
+      this.#hubRequests.add(entry.record.key, hub, this.#nowMs)
+      this.#requestBroadcast(hub, entry)
     }
     this.#relyOn(hub, wasEmpty)
   }
 
-  #request(hub: Uid, entry: Entry): void {
+  #requestBroadcast(hub: Uid, entry: Entry): void {
     for (const chunk of this.#chunksOf([entry], 'news')) this.#send(hub, { ...chunk, isForAll: true })
   }
 
   /** The broadcast of a record, or of a newer one, acknowledges its request. */
   #confirmRequest(received: WireRecord): void {
     const { key } = received.record
-    const own = this.#requests.has(key) ? this.#map.get(key) : undefined
-    if (own !== undefined && precedence(received, own) >= 0) this.#requests.confirm(key)
+    const own = this.#hubRequests.has(key) ? this.#map.get(key) : undefined
+    if (own !== undefined && precedence(received, own) >= 0) this.#hubRequests.confirm(key)
   }
 
   #repeatRequests(): void {
-    for (const { key, hub } of this.#requests.takeDue(this.#nowMs)) {
+    for (const { key, hub } of this.#hubRequests.takeDue(this.#nowMs)) {
       const entry = this.#map.get(key)
       if (hub === undefined) {
         this.#queueUpdate(key, undefined)
-        this.#changed(true)
-      } else if (entry !== undefined) this.#request(hub, entry)
+        this.#scheduleComparisons(true)
+      } else if (entry !== undefined) this.#requestBroadcast(hub, entry)
     }
   }
 
@@ -366,14 +368,14 @@ export class Replica {
 
   /** The hub sends a change to the neighbours too, so comparing with them is not urgent. */
   #relyOn(hub: Uid, wasEmpty: boolean): void {
-    if (!this.isWhole(this.#nowMs)) return this.#changed(true)
+    if (!this.isWhole(this.#nowMs)) return this.#scheduleComparisons(true)
     this.#broadcastAtMs = this.#nowMs
     if (hub !== this.#settings.self) this.#hubs.add(hub)
     // An empty replica has not compared. A neighbour that has other records offers them itself.
-    if (wasEmpty) for (const uid of this.#edges.uids()) this.#edges.agrees(uid)
+    if (wasEmpty) for (const uid of this.#schedule.uids()) this.#schedule.agrees(uid)
     // One ring connects all members, so a difference anywhere shows between some member and its successor.
     const [successor] = this.#downstream
-    if (successor !== undefined) this.#edges.verifyLater(successor, this.#nowMs)
+    if (successor !== undefined) this.#schedule.verifyLater(successor, this.#nowMs)
   }
 
   /** Returns the number of messages. */
@@ -388,7 +390,7 @@ export class Replica {
   }
 
   #lookUp(keys: readonly string[], hub: Uid | undefined): void {
-    const neighbours = this.#edges.uids()
+    const neighbours = this.#schedule.uids()
     const to = hub ?? neighbours[Math.floor(this.#settings.random() * neighbours.length)]
     if (to === undefined || to === this.#settings.self) return
     const wanted = keys.map((key) => [key, this.#map.versionOf(key)] as const)
@@ -402,18 +404,21 @@ export class Replica {
   }
 
   /** During the initial sync, compare again soon, because each change can spoil a comparison in flight. */
-  #changed(isPushed: boolean): void {
-    this.#edges.changed(isPushed && this.isWhole(this.#nowMs), this.#nowMs)
+  #scheduleComparisons(isPushed: boolean): void {
+    this.#schedule.changed(isPushed && this.isWhole(this.#nowMs), this.#nowMs)
   }
 
   #queueUpdate(key: string, from: Uid | undefined): void {
     if (this.#updates.size === 0)
-      this.#pushAtMs = Math.max(this.#nowMs + GATHER_MS, this.#forwards ? this.#pushedAtMs + APART_MS : 0)
+      this.#pushAtMs = Math.max(
+        this.#nowMs + GATHER_MS,
+        this.#forwards ? this.#pushedAtMs + PUSH_INTERVAL_MIN_MS : 0,
+      )
     this.#updates.set(key, from)
   }
 
   #pushUpdates(): void {
-    for (const to of this.#edges.uids()) {
+    for (const to of this.#schedule.uids()) {
       const keys = [...this.#updates].filter(
         ([, from]) => from === undefined || (from !== to && this.#downstream.has(to)),
       )
@@ -446,7 +451,7 @@ export class Replica {
     return chunks
   }
 
-  #received({ record, text, removedForMs }: WireRecord): Entry {
+  #receivedEntry({ record, text, removedForMs }: WireRecord): Entry {
     return entryOf(record, text, text === '' ? this.#nowMs - removedForMs : undefined)
   }
 

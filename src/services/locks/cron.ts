@@ -1,4 +1,8 @@
-/** Runs each scheduled time of a `node-cron` task on one node: the first that gets the lock on that time. */
+/**
+ * Runs each scheduled time of a `node-cron` task on one node: the first that gets the lock on that time. It
+ * keeps the lock even after a short run, because a node whose clock is behind asks later, and would run that
+ * time again.
+ */
 import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { Directory } from '../directory/directory.js'
@@ -13,7 +17,9 @@ export interface CronCoordinator {
    */
   shouldRun(key: string, ttlMs: number): Promise<boolean>
   onComplete(key: string): void
-  /** The lock of a run in progress, for its `fence` and `signal`. Its key is `${name}:${date.toISOString()}`. */
+  /**
+   * The lock of a run in progress, for its `fence` and `signal`. Its key is `${name}:${date.toISOString()}`.
+   */
   lockOf(key: string): Lock | undefined
 }
 
@@ -80,17 +86,18 @@ async function outlastLateNodes(
   { signal }: Lock,
   waitMs: number,
 ): Promise<void> {
-  const skewed = sleep(SKEW_MS)
-  let spread: Promise<void> | undefined
+  const skewElapsed = sleep(SKEW_MS)
+  let recordSpread: Promise<void> | undefined
   const record = () => {
-    if (spread === undefined && recordRun(cluster, key)) spread = Promise.race([sleep(SPREAD_MS), skewed])
+    if (recordSpread === undefined && recordRun(cluster, key))
+      recordSpread = Promise.race([sleep(SPREAD_MS), skewElapsed])
   }
   // Speed: the record spreads while the node hands over its units.
   const unregister = onExit(cluster, record)
   await sleep(waitMs + SKEW_MS, signal)
   unregister?.()
   if (signal.reason?.code === 'ERR_SKEIN_CLOSED') record()
-  await (spread ?? skewed)
+  await (recordSpread ?? skewElapsed)
 }
 
 function onExit(cluster: CronCluster, task: () => void): (() => void) | undefined {

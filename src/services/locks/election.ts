@@ -1,4 +1,7 @@
-/** Leader election. An election is a unit that does nothing and stays with its owner, which is the leader. */
+/**
+ * Leader election. An election is a unit that does nothing and stays with its owner, which is the leader. So
+ * it gets its failover and its fencing tokens from the unit service.
+ */
 import type { Member } from '../../core/model/model.js'
 import { text } from '../../options/checks.js'
 import { lastFence } from '../units/allocation/fencing-token.js'
@@ -13,7 +16,7 @@ import type { LockRuntime } from './table-server.js'
 /** Records the fencing token of the last leader that stepped down, because a unit's record outlives it. */
 const ENDED_PREFIX = 'election-ended/'
 
-const electionName = text(LOCK_LIMITS.electionBytesMax)
+const checkElectionName = text(LOCK_LIMITS.electionBytesMax)
 
 export class LiveElection implements Election {
   readonly name: string
@@ -23,16 +26,16 @@ export class LiveElection implements Election {
   #tenure: Tenure | undefined
   #loop: AsyncGenerator<Tenure, void> | undefined
   /** Resolves when the current iteration of the user's loop has ended. */
-  #turn: Promise<void> | undefined
-  #endTurn: (() => void) | undefined
+  #iterationEnded: Promise<void> | undefined
+  #endIteration: (() => void) | undefined
   #wake: (() => void) | undefined
   #closing: Promise<void> | undefined
   readonly #unlisten: () => void
 
-  constructor(name: string, given: LockRuntime, units: UnitService) {
-    this.name = electionName(name, 'name')
+  constructor(name: string, parts: LockRuntime, units: UnitService) {
+    this.name = checkElectionName(name, 'name')
     this.#unit = `skein:election/${name}`
-    this.#parts = given
+    this.#parts = parts
     this.#units = units
     units.offer(
       { group: this.#unit, placement: 'home', shards: 0, standBy: undefined },
@@ -42,7 +45,7 @@ export class LiveElection implements Election {
         start: (context) => this.#start(context),
       },
     )
-    this.#unlisten = given.runtime.cluster.on('closed', () => void this.close(), {})
+    this.#unlisten = parts.runtime.cluster.on('closed', () => void this.close(), {})
   }
 
   get isLeader(): boolean {
@@ -61,7 +64,7 @@ export class LiveElection implements Election {
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Tenure> {
-    this.#loop ??= this.#turns()
+    this.#loop ??= this.#tenures()
     return this.#loop
   }
 
@@ -69,7 +72,7 @@ export class LiveElection implements Election {
     if (this.#closing !== undefined) return this.#closing
     this.#closing = this.#units.withdraw(this.#unit)
     this.#unlisten()
-    this.#endTurn?.()
+    this.#endIteration?.()
     this.#wake?.()
     return this.#closing
   }
@@ -83,7 +86,8 @@ export class LiveElection implements Election {
     this.#wake?.()
     return {
       stop: async () => {
-        await this.#turn
+        // In a graceful handoff, the next leader starts only after the user's loop body has returned.
+        await this.#iterationEnded
         const { directory, runtime } = this.#parts
         try {
           directory.put(ENDED_PREFIX + this.name, lastFence(fence), fence)
@@ -94,7 +98,7 @@ export class LiveElection implements Election {
     }
   }
 
-  async *#turns(): AsyncGenerator<Tenure, void> {
+  async *#tenures(): AsyncGenerator<Tenure, void> {
     let last: Tenure | undefined
     try {
       while (this.#closing === undefined) {
@@ -106,11 +110,11 @@ export class LiveElection implements Election {
           continue
         }
         last = tenure
-        this.#turn = new Promise((resolve) => {
-          this.#endTurn = resolve
+        this.#iterationEnded = new Promise((resolve) => {
+          this.#endIteration = resolve
         })
         yield tenure
-        this.#endTurn?.()
+        this.#endIteration?.()
       }
     } finally {
       await this.close()

@@ -43,8 +43,8 @@ interface Claim {
   holder?: string
 }
 
-const lockName = text(LIMITS.nameBytesMax)
-const checkNames = spellingOf<LockOptions>({ timeoutMs: true, signal: true })
+const checkLockName = text(LIMITS.nameBytesMax)
+const checkOptionNames = spellingOf<LockOptions>({ timeoutMs: true, signal: true })
 const entryOf = ({ id, name, lock, isTry }: Claim): ClaimEntry => [id, name, lock?.fence ?? 0, isTry]
 
 export class Locks {
@@ -52,39 +52,41 @@ export class Locks {
   readonly #hosts: TableHosts
   readonly #claims = new Map<number, Claim>()
   /** Not reported yet. */
-  readonly #fresh = new Set<Claim>()
-  #ended: number[] = []
+  readonly #unreported = new Set<Claim>()
+  #endedIds: number[] = []
   /** Called when the next report has been answered, or has failed. */
-  #reported: (() => void)[] = []
-  /** The current table: the one with the highest id seen so far. */
+  #reportWaiters: (() => void)[] = []
+  /** The current table: the one with the highest id (`fence`) seen so far. */
   #table: { readonly fence: number; readonly uid: Uid } | undefined
   /** The coordinator and the term of this node's lease, if the coordinator hosts the table. */
   #host = ''
+  /** The highest bound on fencing tokens that any table has announced. */
   #ceiling = 0
-  #above = 0
+  /** `#ceiling` when the current table took over. Reports carry it, so that the new tokens start above it. */
+  #earlierCeiling = 0
   #lastId = 0
   #lastNumber = 0
   #needsFullReport = true
   #isReporting = false
-  #endPause: (() => void) | undefined
+  #endRetryDelay: (() => void) | undefined
   /** Stops waiting for the answer to the report in flight. */
-  #abandon: (() => void) | undefined
+  #abandonReport: (() => void) | undefined
   #isUsed = false
   #isLeaving = false
   #isClosed = false
   #onEmpty: (() => void) | undefined
 
-  constructor(given: LockRuntime, units: UnitService) {
-    const { cluster } = given.runtime
-    this.#parts = given
-    this.#hosts = new TableHosts(given, units)
-    given.exclusive.attach({
-      lost: (isMember) => this.#lose(isMember),
+  constructor(parts: LockRuntime, units: UnitService) {
+    const { cluster } = parts.runtime
+    this.#parts = parts
+    this.#hosts = new TableHosts(parts, units)
+    parts.exclusive.attach({
+      lost: (isMember) => this.#onLeaseLost(isMember),
       leaseChanged: () => this.#onLeaseChange(),
       leave: () => this.#leave(),
     })
-    given.directory.onChange(
-      contextNeutral(({ key }) => key === UNIT_PREFIX + TABLE_UNIT && this.#endPause?.()),
+    parts.directory.onChange(
+      contextNeutral(({ key }) => key === UNIT_PREFIX + TABLE_UNIT && this.#endRetryDelay?.()),
     )
     cluster.handle(HOLDER_TOPIC, (bytes, { from }) => {
       // Do not decline the request: the table would conclude that this node holds no locks.
@@ -96,26 +98,26 @@ export class Locks {
 
   /** Acquires a lock. With `isTry`, resolves with undefined if it is already held. */
   take(name: string, options: LockOptions, isTry: boolean): Promise<Lock | undefined> {
-    lockName(name, 'name')
-    checkNames(options)
+    checkLockName(name, 'name')
+    checkOptionNames(options)
     const timeoutMs = timeoutCheck(options.timeoutMs ?? LIMITS.timeoutMs, 'timeoutMs')
     const signal = options.signal === undefined ? undefined : abortSignal(options.signal, 'signal')
-    if (signal?.aborted === true) throw notHeld('ERR_SKEIN_ABORTED', name, 'the wait was aborted')
-    if (this.#isClosed) throw notHeld('ERR_SKEIN_CLOSED', name, 'this node is closed')
-    if (this.#isLeaving) throw notHeld('ERR_SKEIN_CLOSED', name, 'this node is leaving')
+    if (signal?.aborted === true) throw lockError('ERR_SKEIN_ABORTED', name, 'the wait was aborted')
+    if (this.#isClosed) throw lockError('ERR_SKEIN_CLOSED', name, 'this node is closed')
+    if (this.#isLeaving) throw lockError('ERR_SKEIN_CLOSED', name, 'this node is leaving')
     if (this.#claims.size >= LIMITS.claimsMax)
-      throw notHeld(
+      throw lockError(
         'ERR_SKEIN_BUSY',
         name,
         `this node holds or waits for ${LIMITS.claimsMax} locks; release some`,
       )
-    this.#use()
+    this.#startOnFirstUse()
     return new Promise((resolve, reject) => {
-      const onAbort = () => this.#refuse(claim, notHeld('ERR_SKEIN_ABORTED', name, 'the wait was aborted'))
+      const onAbort = () => this.#refuse(claim, lockError('ERR_SKEIN_ABORTED', name, 'the wait was aborted'))
       const timer = this.#parts.runtime.clock.schedule(timeoutMs, () =>
         this.#refuse(
           claim,
-          notHeld('ERR_SKEIN_TIMEOUT', name, `after ${timeoutMs} ms ${this.#obstacleOf(claim)}`),
+          lockError('ERR_SKEIN_TIMEOUT', name, `after ${timeoutMs} ms ${this.#timeoutReason(claim)}`),
         ),
       )
       const settle: Claim['settle'] = (outcome) => {
@@ -133,7 +135,7 @@ export class Locks {
       }
       whenAborted(signal, onAbort)
       this.#claims.set(claim.id, claim)
-      this.#fresh.add(claim)
+      this.#unreported.add(claim)
       void this.#report()
     })
   }
@@ -165,7 +167,7 @@ export class Locks {
     return own.concat(this.#hosts.local?.inspect().filter((claim) => claim.uid !== uid) ?? [])
   }
 
-  #use(): void {
+  #startOnFirstUse(): void {
     if (this.#isUsed) return
     this.#hosts.offer()
     this.#parts.exclusive.begin()
@@ -176,16 +178,16 @@ export class Locks {
   #onLeaseChange(): void {
     const { isIsolating, coordinator, leaseTerm } = this.#parts.exclusive
     this.#hosts.refresh()
-    this.#endPause?.()
+    this.#endRetryDelay?.()
     const host = isIsolating ? `${coordinator} ${leaseTerm}` : ''
     if (host === this.#host) return
     this.#host = host
     this.#needsFullReport = true
-    this.#abandon?.()
+    this.#abandonReport?.()
     if (this.#claims.size > 0) void this.#report()
   }
 
-  #obstacleOf({ holder }: Claim): string {
+  #timeoutReason({ holder }: Claim): string {
     const { waitText } = this.#parts.exclusive
     if (waitText !== undefined) return waitText
     if (holder !== undefined) return `it is still taken (held by ${holder} when the wait began)`
@@ -206,9 +208,9 @@ export class Locks {
 
   #end(claim: Claim): Promise<void> {
     if (!this.#claims.delete(claim.id)) return Promise.resolve()
-    if (!this.#fresh.delete(claim) && !this.#needsFullReport) this.#ended.push(claim.id)
+    if (!this.#unreported.delete(claim) && !this.#needsFullReport) this.#endedIds.push(claim.id)
     if (this.#claims.size === 0) this.#onEmpty?.()
-    const reported = new Promise<void>((resolve) => void this.#reported.push(resolve))
+    const reported = new Promise<void>((resolve) => void this.#reportWaiters.push(resolve))
     void this.#report()
     return reported
   }
@@ -226,10 +228,10 @@ export class Locks {
     }
     if (table !== this.#table?.fence) {
       this.#table = { fence: table, uid: from }
-      this.#above = this.#ceiling
+      this.#earlierCeiling = this.#ceiling
       this.#needsFullReport = true
-      this.#endPause?.()
-      this.#abandon?.()
+      this.#endRetryDelay?.()
+      this.#abandonReport?.()
       void this.#report()
     } else if (verdicts.length === 0 && this.#needsFullReport) void this.#report()
     this.#ceiling = Math.max(this.#ceiling, ceiling)
@@ -261,16 +263,19 @@ export class Locks {
     this.#isReporting = true
     // Batch the claims and releases that are made synchronously.
     await undefined
-    while (this.#needsFullReport || this.#fresh.size + this.#ended.length + this.#reported.length > 0) {
-      const waiting = this.#reported.splice(0)
+    while (
+      this.#needsFullReport ||
+      this.#unreported.size + this.#endedIds.length + this.#reportWaiters.length > 0
+    ) {
+      const waiting = this.#reportWaiters.splice(0)
       const [table, host] = [this.#table, this.#host]
-      const isHeard = await this.#reportOnce()
+      const isAnswered = await this.#reportOnce()
       for (const resolve of waiting) resolve()
-      if (this.#isClosed && this.#reported.length === 0) break
-      if (isHeard || table !== this.#table || host !== this.#host || this.#isClosed) continue
+      if (this.#isClosed && this.#reportWaiters.length === 0) break
+      if (isAnswered || table !== this.#table || host !== this.#host || this.#isClosed) continue
       // A table that needs the report of a node without locks asks again.
       if (!this.#isUsed) break
-      await this.#pause()
+      await this.#retryDelay()
     }
     this.#isReporting = false
   }
@@ -278,27 +283,28 @@ export class Locks {
   async #reportOnce(): Promise<boolean> {
     const { runtime, exclusive } = this.#parts
     const table = this.#table?.fence ?? 0
+    // `isIsolating`: the coordinator hosts the table. Otherwise it runs as a unit.
     const [uid, topic] = exclusive.isIsolating
       ? [exclusive.coordinator, COORDINATOR_TOPIC]
       : [this.#unitOwner(), TABLE_TOPIC]
     if (uid === undefined || (this.#claims.size > 0 && !exclusive.mayClaim)) return false
     const isWhole = this.#needsFullReport
-    const claims = [...(isWhole ? this.#claims.values() : this.#fresh)].map(entryOf)
+    const claims = [...(isWhole ? this.#claims.values() : this.#unreported)].map(entryOf)
     const report = {
       table,
       number: ++this.#lastNumber,
       isWhole,
       claims,
-      ended: this.#ended,
-      above: this.#above,
+      ended: this.#endedIds,
+      above: this.#earlierCeiling,
     }
     this.#needsFullReport = false
-    this.#fresh.clear()
-    this.#ended = []
+    this.#unreported.clear()
+    this.#endedIds = []
     const { uid: self } = runtime.cluster.self
     try {
       const answer = await new Promise<Uint8Array | undefined>((resolve, reject) => {
-        this.#abandon = () => resolve(undefined)
+        this.#abandonReport = () => resolve(undefined)
         const options = { timeoutMs: LIMITS.requestTimeoutMs }
         runtime.cluster.request({ uid }, topic, encode(report), options).then(resolve, reject)
       })
@@ -318,10 +324,10 @@ export class Locks {
     return isNewer ? table.uid : ownerOf(record)?.uid
   }
 
-  #pause(): Promise<void> {
+  #retryDelay(): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#parts.runtime.clock.schedule(LIMITS.retryMs, resolve)
-      this.#endPause = () => {
+      this.#endRetryDelay = () => {
         timer.cancel()
         resolve()
       }
@@ -332,12 +338,12 @@ export class Locks {
    * Aborts all held locks, because other nodes may take them. A node that is still a member keeps claiming
    * them until their holders release them. Waiting claims continue to wait.
    */
-  #lose(isMember: boolean): void {
+  #onLeaseLost(isMember: boolean): void {
     const why = isMember
       ? 'this node was paused or partitioned for too long'
       : 'this node is no longer a member'
     for (const claim of [...this.#claims.values()]) {
-      claim.lock?.abort(notHeld('ERR_SKEIN_FENCED', claim.name, `${why}; stop, and release it`))
+      claim.lock?.abort(lockError('ERR_SKEIN_FENCED', claim.name, `${why}; stop, and release it`))
       if (!isMember && claim.lock !== undefined) void this.#end(claim)
       if (claim.lock !== undefined) continue
       // Safety: a grant that is still in flight belongs to the lost lease, and must not find its claim.
@@ -355,26 +361,26 @@ export class Locks {
     const isEmpty = new Promise<void>((resolve) => {
       this.#onEmpty = resolve
     })
-    this.#dismiss('this node is leaving')
+    this.#abortAll('this node is leaving')
     if (this.#claims.size > 0) await isEmpty
   }
 
   #close(): void {
     this.#isClosed = true
-    this.#dismiss('this node is closed')
-    this.#endPause?.()
+    this.#abortAll('this node is closed')
+    this.#endRetryDelay?.()
   }
 
-  #dismiss(why: string): void {
+  #abortAll(why: string): void {
     for (const claim of [...this.#claims.values()]) {
-      const error = notHeld('ERR_SKEIN_CLOSED', claim.name, why)
+      const error = lockError('ERR_SKEIN_CLOSED', claim.name, why)
       if (claim.lock === undefined) this.#refuse(claim, error)
       else claim.lock.abort(error)
     }
   }
 }
 
-function notHeld(code: SkeinError['code'], name: string, why: string): SkeinError {
+function lockError(code: SkeinError['code'], name: string, why: string): SkeinError {
   const retryable = code === 'ERR_SKEIN_TIMEOUT' || code === 'ERR_SKEIN_BUSY'
   return new SkeinError(code, `the lock ${JSON.stringify(name)} is not available to this caller: ${why}`, {
     retryable,

@@ -19,21 +19,21 @@ export const isCoordinatorTable = (id: number): boolean => id === coordinatorTab
 export class TableHosts {
   readonly #parts: LockRuntime
   readonly #units: UnitService
-  #ofUnit: LockTableServer | undefined
-  #ofCoordinator: { readonly shared: ReplicatedTable; readonly server: LockTableServer } | undefined
+  #unitServer: LockTableServer | undefined
+  #coordinatorTable: { readonly shared: ReplicatedTable; readonly server: LockTableServer } | undefined
 
-  constructor(given: LockRuntime, units: UnitService) {
-    this.#parts = given
+  constructor(parts: LockRuntime, units: UnitService) {
+    this.#parts = parts
     this.#units = units
   }
 
   /** The last table that ran on this node. */
   get local(): LockTableServer | undefined {
-    return this.#ofCoordinator?.server ?? this.#ofUnit
+    return this.#coordinatorTable?.server ?? this.#unitServer
   }
 
   get isCoordinator(): boolean {
-    return this.#ofCoordinator !== undefined
+    return this.#coordinatorTable !== undefined
   }
 
   /** Offers to host the table as a unit. */
@@ -45,7 +45,7 @@ export class TableHosts {
         intervalMs: UNIT_LIMITS.snapshotIntervalMs,
         start: ({ fence, signal }) => {
           const server = new LockTableServer(this.#parts, this.#unitHost(fence))
-          this.#ofUnit = server
+          this.#unitServer = server
           whenAborted(signal, () => server.stop())
           return { stop: () => server.stop() }
         },
@@ -56,9 +56,9 @@ export class TableHosts {
   /** To be called when the record or the coordinator's table may have changed. */
   refresh(): void {
     const shared = this.#parts.exclusive.coordinatorTable
-    if (shared === this.#ofCoordinator?.shared) return this.#ofCoordinator?.server.reviewHolders()
-    this.#ofCoordinator?.server.stop()
-    this.#ofCoordinator = shared && {
+    if (shared === this.#coordinatorTable?.shared) return this.#coordinatorTable?.server.reviewHolders()
+    this.#coordinatorTable?.server.stop()
+    this.#coordinatorTable = shared && {
       shared,
       server: new LockTableServer(this.#parts, this.#coordinatorHost(shared)),
     }
@@ -72,7 +72,8 @@ export class TableHosts {
       shared: undefined,
       mayGrant: () => exclusive.isPermitted && !exclusive.isIsolating,
       mayRun: () => exclusive.mayRun(),
-      // Liveness: a coordinator's table has come and gone meanwhile, so the unit needs a higher fencing token.
+      // Liveness: a coordinator's table has come and gone meanwhile, so the unit needs a higher fencing
+      // token.
       outrankedBy: (id) => {
         if (isCoordinatorTable(id)) this.#units.supervisor(TABLE_UNIT)?.stop('handedOver')
       },

@@ -1,8 +1,8 @@
 /**
  * Serves the lock table on this node. The table is not persisted. A new one continues from the previous
- * coordinator's copy (B2), or else asks every member which locks it holds (B4). Safety: it then grants nothing
- * until every possible holder has reported. The unit coordinator says which nodes those are, so locks fail over
- * at the same time as units. Rule numbers refer to docs/internals/rules.md.
+ * coordinator's copy (B2), or else asks every member which locks it holds (B4). Safety: it then grants
+ * nothing until every possible holder has reported. The unit coordinator says which nodes those are, so locks
+ * fail over at the same time as units. Rule numbers refer to docs/internals/rules.md.
  */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
@@ -42,7 +42,7 @@ export interface TableHost {
   outrankedBy(id: number): void
 }
 
-/** B1 delays only grants. The other verdicts name a holder. */
+/** Only grants wait until the standby has stored them (B1). The other verdicts name a holder. */
 const hasGrant = (verdicts: readonly Verdict[]) =>
   verdicts.some(([, fenceOrHolder]) => typeof fenceOrHolder === 'number')
 
@@ -58,48 +58,48 @@ export class LockTableServer {
   /** Members with a notice in flight. */
   readonly #notifying = new Set<Uid>()
   /** Claimants that were downed or removed, or whose lease has ended. */
-  readonly #gone = new Set<Uid>()
+  readonly #lostClaimants = new Set<Uid>()
   /** No token above it is given out. Where leases apply, a quorum has stored it. */
   #ceiling = 0
-  /** The ceiling is raised once the tokens have passed this. */
+  /** The ceiling is raised once the tokens have passed this, halfway up to it. */
   #raiseAbove = 0
-  #isAnnouncing = false
+  #isRaisingCeiling = false
   /** The table has every lock that may be held. */
   #isComplete = false
   #isPolling = false
 
-  constructor(given: LockRuntime, host: TableHost) {
-    const { cluster } = given.runtime
+  constructor(parts: LockRuntime, host: TableHost) {
+    const { cluster } = parts.runtime
     const { signal } = this.#control
     const { shared } = host
-    this.#parts = given
+    this.#parts = parts
     this.#host = host
-    this.#table = new LockTable(floorAt(given.runtime.dateMs()), {
+    this.#table = new LockTable(floorAt(parts.runtime.dateMs()), {
       isAway: (uid) => this.#memberOf(uid)?.reachability === 'unreachable',
       changed: (claim, isHeld) => shared && writeClaim(shared, claim, isHeld),
     })
-    if (shared === undefined) void this.#announce()
+    if (shared === undefined) void this.#raiseCeiling()
     else this.#restore(shared)
     cluster.handle(host.topic, (bytes, { from }) => this.#receive(from.uid, bytes), { signal })
     for (const type of ['memberDowned', 'memberRemoved'] as const)
-      cluster.on(type, ({ member }) => this.#lose(member.uid), { signal })
-    cluster.on('reachable', ({ members }) => this.#welcome(members), { signal })
+      cluster.on(type, ({ member }) => this.#onClaimantDown(member.uid), { signal })
+    cluster.on('reachable', ({ members }) => this.#onReachable(members), { signal })
     this.reviewHolders()
     void this.#poll()
   }
 
   inspect(): ClaimStatus[] {
-    return this.#isOver ? [] : this.#table.inspect()
+    return this.#isStopped ? [] : this.#table.inspect()
   }
 
   /** Looks for claimants whose lease has ended, or that were removed before this table began. */
   reviewHolders(): void {
     if (this.#host.shared === undefined) return
     for (const uid of this.#table.claimants()) {
-      if ((this.#memberOf(uid)?.status ?? 'down') === 'down') this.#lose(uid)
-      else if (!this.#parts.exclusive.mayHold(uid)) this.#gone.add(uid)
+      if ((this.#memberOf(uid)?.status ?? 'down') === 'down') this.#onClaimantDown(uid)
+      else if (!this.#parts.exclusive.mayHold(uid)) this.#lostClaimants.add(uid)
     }
-    if (this.#gone.size > 0) void this.#poll()
+    if (this.#lostClaimants.size > 0) void this.#poll()
   }
 
   stop(): void {
@@ -107,7 +107,7 @@ export class LockTableServer {
     this.awaited = []
   }
 
-  get #isOver(): boolean {
+  get #isStopped(): boolean {
     return this.#control.signal.aborted
   }
 
@@ -115,16 +115,16 @@ export class LockTableServer {
     return memberByUid(this.#parts.runtime.cluster.state.members, uid)
   }
 
-  /** B2. */
+  /** Continues from the previous coordinator's table, if a copy of it was recovered (B2). */
   #restore(shared: ReplicatedTable): void {
     const recovered = readLocks(shared)
     if (recovered === undefined) return
     for (const claim of recovered.claims) this.#table.restore(claim)
     this.#startAbove(recovered.ceiling)
-    this.#complete()
+    this.#markComplete()
   }
 
-  #complete(): void {
+  #markComplete(): void {
     const { shared } = this.#host
     this.#isComplete = true
     if (shared === undefined) return
@@ -145,6 +145,7 @@ export class LockTableServer {
     if (member === undefined || member.status === 'down') throw new RequestDeclined()
     const report = readReport(bytes)
     if (report.table > id) this.#host.outrankedBy(report.table)
+    // An empty notice tells the member this table's id. A member of an older table then reports in full.
     if (report.table !== id) return this.#notice([])
     const isUp =
       member.status !== 'joining' && member.status !== 'weaklyUp' && this.#parts.exclusive.mayHold(uid)
@@ -156,7 +157,7 @@ export class LockTableServer {
     }
     this.#decide()
     const verdicts = this.#table.takeVerdicts(uid)
-    // If this node failed, nobody could tell its successor of a release that the standby has missed.
+    // If this node failed, no member could tell its successor of a release that the standby has missed.
     const isOwnRelease =
       report.ended.length > 0 && this.#isComplete && uid === this.#parts.runtime.cluster.self.uid
     if (isOwnRelease) shared?.requireAll()
@@ -165,7 +166,7 @@ export class LockTableServer {
     return mustWait ? this.#noticeWhenStored(shared, uid, verdicts) : this.#notice(verdicts)
   }
 
-  /** B1. */
+  /** A grant waits until the standby has it (B1). The standby itself can get the update with the notice. */
   #noticeWhenStored(
     shared: ReplicatedTable,
     to: Uid,
@@ -188,33 +189,33 @@ export class LockTableServer {
     if (!this.#isComplete || !this.#host.mayGrant()) void this.#poll()
     else this.#table.decide(this.#ceiling)
     const isInUse = this.#ceiling > 0 || this.#table.hasClaims
-    if (isInUse && this.#table.lastFence > this.#raiseAbove) void this.#announce()
+    if (isInUse && this.#table.lastFence > this.#raiseAbove) void this.#raiseCeiling()
   }
 
   /** Raises the ceiling. The first time, it starts above the ceiling of the previous table. */
-  async #announce(): Promise<void> {
-    if (this.#isAnnouncing) return
-    this.#isAnnouncing = true
+  async #raiseCeiling(): Promise<void> {
+    if (this.#isRaisingCeiling) return
+    this.#isRaisingCeiling = true
     const { directory, runtime } = this.#parts
     if (this.#ceiling === 0) {
       // A recovered table has brought that ceiling.
-      if (this.#host.shared?.recovered === undefined && !(await this.#synchronize())) return
+      if (this.#host.shared?.recovered === undefined && !(await this.#syncCeilingWithQuorum())) return
       const previous = directory.get(LOCK_CEILING_KEY)?.value
       if (Number.isSafeInteger(previous)) this.#startAbove(previous as number)
     }
     const ceiling = await this.#nextCeiling()
-    if (this.#isOver) return
+    if (this.#isStopped) return
     try {
       directory.put(LOCK_CEILING_KEY, ceiling, this.#host.id)
     } catch (error) {
       runtime.logger.warn({ err: error }, 'cannot record the fencing token ceiling of locks in the directory')
     }
     const usedBefore = this.#table.lastFence
-    if (!(await this.#synchronize())) return
+    if (!(await this.#syncCeilingWithQuorum())) return
     if (this.#host.shared !== undefined) writeCeiling(this.#host.shared, ceiling)
     this.#ceiling = ceiling
     this.#raiseAbove = usedBefore + Math.floor((ceiling - usedBefore) / 2)
-    this.#isAnnouncing = false
+    this.#isRaisingCeiling = false
     this.#decide()
     this.#notifyAll()
   }
@@ -226,32 +227,32 @@ export class LockTableServer {
     for (;;) {
       const reached = Math.max(this.#table.lastFence, this.#ceiling)
       const ceiling = ceilingAbove(reached, runtime.dateMs(), runtime.clock.nowMs() - sinceMs)
-      if (ceiling !== undefined || this.#isOver) return ceiling ?? reached
+      if (ceiling !== undefined || this.#isStopped) return ceiling ?? reached
       await this.#pause(1)
     }
   }
 
   /** Resolves with false if the table has stopped meanwhile. */
-  async #synchronize(): Promise<boolean> {
-    while (!this.#isOver && !(await this.#parts.exclusive.synchronizeCeiling()))
+  async #syncCeilingWithQuorum(): Promise<boolean> {
+    while (!this.#isStopped && !(await this.#parts.exclusive.synchronizeCeiling()))
       await this.#pause(LIMITS.retryMs)
-    return !this.#isOver
+    return !this.#isStopped
   }
 
-  #lose(uid: Uid): void {
+  #onClaimantDown(uid: Uid): void {
     this.#withoutLocks.delete(uid)
     if (!this.#table.knows(uid)) return
     this.#table.endWaits(uid)
-    this.#gone.add(uid)
+    this.#lostClaimants.add(uid)
     void this.#poll()
   }
 
   /** Their waiting claims were passed over while they were unreachable. */
-  #welcome(members: readonly Member[]): void {
+  #onReachable(members: readonly Member[]): void {
     for (const { uid } of members) this.#table.reconsider(uid)
     // The state may not show them as reachable before the end of this task.
     queueMicrotask(() => {
-      if (this.#isOver) return
+      if (this.#isStopped) return
       this.#decide()
       this.#notifyAll()
     })
@@ -261,25 +262,25 @@ export class LockTableServer {
   async #poll(): Promise<void> {
     if (this.#isPolling) return
     this.#isPolling = true
-    for (let round = 0; !this.#isOver; round++) {
-      const gone = [...this.#gone]
+    for (let round = 0; !this.#isStopped; round++) {
+      const gone = [...this.#lostClaimants]
       const mayRun = await this.#host.mayRun()
-      if (this.#isOver) break
-      for (const uid of gone) this.#settleGone(uid, mayRun)
+      if (this.#isStopped) break
+      for (const uid of gone) this.#releaseIfEnded(uid, mayRun)
       const silent = this.#requestReports(mayRun)
       this.#decide()
       this.#notifyAll()
-      if (this.#isComplete && silent.length + this.#gone.size === 0 && this.#host.mayGrant()) break
+      if (this.#isComplete && silent.length + this.#lostClaimants.size === 0 && this.#host.mayGrant()) break
       await this.#pause(backoffMs(1, 2 * LIMITS.retryMs, round))
     }
     this.#isPolling = false
   }
 
-  #settleGone(uid: Uid, mayRun: ReadonlySet<Uid> | undefined): void {
+  #releaseIfEnded(uid: Uid, mayRun: ReadonlySet<Uid> | undefined): void {
     const isBack = (this.#memberOf(uid)?.status ?? 'down') !== 'down' && this.#parts.exclusive.mayHold(uid)
     if (mayRun?.has(uid) === false) this.#table.forget(uid)
     else if (!isBack) return
-    this.#gone.delete(uid)
+    this.#lostClaimants.delete(uid)
   }
 
   /** Returns the members that it has asked. A recovered table asks its holders, to learn of lost releases. */
@@ -289,7 +290,7 @@ export class LockTableServer {
     const asked = this.#isComplete ? [...this.#table.claimants()] : [...(mayRun ?? []), ...others]
     const silent = asked.filter((uid) => !this.#table.hasReported(uid) && !this.#withoutLocks.has(uid))
     for (const uid of silent) void this.#notify(uid)
-    if (!this.#isComplete && mayRun !== undefined && silent.length === 0) this.#complete()
+    if (!this.#isComplete && mayRun !== undefined && silent.length === 0) this.#markComplete()
     this.awaited = this.#isComplete ? [] : [...new Set(silent)]
     return silent
   }
@@ -322,11 +323,11 @@ export class LockTableServer {
         this.#table.requeue(uid, verdicts)
         await this.#pause(LIMITS.retryMs)
       }
-    } while (this.#table.withUnsentVerdicts.has(uid) && !this.#isOver && this.#memberOf(uid) !== undefined)
+    } while (this.#table.withUnsentVerdicts.has(uid) && !this.#isStopped && this.#memberOf(uid) !== undefined)
     this.#notifying.delete(uid)
   }
 
   #pause(ms: number): Promise<void> {
-    return this.#isOver ? Promise.resolve() : sleep(this.#parts.runtime.clock, ms)
+    return this.#isStopped ? Promise.resolve() : sleep(this.#parts.runtime.clock, ms)
   }
 }

@@ -1,6 +1,7 @@
 /**
  * The holders and wait queues of all locks. It has no I/O: it takes reports and produces verdicts. An
- * unclaimed name uses no memory.
+ * unclaimed name uses no memory. A claim is one caller's request for a lock. A verdict answers it with a
+ * fencing token, or with the current holder. `LockTableServer` does the messaging.
  */
 import type { Uid } from '../../core/model/address.js'
 import { LOCK_LIMITS } from './limits.js'
@@ -58,7 +59,7 @@ export class LockTable {
   readonly #claimants = new Map<Uid, Claimant>()
   readonly #queues = new Map<string, Queue>()
   /** Names whose queue has changed since `decide`. */
-  readonly #changed = new Set<string>()
+  readonly #changedNames = new Set<string>()
   /** Members with unsent verdicts. */
   readonly withUnsentVerdicts = new Set<Uid>()
 
@@ -93,7 +94,7 @@ export class LockTable {
 
   /** Adds a lock of the previous table. Its holder's first report confirms or ends it. */
   restore({ id, name, fence, of: { uid, nodeId } }: HeldClaim): void {
-    this.#claim(this.#claimantOf(uid, nodeId), [id, name, fence, false])
+    this.#addClaim(this.#claimantOf(uid, nodeId), [id, name, fence, false])
   }
 
   #claimantOf(uid: Uid, nodeId: string): Claimant {
@@ -121,7 +122,7 @@ export class LockTable {
     const ended =
       listed === undefined ? report.ended : [...claimant.claims.keys()].filter((id) => !listed.has(id))
     for (const id of ended) this.#end(claimant.claims.get(id))
-    for (const claim of report.claims) this.#claim(claimant, claim)
+    for (const claim of report.claims) this.#addClaim(claimant, claim)
     return true
   }
 
@@ -135,7 +136,7 @@ export class LockTable {
   /** Makes the next `decide` look at the waiting claims of a member that is no longer away. */
   reconsider(uid: Uid): void {
     for (const { name, fence } of this.#claimants.get(uid)?.claims.values() ?? [])
-      if (fence === 0) this.#changed.add(name)
+      if (fence === 0) this.#changedNames.add(name)
   }
 
   /** Releases all locks of a member that can no longer be running. */
@@ -150,9 +151,9 @@ export class LockTable {
    * only if the table has every lock that may be held.
    */
   decide(ceiling: number): void {
-    for (const name of this.#changed) {
+    for (const name of this.#changedNames) {
       if (this.lastFence >= ceiling) return
-      this.#changed.delete(name)
+      this.#changedNames.delete(name)
       const queue = this.#queues.get(name)
       if (queue !== undefined) this.#decideOn(queue)
     }
@@ -175,14 +176,14 @@ export class LockTable {
     }
   }
 
-  #claim(of: Claimant, [id, name, fence, isTry]: ClaimEntry): void {
+  #addClaim(of: Claimant, [id, name, fence, isTry]: ClaimEntry): void {
     const queue = this.#queues.get(name) ?? { holders: new Set(), waiting: new Set(), unnotified: new Set() }
     const known = of.claims.get(id)
     // Repeat the grant if the member still waits: the response may have been lost.
     if (known !== undefined && known.fence > 0)
       return fence === 0 ? this.#addVerdict(known, known.fence) : undefined
     this.#queues.set(name, queue)
-    this.#changed.add(name)
+    this.#changedNames.add(name)
     const claim = known ?? { id, name, of, isTry, fence }
     of.claims.set(id, claim)
     this.lastFence = Math.max(this.lastFence, fence)
@@ -234,10 +235,10 @@ export class LockTable {
     const queue = this.#queues.get(claim.name)
     if (queue === undefined) return
     for (const claims of [queue.holders, queue.waiting, queue.unnotified]) claims.delete(claim)
-    if (queue.holders.size + queue.waiting.size > 0) this.#changed.add(claim.name)
+    if (queue.holders.size + queue.waiting.size > 0) this.#changedNames.add(claim.name)
     else {
       this.#queues.delete(claim.name)
-      this.#changed.delete(claim.name)
+      this.#changedNames.delete(claim.name)
     }
   }
 }

@@ -1,4 +1,8 @@
-/** Merges the members' inventories into one ownership report. Pure. */
+/**
+ * Merges the members' inventories into one ownership report. Pure. An inventory lists a member's own units
+ * and locks. For a member that did not answer, the directory's last owners and the lock table's claims stand
+ * in.
+ */
 import type { LockOwnership, Ownership, UnitOwnership } from '../../cluster/diagnostics/ownership.js'
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
@@ -53,10 +57,18 @@ export function mergeOwnership(survey: Survey): Ownership {
 function groupsOf(survey: Survey): Map<string, Group> {
   const groups = new Map<string, Group>()
   const groupOf = (name: string) =>
-    entryOf(groups, name, (): Group => ({ kind: 'unknown', declaredShards: undefined, statuses: new Map() }))
+    getOrCreate(
+      groups,
+      name,
+      (): Group => ({ kind: 'unknown', declaredShards: undefined, statuses: new Map() }),
+    )
   const statusesOf = (unit: string) => {
     const [name = '', shard] = unit.split(SHARD_SIGN)
-    return entryOf(groupOf(name).statuses, shard === undefined ? shard : Number(shard), (): Status[] => [])
+    return getOrCreate(
+      groupOf(name).statuses,
+      shard === undefined ? shard : Number(shard),
+      (): Status[] => [],
+    )
   }
   for (const [uid, { nodeId: owner }] of survey.members) {
     const { declared = [], units = [] } = survey.inventories.get(uid) ?? {}
@@ -68,7 +80,7 @@ function groupsOf(survey: Survey): Map<string, Group> {
     if (!survey.members.has(owner.uid) || survey.inventories.has(owner.uid)) continue
     const statuses = statusesOf(unit)
     if (statuses.length === 0)
-      statuses.push({ state: 'unconfirmed', owner: owner.nodeId, why: absenceOf(survey, owner) })
+      statuses.push({ state: 'unconfirmed', owner: owner.nodeId, why: whyUnanswered(survey, owner) })
   }
   // A coordinator has a lock table even if no member uses locks.
   if (groups.get(LOCK_TABLE_UNIT)?.kind === 'unknown') groups.delete(LOCK_TABLE_UNIT)
@@ -94,7 +106,7 @@ function unitRows(name: string, { kind, statuses }: Group): UnitOwnership[] {
   const rows = new Map<string, { status: Status; shards: number[] }>()
   for (const [shard, all] of statuses)
     for (const status of all) {
-      const row = entryOf(rows, JSON.stringify(status), () => ({ status, shards: [] }))
+      const row = getOrCreate(rows, JSON.stringify(status), () => ({ status, shards: [] }))
       if (shard !== undefined) row.shards.push(shard)
     }
   return sorted(rows).map(([, { status, shards }]) => ({
@@ -111,7 +123,7 @@ function lockRows(survey: Survey, blocker: string | undefined): LockOwnership[] 
     for (const entry of locks) {
       const [name, uid] = entry
       // A member's own report takes precedence over the lock table's copy.
-      if (uid === reporter || !survey.inventories.has(uid)) entryOf(byName, name, () => []).push(entry)
+      if (uid === reporter || !survey.inventories.has(uid)) getOrCreate(byName, name, () => []).push(entry)
     }
   return sorted(byName).map(([name, entries]) => {
     const claims = entries.map(([, uid, nodeId, fence, waiting]) => ({ uid, nodeId, fence, waiting }))
@@ -120,7 +132,7 @@ function lockRows(survey: Survey, blocker: string | undefined): LockOwnership[] 
     const row = { name, waiting, waiters: waiters.slice(0, LIMITS.waitersMax) }
     const holder = claims.reduce((a, b) => (b.fence > a.fence ? b : a))
     if (holder.fence === 0) return { ...row, why: blocker ?? 'the lock table has not granted it yet' }
-    const why = survey.inventories.has(holder.uid) ? undefined : absenceOf(survey, holder)
+    const why = survey.inventories.has(holder.uid) ? undefined : whyUnanswered(survey, holder)
     return { ...row, holder: holder.nodeId, fence: holder.fence, why }
   })
 }
@@ -132,7 +144,7 @@ function blockerOf({ wait, members }: Survey): string | undefined {
   return silent && `it may have to wait for ${silent.nodeId}, which is ${silent.reachability}`
 }
 
-function absenceOf({ members, failures }: Survey, { uid, nodeId }: UnitOwner): string {
+function whyUnanswered({ members, failures }: Survey, { uid, nodeId }: UnitOwner): string {
   const member = members.get(uid)
   if (member === undefined || member.status === 'down')
     return `${nodeId} is down; failover waits for its lease or the removal margin`
@@ -140,7 +152,7 @@ function absenceOf({ members, failures }: Survey, { uid, nodeId }: UnitOwner): s
   return `${nodeId} ${failures.get(uid) ?? `was not queried (limit: ${LIMITS.membersMax} members)`}`
 }
 
-function entryOf<K, V>(map: Map<K, V>, key: K, create: () => NoInfer<V>): V {
+function getOrCreate<K, V>(map: Map<K, V>, key: K, create: () => NoInfer<V>): V {
   if (!map.has(key)) map.set(key, create())
   return map.get(key) as V
 }

@@ -1,6 +1,7 @@
 /**
- * Tells the other members what only this node knows: its waits and the fault of its disk. The report is a
- * directory record, which exists only during a wait or a fault, and changes at most once per `shareEveryMs`.
+ * Tells the other members what only this node knows: which of its units and lock claims are waiting, and the
+ * fault of its disk. The report is a directory record, which exists only during a wait or a fault, and
+ * changes at most once per `shareEveryMs`.
  */
 
 import type { WorkWait } from '../../cluster/diagnostics/work-waits.js'
@@ -32,7 +33,7 @@ export class SharedWaits {
   readonly #report: () => WaitReport
   /** When the current record of each key arrived. */
   readonly #arrivals = new Map<string, number>()
-  #written: string | undefined
+  #writtenContent: string | undefined
   #timer: { cancel(): void } | undefined
   #isClosed = false
 
@@ -94,11 +95,12 @@ export class SharedWaits {
     if (all.waits.length > 0 || all.disk !== undefined) this.watch()
     const report = bounded(shifted(all, -clock.nowMs()))
     const isEmpty = report.waits.length === 0 && report.disk === undefined
+    // Compare without `sinceMs`: it is relative to now, so it would cause a write in every check.
     const content = isEmpty
       ? undefined
       : JSON.stringify({ uid, ...report }, (key, value) => (key === 'sinceMs' ? undefined : value))
-    if (content === this.#written) return
-    this.#written = content
+    if (content === this.#writtenContent) return
+    this.#writtenContent = content
     this.#write(PREFIX + nodeId, isEmpty ? undefined : JSON.parse(JSON.stringify({ uid, ...report })))
   }
 

@@ -1,4 +1,7 @@
-/** Lists the units and locks that wait, from this node's own knowledge. It sends nothing. */
+/**
+ * Lists the units and locks that wait, from this node's own knowledge. It sends nothing. `Waits` combines the
+ * result with the reports of other members, for diagnostics.
+ */
 import type { WorkWaitReason } from '../../cluster/diagnostics/work-waits.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
@@ -36,9 +39,9 @@ export class WaitList {
     const { cluster, clock } = sources.runtime
     this.#sources = sources
     for (const type of ['unreachable', 'stalled'] as const)
-      cluster.on(type, ({ members }) => this.#miss(members))
+      cluster.on(type, ({ members }) => this.#markAway(members))
     for (const type of ['memberDowned', 'memberRemoved'] as const)
-      cluster.on(type, ({ member }) => this.#miss([member]))
+      cluster.on(type, ({ member }) => this.#markAway([member]))
     for (const type of ['reachable', 'recovered'] as const)
       cluster.on(type, ({ members }) => {
         for (const { uid } of members) this.#away.delete(uid)
@@ -49,12 +52,14 @@ export class WaitList {
       })
   }
 
-  /** The waits that other members cannot infer: of its callers, its units, and the lock table if it runs here. */
+  /**
+   * The waits that other members cannot infer: of its callers, its units, and the lock table if it runs here.
+   */
   ofThisNode(): Wait[] {
-    return [...this.#assignedWaits(), ...this.#lockWaits(), ...this.#lostLocks()]
+    return [...this.#assignedWaits(), ...this.#lockWaits(), ...this.#locksOfAwayHolders()]
   }
 
-  #miss(members: readonly Member[]): void {
+  #markAway(members: readonly Member[]): void {
     const sinceMs = this.#sources.runtime.clock.nowMs()
     for (const { uid, nodeId } of members) if (!this.#away.has(uid)) this.#away.set(uid, { nodeId, sinceMs })
     for (const oldest of this.#away.keys()) {
@@ -70,7 +75,7 @@ export class WaitList {
     return units.inspect().units.flatMap(({ name, why, wait }) => {
       if (wait === undefined || name === TABLE_UNIT) return []
       const detail = wait.reason === 'stop' ? undefined : why.slice(0, LIMITS.whyCharactersMax)
-      return { ...oneOf(name), ...wait, nodes, detail }
+      return { ...unitRow(name), ...wait, nodes, detail }
     })
   }
 
@@ -89,7 +94,7 @@ export class WaitList {
     const blocker = this.#blocker(units.awaited)
     return [...owners].flatMap(([unit, owner]) => {
       const wait = this.#waitOf(unit, owner, declared.get(unit), blocker)
-      return wait === undefined ? [] : { ...oneOf(unit), ...wait }
+      return wait === undefined ? [] : { ...unitRow(unit), ...wait }
     })
   }
 
@@ -126,7 +131,7 @@ export class WaitList {
   }
 
   /** The locks whose holder is away. Only the lock table has the claims of other nodes. */
-  #lostLocks(): Wait[] {
+  #locksOfAwayHolders(): Wait[] {
     if (this.#away.size === 0 || !this.#sources.units.exclusive.mayClaim) return []
     const claims = this.#sources.locks.inspect()
     const callers = new Map<string, number>()
@@ -160,6 +165,6 @@ export class WaitList {
   }
 }
 
-function oneOf(unit: string): Pick<Wait, 'kind' | 'name' | 'count'> {
+function unitRow(unit: string): Pick<Wait, 'kind' | 'name' | 'count'> {
   return { kind: 'unit', name: unit.split(SHARD_SIGN)[0] as string, count: 1 }
 }

@@ -1,4 +1,8 @@
-/** Combines the waits that this node knows of with those that other members report. */
+/**
+ * Combines the waits that this node knows of with those that other members report. A wait is a unit that does
+ * not run, or a lock that is not granted, with its cause. The same reports also name failing disks. Both
+ * serve only diagnostics.
+ */
 
 import type { BadDisk, WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import { internal } from '../../cluster/events/hub.js'
@@ -8,7 +12,7 @@ import { SharedWaits, type Wait, type WaitReport } from './shared-waits.js'
 import { WaitList, type WaitSources } from './wait-list.js'
 
 /** Events after which a unit or lock may start to wait. */
-const CAUSES = [
+const WAIT_EVENTS = [
   'unreachable',
   'stalled',
   'memberUp',
@@ -34,13 +38,13 @@ export class Waits {
     this.#own = new WaitList(sources)
     this.#shared = new SharedWaits(runtime, directory, () => this.#report())
     const isInUse = () => locks.isCoordinator || units.exclusive.isBegun || [...units.declared].length > 0
-    for (const type of CAUSES)
+    for (const type of WAIT_EVENTS)
       runtime.cluster.on(
         type,
         internal(() => void (!this.#shared.isWatching && isInUse() && this.watch())),
       )
     runtime.cluster.on('storageFault', () => {
-      this.#disk()
+      this.#refreshDiskFault()
       this.watch()
     })
   }
@@ -67,7 +71,10 @@ export class Waits {
 
   badDisks(): BadDisk[] {
     const { cluster, clock } = this.#sources.runtime
-    const reports = [{ nodeId: cluster.self.nodeId, disk: this.#disk() }, ...this.#shared.others()]
+    const reports = [
+      { nodeId: cluster.self.nodeId, disk: this.#refreshDiskFault() },
+      ...this.#shared.others(),
+    ]
     return reports
       .flatMap(({ nodeId, disk }) => {
         if (disk === undefined) return []
@@ -79,10 +86,10 @@ export class Waits {
 
   #report(): WaitReport {
     const waits = merged(this.#own.ofThisNode().filter(({ reason }) => reason !== 'holder'))
-    return { waits, omitted: 0, disk: this.#disk() }
+    return { waits, omitted: 0, disk: this.#refreshDiskFault() }
   }
 
-  #disk(): WaitReport['disk'] {
+  #refreshDiskFault(): WaitReport['disk'] {
     const fault = this.#diskFault()?.slice(0, LIMITS.whyCharactersMax)
     const sinceMs = this.#diskSinceMs ?? this.#sources.runtime.clock.nowMs()
     this.#diskSinceMs = fault === undefined ? undefined : sinceMs

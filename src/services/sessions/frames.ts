@@ -9,6 +9,10 @@
  * - ack: `epoch 4 | handled 6 | arrived 6 | transmission 4 | refused 6 + 6 | (from 6 | to 6)*`.
  * - unknown: `epoch 4`. The receiver does not know the session. Epoch 0 means that another node owns it.
  * - end: `epoch 4`. The sender has closed the session.
+ *
+ * `base` is the sender's oldest unacknowledged message. The receiver picks a new `epoch` for each incarnation
+ * of the sender, which excludes older traffic. `transmission` counts sent batches, repeats included, so that
+ * an ack shows which ones were overtaken.
  */
 import { SESSION_LIMITS } from './limits.js'
 
@@ -81,24 +85,24 @@ export type Frame =
 const NONE: Range = [0, 0]
 
 export function helloFrame(session: string, base: number, isDurable: boolean): Buffer {
-  const frame = begin(FrameKind.hello, session, EPOCH_AT + SEQUENCE_BYTES)
+  const frame = newFrame(FrameKind.hello, session, EPOCH_AT + SEQUENCE_BYTES)
   frame[1] = isDurable ? DURABLE : 0
   frame.writeUIntLE(base, EPOCH_AT, SEQUENCE_BYTES)
   return frame
 }
 
 export function welcomeFrame(session: string, epoch: number, handled: number): Buffer {
-  const frame = begin(FrameKind.welcome, session, BODY_AT + SEQUENCE_BYTES, epoch)
+  const frame = newFrame(FrameKind.welcome, session, BODY_AT + SEQUENCE_BYTES, epoch)
   frame.writeUIntLE(handled, BODY_AT, SEQUENCE_BYTES)
   return frame
 }
 
 export function shortFrame(kind: 'unknown' | 'end', session: string, epoch: number): Buffer {
-  return begin(FrameKind[kind], session, BODY_AT, epoch)
+  return newFrame(FrameKind[kind], session, BODY_AT, epoch)
 }
 
 export function ackFrame(ack: Ack): Buffer {
-  const frame = begin(FrameKind.ack, ack.session, ACK_BYTES + ack.ranges.length * RANGE_BYTES, ack.epoch)
+  const frame = newFrame(FrameKind.ack, ack.session, ACK_BYTES + ack.ranges.length * RANGE_BYTES, ack.epoch)
   let at = BODY_AT
   for (const sequence of [ack.handled, ack.arrived]) at = frame.writeUIntLE(sequence, at, SEQUENCE_BYTES)
   at = frame.writeUInt32LE(ack.transmission, at)
@@ -130,7 +134,7 @@ export function addAck(batch: Buffer, ack: Ack): void {
   batch.writeUInt32LE(ack.transmission, at)
 }
 
-function begin(kind: number, session: string, length: number, epoch = 0): Buffer {
+function newFrame(kind: number, session: string, length: number, epoch = 0): Buffer {
   const frame = Buffer.alloc(length)
   frame[0] = kind
   frame.write(session, SESSION_AT, 'hex')

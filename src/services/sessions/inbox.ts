@@ -94,14 +94,14 @@ export class Inbox implements ReceiverPorts {
     }
     const delivery = incoming.take(batch, this.ports.clock.nowMs())
     if (delivery !== undefined) entry.receiver.run(delivery, delivery.bytes === bytes)
-    this.settle(entry)
+    this.ackAndCleanUp(entry)
   }
 
   onEnd(from: Sender, { session, epoch }: FrameOf<'end'>): void {
     const entry = this.entries.get(session)
     if (entry?.receiver.incoming.from !== from.uid || entry.receiver.incoming.epoch !== epoch) return
     entry.receiver.isEnding = true
-    this.settle(entry)
+    this.ackAndCleanUp(entry)
   }
 
   /** Ends the sessions of a removed member, except those that its next incarnation may resume. */
@@ -113,7 +113,7 @@ export class Inbox implements ReceiverPorts {
       entry.receiver.releaseBuffer()
       if (incoming.isDurable) continue
       entry.receiver.isEnding = true
-      this.settle(entry)
+      this.ackAndCleanUp(entry)
     }
   }
 
@@ -166,7 +166,7 @@ export class Inbox implements ReceiverPorts {
 
   moved({ incoming }: SessionReceiver): void {
     const entry = this.entries.get(incoming.session)
-    if (entry !== undefined) this.settle(entry)
+    if (entry !== undefined) this.ackAndCleanUp(entry)
   }
 
   retry({ incoming }: SessionReceiver, delayMs: number): void {
@@ -180,14 +180,14 @@ export class Inbox implements ReceiverPorts {
     const receiver = new SessionReceiver(incoming, from, this)
     const entry: Entry = {
       receiver,
-      ackDue: new Deadline(() => this.settle(entry)),
+      ackDue: new Deadline(() => this.ackAndCleanUp(entry)),
       retryDue: new Deadline(() => receiver.resume()),
     }
     this.entries.set(session, entry)
   }
 
   /** Sends or schedules the pending ack, and deletes the session if it has ended. */
-  private settle(entry: Entry): void {
+  private ackAndCleanUp(entry: Entry): void {
     const { receiver, ackDue } = entry
     const { incoming } = receiver
     const { dueMs, session, from } = incoming

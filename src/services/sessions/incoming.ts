@@ -26,9 +26,10 @@ interface Held extends Delivery {
   readonly size: number
 }
 
-const NOTHING: Range = [0, 0]
+const NO_RANGE: Range = [0, 0]
 
 export class Incoming {
+  /** All messages up to `arrived` were received or skipped, and all up to `handled` are done with. */
   arrived: number
   handled: number
   /** The size of the buffered batches. */
@@ -37,12 +38,12 @@ export class Incoming {
   /** In-order batches that wait for the handlers. */
   private readonly queue: Held[] = []
   /** Batches that arrived after a gap, sorted by sequence number. */
-  private readonly stash: Held[] = []
-  private isOut = false
-  private refused = NOTHING
+  private readonly outOfOrder: Held[] = []
+  private isDelivering = false
+  private refused = NO_RANGE
   private unackedBytes = 0
   /** The last message before the sender asked for an ack. It is acknowledged as soon as it is handled. */
-  private awaited: number | undefined
+  private ackRequestedFor: number | undefined
   private ackAtMs = Number.POSITIVE_INFINITY
 
   constructor(
@@ -66,7 +67,7 @@ export class Incoming {
 
   /** True if the ack has no ranges or refusals, so that it fits the slot of a batch. */
   get canPiggyback(): boolean {
-    return this.refused === NOTHING && this.stash.length === 0
+    return this.refused === NO_RANGE && this.outOfOrder.length === 0
   }
 
   /** Handles a repeated hello, which may come from a new incarnation. */
@@ -86,10 +87,10 @@ export class Incoming {
   take(batch: ArrivedBatch, nowMs: number): Delivery | undefined {
     if (batch.transmission > this.lastTransmission) this.lastTransmission = batch.transmission
     const [, refusedTo] = this.refused
-    if (refusedTo > 0 && batch.base > refusedTo) this.refused = NOTHING
+    if (refusedTo > 0 && batch.base > refusedTo) this.refused = NO_RANGE
     if (batch.base > this.arrived + 1) this.skipTo(batch.base - 1)
     if (batch.count === 0) {
-      this.awaited = this.arrived
+      this.ackRequestedFor = this.arrived
       this.scheduleAck(nowMs)
       return this.next()
     }
@@ -100,33 +101,33 @@ export class Incoming {
     }
     const size = batch.bytes.length - batch.at
     if (batch.first > this.arrived + 1) {
-      const isFirstGap = this.stash.length === 0
-      if (this.hasRoomFor(size)) this.hold(this.stash, batch, last, size)
+      const isFirstGap = this.outOfOrder.length === 0
+      if (this.hasRoomFor(size)) this.hold(this.outOfOrder, batch, last, size)
       this.scheduleAck(isFirstGap ? nowMs : nowMs + SESSION_LIMITS.ackDelayMs)
       return this.next()
     }
-    const isIdle = !this.isOut && this.queue.length === 0
+    const isIdle = !this.isDelivering && this.queue.length === 0
     if (!isIdle && !this.hasRoomFor(size)) return this.next()
     const after = this.arrived
     this.unackedBytes += size
-    const dueNow = this.unackedBytes >= SESSION_LIMITS.ackEveryBytes || this.stash.length > 0
+    const dueNow = this.unackedBytes >= SESSION_LIMITS.ackEveryBytes || this.outOfOrder.length > 0
     this.scheduleAck(dueNow ? nowMs : nowMs + SESSION_LIMITS.ackDelayMs)
     if (!isIdle) {
       this.hold(this.queue, batch, last, size)
       this.arrived = last
-      this.unstash()
+      this.promoteInOrder()
       return this.next()
     }
     this.arrived = last
-    this.unstash()
+    this.promoteInOrder()
     this.handled = after
-    this.isOut = true
+    this.isDelivering = true
     return { bytes: batch.bytes, at: batch.at, first: batch.first, after, last }
   }
 
   /** Marks the current batch as handled, and returns the next one. */
   finished(last: number, nowMs: number): Delivery | undefined {
-    this.isOut = false
+    this.isDelivering = false
     this.progress(last, nowMs)
     return this.next()
   }
@@ -134,7 +135,7 @@ export class Incoming {
   /** Marks the current batch as handled up to `sequence`. */
   progress(sequence: number, nowMs: number): void {
     this.handled = sequence
-    this.scheduleAck(sequence === this.awaited ? nowMs : nowMs + SESSION_LIMITS.ackDelayMs)
+    this.scheduleAck(sequence === this.ackRequestedFor ? nowMs : nowMs + SESSION_LIMITS.ackDelayMs)
   }
 
   /** Rejects a message. Returns false if the sender must first confirm an earlier, separate range. */
@@ -162,11 +163,11 @@ export class Incoming {
   private hasRoomFor(size: number): boolean {
     if (this.heldBytes === 0) return true
     const { heldBytesMax, heldBytesTotalMax, heldBatchesMax } = SESSION_LIMITS
-    if (this.queue.length + this.stash.length >= heldBatchesMax) return false
+    if (this.queue.length + this.outOfOrder.length >= heldBatchesMax) return false
     return this.heldBytes + size <= heldBytesMax && this.all.bytes + size <= heldBytesTotalMax
   }
 
-  private keep(bytes: number): void {
+  private addHeldBytes(bytes: number): void {
     this.heldBytes += bytes
     this.all.bytes += bytes
   }
@@ -174,42 +175,42 @@ export class Incoming {
   /** Stops waiting for messages that the sender has dropped. */
   private skipTo(sequence: number): void {
     this.arrived = sequence
-    this.unstash()
+    this.promoteInOrder()
   }
 
   private next(): Delivery | undefined {
-    if (this.isOut) return undefined
+    if (this.isDelivering) return undefined
     const held = this.queue.shift()
     if (held === undefined) {
       this.handled = this.arrived
       return undefined
     }
-    this.keep(-held.size)
-    this.isOut = true
+    this.addHeldBytes(-held.size)
+    this.isDelivering = true
     this.handled = held.after
     return held
   }
 
   private hold(into: Held[], batch: ArrivedBatch, last: number, size: number): void {
     const { first, bytes, at } = batch
-    const place = into.findLastIndex((held) => held.first <= first) + 1
-    if (into === this.stash && into[place - 1]?.first === first) return
+    const index = into.findLastIndex((held) => held.first <= first) + 1
+    if (into === this.outOfOrder && into[index - 1]?.first === first) return
     // The frame's bytes are borrowed, so copy them.
     const copy = Buffer.from(bytes.subarray(at))
-    into.splice(place, 0, { bytes: copy, at: 0, first, after: Math.max(first - 1, this.arrived), last, size })
-    this.keep(size)
+    into.splice(index, 0, { bytes: copy, at: 0, first, after: Math.max(first - 1, this.arrived), last, size })
+    this.addHeldBytes(size)
   }
 
   /** Moves out-of-order batches to the queue once the gap before them has closed. */
-  private unstash(): void {
+  private promoteInOrder(): void {
     for (
-      let held = this.stash[0];
+      let held = this.outOfOrder[0];
       held !== undefined && held.first <= this.arrived + 1;
-      held = this.stash[0]
+      held = this.outOfOrder[0]
     ) {
-      this.stash.shift()
+      this.outOfOrder.shift()
       if (held.last <= this.arrived) {
-        this.keep(-held.size)
+        this.addHeldBytes(-held.size)
         continue
       }
       this.queue.push({ ...held, after: this.arrived })
@@ -219,7 +220,7 @@ export class Incoming {
 
   private ranges(): Range[] {
     const ranges: [number, number][] = []
-    for (const { first, last } of this.stash) {
+    for (const { first, last } of this.outOfOrder) {
       const before = ranges[ranges.length - 1]
       if (before !== undefined && first <= before[1] + 1) before[1] = Math.max(before[1], last)
       else if (ranges.length < SESSION_LIMITS.rangesMax) ranges.push([first, last])

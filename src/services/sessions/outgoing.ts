@@ -56,7 +56,7 @@ export class Outgoing {
 
   /** Applies the inputs, then sends newly appended messages. */
   handle(inputs: readonly OutgoingInput[], nowMs: number): readonly OutgoingEffect[] {
-    for (const input of inputs) if (!this.over) this.take(input, nowMs)
+    for (const input of inputs) if (!this.over) this.handleInput(input, nowMs)
     if (!this.over) {
       this.expire(nowMs)
       if (this.lastTransmission >= SESSION_LIMITS.transmissionsMax) this.restartCounter(nowMs)
@@ -92,12 +92,12 @@ export class Outgoing {
     const { outbox } = this
     const { length } = outbox
     this.dropped.push(outbox.dropOldest())
-    if (outbox.length < length) this.recount()
+    if (outbox.length < length) this.recountWindow()
   }
 
   private takeEffects(): readonly OutgoingEffect[] {
     if (this.dropped.length > 0) {
-      this.lose('outboxFull', this.dropped)
+      this.reportLoss('outboxFull', this.dropped)
       this.dropped = []
     }
     const { effects } = this
@@ -105,20 +105,20 @@ export class Outgoing {
     return effects
   }
 
-  private take(input: OutgoingInput, nowMs: number): void {
+  private handleInput(input: OutgoingInput, nowMs: number): void {
     switch (input.type) {
       case 'peer':
         return this.setPeer(input.uid, nowMs)
       case 'removed':
         return this.removed(input.uid, input.cause)
       case 'welcome':
-        if (input.from === this.peer && input.epoch > this.epoch) this.open(input.epoch, input.handled)
+        if (input.from === this.peer && input.epoch > this.epoch) this.onWelcome(input.epoch, input.handled)
         return
       case 'ack':
-        if (input.from === this.peer && input.ack.epoch === this.epoch) this.acknowledged(input.ack, nowMs)
+        if (input.from === this.peer && input.ack.epoch === this.epoch) this.onAck(input.ack, nowMs)
         return
       case 'unknown':
-        return this.forgotten(input.from, input.epoch, nowMs)
+        return this.onUnknown(input.from, input.epoch, nowMs)
       case 'renamed':
         return this.waitForPeer()
       case 'moved':
@@ -173,7 +173,7 @@ export class Outgoing {
     this.startHandshake(nowMs)
   }
 
-  private open(epoch: number, handled: number): void {
+  private onWelcome(epoch: number, handled: number): void {
     // Safety: the receiver is ahead of this outbox, and would discard new messages as duplicates.
     if (handled >= this.outbox.base && handled > this.sentUpTo) return this.end('refused')
     this.epoch = epoch
@@ -192,7 +192,7 @@ export class Outgoing {
   }
 
   /** Treats a receiver that has lost the session like a new incarnation. */
-  private forgotten(from: Uid, epoch: number, nowMs: number): void {
+  private onUnknown(from: Uid, epoch: number, nowMs: number): void {
     if (from !== this.peer || epoch !== this.epoch) return
     // The hello was refused: another node uses a copy of this outbox, with different messages.
     if (epoch === 0) return this.end('refused', this.settings.isDurable)
@@ -200,15 +200,15 @@ export class Outgoing {
     else this.startHandshake(nowMs)
   }
 
-  private acknowledged(ack: Ack, nowMs: number): void {
+  private onAck(ack: Ack, nowMs: number): void {
     const { base } = this.outbox
     const [from, to] = ack.refused
     if (to >= base) {
       this.release(from - 1)
-      this.lose('unhandled', this.outbox.dropUpTo(to))
+      this.reportLoss('unhandled', this.outbox.dropUpTo(to))
     }
     this.release(ack.handled)
-    this.recount()
+    this.recountWindow()
     // The receiver repeats the refusal until it sees the new `base`.
     if (to >= base) this.sendBatch(undefined)
     const isProgress = this.markArrived(ack) || this.outbox.base > base
@@ -216,7 +216,7 @@ export class Outgoing {
     if (isProgress || this.sent === 0) this.armRetry(nowMs)
   }
 
-  private lose(loss: SessionLoss, messages: readonly DroppedMessage[]): void {
+  private reportLoss(loss: SessionLoss, messages: readonly DroppedMessage[]): void {
     if (messages.length > 0) this.effects.push({ type: 'undelivered', loss, messages }, { type: 'progress' })
   }
 
@@ -227,7 +227,7 @@ export class Outgoing {
   }
 
   /** Recomputes the window after batches have left the outbox. The oldest batches are those in flight. */
-  private recount(): void {
+  private recountWindow(): void {
     let sent = 0
     let bytes = 0
     // The window size bounds this loop.
@@ -367,8 +367,8 @@ export class Outgoing {
       upTo = lastOf(batch)
     }
     if (upTo === 0) return
-    this.lose('expired', this.outbox.dropUpTo(upTo))
-    this.recount()
+    this.reportLoss('expired', this.outbox.dropUpTo(upTo))
+    this.recountWindow()
   }
 
   /** When the newest message that the batch can contain expires. */

@@ -1,4 +1,8 @@
-/** Delivers the messages of one inbound session to their handlers, one at a time. */
+/**
+ * Delivers the messages of one inbound session to their handlers, one at a time. `Incoming` supplies them in
+ * order. Delivery pauses while an async handler runs, this node is fenced, a topic has no handler yet, or
+ * `resumeAfter` has not said where to start.
+ */
 
 import { isThenable } from '../../messaging/bytes.js'
 import { refusedIssues } from '../../messaging/codecs/invalid-message.js'
@@ -34,7 +38,7 @@ export interface ReceiverPorts
   retry(receiver: SessionReceiver, delayMs: number): void
 }
 
-const NEVER = sharedController().signal
+const NEVER_ABORTED = sharedController().signal
 /** `resumeAfter` has not answered yet. */
 const POSITION_UNKNOWN = -1
 const UNHANDLED: HandledTopic = { handler: undefined }
@@ -56,7 +60,7 @@ class SessionContext implements MessageContext {
   }
 
   get signal(): AbortSignal {
-    return NEVER
+    return NEVER_ABORTED
   }
 
   get session(): { readonly id: string; readonly sequence: number } {
@@ -110,7 +114,7 @@ export class SessionReceiver {
   run(delivery: Delivery, isBorrowed: boolean): void {
     this.begin(delivery, isBorrowed)
     this.deliver()
-    if (this.isBorrowed) this.keepRest()
+    if (this.isBorrowed) this.copyRest()
   }
 
   /** Drops the references to the last batch, which pin a whole receive buffer. */
@@ -165,7 +169,7 @@ export class SessionReceiver {
       this.topic = this.ports.topicOf(name)
     }
     const { handler } = this.topic
-    if (handler === undefined) return this.isRefused()
+    if (handler === undefined) return this.awaitHandlerOrReject()
     this.waitsSinceMs = undefined
     if (this.after === POSITION_UNKNOWN) return this.requestPosition()
     if (this.turns?.mayContinue() === false) return this.yieldTurn(this.turns)
@@ -176,7 +180,7 @@ export class SessionReceiver {
     try {
       const result = handler(view, context)
       if (result === undefined || !isThenable(result)) return true
-      this.wait(result, context)
+      this.awaitHandler(result, context)
       return false
     } catch (error) {
       this.failed(error, context)
@@ -184,7 +188,9 @@ export class SessionReceiver {
     }
   }
 
-  /** Lets timers and other peers run. The progress is acknowledged, so that the sender does not retransmit. */
+  /**
+   * Lets timers and other peers run. The progress is acknowledged, so that the sender does not retransmit.
+   */
   private yieldTurn(turns: Turns): false {
     this.isBusy = true
     this.incoming.progress(this.sequence - 1, this.ports.clock.nowMs())
@@ -214,7 +220,7 @@ export class SessionReceiver {
     return true
   }
 
-  private wait(result: PromiseLike<unknown>, context: SessionContext): void {
+  private awaitHandler(result: PromiseLike<unknown>, context: SessionContext): void {
     this.isBusy = true
     const finish = this.ports.handlerStarted?.(context.topic)
     const proceed = () => {
@@ -230,7 +236,7 @@ export class SessionReceiver {
   }
 
   /** Rejects a message that has had no handler for `handlerWaitMs`. Returns false while it still waits. */
-  private isRefused(): boolean {
+  private awaitHandlerOrReject(): boolean {
     const nowMs = this.ports.clock.nowMs()
     this.waitsSinceMs ??= nowMs
     const { from, to, topic } = this.reader
@@ -298,7 +304,7 @@ export class SessionReceiver {
   }
 
   /** Copies the unhandled rest of a borrowed batch. */
-  private keepRest(): void {
+  private copyRest(): void {
     this.isBorrowed = false
     const { reader } = this
     const from = this.isPending ? reader.from : reader.to

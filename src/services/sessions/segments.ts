@@ -17,8 +17,8 @@ export class SessionSegments {
     const { segmentBytes, segmentBytesMin } = SESSION_LIMITS
     const size = Math.max(bytes, Math.min(segmentBytes, Math.max(segmentBytesMin, 4 * last)))
     if (size === segmentBytes) {
-      const again = this.unused.pop()
-      if (again !== undefined) return again
+      const pooled = this.unused.pop()
+      if (pooled !== undefined) return pooled
     }
     return { bytes: Buffer.allocUnsafeSlow(size), end: 0, batches: 0 }
   }

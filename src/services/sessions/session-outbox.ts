@@ -92,12 +92,12 @@ export class SessionOutbox {
       last.to - last.at + size <= SESSION_LIMITS.batchBytesMax &&
       last.to + ENTRY_OVERHEAD_BYTES_MAX + length <= last.segment.bytes.length
     const batch = fits ? last : this.begin(length, nowMs)
-    const isNamed = fits && topic === this.topic
+    const hasSameTopic = fits && topic === this.topic
     if (topic !== this.topic) {
       this.topic = topic
       this.topicBytes = Buffer.from(topic)
     }
-    const to = writeEntry(batch.segment.bytes, batch.to, isNamed ? undefined : this.topicBytes, bytes)
+    const to = writeEntry(batch.segment.bytes, batch.to, hasSameTopic ? undefined : this.topicBytes, bytes)
     this.bytes += to - batch.to
     batch.to = to
     batch.segment.end = to
@@ -162,9 +162,9 @@ export class SessionOutbox {
 
   /** Drops the messages up to and including `upTo`. */
   dropUpTo(upTo: number): DroppedMessage[] {
-    const given: DroppedMessage[] = []
-    while (this.base <= upTo && this.base < this.next) given.push(this.dropOldest())
-    return given
+    const dropped: DroppedMessage[] = []
+    while (this.base <= upTo && this.base < this.next) dropped.push(this.dropOldest())
+    return dropped
   }
 
   dropOldest(): DroppedMessage {
@@ -177,12 +177,12 @@ export class SessionOutbox {
     const { reader } = this
     for (; this.readerNext <= sequence; this.readerNext += 1) reader.next()
     const bytes = new Uint8Array(reader.bytes.subarray(reader.from, reader.to))
-    const given = { sequence, topic: reader.topic, bytes, maybeDelivered: batch.wasSent }
+    const dropped = { sequence, topic: reader.topic, bytes, maybeDelivered: batch.wasSent }
     const freed = ENTRY_OVERHEAD_BYTES + bytes.length
     batch.freed += freed
     this.bytes -= freed
     this.acknowledge(sequence)
-    return given
+    return dropped
   }
 
   private shift(batch: Batch): void {

@@ -104,14 +104,15 @@ export class ReliableSession implements Session, StoreOwner {
   from: string | undefined
   private isCopy = false
   private readonly due = new Deadline(() => this.handle([]))
-  private readonly forgetDue = new Deadline(() => this.store?.write())
+  /** Deletes acknowledged batches from disk, if no other write does so first. */
+  private readonly pruneDue = new Deadline(() => this.store?.write())
   private readonly highWaterBytes: number
   private readonly highWaterMessages: number
-  private isFlushing = false
+  private isFlushScheduled = false
   /** Pending `moveTo` calls. The handshake waits until the new receiver is recorded on disk. */
   private moves = 0
   private turnMs = 0
-  private knownTopic = ''
+  private checkedTopic = ''
   private drainWaiters: (() => void)[] = []
   private readonly flushWaiters: Waiter[] = []
   private readonly storeWaiters: Waiter[] = []
@@ -164,17 +165,17 @@ export class ReliableSession implements Session, StoreOwner {
     }
     const { outbox } = this
     if (this.error !== undefined || this.isClosing) throw this.whyEnded()
-    if (topic !== this.knownTopic || topic === '') {
+    if (topic !== this.checkedTopic || topic === '') {
       checkTopic(topic)
-      this.knownTopic = topic
+      this.checkedTopic = topic
     }
     const bytes = bytesFor(topic, value)
     if (bytes.length > SESSION_LIMITS.batchBytesMax) this.checkLength(bytes.length)
     const size = bytes.length + ENTRY_OVERHEAD_BYTES
     if (outbox.bytes + size > this.options.bytesMax || outbox.messages >= this.options.messagesMax)
       this.makeRoom(size)
-    if (!this.isFlushing) {
-      this.isFlushing = true
+    if (!this.isFlushScheduled) {
+      this.isFlushScheduled = true
       this.turnMs = this.owner.clock.nowMs()
       this.owner.defer(() => this.flush())
     }
@@ -288,7 +289,7 @@ export class ReliableSession implements Session, StoreOwner {
   onStored(upTo: number): void {
     this.handle([{ type: 'stored', upTo }])
     this.requestAckIfAwaited()
-    release(this.storeWaiters, upTo)
+    resolveUpTo(this.storeWaiters, upTo)
   }
 
   onStoreFailed(error: unknown): void {
@@ -301,7 +302,7 @@ export class ReliableSession implements Session, StoreOwner {
   }
 
   private flush(): void {
-    this.isFlushing = false
+    this.isFlushScheduled = false
     this.handle([])
     this.requestAckIfAwaited()
   }
@@ -330,19 +331,19 @@ export class ReliableSession implements Session, StoreOwner {
     ) {
       if (outbox.messages <= this.highWaterMessages / 2) this.releaseDrain()
     }
-    release(this.flushWaiters, outbox.base - 1)
-    release(this.storeWaiters, outbox.base - 1)
-    if (this.store?.hasStale === true && this.forgetDue.index < 0)
-      this.owner.set(this.forgetDue, this.owner.clock.nowMs() + SESSION_LIMITS.forgetDelayMs)
+    resolveUpTo(this.flushWaiters, outbox.base - 1)
+    resolveUpTo(this.storeWaiters, outbox.base - 1)
+    if (this.store?.hasStale === true && this.pruneDue.index < 0)
+      this.owner.set(this.pruneDue, this.owner.clock.nowMs() + SESSION_LIMITS.forgetDelayMs)
   }
 
   private releaseDrain(): void {
     for (const resolve of this.drainWaiters.splice(0)) resolve()
   }
 
-  private reportDropped(reason: SessionLoss, given: readonly DroppedMessage[]): void {
+  private reportDropped(reason: SessionLoss, dropped: readonly DroppedMessage[]): void {
     if (this.machine.isOver) this.lastLoss = reason
-    const messages = given.map((message): Undelivered => ({ ...message, reason }))
+    const messages = dropped.map((message): Undelivered => ({ ...message, reason }))
     this.owner.undelivered(this.peer, reason, messages)
     const { onUndelivered } = this.options
     if (onUndelivered === undefined) return
@@ -360,7 +361,7 @@ export class ReliableSession implements Session, StoreOwner {
 
   private end(loss: SessionLoss, isKept: boolean): void {
     this.owner.clear(this.due)
-    this.owner.clear(this.forgetDue)
+    this.owner.clear(this.pruneDue)
     if (!isKept) this.store?.erase()
     this.error ??=
       loss === 'refused' && isKept
@@ -402,6 +403,6 @@ export class ReliableSession implements Session, StoreOwner {
   }
 }
 
-function release(waiters: Waiter[], upTo: number): void {
+function resolveUpTo(waiters: Waiter[], upTo: number): void {
   while (waiters[0] !== undefined && waiters[0].upTo <= upTo) waiters.shift()!.resolve()
 }

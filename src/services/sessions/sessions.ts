@@ -259,12 +259,12 @@ export class Sessions implements SessionOwner, MembershipListener {
       // The previous session of this name may still be deleting dropped messages.
       await this.endings.get(name)
       const part = storage.part('sessions')
-      const kept = await readOutbox(part, name)
+      const stored = await readOutbox(part, name)
       if (this.isClosed) throw closedError()
-      const session = this.fromStored(peer, options, kept)
-      session.store = new OutboxStore(part, name, session, kept?.batches)
+      const session = this.fromStored(peer, options, stored)
+      session.store = new OutboxStore(part, name, session, stored?.batches)
       const own = this.ports.chosenNodeId()
-      session.from = session.id === kept?.record.session ? kept.record.from : own
+      session.from = session.id === stored?.record.session ? stored.record.from : own
       if (session.from !== undefined && session.from !== own) session.refuseAsCopy()
       return session
     } catch (error) {
@@ -276,13 +276,13 @@ export class Sessions implements SessionOwner, MembershipListener {
   private fromStored(
     peer: Sender,
     options: ResolvedSessionOptions,
-    kept: StoredOutbox | undefined,
+    stored: StoredOutbox | undefined,
   ): ReliableSession {
-    if (kept === undefined) return this.make(peer, options)
-    const { record, batches } = kept
+    if (stored === undefined) return this.make(peer, options)
+    const { record, batches } = stored
     const outbox = this.newOutbox(options, batches[0]?.first ?? record.base)
-    const sinceWallMs = this.ports.clock.nowMs() - Date.now()
-    for (const { entries, count, atMs } of batches) outbox.restore(entries, count, atMs + sinceWallMs)
+    const wallToClockMs = this.ports.clock.nowMs() - Date.now()
+    for (const { entries, count, atMs } of batches) outbox.restore(entries, count, atMs + wallToClockMs)
     outbox.acknowledge(record.base - 1)
     if (record.to === peer.nodeId)
       return new ReliableSession(record.session, peer, outbox, options, this, record.boundTo)

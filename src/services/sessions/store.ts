@@ -53,11 +53,11 @@ export interface StoreOwner {
 
 export class OutboxStore {
   private isWriting = false
-  private isWanted = false
-  private isOver = false
+  private needsAnotherWrite = false
+  private isErased = false
   /** Batches on disk, oldest first. */
-  private readonly kept: { readonly first: number; readonly last: number }[]
-  private readonly idle: (() => void)[] = []
+  private readonly storedBatches: { readonly first: number; readonly last: number }[]
+  private readonly idleWaiters: (() => void)[] = []
 
   constructor(
     private readonly part: StoragePart,
@@ -66,32 +66,32 @@ export class OutboxStore {
     /** The batches that are already on disk. */
     batches: readonly StoredBatch[] = [],
   ) {
-    this.kept = batches.map(({ first, count }) => ({ first, last: first + count - 1 }))
+    this.storedBatches = batches.map(({ first, count }) => ({ first, last: first + count - 1 }))
   }
 
   /** Deletes the outbox of a session that has ended. */
   erase(): void {
-    this.isOver = true
+    this.isErased = true
     this.write()
   }
 
   /** True if a batch on disk is no longer needed. */
   get hasStale(): boolean {
-    const oldest = this.kept[0]
+    const oldest = this.storedBatches[0]
     return oldest !== undefined && oldest.last < this.owner.outbox.base
   }
 
   write(): void {
     if (this.isWriting) {
-      this.isWanted = true
+      this.needsAnotherWrite = true
       return
     }
     this.isWriting = true
-    this.isWanted = false
-    const value = this.isOver ? undefined : json.encode(STORED_SESSION, this.owner.record())
+    this.needsAnotherWrite = false
+    const value = this.isErased ? undefined : json.encode(STORED_SESSION, this.owner.record())
     const changes: Change[] = [{ key: recordKey(this.name), value }]
     while (this.hasStale)
-      changes.push({ key: batchKey(this.name, this.kept.shift()!.first), value: undefined })
+      changes.push({ key: batchKey(this.name, this.storedBatches.shift()!.first), value: undefined })
     const upTo = this.addBatches(changes)
     this.part.write(changes).then(
       () => this.written(upTo),
@@ -118,7 +118,7 @@ export class OutboxStore {
       value.set(batch.segment.bytes.subarray(batch.at, batch.to), HEAD_BYTES)
       changes.push({ key: batchKey(this.name, batch.first), value })
       upTo = lastOf(batch)
-      this.kept.push({ first: batch.first, last: upTo })
+      this.storedBatches.push({ first: batch.first, last: upTo })
     }
     return upTo
   }
@@ -126,19 +126,19 @@ export class OutboxStore {
   /** Resolves when no write is running. */
   settled(): Promise<void> {
     if (!this.isWriting) return Promise.resolve()
-    return new Promise((resolve) => this.idle.push(resolve))
+    return new Promise((resolve) => this.idleWaiters.push(resolve))
   }
 
   private written(upTo: number): void {
     this.isWriting = false
     // Report even a write without batches. Otherwise the state machine would never request another.
     this.owner.onStored(upTo)
-    if (this.isWanted && !this.isWriting) this.write()
+    if (this.needsAnotherWrite && !this.isWriting) this.write()
     if (!this.isWriting) this.release()
   }
 
   private release(): void {
-    for (const resolve of this.idle.splice(0)) resolve()
+    for (const resolve of this.idleWaiters.splice(0)) resolve()
   }
 }
 

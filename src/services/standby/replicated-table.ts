@@ -1,6 +1,7 @@
 /**
  * Connects the coordinator's table of units and locks to the node for one term: requests, a timer and the
- * authority record. Rule numbers refer to docs/internals/rules.md.
+ * authority record. `Primary` decides what to send to the standby. Units and locks write with `grant`, and
+ * wait for `whenStored` before they tell the new holder. Rule numbers refer to docs/internals/rules.md.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
@@ -44,7 +45,7 @@ export class ReplicatedTable {
   /** In order of position. */
   readonly #waiters: { readonly position: number; readonly then: (isStored: boolean) => void }[] = []
   #timerAtMs = Number.POSITIVE_INFINITY
-  #isQueued = false
+  #isStepQueued = false
   #isClosed = false
 
   constructor(
@@ -132,10 +133,10 @@ export class ReplicatedTable {
 
   /** The changes of one task travel in one update. */
   #stepSoon(): void {
-    if (this.#isQueued) return
-    this.#isQueued = true
+    if (this.#isStepQueued) return
+    this.#isStepQueued = true
     void Promise.resolve().then(() => {
-      this.#isQueued = false
+      this.#isStepQueued = false
       this.#step()
     })
   }

@@ -32,7 +32,7 @@ export class Database {
   readonly #path: string
   #level: Level
   /** The operations that undo the failed write. */
-  #former: readonly Operation[] | undefined
+  #rollback: readonly Operation[] | undefined
 
   /** `open` is called again after a failure. */
   constructor(path: string, level: Level, open: () => Promise<Level>) {
@@ -47,17 +47,17 @@ export class Database {
 
   /** Resolves when the write is synced. Calls must not overlap. */
   async write(operations: readonly Operation[]): Promise<void> {
-    if (this.#former !== undefined) await this.#reopen(this.#former)
+    if (this.#rollback !== undefined) await this.#reopen(this.#rollback)
     try {
       await this.#level.batch([...operations], SYNCED)
     } catch (error) {
       // If the old values cannot be read, skip the rollback, but still reopen to protect later writes.
-      this.#former = await this.#read(operations.map(({ key }) => key)).catch(() => [])
+      this.#rollback = await this.#rollbackFor(operations.map(({ key }) => key)).catch(() => [])
       throw error
     }
   }
 
-  async #read(keys: readonly string[]): Promise<readonly Operation[]> {
+  async #rollbackFor(keys: readonly string[]): Promise<readonly Operation[]> {
     const values = await this.#level.getMany([...keys])
     return keys.map((key, i) => {
       const value = values[i]
@@ -65,7 +65,7 @@ export class Database {
     })
   }
 
-  async #reopen(former: readonly Operation[]): Promise<void> {
+  async #reopen(rollback: readonly Operation[]): Promise<void> {
     const { bavail, bsize } = await statfs(this.#path)
     // Reopening needs free space. Until there is some, keep the database open for reads.
     const { reopenBytesMin } = STORAGE_LIMITS
@@ -77,7 +77,7 @@ export class Database {
       )
     await this.#level.close()
     this.#level = await this.#open()
-    await this.#level.batch([...former], { sync: true })
-    this.#former = undefined
+    await this.#level.batch([...rollback], { sync: true })
+    this.#rollback = undefined
   }
 }

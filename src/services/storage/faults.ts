@@ -48,7 +48,7 @@ export class WriteMonitor {
     this.#isFailing = true
   }
 
-  /** Settles like `write`. */
+  /** Runs `write`, records whether it has failed, and settles like it. */
   async over<T>(write: () => Promise<T>): Promise<T> {
     try {
       const result = await write()
@@ -70,16 +70,16 @@ export class WriteMonitor {
 /** Buffers faults until the node exists and can emit them. */
 export class FaultFeed {
   #listener: OnFault | undefined
-  #early: readonly StorageFault[] = []
+  #buffered: readonly StorageFault[] = []
 
   readonly note: OnFault = (fault) => {
-    if (this.#listener === undefined) this.#early = [...this.#early, fault]
+    if (this.#listener === undefined) this.#buffered = [...this.#buffered, fault]
     else this.#listener(fault)
   }
 
   listen(listener: OnFault): void {
     this.#listener = listener
-    for (const fault of this.#early) listener(fault)
-    this.#early = []
+    for (const fault of this.#buffered) listener(fault)
+    this.#buffered = []
   }
 }

@@ -23,51 +23,51 @@ export async function loadLevel(): Promise<typeof import('classic-level')> {
  * The real paths that this process has locked. Safety: never ask LevelDB to lock one again. It would open and
  * close the lock file, and POSIX releases a lock when the process closes any descriptor of that file.
  */
-const held = new Set<string>()
-const refusals = new WeakSet<SkeinError>()
+const lockedPaths = new Set<string>()
+const inUseErrors = new WeakSet<SkeinError>()
 
 /** Rejects with `ERR_SKEIN_STORAGE`. If the folder is in use, the error names the holder. */
 export async function lockFolder(folder: string): Promise<FolderLock> {
   const real = await realpath(folder).catch((error: unknown) => {
     throw storageError(`${folder} cannot be used; nothing was started`, error)
   })
-  if (held.has(real)) throw await inUse(folder, new Error('this process already has it open'))
-  held.add(real)
+  if (lockedPaths.has(real)) throw await inUseError(folder, new Error('this process already has it open'))
+  lockedPaths.add(real)
   try {
     const lock = await takeLock(folder)
     let released: Promise<void> | undefined
     // Release only once, because another node may have locked the folder since.
-    return { release: () => (released ??= lock.release().then(() => void held.delete(real))) }
+    return { release: () => (released ??= lock.release().then(() => void lockedPaths.delete(real))) }
   } catch (error) {
-    held.delete(real)
+    lockedPaths.delete(real)
     throw error
   }
 }
 
-async function inUse(folder: string, cause: unknown): Promise<SkeinError> {
-  const holder = await readFile(noteIn(folder), 'utf8').catch(() => 'an unknown process')
+async function inUseError(folder: string, cause: unknown): Promise<SkeinError> {
+  const holder = await readFile(holderFileIn(folder), 'utf8').catch(() => 'an unknown process')
   const error = new SkeinError(
     'ERR_SKEIN_STORAGE',
     `${folder} is in use by ${holder}. One process at a time can have it: end that one, or give this node a folder of its own`,
     { cause, retryable: true },
   )
-  refusals.add(error)
+  inUseErrors.add(error)
   return error
 }
 
-function noteIn(folder: string): string {
+function holderFileIn(folder: string): string {
   return join(folder, 'lock', 'held-by')
 }
 
 async function takeLock(folder: string): Promise<FolderLock> {
   const { ClassicLevel } = await loadLevel()
-  const note = noteIn(folder)
+  const holderFile = holderFileIn(folder)
   const level = await open(ClassicLevel, join(folder, 'lock')).catch(async (error: unknown) => {
-    if (codeOf(error) === 'LEVEL_LOCKED') throw await inUse(folder, error)
+    if (codeOf(error) === 'LEVEL_LOCKED') throw await inUseError(folder, error)
     throw storageError(`${folder} cannot be used; nothing was started`, error)
   })
   try {
-    await writeFile(note, `process ${process.pid} on ${hostname()}, since ${new Date().toISOString()}`)
+    await writeFile(holderFile, `process ${process.pid} on ${hostname()}, since ${new Date().toISOString()}`)
   } catch (error) {
     await level.close()
     throw storageError(`${folder} cannot be written to; nothing was started`, error)
@@ -78,7 +78,7 @@ async function takeLock(folder: string): Promise<FolderLock> {
 
 /** True if `lockFolder` failed because the folder is already locked. */
 export function isInUse(error: SkeinError): boolean {
-  return refusals.has(error)
+  return inUseErrors.has(error)
 }
 
 async function open(Level: typeof ClassicLevel, path: string): Promise<ClassicLevel> {

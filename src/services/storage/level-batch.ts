@@ -1,4 +1,7 @@
-/** Parses a write batch in LevelDB's log: the first sequence number, a count, and the operations. */
+/**
+ * Parses a write batch in LevelDB's log: the first sequence number, a count, and the operations. recovery.ts
+ * uses it to check and salvage a database without opening it.
+ */
 import { TableReader } from './level-table.js'
 
 const COUNT_AT = 8

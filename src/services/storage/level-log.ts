@@ -1,7 +1,7 @@
 /**
  * Parses LevelDB's log files to detect damage. LevelDB silently skips records with a bad checksum, and
  * `classic-level` has no option to change that. A log consists of 32 KiB blocks. Each record has a masked
- * CRC32C, a two-byte length, a type and a payload.
+ * CRC32C, a two-byte length, a type and a payload. recovery.ts runs this check before the database is opened.
  */
 import { crc32c } from '../../wire/crc32c.js'
 
@@ -29,7 +29,7 @@ export function readLog(log: Buffer, mayEndEarly: boolean): LogContents {
   const records: Buffer[] = []
   let isDamaged = false
   /** The fragments of the current record. */
-  let parts: Buffer[] | undefined
+  let fragments: Buffer[] | undefined
   let at = 0
   while (at < log.length) {
     const blockEnd = Math.min(log.length, at - (at % BLOCK_BYTES) + BLOCK_BYTES)
@@ -38,24 +38,24 @@ export function readLog(log: Buffer, mayEndEarly: boolean): LogContents {
       const type = log[at + TYPE_AT]!
       const isBeginning = type === FULL || type === FIRST
       // A first or last fragment is missing.
-      if (isBeginning === (parts !== undefined)) isDamaged = true
-      if (isBeginning) parts = []
-      parts?.push(log.subarray(at + HEAD_BYTES, end))
+      if (isBeginning === (fragments !== undefined)) isDamaged = true
+      if (isBeginning) fragments = []
+      fragments?.push(log.subarray(at + HEAD_BYTES, end))
       if (type === FULL || type === LAST) {
-        if (parts !== undefined) records.push(Buffer.concat(parts))
-        parts = undefined
+        if (fragments !== undefined) records.push(Buffer.concat(fragments))
+        fragments = undefined
       }
       at = end
       continue
     }
-    const isFiller = blockEnd - at < HEAD_BYTES && blockEnd % BLOCK_BYTES === 0
-    if (!isFiller && !(mayEndEarly && isUnfinished(log, at))) {
+    const isBlockPadding = blockEnd - at < HEAD_BYTES && blockEnd % BLOCK_BYTES === 0
+    if (!isBlockPadding && !(mayEndEarly && isUnfinished(log, at))) {
       isDamaged = true
-      parts = undefined
+      fragments = undefined
     }
     at = nextRecord(log, at, blockEnd)
   }
-  return { records, isDamaged: isDamaged || (parts !== undefined && !mayEndEarly) }
+  return { records, isDamaged: isDamaged || (fragments !== undefined && !mayEndEarly) }
 }
 
 /**

@@ -1,5 +1,6 @@
 /**
  * Reads the live files from LevelDB's manifest. Other files may be leftovers of an interrupted compaction.
+ * recovery.ts therefore checks only the live tables.
  */
 import { TableReader } from './level-table.js'
 
@@ -13,7 +14,7 @@ export interface LiveFiles {
 
 const LOG_NUMBER = 2
 const NEXT_FILE = 3
-const LAST_WRITE = 4
+const LAST_SEQUENCE = 4
 const COMPARATOR = 1
 const COMPACT_POINTER = 5
 const DELETED_TABLE = 6
@@ -32,11 +33,13 @@ export function liveFilesOf(records: readonly Buffer[]): LiveFiles {
         skipText()
         continue
       }
+      // For the three tags below, this first number is the level.
       const number = reader.number()
       numbers.set(tag, number)
       if (tag === COMPACT_POINTER) skipText()
       else if (tag === DELETED_TABLE) tables.delete(reader.number())
       else if (tag === NEW_TABLE) {
+        // The file number, and then the file size and the smallest and largest key, which are skipped.
         tables.add(reader.number())
         reader.number()
         skipText()
@@ -44,6 +47,6 @@ export function liveFilesOf(records: readonly Buffer[]): LiveFiles {
       }
     }
   }
-  const isComplete = [LOG_NUMBER, NEXT_FILE, LAST_WRITE].every((tag) => numbers.has(tag))
+  const isComplete = [LOG_NUMBER, NEXT_FILE, LAST_SEQUENCE].every((tag) => numbers.has(tag))
   return { tables, log: numbers.get(LOG_NUMBER) ?? 0, isComplete }
 }

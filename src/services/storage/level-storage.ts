@@ -1,4 +1,7 @@
-/** Implements `Storage` on one LevelDB, with group commit: concurrent writes share one sync. */
+/**
+ * Implements `Storage` on one LevelDB, with group commit: concurrent writes share one sync. A part is a key
+ * prefix. Each value is stored with a checksum, which every read verifies.
+ */
 import { join } from 'node:path'
 import { SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
@@ -93,10 +96,10 @@ export class LevelStorage implements Storage {
 
   async #get(key: string): Promise<Uint8Array | undefined> {
     this.#refuseIfClosed()
-    const sealed = await this.#database.level.get(key).catch((error: unknown) => {
+    const checksummed = await this.#database.level.get(key).catch((error: unknown) => {
       throw storageError(`${this.dataDir} cannot be read`, error)
     })
-    return sealed && this.#opened(key, sealed)
+    return checksummed && this.#verified(key, checksummed)
   }
 
   async #getMany(keys: string[]): Promise<readonly (Uint8Array | undefined)[]> {
@@ -104,7 +107,7 @@ export class LevelStorage implements Storage {
     const values = await this.#database.level.getMany(keys, { fillCache: false }).catch((error: unknown) => {
       throw storageError(`${this.dataDir} cannot be read`, error)
     })
-    return values.map((sealed, i) => sealed && this.#opened(keys[i]!, sealed))
+    return values.map((checksummed, i) => checksummed && this.#verified(keys[i]!, checksummed))
   }
 
   async *#entries(prefix: string, from: string): AsyncGenerator<readonly [string, Uint8Array]> {
@@ -112,15 +115,15 @@ export class LevelStorage implements Storage {
     // Part names have no control characters, so this range contains no key of another part.
     const range = { gte: prefix + from, lt: `${prefix.slice(0, -1)}\x01` }
     try {
-      for await (const [key, sealed] of this.#database.level.iterator(range))
-        yield [key.slice(prefix.length), this.#opened(key, sealed)]
+      for await (const [key, checksummed] of this.#database.level.iterator(range))
+        yield [key.slice(prefix.length), this.#verified(key, checksummed)]
     } catch (error) {
       throw storageError(`${this.dataDir} cannot be read`, error)
     }
   }
 
-  #opened(key: string, sealed: Uint8Array): Uint8Array {
-    const value = verifyChecksum(key, sealed)
+  #verified(key: string, checksummed: Uint8Array): Uint8Array {
+    const value = verifyChecksum(key, checksummed)
     if (value !== undefined) return value
     const fault = `the value of ${JSON.stringify(key.replace('\0', '/'))} does not match its checksum`
     this.#onFault({ path: this.dataDir, fault, setAside: undefined })

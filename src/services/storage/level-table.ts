@@ -9,7 +9,7 @@ const MAGIC = Buffer.from('57fb808b247547db', 'hex')
 /** Each block is followed by its compression type and checksum. */
 const TRAILER_BYTES = 5
 
-interface Place {
+interface BlockHandle {
   readonly offset: number
   readonly length: number
 }
@@ -32,24 +32,24 @@ export function readTable(table: Buffer): TableContents {
   const footer = new TableReader(table, table.length - FOOTER_BYTES)
   const [filters, index] = [footer.place(), footer.place()]
   if (!isBlockIntact(table, index)) return lost
-  const blocks = placesIn(table, index)
-  const whole = blocks.filter((block) => isBlockIntact(table, block))
-  const areFiltersWhole =
-    isBlockIntact(table, filters) && placesIn(table, filters).every((block) => isBlockIntact(table, block))
+  const blocks = handlesIn(table, index)
+  const intact = blocks.filter((block) => isBlockIntact(table, block))
+  const areFiltersIntact =
+    isBlockIntact(table, filters) && handlesIn(table, filters).every((block) => isBlockIntact(table, block))
   return {
-    entries: whole.flatMap((block) => entriesOf(table, block)),
-    isDamaged: whole.length < blocks.length || !areFiltersWhole,
+    entries: intact.flatMap((block) => entriesOf(table, block)),
+    isDamaged: intact.length < blocks.length || !areFiltersIntact,
   }
 }
 
-function isBlockIntact(table: Buffer, { offset, length }: Place): boolean {
+function isBlockIntact(table: Buffer, { offset, length }: BlockHandle): boolean {
   const end = offset + length
   // skein never writes compressed blocks.
   if (end + TRAILER_BYTES > table.length || table[end] !== 0) return false
   return maskedSum(table, offset, end + 1) === table.readUInt32LE(end + 1)
 }
 
-function placesIn(table: Buffer, block: Place): readonly Place[] {
+function handlesIn(table: Buffer, block: BlockHandle): readonly BlockHandle[] {
   return entriesOf(table, block).map(({ value }) => new TableReader(value, 0).place())
 }
 
@@ -57,15 +57,15 @@ function placesIn(table: Buffer, block: Place): readonly Place[] {
  * Decodes an intact block. An entry has three lengths (shared key prefix, key suffix and value), followed by
  * the suffix and the value.
  */
-function entriesOf(table: Buffer, { offset, length }: Place): readonly Entry[] {
+function entriesOf(table: Buffer, { offset, length }: BlockHandle): readonly Entry[] {
   const end = offset + length
   const restarts = table.readUInt32LE(end - 4)
   const reader = new TableReader(table, offset)
   const entries: Entry[] = []
   let key = Buffer.alloc(0)
   while (reader.at < end - 4 - 4 * restarts) {
-    const [shared, further, valueBytes] = [reader.number(), reader.number(), reader.number()]
-    key = Buffer.concat([key.subarray(0, shared), reader.take(further)])
+    const [shared, suffixBytes, valueBytes] = [reader.number(), reader.number(), reader.number()]
+    key = Buffer.concat([key.subarray(0, shared), reader.take(suffixBytes)])
     entries.push({ key, value: reader.take(valueBytes) })
   }
   return entries
@@ -97,7 +97,7 @@ export class TableReader {
     return value
   }
 
-  place(): Place {
+  place(): BlockHandle {
     return { offset: this.number(), length: this.number() }
   }
 }

@@ -1,4 +1,7 @@
-/** Stores the members of a node's last cluster, and its seeds, in `last-members.json`. */
+/**
+ * Stores the members of a node's last cluster, and its seeds, in `last-members.json`. After a restart, the
+ * node contacts them before it forms a cluster of its own.
+ */
 import { readFile, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { formatAddress, isUid, parseAddress, type UniqueAddress } from '../../core/model/address.js'
@@ -50,14 +53,14 @@ export class MembersFile {
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') this.#written = NO_MEMBERS
       else {
-        this.#ignored(`it cannot be read: ${reasonOf(error)}`)
+        this.#reportIgnored(`it cannot be read: ${reasonOf(error)}`)
         this.#monitor.suppressNextReport()
       }
       return []
     }
     const found = membersIn(text, this.#cluster)
     if (typeof found === 'string') {
-      this.#ignored(found)
+      this.#reportIgnored(found)
       return []
     }
     this.#written = text
@@ -113,7 +116,7 @@ export class MembersFile {
     await syncFolder(folder)
   }
 
-  #ignored(why: string): void {
+  #reportIgnored(why: string): void {
     const fault = `${why}. This node starts without remembered members`
     this.#onFault({ path: this.#path, fault, setAside: undefined })
   }
@@ -154,11 +157,11 @@ function membersIn(text: string, cluster: string): readonly LastMember[] | strin
   if (file['cluster'] !== cluster) return `it belongs to another cluster, ${JSON.stringify(file['cluster'])}`
   const { members, former = [], seeds = [] } = file
   if (!Array.isArray(members) || !Array.isArray(former) || !Array.isArray(seeds)) return 'it is damaged'
-  const asked = former.map(memberOf).map((member) => member && { ...member, isFormer: true })
-  const listed = seeds
+  const formerMembers = former.map(memberOf).map((member) => member && { ...member, isFormer: true })
+  const seedEntries = seeds
     .map((address) => memberOf({ nodeId: '', address }))
     .map((seed) => seed && { ...seed, isSeed: true })
-  const read = [...members.map(memberOf), ...asked, ...listed]
+  const read = [...members.map(memberOf), ...formerMembers, ...seedEntries]
   return read.every((member) => member !== undefined) ? read : 'it is damaged'
 }
 

@@ -20,7 +20,7 @@ const TABLE = /^\d+\.(ldb|sst)$/
 /** The content of the file `CURRENT`, including the newline. */
 const CURRENT = /^(MANIFEST-\d+)\n$/
 /** The suffix of a key in a table: the sequence number, with the operation in the lowest byte. */
-const MARK_BYTES = 8
+const KEY_TRAILER_BYTES = 8
 const PUT = 1n
 
 export async function recover(
@@ -60,7 +60,7 @@ async function check(
   path: string,
   names: readonly string[],
 ): Promise<{ files: readonly string[]; fault: string | undefined }> {
-  const { live, fault } = await readList(path, names)
+  const { live, fault } = await readLiveFiles(path, names)
   const isLive = (name: string) => live === undefined || live.tables.has(Number.parseInt(name, 10))
   const files = names.filter((name) => LOG.test(name) || (TABLE.test(name) && isLive(name)))
   if (fault !== undefined) return { files, fault }
@@ -98,16 +98,16 @@ async function readWrites(path: string): Promise<{ writes: readonly LoggedWrite[
 }
 
 function writeOf({ key, value }: Entry): LoggedWrite {
-  const mark = key.readBigUInt64LE(key.length - MARK_BYTES)
+  const trailer = key.readBigUInt64LE(key.length - KEY_TRAILER_BYTES)
   return {
-    key: key.subarray(0, -MARK_BYTES),
-    number: mark >> 8n,
-    value: (mark & 255n) === PUT ? value : undefined,
+    key: key.subarray(0, -KEY_TRAILER_BYTES),
+    number: trailer >> 8n,
+    value: (trailer & 255n) === PUT ? value : undefined,
   }
 }
 
 /** Reads the list of live files. If `live` is undefined, all files must be considered. */
-async function readList(
+async function readLiveFiles(
   path: string,
   names: readonly string[],
 ): Promise<{ live: LiveFiles | undefined; fault: string | undefined }> {

@@ -3,7 +3,7 @@
  *
  * The file has two halves of equal size. Each holds a CRC-32 and a length (32 bits, little-endian), then the
  * value. A write syncs the first half before it touches the second. So neither a crash during a write nor
- * damage to one half can roll back a value whose write has completed.
+ * damage to one half can roll back a value whose write has completed. The authority stores its votes in one.
  */
 import { open, readFile, rename } from 'node:fs/promises'
 import zlib from 'node:zlib'
@@ -60,6 +60,7 @@ export class RegisterFile implements Register {
     const file = await open(this.path, 'r+')
     try {
       for (const half of this.#order) {
+        // If this write fails, the next one starts with the same half, so that the other stays intact.
         this.#order = [half, 1 - half]
         const { bytesWritten } = await file.write(frame, 0, frame.length, half * this.#halfBytes)
         if (bytesWritten < frame.length) throw new Error('the disk accepted only a part of the write')

@@ -43,11 +43,11 @@ export class MemberEntries<T extends JsonValue> {
   /** The names that each nodeId's record has. */
   readonly #names = new Map<string, readonly string[]>()
   /** Caches the results of `of` until a record or the cluster state changes. */
-  readonly #answers = new Map<string, readonly MemberEntry<T>[]>()
-  #answeredFor: ClusterState | undefined
+  readonly #cache = new Map<string, readonly MemberEntry<T>[]>()
+  #cachedForState: ClusterState | undefined
   readonly #listeners = new Set<() => void>()
-  #writing: { cancel(): void } | undefined
-  #isOver = false
+  #writeTimer: { cancel(): void } | undefined
+  #isClosed = false
   /** Counts the malformed records and entries that were skipped. */
   malformed = 0
 
@@ -56,29 +56,29 @@ export class MemberEntries<T extends JsonValue> {
     this.#directory = directory
     this.#prefix = prefix
     this.#read = read
-    for (const record of directory.list(prefix)) this.#learn(record)
+    for (const record of directory.list(prefix)) this.#onRecord(record)
     directory.onChange((record) => {
-      if (record.key.startsWith(prefix)) this.#learn(record)
+      if (record.key.startsWith(prefix)) this.#onRecord(record)
     })
-    runtime.cluster.on('memberRemoved', ({ member }) => this.#forget(member))
+    runtime.cluster.on('memberRemoved', ({ member }) => this.#deleteRecordOf(member))
     // Republish this node's entries under its new uid.
     runtime.cluster.on('rejoining', () => {
       if (this.#own.size > 0) this.#changeOwn()
     })
     void runtime.cluster.closed.then(() => {
-      this.#isOver = true
-      this.#writing?.cancel()
+      this.#isClosed = true
+      this.#writeTimer?.cancel()
     })
   }
 
   /** True once the node has closed. */
   get isOver(): boolean {
-    return this.#isOver
+    return this.#isClosed
   }
 
   /** Throws `ERR_SKEIN_INVALID_OPTION` above the limits, or `ERR_SKEIN_CLOSED`, and then changes nothing. */
   set(name: string, value: T): void {
-    if (this.#isOver)
+    if (this.#isClosed)
       throw new SkeinError(
         'ERR_SKEIN_CLOSED',
         `${JSON.stringify(name)}: this node is closed; nothing changed`,
@@ -107,15 +107,15 @@ export class MemberEntries<T extends JsonValue> {
     const byNodeId = this.#published.get(name)
     if (byNodeId === undefined) return NONE
     const { state } = this.#runtime.cluster
-    if (state !== this.#answeredFor) this.#answers.clear()
-    this.#answeredFor = state
-    let answer = this.#answers.get(name)
+    if (state !== this.#cachedForState) this.#cache.clear()
+    this.#cachedForState = state
+    let answer = this.#cache.get(name)
     if (answer === undefined) {
       answer = state.members.flatMap((member) => {
         const entry = byNodeId.get(member.nodeId)
         return entry?.uid === member.uid ? [{ member, value: entry.value }] : []
       })
-      this.#answers.set(name, answer)
+      this.#cache.set(name, answer)
     }
     return answer
   }
@@ -143,9 +143,9 @@ export class MemberEntries<T extends JsonValue> {
   }
 
   #write(): void {
-    if (this.#isOver) return
-    this.#writing ??= this.#runtime.clock.schedule(0, () => {
-      this.#writing = undefined
+    if (this.#isClosed) return
+    this.#writeTimer ??= this.#runtime.clock.schedule(0, () => {
+      this.#writeTimer = undefined
       const { nodeId, uid } = this.#self
       const key = this.#prefix + nodeId
       try {
@@ -161,26 +161,26 @@ export class MemberEntries<T extends JsonValue> {
     })
   }
 
-  #learn({ key, value }: DirectoryRecord): void {
+  #onRecord({ key, value }: DirectoryRecord): void {
     const nodeId = key.slice(this.#prefix.length)
-    const sheet = value === undefined ? undefined : readMemberRecord(value)
-    if (value !== undefined && sheet === undefined) this.malformed += 1
+    const record = value === undefined ? undefined : readMemberRecord(value)
+    if (value !== undefined && record === undefined) this.malformed += 1
     const { self } = this.#runtime.cluster
     if (nodeId === self.nodeId) {
       // Repair the record if an earlier incarnation wrote it, or a peer deleted it by mistake. Never
       // overwrite that of a later incarnation.
-      const isOwn = sheet?.uid === self.uid
-      const isDue = this.#own.size > 0 ? !isOwn : value !== undefined
-      if (isDue && (sheet === undefined || sheet.uid <= self.uid)) this.#write()
+      const isOwn = record?.uid === self.uid
+      const needsRepair = this.#own.size > 0 ? !isOwn : value !== undefined
+      if (needsRepair && (record === undefined || record.uid <= self.uid)) this.#write()
       return
     }
     const entries = new Map<string, T>()
-    for (const [name, encoded] of sheet?.entries ?? []) {
+    for (const [name, encoded] of record?.entries ?? []) {
       const read = this.#read(encoded)
       if (read === undefined) this.malformed += 1
       else entries.set(name, read)
     }
-    this.#replace(nodeId, sheet?.uid ?? NO_UID, entries)
+    this.#replace(nodeId, record?.uid ?? NO_UID, entries)
   }
 
   #replace(nodeId: string, uid: Uid, entries: ReadonlyMap<string, T>): void {
@@ -195,7 +195,7 @@ export class MemberEntries<T extends JsonValue> {
     }
     if (entries.size > 0) this.#names.set(nodeId, [...entries.keys()])
     else this.#names.delete(nodeId)
-    this.#answers.clear()
+    this.#cache.clear()
     for (const listener of [...this.#listeners]) listener()
   }
 
@@ -203,13 +203,13 @@ export class MemberEntries<T extends JsonValue> {
    * Deletes the record of a removed member. Only the first reachable member that has a record does so. If the
    * deletion races with a restart, the new incarnation rewrites its record.
    */
-  #forget(gone: Member): void {
+  #deleteRecordOf(gone: Member): void {
     const { members } = this.#runtime.cluster.state
-    const tidy = members.find(
+    const deleter = members.find(
       ({ nodeId, uid, reachability }) =>
         uid !== gone.uid && reachability === 'reachable' && this.#names.has(nodeId),
     )
-    if (tidy?.uid !== this.#self.uid) return
+    if (deleter?.uid !== this.#self.uid) return
     const key = this.#prefix + gone.nodeId
     const value = this.#directory.get(key)?.value
     if (value !== undefined && readMemberRecord(value)?.uid === gone.uid) this.#directory.remove(key)

@@ -20,15 +20,17 @@ export class OrderedDecoder {
     this.#refuse = (issues, cause) => refusedInput(topic, issues, cause)
   }
 
-  /** Calls `take` with the decoded value, and returns its result. Throws or rejects for an invalid value. */
-  read(bytes: Uint8Array, take: (value: unknown) => unknown): unknown {
+  /**
+   * Calls `deliver` with the decoded value, and returns its result. Throws or rejects for an invalid value.
+   */
+  read(bytes: Uint8Array, deliver: (value: unknown) => unknown): unknown {
     if (this.#waiting > 0) this.#refuseIfFull(bytes.length)
     const value = this.#coding.read(bytes, this.#refuse)
-    if (this.#waiting === 0 && !(value instanceof Promise)) return take(value)
-    return this.#inTurn(value, bytes.length, take)
+    if (this.#waiting === 0 && !(value instanceof Promise)) return deliver(value)
+    return this.#deliverInOrder(value, bytes.length, deliver)
   }
 
-  #inTurn(value: unknown, bytes: number, take: (value: unknown) => unknown): Promise<unknown> {
+  #deliverInOrder(value: unknown, bytes: number, deliver: (value: unknown) => unknown): Promise<unknown> {
     this.#waiting += 1
     this.#waitingBytes += bytes
     const turn = Promise.allSettled([value, this.#last])
@@ -36,7 +38,7 @@ export class OrderedDecoder {
       this.#waiting -= 1
       this.#waitingBytes -= bytes
       if (read.status === 'rejected') throw read.reason
-      return take(read.value)
+      return deliver(read.value)
     })
     // Do not wait for `result`: a slow subscriber must not delay later messages.
     this.#last = turn.then(() => undefined)

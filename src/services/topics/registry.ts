@@ -48,7 +48,7 @@ export interface ServiceRegistry {
   router(key: string, options?: RouterOptions): Router
 }
 
-const name = text(SERVICE_LIMITS.nameBytesMax)
+const checkName = text(SERVICE_LIMITS.nameBytesMax)
 
 /** The events that can change the result of `find`. */
 const CHANGES = [
@@ -81,7 +81,7 @@ export class Services implements ServiceRegistry {
   }
 
   register(key: string, options: RegisterOptions = {}): Registration {
-    name(key, 'key')
+    checkName(key, 'key')
     const reader = new Reader(options, '', ['metadata', 'signal'], new Map())
     const value = Object.fromEntries(reader.optional('metadata', metadataCheck, []))
     return registered(() => this.#offer(key, value), reader.optional('signal', abortSignal, undefined))
@@ -111,7 +111,7 @@ export class Services implements ServiceRegistry {
     listener: (offers: readonly Offer[]) => void,
     options?: ListenOptions,
   ): Registration {
-    name(key, 'key')
+    checkName(key, 'key')
     if (typeof listener !== 'function') throw new InvalidOptionError('listener', listener, 'a function')
     return registered(() => this.#follow(key, listener), signalOf(options))
   }
@@ -141,23 +141,23 @@ export class Services implements ServiceRegistry {
 
   router(key: string, options: RouterOptions = {}): Router {
     const { cluster, clock, random, reach } = this.#runtime
-    let from: readonly [ClusterState, readonly Offer[]] | undefined
-    let seen: ClusterState
+    let cachedFor: readonly [ClusterState, readonly Offer[]] | undefined
+    let cachedState: ClusterState
     // The router detects changes by identity, so return the same object for an unchanged member.
-    const holders = new WeakMap<Member, Member>()
-    const holderOf = ({ member }: Offer): Member => {
-      const holder = holders.get(member) ?? { ...member, roles: [key] }
-      holders.set(member, holder)
-      return holder
+    const routees = new WeakMap<Member, Member>()
+    const routeeOf = ({ member }: Offer): Member => {
+      const routee = routees.get(member) ?? { ...member, roles: [key] }
+      routees.set(member, routee)
+      return routee
     }
-    return createRouter(resolveRouterOptions(name(key, 'key'), options), {
+    return createRouter(resolveRouterOptions(checkName(key, 'key'), options), {
       // Present the providers to the router as members whose role is `key`.
       state: () => {
         const offers = this.find(key)
-        if (from?.[0] === cluster.state && from[1] === offers) return seen
-        from = [cluster.state, offers]
-        seen = { ...cluster.state, members: offers.map(holderOf) }
-        return seen
+        if (cachedFor?.[0] === cluster.state && cachedFor[1] === offers) return cachedState
+        cachedFor = [cluster.state, offers]
+        cachedState = { ...cluster.state, members: offers.map(routeeOf) }
+        return cachedState
       },
       nowMs: () => clock.nowMs(),
       random,
@@ -185,8 +185,8 @@ export class Services implements ServiceRegistry {
 
 function offersOf(entries: readonly MemberEntry<Metadata>[]): readonly Offer[] {
   const offers = entries.map(({ member, value }) => ({ member, metadata: value }))
-  const isFirst = ({ member }: Offer) => isReady(member)
-  return [...offers.filter(isFirst), ...offers.filter((offer) => !isFirst(offer))]
+  const isReadyOffer = ({ member }: Offer) => isReady(member)
+  return [...offers.filter(isReadyOffer), ...offers.filter((offer) => !isReadyOffer(offer))]
 }
 
 function readMetadata(value: JsonValue): Metadata | undefined {

@@ -49,15 +49,16 @@ export class TopicInbox {
       throw error
     }
     this.#subscribers.set(topic, subscribers)
-    this.#runtime.setSubscribers(topic, readsAtOnce(this.#receiveSent))
+    this.#runtime.setSubscribers(topic, readsAtOnce(this.#receiveDirect))
     this.#listen()
-    let isOver = false
+    let isUnsubscribed = false
     return () => {
-      if (isOver) return
-      isOver = true
+      if (isUnsubscribed) return
+      isUnsubscribed = true
       remove()
-      const left = subscribers.groups()
-      if (left.length > 0 && !this.#entries.isOver) return this.#entries.set(topic, left)
+      const remainingGroups = subscribers.groups()
+      if (remainingGroups.length > 0 && !this.#entries.isOver)
+        return this.#entries.set(topic, remainingGroups)
       this.#entries.delete(topic)
       this.#subscribers.delete(topic)
       this.#runtime.setSubscribers(topic, undefined)
@@ -69,10 +70,10 @@ export class TopicInbox {
     if (this.#isListening) return
     this.#isListening = true
     // `Subscribers` decides for each subscriber whether it needs a copy.
-    this.#runtime.cluster.handle(PUBLISHED_TOPIC, readsAtOnce(this.#receive.bind(this)))
+    this.#runtime.cluster.handle(PUBLISHED_TOPIC, readsAtOnce(this.#receivePublished.bind(this)))
   }
 
-  #receive(bytes: BorrowedBytes, { from, headers }: MessageContext): Promise<void> | undefined {
+  #receivePublished(bytes: BorrowedBytes, { from, headers }: MessageContext): Promise<void> | undefined {
     const message = readTopicFrame(bytes)
     if (message === undefined)
       return void this.#runtime.publish(lostMessage('refused', from, '', bytes.length))
@@ -86,7 +87,7 @@ export class TopicInbox {
   }
 
   /** Handles a message that was sent directly to this node, not published. */
-  readonly #receiveSent = (bytes: BorrowedBytes, context: MessageContext): Promise<void> | undefined => {
+  readonly #receiveDirect = (bytes: BorrowedBytes, context: MessageContext): Promise<void> | undefined => {
     const handlers = this.#subscribers.get(context.topic)?.chooseHere() ?? []
     // The subscribers have unsubscribed while an asynchronous interceptor was running.
     if (handlers.length === 0) return Promise.reject(new RequestDeclined())

@@ -25,10 +25,10 @@ export interface TopicPlan {
  * they return. A group uses those only if it has no ready member.
  */
 export function planOf(topic: string, entries: readonly MemberEntry<readonly string[]>[]): TopicPlan {
-  const here = entries.filter(({ member }) => member.status !== 'exiting' && member.status !== 'down')
+  const active = entries.filter(({ member }) => member.status !== 'exiting' && member.status !== 'down')
   const routes: TopicRoute[] = []
-  for (const group of new Set(here.flatMap(({ value }) => value))) {
-    const members = here.filter(({ value }) => value.includes(group)).map(({ member }) => member)
+  for (const group of new Set(active.flatMap(({ value }) => value))) {
+    const members = active.filter(({ value }) => value.includes(group)).map(({ member }) => member)
     if (group === NO_GROUP) {
       routes.push({ to: 'each', members, head: topicHead({ type: 'each' }, topic) })
       continue
@@ -37,7 +37,7 @@ export function planOf(topic: string, entries: readonly MemberEntry<readonly str
     const head = topicHead({ type: 'group', group }, topic)
     routes.push({ to: 'one', members: ready.length > 0 ? ready : members, head })
   }
-  const all = here.map(({ member }) => member)
+  const all = active.map(({ member }) => member)
   const toAll = { to: 'each', members: all, head: topicHead({ type: 'all' }, topic) } as const
   return { onePerGroup: routes, toAll: all.length > 0 ? [toAll] : [] }
 }

@@ -1,4 +1,8 @@
-/** An async iterator over a subscription. On overflow it yields the buffered messages, and then throws. */
+/**
+ * An async iterator over a subscription. On overflow it yields the buffered messages, and then throws. Under
+ * `for await`, each message counts as running work until the loop is done with it, so that a graceful
+ * shutdown waits for it.
+ */
 import { SkeinError } from '../../errors.js'
 import type { LoopPace } from '../../messaging/dispatch/loop-pace.js'
 import type { Sender } from '../../messaging/messaging.js'
@@ -38,7 +42,7 @@ export class TopicReader<Value> implements TopicMessages<Value> {
   readonly #owner: ReaderOwner<Value>
   /** A queue of two stacks, because `shift` is slow on long arrays. */
   #incoming: Unread<Value>[] = []
-  #next: Unread<Value>[] = []
+  #outgoing: Unread<Value>[] = []
   #bytes = 0
   /** Calls of `next` that wait for a message. */
   readonly #waiters: ((result: Result<Value>) => void)[] = []
@@ -58,11 +62,11 @@ export class TopicReader<Value> implements TopicMessages<Value> {
   push(message: Unread<Value>): void {
     if (this.#isEnded) return this.#owner.lost([message])
     const waiter = this.#waiters.shift()
-    if (waiter !== undefined) return waiter(this.#yield(this.#counted(message)))
+    if (waiter !== undefined) return waiter(this.#yield(this.#countAsWork(message)))
     const { topic, bufferMax, bufferBytesMax } = this.#owner
-    const count = this.#incoming.length + this.#next.length
+    const count = this.#incoming.length + this.#outgoing.length
     if (count === 0 || (count < bufferMax && this.#bytes + message.bytes <= bufferBytesMax)) {
-      this.#incoming.push(this.#counted(message))
+      this.#incoming.push(this.#countAsWork(message))
       this.#bytes += message.bytes
       return
     }
@@ -87,14 +91,15 @@ export class TopicReader<Value> implements TopicMessages<Value> {
 
   /** Calls may overlap, and settle in order. An overflow rejects only one of them. */
   next(): Promise<Result<Value>> {
-    this.#endTurn()
-    const pause = this.#incoming.length + this.#next.length === 0 ? undefined : this.#owner.pace?.pause()
+    this.#finishCurrentWork()
+    const pause = this.#incoming.length + this.#outgoing.length === 0 ? undefined : this.#owner.pace?.pause()
     return pause === undefined ? this.#read() : pause.then(() => this.#read())
   }
 
   #read(): Promise<Result<Value>> {
-    if (this.#next.length === 0) [this.#next, this.#incoming] = [this.#incoming.reverse(), this.#next]
-    const message = this.#next.pop()
+    if (this.#outgoing.length === 0)
+      [this.#outgoing, this.#incoming] = [this.#incoming.reverse(), this.#outgoing]
+    const message = this.#outgoing.pop()
     if (message !== undefined) {
       this.#bytes -= message.bytes
       return Promise.resolve(this.#yield(message))
@@ -107,7 +112,7 @@ export class TopicReader<Value> implements TopicMessages<Value> {
 
   /** `for await` calls it on `break`. */
   return(): Promise<Result<Value>> {
-    this.#endTurn()
+    this.#finishCurrentWork()
     this[Symbol.dispose]()
     return Promise.resolve(DONE)
   }
@@ -119,30 +124,30 @@ export class TopicReader<Value> implements TopicMessages<Value> {
     this.end()
     for (const waiter of this.#waiters.splice(0)) waiter(DONE)
     this.#owner.finished()
-    const unread = [...this.#next.splice(0).reverse(), ...this.#incoming.splice(0)]
+    const unread = [...this.#outgoing.splice(0).reverse(), ...this.#incoming.splice(0)]
     for (const { finish } of unread) finish?.()
     this.#owner.lost(unread)
   }
 
   [Symbol.asyncIterator](): this {
     this.#isLoop = true
-    for (const message of [...this.#next, ...this.#incoming]) this.#counted(message)
+    for (const message of [...this.#outgoing, ...this.#incoming]) this.#countAsWork(message)
     return this
   }
 
-  #counted(message: Unread<Value>): Unread<Value> {
+  #countAsWork(message: Unread<Value>): Unread<Value> {
     if (this.#isLoop) message.finish ??= this.#owner.started()
     return message
   }
 
   #yield({ value, release, finish }: Unread<Value>): Result<Value> {
-    this.#endTurn()
+    this.#finishCurrentWork()
     this.#finishCurrent = finish
     release?.(true)
     return { done: false, value }
   }
 
-  #endTurn(): void {
+  #finishCurrentWork(): void {
     this.#finishCurrent?.()
     this.#finishCurrent = undefined
   }

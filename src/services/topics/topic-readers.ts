@@ -65,7 +65,7 @@ export class TopicReaders {
         unsubscribe?.()
       },
       finished: () => forgetAbort(signal, dispose),
-      lost: (messages) => this.#lose(topic, messages, group !== undefined),
+      lost: (messages) => this.#reportUnread(topic, messages, group !== undefined),
     })
     if (signal?.aborted === true) dispose()
     else {
@@ -81,7 +81,7 @@ export class TopicReaders {
   }
 
   /** Reports unread messages of a group or session, which needed processing. Others are just discarded. */
-  #lose(topic: string, messages: readonly Unread<unknown>[], isOfGroup: boolean): void {
+  #reportUnread(topic: string, messages: readonly Unread<unknown>[], isOfGroup: boolean): void {
     const bySender = new Map<string, Unread<unknown>[]>()
     for (const message of messages) {
       if (message.release !== undefined) message.release(false)
@@ -95,8 +95,8 @@ export class TopicReaders {
   }
 }
 
-function feeder(reader: TopicReader<unknown>, values: OrderedDecoder | undefined): TopicHandler {
-  const keep = (value: unknown, bytes: number, { from, session }: TopicContext) => {
+function feeder(reader: TopicReader<unknown>, decoder: OrderedDecoder | undefined): TopicHandler {
+  const enqueue = (value: unknown, bytes: number, { from, session }: TopicContext) => {
     if (session === undefined) {
       reader.push({ value, bytes, from, release: undefined })
       return CONTINUES_LATER
@@ -106,10 +106,10 @@ function feeder(reader: TopicReader<unknown>, values: OrderedDecoder | undefined
       reader.push({ value, bytes, from, release })
     })
   }
-  return readsAtOnce((lent, context) => {
+  return readsAtOnce((borrowed, context) => {
     // Copy before decoding, because some codecs return views of their input.
-    const bytes = copyBytes(lent)
-    if (values === undefined) return keep(bytes, bytes.length, context)
-    return values.read(bytes, (value) => keep(value, bytes.length, context))
+    const bytes = copyBytes(borrowed)
+    if (decoder === undefined) return enqueue(bytes, bytes.length, context)
+    return decoder.read(bytes, (value) => enqueue(value, bytes.length, context))
   })
 }

@@ -29,7 +29,7 @@ import { lostMessage, TopicInbox } from './topic-inbox.js'
 import { planOf, type TopicPlan, type TopicRoute } from './topic-plan.js'
 import { type ReaderSettings, TopicReaders } from './topic-readers.js'
 
-const name = text(SERVICE_LIMITS.nameBytesMax)
+const checkName = text(SERVICE_LIMITS.nameBytesMax)
 
 /** Errors that do not depend on the receiver. They are thrown to the publisher. */
 const SAME_FOR_ALL: ReadonlySet<SkeinErrorCode> = new Set([
@@ -53,14 +53,17 @@ export class Topics {
   readonly #inbox: TopicInbox
   readonly #readers: TopicReaders
   readonly #congestion: Congestion
-  /** The plans whose latest publication during congestion went to all subscribers of each group. */
-  readonly #wide = new WeakSet<TopicPlan>()
+  /**
+   * The plans whose latest publication during congestion went to all subscribers of each group. `drain()`
+   * then waits for every member, instead of one per group.
+   */
+  readonly #plansSentToAll = new WeakSet<TopicPlan>()
   /** A cache, keyed by the array from `MemberEntries.of`. */
   readonly #plans = new WeakMap<object, TopicPlan>()
   /** The round-robin position of each group, keyed by its array of members. */
   readonly #turns = new WeakMap<object, number>()
   /** The initial position. It is random, so that publishers that start together pick different members. */
-  #turn: number
+  #initialTurn: number
 
   constructor(runtime: ServiceRuntime, directory: Directory) {
     this.#runtime = runtime
@@ -68,7 +71,7 @@ export class Topics {
     this.#inbox = new TopicInbox(runtime, this.#entries)
     this.#readers = new TopicReaders(runtime, this.#inbox)
     this.#congestion = new Congestion(runtime.cluster)
-    this.#turn = Math.floor(runtime.random() * 2 ** 16)
+    this.#initialTurn = Math.floor(runtime.random() * 2 ** 16)
   }
 
   topic(given: string | AnyMessageType, shape?: Shape<unknown>): TypedTopic<unknown> {
@@ -94,7 +97,7 @@ export class Topics {
       subscribe: (handler, options = {}) => {
         if (typeof handler !== 'function') throw new InvalidOptionError('handler', handler, 'a function')
         const { group, signal } = readSubscription(new Reader(options, '', ['group', 'signal'], new Map()))
-        const ofBytes = coding === undefined ? handler : ofValues(handler, topic, coding)
+        const ofBytes = coding === undefined ? handler : decodingHandler(handler, topic, coding)
         return registered(() => this.#inbox.subscribe(topic, ofBytes, group), signal)
       },
       messages,
@@ -110,7 +113,7 @@ export class Topics {
 
   #publish(topic: string, bytes: Uint8Array, { onePerGroup, sending }: Publishing): number {
     const plan = this.#planOf(topic)
-    this.#turn += 1
+    this.#initialTurn += 1
     let sent = 0
     for (const { to, members, head } of onePerGroup ? plan.onePerGroup : plan.toAll) {
       const frame = topicFrame(head, bytes)
@@ -120,14 +123,14 @@ export class Topics {
           : this.#sendToEach(members, topic, frame, sending)
     }
     if (this.#congestion.isClear) return sent
-    if (onePerGroup) this.#wide.delete(plan)
-    else this.#wide.add(plan)
+    if (onePerGroup) this.#plansSentToAll.delete(plan)
+    else this.#plansSentToAll.add(plan)
     return sent
   }
 
   #routesOf(topic: string): readonly TopicRoute[] {
     const plan = this.#planOf(topic)
-    return this.#wide.has(plan) ? plan.toAll : plan.onePerGroup
+    return this.#plansSentToAll.has(plan) ? plan.toAll : plan.onePerGroup
   }
 
   #planOf(topic: string): TopicPlan {
@@ -150,7 +153,7 @@ export class Topics {
 
   /** Tries the next member if a send is refused. A refused send queues nothing, so there is no duplicate. */
   #sendToOne(all: readonly Member[], topic: string, frame: Uint8Array, options?: SendOptions): number {
-    const first = this.#turns.get(all) ?? this.#turn
+    const first = this.#turns.get(all) ?? this.#initialTurn
     this.#turns.set(all, first + 1)
     const { reach } = this.#runtime
     const near = reach.isClear ? all : nearestOf(all, ({ uid }) => reach.distanceOf(uid))
@@ -186,22 +189,26 @@ export class Topics {
 /** `coding` is undefined for a topic of bytes. */
 function resolveTopic(given: string | AnyMessageType, shape: Shape<unknown> | undefined) {
   if (typeof given !== 'object' || given === null) {
-    const topic = name(given, 'name')
+    const topic = checkName(given, 'name')
     if (isMessageType(shape)) return { topic, coding: shape.input }
     return { topic, coding: shape === undefined ? undefined : codingOf(shape, topic, 'shape') }
   }
   const { topic, input } = typeOf(given)
   if (shape !== undefined) throw new InvalidOptionError('shape', shape, 'none: a message type has its own')
-  return { topic: name(topic, 'name'), coding: input }
+  return { topic: checkName(topic, 'name'), coding: input }
 }
 
 function bytesToPublish(topic: string, value: unknown): Uint8Array {
   return isBytes(value) ? value : bytesOfText(value, `the value published to ${JSON.stringify(topic)}`)
 }
 
-function ofValues(handler: TopicHandler<unknown>, topic: string, coding: Coding<unknown>): TopicHandler {
-  const values = new OrderedDecoder(topic, coding)
-  const ofBytes: TopicHandler = (bytes, context) => values.read(bytes, (value) => handler(value, context))
+function decodingHandler(
+  handler: TopicHandler<unknown>,
+  topic: string,
+  coding: Coding<unknown>,
+): TopicHandler {
+  const decoder = new OrderedDecoder(topic, coding)
+  const ofBytes: TopicHandler = (bytes, context) => decoder.read(bytes, (value) => handler(value, context))
   return coding.borrows === false ? readsAtOnce(ofBytes) : ofBytes
 }
 
@@ -213,7 +220,7 @@ function readPublishOptions(options: PublishOptions): Publishing {
 
 function readSubscription(reader: Reader): Pick<ReaderSettings, 'group' | 'signal'> {
   return {
-    group: reader.optional('group', name, undefined),
+    group: reader.optional('group', checkName, undefined),
     signal: reader.optional('signal', abortSignal, undefined),
   }
 }

@@ -1,6 +1,8 @@
 /**
- * The voting half of a member: it promises terms, accepts records, and stores both (A1, A2, A8).
- * Rule numbers refer to docs/internals/rules.md.
+ * The voting half of a member, as in Paxos: it promises terms and accepts records (A1), and reveals them only
+ * once they are stored (A2). It moves to another history only if its own choice of coordinator lists its
+ * history as a loser. It then takes a new voter id, so that it never counts in the old one again (A8). Rule
+ * numbers refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { Emit, VoterState } from './machine-io.js'
@@ -12,11 +14,12 @@ import { applyPatch } from './record-patch.js'
 export const ENDED_HISTORIES_MAX = 16
 
 export class Acceptor {
+  /** The latest state, which can be ahead of `#stored`, the state on disk. */
   #state: VoterState
   #stored: VoterState
   #writing: VoterState | undefined
   /** The last write failed. The next call of the coordinator triggers another attempt. */
-  #hasFailed = false
+  #hasWriteFailed = false
 
   constructor(
     state: VoterState,
@@ -46,7 +49,7 @@ export class Acceptor {
 
   /** For a call from this member's own choice of coordinator. */
   prepare(from: Uid, { term, patch }: Prepare): void {
-    this.#hasFailed = false
+    this.#hasWriteFailed = false
     // A member without a record keeps a copy, so that it never takes this cluster for a first start (A7a).
     if (patch !== undefined && this.record === undefined) this.#change({ record: applyPatch(patch) })
     if (term !== undefined && term > this.#state.promisedTerm)
@@ -55,7 +58,7 @@ export class Acceptor {
 
   /** Returns true if this member now holds the caller's record. */
   accept(from: Uid, { stamp, patch, losers }: Accept, isOwnChoice: boolean): boolean {
-    this.#hasFailed = false
+    this.#hasWriteFailed = false
     const { id, promisedTerm, record: own } = this.#state
     if (stamp.term < promisedTerm) return false
     if (own !== undefined && isStampOf(stamp, own) && stamp.term === promisedTerm) return true
@@ -80,14 +83,14 @@ export class Acceptor {
 
   /** Starts the next write if one is needed. */
   flush(): void {
-    if (this.isStored || this.isWriting || this.#hasFailed) return
+    if (this.isStored || this.isWriting || this.#hasWriteFailed) return
     this.#writing = this.#state
     this.emit({ type: 'store', state: this.#state })
   }
 
   stored(isWritten: boolean): void {
     if (isWritten) this.#stored = this.#writing ?? this.#stored
-    this.#hasFailed = !isWritten
+    this.#hasWriteFailed = !isWritten
     this.#writing = undefined
   }
 

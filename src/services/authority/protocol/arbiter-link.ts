@@ -1,6 +1,7 @@
 /**
- * A9: what this node knows of the arbiter's object. One operation is in flight at most.
- * Rule numbers refer to docs/internals/rules.md.
+ * What this node knows of the arbiter's object: the external value whose compare-and-swap replaces the quorum
+ * of voters (A9). `Candidate` and `Coordinator` read and write through it. At most one operation is in
+ * flight. Rule numbers refer to docs/internals/rules.md.
  */
 import type { ArbiterResult, ArbiterValue, Emit } from './machine-io.js'
 

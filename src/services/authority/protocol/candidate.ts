@@ -1,7 +1,9 @@
 /**
- * A coordinator before it is elected (A1, A7, A9). It polls the members, and asks for promises only when it
- * can win. So without an arbiter, a minority does not raise the term, and cannot depose the coordinator when
- * a partition heals. Rule numbers refer to docs/internals/rules.md.
+ * A coordinator before it is elected. It wins by continuing the newest record with promises from a quorum
+ * (A1), by starting a new history with all members (A7), or by taking over the arbiter's object (A9). It
+ * polls the members, and asks for promises only when it can win. So without an arbiter, a minority does not
+ * raise the term, and cannot depose the coordinator when a partition heals. Rule numbers refer to
+ * docs/internals/rules.md.
  */
 import { type Address, formatAddress } from '../../../core/model/address.js'
 import { ENDED_HISTORIES_MAX } from './acceptor.js'
@@ -27,17 +29,21 @@ export interface Victory {
 
 export class Candidate {
   wait: Wait | undefined
-  /** Non-members whose absence A7 must judge. */
+  /**
+   * Missing voters or seeds that the node should dial. Refusal can allow a new history; silence cannot (A7).
+   */
   probed: readonly Address[] = []
   /** The term that it asks promises for. */
-  #term: number | undefined
+  #proposedTerm: number | undefined
   #record: AuthorityRecord | undefined
   readonly #firstRound: number
   /** When it began to poll, or to ask for promises. */
   #sinceMs: number
   #polledAtMs: number
 
-  /** `usedTerm`: the last term in which this node has written a record. `own`: the record that it has stored. */
+  /**
+   * `usedTerm`: the last term in which this node has written a record. `own`: the record that it has stored.
+   */
   constructor(
     { peers, nowMs, arbiter }: Context,
     private readonly usedTerm: number,
@@ -64,9 +70,9 @@ export class Candidate {
     if (reason === undefined) return this.#waitToStart(context, record, answered)
     const promised = this.#collectPromises(context, answered, areAll)
     const behind = answered.filter((peer) => peer.status.isDiskBehind && !promised.includes(peer))
-    if (this.#term !== undefined && promised.length > 0 && areAll([...promised, ...behind]))
-      return firstRecord(context, answered, this.#term, reason)
-    return this.#waitIfSlow(context, 'members', membersBesides(context, promised))
+    if (this.#proposedTerm !== undefined && promised.length > 0 && areAll([...promised, ...behind]))
+      return firstRecord(context, answered, this.#proposedTerm, reason)
+    return this.#reportWaitIfSlow(context, 'members', membersBesides(context, promised))
   }
 
   /** `unsupported`: the members that do not speak this protocol. They are not called again. */
@@ -77,7 +83,7 @@ export class Candidate {
       this.#polledAtMs = nowMs
       peers.round += 1
     }
-    const [record, term, { wait }] = [this.#record, this.#term, this]
+    const [record, term, { wait }] = [this.#record, this.#proposedTerm, this]
     // Optimisation: without a stamp, every member would return its whole record. With a `wait`, the stamp
     // must name the winner (A8).
     const known = record ?? (wait === undefined ? this.own : undefined)
@@ -104,8 +110,9 @@ export class Candidate {
   #continueHistory(context: Context, base: AuthorityRecord, answered: readonly AnsweredPeer[]) {
     const areEnough = (some: readonly AnsweredPeer[]) => isQuorum(context.settings.rule, base, idsOf(some))
     const promised = this.#collectPromises(context, answered, areEnough)
-    if (this.#term !== undefined && areEnough(promised)) return continued(context, base, this.#term)
-    return this.#waitIfSlow(context, 'members', membersBesides(context, promised))
+    if (this.#proposedTerm !== undefined && areEnough(promised))
+      return continued(context, base, this.#proposedTerm)
+    return this.#reportWaitIfSlow(context, 'members', membersBesides(context, promised))
   }
 
   /** Asks for a term once enough members follow this node. Returns those that have promised it. */
@@ -116,23 +123,27 @@ export class Candidate {
   ): readonly AnsweredPeer[] {
     const { self, peers } = context
     const hasPromised = ({ status }: AnsweredPeer) =>
-      status.promisedTerm === this.#term && status.promisedTo === self.uid
-    const taken = Math.max(
+      status.promisedTerm === this.#proposedTerm && status.promisedTo === self.uid
+    const highestTakenTerm = Math.max(
       ...answered.map((peer) => (hasPromised(peer) ? 0 : peer.status.promisedTerm)),
       ...peers.recordsOf(answered).map(({ term }) => term),
     )
-    if (this.#term !== undefined && taken >= this.#term) this.#term = undefined
-    if (this.#term === undefined && areEnough(answered.filter(({ status }) => status.follows === self.uid))) {
-      this.#term = this.#termAbove(context, answered, taken)
+    if (this.#proposedTerm !== undefined && highestTakenTerm >= this.#proposedTerm)
+      this.#proposedTerm = undefined
+    if (
+      this.#proposedTerm === undefined &&
+      areEnough(answered.filter(({ status }) => status.follows === self.uid))
+    ) {
+      this.#proposedTerm = this.#termAbove(context, answered, highestTakenTerm)
       this.#sinceMs = context.nowMs
       peers.round += 1
     }
     return answered.filter(hasPromised)
   }
 
-  #termAbove({ settings }: Context, answered: readonly AnsweredPeer[], taken: number): number {
+  #termAbove({ settings }: Context, answered: readonly AnsweredPeer[], highestTakenTerm: number): number {
     const least = answered.map(({ status }) => Math.max(status.promisedTerm + 1, status.termMin))
-    return Math.max(taken + 1, this.usedTerm + 1, settings.termMin(), ...least)
+    return Math.max(highestTakenTerm + 1, this.usedTerm + 1, settings.termMin(), ...least)
   }
 
   /** A9. The compare-and-swap of the first record decides the election. */
@@ -144,10 +155,10 @@ export class Candidate {
       arbiter.read(context.nowMs, arbiter.isKnown ? renewalMs(context.leaseMs) : context.retryMs),
     )
     if (arbiter.isKnown && arbiter.value === undefined)
-      return this.#waitIfSlow(context, 'members', membersBesides(context, answered))
+      return this.#reportWaitIfSlow(context, 'members', membersBesides(context, answered))
     const { record, coordinator } = arbiter.value ?? {}
     const holder = record?.voters.filter(({ uid }) => arbiter.isKnown && uid === coordinator) ?? []
-    return this.#waitIfSlow(context, 'arbiter', holder, arbiter.isKnown ? undefined : arbiter.failure)
+    return this.#reportWaitIfSlow(context, 'arbiter', holder, arbiter.isKnown ? undefined : arbiter.failure)
   }
 
   #claimObject(context: Context, { value, changedAtMs }: ArbiterLink, answered: readonly AnsweredPeer[]) {
@@ -162,7 +173,8 @@ export class Candidate {
     context.wakeAt(expiresAtMs)
     if (nowMs >= expiresAtMs || (record.voters.length === 0 && record.previous === undefined))
       return { ...continued(context, record, term), haveLeasesExpired: true }
-    // Liveness: within one cluster, the side with a quorum takes over before its leases expire. A6 applies.
+    // Liveness: within one cluster, the side with a quorum takes over before its leases expire. It must then
+    // wait for the earlier leases to end (A6).
     const followers = new Set(
       answered.flatMap(({ member, status }) => (status.follows === self.uid ? member : [])),
     )
@@ -172,19 +184,20 @@ export class Candidate {
     return mayTake ? continued(context, record, term) : undefined
   }
 
+  /** No history can continue or start yet. Sets `wait` to the reason, and `probed` to the nodes to dial. */
   #waitToStart(context: Context, record: AuthorityRecord | undefined, answered: readonly AnsweredPeer[]) {
     const { peers, settings } = context
     const silent = membersBesides(context, answered)
-    this.#term = undefined
+    this.#proposedTerm = undefined
     if (record !== undefined) {
       const missing = missingVoters(record, idsOf(answered))
       if (silent.length === 0) this.probed = missing.map(({ address }) => address)
       if (answered.length < peers.all.filter(isInReach).length)
-        return this.#waitIfSlow(context, 'voters', missing)
+        return this.#reportWaitIfSlow(context, 'voters', missing)
       this.wait = waitFor('voters', missing)
       return undefined
     }
-    if (silent.length > 0) return this.#waitIfSlow(context, 'members', silent)
+    if (silent.length > 0) return this.#reportWaitIfSlow(context, 'members', silent)
     const {
       isAllowed,
       missingSeeds,
@@ -202,7 +215,7 @@ export class Candidate {
   }
 
   /** Answers that are merely on their way are no reason to report a wait. */
-  #waitIfSlow(context: Context, ...wait: Parameters<typeof waitFor>): undefined {
+  #reportWaitIfSlow(context: Context, ...wait: Parameters<typeof waitFor>): undefined {
     if (context.nowMs >= this.#sinceMs + 2 * renewalMs(context.leaseMs)) this.wait = waitFor(...wait)
     return undefined
   }
@@ -218,7 +231,7 @@ function continued({ leaseMs }: Context, base: AuthorityRecord, term: number): V
   return { base, record: { ...base, term, version: 0, leaseMs: Math.max(base.leaseMs, leaseMs) } }
 }
 
-/** A7. Returns undefined if no member may become a holder. */
+/** The first record of a new history (A7). Returns undefined if no member may become a holder. */
 function firstRecord(
   { peers, self, leaseMs }: Context,
   answered: readonly AnsweredPeer[],

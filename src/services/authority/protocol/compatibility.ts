@@ -5,20 +5,26 @@
 import { hasDurableQuorums } from './quorum.js'
 import type { AuthorityRecord, Voter } from './record.js'
 
-const verdicts = new WeakMap<AuthorityRecord, boolean>()
+const compatibilityCache = new WeakMap<AuthorityRecord, boolean>()
 
 /** True if `basicPart` has the same quorums and holders. To lose revocations and copies is always safe. */
 export function isBackwardCompatible(record: AuthorityRecord): boolean {
-  const verdict = verdicts.get(record) ?? judge(record)
-  verdicts.set(record, verdict)
+  const verdict = compatibilityCache.get(record) ?? checkCompatibility(record)
+  compatibilityCache.set(record, verdict)
   return verdict
 }
 
-function judge({ voters, rules, previous = [], previousRules, holders }: AuthorityRecord): boolean {
+function checkCompatibility({
+  voters,
+  rules,
+  previous = [],
+  previousRules,
+  holders,
+}: AuthorityRecord): boolean {
   if (holders === undefined) return true
-  const differs = (set: readonly Voter[], setRules: number | undefined) =>
+  const hasOtherQuorums = (set: readonly Voter[], setRules: number | undefined) =>
     hasDurableQuorums(set, setRules) && set.some(({ isDurable }) => !isDurable)
-  if (differs(voters, rules) || differs(previous, previousRules)) return false
+  if (hasOtherQuorums(voters, rules) || hasOtherQuorums(previous, previousRules)) return false
   // A member that votes and holds has one entry, which both lists share.
   const voting = new Set(voters)
   return holders.length === voters.length && holders.every((holder) => voting.has(holder))
@@ -31,8 +37,8 @@ export function basicPart(record: AuthorityRecord): AuthorityRecord {
 }
 
 /**
- * Stands in for a record that release 0.3.0 would misread. It is older than every real record, and nobody has
- * the id of its voter. So that release neither continues the history from it, nor assumes a first start.
+ * Stands in for a record that release 0.3.0 would misread. It is older than every real record, and no node
+ * has the id of its voter. So that release neither continues the history from it, nor assumes a first start.
  */
 export function placeholderFor({ history, leaseMs, voters }: AuthorityRecord): AuthorityRecord {
   const absent = { id: '', nodeId: 'a node of release 0.4.0 or later', isDurable: true }

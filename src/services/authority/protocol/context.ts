@@ -1,4 +1,4 @@
-/** What the roles of the coordinator share in one step. */
+/** What `AuthorityMachine` passes to its `Candidate` or `Coordinator`, and their parts, for one step. */
 import type { Member } from '../../../core/model/model.js'
 import type { ArbiterLink } from './arbiter-link.js'
 import type { AuthoritySettings, Emit } from './machine-io.js'

@@ -1,5 +1,9 @@
 /**
- * Which member this node follows as its coordinator (A1, R3, R4).
+ * Chooses the member that this node follows as its coordinator:
+ * - by default the oldest reachable member (A1);
+ * - but the incumbent while it is up, reachable and keeps calling, even if an older member recovers (R3);
+ * - with fast failover, another member while the incumbent's renewal of this node's lease is overdue (R4).
+ *
  * Rule numbers refer to docs/internals/rules.md.
  */
 
@@ -16,26 +20,34 @@ export class CoordinatorChoice {
   #members: readonly Member[] = []
   #oldest: Uid | undefined
   #incumbent: { readonly uid: Uid; readonly untilMs: number } | undefined
-  /** The last other member that has granted a lease, and when it is passed over unless it renews that lease. */
+  /**
+   * The last other member that has granted a lease, and when it is passed over unless it renews that lease.
+   */
   #grantor: { readonly uid: Uid; readonly fromMs: number; readonly untilMs: number } | undefined
   /** Members of release 0.3.0 that have called this node. */
-  readonly #outdated = new Set<Uid>()
+  readonly #oldReleaseMembers = new Set<Uid>()
 
   see(members: readonly Member[]): void {
     this.#members = members
     this.#oldest = oldestOf(members)?.uid
-    for (const uid of this.#outdated) if (memberByUid(members, uid) === undefined) this.#outdated.delete(uid)
+    for (const uid of this.#oldReleaseMembers)
+      if (memberByUid(members, uid) === undefined) this.#oldReleaseMembers.delete(uid)
   }
 
-  /** `accepted`: the caller's record, if this node has accepted it. The caller keeps its role until `untilMs`. */
+  /**
+   * `accepted`: the caller's record, if this node has accepted it. The caller keeps its role until `untilMs`.
+   */
   called(from: Uid, call: Call, accepted: AuthorityRecord | undefined, untilMs: number): void {
-    if (call.rules === undefined) this.#outdated.add(from)
+    if (call.rules === undefined) this.#oldReleaseMembers.add(from)
     if (call.type !== 'accept' || accepted === undefined) return
     // Liveness: members of release 0.3.0 or of another history follow only the oldest member.
     this.#incumbent = isIsolating(accepted) && call.losers.length === 0 ? { uid: from, untilMs } : undefined
   }
 
-  /** R4. `from` is undefined if this node expects no renewal from another member. */
+  /**
+   * Notes a grant, from which the next renewal is timed (R4). `from` is undefined if this node expects no
+   * renewal from another member.
+   */
   granted(from: Uid | undefined, leaseMs: number, nowMs: number): void {
     this.#grantor =
       from === undefined
@@ -47,7 +59,9 @@ export class CoordinatorChoice {
     return this.#grantor?.fromMs ?? Number.POSITIVE_INFINITY
   }
 
-  /** Liveness: a coordinator that has stopped calling loses its precedence, so that all choices agree again. */
+  /**
+   * Liveness: a coordinator that has stopped calling loses its precedence, so that all choices agree again.
+   */
   choose(record: AuthorityRecord | undefined, nowMs: number): Uid | undefined {
     const { uid = '', untilMs = nowMs } = this.#incumbent ?? {}
     const grantor = this.#grantor
@@ -55,8 +69,10 @@ export class CoordinatorChoice {
       return oldestOf(this.#members.filter((member) => member.uid !== uid))?.uid ?? this.#oldest
     const incumbent = nowMs < untilMs ? memberByUid(this.#members, uid) : undefined
     if (incumbent?.status === 'up' && incumbent.reachability === 'reachable') return uid
-    if (this.#outdated.size === 0 || record === undefined || isBackwardCompatible(record)) return this.#oldest
-    return oldestOf(this.#members.filter((member) => !this.#outdated.has(member.uid)))?.uid
+    if (this.#oldReleaseMembers.size === 0 || record === undefined || isBackwardCompatible(record))
+      return this.#oldest
+    // A member of release 0.3.0 cannot read this record, so it cannot coordinate.
+    return oldestOf(this.#members.filter((member) => !this.#oldReleaseMembers.has(member.uid)))?.uid
   }
 }
 

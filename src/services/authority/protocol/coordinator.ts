@@ -1,6 +1,8 @@
 /**
- * The elected coordinator of one term: it commits records and grants leases (A3, A5).
- * Rule numbers refer to docs/internals/rules.md.
+ * The elected coordinator of one term: it commits records and grants leases (A3, A5). It sends its record to
+ * all members in numbered rounds, and their answers are both votes and lease requests. `NextRecord` decides
+ * what it writes, and `LeaseGrants` which members get a lease. Its term ends if it sees a higher one, loses
+ * its quorum, or is not confirmed for one lease time. Rule numbers refer to docs/internals/rules.md.
  */
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Victory } from './candidate.js'
@@ -27,7 +29,7 @@ import { expiryMs, renewalMs } from './timing.js'
 const BASES_MAX = 16
 
 /** A round of calls, and when it began. */
-interface Asked {
+interface RoundStart {
   readonly round: number
   readonly atMs: number
 }
@@ -47,7 +49,7 @@ export class Coordinator {
   #losers: readonly string[]
   #loserTerm = 0
   /** Copies that are not handed to `#next` yet, and the round that a quorum must answer first. */
-  #proposal: { readonly copies: TableCopies; asked?: Asked } | undefined
+  #proposedCopies: { readonly copies: TableCopies; asked?: RoundStart } | undefined
   #isShutDown = false
   #roundAtMs: number
   #confirmedAtMs: number
@@ -78,7 +80,7 @@ export class Coordinator {
   }
 
   proposeCopies(copies: TableCopies): void {
-    if (copies.term === this.term) this.#proposal = { copies }
+    if (copies.term === this.term) this.#proposedCopies = { copies }
   }
 
   /** Returns false if the term is over. */
@@ -93,11 +95,11 @@ export class Coordinator {
     if (this.#grants !== undefined) {
       const inReach = followers.filter(isInReach)
       this.#admitProposal(context)
-      if (!this.#advance(context, this.#grants, inReach)) return false
+      if (!this.#writeNextIfDue(context, this.#grants, inReach)) return false
       if (this.#record.previous !== undefined) this.#next.change.noteWait(context, this.#record, inReach)
       this.#renew(context, this.#grants, followers)
     }
-    this.#call(context, answered)
+    this.#callMembers(context, answered)
     return true
   }
 
@@ -119,10 +121,13 @@ export class Coordinator {
     return value?.coordinator === self.uid && value.record.term === this.term
   }
 
-  /** A8. With an arbiter, its history always wins. */
+  /**
+   * Whether this history wins against all others that members hold, with a term above theirs (A8). With an
+   * arbiter, its history always wins.
+   */
   #winsOverOthers(context: Context, answered: readonly AnsweredPeer[]): boolean {
     const others = this.#otherHistories(context.peers.recordsOf(answered))
-    // A7 has already judged the histories that a first record replaces.
+    // The candidate has already judged the histories that a first record replaces.
     const rivals = others.filter(({ history }) => this.committed || !this.#losers.includes(history.id))
     if (this.committed !== undefined) this.#losers = []
     if (rivals.length === 0) return true
@@ -136,7 +141,7 @@ export class Coordinator {
     return records.filter(({ history }) => history.id !== this.#record.history.id)
   }
 
-  /** A3. */
+  /** Commits the last written record once a quorum, or the arbiter, has accepted it (A3). */
   #commit(context: Context, answered: readonly AnsweredPeer[]): void {
     const record = this.#record
     if (this.committed === record || !this.#isAccepted(context, answered)) return
@@ -162,7 +167,9 @@ export class Coordinator {
     )
   }
 
-  /** A5. */
+  /**
+   * Grants the open batch of lease requests once the term was confirmed after them (A5), and opens the next.
+   */
   #renew(context: Context, grants: LeaseGrants, followers: readonly AnsweredPeer[]): void {
     const { arbiter, peers, settings, nowMs } = context
     const round = grants.openRound
@@ -180,20 +187,23 @@ export class Coordinator {
     this.#roundAtMs = nowMs
   }
 
-  /** Liveness (B3): a coordinator that can send but not hear must not leave its successor without a copy. */
+  /**
+   * Liveness (B3): a coordinator that can send but not hear must not leave its successor without a copy of
+   * the table. So it names itself as the only copy only after a new round is answered.
+   */
   #admitProposal(context: Context): void {
-    const proposal = this.#proposal
+    const proposal = this.#proposedCopies
     if (proposal === undefined) return
     if (proposal.copies.uids.length === 1) {
       proposal.asked ??= { round: ++context.peers.round, atMs: context.nowMs }
-      if (!this.#isHeard(context, proposal.asked)) return
+      if (!this.#isRoundAnswered(context, proposal.asked)) return
     }
     this.#next.copies = proposal.copies
-    this.#proposal = undefined
+    this.#proposedCopies = undefined
   }
 
   /** An arbiter needs no quorum. One answer then suffices, and so does a lease in which nobody took over. */
-  #isHeard({ arbiter, peers, settings, self, nowMs }: Context, { round, atMs }: Asked): boolean {
+  #isRoundAnswered({ arbiter, peers, settings, self, nowMs }: Context, { round, atMs }: RoundStart): boolean {
     const answered = peers.answeredSince(round)
     if (arbiter === undefined) return isQuorum(settings.rule, this.#record, idsOf(answered))
     const isOther = ({ member }: Peer) => member.uid !== self.uid && member.status === 'up'
@@ -201,7 +211,7 @@ export class Coordinator {
   }
 
   /** Writes the next record if one is due. Returns false if it needs a new term. */
-  #advance(context: Context, grants: LeaseGrants, followers: readonly AnsweredPeer[]): boolean {
+  #writeNextIfDue(context: Context, grants: LeaseGrants, followers: readonly AnsweredPeer[]): boolean {
     const record = this.#record
     const term = { record, recordRound: this.#recordRound, grants, followers, loserTerm: this.#loserTerm }
     const { committed = record } = this
@@ -238,7 +248,7 @@ export class Coordinator {
     this.#grants?.setRecords(this.committed ?? this.#record, this.#record)
   }
 
-  #call(context: Context, answered: readonly AnsweredPeer[]): void {
+  #callMembers(context: Context, answered: readonly AnsweredPeer[]): void {
     const { peers, arbiter, self, nowMs, retryMs } = context
     const record = this.#record
     if (nowMs >= this.#roundAtMs + renewalMs(this.#leaseMs)) {

@@ -1,6 +1,7 @@
 /**
- * What every incarnation does, the coordinator included: it answers calls, and holds a lease.
- * Rule numbers refer to docs/internals/rules.md.
+ * What every incarnation does, the coordinator included: it answers calls (`prepare` and `accept`) with its
+ * status, and holds a lease. It leaves the voting to `Acceptor`, which outlives incarnations. Rule numbers
+ * refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { Acceptor } from './acceptor.js'
@@ -19,7 +20,7 @@ import { patchOf } from './record-patch.js'
 
 /**
  * What keeps two nodes from running the same work.
- * - `leases`: the rules A1 to A9.
+ * - `leases`: a node works only while it has a lease from the coordinator (A1 to A9).
  * - `margins`: removal margins, because the strategy has no quorum or a member does not speak this protocol.
  * - `both`: this node needs a lease, but other members may still rely on margins.
  */
@@ -44,7 +45,12 @@ export class Follower {
   #isRetiring = false
   #hasSeenCommit = false
   /** Calls whose answers wait for the disk (A2). */
-  #calls: { readonly from: Uid; readonly ticket: number; readonly call: Call; readonly atMs: number }[] = []
+  #unansweredCalls: {
+    readonly from: Uid
+    readonly ticket: number
+    readonly call: Call
+    readonly atMs: number
+  }[] = []
 
   constructor(
     private readonly settings: AuthoritySettings,
@@ -60,10 +66,12 @@ export class Follower {
     this.hasNews = true
   }
 
+  /** The operator allows a new history without the missing voters (A7c). */
   force(): void {
     this.#isForced = this.hasNews = true
   }
 
+  /** This leaver gives up its vote, although it may still hold a lease (V2). */
   retire(): void {
     this.#isRetiring = this.hasNews = true
   }
@@ -91,19 +99,19 @@ export class Follower {
   }
 
   /**
-   * `mayVote` is false while this node knows of a member that does not speak the protocol. Returns true if this
-   * member has accepted the caller's record.
+   * `mayVote` is false while this node knows of a member that does not speak the protocol. Returns true if
+   * this member has accepted the caller's record.
    */
   called(from: Uid, call: Call, ticket: number, mayVote: boolean, nowMs: number): boolean {
-    this.#calls.push({ from, ticket, call, atMs: nowMs })
+    this.#unansweredCalls.push({ from, ticket, call, atMs: nowMs })
     if (from === this.follows) this.hasNews = false
     if (!mayVote) return false
     if (call.type === 'prepare') {
-      if (from === this.follows) this.#prepare(from, call)
+      if (from === this.follows) this.#onPrepare(from, call)
       return false
     }
     const isAccepted = this.acceptor.accept(from, call, from === this.follows)
-    if (isAccepted) this.#accepted(from, call, nowMs)
+    if (isAccepted) this.#onAccepted(from, call, nowMs)
     return isAccepted
   }
 
@@ -113,17 +121,17 @@ export class Follower {
 
   /** Answers once the disk has written. After `diskWaitMs` it answers with the votes that are stored. */
   answer(nowMs: number, diskWaitMs: number): void {
-    const first = this.#calls[0]
+    const first = this.#unansweredCalls[0]
     if (first === undefined || (this.acceptor.isWriting && nowMs < first.atMs + diskWaitMs)) return
-    const calls = this.#calls.splice(0)
+    const calls = this.#unansweredCalls.splice(0)
     const { record } = this.acceptor.votes
     // A caller that has named this record or a later one has it, also if its earlier calls name an older one.
-    const informed = new Set(calls.filter(({ call }) => !isNewsTo(call, record)).map(({ from }) => from))
+    const informed = new Set(calls.filter(({ call }) => !callerLacks(call, record)).map(({ from }) => from))
     for (const { from, ticket, call } of calls)
       this.emit({ type: 'reply', ticket, status: this.#statusFor(call, !informed.has(from), nowMs) })
   }
 
-  #prepare(from: Uid, call: Prepare): void {
+  #onPrepare(from: Uid, call: Prepare): void {
     this.acceptor.prepare(from, call)
     this.wait = call.wait ?? this.wait
     this.elected = this.stuck = undefined
@@ -132,7 +140,7 @@ export class Follower {
     if (winner !== undefined && winner !== this.acceptor.record?.history.id) this.lease.lose('superseded')
   }
 
-  #accepted(from: Uid, call: Accept, nowMs: number): void {
+  #onAccepted(from: Uid, call: Accept, nowMs: number): void {
     const { lease } = this
     if (lease.grant !== undefined && lease.grant.history !== call.stamp.history) lease.lose('superseded')
     if (this.protection === 'margins') {
@@ -149,7 +157,7 @@ export class Follower {
     if (lease.isReleased) this.isDismissed ||= call.isShutDown || !this.isListed
   }
 
-  #statusFor({ round }: Call, isNews: boolean, nowMs: number): Status {
+  #statusFor({ round }: Call, includesRecord: boolean, nowMs: number): Status {
     const { settings, acceptor } = this
     const { id, promisedTerm, promisedTo, record, discarded } = acceptor.votes
     // A forced cluster formation overrides only the quorum that was missing at that time.
@@ -162,7 +170,7 @@ export class Follower {
       promisedTerm,
       promisedTo,
       stamp: record && stampOf(record),
-      record: isNews && record ? patchOf(record) : undefined,
+      record: includesRecord && record ? patchOf(record) : undefined,
       discarded,
       follows: this.follows,
       termMin: settings.termMin(),
@@ -177,6 +185,6 @@ export class Follower {
   }
 }
 
-function isNewsTo({ stamp }: Call, record: AuthorityRecord | undefined): boolean {
+function callerLacks({ stamp }: Call, record: AuthorityRecord | undefined): boolean {
   return record !== undefined && (stamp?.history !== record.history.id || compareRecords(record, stamp) > 0)
 }

@@ -1,6 +1,8 @@
 /**
- * The lease of one incarnation, as its holder sees it (A5).
- * Rule numbers refer to docs/internals/rules.md.
+ * The lease of one incarnation, as its holder sees it (A5). It runs from when the holder sent its request, on
+ * the holder's own clock, so a delayed grant cannot extend it. Work is normally aborted when it ends. After a
+ * process pause, work is first only suspended (`awaitRenewal`). Rule numbers refer to
+ * docs/internals/rules.md.
  */
 import type { Emit } from './machine-io.js'
 import type { Grant } from './messages.js'

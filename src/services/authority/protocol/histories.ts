@@ -1,6 +1,7 @@
 /**
- * When a history may start (A7), and which of two histories continues (A8).
- * Rule numbers refer to docs/internals/rules.md.
+ * When a history may start (A7), and which of two histories continues (A8). A history is one unbroken
+ * sequence of records. A second one can grant leases beside the first, so a `Candidate` starts one only for a
+ * reason from `reasonToStart`. Rule numbers refer to docs/internals/rules.md.
  */
 import { sameAddress } from '../../../core/model/address.js'
 import type { Context } from './context.js'
@@ -19,8 +20,9 @@ export function endedHistories(
 }
 
 /**
- * A8. `records` has one record per history. A history is durable if its durable voters are a quorum. The
- * order is: durable, else with a quorum present; then more voters; then older.
+ * The record of the history that continues (A8). `records` has one record per history. A history is durable
+ * if its durable voters are a quorum. The order is: durable, else with a quorum present; then more voters;
+ * then older.
  */
 export function winnerOf(
   { settings: { rule } }: Context,

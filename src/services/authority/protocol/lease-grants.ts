@@ -37,13 +37,16 @@ export class LeaseGrants {
     for (const uid of this.#granted.keys()) if (!sinceOf.has(uid)) this.#granted.delete(uid)
     for (const { revocations = [] } of [committed, written])
       for (const { uid } of revocations) sinceOf.delete(uid)
-    const served = holders.filter(({ uid, since }) => sinceOf.get(uid) === since)
-    this.#holders = new Map(served.map((holder) => [holder.uid, holder]))
+    const eligible = holders.filter(({ uid, since }) => sinceOf.get(uid) === since)
+    this.#holders = new Map(eligible.map((holder) => [holder.uid, holder]))
     this.#revocations = new Map(written.revocations?.map((revocation) => [revocation.uid, revocation]))
     this.#leaseMs = written.leaseMs
   }
 
-  /** When the lease has surely ended: the earlier of the bounds of A6 and R2. */
+  /**
+   * When the lease has surely ended: one `expiryMs` after its last possible grant (A6), or after this node
+   * accepted its revocation (R2), whichever is earlier.
+   */
   expiresAtMs(uid: Uid): number {
     const revocation = this.#revocations.get(uid)
     const revokedAtMs = (revocation && this.times.acceptedAtMs(revocation)) ?? Number.POSITIVE_INFINITY

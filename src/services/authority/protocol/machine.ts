@@ -38,10 +38,11 @@ export class AuthorityMachine {
   #role: Candidate | Coordinator | undefined
   #view: View | undefined
   #leaseMs = 0
+  /** The last term that this node has won. It never stands for that term again. */
   #usedTerm = 0
   #waitsSinceMs: number | undefined
-  #wokeAtMs = Number.NEGATIVE_INFINITY
-  #stepMs = Number.NEGATIVE_INFINITY
+  #wakeSentAtMs = Number.NEGATIVE_INFINITY
+  #lastStepAtMs = Number.NEGATIVE_INFINITY
   #deadlineMs = Number.POSITIVE_INFINITY
   /** The sum of this process's pauses. */
   #pausedMs = 0
@@ -82,7 +83,10 @@ export class AuthorityMachine {
     return this.#role instanceof Coordinator ? this.#role.committed : undefined
   }
 
-  /** The addresses that the node should dial, so that A7 can tell refusal from silence. */
+  /**
+   * The addresses that the node should dial, because refusal can allow a new history, and silence cannot
+   * (A7).
+   */
   get probed(): readonly Address[] {
     return this.#role instanceof Candidate ? this.#role.probed : []
   }
@@ -118,7 +122,7 @@ export class AuthorityMachine {
     this.follower.lease.expire(nowMs)
     this.#inputs = [...inputs]
     do {
-      for (const input of this.#inputs.splice(0)) this.#take(input, nowMs)
+      for (const input of this.#inputs.splice(0)) this.#handleInput(input, nowMs)
       this.#step(nowMs)
     } while (this.#inputs.length > 0)
     return this.#effects.splice(0)
@@ -133,23 +137,27 @@ export class AuthorityMachine {
     else if (effect.status !== undefined) this.#inputs.push({ type: 'status', from, status: effect.status })
   }
 
+  /**
+   * A step that is more than one renewal late means that the process was paused. The protocol's waits exclude
+   * that time, but the lease does not. Work that had a lease before the pause gets time for a renewal.
+   */
   #discountPause(nowMs: number): void {
     const { lease } = this.follower
-    const lateMs = nowMs - this.#deadlineMs
-    const wasPaused = lateMs > renewalMs(this.#leaseMs)
-    if (wasPaused) this.#pausedMs += lateMs
-    if (wasPaused && this.#stepMs < lease.untilMs) {
+    const pastDeadlineMs = nowMs - this.#deadlineMs
+    const wasPaused = pastDeadlineMs > renewalMs(this.#leaseMs)
+    if (wasPaused) this.#pausedMs += pastDeadlineMs
+    if (wasPaused && this.#lastStepAtMs < lease.untilMs) {
       lease.awaitRenewal(nowMs)
       this.follower.hasNews = true
     }
-    this.#stepMs = nowMs
+    this.#lastStepAtMs = nowMs
   }
 
-  #take(input: AuthorityInput, nowMs: number): void {
+  #handleInput(input: AuthorityInput, nowMs: number): void {
     const role = this.#role
     switch (input.type) {
       case 'view':
-        return this.#see(input.view, nowMs)
+        return this.#setView(input.view, nowMs)
       case 'message':
         return this.#receive(input.from, input.message, input.ticket, nowMs)
       case 'status':
@@ -179,7 +187,7 @@ export class AuthorityMachine {
     }
   }
 
-  #see(view: View, nowMs: number): void {
+  #setView(view: View, nowMs: number): void {
     if (this.#view !== undefined && view.self.uid !== this.#view.self.uid) {
       this.follower = new Follower(this.#settings, this.#acceptor, this.#emit)
       this.#choice = new CoordinatorChoice()
@@ -195,10 +203,10 @@ export class AuthorityMachine {
       this.follower.hasNews = true
     }
     this.#choice.see(view.members)
-    this.#choose(nowMs)
+    this.#chooseCoordinator(nowMs)
   }
 
-  #choose(nowMs: number): void {
+  #chooseCoordinator(nowMs: number): void {
     this.follower.follow(this.#choice.choose(this.record, nowMs - this.#pausedMs))
   }
 
@@ -214,11 +222,11 @@ export class AuthorityMachine {
     }
     this.#emit({ type: 'reply', ticket, status: undefined })
     if (!isMember) return
-    if (message.type === 'grant') this.#granted(from, message, nowMs)
+    if (message.type === 'grant') this.#onGrant(from, message, nowMs)
     else this.#peers.get(from)!.isDue = true
   }
 
-  #granted(from: Uid, grant: Grant, nowMs: number): void {
+  #onGrant(from: Uid, grant: Grant, nowMs: number): void {
     this.follower.granted(grant, nowMs)
     if (!this.#settings.hasFastFailover || this.follower.lease.grant !== grant) return
     const other = from === this.#view?.self.uid ? undefined : from
@@ -242,7 +250,7 @@ export class AuthorityMachine {
       follower.lease.abortAtMs ?? Number.MAX_VALUE,
     )
     this.#revocationTimes.note(this.record, context.nowMs)
-    this.#choose(nowMs)
+    this.#chooseCoordinator(nowMs)
     context.wakeAt(this.#choice.overdueAtMs)
     this.#acceptor.flush()
     follower.answer(nowMs, renewalMs(this.#leaseMs))
@@ -278,14 +286,14 @@ export class AuthorityMachine {
   #wakeCoordinator(context: Context): void {
     const { follows: to, hasNews } = this.follower
     if (to === undefined || !hasNews || this.legacy.has(to)) {
-      this.#wokeAtMs = Number.NEGATIVE_INFINITY
+      this.#wakeSentAtMs = Number.NEGATIVE_INFINITY
       return
     }
-    if (context.nowMs >= this.#wokeAtMs + context.retryMs) {
-      this.#wokeAtMs = context.nowMs
+    if (context.nowMs >= this.#wakeSentAtMs + context.retryMs) {
+      this.#wakeSentAtMs = context.nowMs
       this.#emit({ type: 'send', to, message: { type: 'wake' } })
     }
-    context.wakeAt(this.#wokeAtMs + context.retryMs)
+    context.wakeAt(this.#wakeSentAtMs + context.retryMs)
   }
 
   #contextOf({ self, members }: View, clockMs: number): Context {

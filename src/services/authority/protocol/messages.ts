@@ -44,7 +44,10 @@ interface Round {
   readonly patch?: RecordPatch | undefined
 }
 
-/** A1. Without a `term` it only collects statuses, like Raft's pre-vote. */
+/**
+ * A candidate asks for the promise of a term (A1). Without a `term` it only collects statuses, like Raft's
+ * pre-vote.
+ */
 export interface Prepare extends Round {
   readonly type: 'prepare'
   readonly term?: number | undefined
@@ -70,12 +73,12 @@ export interface Accept extends Round {
 
 export type Call = Prepare | Accept
 
-/** A5. */
+/** The coordinator grants or renews a lease (A5). */
 export interface Grant {
   readonly type: 'grant'
   readonly history: string
   readonly term: number
-  /** From the holder's entry in the record. */
+  /** The term of the holder's entry in the record. If it changes, the holder aborts its work. */
   readonly since: number
   /** The holder's own `Status.sentAtMs`. The lease runs from then. */
   readonly requestedAtMs: number
@@ -107,7 +110,7 @@ export interface Status {
   readonly termMin: number
   /** The member has stopped all work for good (A6). */
   readonly isReleased: boolean
-  /** A7c was asked for on this member. */
+  /** On this member, an operator or `foundAloneAfterMs` has allowed a new history (A7c). */
   readonly force?: 'operator' | 'timer' | undefined
   /** The member may run work under removal margins. */
   readonly usesMargins: boolean

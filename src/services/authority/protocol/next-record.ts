@@ -1,6 +1,9 @@
 /**
  * Decides what the coordinator of one term writes next: holders, revocations, voters, rules and copies.
- * Rule numbers refer to docs/internals/rules.md.
+ *
+ * The voters change in two steps, through a joint record that also lists the `previous` ones (A4). An
+ * *isolating* record lists its holders apart from its voters, so holders can change in any record. Under the
+ * rules of release 0.3.0 they are one list. Rule numbers refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../core/model/address.js'
 import { basicPart } from './compatibility.js'
@@ -51,8 +54,9 @@ export class NextRecord {
   }
 
   /**
-   * For a record that is not committed yet: returns one that cancels its change of voters, or the same record.
-   * Safety: only a change that this term has begun may be cancelled, because nobody can have finished it.
+   * For a record that is not committed yet: returns one that cancels its change of voters, or the same
+   * record. Safety: only a change that this term has begun may be cancelled, because no other coordinator can
+   * have finished it.
    */
   instead(context: Context, { record, followers }: Term, committed: AuthorityRecord): AuthorityRecord {
     if (committed.previous !== undefined || !this.change.mustTurnBack(context, record, followers))
@@ -72,24 +76,27 @@ export class NextRecord {
       if (this.copies !== undefined) next = { ...next, copies: this.copies }
     }
     this.copies = undefined
-    if (record.previous !== undefined) next = this.#finished(context, term, next)
+    if (record.previous !== undefined) next = this.#finishOrReverse(context, term, next)
     else if (stays) next = this.#withVoters(context, term, next)
-    return next === record || this.#mayFollow(record, next) ? next : undefined
+    return next === record || this.#admitInTerm(record, next) ? next : undefined
   }
 
   /**
    * Safety (A6): a holder that was dropped returns only in a later term. It then aborts its suspended work,
    * and its new lease does not cover assignments from before.
    */
-  #mayFollow(record: AuthorityRecord, next: AuthorityRecord): boolean {
+  #admitInTerm(record: AuthorityRecord, next: AuthorityRecord): boolean {
     const holders = new Set(holdersOf(next).map(({ uid }) => uid))
     if (this.#dropped.size >= DROPPED_MAX || [...holders].some((uid) => this.#dropped.has(uid))) return false
     for (const { uid } of holdersOf(record)) if (!holders.has(uid)) this.#dropped.add(uid)
     return true
   }
 
-  /** A6. Returns the same list if nothing changes. */
-  #holders(context: Context, { record, grants, followers, loserTerm }: Term): readonly Voter[] {
+  /**
+   * Drops holders that have released their lease, or are gone and whose lease has ended (A6). Adds new ones.
+   * Returns the same list if nothing changes.
+   */
+  #nextHolders(context: Context, { record, grants, followers, loserTerm }: Term): readonly Voter[] {
     const { peers, settings, nowMs } = context
     const dropsUnreachable = isIsolating(record) && settings.hasFastFailover
     const hasLeft = ({ uid }: Voter): boolean => {
@@ -104,25 +111,28 @@ export class NextRecord {
     return nextHolders(holdersOf(record), { term: record.term, followers: able, loserTerm, hasLeft })
   }
 
-  /** V1, R1: these changes need no joint record, and do not wait for one. */
+  /**
+   * Updates the holders (V1) and revocations (R1). These changes need no joint record, and do not wait for
+   * one.
+   */
   #withHolders(context: Context, term: Term): AuthorityRecord {
     const { peers, arbiter, self } = context
     const { record, recordRound } = term
-    const holders = this.#holders(context, term)
+    const holders = this.#nextHolders(context, term)
     const revocations = nextRevocations(record, holders, {
       isAbsent: (uid) => uid !== self.uid && !isPresent(peers.get(uid)),
       hasAnswered: (uid) => (peers.get(uid)?.status?.round ?? -1) >= recordRound,
     })
     if (holders === record.holders)
       return revocations === record.revocations ? record : { ...record, revocations }
-    // A9: nobody votes, so the two lists stay equal.
+    // With an arbiter no member votes (A9), so the two lists stay equal.
     const voters = arbiter === undefined ? withEntriesOf(holders, record.voters) : holders
     return { ...record, voters, holders, revocations }
   }
 
   /** Starts a change of voters or of rules, if one is due and can be finished. */
   #withVoters(context: Context, term: Term, next: AuthorityRecord): AuthorityRecord {
-    const wanted = this.#wanted(context, term, next)
+    const wanted = this.#targetRecord(context, term, next)
     if (wanted === undefined || !wanted.voters.some(({ uid }) => uid === context.self.uid)) {
       this.change.end()
       return next
@@ -133,10 +143,10 @@ export class NextRecord {
   }
 
   /** The record that the change would end with. Undefined: the voters and their rules stay. */
-  #wanted(context: Context, term: Term, next: AuthorityRecord): AuthorityRecord | undefined {
+  #targetRecord(context: Context, term: Term, next: AuthorityRecord): AuthorityRecord | undefined {
     const { peers, arbiter } = context
     if (!isIsolating(next)) {
-      const voters = this.#holders(context, term)
+      const voters = this.#nextHolders(context, term)
       if (peers.all.every(hasIsolatingRules))
         return { ...next, voters, holders: voters, rules: ISOLATING_RULES }
       return voters === next.voters ? undefined : { ...next, voters }
@@ -149,8 +159,9 @@ export class NextRecord {
     return voters === next.voters ? undefined : { ...next, voters }
   }
 
-  #finished(context: Context, { record, followers }: Term, next: AuthorityRecord): AuthorityRecord {
-    // Safety: this is a change of its own, with a copy. An earlier term may have written to the new voters alone.
+  #finishOrReverse(context: Context, { record, followers }: Term, next: AuthorityRecord): AuthorityRecord {
+    // Safety: this is a change of its own, with a copy. An earlier term may have written to the new voters
+    // alone.
     if (this.change.mustTurnBack(context, record, followers)) {
       this.change.end()
       return reversed(next)

@@ -1,4 +1,7 @@
-/** What one member knows of the waits that delay only some work, or only for a while. */
+/**
+ * Lists, for `Authority.facts()`, the waits that delay only some work or only for a while: an election, a
+ * stuck change of voters, and revoked holders whose work cannot move yet. The protocol does not depend on it.
+ */
 import type { Context } from './context.js'
 import type { Follower } from './follower.js'
 import { type Wait, waitFor } from './messages.js'

@@ -41,10 +41,15 @@ export function isQuorumOf<T extends Counted>(
   }
 }
 
-/** V3 applies from this number of durable voters on. With fewer, the loss of one or two would stop all work. */
+/**
+ * V3 applies from this number of durable voters on. With fewer, the loss of one or two would stop all work.
+ */
 const DURABLE_VOTERS_MIN = 3
 
-/** True if V3 applies to these voters. */
+/**
+ * True if V3 applies: all durable voters together are a quorum, and every other quorum needs one of them. So
+ * a cluster recovers once its disks are back. `rules` is undefined for release 0.3.0, which lacks V3.
+ */
 export function hasDurableQuorums(voters: readonly Voter[], rules: number | undefined): boolean {
   return rules !== undefined && voters.filter(({ isDurable }) => isDurable).length >= DURABLE_VOTERS_MIN
 }

@@ -1,6 +1,7 @@
 /**
- * Which holders and voters the next record has (A4, A6, V1, V2).
- * Rule numbers refer to docs/internals/rules.md.
+ * Which holders and voters the next record has (A4, A6, V1, V2). A holder may have a lease, and a voter
+ * counts in the quorum. They differ because a downed member loses its vote at once, but stays a holder until
+ * its lease has ended. Rule numbers refer to docs/internals/rules.md.
  */
 
 import { compareAddress, sameAddress } from '../../../core/model/address.js'

@@ -4,7 +4,10 @@
  */
 import type { Uid, UniqueAddress } from '../../../core/model/address.js'
 
-/** A voter or a holder. The vote belongs to `id` and survives restarts. The lease belongs to the incarnation `uid`. */
+/**
+ * A voter or a holder. The vote belongs to `id` and survives restarts. The lease belongs to the incarnation
+ * `uid`.
+ */
 export interface Voter extends UniqueAddress {
   readonly id: string
   readonly roles: readonly string[]
@@ -18,7 +21,7 @@ export interface Voter extends UniqueAddress {
 export const HISTORY_REASONS = ['firstStart', 'upgrade', 'lostVoters', 'timeout', 'override'] as const
 export type HistoryReason = (typeof HISTORY_REASONS)[number]
 
-/** A chain of records. Only A7 starts one. */
+/** A chain of records. A new one starts only for one of `HISTORY_REASONS` (A7). */
 export interface History {
   readonly id: string
   readonly reason: HistoryReason
@@ -30,7 +33,10 @@ export interface History {
   readonly replaces: readonly string[]
 }
 
-/** Names the rules V1 to V3, R1 to R4 and B1 to B4, which release 0.3.0 does not know. */
+/**
+ * Names the rules V1 to V3, R1 to R4 and B1 to B4, which release 0.3.0 does not know. They keep one member's
+ * failure from stopping other work, with separate holders, revocations and a standby.
+ */
 export const ISOLATING_RULES = 2
 
 /** R1: the holder gets no lease. The term and version of the record that first said so identify it. */
@@ -63,7 +69,10 @@ export interface AuthorityRecord {
   /** The rules of `voters` and of `previous`. Undefined: those of release 0.3.0. */
   readonly rules?: typeof ISOLATING_RULES | undefined
   readonly previousRules?: typeof ISOLATING_RULES | undefined
-  /** V1. Ordered by address. Undefined under the rules of release 0.3.0, so use `holdersOf`. */
+  /**
+   * The incarnations that may have a lease, whether or not they vote (V1). Ordered by address. Undefined
+   * under the rules of release 0.3.0, so use `holdersOf`.
+   */
   readonly holders?: readonly Voter[] | undefined
   readonly revocations?: readonly Revocation[] | undefined
   readonly copies?: TableCopies | undefined

@@ -1,6 +1,7 @@
 /**
- * Which holders are revoked (R1), and since when this member knows it (R2).
- * Rule numbers refer to docs/internals/rules.md.
+ * Which holders are revoked (R1), and since when this member knows it (R2). A revocation in the record stops
+ * the renewal of an absent holder's lease. Every member notes when it accepted one, so that a new coordinator
+ * need not restart the wait for that lease. Rule numbers refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { AuthorityRecord, Revocation, Voter } from './record.js'
@@ -18,17 +19,17 @@ export function nextRevocations(
   holders: readonly Voter[],
   { isAbsent, hasAnswered }: RevocationFacts,
 ): readonly Revocation[] | undefined {
-  const standing = new Map(revocations?.map((revocation) => [revocation.uid, revocation]))
+  const existing = new Map(revocations?.map((revocation) => [revocation.uid, revocation]))
   const next: Revocation[] = []
   let kept = 0
   for (const { uid } of holders) {
-    const revocation = standing.get(uid)
+    const revocation = existing.get(uid)
     // Liveness: a withdrawal restarts the wait, so a view that merely lags must not cause one.
     if (!isAbsent(uid) && (revocation === undefined || hasAnswered(uid))) continue
     next.push(revocation ?? { uid, term, version: version + 1 })
     if (revocation !== undefined) kept += 1
   }
-  if (kept === next.length && kept === standing.size) return revocations
+  if (kept === next.length && kept === existing.size) return revocations
   return next.length === 0 ? undefined : next
 }
 
@@ -45,7 +46,9 @@ export class RevocationTimes {
     this.#seen = new Map(timed?.map((one) => [one.uid, one]))
   }
 
-  /** Safety: the time of an earlier revocation of that holder does not count. It may have had leases since. */
+  /**
+   * Safety: the time of an earlier revocation of that holder does not count. It may have had leases since.
+   */
   acceptedAtMs({ uid, term, version }: Revocation): number | undefined {
     const seen = this.#seen.get(uid)
     return seen?.term === term && seen.version === version ? seen.atMs : undefined

@@ -18,7 +18,9 @@ export function leaseTimeMs(wantedMs: number, detectionMs: number): number {
 export const FAILOVER_MS_MIN = 500
 export const FAILOVER_MS_MAX = 3_600_000
 
-/** R3: a coordinator keeps its precedence for this long after its last call, which is two renewals and a half. */
+/**
+ * R3: a coordinator keeps its precedence for this long after its last call, which is two renewals and a half.
+ */
 export const precedenceMs = (leaseMs: number): number => Math.ceil(leaseMs / 4)
 
 /** R4: a renewal is overdue this long after the last one. Half of the lease then remains for an election. */
@@ -32,5 +34,8 @@ export function retryMs(members: number, leaseMs: number): number {
 /** A5: after a local pause, a renewal has failed if it takes longer than this. */
 export const RENEWAL_TIMEOUT_MS = 3000
 
-/** A7c: with an explicit `foundAloneAfterMs`, this suffices if all missing voters refuse connections. */
+/**
+ * A7c: with an explicit `foundAloneAfterMs`, a new history may also start once all missing voters have
+ * refused connections for this long.
+ */
 export const ALL_REFUSE_MS = 15_000

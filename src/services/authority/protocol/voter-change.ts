@@ -1,6 +1,8 @@
 /**
  * One change of voters or of their quorum rule: when it may start, its index copy, and why it is stuck (A4).
- * Rule numbers refer to docs/internals/rules.md.
+ * The coordinator commits a joint record of the old and new voters, copies the index (quorum-index.ts) to the
+ * new ones, and then drops the old ones. `NextRecord` asks this class before each step. Rule numbers refer to
+ * docs/internals/rules.md.
  */
 import type { Context } from './context.js'
 import { type Wait, waitFor } from './messages.js'
@@ -12,14 +14,14 @@ import { renewalMs } from './timing.js'
 export class VoterChange {
   /** Set once the change has waited for two renewals. */
   stuck: Wait | undefined
-  #sinceMs: number | undefined
+  #waitingSinceMs: number | undefined
   /** The joint record under which the index is being copied, and the outcome. */
   #copy: { readonly record: AuthorityRecord; readonly atMs: number; hasFailed: boolean } | undefined
   #isCopied = false
 
   /** No change is wanted, or the last one is complete. */
   end(): void {
-    this.stuck = this.#sinceMs = this.#copy = undefined
+    this.stuck = this.#waitingSinceMs = this.#copy = undefined
     this.#isCopied = false
   }
 
@@ -31,13 +33,15 @@ export class VoterChange {
     return false
   }
 
-  /** True if only the old voters could finish: a disk has failed since the start, or had not been tried yet. */
+  /**
+   * True if only the old voters could finish: a disk has failed since the start, or had not been tried yet.
+   */
   mustTurnBack(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): boolean {
     const { settings, nowMs, leaseMs } = context
     const { voters, rules, previous, previousRules } = joint
     // Safety: under the rules of release 0.3.0, the old voters would become holders again.
     if (previous === undefined || rules === undefined || previousRules === undefined) return false
-    if (nowMs < (this.#sinceMs ?? nowMs) + renewalMs(leaseMs)) return false
+    if (nowMs < (this.#waitingSinceMs ?? nowMs) + renewalMs(leaseMs)) return false
     const able = ableIds(joint, followers)
     return (
       !isQuorumOfSet(settings.rule, voters, rules, able) &&
@@ -65,8 +69,8 @@ export class VoterChange {
   }
 
   noteWait({ nowMs, leaseMs }: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): void {
-    this.#sinceMs ??= nowMs
-    if (nowMs < this.#sinceMs + 2 * renewalMs(leaseMs)) return
+    this.#waitingSinceMs ??= nowMs
+    if (nowMs < this.#waitingSinceMs + 2 * renewalMs(leaseMs)) return
     const able = ableIds(joint, followers)
     this.stuck = waitFor(
       'voters',

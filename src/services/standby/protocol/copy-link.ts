@@ -1,4 +1,8 @@
-/** What the coordinator has yet to send to one standby. Changes of one key are merged while they wait. */
+/**
+ * What the coordinator has yet to send to one standby. Changes of one key are merged while they wait.
+ * `Primary` numbers the changes of its table with rising *positions*, and has one link for each standby. A
+ * new link starts with all keys unsent, and so copies the whole table, page by page.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import { type Change, STANDBY_LIMITS, type TermId, type Update, type Value } from './messages.js'
 
@@ -30,6 +34,7 @@ export class CopyLink {
     let completed = position
     for (const [key, since] of this.#unsent) {
       if (changes.length === STANDBY_LIMITS.pageEntries) {
+        // The page is full, so it completes only the positions before the oldest change that is left.
         completed = since - 1
         break
       }

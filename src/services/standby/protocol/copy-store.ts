@@ -26,12 +26,12 @@ interface Copy extends TermId {
 }
 
 export class CopyStore {
-  #promised = 0
+  #promisedTerm = 0
   #copies: Copy[] = []
 
   /** Calls of earlier terms are refused. */
   get promised(): number {
-    return this.#promised
+    return this.#promisedTerm
   }
 
   /** How many copies it has. */
@@ -39,10 +39,13 @@ export class CopyStore {
     return this.#copies.length
   }
 
-  /** Returns the coordinator's own copy, which it changes in place. */
+  /**
+   * Returns the coordinator's own copy, which it changes in place. Its infinite `number` keeps the updates
+   * and drops of its own term from touching it.
+   */
   open({ history, term }: TermId): Map<string, Value> {
     const entries = new Map<string, Value>()
-    this.#promised = Math.max(this.#promised, term)
+    this.#promisedTerm = Math.max(this.#promisedTerm, term)
     this.#copies.push({
       history,
       term,
@@ -60,10 +63,10 @@ export class CopyStore {
   }
 
   answer(call: Call): Answer {
-    if (call.term < this.#promised) return false
-    this.#promised = call.term
+    if (call.term < this.#promisedTerm) return false
+    this.#promisedTerm = call.term
     if (call.type === 'update') return this.#update(call)
-    return call.type === 'seal' ? this.#read(call) : this.#drop(call)
+    return call.type === 'seal' ? this.#sealAndRead(call) : this.#drop(call)
   }
 
   #find(history: string, term: number): Copy | undefined {
@@ -91,7 +94,7 @@ export class CopyStore {
     return true
   }
 
-  #read({ history, of, offset }: Seal): Answer {
+  #sealAndRead({ history, of, offset }: Seal): Answer {
     const copy = this.#find(history, of)
     if (copy === undefined) return false
     copy.sealed ??= [...copy.entries]

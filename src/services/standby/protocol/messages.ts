@@ -36,7 +36,10 @@ export interface NamedCopies {
   readonly uids: readonly Uid[]
 }
 
-/** B1. The next one is sent only after this one was acknowledged. */
+/**
+ * A batch of changes, which a copy must store before their grants take effect (B1). The next one is sent only
+ * after this one was acknowledged.
+ */
 export interface Update extends TermId {
   readonly type: 'update'
   /** Rises with each update of the term, whichever copy gets it. */
@@ -53,7 +56,9 @@ export interface Seal extends TermId {
   readonly offset: number
 }
 
-/** No record names a copy of an earlier term any more, or one of this term whose last update is below `below`. */
+/**
+ * No record names a copy of an earlier term any more, or one of this term whose last update is below `below`.
+ */
 export interface Drop extends TermId {
   readonly type: 'drop'
   readonly below: number

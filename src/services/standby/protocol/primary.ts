@@ -39,19 +39,19 @@ export class Primary {
   #position = 0
   #takeover: Takeover | undefined
   #isComplete = false
-  /** The standby of the committed record, and the member that is to replace it. */
+  /** The standby of the committed record, and its successor: the member that is to replace it. */
   #standby: CopyLink | undefined
-  #successor: CopyLink | undefined
+  #nextStandby: CopyLink | undefined
   /** The copies that were proposed. Safety: a record may name them before it is seen here as committed. */
   #proposed: NamedCopies | undefined
   #hasProposed = false
   /** A successor has failed since the last commit, so grants do not wait for another one. */
-  #isImpatient = false
+  #hasSuccessorFailed = false
   readonly #avoidedUntilMs = new Map<Uid, number>()
   #chooseAtMs = Number.NEGATIVE_INFINITY
-  #lastUpdate = 0
+  #lastUpdateNumber = 0
   /** Changes up to this position are sent without delay. Later ones wait until `#flushAtMs`. */
-  #due = 0
+  #urgentPosition = 0
   #flushAtMs = Number.POSITIVE_INFINITY
 
   /** To be created after the first commit of the term. */
@@ -81,7 +81,7 @@ export class Primary {
    */
   lastUpdateFor(uid: Uid): Update | undefined {
     const link = this.#standby
-    const isOnlyCopy = link?.uid === uid && this.#successor === undefined && !this.isSealed
+    const isOnlyCopy = link?.uid === uid && this.#nextStandby === undefined && !this.isSealed
     return isOnlyCopy && link.inFlight && link.inFlight.position >= this.granted
       ? link.inFlight.update
       : undefined
@@ -99,12 +99,12 @@ export class Primary {
     else this.#entries.set(key, value)
     this.#position += 1
     this.#standby?.changed(key, this.#position)
-    this.#successor?.changed(key, this.#position)
+    this.#nextStandby?.changed(key, this.#position)
   }
 
   /** Treats all changes so far as grants. */
   requireAll(): void {
-    this.granted = this.#due = this.#position
+    this.granted = this.#urgentPosition = this.#position
   }
 
   /** The previous table is no longer needed. */
@@ -129,10 +129,10 @@ export class Primary {
     this.#chooseAtMs = Number.NEGATIVE_INFINITY
     if (proposed === undefined || !areSame(view.copies, proposed)) return
     const isReplaced = proposed.uids.length > 1
-    this.#standby = isReplaced ? this.#successor : undefined
-    if (isReplaced) this.#successor = undefined
+    this.#standby = isReplaced ? this.#nextStandby : undefined
+    if (isReplaced) this.#nextStandby = undefined
     this.#proposed = undefined
-    this.#isImpatient = false
+    this.#hasSuccessorFailed = false
     for (const uid of new Set([...(before?.uids ?? []), ...proposed.uids])) this.#drop(uid)
   }
 
@@ -140,7 +140,7 @@ export class Primary {
   answered(from: Uid, call: Call, answer: Answer | undefined, nowMs: number): void {
     if (call.type === 'seal') return this.#takeover?.answered(from, answer, nowMs)
     if (call.type === 'drop') return
-    const link = this.#standby?.inFlight?.update === call ? this.#standby : this.#successor
+    const link = this.#standby?.inFlight?.update === call ? this.#standby : this.#nextStandby
     if (link?.inFlight?.update !== call) return
     if (answer === true) link.acknowledged = link.inFlight.position
     else {
@@ -155,8 +155,8 @@ export class Primary {
   step(nowMs: number): number {
     if (this.isSealed) return Number.POSITIVE_INFINITY
     const mayChange = this.#isComplete && this.#proposed === undefined && this.#view.usable !== undefined
-    if (mayChange && nowMs >= this.#chooseAtMs) this.#choose(nowMs)
-    this.#advance()
+    if (mayChange && nowMs >= this.#chooseAtMs) this.#chooseNextStandby(nowMs)
+    this.#advanceStored()
     if (mayChange) this.#propose()
     this.#flush(nowMs)
     const sealAtMs = this.#takeover?.step(nowMs) ?? Number.POSITIVE_INFINITY
@@ -164,12 +164,15 @@ export class Primary {
     return Math.min(this.#flushAtMs, sealAtMs, chooseAtMs)
   }
 
-  /** B1, B2. Under rules without copies, the next coordinator collects reports, so nothing need wait. */
-  #advance(): void {
+  /**
+   * Raises `stored` to what all copies have (B1), once a committed record names copies of this term (B2).
+   * Under rules without copies, the next coordinator collects reports, so nothing need wait.
+   */
+  #advanceStored(): void {
     const { copies, usable } = this.#view
     if (usable !== undefined && copies?.term !== this.id.term) return
     // A successor counts from the time that it has the whole table, so that it catches up.
-    const successor = this.#successor?.acknowledged ?? -1
+    const successor = this.#nextStandby?.acknowledged ?? -1
     const position = Math.min(
       this.#standby?.acknowledged ?? this.#position,
       successor < 0 ? this.#position : successor,
@@ -177,7 +180,7 @@ export class Primary {
     this.stored = Math.max(this.stored, position)
   }
 
-  #choose(nowMs: number): void {
+  #chooseNextStandby(nowMs: number): void {
     const { self, usable = [] } = this.#view
     for (const [uid, untilMs] of this.#avoidedUntilMs) if (untilMs <= nowMs) this.#avoidedUntilMs.delete(uid)
     this.#chooseAtMs = Math.min(...this.#avoidedUntilMs.values())
@@ -187,60 +190,68 @@ export class Primary {
       return member
     }
     const standby = memberOf(this.#standby)
-    if (memberOf(this.#successor) !== undefined) return
-    if (this.#successor !== undefined) {
-      const { uid } = this.#successor
-      this.#successor = undefined
-      this.#isImpatient = true
+    if (memberOf(this.#nextStandby) !== undefined) return
+    if (this.#nextStandby !== undefined) {
+      const { uid } = this.#nextStandby
+      this.#nextStandby = undefined
+      this.#hasSuccessorFailed = true
       this.#drop(uid)
     }
     // Safety: a first update empties the copy, so the named standby cannot start again.
     const isFree = ({ uid }: Place) => uid !== this.#standby?.uid && !this.#avoidedUntilMs.has(uid)
     const best = chooseStandby(usable.filter(isFree), self)
     if (best !== undefined && (standby === undefined || drawbackOf(best, self) < drawbackOf(standby, self)))
-      this.#successor = new CopyLink(best.uid, this.#entries)
+      this.#nextStandby = new CopyLink(best.uid, this.#entries)
   }
 
-  /** B3. */
+  /**
+   * Asks the record to name the successor once that has every grant in effect (B3). If grants are blocked and
+   * no successor will be ready soon, it names this node alone.
+   */
   #propose(): void {
     const { self, copies } = this.#view
-    const successor = this.#successor
+    const successor = this.#nextStandby
     const isBlocked = copies?.term !== this.id.term || this.#standby?.hasFailed === true
-    const isQuick = !this.#isImpatient && this.#entries.size <= STANDBY_LIMITS.awaitedEntriesMax
-    if (successor !== undefined && successor.acknowledged >= this.stored) this.#name(self.uid, successor.uid)
-    else if (isBlocked && (successor === undefined || !isQuick)) this.#name(self.uid)
+    const isWorthWaiting = !this.#hasSuccessorFailed && this.#entries.size <= STANDBY_LIMITS.awaitedEntriesMax
+    if (successor !== undefined && successor.acknowledged >= this.stored)
+      this.#proposeCopies(self.uid, successor.uid)
+    else if (isBlocked && (successor === undefined || !isWorthWaiting)) this.#proposeCopies(self.uid)
   }
 
-  #name(...uids: Uid[]): void {
+  #proposeCopies(...uids: Uid[]): void {
     this.#hasProposed = true
     this.#proposed = { term: this.id.term, uids }
     this.emit({ type: 'name', copies: this.#proposed })
   }
 
   #flush(nowMs: number): void {
-    if (nowMs >= this.#flushAtMs || (this.#standby ?? this.#successor) === undefined) {
-      this.#due = this.#position
+    if (nowMs >= this.#flushAtMs || (this.#standby ?? this.#nextStandby) === undefined) {
+      this.#urgentPosition = this.#position
       this.#flushAtMs = Number.POSITIVE_INFINITY
-    } else if (this.#due < this.#position)
+    } else if (this.#urgentPosition < this.#position)
       this.#flushAtMs = Math.min(this.#flushAtMs, nowMs + STANDBY_LIMITS.flushMs)
-    this.#update(this.#standby)
-    this.#update(this.#successor)
+    this.#sendUpdate(this.#standby)
+    this.#sendUpdate(this.#nextStandby)
   }
 
-  #update(link: CopyLink | undefined): void {
+  #sendUpdate(link: CopyLink | undefined): void {
     if (link === undefined || link.hasFailed || link.inFlight !== undefined) return
-    if (link.acknowledged >= Math.max(this.#due, this.stored)) return
-    this.emit({ type: 'call', to: link.uid, call: link.take(this.id, ++this.#lastUpdate, this.#position) })
+    if (link.acknowledged >= Math.max(this.#urgentPosition, this.stored)) return
+    this.emit({
+      type: 'call',
+      to: link.uid,
+      call: link.take(this.id, ++this.#lastUpdateNumber, this.#position),
+    })
   }
 
   /** Frees memory. Safety: a drop also covers earlier terms, so it needs a committed record of this term. */
   #drop(to: Uid): void {
     if (this.#view.copies?.term !== this.id.term) return
-    const isInUse = to === this.#standby?.uid || to === this.#successor?.uid
+    const isInUse = to === this.#standby?.uid || to === this.#nextStandby?.uid
     this.emit({
       type: 'call',
       to,
-      call: { type: 'drop', ...this.id, below: isInUse ? 0 : this.#lastUpdate + 1 },
+      call: { type: 'drop', ...this.id, below: isInUse ? 0 : this.#lastUpdateNumber + 1 },
     })
   }
 }

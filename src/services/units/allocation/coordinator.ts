@@ -4,6 +4,10 @@
  * Safety: it assigns a unit only if no node can hold it. It knows that from the previous coordinator's table
  * of who holds what (B2), or else every member that may hold units must first report its units, and promise
  * to ignore earlier terms (B4). A member keeps its units until its lease and any removal margin have expired.
+ *
+ * It is a pure state machine. Each `settle` asks silent members for reports, assigns free units to members
+ * that offer them, and revokes those that should move. A revoked unit is free once its holder reports that it
+ * stopped.
  */
 
 import type { Uid } from '../../../core/model/address.js'
@@ -27,7 +31,7 @@ import { ShardAllocation } from './shard-allocation.js'
 import { UnitTokens } from './unit-tokens.js'
 
 /** Members with these statuses may hold units. */
-const HOLDS: ReadonlySet<MemberStatus> = new Set(['up', 'leaving', 'exiting', 'down'])
+const HOLDING_STATUSES: ReadonlySet<MemberStatus> = new Set(['up', 'leaving', 'exiting', 'down'])
 
 /** A removed member that may still run units, because it may not know of its removal. */
 export interface DownedMember {
@@ -72,11 +76,11 @@ export class Coordinator {
   /** When each member was added in this term. */
   readonly #addedMs = new WeakMap<MemberRecord, number>()
   /** When the set of members last changed. */
-  #changedMs = Number.NEGATIVE_INFINITY
+  #membersChangedAtMs = Number.NEGATIVE_INFINITY
   /** Since when each unit has been free. */
   readonly #freeSince = new Map<string, number>()
   /** The last location in this term of each unit with `home` placement. */
-  readonly #lastSeen = new Map<string, Sited>()
+  readonly #lastLocations = new Map<string, Sited>()
   #tokens = new UnitTokens({ number: 0, assignmentNumbers: 0 })
   /** The member that is releasing shards for rebalancing, and how long the others wait for it. */
   #releasing: { readonly peer: MemberRecord; readonly untilMs: number } | undefined
@@ -132,7 +136,7 @@ export class Coordinator {
     this.#tokens = new UnitTokens(start)
     this.#peers = new Map()
     this.#freeSince.clear()
-    this.#lastSeen.clear()
+    this.#lastLocations.clear()
     this.#isExhausted = this.#isComplete = false
   }
 
@@ -156,9 +160,11 @@ export class Coordinator {
     if (term === undefined) return
     this.#leases = leases
     this.#deadlineMs = Number.POSITIVE_INFINITY
-    const current = new Map(members.filter(({ status }) => HOLDS.has(status)).map((m) => [m.uid, m]))
+    const current = new Map(
+      members.filter(({ status }) => HOLDING_STATUSES.has(status)).map((m) => [m.uid, m]),
+    )
     this.#syncMembers(current, nowMs)
-    if (leases?.isIsolating === true) this.#isolate(leases, current)
+    if (leases?.isIsolating === true) this.#applyIsolationRules(leases, current)
     const silent = [...this.#peers.values()].filter(({ hasAnswered }) => !hasAnswered)
     this.#ask(term, silent, nowMs)
     const mayAssign = this.#isComplete ? !this.#awaitsOffers(silent, current, nowMs) : silent.length === 0
@@ -185,11 +191,11 @@ export class Coordinator {
       this.#peers.get(uid)?.endAll()
       this.#peers.delete(uid)
     }
-    if (gone.length > 0) this.#changedMs = nowMs
+    if (gone.length > 0) this.#membersChangedAtMs = nowMs
     for (const { uid, nodeId, address } of current.values()) {
       if (this.#peers.has(uid)) continue
       this.#add(uid, nodeId, address.host, nowMs)
-      this.#changedMs = nowMs
+      this.#membersChangedAtMs = nowMs
     }
     // Safety (A6): a holder that is no member keeps its units. If it has not reported, it may have any unit.
     for (const uid of this.#leaseHolders ?? []) if (!this.#peers.has(uid)) this.#add(uid, '', '', nowMs)
@@ -211,7 +217,7 @@ export class Coordinator {
   }
 
   /** The rules that keep one member's failure from delaying the units of others (G4). */
-  #isolate({ recovered, dateMs }: Leases, current: ReadonlyMap<Uid, Member>): void {
+  #applyIsolationRules({ recovered, dateMs }: Leases, current: ReadonlyMap<Uid, Member>): void {
     if (!this.#isComplete && (recovered !== undefined || this.awaited.length === 0)) {
       if (recovered !== undefined) this.#restore(recovered, dateMs)
       for (const peer of this.#peers.values()) peer.isKnown = true
@@ -227,7 +233,7 @@ export class Coordinator {
     }
   }
 
-  /** B2. A report of this term is newer than the table. */
+  /** Adopts the previous coordinator's table (B2), except for members whose newer report has arrived. */
   #restore(recovered: RecoveredUnits, dateMs: number): void {
     this.#tokens.continueFrom(recovered, dateMs)
     for (const { uid, unit, isAssigned } of recovered.claims) {
@@ -236,7 +242,9 @@ export class Coordinator {
     }
   }
 
-  /** True while it is worth waiting for more offers. Otherwise the first member to report would get all units. */
+  /**
+   * True while it is worth waiting for more offers. Otherwise the first member to report would get all units.
+   */
   #awaitsOffers(silent: readonly MemberRecord[], current: ReadonlyMap<Uid, Member>, nowMs: number): boolean {
     const { offersMs, repeatMembers, inFlightMsMax } = UNIT_LIMITS
     const waitMs = Math.min(inFlightMsMax, offersMs * Math.ceil(current.size / repeatMembers))
@@ -263,10 +271,11 @@ export class Coordinator {
     for (const candidates of this.#candidates(current).values()) {
       const { offer } = candidates[0] as Candidate
       const units = unitsOf(offer)
-      const steady = this.#steady(candidates, nowMs)
+      const steady = this.#withoutCrashLoops(candidates, nowMs)
       const staying = new Set(candidates.map(({ uid }) => uid))
-      const letsGo = (uid: Uid) => !staying.has(uid) && current.get(uid)?.reachability === 'reachable'
-      const shares = offer.placement === 'spread' ? sharesOf(units, holders, steady, letsGo) : undefined
+      const givesUpShards = (uid: Uid) => !staying.has(uid) && current.get(uid)?.reachability === 'reachable'
+      const shares =
+        offer.placement === 'spread' ? sharesOf(units, holders, steady, givesUpShards) : undefined
       let moving = units.filter((unit) => isMoving(unit, holders.get(unit))).length
       const movingMax = Math.max(1, Math.ceil(units.length / UNIT_LIMITS.movingShare))
       for (const unit of units) {
@@ -277,22 +286,22 @@ export class Coordinator {
         }
         this.#freeSince.delete(unit)
         const holder = current.get((held[0] as MemberRecord).uid)
-        if (offer.placement === 'home' && holder !== undefined) this.#see(unit, holder)
+        if (offer.placement === 'home' && holder !== undefined) this.#noteLocation(unit, holder)
         if (moving < movingMax && this.#move(unit, held, candidates, steady, current)) moving += 1
       }
       if (shares !== undefined) this.#rebalance(units, shares, movingMax - moving, nowMs)
     }
   }
 
-  #see(unit: string, holder: Member): void {
-    this.#lastSeen.set(unit, { host: holder.address.host, site: siteOf(holder) })
+  #noteLocation(unit: string, holder: Member): void {
+    this.#lastLocations.set(unit, { host: holder.address.host, site: siteOf(holder) })
   }
 
   /**
    * Where the unit may have run last. A new coordinator does not know, so it considers all downed members.
    */
-  #lostWith(unit: string): readonly Sited[] {
-    const seen = this.#lastSeen.get(unit)
+  #possibleLastLocations(unit: string): readonly Sited[] {
+    const seen = this.#lastLocations.get(unit)
     if (seen !== undefined) return [seen]
     const downed = [...this.#downed.values()].filter(({ units }) => units?.has(unit) !== false)
     return downed.map(({ host = '', site }) => ({ host, site }))
@@ -300,8 +309,8 @@ export class Coordinator {
 
   /** Rebalances a group. During a rolling upgrade it waits, so that each shard moves only once. */
   #rebalance(units: readonly string[], shares: ShardAllocation, movesMax: number, nowMs: number): void {
-    const calmMs = this.#changedMs + UNIT_LIMITS.rolloutMs
-    if (shares.isRollout && nowMs < calmMs) return this.#wakeAt(calmMs)
+    const rolloutEndMs = this.#membersChangedAtMs + UNIT_LIMITS.rolloutMs
+    if (shares.isRollout && nowMs < rolloutEndMs) return this.#wakeAt(rolloutEndMs)
     const shardsOf = (uid: Uid) => units.filter((unit) => this.#peers.get(uid)?.assigned.has(unit))
     for (let moves = 0; moves < movesMax; moves++) {
       const [from, shard] = shares.take(shardsOf, this.#releasingMember(nowMs)) ?? []
@@ -382,11 +391,11 @@ export class Coordinator {
     const free = candidates.filter(
       (candidate) => this.#hasRoom(candidate) && !this.#mayRunOnDowned(margins, candidate, nowMs),
     )
-    const place =
+    const owner =
       shares === undefined
-        ? chooseOwner(free, nowMs - sinceMs, this.#lostWith(unit))
+        ? chooseOwner(free, nowMs - sinceMs, this.#possibleLastLocations(unit))
         : shares.assign(unit, free)
-    if (place !== undefined) this.#assignTo(place.uid, unit, token)
+    if (owner !== undefined) this.#assignTo(owner.uid, unit, token)
     else for (const { offer } of free) this.#wakeAt(sinceMs + (offer.standBy?.afterMs ?? 0))
   }
 
@@ -404,11 +413,11 @@ export class Coordinator {
   }
 
   /** Excludes members in a crash loop, unless no other candidate remains. */
-  #steady(candidates: readonly Candidate[], nowMs: number): readonly Candidate[] {
-    const ends = new Map<string, number>()
+  #withoutCrashLoops(candidates: readonly Candidate[], nowMs: number): readonly Candidate[] {
+    const crashCounts = new Map<string, number>()
     for (const { nodeId, untilMs } of this.#downed.values())
-      if (untilMs > nowMs) ends.set(nodeId, (ends.get(nodeId) ?? 0) + 1)
-    const steady = candidates.filter(({ nodeId }) => (ends.get(nodeId) ?? 0) < UNIT_LIMITS.crashesMax)
+      if (untilMs > nowMs) crashCounts.set(nodeId, (crashCounts.get(nodeId) ?? 0) + 1)
+    const steady = candidates.filter(({ nodeId }) => (crashCounts.get(nodeId) ?? 0) < UNIT_LIMITS.crashesMax)
     if (steady.length === 0 || steady.length === candidates.length) return candidates
     for (const { untilMs } of this.#downed.values()) if (untilMs > nowMs) this.#wakeAt(untilMs)
     return steady
@@ -470,18 +479,21 @@ export class Coordinator {
   }
 }
 
-/** Counts the assigned shards of each member. Shards of a member for which `letsGo` holds count as free. */
+/**
+ * Counts the assigned shards of each member. Shards of a member for which `givesUpShards` holds count as
+ * free.
+ */
 function sharesOf(
   units: readonly string[],
   holders: ReadonlyMap<string, readonly MemberRecord[]>,
   candidates: readonly Candidate[],
-  letsGo: (uid: Uid) => boolean,
+  givesUpShards: (uid: Uid) => boolean,
 ): ShardAllocation {
   const loads = new Map<Uid, number>()
   let free = 0
   for (const unit of units) {
     const held = holders.get(unit)?.find(({ assigned }) => assigned.has(unit))
-    if (held === undefined || letsGo(held.uid)) free += 1
+    if (held === undefined || givesUpShards(held.uid)) free += 1
     else loads.set(held.uid, (loads.get(held.uid) ?? 0) + 1)
   }
   return new ShardAllocation(candidates, loads, free)
