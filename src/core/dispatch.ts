@@ -57,8 +57,8 @@ export function applyInput(components: Components, input: Input): void {
       context.dials.failed(input.address, input.isRefused, input.isAnswered === true, context.nowMs)
       if (input.isRefused) components.restarts.refused(input.address)
       components.downing.dialFailed(input.address, input.isRefused)
-      if (input.isAnswered !== true) components.clusterMerge.search.unaware.missed(input.address)
-      components.scheduler.requestBy(components.clusterMerge.search.unaware.nextDeadline())
+      if (input.isAnswered !== true) components.clusterMerge.search.seedRedial.scheduleRedial(input.address)
+      components.scheduler.requestBy(components.clusterMerge.search.seedRedial.nextDeadline())
       if (!components.joining.done) components.scheduler.requestNow()
       return
     case 'recordStored':
@@ -108,10 +108,11 @@ function receive(components: Components, from: Uid, message: Message): void {
       return components.admission.initJoin(from)
     case 'initJoinAck':
       if (!components.clusterMerge.identity.accepts(peer, message.evidence)) {
-        // F5: the peer may still find proof in this node's evidence.
-        components.clusterMerge.answer(from)
+        // This node has no proof that both belong to one deployment (F5). The peer may find it in our card.
+        components.clusterMerge.offerCard(from)
         return components.joining.foreignAck(from)
       }
+      // Without `founder`, the message is a card, which describes a cluster (`merge/cluster-merge.ts`).
       if (message.founder === undefined) components.clusterMerge.receiveCard(peer, message)
       else components.clusterMerge.receiveJoinAck(peer, message.founder)
       return components.joining.ack(from, message.founder ?? message.lineage?.founder, message.lineage?.peak)
@@ -156,6 +157,7 @@ function receiveFromMember(components: Components, peer: UniqueAddress, message:
       if (!context.isMember) return
       if (message.answers !== undefined) return components.fence.receive(from, message)
       return components.links.receiveDigest(from, message)
+    // `report` is the wire name of epoch acks.
     case 'report':
       if (!context.isMember || entry === undefined) return context.drop(from, 'notMember')
       if (entry.status === 'down') return context.drop(from, 'senderDown')
@@ -168,7 +170,7 @@ function receiveFromMember(components: Components, peer: UniqueAddress, message:
       if (!isValidDelta(state, message.delta)) return context.drop(from, 'malformed')
       const delta = components.links.expandGossip(from, message)
       if (delta === undefined) return
-      if (components.staleYield.hear(from, delta)) return context.drop(from, 'senderDown')
+      if (components.staleYield.markIfStale(from, delta)) return context.drop(from, 'senderDown')
       const { learned } = state.log
       if (entry.status === 'down') components.exitConfirmations.receive(from, delta)
       else state.merge(delta, from)
@@ -187,6 +189,7 @@ function receiveFromMember(components: Components, peer: UniqueAddress, message:
   }
 }
 
+/** Merges the full state from a member that has admitted this node, and completes the join. */
 function welcomed(components: Components, from: Uid, welcome: Extract<Message, { type: 'welcome' }>): void {
   const { state, date, rollCalls } = welcome
   const { context } = components
@@ -201,6 +204,7 @@ function welcomed(components: Components, from: Uid, welcome: Extract<Message, {
   components.restarts.welcomed(components.joining.firstAskedMs)
 }
 
+/** Handles a pause of this process, which must not count as silence of its peers. */
 function paused(components: Components, gapMs: number): void {
   const { context } = components
   context.publish({ type: 'selfPaused', gapMs })

@@ -81,6 +81,7 @@ export class Machine {
     return this.components.view.self()
   }
 
+  /** Returns the wall-clock time that another host has reported in a welcome, if any. */
   reportedDate(): ReportedDate | undefined {
     return this.context.dates.received
   }
@@ -90,10 +91,12 @@ export class Machine {
     return this.context.state.isForgotten(uid) ? 'forgotten' : 'stranger'
   }
 
+  /** The join must not time out before this time, because a request for admission may still be answered. */
   get answerDueMs(): number {
     return this.components.joining.answerDueMs
   }
 
+  /** True while the join waits because another incarnation holds this node's nodeId or address. */
   get isPlaceHeld(): boolean {
     return this.components.joining.isPlaceHeld
   }

@@ -9,11 +9,11 @@ import type { SuspicionDebounce } from './reachability/suspicion-debounce.js'
 export class RuleScheduler {
   /** An input other than gossip has arrived since the last evaluation. Any rule may depend on it. */
   hasOtherInput = false
-  private atMs = Number.NEGATIVE_INFINITY
-  private version = -1
-  private rowsVersion = 0
+  private evaluatedMs = Number.NEGATIVE_INFINITY
+  private evaluatedVersion = -1
+  private evaluatedRowsVersion = 0
   /** The end of the change log at the last evaluation. */
-  private end = 0
+  private evaluatedLogEnd = 0
   /** The earliest deadline of a component. Many suspicions may postpone it. */
   private ruleMs: number | undefined
   /** The earliest deadline that must not be postponed. */
@@ -29,11 +29,11 @@ export class RuleScheduler {
   /** Records an evaluation, and the deadlines that resulted from it. */
   done(ruleMs: number | undefined, firmMs: number | undefined): void {
     const { nowMs, state } = this.context
-    this.atMs = nowMs
+    this.evaluatedMs = nowMs
     this.hasOtherInput = false
-    this.version = state.version + this.acksVersion()
-    this.rowsVersion = state.rowsVersion
-    this.end = state.log.end
+    this.evaluatedVersion = state.version + this.acksVersion()
+    this.evaluatedRowsVersion = state.rowsVersion
+    this.evaluatedLogEnd = state.log.end
     this.ruleMs = ruleMs
     this.firmMs = firmMs
     this.debounce.evaluated()
@@ -44,6 +44,7 @@ export class RuleScheduler {
     this.firmMs = this.context.nowMs
   }
 
+  /** Requests an evaluation of all stages by `atMs`. Many suspicions may postpone it. */
   requestBy(atMs: number | undefined): void {
     this.hasOtherInput = true
     this.ruleMs = earliest(this.ruleMs, atMs)
@@ -51,23 +52,24 @@ export class RuleScheduler {
 
   /** True if an evaluation would be due but for the delay that many suspicions add. */
   get isPostponed(): boolean {
-    return this.context.nowMs >= this.wantedMs()
+    return this.context.nowMs >= this.undelayedDueMs()
   }
 
   /** Returns when the next evaluation is due, or infinity if nothing is pending. */
   dueMs(): number {
-    const dueMs = Math.max(this.wantedMs(), this.atMs + this.context.suspicionsDelayMs())
+    const dueMs = Math.max(this.undelayedDueMs(), this.evaluatedMs + this.context.suspicionsDelayMs())
     return Math.min(dueMs, this.firmMs ?? dueMs)
   }
 
-  private wantedMs(): number {
+  /** Returns when the next evaluation is due, without the delay that many suspicions add. */
+  private undelayedDueMs(): number {
     const { log, members, version, rowsVersion } = this.context.state
     const ruleMs = this.ruleMs ?? Number.POSITIVE_INFINITY
-    const changes = version + this.acksVersion() - this.version
+    const changes = version + this.acksVersion() - this.evaluatedVersion
     if (changes === 0) return ruleMs
-    const paceMs = log.urgentEnd > this.end ? PACE.evaluateMs : PACE.answerMs
-    const pacedMs = this.atMs + members.size * paceMs
-    const areRows = changes === rowsVersion - this.rowsVersion
-    return Math.min(ruleMs, areRows ? Math.max(pacedMs, this.debounce.untilMs()) : pacedMs)
+    const paceMs = log.urgentEnd > this.evaluatedLogEnd ? PACE.evaluateMs : PACE.answerMs
+    const pacedMs = this.evaluatedMs + members.size * paceMs
+    const areOnlySuspicions = changes === rowsVersion - this.evaluatedRowsVersion
+    return Math.min(ruleMs, areOnlySuspicions ? Math.max(pacedMs, this.debounce.untilMs()) : pacedMs)
   }
 }

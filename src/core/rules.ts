@@ -116,6 +116,7 @@ export class Rules {
     verdictCache.evaluate()
   }
 
+  /** Runs stages 2 to 4, or only the parts that read the `changed` inputs. */
   private act(changed: number): void {
     const { context, selfQuarantine, epochs, downing, fence } = this.components
     if (changed & (MEMBERS | VERDICTS | PRESENCES)) {
@@ -239,6 +240,6 @@ export class Rules {
     }
     if (this.seedsUntilMs === undefined || context.nowMs < this.seedsUntilMs) return
     this.seedsUntilMs = undefined
-    this.components.joining.letGo()
+    this.components.joining.releaseLinks()
   }
 }

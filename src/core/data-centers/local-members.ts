@@ -1,6 +1,9 @@
 /**
  * Builds the deltas that describe this data centre to others: the members that have come up, with their
  * metadata and published reachability.
+ *
+ * `data-centers.ts` sends them to the remote nodes that follow this one, where `remote-members.ts` applies
+ * them.
  */
 
 import type { ReadonlyContext } from '../context/context.js'
@@ -11,7 +14,7 @@ import type { Delta, MemberEntry, MetadataEntry, Row } from '../model/model.js'
 export class LocalMembers {
   private entries = new Map<Uid, MemberEntry>()
   private metadata = new Map<Uid, MetadataEntry>()
-  private basis: readonly unknown[] = []
+  private inputs: readonly unknown[] = []
 
   constructor(
     private readonly context: ReadonlyContext,
@@ -21,20 +24,20 @@ export class LocalMembers {
   /** Returns the changes since the last call, or undefined if there are none. */
   changes(): Delta | undefined {
     const { state, publishedStatus } = this.context
-    const basis = [state.membersVersion, state.metadataVersion, publishedStatus]
-    const isSameStatus = publishedStatus === this.basis[2]
-    if (basis.every((value, i) => value === this.basis[i])) return undefined
-    this.basis = basis
+    const inputs = [state.membersVersion, state.metadataVersion, publishedStatus]
+    const isSameStatus = publishedStatus === this.inputs[2]
+    if (inputs.every((value, i) => value === this.inputs[i])) return undefined
+    this.inputs = inputs
     const { entries, metadata } = this
-    const shown = this.context
+    const exported = this.context
       .currentMembers()
       .filter(({ upNumber, site }) => upNumber > 0 && site?.dataCenter === this.name)
-    this.entries = new Map(shown.map((entry) => [entry.uid, entry]))
+    this.entries = new Map(exported.map((entry) => [entry.uid, entry]))
     this.metadata = new Map([...state.metadata].filter(([uid]) => this.entries.has(uid)))
     const removed = [...entries.values()].filter(({ uid }) => !this.entries.has(uid))
     const changes = this.delta(
       [
-        ...shown.filter((entry) => entries.get(entry.uid) !== entry),
+        ...exported.filter((entry) => entries.get(entry.uid) !== entry),
         ...removed.map((one) => this.tombstoneOf(one)),
       ],
       [...this.metadata.values()].filter((entry) => metadata.get(entry.uid) !== entry),
@@ -53,6 +56,9 @@ export class LocalMembers {
     return known?.status === 'removed' ? known : { ...entry, status: 'removed', cause: 'downed' }
   }
 
+  /**
+   * Every delta lists all members that are not reachable, because the receiver treats the rest as reachable.
+   */
   private delta(members: readonly MemberEntry[], metadata: readonly MetadataEntry[]): Delta {
     const { self, publishedStatus } = this.context
     const rows = [...publishedStatus]

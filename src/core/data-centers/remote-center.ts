@@ -56,11 +56,11 @@ export class RemoteCenter {
   get view(): DataCenter | undefined {
     if (this.published === undefined) return undefined
     const { all } = this.members
-    const isLost = this.published === 'unreachable'
+    const isUnreachable = this.published === 'unreachable'
     this.cachedView ??= {
       name: this.name,
       reachability: this.published,
-      members: isLost ? all.map((member) => ({ ...member, reachability: 'unreachable' })) : all,
+      members: isUnreachable ? all.map((member) => ({ ...member, reachability: 'unreachable' })) : all,
     }
     return this.cachedView
   }
@@ -97,8 +97,9 @@ export class RemoteCenter {
    * the preferred member.
    */
   receiveMembers(from: UniqueAddress, delta: Delta): void {
-    const isWelcome = this.search !== undefined || [this.source?.uid, this.preferred?.uid].includes(from.uid)
-    if (!isWelcome || this.members.isGone(from.uid)) return
+    const mayBeSource =
+      this.search !== undefined || [this.source?.uid, this.preferred?.uid].includes(from.uid)
+    if (!mayBeSource || this.members.isGone(from.uid)) return
     this.source = from
     this.search = undefined
     this.hints.clear()
@@ -126,9 +127,9 @@ export class RemoteCenter {
     if (search === undefined || context.nowMs < (this.dueMs() as number)) return false
     const forMs = context.nowMs - search.sinceMs
     if (this.published === 'reachable' && context.nowMs >= search.sinceMs + UNREACHABLE_AFTER_MS)
-      this.giveUp()
+      this.markUnreachableOrGone()
     this.isGone ||= this.published === undefined && forMs >= FIRST_CONTACT_TIMEOUT_MS
-    if (context.nowMs >= search.roundEndsMs) this.tryOthers(search)
+    if (context.nowMs >= search.roundEndsMs) this.startNextRound(search)
     return true
   }
 
@@ -148,7 +149,7 @@ export class RemoteCenter {
   }
 
   /** Marks the centre unreachable or, if all its members were leaving, as shut down. */
-  private giveUp(): void {
+  private markUnreachableOrGone(): void {
     const isLeaving = ({ status }: Member) => status === 'leaving' || status === 'exiting'
     this.isGone = this.members.all.every(isLeaving)
     if (this.isGone) this.apply(EMPTY_DELTA, true)
@@ -160,10 +161,10 @@ export class RemoteCenter {
     this.search = { sinceMs: nowMs, roundEndsMs: nowMs, count: 0, tried: [], last: this.source }
     this.source = undefined
     this.preferred = undefined
-    this.tryOthers(this.search)
+    this.startNextRound(this.search)
   }
 
-  private tryOthers(search: Search): void {
+  private startNextRound(search: Search): void {
     const known = this.ranked().filter(({ uid }) => uid !== search.last?.uid && !this.hints.has(uid))
     const all = [...[...this.hints.values()].reverse(), ...known]
     const count = Math.min(TRIED_AT_ONCE, all.length)

@@ -1,5 +1,7 @@
 /**
  * A copy of a remote data centre's member list. It is informational: no membership decision depends on it.
+ *
+ * `remote-center.ts` applies the deltas that a member of that centre builds (`local-members.ts`).
  */
 import { compareAddress, type Uid } from '../model/address.js'
 import type { RemovedMember } from '../model/data-centers.js'
@@ -39,12 +41,16 @@ export class RemoteMembers {
     isFullList: boolean,
   ): { changed: readonly Member[]; removed: readonly RemovedMember[] } {
     const causes = this.applyEntries(delta, isFullList)
-    const bad = new Map(delta.rows[0]?.rows.map(({ subject, status }) => [subject, status]))
+    const reachabilityByUid = new Map(delta.rows[0]?.rows.map(({ subject, status }) => [subject, status]))
     const before = this.views
     this.views = new Map()
     const changed: Member[] = []
     for (const entry of this.entries.values()) {
-      const member = this.viewOf(entry, bad.get(entry.uid) ?? 'reachable', before.get(entry.uid))
+      const member = this.viewOf(
+        entry,
+        reachabilityByUid.get(entry.uid) ?? 'reachable',
+        before.get(entry.uid),
+      )
       this.views.set(entry.uid, member)
       if (member !== before.get(entry.uid)) changed.push(member)
     }

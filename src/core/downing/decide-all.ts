@@ -1,6 +1,8 @@
 /**
  * A dry run of the built-in strategies on one observation, for comparison. `manual` and `unsafeAutoDown` run
  * only if active. No member is downed.
+ *
+ * `cluster.operator.whatIf()` returns the result.
  */
 import { formatAddress } from '../model/address.js'
 import type { DowningStrategy, Observation } from '../model/downing-strategy.js'

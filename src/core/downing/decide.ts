@@ -79,20 +79,25 @@ function targetsOf(
   }
   const { members } = observation
   const indirect = indirectlyConnected(observation)
-  const aside = members.filter((m) => isIndirect(indirect, m.uid))
+  const indirectMembers = members.filter((m) => isIndirect(indirect, m.uid))
   if (members.every((m) => m.reachable || isIndirect(indirect, m.uid))) {
-    return { down: aside.filter(isDownable), evidence: {} }
+    return { down: indirectMembers.filter(isDownable), evidence: {} }
   }
   const downable = new Set(members.filter(isDownable).map((m) => m.uid))
   const rest = withoutIndirect(observation, indirect, downable)
-  const again = runStrategy(strategy, rest)
-  if (again.decision === 'downIndirectlyConnected') {
+  const secondVerdict = runStrategy(strategy, rest)
+  if (secondVerdict.decision === 'downIndirectlyConnected') {
     const why = 'the sides are unclear even without the indirectly connected members, so all members go down'
     return { down: simpleTargets('downAll', observation), evidence: { effective: 'downAll', why } }
   }
-  const hit = new Set<Uid>([...aside, ...simpleTargets(again.decision, rest)].map((m) => m.uid))
-  const down = members.filter((m) => isDownable(m) && hit.has(m.uid))
-  return { down, evidence: { others: again.decision, whyOthers: again.evidence['why'] ?? '' } }
+  const targets = new Set<Uid>(
+    [...indirectMembers, ...simpleTargets(secondVerdict.decision, rest)].map((m) => m.uid),
+  )
+  const down = members.filter((m) => isDownable(m) && targets.has(m.uid))
+  return {
+    down,
+    evidence: { others: secondVerdict.decision, whyOthers: secondVerdict.evidence['why'] ?? '' },
+  }
 }
 
 function simpleTargets(decision: DowningDecision, observation: Observation): readonly ObservedMember[] {

@@ -7,6 +7,8 @@
  *
  * "The lease" is the external lease of `leaseMajority` (`lease/holder.ts`). Its holder keeps deciding even if
  * another becomes leader. The new leader would find the lease taken, and down its own side.
+ *
+ * `rules.ts` calls `observe`, which feeds the timers (`stable-after.ts`), and then `decideIfDue`.
  */
 
 import { type Context, earliest, nextAfter } from '../context/context.js'
@@ -43,18 +45,18 @@ export class DowningDriver {
   private observedMembers: readonly MemberEntry[] | undefined
   private observedStatus: Verdicts['status'] | undefined
   private observedVotersVersion = 0
-  private warned: string | undefined
   private hasReportedRuleError = false
+  private lastWarning: string | undefined
   /** The last published decision. One that downs no member is published only once. */
   private publishedDecision: string | undefined
   /** This node found that its side survives, and nothing has changed since. */
   private isOnWinningSide = false
   /** The number of members downed by another member's strategy or by an operator, at the last check. */
-  private downed = 0
+  private downedCount = 0
   /** This process was paused while a decision was pending. */
   private wasPaused = false
   /** A decision that takes effect once the lease has recorded its targets. */
-  private unrecorded: Decided | undefined
+  private awaitingRecord: Decided | undefined
   /** The already downed members for which the lease has been requested. */
   private readonly leaseRequestedFor = new Set<Uid>()
 
@@ -77,16 +79,16 @@ export class DowningDriver {
   /** Restarts `stableAfterMs` after a process pause, during which this node could observe no changes. */
   restart(gapMs: number): void {
     this.timing.restart(this.context.nowMs)
-    this.noteGap(gapMs)
+    this.notePause(gapMs)
   }
 
   /** Excludes event loop lag from the downing timers. */
   discountPause(gapMs: number): void {
     this.timing.discountPause(gapMs, this.context.nowMs)
-    this.noteGap(gapMs)
+    this.notePause(gapMs)
   }
 
-  private noteGap(gapMs: number): void {
+  private notePause(gapMs: number): void {
     if (gapMs >= this.context.settings.fenceAfterMs && this.timing.decideAtMs() !== undefined)
       this.wasPaused = true
   }
@@ -137,6 +139,7 @@ export class DowningDriver {
     }
     const members = this.hasQuorumRule ? timedMembers(context) : current
     const downed = isAnyDown ? context.memberCounts().notUp.filter(({ status }) => status === 'down') : []
+    // An optimisation: if few members may be unreachable, the timers check only those.
     const areFew = reachability.size + downed.length < current.length / 8
     const suspects = areFew
       ? [...reachability.keys()].flatMap((uid) => context.state.currentMember(uid) ?? []).concat(downed)
@@ -158,8 +161,8 @@ export class DowningDriver {
     const isDowned = ({ uid, origin, status, downReason }: MemberEntry) =>
       status === 'down' && (downReason === 'strategy' || downReason === 'operator') && origin !== uid
     const downed = context.count('down') === 0 ? 0 : context.memberCounts().notUp.filter(isDowned).length
-    if (downed > this.downed && this.hasQuorumRule) this.timing.decided()
-    this.downed = downed
+    if (downed > this.downedCount && this.hasQuorumRule) this.timing.decided()
+    this.downedCount = downed
   }
 
   /** Runs the strategy if a decision is due and this node is responsible for it. */
@@ -172,7 +175,7 @@ export class DowningDriver {
     if (lease.isPending) return
     this.unstableSide.passDeadline()
     if (this.decidesPerNode) return this.decideOwnSideIfDue()
-    const due = timing.due(context.nowMs, this.ownStatus, this.leads, this.holdsLease)
+    const due = timing.due(context.nowMs, this.ownStatus, this.isLeaderOrHolder, this.holdsLease)
     if (due === undefined) return this.prepareDecision()
     const observation = this.observation((uid) => timing.isOverdue(uid, context.nowMs))
     if (due === 'downAll') return this.downAllAsUnstable(decideDownAll(observation))
@@ -183,11 +186,12 @@ export class DowningDriver {
   /** On the leader of a side with a quorum, downs long-unreachable members without waiting for stability. */
   private decideIfUnstable(): void {
     const { context, timing, lease } = this
-    if (timing.absent.length === 0 || !this.leads || !context.formed || !mayDecide(this.ownStatus)) return
+    if (timing.absent.length === 0 || !this.isLeaderOrHolder || !context.formed || !mayDecide(this.ownStatus))
+      return
     if (context.nowMs > (timing.decideAtMs() ?? 0) || this.sideConfirmation.isOpen) return
     const decided = this.unstableSide.decisionIfDue(this.holdsLease)
     if (decided === undefined) return
-    if (lease.token === undefined) this.act(decided)
+    if (lease.token === undefined) this.applyDecision(decided)
     else this.actWithLease(decided, lease.token)
   }
 
@@ -198,7 +202,7 @@ export class DowningDriver {
   private downAllAsUnstable(all: Decided): void {
     const { downing } = this.context.settings
     if (downing.decidesByLease === true || sparesQuorum(downing)) this.downSelf(all)
-    else this.act(all)
+    else this.applyDecision(all)
   }
 
   /** While this is true, no other side can decide. */
@@ -244,7 +248,7 @@ export class DowningDriver {
     if (due === undefined) return this.prepareDecision()
     if (due === 'downAll' && this.sideConfirmation.reacquire()) return
     if (due === 'downAll') return this.downSelf(decideDownAll(this.observation()))
-    if (this.isOnWinningSide && !this.leads) return
+    if (this.isOnWinningSide && !this.isLeaderOrHolder) return
     const isAbsent = (uid: Uid): boolean => timing.isOverdue(uid, context.nowMs)
     const { unreachableJoiners } = quorumObservation(context, isAbsent)
     const observation = this.observation(isAbsent)
@@ -252,7 +256,7 @@ export class DowningDriver {
     if (this.sideConfirmation.delaysDecision(verdict, observation)) return
     this.isOnWinningSide = !verdict.hasLost
     if (verdict.hasLost) this.downSelf(verdict)
-    else if (this.leads) this.actOrRequestLease(this.possiblyUp.withLease(verdict))
+    else if (this.isLeaderOrHolder) this.actOrRequestLease(this.possiblyUp.withLease(verdict))
   }
 
   /**
@@ -275,7 +279,7 @@ export class DowningDriver {
   private actOrRequestLease(decided: Decided): void {
     const { lease } = this
     const uids = decided.down.map((m) => m.uid)
-    if (decided.lease === undefined || uids.length === 0) return this.act(decided)
+    if (decided.lease === undefined || uids.length === 0) return this.applyDecision(decided)
     if (hasOnlyJoiners(this.context)) return this.forgoLease()
     if (lease.token === undefined) return this.requestLease(decided, this.termsFor(uids, decided.lease))
     this.actWithLease(decided, lease.token)
@@ -283,8 +287,8 @@ export class DowningDriver {
 
   private actWithLease(decided: Decided, token: number): void {
     const verdict = { ...decided, evidence: { ...decided.evidence, leaseToken: token } }
-    if (this.lease.ensureRecorded(decided.down.map((m) => m.uid))) this.act(verdict)
-    else this.unrecorded = verdict
+    if (this.lease.ensureRecorded(decided.down.map((m) => m.uid))) this.applyDecision(verdict)
+    else this.awaitingRecord = verdict
   }
 
   /**
@@ -327,11 +331,11 @@ export class DowningDriver {
   private removeDownedByCommand(): void {
     const { context, lease } = this
     const { downing } = context.settings
-    if (downing.decidesByLease !== true || !this.leads || context.count('down') === 0) return
+    if (downing.decidesByLease !== true || !this.isLeaderOrHolder || context.count('down') === 0) return
     const isDownAndUnreachable = (m: MemberEntry) => m.status === 'down' && context.isUnreachable(m.uid)
     const uids = context
       .currentMembers()
-      .flatMap((m) => (isDownAndUnreachable(m) && this.mayHoldUp(m) ? [m.uid] : []))
+      .flatMap((m) => (isDownAndUnreachable(m) && this.mayBlockLeader(m) ? [m.uid] : []))
     if (uids.length === 0) return this.leaseRequestedFor.clear()
     // A holder that is no longer the leader receives no acks. It needs none, since no other node can have the
     // lease.
@@ -349,7 +353,7 @@ export class DowningDriver {
    * Whether the downed member may block the leader. A restart that this node detected is unknown to another
    * leader.
    */
-  private mayHoldUp(member: MemberEntry): boolean {
+  private mayBlockLeader(member: MemberEntry): boolean {
     const { voters } = this.context
     return voters.counts(member) || (!this.epochs.isLeader && voters.isRestarted(member.uid))
   }
@@ -366,9 +370,9 @@ export class DowningDriver {
   leaseAnswered(answer: LeaseAnswer): void {
     const { context, lease } = this
     lease.answered(answer)
-    const { unrecorded } = this
-    this.unrecorded = undefined
-    if (answer.outcome === 'noted' && unrecorded !== undefined) this.act(unrecorded)
+    const { awaitingRecord } = this
+    this.awaitingRecord = undefined
+    if (answer.outcome === 'noted' && awaitingRecord !== undefined) this.applyDecision(awaitingRecord)
     // After a grant, `decideIfDue` runs in this same step, on a fresh observation.
     if (answer.outcome === 'granted' || answer.outcome === 'noted')
       return this.applyRecordedRemovals(answer.removed ?? [])
@@ -382,15 +386,15 @@ export class DowningDriver {
       return
     }
     // If leadership has moved, the new leader makes its own request.
-    if (!this.leads || !mayDecide(this.ownStatus) || lease.purpose !== 'verdict') return
+    if (!this.isLeaderOrHolder || !mayDecide(this.ownStatus) || lease.purpose !== 'verdict') return
     const observation = this.observation()
     const holder = observation.members.find((m) => m.uid === answer.holder)
     // A holder on this side decides for this side.
     if (holder?.reachable) return this.timing.strategyRan(context.nowMs, false)
     // If only joiners are unreachable, retry after `stableAfterMs`. The exception is a joiner that may be up
     // and hold the lease, since it would remove this side.
-    const areAllHere = observation.members.every((m) => m.reachable)
-    if (areAllHere && !this.possiblyUp.mayInclude(answer.holder))
+    const areAllObservedReachable = observation.members.every((m) => m.reachable)
+    if (areAllObservedReachable && !this.possiblyUp.mayInclude(answer.holder))
       return this.timing.strategyRan(context.nowMs, false)
     const decided = decide(context.settings.downing, observation)
     const evidence = { ...decided.evidence, lease: 'refused', why: `without the lease: ${answer.detail}` }
@@ -435,7 +439,7 @@ export class DowningDriver {
   nextDeadline(): number | undefined {
     const { nowMs } = this.context
     return earliest(
-      this.timing.absent.length > 0 && this.leads ? this.unstableSide.nextDeadline() : undefined,
+      this.timing.absent.length > 0 && this.isLeaderOrHolder ? this.unstableSide.nextDeadline() : undefined,
       this.lease.isPending ? undefined : this.timing.nextDeadline(nowMs),
       nextAfter(nowMs, this.proofDueAtMs(), this.acquireDelay.dueAtMs()),
       this.sideConfirmation.nextDeadline(),
@@ -477,7 +481,8 @@ export class DowningDriver {
     return selfEntry && effectiveStatus(selfEntry)
   }
 
-  private get leads(): boolean {
+  /** Whether this node decides for its side. */
+  private get isLeaderOrHolder(): boolean {
     return this.epochs.isLeader || this.lease.token !== undefined
   }
 
@@ -500,10 +505,10 @@ export class DowningDriver {
   private warn(): void {
     const { downing } = this.context.settings
     const warning = cautionOf(downing, () => observedMembers(this.context))
-    if (warning !== undefined && warning !== this.warned) {
+    if (warning !== undefined && warning !== this.lastWarning) {
       this.context.publish({ type: 'downingWarning', strategy: downing.name, warning })
     }
-    this.warned = warning
+    this.lastWarning = warning
   }
 
   private reportRuleError(): void {
@@ -515,7 +520,7 @@ export class DowningDriver {
   }
 
   /** Downs the decision's targets, this node last, and publishes the decision. */
-  private act({ decision, evidence, ...decided }: Decided): void {
+  private applyDecision({ decision, evidence, ...decided }: Decided): void {
     const { context } = this
     const { decidesByLease = false } = context.settings.downing
     const isDowned = (uid: Uid): boolean => context.state.members.get(uid)?.status === 'down'

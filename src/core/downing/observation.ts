@@ -1,4 +1,7 @@
-/** Builds the `Observation` that a downing strategy receives. */
+/**
+ * Builds the `Observation` that a downing strategy receives. It lists the members, which of them this side
+ * reaches, and the suspicions (`accusations` in the API). `driver.ts` builds one for each decision.
+ */
 
 import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
@@ -59,8 +62,8 @@ function relevantSuspicions(
   reachable: ReadonlySet<Uid>,
   aggregation: AggregationPolicy,
 ): readonly ObservedAccusation[] {
-  const fresh = accusations.filter((a) => reachable.has(a.observer))
-  if (aggregation === 'quorum') return fresh.filter((a) => !reachable.has(a.subject))
-  const suspectedHere = new Set(fresh.map((a) => a.subject))
+  const byReachable = accusations.filter((a) => reachable.has(a.observer))
+  if (aggregation === 'quorum') return byReachable.filter((a) => !reachable.has(a.subject))
+  const suspectedHere = new Set(byReachable.map((a) => a.subject))
   return accusations.filter((a) => reachable.has(a.observer) || !suspectedHere.has(a.subject))
 }

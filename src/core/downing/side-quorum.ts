@@ -1,4 +1,8 @@
-/** A test for a quorum that at most one side of a partition passes, under every strategy. */
+/**
+ * A test for a quorum that at most one side of a partition passes, under every strategy. `voters.hasQuorum`
+ * is not such a test, because it accepts any side if the strategy has no quorum rule. Death watches and the
+ * down-all deadline (`unstable-side.ts`) use this one.
+ */
 
 import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'

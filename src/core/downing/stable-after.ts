@@ -37,7 +37,7 @@ export class StableAfterTimer {
   /** The unreachable members that can be downed. Only `observe` writes it. */
   absent: readonly Absence[] = []
   /** When members became reachable again. An entry is kept for at least `stableAfterMs`. */
-  private readonly returns = new Map<Uid, number>()
+  private readonly returnedMs = new Map<Uid, number>()
   private lastChangeMs = 0
   /** When a joiner's reachability last changed. It delays only decisions that concern joiners alone. */
   private joinerChangeMs = 0
@@ -70,34 +70,40 @@ export class StableAfterTimer {
   ): void {
     const { absences } = this
     const absent = new Map<Uid, Absence>()
-    let haveSomeEnded = false
-    for (const uid of this.returns.keys()) if (!this.hasJustReturned(uid, nowMs)) this.returns.delete(uid)
+    let hasExitedVoterChanged = false
+    for (const uid of this.returnedMs.keys())
+      if (!this.hasJustReturned(uid, nowMs)) this.returnedMs.delete(uid)
     if (members !== this.members && restartsTimer(this.members, members)) this.lastChangeMs = nowMs
-    for (const member of suspects === undefined ? members : this.withAbsent(members, suspects)) {
+    for (const member of suspects === undefined ? members : this.membersToCheck(members, suspects)) {
       const { uid, status } = member
       const absence = absences.size === 0 ? undefined : absences.get(uid)
       const reachable = isReachable(member)
       if (!reachable) absent.set(uid, { uid, status, sinceMs: absence?.sinceMs ?? nowMs })
+      // Its reachability has not changed.
       if ((absence === undefined) === reachable) continue
-      if (reachable) this.returns.set(uid, nowMs)
+      if (reachable) this.returnedMs.set(uid, nowMs)
       // A joiner in a crash loop must neither postpone the decision forever nor trigger down-all.
       if (isJoiner(member)) {
         this.joinerChangeMs = nowMs
         continue
       }
-      if (member.hasExited === true) haveSomeEnded = true
+      if (member.hasExited === true) hasExitedVoterChanged = true
       else this.lastChangeMs = nowMs
       this.unstableSinceMs ??= nowMs
     }
     // Members of a losing side exit moments apart. Do not restart a running timer for each of them.
-    if (haveSomeEnded && !this.absent.some((m) => counts(m) && absent.has(m.uid))) this.lastChangeMs = nowMs
+    if (hasExitedVoterChanged && !this.absent.some((m) => counts(m) && absent.has(m.uid)))
+      this.lastChangeMs = nowMs
     this.members = members
     this.absences = absent
     this.absent = [...absent.values()].filter(isDownable)
     if (!this.absent.some(counts)) this.unstableSinceMs = undefined
   }
 
-  private withAbsent(
+  /**
+   * Returns the members whose reachability may have changed: the suspects, and those that were unreachable.
+   */
+  private membersToCheck(
     members: readonly TimedMember[],
     suspects: readonly TimedMember[],
   ): readonly TimedMember[] {
@@ -128,8 +134,8 @@ export class StableAfterTimer {
   isOverdue(uid: Uid, nowMs: number): boolean {
     const absence = this.absences.get(uid)
     if (absence === undefined) return false
-    const isJudgedAlone = this.perMember || isJoiner(absence)
-    return !isJudgedAlone || nowMs > absence.sinceMs + this.stableAfterMs
+    const hasOwnTimer = this.perMember || isJoiner(absence)
+    return !hasOwnTimer || nowMs > absence.sinceMs + this.stableAfterMs
   }
 
   /**
@@ -153,7 +159,7 @@ export class StableAfterTimer {
 
   /** Whether the member has become reachable again within the last `stableAfterMs`. */
   hasJustReturned(uid: Uid, nowMs: number): boolean {
-    return nowMs <= (this.returns.get(uid) ?? Number.NEGATIVE_INFINITY) + this.stableAfterMs
+    return nowMs <= (this.returnedMs.get(uid) ?? Number.NEGATIVE_INFINITY) + this.stableAfterMs
   }
 
   absentSinceMs(uid: Uid): number | undefined {
@@ -175,7 +181,7 @@ export class StableAfterTimer {
     this.joinerChangeMs = moved(this.joinerChangeMs)
     if (this.unstableSinceMs !== undefined) this.unstableSinceMs = moved(this.unstableSinceMs)
     for (const absence of this.absences.values()) absence.sinceMs = moved(absence.sinceMs)
-    for (const [uid, sinceMs] of this.returns) this.returns.set(uid, moved(sinceMs))
+    for (const [uid, sinceMs] of this.returnedMs) this.returnedMs.set(uid, moved(sinceMs))
   }
 
   /**
@@ -199,16 +205,18 @@ export class StableAfterTimer {
     if (this.absent.length === 0 || this.stableAfterMs === 0) return undefined
     const isAboutJoiners = !this.absent.some(counts)
     const lastChangeMs = isAboutJoiners ? Math.max(this.lastChangeMs, this.joinerChangeMs) : this.lastChangeMs
-    const longest = this.perMember ? earliest(...this.absent.map((absence) => absence.sinceMs)) : lastChangeMs
-    return longest === undefined ? undefined : longest + this.stableAfterMs
+    const timerStartMs = this.perMember
+      ? earliest(...this.absent.map((absence) => absence.sinceMs))
+      : lastChangeMs
+    return timerStartMs === undefined ? undefined : timerStartMs + this.stableAfterMs
   }
 
   /**
    * Returns when the strategy would run had nothing changed since the first voter became unreachable.
-   * `missedMs` may backdate a member's verdict.
+   * `backdate` may backdate a member's verdict.
    */
-  firstDueAtMs(missedMs: (uid: Uid, verdictMs: number) => number): number | undefined {
-    const sinceMs = earliest(...this.absent.filter(counts).map(({ uid, sinceMs }) => missedMs(uid, sinceMs)))
+  firstDueAtMs(backdate: (uid: Uid, verdictMs: number) => number): number | undefined {
+    const sinceMs = earliest(...this.absent.filter(counts).map(({ uid, sinceMs }) => backdate(uid, sinceMs)))
     return sinceMs === undefined || this.stableAfterMs === 0 ? undefined : sinceMs + this.stableAfterMs
   }
 

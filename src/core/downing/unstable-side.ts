@@ -8,6 +8,9 @@
  *
  * Under a lease strategy, only the holder downs members. The other members of a majority wait for it, but only
  * until one member has been unreachable for the whole time: that member may hold the lease instead.
+ *
+ * The deadline comes if reachability keeps changing for `stableAfterMs` plus `downAllWhenUnstableMs`
+ * (`stable-after.ts`). The removal margin is the wait before a downed member's work restarts elsewhere.
  */
 
 import { earliest, nextAfter, type ReadonlyContext } from '../context/context.js'
@@ -55,7 +58,7 @@ export class UnstableSide {
   passDeadline(): void {
     const { context, timing } = this
     if (!this.applies || context.nowMs <= (timing.downAllAtMs() ?? Number.POSITIVE_INFINITY)) return
-    if (this.hasQuorum()) timing.restartDownAll(this.usesLease ? this.longestSinceMs() : undefined)
+    if (this.hasQuorum()) timing.restartDownAll(this.usesLease ? this.oldestAbsenceMs() : undefined)
   }
 
   /**
@@ -64,7 +67,7 @@ export class UnstableSide {
    * lease. An earlier deadline or decision does not postpone it for a member that is still unreachable.
    */
   dueAtMs(): number | undefined {
-    const sinceMs = this.applies ? this.longestSinceMs() : undefined
+    const sinceMs = this.applies ? this.oldestAbsenceMs() : undefined
     if (sinceMs === undefined) return undefined
     const { stableAfterMs, downAllWhenUnstableMs = 0 } = this.context.settings.downing
     const overdueAtMs = sinceMs + stableAfterMs
@@ -92,7 +95,7 @@ export class UnstableSide {
     return nextAfter(this.context.nowMs, dueAtMs + 1)
   }
 
-  private longestSinceMs(): number | undefined {
+  private oldestAbsenceMs(): number | undefined {
     return earliest(...this.undecided().flatMap((absence) => (counts(absence) ? [absence.sinceMs] : [])))
   }
 

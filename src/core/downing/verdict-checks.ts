@@ -35,10 +35,10 @@ export function decideForSide(
   unreachableJoiners: readonly MemberEntry[],
   hasLease: boolean,
 ): SideVerdict {
-  const gone = unreachableJoiners.map((m): ObservedMember => ({ ...m, reachable: false }))
+  const joinersToDown = unreachableJoiners.map((m): ObservedMember => ({ ...m, reachable: false }))
   if (observation.members.every((m) => m.reachable)) {
     const evidence = { why: 'only joining members are unreachable, and they do not count towards the quorum' }
-    return { decision: 'downUnreachable', evidence, down: gone, hasLost: false }
+    return { decision: 'downUnreachable', evidence, down: joinersToDown, hasLost: false }
   }
   const { downing } = context.settings
   const decided = decide(downing, observation)
@@ -47,7 +47,7 @@ export function decideForSide(
     const status = context.state.currentMember(uid)?.status
     return status !== undefined && (isDownable({ status }) || (downing.decidesByLease ?? false))
   }
-  const down = [...decided.down.filter(canBeDowned), ...gone]
+  const down = [...decided.down.filter(canBeDowned), ...joinersToDown]
   // The lease, not the count, determines which side survives.
   if (hasLease || decided.lease !== undefined) return { ...decided, down, hasLost: false }
   if (!isAllowed(context, observation, decided)) {

@@ -4,6 +4,8 @@
  * A partition can lose its transition to `exiting`. The other side then removes it as soon as it is
  * unreachable, without waiting for `stableAfterMs`, provided that side has a quorum and reaches all members
  * that stay.
+ *
+ * `self-fence.ts` polls `overdueMs`, and suspends this node's work.
  */
 
 import type { ReadonlyContext } from '../context/context.js'
@@ -17,7 +19,7 @@ export class IsolatedLeaver {
    * only after it has acknowledged such an epoch.
    */
   private mayHaveAckedEpoch = false
-  private sinceMs: number | undefined
+  private isolatedSinceMs: number | undefined
 
   constructor(private readonly context: ReadonlyContext) {}
 
@@ -32,17 +34,22 @@ export class IsolatedLeaver {
     this.mayHaveAckedEpoch ||=
       isLeaving && startedEpoch.leader !== self && compareEpochs(startedEpoch, this.epoch) > 0
     this.epoch = startedEpoch
-    this.sinceMs =
-      isLeaving && this.mayHaveAckedEpoch && this.isIsolated() ? (this.sinceMs ?? nowMs) : undefined
-    return this.sinceMs !== undefined && this.nextDeadline() === undefined ? nowMs - this.sinceMs : undefined
+    this.isolatedSinceMs =
+      isLeaving && this.mayHaveAckedEpoch && this.isIsolated() ? (this.isolatedSinceMs ?? nowMs) : undefined
+    return this.isolatedSinceMs !== undefined && this.nextDeadline() === undefined
+      ? nowMs - this.isolatedSinceMs
+      : undefined
   }
 
   nextDeadline(): number | undefined {
-    if (this.sinceMs === undefined) return undefined
-    const atMs = this.sinceMs + ISOLATED_LEAVER_GRACE_MS
+    if (this.isolatedSinceMs === undefined) return undefined
+    const atMs = this.isolatedSinceMs + ISOLATED_LEAVER_GRACE_MS
     return atMs > this.context.nowMs ? atMs : undefined
   }
 
+  /**
+   * Whether this node reaches no member that stays (`up`), and lacks a quorum if the strategy defines one.
+   */
   private isIsolated(): boolean {
     const { context } = this
     const { isEnough, decidesByLease } = context.settings.downing

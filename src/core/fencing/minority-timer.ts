@@ -16,14 +16,14 @@ import { RollCallWallTimer } from './roll-call-wall-timer.js'
 import { MINORITY_MARGIN_MS_MIN, QUORUM_COUNT_DELAY_SHARE } from './timing.js'
 
 export class MinorityTimer {
-  private sinceMs: number | undefined
+  private noQuorumSinceMs: number | undefined
   /**
    * The first change since the last count. If the next count finds no quorum, the timer is backdated to it.
    */
-  private uncountedMs: number | undefined
+  private uncountedSinceMs: number | undefined
   private readonly lag = new AccumulatedLag()
-  private status: unknown
-  private version = -1
+  private seenVerdicts: unknown
+  private seenVotersVersion = -1
   /**
    * The event loop lags so much that the other side may act before this node suspects it. Only members
    * confirmed by the roll call are then counted.
@@ -41,19 +41,21 @@ export class MinorityTimer {
   /** Returns the time without a quorum once the other side may be about to take over, else undefined. */
   overdueMs(): number | undefined {
     const { verdicts, voters, nowMs } = this.context
-    const hasChanged = verdicts.status !== this.status || voters.version !== this.version
-    if (hasChanged || (this.sinceMs !== undefined && this.isFarBehind)) {
-      this.status = verdicts.status
-      this.version = voters.version
-      this.uncountedMs ??= nowMs - this.lag.behindMs(nowMs)
+    const hasChanged = verdicts.status !== this.seenVerdicts || voters.version !== this.seenVotersVersion
+    if (hasChanged || (this.noQuorumSinceMs !== undefined && this.isFarBehind)) {
+      this.seenVerdicts = verdicts.status
+      this.seenVotersVersion = voters.version
+      this.uncountedSinceMs ??= nowMs - this.lag.behindMs(nowMs)
     }
-    if (this.uncountedMs !== undefined && nowMs >= this.countAtMs(this.uncountedMs)) {
-      this.isFarBehind = this.lag.behindMs(nowMs) >= this.limitMs()
-      this.sinceMs = this.lacksQuorum() ? (this.sinceMs ?? this.uncountedMs) : undefined
-      this.uncountedMs = undefined
+    if (this.uncountedSinceMs !== undefined && nowMs >= this.countAtMs(this.uncountedSinceMs)) {
+      this.isFarBehind = this.lag.behindMs(nowMs) >= this.takeoverAfterMs()
+      this.noQuorumSinceMs = this.lacksQuorum() ? (this.noQuorumSinceMs ?? this.uncountedSinceMs) : undefined
+      this.uncountedSinceMs = undefined
     }
-    const unansweredMs = this.wallTimer.overdueMs(this.limitMs())
-    return this.sinceMs !== undefined && this.dueMs() === undefined ? nowMs - this.sinceMs : unansweredMs
+    const unansweredMs = this.wallTimer.overdueMs(this.takeoverAfterMs())
+    return this.noQuorumSinceMs !== undefined && this.dueMs() === undefined
+      ? nowMs - this.noQuorumSinceMs
+      : unansweredMs
   }
 
   /**
@@ -62,9 +64,10 @@ export class MinorityTimer {
    */
   private countAtMs(changedMs: number): number {
     const { isLarge, verdicts, settings } = this.context
-    const mayWait = isLarge && this.sinceMs === undefined && verdicts.status.size > 0
+    const mayWait = isLarge && this.noQuorumSinceMs === undefined && verdicts.status.size > 0
     return (
-      changedMs + (mayWait ? (this.limitMs() - settings.downing.stableAfterMs) * QUORUM_COUNT_DELAY_SHARE : 0)
+      changedMs +
+      (mayWait ? (this.takeoverAfterMs() - settings.downing.stableAfterMs) * QUORUM_COUNT_DELAY_SHARE : 0)
     )
   }
 
@@ -73,13 +76,14 @@ export class MinorityTimer {
   }
 
   private dueMs(): number | undefined {
-    if (this.uncountedMs !== undefined) return this.countAtMs(this.uncountedMs)
-    if (this.sinceMs === undefined) return undefined
-    const atMs = this.sinceMs + this.limitMs()
+    if (this.uncountedSinceMs !== undefined) return this.countAtMs(this.uncountedSinceMs)
+    if (this.noQuorumSinceMs === undefined) return undefined
+    const atMs = this.noQuorumSinceMs + this.takeoverAfterMs()
     return atMs > this.context.nowMs ? atMs : undefined
   }
 
-  private limitMs(): number {
+  /** How long after a partition the other side may take over: `stableAfterMs` plus the removal margin. */
+  private takeoverAfterMs(): number {
     const {
       stableAfterMs,
       downRemovalMarginMs = stableAfterMs,

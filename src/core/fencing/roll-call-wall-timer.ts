@@ -2,6 +2,9 @@
  * Times roll call answers in elapsed time, for self-fencing only. The regular timeout excludes local pauses,
  * so that a busy node blames no peer. A node that is blocked repeatedly could therefore take arbitrarily long
  * to detect a partition, while the other side takes over its work. This timer closes that safety gap.
+ *
+ * A roll call is a cluster-wide liveness probe (`reachability/roll-call.ts`). `minority-timer.ts` polls
+ * `overdueMs`.
  */
 
 import { earliest, type ReadonlyContext } from '../context/context.js'
@@ -16,8 +19,8 @@ export class RollCallWallTimer {
    */
   readonly lag = new AccumulatedLag()
   /** For each pending roll call, keyed by arrival time, how late lag may have made it arrive. */
-  private lateMs: ReadonlyMap<number, number> | undefined
-  private counted:
+  private lagByArrival: ReadonlyMap<number, number> | undefined
+  private cachedCount:
     | { readonly lost: ReadonlySet<Uid>; readonly version: number; readonly lacksQuorum: boolean }
     | undefined
   /**
@@ -40,29 +43,30 @@ export class RollCallWallTimer {
   overdueMs(limitMs: number): number | undefined {
     const { nowMs, verdicts } = this.context
     const lost: Uid[] = []
-    let calls: Map<number, number> | undefined
+    let lags: Map<number, number> | undefined
     let stalls: Map<Uid, number> | undefined
-    let forMs = 0
+    let longestWaitMs = 0
     this.dueMs = undefined
     for (const { uid, heardMs, sinceMs } of this.rollCall.owed()) {
-      const lateMs = this.lateMs?.get(heardMs) ?? this.lag.behindMs(nowMs)
-      calls = (calls ?? new Map()).set(heardMs, lateMs)
-      const wasOnTime = lateMs === 0 && sinceMs === heardMs
+      const lagMs = this.lagByArrival?.get(heardMs) ?? this.lag.behindMs(nowMs)
+      lags = (lags ?? new Map()).set(heardMs, lagMs)
+      // Without lag or a pause, the regular timeout already runs in elapsed time.
+      const wasOnTime = lagMs === 0 && sinceMs === heardMs
       const isStalled = verdicts.status.get(uid) === 'stalled'
       const fromMs = Math.min(nowMs, this.stalledUntilMs?.get(uid) ?? heardMs)
       if (isStalled || fromMs > heardMs)
         stalls = (stalls ?? new Map()).set(uid, isStalled ? Number.POSITIVE_INFINITY : fromMs)
       if (wasOnTime || isStalled) continue
       // However late the roll call arrived, allow half the limit for reading the answers.
-      const dueMs = Math.max(heardMs, fromMs) + Math.max(limitMs - lateMs, limitMs / 2)
+      const dueMs = Math.max(heardMs, fromMs) + Math.max(limitMs - lagMs, limitMs / 2)
       if (nowMs < dueMs) this.dueMs = earliest(this.dueMs, dueMs)
       else lost.push(uid)
-      forMs = Math.max(forMs, nowMs - heardMs)
+      longestWaitMs = Math.max(longestWaitMs, nowMs - heardMs)
     }
-    this.lateMs = calls
+    this.lagByArrival = lags
     this.stalledUntilMs = stalls
-    if (lost.length === 0) this.counted = undefined
-    return lost.length > 0 && this.lacksQuorum(lost) ? forMs : undefined
+    if (lost.length === 0) this.cachedCount = undefined
+    return lost.length > 0 && this.lacksQuorum(lost) ? longestWaitMs : undefined
   }
 
   /**
@@ -70,17 +74,17 @@ export class RollCallWallTimer {
    * removed.
    */
   private lacksQuorum(uids: readonly Uid[]): boolean {
-    const { counted } = this
+    const { cachedCount } = this
     const { version } = this.context.voters
     if (
-      counted?.version === version &&
-      counted.lost.size === uids.length &&
-      uids.every((uid) => counted.lost.has(uid))
+      cachedCount?.version === version &&
+      cachedCount.lost.size === uids.length &&
+      uids.every((uid) => cachedCount.lost.has(uid))
     )
-      return counted.lacksQuorum
+      return cachedCount.lacksQuorum
     const lost = new Set(uids)
-    this.counted = { lost, version, lacksQuorum: this.lacksQuorumWithout(lost) }
-    return this.counted.lacksQuorum
+    this.cachedCount = { lost, version, lacksQuorum: this.lacksQuorumWithout(lost) }
+    return this.cachedCount.lacksQuorum
   }
 
   nextDeadline(): number | undefined {

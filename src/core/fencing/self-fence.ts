@@ -24,6 +24,7 @@ import { IsolatedLeaver } from './isolated-leaver.js'
 import { MinorityTimer } from './minority-timer.js'
 import { CLUSTER_SEARCH_MS, IDLE_STEP_MS_MAX } from './timing.js'
 
+/** The API's names for a pause (`stoodStill`), and for a missing quorum or an isolated leaver (`tooFew`). */
 type Cause = 'stoodStill' | 'tooFew'
 
 export class SelfFence {
@@ -36,7 +37,7 @@ export class SelfFence {
    * With members of 0.1.0, which answer no questions: a stamp of this node that a neighbour's vector must
    * contain.
    */
-  private stamp: number | undefined
+  private legacyStamp: number | undefined
   private answered = false
   private hasJustStarted = false
   /** The `membersVersion` at the last question. */
@@ -47,9 +48,9 @@ export class SelfFence {
    * Set if a quorum must confirm the membership. Holds the roll call to be answered, and when this node may
    * open it.
    */
-  private quorumCheck: { rollCall?: number; callMs?: number | undefined } | undefined
+  private quorumCheck: { rollCall?: number; openAtMs?: number | undefined } | undefined
   /** A long pause before the welcome arrived. This node may have been a member throughout it. */
-  private earlyGapMs: number | undefined
+  private pauseBeforeWelcomeMs: number | undefined
   private readonly minority: MinorityTimer
   private readonly isolatedLeaver: IsolatedLeaver
   private lackedQuorum = false
@@ -79,7 +80,7 @@ export class SelfFence {
 
   /** True while this node has no member to ask, and searches for a cluster that others may have formed. */
   get isSearching(): boolean {
-    return this.checking && !this.hasOthers()
+    return this.checking && !this.hasOtherMembers()
   }
 
   /** True if the rules must run at once, because this node was just fenced or a neighbour has answered. */
@@ -92,18 +93,18 @@ export class SelfFence {
    * this node may have been removed meanwhile.
    */
   late(lateMs: number, atMostMs = lateMs): void {
-    const needsQuorum = lateMs >= this.context.settings.fenceAfterMs && this.isLong(lateMs)
+    const needsQuorum = lateMs >= this.context.settings.fenceAfterMs && this.isLongPause(lateMs)
     if (!needsQuorum) this.minority.late(lateMs, atMostMs)
-    if (!this.isChecking || this.isLong(lateMs)) this.paused(lateMs)
+    if (!this.isChecking || this.isLongPause(lateMs)) this.paused(lateMs)
   }
 
   paused(gapMs: number): void {
     const { settings } = this.context
-    if (!this.context.isMember && this.isLong(gapMs)) this.earlyGapMs = gapMs
+    if (!this.context.isMember && this.isLongPause(gapMs)) this.pauseBeforeWelcomeMs = gapMs
     if (!this.context.isMember || gapMs < settings.fenceAfterMs) return
-    if (!this.hasOthers() && !this.mayMeetOthers()) return
+    if (!this.hasOtherMembers() && !this.mayFindOtherCluster()) return
     this.suspendWork('stoodStill', gapMs)
-    if (this.isLong(gapMs)) this.quorumCheck = {}
+    if (this.isLongPause(gapMs)) this.quorumCheck = {}
     this.startCheck()
   }
 
@@ -112,7 +113,7 @@ export class SelfFence {
     this.hasJustStarted = true
     this.answered = false
     this.questionNumber++
-    this.stamp = undefined
+    this.legacyStamp = undefined
     this.searchUntilMs = undefined
     this.ask()
   }
@@ -128,20 +129,21 @@ export class SelfFence {
     // A joiner cannot confirm anything: it may know only what this node told it.
     if (formed && (status === 'joining' || status === 'weaklyUp')) return
     if (message.type === 'digest') this.answered ||= message.answers === this.questionNumber
-    if (message.type !== 'vector' || this.stamp === undefined) return
+    if (message.type !== 'vector' || this.legacyStamp === undefined) return
     const known = message.vector.find(([origin]) => origin === self)?.[1] ?? 0
-    this.answered ||= known >= this.stamp
+    this.answered ||= known >= this.legacyStamp
   }
 
+  /** Advances the membership check, and suspends or resumes work. Called by `rules.ts`. */
   evaluate(): void {
     this.applyEarlyPause()
     this.hasJustStarted = false
-    if (this.isChecking) this.confirm()
+    if (this.isChecking) this.endCheckIfConfirmed()
     const isolatedMs = this.isolatedLeaver.overdueMs()
     const overdueMs = this.minority.overdueMs() ?? isolatedMs
     // Verify a regained quorum. The messages that restored it may predate the partition, and their senders
     // may be gone.
-    if (this.lackedQuorum && overdueMs === undefined && this.hasOthers()) {
+    if (this.lackedQuorum && overdueMs === undefined && this.hasOtherMembers()) {
       this.quorumCheck = {}
       this.startCheck()
     }
@@ -158,10 +160,10 @@ export class SelfFence {
    * epoch anyway.
    */
   private applyEarlyPause(): void {
-    const { earlyGapMs, context } = this
-    if (earlyGapMs === undefined || !context.isMember) return
-    this.earlyGapMs = undefined
-    if (context.selfEntry?.status === 'up' && this.hasOthers()) this.paused(earlyGapMs)
+    const { pauseBeforeWelcomeMs, context } = this
+    if (pauseBeforeWelcomeMs === undefined || !context.isMember) return
+    this.pauseBeforeWelcomeMs = undefined
+    if (context.selfEntry?.status === 'up' && this.hasOtherMembers()) this.paused(pauseBeforeWelcomeMs)
   }
 
   private suspendWork(cause: Cause, gapMs: number): void {
@@ -174,13 +176,14 @@ export class SelfFence {
    * Whether the pause was long enough for the other members to down and replace this node. Always false
    * without a quorum rule.
    */
-  private isLong(gapMs: number): boolean {
+  private isLongPause(gapMs: number): boolean {
     const { stableAfterMs, downRemovalMarginMs = stableAfterMs, isEnough } = this.context.settings.downing
     return (
       isEnough !== undefined && stableAfterMs > 0 && gapMs >= Math.min(stableAfterMs, downRemovalMarginMs)
     )
   }
 
+  /** Opens the roll call of a quorum check when it may. True once a quorum has answered, or if none must. */
   private hasQuorumAnswered(): boolean {
     const { state, voters, formed } = this.context
     const { quorumCheck } = this
@@ -191,23 +194,23 @@ export class SelfFence {
     }
     const { rollCall } = quorumCheck
     // Share one roll call among paused nodes. On overloaded hosts, one from each would prolong the overload.
-    quorumCheck.callMs = state.newest.rollCall < rollCall ? this.rollCall.deferredUntilMs() : undefined
-    if (quorumCheck.callMs !== undefined) return false
+    quorumCheck.openAtMs = state.newest.rollCall < rollCall ? this.rollCall.deferredUntilMs() : undefined
+    if (quorumCheck.openAtMs !== undefined) return false
     if (state.newest.rollCall < rollCall) openRollCall(this.context, rollCall)
     return voters.hasQuorum((uid) => state.answeredBy(uid) >= rollCall)
   }
 
   /** Ends the check if it has been answered, or if there is no member left to ask. */
-  private confirm(): void {
+  private endCheckIfConfirmed(): void {
     if (this.answered && !this.hasQuorumAnswered()) return
-    if (!this.answered && this.hasOthers()) return this.askAgain()
-    if (!this.answered && this.mayMeetOthers()) {
+    if (!this.answered && this.hasOtherMembers()) return this.askAgain()
+    if (!this.answered && this.mayFindOtherCluster()) {
       this.searchUntilMs ??= this.context.nowMs + CLUSTER_SEARCH_MS
       if (this.context.nowMs < this.searchUntilMs) return
     }
     this.searchUntilMs = undefined
     this.checking = false
-    this.stamp = undefined
+    this.legacyStamp = undefined
     this.answered = false
     this.quorumCheck = undefined
     this.links.checkMembership(undefined)
@@ -215,7 +218,7 @@ export class SelfFence {
 
   nextDeadline(): number | undefined {
     return earliest(
-      nextAfter(this.context.nowMs, this.searchUntilMs, this.quorumCheck?.callMs),
+      nextAfter(this.context.nowMs, this.searchUntilMs, this.quorumCheck?.openAtMs),
       this.minority.nextDeadline(),
       this.isolatedLeaver.nextDeadline(),
     )
@@ -230,26 +233,26 @@ export class SelfFence {
   /** Asks again after a membership change, since an answer given before its sender was up did not count. */
   private askAgain(): void {
     const isSame = this.askedVersion === this.context.state.membersVersion
-    if (!isSame || (this.stamp === undefined && this.hasLegacyMembers())) this.ask()
+    if (!isSame || (this.legacyStamp === undefined && this.hasLegacyMembers())) this.ask()
   }
 
   private ask(): void {
     const { state, self } = this.context
     this.askedVersion = state.membersVersion
     // Use one stamp per pause. A newer one would invalidate the answers in flight.
-    if (this.stamp === undefined && this.hasLegacyMembers()) {
+    if (this.legacyStamp === undefined && this.hasLegacyMembers()) {
       state.putPresence(state.ownPresence)
-      this.stamp = state.vector.get(self)
+      this.legacyStamp = state.vector.get(self)
     }
-    this.links.checkMembership({ number: this.questionNumber, byVector: this.stamp !== undefined })
+    this.links.checkMembership({ number: this.questionNumber, byVector: this.legacyStamp !== undefined })
   }
 
   private hasLegacyMembers(): boolean {
-    return !this.context.voters.asksSettled()
+    return !this.context.voters.hasNoLegacyVoter()
   }
 
   /** Whether this sole member knows of other nodes. They may have formed a new cluster during its pause. */
-  private mayMeetOthers(): boolean {
+  private mayFindOtherCluster(): boolean {
     const { settings, seeds, dialTargets } = this.context
     const { nodeId, address } = settings.self
     // A sole seed has no configured peers. It knows of others only if it lost them, or just learned that they
@@ -263,7 +266,7 @@ export class SelfFence {
     )
   }
 
-  private hasOthers(): boolean {
+  private hasOtherMembers(): boolean {
     const { voters, self } = this.context
     return this.context
       .currentMembers()

@@ -1,5 +1,6 @@
 /**
- * Chooses the addresses that a node asks for a cluster (F1), and the contacts whose answers count (F2).
+ * Chooses the addresses that a starting node asks for a cluster (F1), and its *contacts*: the nodes of which
+ * most must normally answer as non-members before it founds (forms) a cluster (F2). `founding.ts` uses both.
  * Rule numbers such as F1 refer to `docs/internals/rules.md`.
  */
 import type { Context } from '../context/context.js'
@@ -31,6 +32,7 @@ export interface Contacts {
   readonly includesSelf: boolean
   /** This node is a seed or a former member. */
   readonly mayFound: boolean
+  /** The seeds, the contacts, former members and the lowest addresses, without this node. */
   readonly dialled: readonly Address[]
 }
 

@@ -21,7 +21,7 @@ const CATCH_UP_MS = 250
 export class FirstHistoryWait {
   private startedMs: number | undefined
   private untilMs: number | undefined
-  private hasCaughtUp = false
+  private wasExtended = false
   private isInContact = false
   private isFounder = false
 
@@ -59,12 +59,13 @@ export class FirstHistoryWait {
     return isOver ? 0 : Math.max(1, untilMs - nowMs)
   }
 
+  /** Extends the wait, at most once, if it ends during or just after a local pause. */
   discountPause(gapMs: number): void {
     const { untilMs } = this
     const { nowMs } = this.context
-    if (untilMs === undefined || this.hasCaughtUp || gapMs < CATCH_UP_MS) return
+    if (untilMs === undefined || this.wasExtended || gapMs < CATCH_UP_MS) return
     if (nowMs - gapMs > untilMs || nowMs + CATCH_UP_MS < untilMs) return
-    this.hasCaughtUp = true
+    this.wasExtended = true
     this.untilMs = nowMs + CATCH_UP_MS
   }
 

@@ -1,5 +1,10 @@
 /**
- * What the authority service needs to know about seeds and absent nodes before it starts a history (A7).
+ * What the authority service, which grants leases, needs to know about seeds and absent nodes before it
+ * starts a *history*: a new sequence of lease records. A second history beside a running one could give work
+ * two owners. So one starts only on a first start (A7a), when the missing voters are provably gone (A7b), or
+ * by an override (A7c).
+ *
+ * `FormationTracker` gathers the facts inside the machine, and `formationFacts` exposes them to the service.
  * Rule numbers such as A7 refer to `docs/internals/rules.md`.
  */
 import { type Context, earliest } from '../context/context.js'

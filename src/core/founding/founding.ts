@@ -1,8 +1,14 @@
 /**
- * Decides when a node that finds no cluster founds one: rules F1 to F4, for seeds and discovery alike.
+ * Decides when a node that finds no cluster founds (forms) one, for seeds and discovery alike.
+ * `join/joining.ts` asks the peers, and calls `decide`. The rules are those of `docs/internals/rules.md`:
+ * - F1: keep asking all contacts (`contacts.ts`), and join any that is a member.
+ * - F2: found if most contacts answer as non-members, if all missing ones keep refusing connections, or after
+ *   `foundAloneAfterMs`. Normally listen for a running cluster first.
+ * - F3: wait one turn for each *candidate* with a lower address: a node that expects to meet F2 soon.
+ * - F4: a seed that rejects the handshake is not silent, so `foundAloneAfterMs` does not apply.
+ *
  * Founding is best effort. A second cluster is legal and merges; exclusive work is protected by leases
  * (`services/authority`), if the strategy has a quorum or there is an arbiter.
- * Rule numbers such as F1 refer to `docs/internals/rules.md`.
  */
 import { type Context, nextAfter } from '../context/context.js'
 import {
@@ -35,6 +41,7 @@ export interface Peer extends UniqueAddress {
   isCandidate?: boolean
   /** F5: it is a member of an unrelated cluster, so the node that was expected at its address is gone. */
   isForeign?: boolean
+  /** The number of `initJoin` questions since its last answer. */
   unanswered: number
 }
 
@@ -62,7 +69,7 @@ export class Founding {
   private eligibleSinceMs = NEVER
   private foundAtMs = NEVER
   /** The peers that may be candidates. A seed answers every joiner, and must not scan them all each time. */
-  private readonly claimants = new Set<Peer>()
+  private readonly possibleCandidates = new Set<Peer>()
 
   constructor(
     private readonly context: Context,
@@ -87,7 +94,7 @@ export class Founding {
     this.eligibleSinceMs = later(this.eligibleSinceMs)
   }
 
-  /** F1. The transport's own back-off grows to ten seconds. */
+  /** F1: redials the unlinked contacts, because the transport's own back-off grows to ten seconds. */
   dialIfDue(): void {
     if (this.context.nowMs < this.dialAtMs) return
     this.dialAtMs = this.context.nowMs + DIAL_INTERVAL_MS + this.backOffMs()
@@ -127,7 +134,8 @@ export class Founding {
   /** The peer has asked or answered. */
   heard(peer: Peer): void {
     const { isCandidate, answer, uid } = peer
-    if (isCandidate || (answer !== undefined && (answer.named ?? uid) === uid)) this.claimants.add(peer)
+    if (isCandidate || (answer !== undefined && (answer.named ?? uid) === uid))
+      this.possibleCandidates.add(peer)
   }
 
   /** The lowest candidate that this node hears. Nodes of 0.2.0 count it as a vote. */
@@ -152,11 +160,11 @@ export class Founding {
       this.isCandidate = discovered?.isCandidate === true
       return undefined
     }
-    const missing = contacts.others.filter((contact) => !this.answers(contact))
+    const missing = contacts.others.filter((contact) => !this.hasRecentAnswer(contact))
     const [reason, dueMs] = this.eligibility(missing)
-    const isNear = dueMs <= nowMs + settings.seedNodeTimeoutMs
-    this.isCandidate = isNear || nowMs < this.startedMs + LISTEN_MS
-    this.listeningSinceMs = isNear ? Math.min(this.listeningSinceMs, nowMs) : NEVER
+    const isSoonEligible = dueMs <= nowMs + settings.seedNodeTimeoutMs
+    this.isCandidate = isSoonEligible || nowMs < this.startedMs + LISTEN_MS
+    this.listeningSinceMs = isSoonEligible ? Math.min(this.listeningSinceMs, nowMs) : NEVER
     this.eligibleSinceMs = dueMs <= nowMs ? Math.min(this.eligibleSinceMs, nowMs) : NEVER
     const listensUntilMs = Math.min(this.listeningSinceMs, nowMs) + this.listenMs()
     this.foundAtMs = Math.max(dueMs <= nowMs ? this.eligibleSinceMs : dueMs, listensUntilMs) + this.deferMs()
@@ -196,8 +204,9 @@ export class Founding {
       return mayBeSought && mayHaveForgotten && joinTimeoutMs >= 2 * LISTEN_MS ? LISTEN_MS : 0
     }
     // A lower contact may have become eligible in the same moment, and not have announced it yet.
-    const isBehind = (address: Address) => this.answers({ address }) && !this.isLower(address)
-    return isFirstStart && dialled.every(isBehind) ? 0 : Math.min(LISTEN_MS, seedNodeTimeoutMs)
+    const isHigherAndAnswers = (address: Address) =>
+      this.hasRecentAnswer({ address }) && !this.isLower(address)
+    return isFirstStart && dialled.every(isHigherAndAnswers) ? 0 : Math.min(LISTEN_MS, seedNodeTimeoutMs)
   }
 
   /** F3. With discovery a lower candidate may still have its whole `stableMarginMs` to wait. */
@@ -215,8 +224,9 @@ export class Founding {
   }
 
   private candidates(): readonly Peer[] {
-    for (const peer of this.claimants) if (this.peers.get(peer.uid) !== peer) this.claimants.delete(peer)
-    return [...this.claimants].filter(
+    for (const peer of this.possibleCandidates)
+      if (this.peers.get(peer.uid) !== peer) this.possibleCandidates.delete(peer)
+    return [...this.possibleCandidates].filter(
       (peer) => peer.isCandidate || peer.answer?.named === peer.uid || this.isLegacyFounder(peer),
     )
   }
@@ -232,7 +242,7 @@ export class Founding {
     return compareAddress(this.context.dials.resolve(address), this.context.settings.self.address) < 0
   }
 
-  private answers(contact: Contact): boolean {
+  private hasRecentAnswer(contact: Contact): boolean {
     return this.context.nowMs < (this.peerAt(contact)?.answer?.atMs ?? -NEVER) + ANSWER_VALID_MS
   }
 

@@ -53,6 +53,7 @@ export class AntiEntropy {
     private readonly ports: AntiEntropyPorts,
   ) {}
 
+  /** Compares a peer's digest. If one that `isLazy` differs, updates in flight first get time to arrive. */
   receive(link: Link, message: DigestMessage): void {
     const { context } = this
     const { nowMs } = context
@@ -76,8 +77,8 @@ export class AntiEntropy {
     const { nowMs, settings } = this.context
     this.nextRoundMs ??= nowMs + this.intervalMs() * (0.5 + settings.random())
     this.noteChanges()
-    if (nowMs >= (this.repairMs() ?? Number.POSITIVE_INFINITY)) this.repair()
-    if (nowMs >= (this.announceMs() ?? Number.POSITIVE_INFINITY)) this.announce()
+    if (nowMs >= (this.repairAtMs() ?? Number.POSITIVE_INFINITY)) this.repair()
+    if (nowMs >= (this.announceAtMs() ?? Number.POSITIVE_INFINITY)) this.announce()
     if (nowMs >= this.nextRoundMs) this.runRound()
   }
 
@@ -88,7 +89,7 @@ export class AntiEntropy {
   }
 
   nextDeadline(): number | undefined {
-    return earliest(this.nextRoundMs, this.announceMs(), this.repairMs())
+    return earliest(this.nextRoundMs, this.announceAtMs(), this.repairAtMs())
   }
 
   private noteChanges(): void {
@@ -109,7 +110,7 @@ export class AntiEntropy {
     this.mismatch = undefined
   }
 
-  private announceMs(): number | undefined {
+  private announceAtMs(): number | undefined {
     if (this.announceAfterMs === undefined) return undefined
     const delayMs = this.withLag(this.announceAfterMs)
     return Math.min(this.changedMs, this.announceSinceMs + 2 * delayMs) + delayMs
@@ -119,8 +120,8 @@ export class AntiEntropy {
   private announce(): void {
     const { context } = this
     // A receiver ignores announcements while it is changing, so the last one must follow a rest.
-    const hasRested = context.nowMs >= this.changedMs + this.withLag(this.announceAfterMs ?? 0)
-    this.announceAfterMs = hasRested ? undefined : ackTimeoutMs(context) / 2
+    const wasQuiet = context.nowMs >= this.changedMs + this.withLag(this.announceAfterMs ?? 0)
+    this.announceAfterMs = wasQuiet ? undefined : ackTimeoutMs(context) / 2
     this.announceSinceMs = context.nowMs
     const own = context.state.rows.get(context.self)?.rows ?? []
     const isUsable = (uid: Uid) => this.links.has(uid) && !own.some(({ subject }) => subject === uid)
@@ -128,7 +129,7 @@ export class AntiEntropy {
     if (successor !== undefined) context.send(successor, context.digestMessage(true))
   }
 
-  private repairMs(): number | undefined {
+  private repairAtMs(): number | undefined {
     return this.mismatch && this.mismatch.atMs + this.withLag(TREE_DELIVERY_MS)
   }
 

@@ -5,6 +5,9 @@
  *
  * The receiver rebuilds the list from its own state. If a concurrent promotion or removal makes the digest
  * differ, it requests the explicit list with a vector exchange.
+ *
+ * A member is committed once every voter is known to see it as up. In a delta, the list is `settled` and the
+ * summary is `settledTo`. `gossip-links.ts` shortens outgoing deltas and expands incoming ones.
  */
 
 import type { Uid } from '../model/address.js'

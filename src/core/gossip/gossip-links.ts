@@ -114,7 +114,7 @@ export class GossipLinks {
     if (link === undefined) return
     this.isDirty = true
     link.followed = follows
-    this.closeIfIdle(link)
+    this.dropCursorIfIdle(link)
   }
 
   /**
@@ -157,6 +157,10 @@ export class GossipLinks {
     if (link !== undefined && hasAll) link.knownAnswers = answers.bitmaps()
   }
 
+  /**
+   * Sends the peer what its version vector lacks, and starts the link's cursor. `insists` means that the peer
+   * could not expand a summary: it needs the explicit list, and an answer even if that is empty.
+   */
   receiveVector(from: Uid, { vector, floor, reply, insists = false }: VectorMessage): void {
     const link = this.links.get(from)
     if (link === undefined) return
@@ -182,7 +186,7 @@ export class GossipLinks {
     link.cursor = this.context.state.log.end
     this.isDirty = true
     if (reply || (link.carriesGossip && !link.vectorSent)) this.sendVector(link, false)
-    this.closeIfIdle(link)
+    this.dropCursorIfIdle(link)
   }
 
   receiveDigest(from: Uid, message: DigestMessage): void {
@@ -190,7 +194,7 @@ export class GossipLinks {
     // Do not sync with a non-member: its gossip would be dropped here, while it assumed delivery.
     if (link === undefined || this.context.state.currentMember(from) === undefined) return
     if (message.asks === undefined) this.antiEntropy.receive(link, message)
-    else this.answer(link, message.asks)
+    else this.answerMembershipCheck(link, message.asks)
   }
 
   /**
@@ -205,7 +209,7 @@ export class GossipLinks {
    * Confirms the peer's membership, after sending it everything known here. A downed peer gets only the push,
    * from which it learns its status.
    */
-  private answer(link: Link, asks: number): void {
+  private answerMembershipCheck(link: Link, asks: number): void {
     const { state } = this.context
     if (link.cursor === undefined) return this.sendVector(link, true)
     this.push(link)
@@ -237,7 +241,7 @@ export class GossipLinks {
       )
     for (const link of isDirty ? this.links.values() : this.active) {
       const follows = followed.has(link.uid)
-      this.serve(link, follows, isDue && (!isWithheld || follows))
+      this.flushLink(link, follows, isDue && (!isWithheld || follows))
     }
     if (isDirty) this.active = [...this.links.values()].filter((link) => link.carriesGossip)
     if (!isDue) return
@@ -254,11 +258,12 @@ export class GossipLinks {
     return log.isKnownBy(link.uid, link.cursor)
   }
 
-  private serve(link: Link, follows: boolean, isDue: boolean): void {
+  /** Updates the subscription on one link, syncs or pushes, and sends an open membership check. */
+  private flushLink(link: Link, follows: boolean, isDue: boolean): void {
     // The transport closes this link too, but a blocked event loop may see that only after the tombstone is
     // pruned.
     if (this.context.state.members.get(link.uid)?.cause === 'downed') return this.down(link.uid, link.session)
-    this.follow(link, follows)
+    this.setFollowing(link, follows)
     if (!link.carriesGossip || !this.mayGossipWith(link.uid)) return
     if (!link.vectorSent) this.sendVector(link, link.vectorOwed || link.hasUnfollowed)
     else if (isDue) this.push(link)
@@ -288,7 +293,7 @@ export class GossipLinks {
     const links = [...this.links.values()].filter((link) => this.mayGossipWith(link.uid))
     const known = links.filter((link) => link.cursor !== undefined)
     for (const link of known) this.push(link, true)
-    const others = known.length === 0 ? links : this.witnesses(links)
+    const others = known.length === 0 ? links : this.extraExitRecipients(links)
     if (others.length === 0) return
     const delta = wholeState(this.context.state)
     for (const { uid } of others.slice(0, FULL_STATE_PEERS_MAX))
@@ -299,7 +304,7 @@ export class GossipLinks {
    * Returns further peers for the exit confirmation of a downed node. In a tree its only peer may be ending
    * too, and the survivors may need the confirmation for their quorum.
    */
-  private witnesses(links: readonly Link[]): readonly Link[] {
+  private extraExitRecipients(links: readonly Link[]): readonly Link[] {
     const { context } = this
     if (!context.isLarge || context.selfEntry?.status !== 'down') return []
     const staying = links.filter(
@@ -322,7 +327,7 @@ export class GossipLinks {
     )
   }
 
-  private follow(link: Link, follows: boolean): void {
+  private setFollowing(link: Link, follows: boolean): void {
     if (follows === link.follows) return
     // In a tree, this link may be the peer's only path to the pending updates.
     if (!follows && this.context.isLarge && this.mayGossipWith(link.uid)) {
@@ -331,11 +336,11 @@ export class GossipLinks {
     }
     link.follows = follows
     this.context.send(link.uid, { type: follows ? 'follow' : 'unfollow' })
-    this.closeIfIdle(link)
+    this.dropCursorIfIdle(link)
   }
 
   /** Drops the cursor if neither end follows the other. A later `follow` starts a new initial sync. */
-  private closeIfIdle(link: Link): void {
+  private dropCursorIfIdle(link: Link): void {
     if (link.carriesGossip) return
     link.cursor = undefined
     link.vectorSent = false

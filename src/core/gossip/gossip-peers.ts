@@ -6,6 +6,8 @@
  * few rings. In a large one it normally follows only its parent in a spanning tree (`tree-parent.ts`), so
  * that each update arrives once. It adds the ring neighbours while it has no working parent, and those in its
  * own zone if there are several zones.
+ *
+ * A node's *subjects* are the members whose heartbeats it monitors (`overlay/overlay.ts`).
  */
 
 import { earliest, type ReadonlyContext } from '../context/context.js'
@@ -49,7 +51,7 @@ export class GossipPeers {
   private chosen: ReadonlySet<Uid> = new Set()
   private chosenMs = Number.NEGATIVE_INFINITY
   /** The inputs of the last choice. */
-  private basis: readonly unknown[] = []
+  private inputs: readonly unknown[] = []
   /** The inputs have changed since the last choice. */
   private isStale = false
 
@@ -90,8 +92,8 @@ export class GossipPeers {
     this.parent = this.syncingSinceMs = undefined
     if (!this.hasChanged([linksVersion, state.membersVersion, verdicts, state.rows.get(self)]))
       return this.chosen
-    const hasOne = [...this.chosen].some((uid) => links.has(uid))
-    if (hasOne && nowMs < this.chosenMs + PEER_CHOICE_INTERVAL_MS) return this.chosen
+    const hasLinkedPeer = [...this.chosen].some((uid) => links.has(uid))
+    if (hasLinkedPeer && nowMs < this.chosenMs + PEER_CHOICE_INTERVAL_MS) return this.chosen
     this.isStale = false
     this.chosenMs = nowMs
     const healthy = this.healthyAmong(links)
@@ -99,9 +101,9 @@ export class GossipPeers {
     return this.chosen
   }
 
-  private hasChanged(basis: readonly unknown[]): boolean {
-    this.isStale ||= basis.some((value, i) => value !== this.basis[i])
-    this.basis = basis
+  private hasChanged(inputs: readonly unknown[]): boolean {
+    this.isStale ||= inputs.some((value, i) => value !== this.inputs[i])
+    this.inputs = inputs
     return this.isStale
   }
 
@@ -111,11 +113,11 @@ export class GossipPeers {
     // The rules have yet to see a change of members, and to watch the new subjects.
     if (!overlay.isFor(context.memberCounts().uids)) {
       this.isStale = false
-      this.basis = []
+      this.inputs = []
       if (nowMs >= (this.syncDueMs() ?? nowMs)) this.syncingSinceMs = undefined
       return this.chosen
     }
-    const basis = () => [
+    const inputs = () => [
       linksVersion,
       state.membersVersion,
       context.verdicts.status,
@@ -126,11 +128,11 @@ export class GossipPeers {
       needsSeveral,
       state.rowCount === 0,
     ]
-    if (!this.hasChanged(basis()) && nowMs < (this.syncDueMs() ?? Number.POSITIVE_INFINITY))
+    if (!this.hasChanged(inputs()) && nowMs < (this.syncDueMs() ?? Number.POSITIVE_INFINITY))
       return this.chosen
     this.isStale = false
     this.chooseParent(links)
-    this.basis = basis()
+    this.inputs = inputs()
     const chosen = this.treePeers(links, needsSeveral)
     if (chosen.size !== this.chosen.size || [...chosen].some((uid) => !this.chosen.has(uid)))
       this.chosen = chosen
@@ -143,8 +145,8 @@ export class GossipPeers {
     const isSyncing = context.nowMs < (this.syncDueMs() ?? context.nowMs)
     // A new subject gets time to connect. A parent whose link has closed has probably crashed.
     const [best] = candidates
-    const isExpected = best === before ? isSyncing : before === undefined || !candidates.includes(before)
-    this.parent = isExpected ? best : (candidates.find((uid) => links.has(uid)) ?? best)
+    const mayWaitForBest = best === before ? isSyncing : before === undefined || !candidates.includes(before)
+    this.parent = mayWaitForBest ? best : (candidates.find((uid) => links.has(uid)) ?? best)
     if (this.parent === undefined || this.isParentSynced(links)) this.syncingSinceMs = undefined
     else if (this.parent !== before) this.syncingSinceMs = context.nowMs
     else if (!isSyncing) this.syncingSinceMs = undefined
@@ -164,12 +166,12 @@ export class GossipPeers {
       rootOf(context) === context.self
         ? (context.state.rows.get(context.self)?.rows.length ?? 0) <= context.settings.observersMax / 4
         : isSyncing || this.isParentSynced(links)
-    if (!isAttached || needsSeveral) for (const uid of this.substitutes(links)) chosen.add(uid)
+    if (!isAttached || needsSeveral) for (const uid of this.fallbackPeers(links)) chosen.add(uid)
     return context.memberCounts().zones > 1 ? this.withOwnZone(chosen, this.healthyAmong(links)) : chosen
   }
 
   /** Prefers subjects: this node cannot tell whether its other links still work. */
-  private substitutes(links: Links): ReadonlySet<Uid> {
+  private fallbackPeers(links: Links): ReadonlySet<Uid> {
     const healthy = this.healthyAmong(links)
     const subjects = healthy.filter(({ uid }) => this.canRelay(uid))
     return neighboursOf(this.positions, subjects.length >= GRAFTS_MAX ? subjects : healthy)

@@ -1,4 +1,8 @@
-/** The gossip state of one control link. */
+/**
+ * The gossip state of one control link. A control link is the connection to a peer that carries heartbeats
+ * and gossip. `gossip-links.ts` updates these fields, and `gossip-peers.ts` chooses neighbours by their ring
+ * positions.
+ */
 
 import type { Uid, UniqueAddress } from '../model/address.js'
 import { ringPosition } from '../model/hash.js'

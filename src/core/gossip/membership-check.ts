@@ -1,6 +1,8 @@
 /**
  * Paces a fenced node's question "am I still a member?" to its neighbours; `GossipLinks` sends it. Only a few
  * are asked at a time, because one answer suffices and on an overloaded host all nodes ask at once.
+ *
+ * A node is fenced while it may have been removed without knowing it (`fencing/self-fence.ts`).
  */
 
 import type { ReadonlyContext } from '../context/context.js'
@@ -24,7 +26,7 @@ export class MembershipCheck {
   isOverdue = false
   private sinceMs = 0
   private readonly asked = new Set<Uid>()
-  private remaining = 0
+  private asksLeftInRound = 0
   private nextRoundMs = 0
   private waitMs = MEMBERSHIP_CHECK_MS
 
@@ -48,7 +50,7 @@ export class MembershipCheck {
     if (!this.isOpen || this.context.nowMs < this.nextRoundMs) return
     this.isOverdue ||= this.context.nowMs >= this.sinceMs + this.context.worstLagMs * ROUND_TRIP_HOPS
     // All neighbours were asked. An answer may have been lost, so back off and start over.
-    if (this.remaining > 0) {
+    if (this.asksLeftInRound > 0) {
       this.waitMs = Math.min(MEMBERSHIP_CHECK_MS_MAX, 2 * this.waitMs)
       this.asked.clear()
     }
@@ -57,8 +59,8 @@ export class MembershipCheck {
 
   /** Whether to ask this neighbour now. If so, records it as asked. */
   mayAsk(uid: Uid): boolean {
-    if (this.remaining === 0 || this.asked.has(uid)) return false
-    this.remaining--
+    if (this.asksLeftInRound === 0 || this.asked.has(uid)) return false
+    this.asksLeftInRound--
     this.asked.add(uid)
     return true
   }
@@ -68,7 +70,7 @@ export class MembershipCheck {
   }
 
   private startRound(): void {
-    this.remaining = ASKED_PER_ROUND
+    this.asksLeftInRound = ASKED_PER_ROUND
     this.nextRoundMs = this.context.nowMs + this.waitMs
   }
 }

@@ -67,23 +67,24 @@ const VERIFY_TIMEOUT_MS = 15_000
 export class Admission {
   private readonly context: Context
   private readonly hooks: AdmissionHooks
+  /** Joins that wait because a member holds their nodeId or address. */
   private readonly pending = new Map<Uid, PendingJoin>()
   /** Joins that wait until the owner of the nodeId is known, or until this node is unfenced. */
   private readonly postponed = new Map<Uid, PendingJoin>()
   /** Nodes that asked before this node was a member. They get an ack when it becomes one. */
-  private readonly asked = new Set<Uid>()
+  private readonly awaitingAck = new Set<Uid>()
 
   /** Nodes that got an ack and have not yet requested admission. */
   private readonly expected = new Set<Uid>()
   /** The `membersVersion` at which `expected` was last pruned. */
   private expectedVersion = -1
   /** Admitted, but not yet welcomed. */
-  private readonly joiners = new Set<Uid>()
+  private readonly awaitingWelcome = new Set<Uid>()
   /** When each linked joiner was last welcomed. */
   private readonly welcomedMs = new Map<Uid, number>()
   /** When the first and the latest joiner of the batch were admitted. */
   private batchSinceMs = 0
-  private newestMs = 0
+  private lastAdmittedMs = 0
 
   private configuration: Digest | undefined
   /** Non-members that answered at a member's address, and until when they are dialled. */
@@ -94,6 +95,7 @@ export class Admission {
     this.hooks = hooks
   }
 
+  /** Answers a peer that asks whether this node can admit it. */
   initJoin(from: Uid): void {
     if (this.hooks.isLeftOver()) return this.declineAsNonMember(from)
     if (this.mayAdmit()) {
@@ -101,7 +103,7 @@ export class Admission {
       return
     }
     if (this.context.isMember) return this.context.send(from, { type: 'initJoinNack', reason: 'closing' })
-    this.asked.add(from)
+    this.awaitingAck.add(from)
     this.context.send(from, { type: 'initJoinNack', reason: 'notJoined', ...this.hooks.names() })
   }
 
@@ -112,9 +114,9 @@ export class Admission {
 
   /** This node has become a member. It sends an ack to all linked non-members, before their links close. */
   opened(linked: readonly UniqueAddress[]): void {
-    for (const { uid } of linked) if (!this.context.state.members.has(uid)) this.asked.add(uid)
-    for (const uid of [...this.asked].sort()) this.sendAck(uid)
-    this.asked.clear()
+    for (const { uid } of linked) if (!this.context.state.members.has(uid)) this.awaitingAck.add(uid)
+    for (const uid of [...this.awaitingAck].sort()) this.sendAck(uid)
+    this.awaitingAck.clear()
   }
 
   private sendAck(nonMember: Uid): void {
@@ -130,7 +132,7 @@ export class Admission {
 
   /**
    * Invites a new incarnation that answers at a member's address. It may be a restarted seed that would
-   * otherwise found a second cluster. It accepts only if F5 holds.
+   * otherwise found a second cluster. It accepts only with proof that both belong to one deployment (F5).
    */
   invite(nonMember: UniqueAddress): void {
     if (!this.mayAdmit() || this.context.state.members.has(nonMember.uid) || this.invited.has(nonMember.uid))
@@ -148,12 +150,13 @@ export class Admission {
   linkDown(uid: Uid): void {
     this.pending.delete(uid)
     this.postponed.delete(uid)
-    this.asked.delete(uid)
+    this.awaitingAck.delete(uid)
     this.expected.delete(uid)
-    this.joiners.delete(uid)
+    this.awaitingWelcome.delete(uid)
     this.welcomedMs.delete(uid)
   }
 
+  /** Handles a request for admission. A repeated request of an admitted node only repeats the welcome. */
   join(peer: UniqueAddress, request: JoinRequest): void {
     this.expected.delete(peer.uid)
     if (this.hooks.isLeftOver()) return this.declineAsNonMember(peer.uid)
@@ -175,7 +178,7 @@ export class Admission {
     if (verdict === 'unknown' || this.hooks.isLooking?.() === true) return this.postpone(join)
     const refusal = verdict === 'impostor' ? 'notTheOwner' : this.refusalOf(peer, known, request)
     if (refusal !== undefined) this.refuse(peer, refusal)
-    else this.consider(join)
+    else this.admitOrVerify(join)
   }
 
   /** If the queue is full, the joiner repeats its request, or asks another member. */
@@ -183,6 +186,9 @@ export class Admission {
     if (this.postponed.size < CORE_LIMITS.pendingJoinsMax) this.postponed.set(join.peer.uid, join)
   }
 
+  /**
+   * Handles the probe of a member that conflicts with a joiner: replaces the member, or refuses the joiner.
+   */
   probed(uid: Uid, outcome: 'alive' | 'gone' | 'unknown'): void {
     if (outcome === 'unknown') return
     for (const [joiner, request] of [...this.pending]) {
@@ -198,13 +204,13 @@ export class Admission {
 
   /** Admits joiners whose conflicts are resolved, and refuses those that have waited too long. */
   evaluate(): void {
-    if (this.joiners.size === 0) this.context.dialTargets.setTargets('welcome', [])
+    if (this.awaitingWelcome.size === 0) this.context.dialTargets.setTargets('welcome', [])
     const { membersVersion, members } = this.context.state
     if (membersVersion !== this.expectedVersion)
       for (const uid of this.expected) if (members.has(uid)) this.expected.delete(uid)
     this.expectedVersion = membersVersion
     for (const [uid, { address, untilMs }] of this.invited) {
-      const isOver = this.context.state.members.has(uid) || this.isSucceeded(uid, address)
+      const isOver = this.context.state.members.has(uid) || this.hasNewerIncarnation(uid, address)
       if (!isOver && this.context.nowMs < untilMs) continue
       this.invited.delete(uid)
       this.context.dialTargets.disconnect('invitation', address)
@@ -225,7 +231,7 @@ export class Admission {
         continue
       }
       for (const holder of conflicts) if (stillAsks && this.isGone(holder)) this.replace(holder)
-      const holder = conflicts.find((m) => m.status !== 'down' && !(this.isForLease && this.isMissing(m)))
+      const holder = conflicts.find((m) => m.status !== 'down' && !(this.usesLease && this.isMissing(m)))
       if (holder !== undefined && this.context.nowMs >= request.sinceMs + VERIFY_TIMEOUT_MS) {
         this.pending.delete(joiner)
         this.refuse(request.peer, this.conflictReason(holder, request.peer))
@@ -238,7 +244,7 @@ export class Admission {
    * together learn of each other in one message.
    */
   welcomeJoiners(): void {
-    if (this.joiners.size === 0 || this.isGathering) return
+    if (this.awaitingWelcome.size === 0 || this.isGathering) return
     const { state, dates, self, nowMs } = this.context
     const rollCalls = state.answers.bitmaps()
     // Gossip does not count this as delivered: a joiner that has turned to another member drops it.
@@ -248,20 +254,20 @@ export class Admission {
       date: dates.own(self, nowMs),
       ...(rollCalls && { rollCalls }),
     }
-    for (const uid of this.joiners) {
+    for (const uid of this.awaitingWelcome) {
       this.welcomedMs.set(uid, nowMs)
       this.context.send(uid, message)
     }
-    this.joiners.clear()
+    this.awaitingWelcome.clear()
   }
 
   /** Whether the batch still waits for more joiners. */
   get isGathering(): boolean {
-    return this.joiners.size > 0 && this.context.nowMs < this.welcomeAtMs()
+    return this.awaitingWelcome.size > 0 && this.context.nowMs < this.welcomeAtMs()
   }
 
   private welcomeAtMs(): number {
-    const { size } = this.joiners
+    const { size } = this.awaitingWelcome
     const batchSize = size + this.expected.size
     if (this.expected.size > 0 && batchSize >= LARGE_FROM_MEMBERS) {
       const quietMs = WELCOME_WAIT_MS + this.expected.size * PACE.crowdMs + this.context.worstLagMs * 2
@@ -269,30 +275,30 @@ export class Admission {
         LARGE_BATCH_WAIT_MS,
         this.context.settings.joinTimeoutMs * ANSWER_TIMEOUT_SHARE,
       )
-      return Math.min(this.newestMs + quietMs, this.batchSinceMs + longestMs)
+      return Math.min(this.lastAdmittedMs + quietMs, this.batchSinceMs + longestMs)
     }
     // In a large cluster, a joiner that misses the batch costs every member a second epoch.
     const affected = this.expected.size + (this.context.isLarge ? this.context.currentMembers().length : 0)
     const waitMs = this.expected.size === 0 ? 0 : EXPECTED_WAIT_MS + affected * PACE.welcomeMs
     return Math.min(
-      Math.max(this.batchSinceMs + waitMs, this.newestMs + size * PACE.gatherMs),
+      Math.max(this.batchSinceMs + waitMs, this.lastAdmittedMs + size * PACE.gatherMs),
       this.batchSinceMs + WELCOME_WAIT_MS,
     )
   }
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.context
-    if (this.pending.size + this.invited.size + this.joiners.size + this.postponed.size === 0)
+    if (this.pending.size + this.invited.size + this.awaitingWelcome.size + this.postponed.size === 0)
       return undefined
-    const ends = [...this.pending.values()].map(({ sinceMs }) => sinceMs + VERIFY_TIMEOUT_MS)
-    for (const { untilMs } of this.invited.values()) ends.push(untilMs)
-    if (this.joiners.size > 0) ends.push(this.welcomeAtMs())
-    if (this.postponed.size > 0) ends.push(nowMs + IDENTIFY_AGAIN_MS)
-    return earliest(...ends.filter((at) => at > nowMs))
+    const deadlines = [...this.pending.values()].map(({ sinceMs }) => sinceMs + VERIFY_TIMEOUT_MS)
+    for (const { untilMs } of this.invited.values()) deadlines.push(untilMs)
+    if (this.awaitingWelcome.size > 0) deadlines.push(this.welcomeAtMs())
+    if (this.postponed.size > 0) deadlines.push(nowMs + IDENTIFY_AGAIN_MS)
+    return earliest(...deadlines.filter((at) => at > nowMs))
   }
 
   /** A newer incarnation has joined from the address. Dialling the older uid would reject its links. */
-  private isSucceeded(uid: Uid, address: Address): boolean {
+  private hasNewerIncarnation(uid: Uid, address: Address): boolean {
     return this.context
       .currentMembers()
       .some((m) => m.uid > uid && sameAddress(m.address, address) && !this.context.isUnreachable(m.uid))
@@ -320,6 +326,7 @@ export class Admission {
     if (known?.status === 'removed') return 'removedIncarnation'
     if (known !== undefined) return 'uidCollision'
     if (this.context.state.isForgotten(peer.uid)) return 'olderIncarnation'
+    // These two refusals are precautions, so they apply only to a joiner that retries with a higher uid.
     if (request.redraws === true && this.mayBeForgotten(peer.uid)) return 'olderIncarnation'
     if (request.redraws === true && this.wouldReplaceInVain(peer)) return 'olderIncarnation'
     if (shutdownPhase(this.context) !== 'none') return 'shuttingDown'
@@ -346,7 +353,8 @@ export class Admission {
     return this.configuration.high === high && this.configuration.low === low
   }
 
-  private consider(join: PendingJoin): void {
+  /** Admits the joiner unless a member holds its nodeId or address. Such a member is replaced or probed. */
+  private admitOrVerify(join: PendingJoin): void {
     const { peer } = join
     const conflicts = this.conflicts(peer)
     if (conflicts.length === 0) {
@@ -383,7 +391,7 @@ export class Admission {
   }
 
   private isGone(holder: MemberEntry): boolean {
-    return (this.isMissing(holder) && !this.isForLease) || this.hooks.seesGone(holder.uid)
+    return (this.isMissing(holder) && !this.usesLease) || this.hooks.seesGone(holder.uid)
   }
 
   private isMissing({ uid }: MemberEntry): boolean {
@@ -394,7 +402,7 @@ export class Admission {
   }
 
   /** An unreachable member may hold the lease and survive, so it is not replaced before the lease decides. */
-  private get isForLease(): boolean {
+  private get usesLease(): boolean {
     return this.context.settings.downing.decidesByLease === true
   }
 
@@ -424,14 +432,14 @@ export class Admission {
   /** Queues a welcome, unless a recent one may still be in flight. */
   private welcome(uid: Uid): void {
     // Repeated requests must not extend the batch.
-    if (this.joiners.has(uid)) return
+    if (this.awaitingWelcome.has(uid)) return
     const againMs = this.context.isLarge
       ? this.context.scaledDelayMs(PACE.welcomeAgainMs)
       : this.context.currentMembers().length * PACE.welcomeAgainMs
     if (this.context.nowMs < (this.welcomedMs.get(uid) ?? Number.NEGATIVE_INFINITY) + againMs) return
-    if (this.joiners.size === 0) this.batchSinceMs = this.context.nowMs
-    this.newestMs = this.context.nowMs
-    this.joiners.add(uid)
+    if (this.awaitingWelcome.size === 0) this.batchSinceMs = this.context.nowMs
+    this.lastAdmittedMs = this.context.nowMs
+    this.awaitingWelcome.add(uid)
   }
 
   /**
@@ -454,7 +462,7 @@ export class Admission {
    * The uid that this joiner must exceed. It is sent with the refusal, so that a node with a wrong clock can
    * draw a higher one.
    */
-  private newestOf({ nodeId, uid }: UniqueAddress): Uid {
+  private uidToExceed({ nodeId, uid }: UniqueAddress): Uid {
     let newest = this.context.state.floor > uid ? this.context.state.floor : uid
     for (const member of this.context.state.members.values())
       if (
@@ -467,8 +475,8 @@ export class Admission {
 
   private refuse(peer: UniqueAddress, reason: JoinRefusal): void {
     const configuration = reason === 'incompatibleConfiguration' ? this.context.settings.configuration : []
-    const isPast = reason === 'olderIncarnation' || reason === 'removedIncarnation'
-    const above = isPast ? { above: this.newestOf(peer) } : {}
+    const needsHigherUid = reason === 'olderIncarnation' || reason === 'removedIncarnation'
+    const above = needsHigherUid ? { above: this.uidToExceed(peer) } : {}
     this.context.send(peer.uid, { type: 'joinRefused', reason, configuration, ...above })
     this.context.publish({ type: 'joinRejected', node: peer, reason })
   }

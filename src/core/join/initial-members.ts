@@ -31,7 +31,7 @@ export class InitialMembers {
       const member = context.state.currentMember(uid)
       if (member === undefined || context.nowMs < sinceMs + this.silenceMsMax()) continue
       // This applies to a replaced founder too, because its removal needs its own vote.
-      if (this.epochs.isAwaited(member) || context.voters.counts(member)) return this.startOver(member)
+      if (this.epochs.isAwaited(member) || context.voters.counts(member)) return this.failJoin(member)
       const decides =
         this.epochs.isLeader && context.selfEntry !== undefined && context.voters.counts(context.selfEntry)
       if (context.settings.downing.stableAfterMs > 0 && decides && this.epochs.hasConverged)
@@ -53,10 +53,10 @@ export class InitialMembers {
   /** Includes a downed founder, whose messages are ignored even if it is alive. */
   private silent(): ReadonlySet<Uid> {
     const { context } = this
-    const marked =
+    const downedVoters =
       context.count('down') === 0 ? [] : context.voters.counted().filter((m) => m.status === 'down')
     const unreachable = [...context.verdicts.status.keys()].filter((uid) => context.isUnreachable(uid))
-    return new Set([...unreachable, ...marked.map(({ uid }) => uid)])
+    return new Set([...unreachable, ...downedVoters.map(({ uid }) => uid)])
   }
 
   private silenceMsMax(): number {
@@ -76,7 +76,7 @@ export class InitialMembers {
     })
   }
 
-  private startOver({ nodeId }: MemberEntry): void {
+  private failJoin({ nodeId }: MemberEntry): void {
     const detail = `${nodeId} cannot be reached any more, and without it the first members cannot come up`
     this.context.end('joinTimeout', detail)
   }

@@ -32,11 +32,14 @@ export const ANSWER_TIMEOUT_SHARE = 0.2
 const CLUSTER_GONE_MS = 10_000
 
 /** A lost link to a running member is restored within this time. */
-const RELINKS_MS = 2000
+const RECONNECT_MS = 2000
 
 /** A peer that has left this many questions unanswered is not asked again. */
 const UNANSWERED_MAX = 32
 
+/**
+ * `seeking`: looks for a member, with `initJoin`. `asking`: requests admission from `target`, with `join`.
+ */
 type Phase = 'idle' | 'seeking' | 'asking' | 'done'
 
 export class Joining {
@@ -47,12 +50,14 @@ export class Joining {
   private retryAtMs: number | undefined
   private target: Uid | undefined
   /** The cluster that was last asked for admission. */
-  private asked: { readonly by: Uid; readonly founder: Uid | undefined; readonly atMs: number } | undefined
+  private askedCluster:
+    | { readonly by: Uid; readonly founder: Uid | undefined; readonly atMs: number }
+    | undefined
   /** A member of a different cluster that has also sent an ack. */
   private otherOffer: Uid | undefined
   /** When the target was chosen, or last answered. */
   private heardMs = 0
-  private pendingMs = Number.NEGATIVE_INFINITY
+  private lastJoinPendingMs = Number.NEGATIVE_INFINITY
   /** The timeout has been extended once, while a predecessor was being removed. */
   private wasExtended = false
   private readonly founding: Founding
@@ -73,7 +78,7 @@ export class Joining {
   /** The time from which `joinTimeoutMs` counts. */
   private timeoutFromMs = 0
   /** The request includes the configuration digest. */
-  private checked = true
+  private sendsConfiguration = true
   /** The join does not time out before this, so that a pending request can be answered. */
   answerDueMs = Number.NEGATIVE_INFINITY
   /** The time of the first join request. */
@@ -109,7 +114,7 @@ export class Joining {
     }
     this.updateContacts()
     this.foundIfDue()
-    if (this.phase === 'seeking' && isFirst) this.askAll()
+    if (this.phase === 'seeking' && isFirst) this.sendInitJoinToAll()
   }
 
   private updateContacts(): void {
@@ -157,7 +162,7 @@ export class Joining {
     if (this.phase !== 'seeking') return
     const linked = this.linked.get(peer.uid)
     if (linked === undefined) this.context.dialTargets.connectNow('joining', peer)
-    else if (linked.isForeign === true) this.inquire(linked)
+    else if (linked.isForeign === true) this.sendInitJoin(linked)
   }
 
   /** One of the dialled addresses has turned out to be this node. */
@@ -171,7 +176,7 @@ export class Joining {
   }
 
   /** Releases the links that were opened for the join. */
-  letGo(): void {
+  releaseLinks(): void {
     this.context.dialTargets.setTargets('joining', [])
   }
 
@@ -179,12 +184,12 @@ export class Joining {
     if (this.done) return
     const peer = { ...node, unanswered: 0 }
     this.linked.set(peer.uid, peer)
-    const isOneOfMany = this.isOneOfMany(peer)
-    if (!isOneOfMany) this.resolveNames(peer)
+    const isMassJoiner = this.isMassJoiner(peer)
+    if (!isMassJoiner) this.resolveNames(peer)
     // After a restart, the founder needs one answer from each former member.
-    const isAsked = !isOneOfMany || this.context.settings.lastMembers.length > 0
-    if (this.phase === 'seeking' && isAsked) this.inquire(peer)
-    else if (this.phase === 'asking' && peer.uid === this.target) this.ask()
+    const isAsked = !isMassJoiner || this.context.settings.lastMembers.length > 0
+    if (this.phase === 'seeking' && isAsked) this.sendInitJoin(peer)
+    else if (this.phase === 'asking' && peer.uid === this.target) this.sendJoinRequest()
   }
 
   /** The peer may be a seed that is listed under another name. Only a probe reports which node answers where. */
@@ -215,7 +220,7 @@ export class Joining {
 
   /** A member has just reported that another incarnation still holds this nodeId or address. */
   get isPlaceHeld(): boolean {
-    return this.phase === 'asking' && this.context.nowMs < this.pendingMs + RELINKS_MS
+    return this.phase === 'asking' && this.context.nowMs < this.lastJoinPendingMs + RECONNECT_MS
   }
 
   /** A peer has answered as a member. `peak` is set if it sent its cluster card. */
@@ -225,21 +230,21 @@ export class Joining {
     if (peer === undefined) return
     // A member whose cluster has ended searches for the next one. Its cards must not delay the founding.
     if (peak === 0 && peer.answer?.named === NO_UID && peer.isCandidate === undefined) return
-    this.speaks(from)
-    if (this.phase === 'asking' && founder !== undefined && this.asked?.founder !== undefined)
-      if (this.isElsewhere(from, founder)) this.otherOffer = from
+    this.heardFromMember(from)
+    if (this.phase === 'asking' && founder !== undefined && this.askedCluster?.founder !== undefined)
+      if (this.isOtherCluster(from, founder)) this.otherOffer = from
     if (this.phase !== 'seeking') return
-    if (this.isElsewhere(from, founder)) {
+    if (this.isOtherCluster(from, founder)) {
       // Removing the predecessor may have closed the link. Switching clusters each time would never end.
-      if (this.context.nowMs < this.pendingMs + RELINKS_MS) return
+      if (this.context.nowMs < this.lastJoinPendingMs + RECONNECT_MS) return
       return this.startOver(this.linked.get(from)?.address, 'olderIncarnation', this.context.self)
     }
-    if (this.asked === undefined) this.allowForAnswer()
-    this.asked = { by: from, founder, atMs: this.context.nowMs }
+    if (this.askedCluster === undefined) this.allowForAnswer()
+    this.askedCluster = { by: from, founder, atMs: this.context.nowMs }
     this.phase = 'asking'
     this.target = from
     this.heardMs = this.context.nowMs
-    this.ask()
+    this.sendJoinRequest()
   }
 
   /** Extends the timeout: giving up just after a request would leave a dead member behind. */
@@ -264,22 +269,23 @@ export class Joining {
   }
 
   /** A different cluster was asked before. For safety, one incarnation never joins two clusters. */
-  private isElsewhere(from: Uid, founder: Uid | undefined): boolean {
+  private isOtherCluster(from: Uid, founder: Uid | undefined): boolean {
     // The same member may have a new lineage after removing this node's predecessor.
-    if (this.asked === undefined || this.asked.by === from) return false
-    if (this.asked.founder !== undefined && founder !== undefined) return this.asked.founder !== founder
-    return this.context.nowMs >= this.asked.atMs + CLUSTER_GONE_MS
+    if (this.askedCluster === undefined || this.askedCluster.by === from) return false
+    if (this.askedCluster.founder !== undefined && founder !== undefined)
+      return this.askedCluster.founder !== founder
+    return this.context.nowMs >= this.askedCluster.atMs + CLUSTER_GONE_MS
   }
 
   nack(from: Uid, message: Extract<Message, { type: 'initJoinNack' }>): void {
     const peer = this.linked.get(from)
     if (peer === undefined || this.done) return
     if (from === this.target) {
-      this.asked = undefined
+      this.askedCluster = undefined
       this.seekAgain()
     }
     this.isClosing = message.reason === 'closing'
-    if (this.isClosing) this.speaks(from)
+    if (this.isClosing) this.heardFromMember(from)
     else {
       this.members.delete(from)
       peer.answer = { ...message, atMs: this.context.nowMs }
@@ -288,7 +294,7 @@ export class Joining {
     }
   }
 
-  private speaks(member: Uid): void {
+  private heardFromMember(member: Uid): void {
     noteMember(this.linked.get(member) as Peer, false)
     this.founding.withdraw()
     this.members.add(member)
@@ -297,10 +303,10 @@ export class Joining {
 
   /** A member is verifying or removing an older incarnation. */
   pending(from: Uid): void {
-    if (this.linked.has(from)) this.speaks(from)
+    if (this.linked.has(from)) this.heardFromMember(from)
     if (from !== this.target) return
     const { nowMs, settings } = this.context
-    this.heardMs = this.pendingMs = nowMs
+    this.heardMs = this.lastJoinPendingMs = nowMs
     // The member acts only for a joiner that keeps asking, so end any back-off.
     this.retryAtMs = earliest(this.retryAtMs, nowMs + settings.joinRetryMs)
   }
@@ -308,7 +314,7 @@ export class Joining {
   /** Whether `from` was asked for admission, and `state` includes this node. */
   expectsWelcome(from: Uid, state: Delta): boolean {
     const asked =
-      this.mayGrantLate(from) ||
+      this.acceptsLateWelcome(from) ||
       (this.done ? this.askedAgain.delete(from) : this.phase === 'asking' && from === this.target)
     // A new generation may have the same founder, and its state must not be merged into this one.
     const isUnknown = this.orphanedJoiner.hasAsked(from) && !this.context.state.members.has(from)
@@ -322,19 +328,21 @@ export class Joining {
   isOutdatedBy({ members }: Delta): boolean {
     if (this.context.selfEntry?.upNumber !== 0) return false
     const known = new Set(members.map(({ uid }) => uid))
-    const isSucceeded = ({ uid, nodeId }: MemberEntry) =>
+    const hasSuccessor = ({ uid, nodeId }: MemberEntry) =>
       members.some((m) => m.status === 'up' && m.nodeId === nodeId && m.uid > uid)
-    return this.context.currentMembers().some((m) => m.status === 'up' && !known.has(m.uid) && isSucceeded(m))
+    return this.context
+      .currentMembers()
+      .some((m) => m.status === 'up' && !known.has(m.uid) && hasSuccessor(m))
   }
 
   /** A welcome that is delayed beyond `stableAfterMs` is ignored: the cluster may have removed this node. */
-  private mayGrantLate(from: Uid): boolean {
+  private acceptsLateWelcome(from: Uid): boolean {
     const heardMs = this.formerTargets.get(from)
     if (heardMs === undefined) return false
-    return this.done || this.context.nowMs < heardMs + this.welcomeHoldsMs
+    return this.done || this.context.nowMs < heardMs + this.welcomeValidMs
   }
 
-  private get welcomeHoldsMs(): number {
+  private get welcomeValidMs(): number {
     return Math.max(CLUSTER_GONE_MS, this.context.settings.downing.stableAfterMs || Number.POSITIVE_INFINITY)
   }
 
@@ -362,7 +370,7 @@ export class Joining {
 
   /** `above` is the uid that the next incarnation must exceed. */
   refused(from: Uid, reason: JoinRefusal, configuration: readonly string[], above: Uid | undefined): void {
-    const isAskedAgain = this.done && this.askedAgain.delete(from) && this.isFinal(above)
+    const isAskedAgain = this.done && this.askedAgain.delete(from) && this.isRefusalFinal(above)
     if (!isAskedAgain && (this.phase !== 'asking' || from !== this.target)) return
     if (reason !== 'incompatibleConfiguration') {
       this.startOver(this.linked.get(from)?.address, reason, above)
@@ -370,17 +378,17 @@ export class Joining {
     }
     const { here, there } = differences(this.context.settings.configuration, configuration)
     const by = this.linked.get(from)
-    if (this.context.settings.enforceConfiguration || !this.checked || by === undefined) {
+    if (this.context.settings.enforceConfiguration || !this.sendsConfiguration || by === undefined) {
       this.context.end('joinRefused', `${reason}: here ${here.join(', ')}; there ${there.join(', ')}`)
       return
     }
-    this.checked = false
+    this.sendsConfiguration = false
     this.context.publish({ type: 'configurationDiffers', by, here, there })
-    this.ask()
+    this.sendJoinRequest()
   }
 
   /** An admitted node tolerates refusals for `joinTimeoutMs`: gossip about its admission may be in flight. */
-  private isFinal(above: Uid | undefined): boolean {
+  private isRefusalFinal(above: Uid | undefined): boolean {
     const { nowMs, settings } = this.context
     this.refusedMs ??= nowMs
     return above !== undefined || nowMs >= this.refusedMs + settings.joinTimeoutMs
@@ -403,13 +411,13 @@ export class Joining {
     this.retryAtMs = nowMs + settings.joinRetryMs + this.founding.backOffMs()
     // A link to a paused or partitioned member can stay open for a long time.
     const isSilent =
-      nowMs >= this.heardMs + Math.min(settings.joinTimeoutMs * ANSWER_TIMEOUT_SHARE, this.welcomeHoldsMs)
+      nowMs >= this.heardMs + Math.min(settings.joinTimeoutMs * ANSWER_TIMEOUT_SHARE, this.welcomeValidMs)
     if (this.phase === 'asking' && isSilent) {
       this.formerTargets.set(this.target as Uid, this.heardMs)
       this.seekAgain()
     }
-    if (this.phase === 'asking') this.ask()
-    else if (this.phase === 'seeking') this.askAll()
+    if (this.phase === 'asking') this.sendJoinRequest()
+    else if (this.phase === 'seeking') this.sendInitJoinToAll()
   }
 
   /**
@@ -444,21 +452,21 @@ export class Joining {
     )
   }
 
-  private askAll(): void {
-    for (const peer of this.linked.values()) if (!this.isOneOfMany(peer)) this.inquire(peer)
+  private sendInitJoinToAll(): void {
+    for (const peer of this.linked.values()) if (!this.isMassJoiner(peer)) this.sendInitJoin(peer)
   }
 
   /**
    * Whether the peer is one of many joiners that have dialled this node. F1 does not require asking it, and it
    * sends an ack by itself when it becomes a member.
    */
-  private isOneOfMany(peer: Peer): boolean {
+  private isMassJoiner(peer: Peer): boolean {
     if (this.linked.size < LARGE_FROM_MEMBERS || peer.isCandidate || this.members.has(peer.uid)) return false
     return !this.founding.isContact(peer)
   }
 
   /** F1: asks whether the peer is a member. */
-  private inquire(peer: Peer): void {
+  private sendInitJoin(peer: Peer): void {
     if (++peer.unanswered > UNANSWERED_MAX) return
     // F3: only higher addresses defer. A lower node of 0.2.0 would wait for this one if it got the flag.
     const isAboutToFound =
@@ -469,8 +477,8 @@ export class Joining {
   /** Repeats the request of a joiner whose admitting member failed before it could tell the others. */
   private askAgain(from: Uid, founder: Uid | undefined): void {
     const { selfEntry, state } = this.context
-    const standing = selfEntry && effectiveStatus(selfEntry)
-    if (standing !== 'joining' && standing !== 'weaklyUp') return
+    const ownStatus = selfEntry && effectiveStatus(selfEntry)
+    if (ownStatus !== 'joining' && ownStatus !== 'weaklyUp') return
     // The admission is still spreading, and a second one would cost every member another epoch. A member that
     // never learns of it repeats its offer.
     if (this.context.isLarge && this.context.nowMs < this.enteredMs + ackTimeoutMs(this.context)) return
@@ -485,11 +493,11 @@ export class Joining {
 
   private request(): JoinRequest {
     const { roles, appVersion, site, configuration, proof } = this.context.settings
-    const digest = this.checked ? digestOf(configuration) : undefined
+    const digest = this.sendsConfiguration ? digestOf(configuration) : undefined
     return { roles, appVersion, configuration: digest, proof, redraws: true, ...(site && { site }) }
   }
 
-  private ask(): void {
+  private sendJoinRequest(): void {
     this.firstAskedMs = Math.min(this.firstAskedMs, this.context.nowMs)
     this.context.send(this.target as Uid, { type: 'join', request: this.request() })
   }

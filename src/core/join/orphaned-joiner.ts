@@ -1,4 +1,8 @@
-/** Ends a joiner whose cluster disappears before it is up, so that it does not continue as a cluster. */
+/**
+ * Ends a joiner whose cluster disappears before it is up, so that it does not continue as a cluster. The
+ * members that were up may have been downed, have left, or be unreachable. A node that is still `joining`
+ * normally retries as a new incarnation, and one that is `weaklyUp` fails its join.
+ */
 
 import { type Context, nextAfter } from '../context/context.js'
 import type { Uid } from '../model/address.js'
@@ -30,10 +34,10 @@ export class OrphanedJoiner {
       return this.giveUp('all members that were up were downed while this node was joining')
     // The cluster still waits for its first members.
     if (!context.formed) return
-    const isAlone = this.isAlone()
-    this.aloneSinceMs = isAlone ? (this.aloneSinceMs ?? context.nowMs) : undefined
-    if (selfEntry?.status === 'joining' && context.nowMs >= this.removedMs()) return this.startOver()
-    if (!isAlone || context.nowMs < this.endMs(startedMs)) return
+    const reachesNoUpMember = this.reachesNoUpMember()
+    this.aloneSinceMs = reachesNoUpMember ? (this.aloneSinceMs ?? context.nowMs) : undefined
+    if (selfEntry?.status === 'joining' && context.nowMs >= this.assumedRemovedAtMs()) return this.startOver()
+    if (!reachesNoUpMember || context.nowMs < this.giveUpAtMs(startedMs)) return
     if (selfEntry?.status === 'leaving') context.end('left', 'left; no member was reachable to confirm it')
     else context.end('joinTimeout', 'admitted, but no member that is up can be reached any more')
   }
@@ -64,7 +68,7 @@ export class OrphanedJoiner {
     )
       return
     const isCutOff = context.formed
-      ? this.isAlone()
+      ? this.reachesNoUpMember()
       : context.voters.counted().every(({ uid }) => context.isUnreachable(uid))
     if (!isCutOff) return
     this.unknownPeers.add(peer)
@@ -79,7 +83,7 @@ export class OrphanedJoiner {
     this.unknownPeers.delete(peer)
   }
 
-  private isAlone(): boolean {
+  private reachesNoUpMember(): boolean {
     const { context } = this
     return !context
       .currentMembers()
@@ -96,22 +100,25 @@ export class OrphanedJoiner {
   nextDeadline(startedMs: number): number | undefined {
     const { selfEntry, nowMs } = this.context
     const status = selfEntry && effectiveStatus(selfEntry)
-    const end = this.endMs(startedMs)
+    const end = this.giveUpAtMs(startedMs)
     if (status !== 'joining' && status !== 'weaklyUp') return undefined
-    const removedMs = this.removedMs()
-    return nextAfter(nowMs, end, Number.isFinite(removedMs) ? removedMs : undefined)
+    const assumedRemovedAtMs = this.assumedRemovedAtMs()
+    return nextAfter(nowMs, end, Number.isFinite(assumedRemovedAtMs) ? assumedRemovedAtMs : undefined)
   }
 
   /** By this time any surviving members have removed this node, so it must stop admitting others. */
-  private removedMs(): number {
+  private assumedRemovedAtMs(): number {
     const { stableAfterMs } = this.context.settings.downing
     if (this.aloneSinceMs === undefined || stableAfterMs === 0) return Number.POSITIVE_INFINITY
     return this.aloneSinceMs + stableAfterMs + DIRECT_PROBE_MS
   }
 
-  private endMs(startedMs: number): number {
-    const soughtMs = (this.aloneSinceMs ?? Number.NEGATIVE_INFINITY) + DIRECT_PROBE_MS
-    return Math.max(startedMs + this.context.settings.joinTimeoutMs, soughtMs)
+  /**
+   * When an isolated joiner gives up: after `joinTimeoutMs`, but not before direct probes could be answered.
+   */
+  private giveUpAtMs(startedMs: number): number {
+    const probedByMs = (this.aloneSinceMs ?? Number.NEGATIVE_INFINITY) + DIRECT_PROBE_MS
+    return Math.max(startedMs + this.context.settings.joinTimeoutMs, probedByMs)
   }
 
   /** All members that were up have been downed. Members that leave hand over instead. */

@@ -27,7 +27,7 @@ interface Request {
   /** This side has been without a quorum since the watch fired. */
   lackedQuorum: boolean
   /** When to open a deferred roll call. */
-  callAtMs: number | undefined
+  openAtMs: number | undefined
   /** A quorum has answered, and the member may still answer until this time. */
   dueAtMs: number | undefined
 }
@@ -46,7 +46,7 @@ export class DownRequests {
 
   add(uid: Uid, failAfterMs: number): void {
     if (this.requests.has(uid) || this.quarantine.has(uid)) return
-    const unset = { rollCall: undefined, callAtMs: undefined, dueAtMs: undefined }
+    const unset = { rollCall: undefined, openAtMs: undefined, dueAtMs: undefined }
     this.requests.set(uid, { failAfterMs, lackedQuorum: false, ...unset })
   }
 
@@ -57,8 +57,8 @@ export class DownRequests {
       if (member === undefined || !isDownable(member) || context.selfEntry?.status === 'down')
         this.requests.delete(uid)
       else if (this.quarantine.has(uid)) this.down(uid)
-      else if (this.isBack(uid, request)) this.requests.delete(uid)
-      else if (this.isConfirmed(request)) this.quarantine.add(member, 'deathWatch')
+      else if (this.hasRecovered(uid, request)) this.requests.delete(uid)
+      else if (this.confirmByRollCall(request)) this.quarantine.add(member, 'deathWatch')
     }
     this.noteEarlyDowns()
   }
@@ -81,25 +81,26 @@ export class DownRequests {
 
   nextDeadline(): number | undefined {
     let deadline: number | undefined
-    for (const { callAtMs, dueAtMs } of this.requests.values())
-      deadline = earliest(deadline, nextAfter(this.context.nowMs, callAtMs, dueAtMs))
+    for (const { openAtMs, dueAtMs } of this.requests.values())
+      deadline = earliest(deadline, nextAfter(this.context.nowMs, openAtMs, dueAtMs))
     return deadline
   }
 
-  private isBack(uid: Uid, { rollCall }: Request): boolean {
+  private hasRecovered(uid: Uid, { rollCall }: Request): boolean {
     const { context } = this
     return (
       !context.isUnreachable(uid) || (rollCall !== undefined && context.state.answeredBy(uid) >= rollCall)
     )
   }
 
-  private isConfirmed(request: Request): boolean {
+  /** Opens the request's roll call. True once a quorum has answered it and the member's own time is up. */
+  private confirmByRollCall(request: Request): boolean {
     const { context } = this
     const { state, nowMs, settings } = context
     request.rollCall ??= state.newest.rollCall + 1
     const { rollCall } = request
-    request.callAtMs = state.newest.rollCall < rollCall ? this.rollCall.deferredUntilMs() : undefined
-    if (state.newest.rollCall < rollCall && request.callAtMs === undefined) openRollCall(context, rollCall)
+    request.openAtMs = state.newest.rollCall < rollCall ? this.rollCall.deferredUntilMs() : undefined
+    if (state.newest.rollCall < rollCall && request.openAtMs === undefined) openRollCall(context, rollCall)
     const isHere = (uid: Uid) => isReached(context, state.currentMember(uid) as MemberEntry)
     request.lackedQuorum ||= !isQuorumSide(context, isHere)
     if (!isQuorumSide(context, (uid) => isHere(uid) && state.answeredBy(uid) >= rollCall)) {
@@ -126,6 +127,7 @@ export class DownRequests {
       state.changeMember(uid, { status: 'down', downReason: 'operator' })
   }
 
+  /** For each member that a watch has downed, records the part of `stableAfterMs` that had not yet passed. */
   private noteEarlyDowns(): void {
     const { context, extraMargins } = this
     const { state, nowMs, settings } = context

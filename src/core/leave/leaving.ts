@@ -13,6 +13,7 @@ import { EXIT_WAIT_MS, LINK_LINGER_MS } from './timing.js'
 export class Leaving {
   private readonly context: Context
   private readonly links: GossipLinks
+  /** When to close the link to each member that has left. */
   private readonly lingering = new Map<Uid, number>()
   private seenVersion = -1
   private exitingSinceMs: number | undefined
@@ -85,9 +86,9 @@ export class Leaving {
     if (entry.status === 'down' || entry.cause === 'downed')
       return { reason: 'downed', detail: `marked down (${entry.downReason})` }
     if (entry.status === 'removed') return { reason: 'left', detail: 'left the cluster gracefully' }
-    const waitedOut =
+    const hasTimedOut =
       this.exitingSinceMs !== undefined && this.context.nowMs >= this.exitingSinceMs + EXIT_WAIT_MS
-    return waitedOut
+    return hasTimedOut
       ? { reason: 'left', detail: 'left, but timed out waiting to see its own removal' }
       : undefined
   }

@@ -33,6 +33,7 @@ export class RestartDetection {
   private readonly doubtedUntilMs = new Map<Uid, number>()
   /** The default for `doubtedUntilMs`, after a pause before this node knew any members. */
   private allDoubtedUntilMs = Number.NEGATIVE_INFINITY
+  /** Members whose restart is proven. Each loses its vote once it is also marked down and replaced. */
   private readonly proven = new Set<Uid>()
   /** Probes of replaced members' addresses, which find out what process answers there. */
   private readonly probes = new Map<Uid, Probe>()
@@ -69,7 +70,7 @@ export class RestartDetection {
     const known = state.currentMember(expected)
     if (known === undefined || known.nodeId !== actual.nodeId || !sameAddress(known.address, actual.address))
       return
-    if (this.wasHeard(expected)) this.proven.add(expected)
+    if (this.wasRecentlyHeard(expected)) this.proven.add(expected)
   }
 
   /** Handles a probe result. `gone` without a refused connection means that another incarnation answered. */
@@ -100,7 +101,7 @@ export class RestartDetection {
     return nowMs < (this.doubtedUntilMs.get(uid) ?? this.allDoubtedUntilMs) ? Number.NEGATIVE_INFINITY : nowMs
   }
 
-  private wasHeard(uid: Uid): boolean {
+  private wasRecentlyHeard(uid: Uid): boolean {
     return this.isWatched(uid) && !this.isLongSilent(uid)
   }
 
@@ -117,9 +118,9 @@ export class RestartDetection {
   private probe({ uid, address }: MemberEntry): void {
     const { nowMs } = this.context
     const last = this.probes.get(uid)
-    const isOpen =
+    const isTooSoon =
       last !== undefined && (!last.isAnswered || nowMs < last.sinceMs + RESTART_PROBE_INTERVAL_MS)
-    if (isOpen || !this.wasHeard(uid)) return
+    if (isTooSoon || !this.wasRecentlyHeard(uid)) return
     this.probes.set(uid, { sinceMs: nowMs, isRefused: false, isAnswered: false })
     this.context.emit({ type: 'probe', uid, address })
   }

@@ -1,4 +1,8 @@
-/** Decides whether this node terminates when it learns that another node has quarantined it. */
+/**
+ * Decides whether this node terminates when it learns that another node has quarantined it. A quarantine is
+ * the permanent refusal of an incarnation. This node learns of it from the transport (`by`), or from the
+ * peer's gossiped reachability records, its *rows* (`evaluate`).
+ */
 
 import type { EffectContext } from '../context/context.js'
 import { isQuorumSide } from '../downing/side-quorum.js'
@@ -28,7 +32,7 @@ export class SelfQuarantine {
     if (at !== undefined) this.clusterMerge.refusedBy(by, at)
     const entry = this.context.state.currentMember(by)
     if (entry === undefined || !endsByQuarantine(this.context.selfEntry?.status, entry.status)) return
-    if (reason === 'deathWatch' && this.outlastsWatchOf(by)) return
+    if (reason === 'deathWatch' && this.survivesWatchOf(by)) return
     const { uid, nodeId, address } = entry
     // The admitting member may have failed before it gossiped the admission. This joiner then looks removed,
     // but never was.
@@ -43,7 +47,7 @@ export class SelfQuarantine {
    * other than those watchers are a quorum. Earlier releases quarantine without a quorum. A watcher that had
    * one also downs this node.
    */
-  private outlastsWatchOf(watcher: Uid): boolean {
+  private survivesWatchOf(watcher: Uid): boolean {
     const { context, watchers } = this
     if (context.settings.downing.isEnough === undefined) return false
     watchers.add(watcher)

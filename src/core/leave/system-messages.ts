@@ -5,6 +5,9 @@
  * Notices are kept for as long as the peer is a member and not quarantined, however long it is unreachable.
  * Memory stays bounded because a new notice supersedes unsent ones of its kind. A sent notice may have been
  * delivered, so it keeps its number.
+ *
+ * The notices are those of death watches, and an operator's `down` and `leave` (`NOTICES` in
+ * `model/model.ts`).
  */
 
 import { type EffectContext, earliest } from '../context/context.js'

@@ -2,6 +2,8 @@
  * F5: decides whether a member of another cluster belongs to this deployment. Addresses are reused, so having
  * reached it proves nothing. A node joins or merges only if seeds, discovery or a common incarnation connect
  * the two sides. Either side may find the proof; it then vouches for it to the other.
+ *
+ * Each `initJoinAck` carries the result of `evidenceFor`, and `dispatch.ts` checks it with `accepts`.
  * Rule numbers such as F5 refer to `docs/internals/rules.md`.
  */
 import type { Context } from '../context/context.js'
@@ -27,6 +29,7 @@ const EVIDENCE_MAX = 16
 const RELATED_MAX = 256
 
 export class ClusterIdentity {
+  /** The peers that are proven to belong to this deployment, oldest proof first. */
   private readonly related = new Set<Uid>()
   private readonly seeds: readonly Address[]
   private discovered: readonly Address[] = []
@@ -47,18 +50,19 @@ export class ClusterIdentity {
 
   /** `peer` answered a dial to `address`. Behind a load balancer, another node may answer the next one. */
   answered(address: Address, peer: UniqueAddress): void {
-    if (this.listed().some((at) => sameAddress(at, address))) this.noteRelated(peer.uid)
+    if (this.trustedAddresses().some((at) => sameAddress(at, address))) this.noteRelated(peer.uid)
   }
 
   /** What this member sends with an `initJoinAck`. */
   evidenceFor(to: Uid): IdentityEvidence {
     const { state, settings, dials } = this.context
     const peer = this.peerOf(to)
-    if (peer !== undefined && this.knows(peer)) return { isVouched: true, seeds: [], incarnations: [] }
+    if (peer !== undefined && this.hasLocalProof(peer))
+      return { isVouched: true, seeds: [], incarnations: [] }
     // Every node knows its own earlier incarnations, so those of the two ends are the best evidence.
     const all = [...state.members.values(), ...settings.lastMembers]
-    const ofEnds = all.filter(({ nodeId }) => nodeId === peer?.nodeId || nodeId === settings.self.nodeId)
-    const some = [ofEnds.slice(-4), settings.lastMembers.slice(0, 4), all.slice(0, EVIDENCE_MAX)].flat()
+    const ofBothEnds = all.filter(({ nodeId }) => nodeId === peer?.nodeId || nodeId === settings.self.nodeId)
+    const some = [ofBothEnds.slice(-4), settings.lastMembers.slice(0, 4), all.slice(0, EVIDENCE_MAX)].flat()
     const uids = [state.lineage?.founder, ...some.map(({ uid }) => uid)].filter((uid) => uid !== undefined)
     return {
       isVouched: false,
@@ -70,23 +74,26 @@ export class ClusterIdentity {
     }
   }
 
-  /** Nodes of 0.2.0 and older send no evidence. They are accepted, as they accept each other. */
+  /**
+   * Whether the peer belongs to this deployment. Nodes of 0.2.0 and older send no evidence. They are
+   * accepted, as they accept each other.
+   */
   accepts(peer: UniqueAddress, evidence: IdentityEvidence | undefined): boolean {
     const isRelated =
       evidence === undefined ||
       evidence.isVouched ||
-      this.knows(peer) ||
+      this.hasLocalProof(peer) ||
       evidence.seeds
         .flatMap((text) => parseAddress(text) ?? [])
-        .some((seed) => this.isListed(seed) || this.hasMemberAt(seed, peer)) ||
+        .some((seed) => this.isTrustedAddress(seed) || this.hasMemberAt(seed, peer)) ||
       evidence.incarnations.some((uid) => this.hasKnown(uid))
     if (isRelated) this.noteRelated(peer.uid)
     return isRelated
   }
 
-  private knows({ uid, nodeId, address }: UniqueAddress): boolean {
+  private hasLocalProof({ uid, nodeId, address }: UniqueAddress): boolean {
     const { settings, dialTargets } = this.context
-    if (this.related.has(uid) || this.isListed(address) || this.hasKnown(uid)) return true
+    if (this.related.has(uid) || this.isTrustedAddress(address) || this.hasKnown(uid)) return true
     // A related member has named this address as that of its leader.
     if (dialTargets.isTarget('meeting', address)) return true
     // Files of 0.2.0 have no uids.
@@ -101,7 +108,10 @@ export class ClusterIdentity {
     return settings.lastMembers.some((member) => member.uid === uid)
   }
 
-  /** A member that has died stays in the view for a while, and its address may have been reused already. */
+  /**
+   * Whether one of the peer's seeds is a live member here. The peer's own address does not count: a dead
+   * member stays in the view for a while, and the peer may have reused its address.
+   */
   private hasMemberAt(seed: Address, peer: UniqueAddress): boolean {
     const { context } = this
     if (sameAddress(seed, peer.address)) return false
@@ -110,14 +120,14 @@ export class ClusterIdentity {
       .some((m) => sameAddress(m.address, seed) && m.status !== 'down' && !context.isUnreachable(m.uid))
   }
 
-  private isListed(address: Address): boolean {
-    return this.listed().some(
+  private isTrustedAddress(address: Address): boolean {
+    return this.trustedAddresses().some(
       (at) => sameAddress(at, address) || sameAddress(this.context.dials.resolve(at), address),
     )
   }
 
   /** Until a node has joined, `context.seeds` includes the cluster that its previous incarnation was sent to. */
-  private listed(): readonly Address[] {
+  private trustedAddresses(): readonly Address[] {
     const { isMember, seeds, nowMs } = this.context
     if (!isMember) return [...seeds, ...this.discovered]
     return nowMs < this.discoveredUntilMs ? [...this.seeds, ...this.discovered] : this.seeds

@@ -1,12 +1,22 @@
 /**
- * Merges clusters of the same name and deployment (F5, `cluster-identity.ts`). When members of two clusters
- * connect (`cluster-search.ts`), they exchange cluster cards. Both sides compute which cluster yields
- * (`lineage.ts`). Its members stop their work, and join the other as new incarnations.
+ * Merges two clusters of the same name, as after a seed has restarted alone. Their member lists are not
+ * combined. One cluster *yields*: its members stop their work, and join the other as new incarnations.
  *
- * A lineage identifies a cluster, and has its peak size. A card has the lineage, a digest of the configuration
- * and the leader's address. Each contact has one of three outcomes: this cluster `yields`, it `waits` for the
- * other to yield, or it `stays` because the two cannot merge.
- * Rule numbers such as F5 refer to `docs/internals/rules.md`.
+ * 1. `cluster-search.ts` dials the addresses at which another cluster may be.
+ * 2. Linked members of the two clusters exchange *cards*. A card has the cluster's lineage (its founder,
+ *    generation and peak size), a digest of its configuration, and its leader's address. Cards have no
+ *    message type of their own: they travel as `initJoinAck`. `dispatch.ts` passes one to `receiveCard` only
+ *    if its sender belongs to this deployment (`cluster-identity.ts`).
+ * 3. `rules.ts` calls `evaluate`, which finds an outcome for each such peer (a *contact*). This cluster
+ *    `yields`, it `waits` for the other to yield, or it `stays` because the two cannot merge.
+ * 4. The leader of the yielding cluster gossips the target as `state.yieldsTo`. Each member ends its
+ *    incarnation once all know of it, or after `YIELD_WAIT_MS`.
+ *
+ * The cluster with the lower peak yields (`state/lineage.ts`). With current sizes, each could hold a stale
+ * size of the other, and both would yield. Several waits in this file guard against the same result.
+ *
+ * Cards cannot rank clusters that have the same lineage (`same-lineage.ts`), or that have quarantined each
+ * other (`mutual-removal.ts`).
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -24,8 +34,11 @@ import { SameLineage } from './same-lineage.js'
 /** Cards are repeated at this interval, because either cluster may grow. */
 const CARD_INTERVAL_MS = 1000
 
-/** An unknown peer may be a joiner whose gossip is late. After this time it counts as another cluster's. */
-const FOREIGN_AFTER_MS = 5000
+/**
+ * A contact may be a joiner whose gossip or welcome is late. If its card has no lineage, or it is a member
+ * here, it counts as another cluster's only after this time.
+ */
+const JOINER_GRACE_MS = 5000
 
 /** A cluster that was not heard for this long is reported again. */
 const REPORT_AGAIN_MS = 60_000
@@ -33,10 +46,13 @@ const REPORT_AGAIN_MS = 60_000
 /** All members of a yielding cluster learn of the decision within this time. */
 const YIELD_WAIT_MS = 5000
 
+/** Limit on the contacts, and on the clusters that are remembered as reported. */
 const CONTACTS_MAX = 64
 
+/** A linked peer that has sent the card of another cluster. */
 interface Contact {
   readonly peer: UniqueAddress
+  /** When its first card arrived. */
   readonly sinceMs: number
   card: ClusterCard
   /** When its latest card arrived. */
@@ -59,8 +75,8 @@ export class ClusterMerge {
   private readonly contacts = new Map<Uid, Contact>()
   /** Members that were admitted here, but missed the welcome and belong to another cluster. */
   private readonly inOtherCluster = new Set<Uid>()
-  /** When each peer was last sent a card in reply. */
-  private readonly answeredMs = new Map<Uid, number>()
+  /** When `offerCard` last sent a card to each peer. */
+  private readonly cardOfferedMs = new Map<Uid, number>()
   /** By lineage: the outcome that was last published, and when the cluster was last heard. */
   private readonly reported = new Map<string, { outcome: OtherCluster['outcome']; heardMs: number }>()
   private readonly mutualRemoval: MutualRemoval
@@ -68,9 +84,9 @@ export class ClusterMerge {
   readonly identity: ClusterIdentity
   readonly search: ClusterSearch
   private otherClusters: readonly OtherCluster[] = []
-  /** The latest card of a node that is the only remainder of its cluster. */
-  private endReport: { readonly by: Uid; readonly lineage: Lineage; readonly atMs: number } | undefined
-  private leftOverMs: number | undefined
+  /** The latest card with a peak of 0, which a node sends if the rest of its cluster has ended. */
+  private leftOverCard: { readonly by: Uid; readonly lineage: Lineage; readonly atMs: number } | undefined
+  private leftOverSinceMs: number | undefined
   private yieldingSinceMs: number | undefined
   /** The lineages that this node has recently announced. Other clusters may be yielding to them. */
   private announcements: readonly { readonly lineage: Lineage; readonly untilMs: number }[] = []
@@ -94,10 +110,10 @@ export class ClusterMerge {
       leader: () => this.leader()?.uid,
       isLeftOver: () => this.isLeftOver,
       peers: () => links.peers(),
-      lostAt: () => this.mutualRemoval.addresses(),
+      downedAddresses: () => this.mutualRemoval.downedAddresses(),
       vacated: () => this.mutualRemoval.vacated,
-      leftAt: () => this.mutualRemoval.left,
-      answer: (uid) => this.answer(uid),
+      leaverAddresses: () => this.mutualRemoval.left,
+      offerCard: (uid) => this.offerCard(uid),
     })
   }
 
@@ -111,7 +127,10 @@ export class ClusterMerge {
     return this.contacts.values().next().value?.peer
   }
 
-  /** A node that was paused while all other members ended reports a peak of 0, so that it yields. */
+  /**
+   * The lineage that this node announces. If it `isLeftOver`, the others may have formed a new cluster. It
+   * then claims a peak of 0, so that it yields to that one.
+   */
   private get lineage(): Lineage | undefined {
     const { lineage } = this.context.state
     return this.isLeftOver && lineage !== undefined ? { ...lineage, peak: 0 } : lineage
@@ -147,6 +166,10 @@ export class ClusterMerge {
     }
   }
 
+  /**
+   * Without the field `founder`, an `initJoinAck` is a card. A node that has not joined also takes it as an
+   * offer of admission.
+   */
   sendCard(to: Uid): void {
     this.context.send(to, { type: 'initJoinAck', ...this.card(), evidence: this.identity.evidenceFor(to) })
   }
@@ -159,44 +182,52 @@ export class ClusterMerge {
     this.announcements = [...others, { lineage, untilMs: nowMs + YIELD_WAIT_MS }]
   }
 
+  /** Whether this node has announced, within `YIELD_WAIT_MS`, a lineage that outranks the given one. */
   private hasAnnouncedHigher(lineage: Lineage): boolean {
     return this.announcements.some(
       (one) => this.context.nowMs < one.untilMs && shouldYield(lineage, one.lineage),
     )
   }
 
-  /** Handles the cluster card of a peer. */
+  /**
+   * Records the sender of a card as a contact, unless the card is of this cluster. A sender that is a member
+   * here becomes a contact only if its card outranks this cluster.
+   */
   receiveCard(peer: UniqueAddress, card: ClusterCard): void {
     const { context } = this
     if (!context.isMember) return
-    if (card.lineage !== undefined && this.isOwn(peer.uid, card.lineage)) {
+    if (card.lineage !== undefined && this.isOwnLineage(peer.uid, card.lineage)) {
       this.contacts.delete(peer.uid)
       this.inOtherCluster.delete(peer.uid)
       if (context.state.members.has(peer.uid)) return
+      // An unknown peer with this lineage is a joiner whose gossip is late, or is in a split-off cluster.
       const isUndisputed = !this.isFenced() && !this.isYielding && this.otherClusters.length === 0
-      this.sameLineage.receiveCard(peer.uid, card.leader, this.leads && isUndisputed)
+      this.sameLineage.receiveCard(peer.uid, card.leader, this.isLeader && isUndisputed)
       // The other cluster may know no address of this one.
-      return this.answer(peer.uid)
+      return this.offerCard(peer.uid)
     }
     if (context.state.members.has(peer.uid)) {
       // It was admitted here, but founded or joined another cluster before the welcome arrived.
       if (card.lineage !== undefined) {
         this.inOtherCluster.add(peer.uid)
-        this.answer(peer.uid)
+        this.offerCard(peer.uid)
       }
       if (!this.isOutrankedBy(card)) return
     }
     const known = this.contacts.get(peer.uid)
     const { nowMs } = context
-    if (card.lineage?.peak === 0) this.endReport = { by: peer.uid, lineage: card.lineage, atMs: nowMs }
+    if (card.lineage?.peak === 0) this.leftOverCard = { by: peer.uid, lineage: card.lineage, atMs: nowMs }
     if (known !== undefined) {
       known.card = card
       known.heardMs = nowMs
     } else if (this.contacts.size < CONTACTS_MAX) this.contacts.set(peer.uid, newContact(peer, card, nowMs))
   }
 
-  /** Also accepts an earlier generation from an active member, which may not have learned of the new one. */
-  private isOwn(uid: Uid, lineage: Lineage): boolean {
+  /**
+   * Whether the peer's lineage is this cluster's. An earlier generation counts if the peer is a member that
+   * has gossiped here (it has a presence), because it may not have learned of the new generation yet.
+   */
+  private isOwnLineage(uid: Uid, lineage: Lineage): boolean {
     const { state } = this.context
     if (isSameCluster(lineage, state.lineage)) return true
     return (
@@ -206,7 +237,7 @@ export class ClusterMerge {
 
   /** Handles an ack meant for joiners. If it names another founder, starts an exchange of cards. */
   receiveJoinAck({ uid }: UniqueAddress, founder: Uid): void {
-    if (this.context.isMember && founder !== this.context.state.lineage?.founder) this.answer(uid)
+    if (this.context.isMember && founder !== this.context.state.lineage?.founder) this.offerCard(uid)
   }
 
   /** Whether that cluster outranks this one. */
@@ -218,19 +249,22 @@ export class ClusterMerge {
   /** Whether a member of this cluster keeps sending the card of a higher-ranking one. */
   private isInHigherCluster(uid: Uid | undefined): boolean {
     const contact = uid === undefined ? undefined : this.contacts.get(uid)
-    return contact !== undefined && this.isOutrankedBy(contact.card) && this.hasLasted(contact)
+    return contact !== undefined && this.isOutrankedBy(contact.card) && this.isPastJoinerGrace(contact)
   }
 
-  private hasLasted({ sinceMs }: Contact): boolean {
-    return this.context.nowMs >= sinceMs + FOREIGN_AFTER_MS
+  private isPastJoinerGrace({ sinceMs }: Contact): boolean {
+    return this.context.nowMs >= sinceMs + JOINER_GRACE_MS
   }
 
-  /** Sends this cluster's card, at most once per interval to each peer. */
-  answer(uid: Uid): void {
+  /**
+   * Sends this cluster's card, at most once per `CARD_INTERVAL_MS` to each peer. A node that is in doubt or
+   * is yielding sends none, because the peer's cluster might yield to it.
+   */
+  offerCard(uid: Uid): void {
     const { context } = this
     if (!context.isMember || this.isInDoubt || this.isYielding) return
-    if (context.nowMs < (this.answeredMs.get(uid) ?? Number.NEGATIVE_INFINITY) + CARD_INTERVAL_MS) return
-    this.answeredMs.set(uid, context.nowMs)
+    if (context.nowMs < (this.cardOfferedMs.get(uid) ?? Number.NEGATIVE_INFINITY) + CARD_INTERVAL_MS) return
+    this.cardOfferedMs.set(uid, context.nowMs)
     this.sendCard(uid)
   }
 
@@ -241,23 +275,23 @@ export class ClusterMerge {
 
   /** A dialled node has quarantined this one. */
   refusedBy(uid: Uid, address: Address): void {
-    this.search.noteClosed(address)
+    this.search.noteQuarantine(address)
     this.mutualRemoval.refusedBy(uid, address)
   }
 
   /** A node that this one has quarantined answers a dial. */
   quarantinedAnswers(address: Address): void {
-    this.search.noteClosed(address)
-    this.mutualRemoval.answers(address)
+    this.search.noteQuarantine(address)
+    this.mutualRemoval.removedMemberAnswered(address)
   }
 
   linkUp(peer: UniqueAddress): void {
-    this.mutualRemoval.succeeded(peer)
+    this.mutualRemoval.forgetOlderIncarnations(peer)
     this.search.linkUp(peer)
   }
 
   linkDown(uid: Uid): void {
-    this.answeredMs.delete(uid)
+    this.cardOfferedMs.delete(uid)
     this.sameLineage.forget(uid)
     this.contacts.delete(uid)
     this.inOtherCluster.delete(uid)
@@ -275,79 +309,88 @@ export class ClusterMerge {
     if (context.ended || yieldsTo.length === 0) return
     this.yieldingSinceMs ??= context.nowMs
     const isOverdue = context.nowMs >= this.yieldingSinceMs + YIELD_WAIT_MS
-    if (isOverdue || isDowningDue || shutdownPhase(context) === 'ready') this.moveTo(yieldsTo)
+    if (isOverdue || isDowningDue || shutdownPhase(context) === 'ready') this.endAndRejoinAt(yieldsTo)
   }
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.context
-    const ends: number[] = []
+    const deadlines: number[] = []
     for (const { cardSentMs, sinceMs } of this.contacts.values())
-      ends.push(cardSentMs + CARD_INTERVAL_MS, sinceMs + FOREIGN_AFTER_MS)
+      deadlines.push(cardSentMs + CARD_INTERVAL_MS, sinceMs + JOINER_GRACE_MS)
     // An announcement of the current lineage delays nothing.
     for (const { lineage, untilMs } of this.announcements)
-      if (this.contacts.size > 0 && !isSameCluster(lineage, this.context.state.lineage)) ends.push(untilMs)
-    if (this.leftOverMs !== undefined && this.contacts.size > 0) ends.push(this.leftOverMs + CARD_INTERVAL_MS)
-    if (this.yieldingSinceMs !== undefined) ends.push(this.yieldingSinceMs + YIELD_WAIT_MS)
+      if (this.contacts.size > 0 && !isSameCluster(lineage, this.context.state.lineage))
+        deadlines.push(untilMs)
+    if (this.leftOverSinceMs !== undefined && this.contacts.size > 0)
+      deadlines.push(this.leftOverSinceMs + CARD_INTERVAL_MS)
+    if (this.yieldingSinceMs !== undefined) deadlines.push(this.yieldingSinceMs + YIELD_WAIT_MS)
     return earliest(
       this.mutualRemoval.nextDeadline(),
       this.search.nextDeadline(),
-      ...ends.filter((at) => at > nowMs),
+      ...deadlines.filter((at) => at > nowMs),
     )
   }
 
-  private get leads(): boolean {
+  private get isLeader(): boolean {
     return this.leader()?.uid === this.context.self
   }
 
   /** Decides the outcome for each contact, reports it, and starts to yield if this cluster must. */
   private decide(): void {
     const { context } = this
-    this.leftOverMs = this.isLeftOver ? (this.leftOverMs ?? context.nowMs) : undefined
+    this.leftOverSinceMs = this.isLeftOver ? (this.leftOverSinceMs ?? context.nowMs) : undefined
     const otherClusters: OtherCluster[] = []
     for (const contact of [...this.contacts.values()]) {
       const { peer, card } = contact
       if (context.state.members.has(peer.uid)) {
         // It is a member here, and stays a contact only while it sends the other cluster's card.
-        if (!this.isOutrankedBy(card) || context.nowMs >= contact.heardMs + FOREIGN_AFTER_MS)
+        if (!this.isOutrankedBy(card) || context.nowMs >= contact.heardMs + JOINER_GRACE_MS)
           this.contacts.delete(peer.uid)
         if (!this.isInHigherCluster(peer.uid)) continue
       }
-      const decision = this.isInDoubt && !this.hasNothingToLose(card) ? undefined : this.decisionFor(contact)
+      const decision = this.isInDoubt && !this.mayYieldInDoubt(card) ? undefined : this.decisionFor(contact)
       if (decision === undefined) continue
       const other: OtherCluster = { ...peer, lineage: card.lineage, ...decision }
       otherClusters.push(other)
-      this.report(other)
+      this.publishOutcome(other)
       this.repeatCard(contact)
-      if (decision.outcome === 'yields') this.yieldTo([card.leader, peer.address], this.isLeaderLate(contact))
+      if (decision.outcome === 'yields')
+        this.startYielding([card.leader, peer.address], this.isLeaderLate(contact))
       if (context.ended) return
     }
     const removingCluster = this.mutualRemoval.removingCluster()
     if (removingCluster !== undefined && context.settings.yieldsToOthers) {
-      this.report(removingCluster)
-      return this.moveTo([removingCluster.address])
+      this.publishOutcome(removingCluster)
+      return this.endAndRejoinAt([removingCluster.address])
     }
     const otherSide = this.mutualRemoval.decide()
     if (otherSide !== undefined) {
       const other = context.settings.yieldsToOthers ? otherSide : { ...otherSide, outcome: 'stays' as const }
       otherClusters.push(other)
-      this.report(other)
-      if (other.outcome === 'yields') this.yieldTo(this.mutualRemoval.otherAddresses())
+      this.publishOutcome(other)
+      if (other.outcome === 'yields') this.startYielding(this.mutualRemoval.otherAddresses())
       if (context.ended) return
     }
     // The other cluster's leader decides, so it needs this cluster's card.
     const leaders = [...this.contacts.values()].flatMap(({ card }) => card.leader ?? [])
-    context.dialTargets.setTargets('meeting', [...(this.leads ? leaders : []), ...this.sameLineage.leaders()])
+    context.dialTargets.setTargets('meeting', [
+      ...(this.isLeader ? leaders : []),
+      ...this.sameLineage.leaders(),
+    ])
     if (!isSameList(otherClusters, this.otherClusters)) this.otherClusters = otherClusters
   }
 
-  /** No member is up, and none is reachable that could unfence this node. */
-  private hasNothingToLose(card: ClusterCard): boolean {
+  /**
+   * Whether this node may yield although it is in doubt: its cluster has never had a member up, is outranked,
+   * and has no reachable member that could unfence this node. It would otherwise wait until it gives up.
+   */
+  private mayYieldInDoubt(card: ClusterCard): boolean {
     const { context } = this
-    const isLost = ({ uid }: MemberEntry) => uid === context.self || context.isUnreachable(uid)
-    return !context.formed && this.isOutrankedBy(card) && context.currentMembers().every(isLost)
+    const isSelfOrUnreachable = ({ uid }: MemberEntry) => uid === context.self || context.isUnreachable(uid)
+    return !context.formed && this.isOutrankedBy(card) && context.currentMembers().every(isSelfOrUnreachable)
   }
 
-  /** Undefined while it is too early to decide. */
+  /** Returns the outcome for one contact, or undefined while it is too early to decide. */
   private decisionFor(contact: Contact): Decision | undefined {
     const { card } = contact
     const { context } = this
@@ -364,18 +407,22 @@ export class ClusterMerge {
         outcome: 'stays',
         why: 'its members are configured differently: give all the same configuration, and restart one of the two',
       }
+    // A cluster formed by 0.1.0 or older has no lineage, so the two cannot be ranked.
     if (card.lineage === undefined || own === undefined) {
       if (isAlone) return { outcome: 'yields', why: 'this node is alone, and joins it' }
-      if (!this.hasLasted(contact)) return undefined
+      if (!this.isPastJoinerGrace(contact)) return undefined
       return {
         outcome: 'stays',
         why: 'one of the two was founded by an older release: restart the members of the smaller one',
       }
     }
-    return this.compare(contact, own, card.lineage)
+    return this.compareLineages(contact, own, card.lineage)
   }
 
-  private compare(contact: Contact, own: Lineage, other: Lineage): Decision | undefined {
+  /**
+   * Ranks the two clusters. Returns undefined instead of `yields` while the other may be yielding or gone.
+   */
+  private compareLineages(contact: Contact, own: Lineage, other: Lineage): Decision | undefined {
     const { nowMs } = this.context
     const yields = shouldYield(own, other)
     contact.outrankedSinceMs = yields ? (contact.outrankedSinceMs ?? nowMs) : undefined
@@ -399,30 +446,38 @@ export class ClusterMerge {
 
   /** The card predates the end of this cluster's other members. Its sender may have yielded since. */
   private isCardOutdated({ heardMs }: Contact): boolean {
-    const { leftOverMs } = this
+    const { leftOverSinceMs } = this
     return (
-      leftOverMs !== undefined && heardMs < leftOverMs && this.context.nowMs < leftOverMs + CARD_INTERVAL_MS
+      leftOverSinceMs !== undefined &&
+      heardMs < leftOverSinceMs &&
+      this.context.nowMs < leftOverSinceMs + CARD_INTERVAL_MS
     )
   }
 
   /** Another member of that cluster has reported its end, so this card may be stale. */
   private isReportedEnded({ peer, card }: Contact): boolean {
-    const { endReport } = this
+    const { leftOverCard } = this
     if (
-      endReport === undefined ||
-      endReport.by === peer.uid ||
-      this.context.nowMs >= endReport.atMs + YIELD_WAIT_MS
+      leftOverCard === undefined ||
+      leftOverCard.by === peer.uid ||
+      this.context.nowMs >= leftOverCard.atMs + YIELD_WAIT_MS
     )
       return false
-    return isSameCluster(endReport.lineage, card.lineage)
+    return isSameCluster(leftOverCard.lineage, card.lineage)
   }
 
-  /** The leader may never get the card, for example if the other cluster has quarantined it. */
+  /**
+   * Whether this cluster has been outranked for so long that this member decides in place of its leader. The
+   * leader may never get the card, for example if the other cluster has quarantined it.
+   */
   private isLeaderLate({ outrankedSinceMs }: Contact): boolean {
     return outrankedSinceMs !== undefined && this.context.nowMs >= outrankedSinceMs + 2 * YIELD_WAIT_MS
   }
 
-  private report(other: OtherCluster): void {
+  /**
+   * Publishes `otherCluster` if the cluster is new, has a new outcome, or was absent for `REPORT_AGAIN_MS`.
+   */
+  private publishOutcome(other: OtherCluster): void {
     const { uid, nodeId, address, lineage, outcome, why } = other
     const key = lineage === undefined ? 'unknown' : `${lineage.founder} ${lineage.generation}`
     const before = this.reported.get(key)
@@ -435,7 +490,10 @@ export class ClusterMerge {
       this.context.publish({ type: 'otherCluster', by: { uid, nodeId, address }, lineage, outcome, why })
   }
 
-  /** A yielding cluster must not attract a lower-ranking one, which may be the remainder of its target. */
+  /**
+   * Sends the card again if that is due. A yielding cluster sends a nack instead to one that does not outrank
+   * it. That one must not yield to this cluster, because it may be the remainder of this cluster's target.
+   */
   private repeatCard(contact: Contact): void {
     const { context } = this
     if (context.nowMs < contact.cardSentMs + CARD_INTERVAL_MS) return
@@ -446,15 +504,17 @@ export class ClusterMerge {
   }
 
   /**
-   * A sole member moves at once. Otherwise the leader normally decides, because only it raises the peak, and
-   * all members move once they know.
+   * Starts to yield. A sole or left-over member moves at once. Otherwise the leader decides, because only it
+   * raises the peak, which must not rise after the decision. Another member decides only if the leader is
+   * late or is in a higher-ranking cluster itself. The cluster shutdown protocol then shows when all members
+   * know.
    */
-  private yieldTo(there: readonly (Address | undefined)[], isLeaderLate = false): void {
+  private startYielding(there: readonly (Address | undefined)[], isLeaderLate = false): void {
     const { context } = this
     const addresses = there.flatMap((address) => address ?? [])
-    if (context.currentMembers().length === 1 || this.isLeftOver) this.moveTo(addresses)
+    if (context.currentMembers().length === 1 || this.isLeftOver) this.endAndRejoinAt(addresses)
     else if (
-      (this.leads || isLeaderLate || this.isInHigherCluster(this.leader()?.uid)) &&
+      (this.isLeader || isLeaderLate || this.isInHigherCluster(this.leader()?.uid)) &&
       context.state.yieldsTo.length === 0
     ) {
       context.state.yieldsTo = addresses
@@ -463,7 +523,8 @@ export class ClusterMerge {
     }
   }
 
-  private moveTo(addresses: readonly Address[]): void {
+  /** Ends this incarnation. The next one joins through `addresses`. */
+  private endAndRejoinAt(addresses: readonly Address[]): void {
     const there = addresses.map(formatAddress).join(', ')
     // The other members wait for this node's acknowledgement.
     this.links.flushNow()
@@ -486,9 +547,9 @@ function isSameList(a: readonly OtherCluster[], b: readonly OtherCluster[]): boo
  * Raises the lineage's peak size; the leader calls this on convergence. A cluster founded by 0.1.0 gets a
  * lineage once no member runs that release.
  */
-export function notePeak({ state, voters, self }: Context, settled: number): void {
+export function notePeak({ state, voters, self }: Context, committedCount: number): void {
   const { lineage } = state
-  if (state.yieldsTo.length > 0 || (lineage === undefined && !voters.asksSettled())) return
-  if (settled > (lineage?.peak ?? 0))
-    state.lineage = { generation: 0, founder: self, ...lineage, peak: settled }
+  if (state.yieldsTo.length > 0 || (lineage === undefined && !voters.hasNoLegacyVoter())) return
+  if (committedCount > (lineage?.peak ?? 0))
+    state.lineage = { generation: 0, founder: self, ...lineage, peak: committedCount }
 }

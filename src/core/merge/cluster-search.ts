@@ -1,7 +1,10 @@
 /**
- * Dials the addresses at which another cluster of this name may be: seeds, and lost or remembered members
- * that are not members now. `cluster-merge.ts` handles the answers.
- * Rule numbers such as F6 refer to `docs/internals/rules.md`.
+ * Dials the addresses at which another cluster of this name may be: seeds, downed members, and members that
+ * this node remembers from its previous cluster. `cluster-merge.ts` runs the search and handles the answers.
+ *
+ * The leader dials all of these. One more member, the *deputy*, dials the absent seeds, so that a restarted
+ * seed hears of this cluster in time (rule F6 in `docs/internals/rules.md`). In a small cluster of which no
+ * seed is a member, every member searches.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -10,69 +13,72 @@ import { type Address, formatAddress, sameAddress, type Uid, type UniqueAddress 
 import { SeedRedial } from './seed-redial.js'
 
 /** The transport stops dialling after a quarantine. The search retries after this time. */
-const ANSWERS_AGAIN_MS = 10_000
+const QUARANTINE_REDIAL_MS = 10_000
 
 /** The transport's back-off stays short for this long. */
-const BACKS_OFF_MS = 3000
+const BACK_OFF_RESET_MS = 3000
 
 /** Bounds the remembered members that are dialled. */
-const MISSED_MAX = 15
+const REMEMBERED_MAX = 15
 
 /** In a cluster up to this size without a seed, all members search: the leader may know too few addresses. */
 const ALL_SEARCH_UP_TO = 16
 
-const REMIND_INTERVAL_MS = 5000
+const CARD_REPEAT_MS = 5000
 
-export interface SearchParts {
+export interface SearchHooks {
   leader(): Uid | undefined
   /** All other members ended while this node was paused. */
   isLeftOver(): boolean
   /** The linked peers. */
   peers(): readonly UniqueAddress[]
   /** The addresses of downed members. */
-  lostAt(): readonly Address[]
+  downedAddresses(): readonly Address[]
   /** The addresses of downed members that have returned, or were lost long ago. */
   vacated(): readonly Address[]
   /** The addresses of members that have left. */
-  leftAt(): readonly Address[]
+  leaverAddresses(): readonly Address[]
   /** Sends the cluster card. */
-  answer(uid: Uid): void
+  offerCard(uid: Uid): void
 }
 
 export class ClusterSearch {
-  readonly unaware: SeedRedial
+  readonly seedRedial: SeedRedial
   /** Addresses with a quarantine in either direction, and when to retry each. */
-  private readonly closed = new Map<string, { readonly address: Address; readonly untilMs: number }>()
+  private readonly quarantined = new Map<string, { readonly address: Address; readonly untilMs: number }>()
   /** The inputs from which the dial targets were last computed. */
-  private searchedFor: readonly unknown[] = []
-  private seedsJudgedBy: unknown
-  private remindMs: number | undefined
-  private searchedAnewMs = Number.NEGATIVE_INFINITY
+  private targetInputs: readonly unknown[] = []
+  /** The verdicts at the last evaluation. An unreachable seed counts as absent. */
+  private seenVerdicts: unknown
+  private repeatCardsAtMs: number | undefined
+  private backOffResetMs = Number.NEGATIVE_INFINITY
 
   constructor(
     private readonly context: Context,
-    private readonly parts: SearchParts,
+    private readonly hooks: SearchHooks,
   ) {
-    this.unaware = new SeedRedial(context)
+    this.seedRedial = new SeedRedial(context)
   }
 
   linkUp(peer: UniqueAddress): void {
-    if (this.isSought(peer)) this.remindMs ??= this.context.nowMs + REMIND_INTERVAL_MS
+    if (this.isSought(peer)) this.repeatCardsAtMs ??= this.context.nowMs + CARD_REPEAT_MS
   }
 
   evaluate(): void {
-    this.searchAnewIfLeftOver()
-    this.search()
-    this.remindSought()
-    this.redialClosed()
-    this.unaware.callIfDue()
+    this.resetBackOffIfLeftOver()
+    this.updateTargets()
+    this.repeatCardsIfDue()
+    this.redialQuarantined()
+    this.seedRedial.redialIfDue()
   }
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.context
-    let next = this.unaware.nextDeadline()
-    for (const { untilMs } of this.closed.values()) if (untilMs > nowMs) next = earliest(next, untilMs)
-    return this.remindMs !== undefined && this.remindMs > nowMs ? earliest(next, this.remindMs) : next
+    let next = this.seedRedial.nextDeadline()
+    for (const { untilMs } of this.quarantined.values()) if (untilMs > nowMs) next = earliest(next, untilMs)
+    return this.repeatCardsAtMs !== undefined && this.repeatCardsAtMs > nowMs
+      ? earliest(next, this.repeatCardsAtMs)
+      : next
   }
 
   /** Whether the peer is a non-member at an address that is being searched. */
@@ -84,69 +90,76 @@ export class ClusterSearch {
     )
   }
 
-  noteClosed(address: Address): void {
+  /** Schedules a new dial to a searched address, after a quarantine has made the transport give up on it. */
+  noteQuarantine(address: Address): void {
     const name = formatAddress(address)
     // Inbound dials must not postpone the retry: only an outbound one shows that this node is refused.
-    if (!this.context.dialTargets.isTarget('search', address) || this.closed.has(name)) return
-    this.closed.set(name, { address, untilMs: this.context.nowMs + ANSWERS_AGAIN_MS })
+    if (!this.context.dialTargets.isTarget('search', address) || this.quarantined.has(name)) return
+    this.quarantined.set(name, { address, untilMs: this.context.nowMs + QUARANTINE_REDIAL_MS })
   }
 
-  private redialClosed(): void {
-    for (const [name, { address, untilMs }] of this.closed) {
+  private redialQuarantined(): void {
+    for (const [name, { address, untilMs }] of this.quarantined) {
       if (this.context.nowMs < untilMs) continue
-      this.closed.delete(name)
+      this.quarantined.delete(name)
       if (this.context.dialTargets.isTarget('search', address)) this.context.dialTargets.redial(address)
     }
   }
 
-  /** Resets the transport's back-off, because work resumes soon unless a newer cluster is found. */
-  private searchAnewIfLeftOver(): void {
-    if (!this.parts.isLeftOver() || this.context.nowMs < this.searchedAnewMs + BACKS_OFF_MS) return
-    this.searchedAnewMs = this.context.nowMs
-    const linked = this.parts
+  /**
+   * On a left-over node, drops the unlinked targets, so that they are added again without the transport's
+   * back-off. The node resumes its work soon unless it finds a newer cluster.
+   */
+  private resetBackOffIfLeftOver(): void {
+    if (!this.hooks.isLeftOver() || this.context.nowMs < this.backOffResetMs + BACK_OFF_RESET_MS) return
+    this.backOffResetMs = this.context.nowMs
+    const linked = this.hooks
       .peers()
       .filter(({ address }) => this.context.dialTargets.isTarget('search', address))
     this.context.dialTargets.setTargets(
       'search',
       linked.map(({ address }) => address),
     )
-    this.searchedFor = []
+    this.targetInputs = []
   }
 
-  private search(): void {
+  /** Recomputes the addresses to dial if the members, the seeds or this node's role have changed. */
+  private updateTargets(): void {
     const { state, dialTargets, seeds, verdicts } = this.context
-    const leads = this.parts.leader() === this.context.self
+    const leads = this.hooks.leader() === this.context.self
     const maySearch = leads || this.context.currentMembers().length <= ALL_SEARCH_UP_TO
     const dialsSeeds = leads || this.isDeputy()
     const basis = maySearch || dialsSeeds ? [state.membersVersion, leads, dialsSeeds, seeds] : [leads]
     const isSame =
-      basis.length === this.searchedFor.length && basis.every((value, i) => value === this.searchedFor[i])
-    if (!isSame || (dialsSeeds && verdicts.status !== this.seedsJudgedBy)) this.unaware.choose(dialsSeeds)
-    this.seedsJudgedBy = verdicts.status
+      basis.length === this.targetInputs.length && basis.every((value, i) => value === this.targetInputs[i])
+    if (!isSame || (dialsSeeds && verdicts.status !== this.seenVerdicts))
+      this.seedRedial.updateAbsent(dialsSeeds)
+    this.seenVerdicts = verdicts.status
     if (isSame) return
-    this.searchedFor = basis
-    const isFree = (address: Address) =>
+    this.targetInputs = basis
+    const hasNoMember = (address: Address) =>
       !this.context.currentMembers().some((m) => m.status !== 'down' && sameAddress(m.address, address))
     // The own address also counts as free in the step that downs this node.
     const isOther = (address: Address) => !sameAddress(address, this.context.settings.self.address)
-    if (!leads && !(maySearch && seeds.every(isFree)))
+    if (!leads && !(maySearch && seeds.every(hasNoMember)))
       return dialTargets.setTargets(
         'search',
-        dialsSeeds ? this.unaware.seeds.filter(isFree).filter(isOther) : [],
+        dialsSeeds ? this.seedRedial.seeds.filter(hasNoMember).filter(isOther) : [],
       )
-    const elsewhere = [...seeds, ...this.parts.lostAt(), ...this.missed()]
+    const candidates = [...seeds, ...this.hooks.downedAddresses(), ...this.absentRemembered()]
     // While a seed is a member, a node that starts at these addresses finds the cluster by itself.
-    if (seeds.every(isFree)) elsewhere.push(...this.parts.vacated())
-    if (leads && seeds.length > 0 && seeds.every(isFree)) elsewhere.push(...this.parts.leftAt())
-    if (seeds.length > 0 && seeds.every(isFree)) elsewhere.push(...this.movedFrom())
-    dialTargets.setTargets('search', elsewhere.filter(isFree).filter(isOther))
-    this.remindMs = this.context.nowMs
+    if (seeds.every(hasNoMember)) candidates.push(...this.hooks.vacated())
+    if (leads && seeds.length > 0 && seeds.every(hasNoMember))
+      candidates.push(...this.hooks.leaverAddresses())
+    if (seeds.length > 0 && seeds.every(hasNoMember)) candidates.push(...this.movedFrom())
+    dialTargets.setTargets('search', candidates.filter(hasNoMember).filter(isOther))
+    this.repeatCardsAtMs = this.context.nowMs
   }
 
   /** F6: one more member dials the seeds, in case the leader is blocked or has failed unnoticed. */
   private isDeputy(): boolean {
     const { context } = this
-    const leader = this.parts.leader()
+    const leader = this.hooks.leader()
     const deputy = context
       .currentMembers()
       .find(({ uid, status }) => status === 'up' && uid !== leader && !context.verdicts.status.has(uid))
@@ -154,12 +167,12 @@ export class ClusterSearch {
   }
 
   /** Repeats the card on open links, because a non-member may since have joined another cluster. */
-  private remindSought(): void {
+  private repeatCardsIfDue(): void {
     const { nowMs } = this.context
-    if (this.remindMs === undefined || nowMs < this.remindMs) return
-    const sought = this.parts.peers().filter((peer) => this.isSought(peer))
-    for (const { uid } of sought) this.parts.answer(uid)
-    this.remindMs = sought.length > 0 ? nowMs + REMIND_INTERVAL_MS : undefined
+    if (this.repeatCardsAtMs === undefined || nowMs < this.repeatCardsAtMs) return
+    const sought = this.hooks.peers().filter((peer) => this.isSought(peer))
+    for (const { uid } of sought) this.hooks.offerCard(uid)
+    this.repeatCardsAtMs = sought.length > 0 ? nowMs + CARD_REPEAT_MS : undefined
   }
 
   /**
@@ -169,17 +182,17 @@ export class ClusterSearch {
     const now = new Map(this.context.currentMembers().map((m) => [m.nodeId, m.address]))
     return dialledMembers(this.context.settings)
       .filter(({ nodeId, address }) => !sameAddress(now.get(nodeId) ?? address, address))
-      .slice(0, MISSED_MAX)
+      .slice(0, REMEMBERED_MAX)
       .map((m) => m.address)
   }
 
   /** Remembered members that have not returned. They may have founded another cluster. */
-  private missed(): readonly Address[] {
+  private absentRemembered(): readonly Address[] {
     const { settings } = this.context
     const here = new Set(this.context.currentMembers().map((m) => m.nodeId))
     return dialledMembers(settings)
       .filter((m) => !here.has(m.nodeId))
-      .slice(0, MISSED_MAX)
+      .slice(0, REMEMBERED_MAX)
       .map((m) => m.address)
   }
 }

@@ -1,12 +1,15 @@
 /**
  * The operator's override for a lost quorum: the reachable members continue without the others. They start a
  * new lineage, which decides which side yields if the others reappear.
+ *
+ * `commands.ts` calls this. A lineage is a cluster's identity and its rank in a merge (`state/lineage.ts`).
  */
 
 import type { Context } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { nextGeneration } from '../state/lineage.js'
 
+/** Removes all other members that are down or unreachable, at once and without a quorum. */
 export function goOnWithout(context: Context): void {
   const { state, self } = context
   if (!context.isMember) return

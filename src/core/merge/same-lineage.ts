@@ -2,6 +2,9 @@
  * Separates two clusters with the same lineage, as after a partition under a lease that records no removals.
  * Each would forever treat the other's members as its own joiners. A healthy leader that keeps hearing such a
  * peer raises its generation, so that one cluster yields. Founder and peak stay the same.
+ *
+ * A lineage is a cluster's founder, generation and peak size (`state/lineage.ts`). Peers send theirs in a
+ * *card*, which `cluster-merge.ts` passes here if it names this cluster but comes from a non-member.
  */
 
 import type { Context } from '../context/context.js'
@@ -22,18 +25,19 @@ export class SameLineage {
 
   constructor(private readonly context: Context) {}
 
-  /** A non-member has sent this lineage. `decides`: this node is the undisputed leader. */
-  receiveCard(peer: Uid, leader: Address | undefined, decides: boolean): void {
+  /** A non-member has sent this lineage. `mayDecide`: this node is the undisputed leader. */
+  receiveCard(peer: Uid, leader: Address | undefined, mayDecide: boolean): void {
     const { context } = this
     const { lineage } = context.state
     const size = context.currentMembers().length
-    const isAtRest = context.verdicts.status.size === 0 && context.count('up') === size
-    const sinceMs = decides && isAtRest ? (this.unknownPeers.get(peer)?.sinceMs ?? context.nowMs) : undefined
+    const areAllUpAndReachable = context.verdicts.status.size === 0 && context.count('up') === size
+    const sinceMs =
+      mayDecide && areAllUpAndReachable ? (this.unknownPeers.get(peer)?.sinceMs ?? context.nowMs) : undefined
     this.unknownPeers.set(peer, { sinceMs, leader })
     if (sinceMs === undefined || lineage === undefined) return
-    const turnMs =
+    const staggerMs =
       (context.self > peer ? YOUNGER_WAITS_MS : 0) + (2 * size > lineage.peak ? 0 : SMALLER_WAITS_MS)
-    if (context.nowMs < sinceMs + SEPARATE_AFTER_MS + turnMs) return
+    if (context.nowMs < sinceMs + SEPARATE_AFTER_MS + staggerMs) return
     context.state.lineage = { ...lineage, generation: lineage.generation + 1 }
     // Gossip carries the lineage only together with another change.
     context.state.putPresence(context.state.ownPresence)

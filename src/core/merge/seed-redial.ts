@@ -2,6 +2,8 @@
  * F6: redials absent seeds for as long as this cluster runs. A seed that restarts may know no other running
  * node. It waits only briefly to hear from a cluster (`founding/first-history.ts`), whereas the transport backs
  * off for up to ten seconds.
+ *
+ * `cluster-search.ts` enables this on the leader and one other member.
  * Rule numbers such as F6 refer to `docs/internals/rules.md`.
  */
 
@@ -22,26 +24,26 @@ export class SeedRedial {
   }
 
   /**
-   * Call this when the members or their verdicts change. `isWanted`: this node is one of those that dial.
+   * Call this when the members or their verdicts change. `dialsSeeds`: this node is one of those that dial.
    */
-  choose(isWanted: boolean): void {
+  updateAbsent(dialsSeeds: boolean): void {
     const before = this.absent
-    this.absent = isWanted ? this.seeds.filter((seed) => !this.isPresent(seed)) : []
+    this.absent = dialsSeeds ? this.seeds.filter((seed) => !this.isPresent(seed)) : []
     // Starts at once, because the transport may have backed off already.
-    for (const seed of this.absent) if (!before.includes(seed)) this.missed(seed)
+    for (const seed of this.absent) if (!before.includes(seed)) this.scheduleRedial(seed)
   }
 
   /**
    * A dial was refused or timed out. A seed that answers is not redialled: it may be a member under an alias.
    */
-  missed(address: Address): void {
+  scheduleRedial(address: Address): void {
     const seed = this.absent.find((one) => sameAddress(one, address))
     if (seed === undefined) return
     this.unanswered.add(seed)
     this.dialAtMs ??= this.context.nowMs + SEED_REDIAL_MS
   }
 
-  callIfDue(): void {
+  redialIfDue(): void {
     if (this.dialAtMs === undefined || this.context.nowMs < this.dialAtMs) return
     this.dialAtMs = undefined
     for (const seed of this.absent) if (this.unanswered.has(seed)) this.context.dialTargets.redial(seed)

@@ -145,7 +145,7 @@ function normalIpv6(lower: string): string {
   const groups = groupsOf(literal)
   if (groups === undefined) return lower
   const text = groups.map((group) => group.toString(16)).join(':')
-  if (!text.startsWith(MAPPED_PREFIX)) return shortened(text) + lower.slice(literal.length)
+  if (!text.startsWith(MAPPED_PREFIX)) return compressZeros(text) + lower.slice(literal.length)
   return groups
     .slice(-2)
     .flatMap((group) => [group >> 8, group & 0xff])
@@ -153,7 +153,7 @@ function normalIpv6(lower: string): string {
 }
 
 /** Replaces the longest run of zero groups with `::`, or the first of several equally long runs. */
-function shortened(groups: string): string {
+function compressZeros(groups: string): string {
   const runs = groups.match(/(?:^|:)0(?::0)+(?::|$)/g) ?? []
   const zeros = (run: string) => run.split('0').length
   const [longest] = runs.toSorted((a, b) => zeros(b) - zeros(a))
@@ -171,9 +171,9 @@ function groupsOf(literal: string): readonly number[] | undefined {
   const [front = [], back, ...more] = whole.split('::').map((half) => (half === '' ? [] : half.split(':')))
   const written = [...front, ...(back ?? [])]
   if (more.length > 0 || !written.every((group) => /^[0-9a-f]{1,4}$/.test(group))) return undefined
-  const left = IPV6_GROUPS - written.length
-  if (back === undefined ? left !== 0 : left < 1) return undefined
-  return [...front, ...new Array<string>(left).fill('0'), ...(back ?? [])].map((group) =>
+  const omitted = IPV6_GROUPS - written.length
+  if (back === undefined ? omitted !== 0 : omitted < 1) return undefined
+  return [...front, ...new Array<string>(omitted).fill('0'), ...(back ?? [])].map((group) =>
     Number.parseInt(group, 16),
   )
 }

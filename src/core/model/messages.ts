@@ -19,8 +19,8 @@ export type Message =
    */
   | { readonly type: 'initJoin'; readonly isAboutToFound?: boolean }
   /**
-   * The sender can admit joiners. A node that has not joined gets only `founder`, which distinguishes
-   * clusters.
+   * The sender can admit joiners. A reply to `initJoin` has `founder`, which distinguishes clusters. Without
+   * `founder`, the message is a `ClusterCard`, by which two clusters decide on a merge.
    */
   | ({
       readonly type: 'initJoinAck'

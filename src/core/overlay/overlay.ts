@@ -12,7 +12,10 @@ import type { Uid } from '../model/address.js'
 import { RingTopology } from './rings.js'
 
 /** Nodes in one process mostly know the same members, and share their topology. */
-const shared = new WeakMap<UidIndex, { readonly topology: RingTopology; readonly observersMax: number }>()
+const sharedTopologies = new WeakMap<
+  UidIndex,
+  { readonly topology: RingTopology; readonly observersMax: number }
+>()
 
 /** The rings kept closed during a large partition: those that gossip uses (`gossip/gossip-peers.ts`). */
 const RINGS_IN_PARTITION = 3
@@ -46,11 +49,11 @@ export class Overlay {
   get topology(): RingTopology {
     if (this.cachedTopology !== undefined) return this.cachedTopology
     const { uidIndex, observersMax } = this
-    const known = shared.get(uidIndex)
+    const known = sharedTopologies.get(uidIndex)
     if (known?.observersMax === observersMax) this.cachedTopology = known.topology
     else {
       this.cachedTopology = new RingTopology(uidIndex, observersMax)
-      shared.set(uidIndex, { topology: this.cachedTopology, observersMax })
+      sharedTopologies.set(uidIndex, { topology: this.cachedTopology, observersMax })
     }
     return this.cachedTopology
   }
@@ -84,7 +87,7 @@ export class Overlay {
     if (!regular.some(unreachable)) return regular
     const chosen = new Set<Uid>()
     for (let ring = 0; ring < observersMax; ring++)
-      walk(uidIndex, uidIndex.positionsOn(ring), slot, unreachable, chosen)
+      addSuccessors(uidIndex, uidIndex.positionsOn(ring), slot, unreachable, chosen)
     return [...chosen]
   }
 
@@ -98,10 +101,10 @@ export class Overlay {
     const { uidIndex, observersMax } = this
     const slot = uidIndex.slotOf(observer)
     if (slot === undefined) return []
-    const met = new Set<Uid>()
+    const visited = new Set<Uid>()
     for (let ring = 0; ring < Math.min(observersMax, RINGS_IN_PARTITION); ring++)
-      walk(uidIndex, uidIndex.positionsOn(ring), slot, unreachable, met)
-    return [...new Set([...this.subjectsOf(observer), ...[...met].filter((uid) => !unreachable(uid))])]
+      addSuccessors(uidIndex, uidIndex.positionsOn(ring), slot, unreachable, visited)
+    return [...new Set([...this.subjectsOf(observer), ...[...visited].filter((uid) => !unreachable(uid))])]
   }
 
   private toUids(slots: Int32Array): readonly Uid[] {
@@ -118,7 +121,7 @@ const SIGN = 1 << 31
  * Adds to `chosen` the first reachable successor not yet in it, and the unreachable members before that one.
  * A linear scan is cheaper than sorting each ring after every membership change.
  */
-function walk(
+function addSuccessors(
   { uids }: UidIndex,
   positions: Int32Array,
   observer: number,
@@ -128,19 +131,19 @@ function walk(
   const start = positions[observer] as number
   let nearest = -1
   let nearestDistance = 0
-  const met: { readonly slot: number; readonly distance: number }[] = []
+  const visited: { readonly slot: number; readonly distance: number }[] = []
   for (let slot = 0; slot < uids.length; slot++) {
     const distance = (((positions[slot] as number) - start) | 0) ^ SIGN
     if ((nearest >= 0 && distance >= nearestDistance) || slot === observer) continue
     const uid = uids[slot] as Uid
     if (chosen.has(uid)) continue
-    if (unreachable(uid)) met.push({ slot, distance })
+    if (unreachable(uid)) visited.push({ slot, distance })
     else {
       nearest = slot
       nearestDistance = distance
     }
   }
-  for (const { slot, distance } of met.sort((a, b) => a.distance - b.distance))
+  for (const { slot, distance } of visited.sort((a, b) => a.distance - b.distance))
     if (nearest < 0 || distance < nearestDistance) chosen.add(uids[slot] as Uid)
   if (nearest >= 0) chosen.add(uids[nearest] as Uid)
 }

@@ -30,12 +30,12 @@ export class ZoneObservers {
     for (const [zone, uids] of zones) {
       this.assignSameZone(uids)
       const isInOtherZone = (slot: number): boolean => members[slot]?.site?.zone !== zone
-      const unseen = uids.filter(
+      const withoutRemoteObserver = uids.filter(
         (uid) => !topology.observersOf(topology.slotOf(uid) as number).some(isInOtherZone),
       )
-      if (unseen.length > 0)
+      if (withoutRemoteObserver.length > 0)
         this.assignCrossZone(
-          unseen,
+          withoutRemoteObserver,
           topology.uids.filter((_, slot) => isInOtherZone(slot)),
         )
     }
@@ -70,9 +70,9 @@ export class ZoneObservers {
     }
   }
 
-  private assignCrossZone(unseen: readonly Uid[], others: readonly Uid[]): void {
+  private assignCrossZone(withoutRemoteObserver: readonly Uid[], others: readonly Uid[]): void {
     const free = [...others]
-    for (const subject of unseen) {
+    for (const subject of withoutRemoteObserver) {
       while (free.length > 0) {
         const at = (ringPosition(subject, 0) >>> 0) % free.length
         const observer = free[at] as Uid
@@ -95,13 +95,13 @@ function append<Key>(lists: Map<Key, Uid[]>, key: Key, uid: Uid): void {
 }
 
 /** Cache shared by the nodes of one process that know the same members. */
-const known = new WeakMap<readonly MemberEntry[], { topology: RingTopology; observers: ZoneObservers }>()
+const cache = new WeakMap<readonly MemberEntry[], { topology: RingTopology; observers: ZoneObservers }>()
 
 export function zoneObserversOf(members: readonly MemberEntry[], topology: RingTopology): ZoneObservers {
-  let found = known.get(members)
+  let found = cache.get(members)
   if (found?.topology !== topology) {
     found = { topology, observers: new ZoneObservers(members, topology) }
-    known.set(members, found)
+    cache.set(members, found)
   }
   return found.observers
 }

@@ -19,9 +19,9 @@ import type { ReplicatedState } from '../state/replicated-state.js'
 import { Quorum } from './quorum.js'
 
 /** The state of one member in a view. 0 means that it is not part of the view. */
-const VIEWED = { up: 1, over: 2, down: 3, downAndOver: 4, removedAsDown: 5, left: 6 } as const
+const VIEW_STATE = { up: 1, exited: 2, down: 3, downAndExited: 4, removedAsDown: 5, left: 6 } as const
 
-interface Count {
+interface Voters {
   readonly all: readonly MemberEntry[]
   readonly areAllCommitted: boolean
 }
@@ -36,6 +36,7 @@ const baseView = memoized((entries: readonly MemberEntry[]) => {
   return digest
 })
 
+/** Adds the member's state to the digest, or removes it if it is there: the digest is an XOR. */
 function toggle(digest: VectorDigest, member: MemberEntry, isOver: boolean): void {
   const viewed = viewOf(member, isOver)
   if (viewed !== 0) digest.exchange(half(member.uid, 0), half(member.uid, 8), viewed, undefined)
@@ -44,12 +45,12 @@ function toggle(digest: VectorDigest, member: MemberEntry, isOver: boolean): voi
 export class VotingMembers {
   /** The first exception of a custom `isEnough`, as text. */
   ruleError: string | undefined
-  private viewed: { readonly version: number; readonly digest: Digest } | undefined
+  private cachedView: { readonly version: number; readonly digest: Digest } | undefined
   /** Members that this node has found to be restarted (`restart-detection.ts`). */
   private readonly restarted = new Set<Uid>()
   /** Incremented when `restarted` changes. */
-  private findings = 0
-  private count: { readonly version: number; readonly count: Count } | undefined
+  private restartsVersion = 0
+  private count: { readonly version: number; readonly count: Voters } | undefined
 
   constructor(
     private readonly state: ReplicatedState,
@@ -59,17 +60,17 @@ export class VotingMembers {
   /** Increases whenever the set of voters may have changed. */
   get version(): number {
     const { membersVersion, exitConfirmationsVersion, floorVersion, committed } = this.state
-    return membersVersion + exitConfirmationsVersion + floorVersion + committed.version + this.findings
+    return membersVersion + exitConfirmationsVersion + floorVersion + committed.version + this.restartsVersion
   }
 
   /** Digest of this node's view; the same object until the view changes. */
   view(): Digest {
     const { version } = this
-    if (this.viewed?.version === version) return this.viewed.digest
+    if (this.cachedView?.version === version) return this.cachedView.digest
     const digest = this.digest()
-    const before = this.viewed?.digest
-    this.viewed = { version, digest: before !== undefined && sameView(before, digest) ? before : digest }
-    return this.viewed.digest
+    const before = this.cachedView?.digest
+    this.cachedView = { version, digest: before !== undefined && sameView(before, digest) ? before : digest }
+    return this.cachedView.digest
   }
 
   /** Whether the member has confirmed its exit. */
@@ -84,11 +85,11 @@ export class VotingMembers {
     for (const known of this.restarted)
       if (this.state.currentMember(known) === undefined) this.restarted.delete(known)
     this.restarted.add(uid)
-    this.findings++
+    this.restartsVersion++
   }
 
   forgetRestarts(): void {
-    if (this.restarted.size > 0) this.findings++
+    if (this.restarted.size > 0) this.restartsVersion++
     this.restarted.clear()
   }
 
@@ -104,21 +105,21 @@ export class VotingMembers {
   counts(member: MemberEntry): boolean {
     const { uid, status, upNumber } = member
     if (upNumber === 0 && !this.state.committed.has(uid)) return false
-    return status !== 'removed' && !this.hasEnded(member) && !this.isRuledOut(member)
+    return status !== 'removed' && !this.hasEnded(member) && !this.isDownedByLeaseHolder(member)
   }
 
   /** Whether all voters are committed. Also true while a voter runs 0.1.0. */
   get isSettled(): boolean {
-    return this.counting().areAllCommitted || !this.asksSettled()
+    return this.currentVoters().areAllCommitted || !this.hasNoLegacyVoter()
   }
 
   counted(): readonly MemberEntry[] {
-    return this.counting().all
+    return this.currentVoters().all
   }
 
   /** Whether the `reached` members may remove the other voters. */
   hasQuorum(reached: (uid: Uid) => boolean): boolean {
-    const { all } = this.counting()
+    const { all } = this.currentVoters()
     if (all.every((m) => reached(m.uid))) return true
     // No member is up yet, and no strategy continues without the founder (`initial-members.ts`).
     if (all.every((m) => m.upNumber === 0)) return false
@@ -156,20 +157,20 @@ export class VotingMembers {
   }
 
   /** A member downed by the lease holder does not vote: the lease has one holder, and records removals. */
-  private isRuledOut({ status, downReason }: MemberEntry): boolean {
+  private isDownedByLeaseHolder({ status, downReason }: MemberEntry): boolean {
     return this.strategy.decidesByLease === true && status === 'down' && downReason === 'strategy'
   }
 
   /** False while a voter runs 0.1.0, which does not relay the committed set. */
-  asksSettled(): boolean {
+  hasNoLegacyVoter(): boolean {
     if (!this.state.hasSeenLegacyAck) return true
-    return this.counting().all.every(({ uid }) => {
+    return this.currentVoters().all.every(({ uid }) => {
       const presence = this.state.presences.get(uid)
       return presence === undefined || presence.reportNumber === 0 || presence.view !== undefined
     })
   }
 
-  private counting(): Count {
+  private currentVoters(): Voters {
     const { version } = this
     if (this.count?.version === version) return this.count.count
     const { state } = this
@@ -214,13 +215,13 @@ function viewOf(member: MemberEntry, isOver: boolean): number {
       return 0
     case 'up':
     case 'leaving':
-      return VIEWED.up
+      return VIEW_STATE.up
     case 'exiting':
-      return isOver ? VIEWED.over : VIEWED.up
+      return isOver ? VIEW_STATE.exited : VIEW_STATE.up
     case 'down':
-      return isOver ? VIEWED.downAndOver : VIEWED.down
+      return isOver ? VIEW_STATE.downAndExited : VIEW_STATE.down
     case 'removed':
-      return member.cause === 'left' ? VIEWED.left : VIEWED.removedAsDown
+      return member.cause === 'left' ? VIEW_STATE.left : VIEW_STATE.removedAsDown
   }
 }
 

@@ -11,6 +11,9 @@
  * - The majority is strict. With "at least half", one such node of three would mark both others unreachable.
  * - A suspected observer keeps its vote unless the suspicion is mutual. Otherwise that node would disqualify
  *   all others and decide alone. The cost is one extra verdict, milliseconds after a crash.
+ *
+ * `verdict-cache.ts` calls `computeVerdicts`. A member is *confirmed* if it has answered the newest roll call
+ * (a cluster-wide liveness probe), or a confirmed observer hears it (`suspicion-index.ts`).
  */
 
 import type { BadStatus, Confirmed, Verdicts } from '../context/verdicts.js'
@@ -89,8 +92,8 @@ export function computeVerdicts(inputs: ReachabilityInputs, table = new Suspicio
       status.set(uidAt(slot), 'unreachable')
     else if (verdict !== 'reachable') status.set(uidAt(slot), verdict)
   }
-  const names = faulty.size === 0 ? NO_UIDS : new Set([...faulty].map(uidAt))
-  return { confirmed, status, faulty: names, isProvisional }
+  const faultyUids = faulty.size === 0 ? NO_UIDS : new Set([...faulty].map(uidAt))
+  return { confirmed, status, faulty: faultyUids, isProvisional }
 }
 
 /**
@@ -123,14 +126,14 @@ export function degradedLinks(
   { status, confirmed }: Verdicts,
 ): (readonly [observer: Uid, subject: Uid])[] {
   const links: (readonly [Uid, Uid])[] = []
-  const isShared = (subject: Uid) => subject !== state.self && status.get(subject) === 'unreachable'
-  if ([...state.suspicionCounts.bySuspect.keys()].every(isShared)) return links
+  const hasVerdict = (subject: Uid) => subject !== state.self && status.get(subject) === 'unreachable'
+  if ([...state.suspicionCounts.bySuspect.keys()].every(hasVerdict)) return links
   for (const { observer, rows } of state.rows.values()) {
     if (rows.length === 0 || !confirmed.has(observer) || state.currentMember(observer)?.status === 'down')
       continue
     for (const row of rows) {
       if (row.status !== 'unreachable' || state.currentMember(row.subject) === undefined) continue
-      if (!isShared(row.subject)) links.push([observer, row.subject])
+      if (!hasVerdict(row.subject)) links.push([observer, row.subject])
     }
   }
   return links.sort(([a, b], [c, d]) => (a === c ? (b < d ? -1 : 1) : a < c ? -1 : 1))
@@ -204,9 +207,9 @@ function verdictOfQuorum(
   }
   const { votes, unreachable, stalled } = count
   // If the subject answered the newest roll call, it is alive, and a single suspicion indicates a bad link.
-  const isAboutLink = unreachable < 2 && topology.uids.length > 2
+  const mayBeBadLink = unreachable < 2 && topology.uids.length > 2
   const isAlive = (): boolean => index.hasAnswered(subject) || mayAnswer(subject)
-  if (unreachable * 2 > votes && !(isAboutLink && isAlive())) return 'unreachable'
+  if (unreachable * 2 > votes && !(mayBeBadLink && isAlive())) return 'unreachable'
   // A process reports its own stall in its heartbeats, so this needs no quorum. The stalled member may also
   // be this node's only source of other votes.
   if (index.statusBy(index.self, subject) === 'stalled') return 'stalled'
@@ -242,12 +245,12 @@ function isUnreachableInOwnZone(
   mayAnswer: (slot: number) => boolean,
 ): boolean {
   const { confirmed, topology } = index
-  const there = zoneObservers
+  const confirmedObservers = zoneObservers
     .map((uid) => topology.slotOf(uid) as number)
     .filter((observer) => confirmed.hasSlot(observer))
   return (
-    there.length > 1 &&
-    there.every(
+    confirmedObservers.length > 1 &&
+    confirmedObservers.every(
       (observer) =>
         index.reportsUnreachable(observer, subject) &&
         voteCounts(observer, subject, 'unreachable', index, mayAnswer),
@@ -290,6 +293,6 @@ function voteCounts(
   if (suspicion === undefined) return index.vouchesFor(observer, subject)
   if (isOutdated(observer, suspicion, index)) return false
   if (suspicion === 'unreachable' && index.suspectsSelf(observer)) return false
-  const areBothEnds = suspicion === 'unreachable' && index.reportsUnreachable(subject, observer)
-  return !(areBothEnds && (index.confirmed.hasSlot(subject) || mayAnswer(subject)))
+  const isMutual = suspicion === 'unreachable' && index.reportsUnreachable(subject, observer)
+  return !(isMutual && (index.confirmed.hasSlot(subject) || mayAnswer(subject)))
 }

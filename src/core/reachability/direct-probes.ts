@@ -32,18 +32,22 @@ export class DirectProbes {
     const { context, targets } = this
     const { status } = context.verdicts
     const timedOut = this.rollCall.timedOut()
-    const isHeard = !this.rollCall.isSuspected(context.self)
-    const basis = [context.currentMembers(), status, timedOut, isHeard]
-    const isDue = this.rotateAtMs !== undefined && context.nowMs >= this.rotateAtMs
-    if (!isDue && basis.every((value, i) => value === this.evaluatedFor[i])) return
+    const isUnsuspected = !this.rollCall.isSuspected(context.self)
+    const basis = [context.currentMembers(), status, timedOut, isUnsuspected]
+    const isRotationDue = this.rotateAtMs !== undefined && context.nowMs >= this.rotateAtMs
+    if (!isRotationDue && basis.every((value, i) => value === this.evaluatedFor[i])) return
     this.evaluatedFor = basis
     // While this node is suspected, these links may be its only source of gossip.
-    const isOver = status.size === 0 && isHeard
-    if (isOver) this.waitMs = PROBE_ROUND_MS
+    const isAllHealthy = status.size === 0 && isUnsuspected
+    if (isAllHealthy) this.waitMs = PROBE_ROUND_MS
     for (const uid of targets.keys())
-      if (isOver || context.state.currentMember(uid) === undefined || (isDue && timedOut.has(uid)))
+      if (
+        isAllHealthy ||
+        context.state.currentMember(uid) === undefined ||
+        (isRotationDue && timedOut.has(uid))
+      )
         targets.delete(uid)
-    this.choose(timedOut, isDue)
+    this.choose(timedOut, isRotationDue)
     context.dialTargets.setTargets(
       'rollCall',
       [...targets.values()].map(({ address }) => address),
@@ -66,10 +70,12 @@ export class DirectProbes {
   /**
    * Picks targets round-robin in uid order. It starts after this node's uid, so nodes pick different targets.
    */
-  private choose(timedOut: ReadonlySet<Uid>, isDue: boolean): void {
+  private choose(timedOut: ReadonlySet<Uid>, isRotationDue: boolean): void {
     const { context, targets } = this
     const missing =
-      timedOut.size === 0 ? [] : context.currentMembers().filter((member) => this.isMissing(member, timedOut))
+      timedOut.size === 0
+        ? []
+        : context.currentMembers().filter((member) => this.needsProbe(member, timedOut))
     const next = missing.findIndex(({ uid }) => uid > this.lastTarget)
     for (let i = 0; i < missing.length && targets.size < context.settings.observersMax; i++) {
       const member = missing[(Math.max(next, 0) + i) % missing.length] as MemberEntry
@@ -77,13 +83,13 @@ export class DirectProbes {
       this.lastTarget = member.uid
     }
     if (missing.every(({ uid }) => targets.has(uid))) this.rotateAtMs = undefined
-    else if (isDue || this.rotateAtMs === undefined) {
+    else if (isRotationDue || this.rotateAtMs === undefined) {
       this.rotateAtMs = context.nowMs + this.waitMs
       this.waitMs = Math.min(PROBE_ROUND_MS_MAX, 2 * this.waitMs)
     }
   }
 
-  private isMissing({ uid, status }: MemberEntry, timedOut: ReadonlySet<Uid>): boolean {
+  private needsProbe({ uid, status }: MemberEntry, timedOut: ReadonlySet<Uid>): boolean {
     return timedOut.has(uid) && status !== 'down' && !this.rollCall.isSuspected(uid)
   }
 }

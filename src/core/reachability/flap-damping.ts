@@ -7,14 +7,14 @@ import { FLAP_HALF_LIFE_MS, FLAP_HOLD_MS, FLAP_HOLD_MS_MAX, FLAP_VERDICT_MEMORY_
 
 export class FlapDamping {
   private penalty = 0
-  private atMs = 0
+  private penaltyUpdatedMs = 0
   private isUnreachable = false
   /** When the peer was last published as unreachable. */
   private lastUnreachableMs = Number.NEGATIVE_INFINITY
 
   recordFlap(nowMs: number): void {
     this.penalty = this.penaltyAt(nowMs) + 1
-    this.atMs = nowMs
+    this.penaltyUpdatedMs = nowMs
   }
 
   /**
@@ -29,7 +29,7 @@ export class FlapDamping {
     this.isUnreachable = isUnreachable
     if (!isFirst) return false
     this.penalty = Math.min(1, this.penaltyAt(nowMs))
-    this.atMs = nowMs
+    this.penaltyUpdatedMs = nowMs
     return true
   }
 
@@ -40,6 +40,6 @@ export class FlapDamping {
   }
 
   private penaltyAt(nowMs: number): number {
-    return this.penalty * 2 ** ((this.atMs - nowMs) / FLAP_HALF_LIFE_MS)
+    return this.penalty * 2 ** ((this.penaltyUpdatedMs - nowMs) / FLAP_HALF_LIFE_MS)
   }
 }

@@ -3,6 +3,9 @@
  * promoted before they knew that they had joined. Until their failure detectors have had time to fire, their
  * lack of a suspicion must not clear a member that is already unreachable. Applies only while the cluster has
  * never been large.
+ *
+ * A member's first *presence* (its own entry in the replicated state) shows that it has started.
+ * `verdict-cache.ts` applies the rule.
  */
 
 import { earliest, type ReadonlyContext } from '../context/context.js'

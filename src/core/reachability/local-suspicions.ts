@@ -1,6 +1,9 @@
 /**
  * This node's role as an observer. It tells the transport which peers to watch, records the failure
  * detector's events for them, and writes the resulting suspicions to the replicated state as its own rows.
+ *
+ * A *row* says that one peer is unreachable or stalled. `aggregate.ts` turns all observers' rows into
+ * verdicts.
  */
 
 import { type Context, earliest, nextAfter, type PublishedStatus } from '../context/context.js'
@@ -28,15 +31,17 @@ const FLAPPING_SHARE_MAX = 0.25
 const OBSERVERS_FEW = 3
 
 interface PeerHealth {
+  /** The failure detector misses the peer's heartbeats. */
   silent: boolean
   readonly damping: FlapDamping
   /** Flap damping: the peer is heard again, but stays suspected until this time. */
   heldUntilMs: number | undefined
+  /** The transport reports that the peer's process has ended. */
   gone: boolean
   /** When the peer's event loop last ran, according to its heartbeats. Undefined unless it is stalled. */
   stalledSinceMs: number | undefined
   /** The peer has new observers, and this node keeps watching it until this time. */
-  handedOverMs: number | undefined
+  handoverEndsMs: number | undefined
 }
 
 /** Why this node suspects a peer that it watches, most severe first. */
@@ -171,7 +176,7 @@ export class LocalSuspicions {
     const wanted = this.subjectsToWatch()
     for (const [uid, health] of this.peers) {
       if (wanted.has(uid)) {
-        health.handedOverMs = undefined
+        health.handoverEndsMs = undefined
         continue
       }
       const isMember = context.state.currentMember(uid) !== undefined && !this.quarantine.has(uid)
@@ -190,7 +195,7 @@ export class LocalSuspicions {
         heldUntilMs: undefined,
         gone: false,
         stalledSinceMs: undefined,
-        handedOverMs: undefined,
+        handoverEndsMs: undefined,
       })
       context.emit({ type: 'watch', uid, address: entry.address })
     }
@@ -208,8 +213,8 @@ export class LocalSuspicions {
     const isUp = (observer: Uid) => context.state.currentMember(observer)?.status === 'up'
     const areFew = () => context.overlay.observersOf(uid).filter(isUp).length < OBSERVERS_FEW
     this.mayHaveTimers = true
-    health.handedOverMs ??= context.nowMs + (areFew() ? OBSERVER_HANDOVER_MS : 0)
-    return context.nowMs < health.handedOverMs
+    health.handoverEndsMs ??= context.nowMs + (areFew() ? OBSERVER_HANDOVER_MS : 0)
+    return context.nowMs < health.handoverEndsMs
   }
 
   /** Returns the peers that the overlay assigns to this node; the same set until an input changes. */
@@ -260,14 +265,14 @@ export class LocalSuspicions {
     if (sameRows(own?.rows ?? [], rows)) return
     const before = new Map(own?.rows.map((r) => [r.subject, r.status]))
     // A new stall counts too: a stalled member relays no gossip, which may cut other members off.
-    const worse = rows.filter(
+    const worsened = rows.filter(
       ({ subject, status }) => status !== before.get(subject) && before.get(subject) !== 'unreachable',
     )
-    if (this.batchesRecoveries(worse.length === 0 && rows.length > 0)) return
-    const areGone = worse.every(({ subject }) => this.suspicionOf(subject) === 'gone')
+    if (this.batchesRecoveries(worsened.length === 0 && rows.length > 0)) return
+    const areGone = worsened.every(({ subject }) => this.suspicionOf(subject) === 'gone')
     // Batch the updates: in a partition, every node suspects many peers in quick succession.
     if (!areGone && nowMs < this.nextUpdateMs) return
-    const isStall = worse.length > 0 && worse.every(({ status }) => status === 'stalled')
+    const isStall = worsened.length > 0 && worsened.every(({ status }) => status === 'stalled')
     if (isStall && nowMs < this.nextStallUpdateMs) return
     if (isStall) this.nextStallUpdateMs = nowMs + this.context.scaledDelayMs(PACE.stallUpdateMs)
     const intervalMs = this.context.scaledDelayMs(PACE.suspicionUpdateMs)
@@ -275,7 +280,7 @@ export class LocalSuspicions {
     const cause = isStall ? 'stall' : areGone ? 'gone' : 'silence'
     state.putRows({
       rows,
-      rollCall: worse.length > 0 ? this.rollCall.open(cause, rows.length) : (own?.rollCall ?? 0),
+      rollCall: worsened.length > 0 ? this.rollCall.open(cause, rows.length) : (own?.rollCall ?? 0),
     })
   }
 
@@ -283,9 +288,9 @@ export class LocalSuspicions {
    * Whether to delay an update that withdraws only some suspicions. When a partition heals in a large
    * cluster, every node hears its peers again one by one.
    */
-  private batchesRecoveries(areSomeBack: boolean): boolean {
+  private batchesRecoveries(isPartialRecovery: boolean): boolean {
     const { context } = this
-    if (areSomeBack && context.isLarge) {
+    if (isPartialRecovery && context.isLarge) {
       this.recoveriesDueMs ??= context.nowMs + context.scaledDelayMs(PACE.suspicionUpdateMs)
       if (context.nowMs < this.recoveriesDueMs) return true
     }
@@ -302,9 +307,9 @@ export class LocalSuspicions {
     )
     if (!this.mayHaveTimers) return deadline
     this.mayHaveTimers = this.dueStalls !== ''
-    for (const { stalledSinceMs, heldUntilMs, handedOverMs } of this.peers.values()) {
-      this.mayHaveTimers ||= (stalledSinceMs ?? heldUntilMs ?? handedOverMs) !== undefined
-      deadline = earliest(deadline, nextAfter(nowMs, handedOverMs))
+    for (const { stalledSinceMs, heldUntilMs, handoverEndsMs } of this.peers.values()) {
+      this.mayHaveTimers ||= (stalledSinceMs ?? heldUntilMs ?? handoverEndsMs) !== undefined
+      deadline = earliest(deadline, nextAfter(nowMs, handoverEndsMs))
       // A verdict published in this step may end the hold.
       if (heldUntilMs !== undefined && heldUntilMs > nowMs)
         deadline = earliest(

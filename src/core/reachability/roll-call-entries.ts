@@ -3,9 +3,14 @@
  *
  * A small cluster answers in presences (`PresenceEntry`), and a large one in bitmaps. Releases before 0.3.0
  * know only presences. So once any member has answered a roll call in its presence, all members do.
+ *
+ * A roll call is a numbered, cluster-wide liveness probe (`roll-call.ts`).
  */
 import type { Context } from '../context/context.js'
 
+/**
+ * A large cluster puts the number in this node's rows. In a presence, it would make all members answer there.
+ */
 export function openRollCall({ state, isLarge, self }: Context, rollCall: number): void {
   if (isLarge) state.putRows({ rows: state.rows.get(self)?.rows ?? [], rollCall })
   else state.putPresence({ ...state.ownPresence, rollCall })

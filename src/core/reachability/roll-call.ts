@@ -72,9 +72,9 @@ export class RollCall {
   private readonly timeout: RollCallTimeout
   private newestSinceMs = Number.NEGATIVE_INFINITY
   /** The oldest local suspicion that still needs a roll call, and when one may be opened. */
-  private deferred: { readonly sinceMs: number; callMs: number } | undefined
+  private deferred: { readonly sinceMs: number; openAtMs: number } | undefined
   /** No roll call has been opened since this node's last suspicion. */
-  private isUncalled = false
+  private hasUncoveredSuspicion = false
   private readonly pending = new Map<Uid, PendingAnswer>()
   /** Members that answered late since the last evaluation. */
   private readonly answeredLate: Uid[] = []
@@ -112,14 +112,14 @@ export class RollCall {
     // members resume or become unreachable.
     if (cause === 'stall' && this.context.isLarge) return state.newest.rollCall
     this.noteCallIfLarge()
-    this.isUncalled = true
+    this.hasUncoveredSuspicion = true
     if (!this.mayHaveUndetectedFailures(suspectCount)) return state.newest.rollCall
     const intervalMs = cause === 'stall' ? this.context.scaledDelayMs(PACE.stallUpdateMs) : this.intervalMs()
-    const callMs =
+    const openAtMs =
       cause === 'gone' && this.suspects().size <= 1 ? nowMs + GONE_WAIT_MS : this.newestSinceMs + intervalMs
-    if (nowMs >= callMs) return state.newest.rollCall + 1
-    if (this.deferred === undefined) this.deferred = { sinceMs: nowMs, callMs }
-    else this.deferred.callMs = Math.min(this.deferred.callMs, callMs)
+    if (nowMs >= openAtMs) return state.newest.rollCall + 1
+    if (this.deferred === undefined) this.deferred = { sinceMs: nowMs, openAtMs }
+    else this.deferred.openAtMs = Math.min(this.deferred.openAtMs, openAtMs)
     return state.newest.rollCall
   }
 
@@ -163,11 +163,11 @@ export class RollCall {
     this.noteCallIfLarge()
     this.noteLateMembers()
     if (this.deferred !== undefined && this.suspects().size > 1)
-      this.deferred.callMs = Math.min(this.deferred.callMs, this.newestSinceMs + this.intervalMs())
-    if (this.deferred !== undefined && nowMs >= this.deferred.callMs) {
+      this.deferred.openAtMs = Math.min(this.deferred.openAtMs, this.newestSinceMs + this.intervalMs())
+    if (this.deferred !== undefined && nowMs >= this.deferred.openAtMs) {
       // Skip the deferred roll call if no suspect needs it any more. Beyond a full mesh it is expensive.
       const isSparse = this.context.currentMembers().length > this.context.settings.observersMax + 1
-      if (isSparse && !this.isAnySuspectUncalled()) this.deferred = undefined
+      if (isSparse && !this.doesAnySuspectNeedCall()) this.deferred = undefined
       else this.openNext()
     }
     this.challengeObservers()
@@ -212,7 +212,7 @@ export class RollCall {
     return answer !== undefined && isLarge && nowMs >= answer.heardMs + settings.rollCallTimeoutMs
   }
 
-  private isAnySuspectUncalled(): boolean {
+  private doesAnySuspectNeedCall(): boolean {
     const suspects = [...this.suspects().keys()]
     return this.context.isLarge ? suspects.some((uid) => this.mayHaveAnswered(uid)) : suspects.length > 0
   }
@@ -238,8 +238,8 @@ export class RollCall {
     // An observer that cannot be reached at all is challenged only once it is heard again.
     const isHeard = (uid: Uid): boolean => !own.has(uid) && (!status.has(uid) || confirmed.has(uid))
     // In a large cluster, skip observers that just recovered: they are about to withdraw their suspicions.
-    const justBack = context.isLarge ? this.ports.staleObservers.all() : undefined
-    const heard = suspectingSelf.filter((uid) => isHeard(uid) && justBack?.has(uid) !== true)
+    const justRecovered = context.isLarge ? this.ports.staleObservers.all() : undefined
+    const heard = suspectingSelf.filter((uid) => isHeard(uid) && justRecovered?.has(uid) !== true)
     const known = heard.filter((uid) => this.challenged.has(uid))
     if (known.length === heard.length || !this.mayHaveUndetectedFailures(0)) {
       this.challenged = new Set(known)
@@ -263,8 +263,8 @@ export class RollCall {
     const { context } = this
     const { own } = this.suspicions()
     const subjects = [...own].filter((uid) => this.mayHaveAnswered(uid) && this.passesForAlive(uid))
-    const isLeftToThis = subjects.some((uid) => this.watchesAlone(uid))
-    if (subjects.length === 0 || !(isLeftToThis || this.mayHaveUndetectedFailures(own.size))) {
+    const isSoleObserver = subjects.some((uid) => this.watchesAlone(uid))
+    if (subjects.length === 0 || !(isSoleObserver || this.mayHaveUndetectedFailures(own.size))) {
       this.recheck = undefined
       return
     }
@@ -319,7 +319,7 @@ export class RollCall {
   private passesForAlive(uid: Uid): boolean {
     const { settings, verdicts } = this.context
     if (settings.aggregation !== 'any') return !verdicts.status.has(uid)
-    return this.isUncalled && !this.pending.has(uid) && verdicts.faulty.has(this.context.self)
+    return this.hasUncoveredSuspicion && !this.pending.has(uid) && verdicts.faulty.has(this.context.self)
   }
 
   /**
@@ -380,13 +380,13 @@ export class RollCall {
     const timeoutMs = this.timeout.timeoutMs()
     const { bySuspect } = this.suspicions()
     const inboundLost = this.suspicions().inboundLost()
-    const slowMs = this.slowMs(inboundLost)
-    const hasDoubts = bySuspect.size > 0 && slowMs !== timeoutMs
+    const unsuspectedTimeoutMs = this.unsuspectedTimeoutMs(inboundLost)
+    const hasTwoTimeouts = bySuspect.size > 0 && unsuspectedTimeoutMs !== timeoutMs
     const dueMs = this.timeout.dueTimes()
     return ({ uid, sinceMs }) =>
       Math.max(
         dueMs(sinceMs),
-        hasDoubts && (bySuspect.has(uid) || inboundLost.has(uid)) ? 0 : sinceMs + slowMs,
+        hasTwoTimeouts && (bySuspect.has(uid) || inboundLost.has(uid)) ? 0 : sinceMs + unsuspectedTimeoutMs,
       )
   }
 
@@ -396,7 +396,7 @@ export class RollCall {
   }
 
   /** Returns the timeout for members that are not suspected. */
-  private slowMs(inboundLost: ReadonlySet<Uid>): number {
+  private unsuspectedTimeoutMs(inboundLost: ReadonlySet<Uid>): number {
     const { nowMs, settings, isLarge, worstLagMs } = this.context
     const timeoutMs = this.timeout.timeoutMs()
     if (this.suspicions().mayBePartitioned && !this.hasJustJoined()) return timeoutMs
@@ -442,16 +442,16 @@ export class RollCall {
   }
 
   nextDeadline(): number | undefined {
-    let deadline = earliest(this.deferred?.callMs, this.challengeMs, this.recheck?.dueMs)
+    let deadline = earliest(this.deferred?.openAtMs, this.challengeMs, this.recheck?.dueMs)
     const { nowMs } = this.context
     if (this.pending.size === 0) return deadline
-    const openMs = this.timeout.dueTimes()
+    const baseDueMs = this.timeout.dueTimes()
     const timeoutMs = this.timeout.timeoutMs()
     const dueMs = this.dueTimes()
     for (const answer of this.pending.values()) {
       const { sinceMs, asked } = answer
       const askMs = asked ? undefined : sinceMs + ASK_DIRECTLY_SHARE * timeoutMs
-      const atMs = nextAfter(nowMs, nextAfter(nowMs, askMs, openMs(sinceMs)), dueMs(answer))
+      const atMs = nextAfter(nowMs, nextAfter(nowMs, askMs, baseDueMs(sinceMs)), dueMs(answer))
       if (atMs !== undefined && (deadline === undefined || atMs < deadline)) deadline = atMs
     }
     return deadline
@@ -483,10 +483,10 @@ export class RollCall {
     if (state.newest.rollCall <= this.notedCall) return
     this.notedCall = state.newest.rollCall
     this.newestSinceMs = nowMs
-    this.isUncalled = false
+    this.hasUncoveredSuspicion = false
     if (this.deferred === undefined) return
     if (nowMs >= this.deferred.sinceMs + ROLL_CALL_SPREAD_MS) this.deferred = undefined
-    else this.deferred.callMs = Math.max(this.deferred.callMs, nowMs + this.intervalMs())
+    else this.deferred.openAtMs = Math.max(this.deferred.openAtMs, nowMs + this.intervalMs())
   }
 
   private openNext(step = 1): void {

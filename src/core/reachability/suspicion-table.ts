@@ -60,6 +60,7 @@ export class SuspicionTable {
     }
   }
 
+  /** Adds (1) or removes (-1) the suspicions of one observer. `pairs` alternates subject and suspicion. */
   private apply(pairs: readonly number[], sign: 1 | -1): void {
     if (pairs.length === 0 || this.members[observerOf(pairs[1]!)]?.status === 'down') return
     const { bySubject } = this

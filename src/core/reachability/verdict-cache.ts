@@ -1,6 +1,10 @@
 /**
  * Keeps the context's `verdicts` up to date. It calls `computeVerdicts` only if an input has changed or a
  * grace period has ended.
+ *
+ * A verdict is this node's conclusion, from all observers' suspicions, that a member is unreachable or
+ * stalled (`aggregate.ts`). This class also tracks which observers are too new to vouch for an unreachable
+ * member.
  */
 
 import { type Context, earliest } from '../context/context.js'
@@ -25,14 +29,14 @@ export class VerdictCache {
   /** The topology before the last membership changes, and when the new observers' warm-up ends. */
   private former: { readonly topology: RingTopology; untilMs: number } | undefined
   private readonly table = new SuspicionTable()
-  private readonly late: LateObservers
+  private readonly lateObservers: LateObservers
 
   constructor(
     private readonly context: Context,
     private readonly rollCall: RollCall,
     private readonly staleObservers: StaleObservers,
   ) {
-    this.late = new LateObservers(context)
+    this.lateObservers = new LateObservers(context)
   }
 
   evaluate(): void {
@@ -48,7 +52,7 @@ export class VerdictCache {
     const version = membersVersion + rowsVersion + rollCallVersion
     const timedOut = this.rollCall.timedOut()
     const stale = this.staleObservers.all()
-    if (this.late.evaluate()) this.recomputeAtMs = context.nowMs
+    if (this.lateObservers.evaluate()) this.recomputeAtMs = context.nowMs
     const isNewObserver = this.newObserverTest()
     const isSame = version === this.version && timedOut === this.timedOut && stale === this.stale
     if (isSame && (this.recomputeAtMs === undefined || context.nowMs < this.recomputeAtMs)) return
@@ -81,7 +85,7 @@ export class VerdictCache {
     this.recomputeAtMs = earliest(
       isProvisional ? context.nowMs + ANSWERS_WITHIN_MS : undefined,
       this.former?.untilMs,
-      this.late.nextDeadline(),
+      this.lateObservers.nextDeadline(),
     )
     // Keep the same map if nothing changed: most rules detect changes by its identity.
     context.verdicts = {
@@ -111,11 +115,11 @@ export class VerdictCache {
     this.topology = topology
     if (this.former !== undefined && nowMs >= this.former.untilMs) this.former = undefined
     const former = this.former?.topology
-    if (former === undefined && !this.late.isAny) return undefined
+    if (former === undefined && !this.lateObservers.isAny) return undefined
     return (observer, subject) => {
       const uid = topology.uids[subject] as Uid
       if (before.get(uid) !== 'unreachable') return false
-      if (this.late.has(topology.uids[observer] as Uid)) return true
+      if (this.lateObservers.has(topology.uids[observer] as Uid)) return true
       if (former === undefined) return false
       const slot = former.slotOf(uid)
       const by = former.slotOf(topology.uids[observer] as Uid)
@@ -126,7 +130,7 @@ export class VerdictCache {
   /** Extends the new observers' warm-up by a local pause. */
   discountPause(gapMs: number): void {
     if (this.former !== undefined) this.former.untilMs += gapMs
-    this.late.discountPause(gapMs)
+    this.lateObservers.discountPause(gapMs)
   }
 
   nextDeadline(): number | undefined {

@@ -4,6 +4,9 @@
  * that knows a change also knows everything its author knew.
  *
  * The log is compacted: each item has one position, and an update moves it to the end.
+ *
+ * An item is identified by its kind and by the *slot* (array index) of its member. The kind `vector` is a
+ * bare stamp, and `settled` marks a member as committed (`committed-members.ts`).
  */
 
 import { type Column, capacityFor, reindexed, type SlotMove, type Slots } from '../collections/slots.js'
@@ -21,10 +24,10 @@ export const ITEM_KINDS = [
 export type ItemKind = (typeof ITEM_KINDS)[number]
 
 /** Neighbours tracked per bit mask. More bits would leave V8's fast small-integer range. */
-const BITS = 30
+const NEIGHBOURS_MAX = 30
 
 /** Size of the ring buffer that finds the newest positions without a scan. Must be a power of two. */
-const RECENT = 256
+const RECENT_SIZE = 256
 
 /** The log positions of all items of one kind, indexed by slot. */
 class KindPositions {
@@ -53,9 +56,9 @@ export class ChangeLog implements Column {
   private next = 1
   private afterUrgent = 1
   /** Indexed by item kind, and allocated on first use. */
-  private readonly marks: (KindPositions | undefined)[] = ITEM_KINDS.map(() => undefined)
+  private readonly byKind: (KindPositions | undefined)[] = ITEM_KINDS.map(() => undefined)
   /** Ring buffer of the newest items, each encoded as `slot * ITEM_KINDS.length + kind`, or -1. */
-  private readonly recent = new Int32Array(RECENT).fill(-1)
+  private readonly recent = new Int32Array(RECENT_SIZE).fill(-1)
 
   constructor(private readonly slots: Slots) {
     slots.add(this)
@@ -77,19 +80,19 @@ export class ChangeLog implements Column {
    */
   append(kind: ItemKind, slot: number, from: Uid | undefined, isUrgent: boolean): void {
     const code = ITEM_KINDS.indexOf(kind)
-    const marks = this.marksOf(code)
+    const ofKind = this.positionsOf(code)
     const position = this.next++
     if (from !== undefined && kind !== 'settled') this.learned++
     if (isUrgent) this.afterUrgent = this.next
-    marks.positions[slot] = position
-    marks.knownBy[slot] = from === undefined ? 0 : this.bitOf(from)
-    marks.newest = position
-    this.recent[position & (RECENT - 1)] = slot * ITEM_KINDS.length + code
+    ofKind.positions[slot] = position
+    ofKind.knownBy[slot] = from === undefined ? 0 : this.bitOf(from)
+    ofKind.newest = position
+    this.recent[position & (RECENT_SIZE - 1)] = slot * ITEM_KINDS.length + code
   }
 
   /** Records a change that is not urgent and has no item, so that links and rules notice it. */
   advance(): void {
-    this.recent[this.next++ & (RECENT - 1)] = -1
+    this.recent[this.next++ & (RECENT_SIZE - 1)] = -1
   }
 
   /**
@@ -97,23 +100,23 @@ export class ChangeLog implements Column {
    * links that have yet to send the item then send the stamp.
    */
   leaveStamp(kind: ItemKind, slot: number, origin: number): void {
-    const item = this.marks[ITEM_KINDS.indexOf(kind)]
+    const item = this.byKind[ITEM_KINDS.indexOf(kind)]
     const position = item?.positions[slot] ?? 0
     if (item === undefined || position === 0) return
     const code = ITEM_KINDS.indexOf('vector')
-    const stamps = this.marksOf(code)
+    const stamps = this.positionsOf(code)
     const before = stamps.positions[origin] as number
     stamps.knownBy[origin] = item.knownBy[slot]! & (before === 0 ? -1 : stamps.knownBy[origin]!)
     if (position < before) return
     stamps.positions[origin] = position
     stamps.newest = Math.max(stamps.newest, position)
-    if (position >= this.next - RECENT)
-      this.recent[position & (RECENT - 1)] = origin * ITEM_KINDS.length + code
+    if (position >= this.next - RECENT_SIZE)
+      this.recent[position & (RECENT_SIZE - 1)] = origin * ITEM_KINDS.length + code
   }
 
   forget(kind: ItemKind, slot: number): void {
-    const marks = this.marks[ITEM_KINDS.indexOf(kind)]
-    if (marks !== undefined) marks.positions[slot] = 0
+    const ofKind = this.byKind[ITEM_KINDS.indexOf(kind)]
+    if (ofKind !== undefined) ofKind.positions[slot] = 0
   }
 
   /**
@@ -121,36 +124,36 @@ export class ChangeLog implements Column {
    * no memory on log positions.
    */
   truncate(cursor: number): void {
-    for (const [code, marks] of this.marks.entries())
-      if (marks !== undefined && marks.newest < cursor) this.marks[code] = undefined
+    for (const [code, ofKind] of this.byKind.entries())
+      if (ofKind !== undefined && ofKind.newest < cursor) this.byKind[code] = undefined
   }
 
   /** Records that the neighbour sent an item that this node already had. */
   noteKnownBy(neighbour: Uid, kind: ItemKind, slot: number): void {
-    const marks = this.marks[ITEM_KINDS.indexOf(kind)]
-    if (marks !== undefined) marks.knownBy[slot]! |= this.bitOf(neighbour)
+    const ofKind = this.byKind[ITEM_KINDS.indexOf(kind)]
+    if (ofKind !== undefined) ofKind.knownBy[slot]! |= this.bitOf(neighbour)
   }
 
   /** Records that the neighbour has every item of this kind. */
   noteAllKnownBy(neighbour: Uid, kind: ItemKind): void {
-    const marks = this.marks[ITEM_KINDS.indexOf(kind)]
-    if (marks === undefined) return
+    const ofKind = this.byKind[ITEM_KINDS.indexOf(kind)]
+    if (ofKind === undefined) return
     const bit = this.bitOf(neighbour)
-    for (let slot = 0; slot < marks.knownBy.length; slot++) marks.knownBy[slot]! |= bit
+    for (let slot = 0; slot < ofKind.knownBy.length; slot++) ofKind.knownBy[slot]! |= bit
   }
 
   /** Visits the items at or after `cursor`, skipping those that the neighbour `except` sent. */
   since(cursor: number, except: Uid, visit: (kind: ItemKind, slot: number) => void): void {
     const bit = this.neighbours.get(except) ?? 0
-    if (cursor < this.next - RECENT) return this.search(cursor, bit, visit)
+    if (cursor < this.next - RECENT_SIZE) return this.scanAllSlots(cursor, bit, visit)
     for (let position = Math.max(cursor, 1); position < this.next; position++) {
-      const item = this.recent[position & (RECENT - 1)] as number
+      const item = this.recent[position & (RECENT_SIZE - 1)] as number
       if (item < 0) continue
       const code = item % ITEM_KINDS.length
       const slot = (item - code) / ITEM_KINDS.length
-      const marks = this.marks[code] as KindPositions
+      const ofKind = this.byKind[code] as KindPositions
       // A different position means that the item was updated or forgotten since.
-      if (marks.positions[slot] === position && ((marks.knownBy[slot] as number) & bit) === 0)
+      if (ofKind.positions[slot] === position && ((ofKind.knownBy[slot] as number) & bit) === 0)
         visit(ITEM_KINDS[code] as ItemKind, slot)
     }
   }
@@ -165,9 +168,9 @@ export class ChangeLog implements Column {
   }
 
   reindex(move: SlotMove): void {
-    for (const marks of this.marks) marks?.reindex(move)
+    for (const ofKind of this.byKind) ofKind?.reindex(move)
     if (move.unmoved === move.newSlots.length) return
-    for (let i = 0; i < RECENT; i++) {
+    for (let i = 0; i < RECENT_SIZE; i++) {
       const item = this.recent[i] as number
       if (item < 0) continue
       const code = item % ITEM_KINDS.length
@@ -176,11 +179,11 @@ export class ChangeLog implements Column {
     }
   }
 
-  private search(cursor: number, bit: number, visit: (kind: ItemKind, slot: number) => void): void {
-    for (let code = 0; code < this.marks.length; code++) {
-      const marks = this.marks[code]
-      if (marks === undefined || marks.newest < cursor) continue
-      const { positions, knownBy } = marks
+  private scanAllSlots(cursor: number, bit: number, visit: (kind: ItemKind, slot: number) => void): void {
+    for (let code = 0; code < this.byKind.length; code++) {
+      const ofKind = this.byKind[code]
+      if (ofKind === undefined || ofKind.newest < cursor) continue
+      const { positions, knownBy } = ofKind
       for (let slot = 0; slot < positions.length; slot++) {
         const position = positions[slot] as number
         if (position !== 0 && position >= cursor && ((knownBy[slot] as number) & bit) === 0)
@@ -189,21 +192,21 @@ export class ChangeLog implements Column {
     }
   }
 
-  private marksOf(code: number): KindPositions {
-    const known = this.marks[code]
+  private positionsOf(code: number): KindPositions {
+    const known = this.byKind[code]
     if (known !== undefined) return known
-    const marks = new KindPositions(capacityFor(this.slots.count))
-    this.marks[code] = marks
-    return marks
+    const ofKind = new KindPositions(capacityFor(this.slots.count))
+    this.byKind[code] = ofKind
+    return ofKind
   }
 
   private bitOf(neighbour: Uid): number {
     let bit = this.neighbours.get(neighbour)
     if (bit !== undefined) return bit
-    if (this.neighbours.size === BITS) {
+    if (this.neighbours.size === NEIGHBOURS_MAX) {
       // Out of bits: start over. The only cost is that a few items are sent twice.
       this.neighbours.clear()
-      for (const marks of this.marks) marks?.knownBy.fill(0)
+      for (const ofKind of this.byKind) ofKind?.knownBy.fill(0)
     }
     bit = 1 << this.neighbours.size
     this.neighbours.set(neighbour, bit)

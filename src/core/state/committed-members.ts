@@ -2,6 +2,9 @@
  * The committed members: those that every voting member is known to see as up. A member leaves the set only
  * when it is removed. The leader commits members in the step in which it announces that an epoch is fully
  * acknowledged, so a node that has the announcement also has the set. `Delta.settled` carries it.
+ *
+ * A side needs a quorum of these members too, because only one side of a partition may know of a promotion
+ * (`quorum/voting-members.ts`).
  */
 
 import { EntryTable } from '../collections/entry-table.js'
@@ -56,6 +59,7 @@ export class CommittedMembers {
   /** Returns the members that a peer may not know to be committed, given which stamps it `lacks`. */
   unknownTo(lacks: (origin: Uid, seq: number) => boolean): Uid[] {
     const unknown: Uid[] = []
+    // Members that were committed together share an entry, so remember the last one with each result.
     let known: Entry | undefined
     let lacked: Entry | undefined
     const { uids } = this.slots.uidIndex

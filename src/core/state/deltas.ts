@@ -1,4 +1,8 @@
-/** Selects the part of the replicated state that a peer lacks. */
+/**
+ * Selects the part of the replicated state that a peer lacks. Gossip pushes select by position in the change
+ * log (`deltaSince`), and syncs by version vector (`deltaFor`). A *stamp* is the origin and sequence number
+ * of a change. The *floor* is the uid up to which tombstones may be pruned (`replicated-state.ts`).
+ */
 import { NO_UID, type Uid } from '../model/address.js'
 import { deltaOf } from '../model/entry-factories.js'
 import type {
@@ -44,12 +48,12 @@ export function deltaSince(state: ReplicatedState, cursor: number, peer: Uid): D
 /** Returns everything that a node with this version vector and floor may lack. */
 export function deltaFor(state: ReplicatedState, vector: VectorLookup, floor: Uid = NO_UID): Delta {
   // Cache the last lookup: most entries have the same origin, the leader.
-  let last: Uid | undefined
-  let known: number | undefined
+  let lastOrigin: Uid | undefined
+  let peerSeq: number | undefined
   const lacks = (origin: Uid, seq: number): boolean => {
-    if (origin !== last) known = vector.get(origin)
-    last = origin
-    if (known !== undefined) return seq > known
+    if (origin !== lastOrigin) peerSeq = vector.get(origin)
+    lastOrigin = origin
+    if (peerSeq !== undefined) return seq > peerSeq
     // If the peer pruned the origin, it has all of that origin's changes.
     return origin > floor || state.currentMember(origin) !== undefined
   }
@@ -60,9 +64,9 @@ export function deltaFor(state: ReplicatedState, vector: VectorLookup, floor: Ui
   const isUpToDate = stamps.length === 0 && floor >= state.floor
   // A joiner admitted behind a partition may become known only after the member that admitted it was
   // pruned. The vector cannot show that gap, so always send such entries.
-  const isStray = ({ status, origin }: MemberEntry) =>
+  const isAdmittedByPruned = ({ status, origin }: MemberEntry) =>
     status === 'joining' && origin <= floor && !vector.has(origin)
-  const isLacked = (e: MemberEntry) => isStray(e) || (!isUpToDate && lacks(e.origin, e.seq))
+  const isLacked = (e: MemberEntry) => isAdmittedByPruned(e) || (!isUpToDate && lacks(e.origin, e.seq))
   const entries = {
     members: isUpToDate && floor === NO_UID ? [] : state.members.values().filter(isLacked),
     rows: [...state.rows.values()].filter((e) => lacks(e.observer, e.seq)),

@@ -1,6 +1,9 @@
 /**
  * The highest epoch and roll call in the replicated state. They are maintained incrementally, because the
  * rules read them in every step.
+ *
+ * This is `ReplicatedState.newest`. In a presence (a member's own protocol state), `cut` is the epoch that
+ * the member has started, and `reportNumber` and `reportLeader` name the one that it has acknowledged.
  */
 import { NO_UID, type Uid } from '../model/address.js'
 import type { PresenceEntry, RowsEntry } from '../model/model.js'

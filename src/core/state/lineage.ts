@@ -37,7 +37,10 @@ export function precedes(a: Lineage, b: Lineage | undefined): boolean {
   return b !== undefined && a.generation < b.generation && (a.generation === 0 || a.founder === b.founder)
 }
 
-/** Whether the cluster with lineage `own` yields to the one with lineage `other`. */
+/**
+ * Whether the cluster with lineage `own` yields to the one with lineage `other`. With equal peaks, the later
+ * founder yields, and with the same founder the lower generation.
+ */
 export function shouldYield(own: Lineage, other: Lineage): boolean {
   if (own.peak !== other.peak) return own.peak < other.peak
   return own.founder === other.founder ? own.generation < other.generation : own.founder > other.founder

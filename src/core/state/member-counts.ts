@@ -77,19 +77,19 @@ function computeCounts(members: readonly MemberEntry[]): MemberCounts {
   let zoned = 0
   let up = 0
   let lowestUp: MemberEntry | undefined
-  let noted: readonly string[] | undefined
+  let previousRoles: readonly string[] | undefined
   // Optimised for the common case: a member is up and shares its `roles` array with the previous one.
   for (const member of members) {
     if (member.status === 'up') up++
     else counts.set(member.status, (counts.get(member.status) ?? 0) + 1)
-    if (member.roles !== noted) for (const role of member.roles) roles.add(role)
-    noted = member.roles
+    if (member.roles !== previousRoles) for (const role of member.roles) roles.add(role)
+    previousRoles = member.roles
     if (member.site?.zone !== undefined) {
       zones.add(member.site.zone)
       zoned++
     }
-    const standing = effectiveStatus(member)
-    if (standing !== 'up' && standing !== 'leaving') continue
+    const effective = effectiveStatus(member)
+    if (effective !== 'up' && effective !== 'leaving') continue
     if (lowestUp === undefined || compareAddress(member.address, lowestUp.address) < 0) lowestUp = member
   }
   counts.set('up', up)

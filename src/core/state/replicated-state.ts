@@ -142,7 +142,7 @@ export class ReplicatedState {
   private countedVersion = 0
 
   /** Cache for `newest`. Cleared on a removal, since the removed member may have held a maximum. */
-  private summary: HighWaterMarks | undefined
+  private cachedNewest: HighWaterMarks | undefined
 
   constructor(self: Uid) {
     this.self = self
@@ -153,13 +153,13 @@ export class ReplicatedState {
   }
 
   get newest(): HighWaterMarks {
-    if (this.summary === undefined) {
-      this.summary = new HighWaterMarks()
-      this.summary.noteRollCall(this.answers.newest)
-      for (const entry of this.rows.values()) this.summary.noteRows(entry)
-      for (const entry of this.presences.values()) this.summary.note(entry)
+    if (this.cachedNewest === undefined) {
+      this.cachedNewest = new HighWaterMarks()
+      this.cachedNewest.noteRollCall(this.answers.newest)
+      for (const entry of this.rows.values()) this.cachedNewest.noteRows(entry)
+      for (const entry of this.presences.values()) this.cachedNewest.note(entry)
     }
-    return this.summary
+    return this.cachedNewest
   }
 
   /** Returns the member's entry unless it is unknown or removed. The member may be down or unreachable. */
@@ -206,7 +206,7 @@ export class ReplicatedState {
 
   /** Adds a member. A node that adds itself forms a cluster; as the only voter, it is committed at once. */
   addMember(entry: Omit<MemberEntry, 'origin' | 'seq'>): void {
-    const seq = this.stamp()
+    const seq = this.nextSeq()
     this.storeMember(stamped(entry, this.self, seq), undefined)
     if (entry.uid === this.self) this.storeCommitted([entry.uid], [[this.self, seq]], undefined)
   }
@@ -226,11 +226,11 @@ export class ReplicatedState {
     if (current === undefined) return
     const next = { ...current, ...change }
     if (statusRank(next.status) <= statusRank(current.status)) return
-    this.storeMember(stamped(next, this.self, this.stamp()), undefined)
+    this.storeMember(stamped(next, this.self, this.nextSeq()), undefined)
   }
 
   putRows({ rollCall, rows }: Omit<RowsEntry, 'observer' | 'seq'>): void {
-    this.storeRows({ observer: this.self, seq: this.stamp(), rollCall, rows }, undefined)
+    this.storeRows({ observer: this.self, seq: this.nextSeq(), rollCall, rows }, undefined)
   }
 
   /** This node's presence, or the defaults if it has not written one. */
@@ -240,15 +240,15 @@ export class ReplicatedState {
 
   /** Replaces this node's presence. The entry carries the current floor, which is how the floor spreads. */
   putPresence(change: Omit<PresenceEntry, 'uid' | 'seq' | 'floor'>): void {
-    this.storePresence({ ...change, uid: this.self, seq: this.stamp(), floor: this.floor }, undefined)
+    this.storePresence({ ...change, uid: this.self, seq: this.nextSeq(), floor: this.floor }, undefined)
   }
 
   putMetadata(metadata: Metadata): void {
-    this.storeMetadata({ uid: this.self, metadata, seq: this.stamp() }, undefined)
+    this.storeMetadata({ uid: this.self, metadata, seq: this.nextSeq() }, undefined)
   }
 
   putBroadcasts(sent: number, broadcasts: readonly Broadcast[]): void {
-    this.storeBroadcasts({ uid: this.self, sent, broadcasts, seq: this.stamp() }, undefined)
+    this.storeBroadcasts({ uid: this.self, sent, broadcasts, seq: this.nextSeq() }, undefined)
   }
 
   /** Raises the tombstone watermark. For safety, it may only pass removals that every member knows of. */
@@ -321,7 +321,7 @@ export class ReplicatedState {
     for (const { floor } of delta.presences) this.raiseFloor(floor)
     const unknown = this.uidsWithoutSlot(delta, floorBefore, isJoiner)
     if (unknown.length > 0) this.slots.allocate(unknown)
-    const hidden: Uid[] = []
+    const hiddenPromotions: Uid[] = []
     for (const entry of delta.members) {
       // Skip stale entries of pruned members. A joiner keeps all tombstones, because one below the floor may
       // be recent and other members may learn of it from this node.
@@ -329,7 +329,7 @@ export class ReplicatedState {
       if (isPast && this.isForgotten(entry.uid)) continue
       const current = this.members.get(entry.uid)
       const isNewer = current === undefined || (current !== entry && compareMemberEntries(entry, current) > 0)
-      if (current !== undefined && hidesPromotion(entry, current)) hidden.push(entry.uid)
+      if (current !== undefined && hidesPromotion(entry, current)) hiddenPromotions.push(entry.uid)
       if (isNewer) this.storeMember(entry, from)
       else if (current.seq === entry.seq && current.origin === entry.origin)
         this.log.noteKnownBy(from, 'member', this.slots.slotOf(entry.uid) as number)
@@ -350,7 +350,8 @@ export class ReplicatedState {
     }
     for (const [origin, seq] of delta.vector) this.recordStamp(origin, seq, from, false)
     if (delta.settled !== undefined) this.storeCommitted(delta.settled, this.leaderStamps(delta), from)
-    if (hidden.length > 0) this.storeCommitted(hidden, [], undefined)
+    // A `down` entry has hidden a concurrent promotion. Committing the member keeps it a voter.
+    if (hiddenPromotions.length > 0) this.storeCommitted(hiddenPromotions, [], undefined)
   }
 
   /** Returns the leader stamps that imply knowledge of the members that the delta commits. */
@@ -364,8 +365,9 @@ export class ReplicatedState {
   /** Returns the uids in the delta that need a slot, so that they can be allocated in one batch. */
   private uidsWithoutSlot(delta: Delta, floorBefore: Uid, isJoiner: boolean): readonly Uid[] {
     const unknown: Uid[] = []
-    const note = (uid: Uid, isWelcome: boolean): void => {
-      if (this.slots.slotOf(uid) === undefined && (isWelcome || !this.isForgotten(uid))) unknown.push(uid)
+    const note = (uid: Uid, isStoredAnyway: boolean): void => {
+      if (this.slots.slotOf(uid) === undefined && (isStoredAnyway || !this.isForgotten(uid)))
+        unknown.push(uid)
     }
     let last: Uid | undefined
     for (const { uid, origin, status } of delta.members) {
@@ -430,12 +432,12 @@ export class ReplicatedState {
     this.membersVersion++
     this.logChange('member', slot, from)
     const isCurrent = entry.status !== 'removed'
-    if (wasCurrent !== isCurrent) this.note(slot, this.vector.at(slot), undefined)
+    if (wasCurrent !== isCurrent) this.updateDigest(slot, this.vector.at(slot), undefined)
     if (isCurrent) return
     this.suspicionCounts.replace(this.rows.get(uid), undefined)
     if (this.rows.delete(uid)) this.rowsVersion++
     this.presences.delete(uid)
-    this.summary = undefined
+    this.cachedNewest = undefined
     this.metadata.delete(uid)
     this.broadcasts.delete(uid)
     if (this.vector.has(uid)) this.keepStamp(uid, slot, OWNED_KINDS)
@@ -465,7 +467,7 @@ export class ReplicatedState {
   private storeRows(entry: RowsEntry, from: Uid | undefined): void {
     this.suspicionCounts.replace(this.rows.get(entry.observer), entry)
     this.rows.set(entry.observer, entry)
-    this.summary?.noteRows(entry)
+    this.cachedNewest?.noteRows(entry)
     this.rowsVersion++
     this.logChange('rows', this.slotOf(entry.observer), from)
   }
@@ -486,7 +488,7 @@ export class ReplicatedState {
   }
 
   private answersChanged(): void {
-    this.summary?.noteRollCall(this.answers.newest)
+    this.cachedNewest?.noteRollCall(this.answers.newest)
     this.rollCallVersion++
     this.version++
     this.log.advance()
@@ -510,10 +512,10 @@ export class ReplicatedState {
   }
 
   /** Allocates this node's next sequence number. The caller must store an entry with it. */
-  private stamp(): number {
+  private nextSeq(): number {
     const slot = this.slotOf(this.self)
     const seq = Math.max(this.vector.at(slot), ADMISSION_SEQ) + 1
-    this.raise(slot, seq)
+    this.raiseVector(slot, seq)
     this.log.forget('vector', slot)
     return seq
   }
@@ -527,7 +529,7 @@ export class ReplicatedState {
     if (origin === this.self || this.isForgotten(origin)) return
     const slot = this.slotOf(origin)
     if (seq <= this.vector.at(slot)) return
-    this.raise(slot, seq)
+    this.raiseVector(slot, seq)
     if (carries) this.log.forget('vector', slot)
     else this.logChange('vector', slot, from, false)
   }
@@ -542,14 +544,14 @@ export class ReplicatedState {
     else for (const kind of kinds) this.log.leaveStamp(kind, slot, this.slotOf(origin))
   }
 
-  private raise(slot: number, seq: number): void {
+  private raiseVector(slot: number, seq: number): void {
     const status = this.members.at(slot)?.status
-    if (status !== undefined && status !== 'removed') this.note(slot, this.vector.at(slot), seq)
+    if (status !== undefined && status !== 'removed') this.updateDigest(slot, this.vector.at(slot), seq)
     this.vector.put(slot, seq)
   }
 
   /** Updates a member's component in the digest. If `to` is undefined, toggles the component in or out. */
-  private note(slot: number, from: number, to: number | undefined): void {
+  private updateDigest(slot: number, from: number, to: number | undefined): void {
     const { highs, lows } = this.slots.uidIndex
     this.digest.exchange(highs[slot] as number, lows[slot] as number, from, to)
   }

@@ -1,6 +1,9 @@
 /**
  * Running totals over all observers' rows. They are maintained incrementally, because every message reads
  * them while members are suspected.
+ *
+ * A *row* is one observer's report that a member is unreachable or stalled. `ReplicatedState` updates the
+ * totals.
  */
 import type { Uid } from '../model/address.js'
 import type { RowsEntry } from '../model/model.js'

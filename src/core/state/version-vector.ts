@@ -1,4 +1,8 @@
-/** The version vector: the highest known sequence number of each origin, stored by slot. */
+/**
+ * The version vector: the highest known sequence number of each origin, stored by slot. An origin is a node
+ * that has changed the replicated state, and its slot is its index in uid order. Peers exchange vectors to
+ * find the changes that each lacks (`deltas.ts`).
+ */
 
 import { type Column, reindexed, type SlotMove, type Slots } from '../collections/slots.js'
 import { NO_UID, type Uid } from '../model/address.js'
@@ -45,14 +49,15 @@ export class VersionVector implements Column, VectorLookup {
    */
   above(seqMax: number, floor: Uid = NO_UID, origin: Uid = NO_UID): [origin: Uid, seq: number][] {
     const { seqs } = this
-    const own = this.slots.slotOf(origin)
+    const originSlot = this.slots.slotOf(origin)
     const { uids } = this.slots.uidIndex
     const chosen: [Uid, number][] = []
-    let old = 0
-    while (old < uids.length && (uids[old] as Uid) <= floor) old++
+    let firstAboveFloor = 0
+    while (firstAboveFloor < uids.length && (uids[firstAboveFloor] as Uid) <= floor) firstAboveFloor++
     for (let slot = 0; slot < uids.length; slot++) {
       const seq = seqs[slot] as number
-      if (seq > (slot < old || slot === own ? 0 : seqMax)) chosen.push([uids[slot] as Uid, seq])
+      if (seq > (slot < firstAboveFloor || slot === originSlot ? 0 : seqMax))
+        chosen.push([uids[slot] as Uid, seq])
     }
     return chosen
   }

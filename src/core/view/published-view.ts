@@ -162,7 +162,7 @@ export class PublishedView {
       before.fenced === this.fence.isWorkSuspended &&
       before.quarantined === this.quarantine.all() &&
       before.otherClusters === this.clusterMerge.others()
-    if (!same) this.renew(before)
+    if (!same) this.publishChanges(before)
     this.builtVersion = state.version
     this.builtVerdicts = verdicts
     this.builtStatus = publishedStatus
@@ -195,11 +195,11 @@ export class PublishedView {
     )
   }
 
-  private renew(before: Facts): void {
+  private publishChanges(before: Facts): void {
     this.snapshot = undefined
     const changes = this.takeChanges()
     if (changes.length > 0) this.lists = undefined
-    this.facts = this.findFacts()
+    this.facts = this.computeFacts()
     if (changes.length > 0) {
       this.publishMembership(changes)
       this.publishReachability(changes)
@@ -249,7 +249,7 @@ export class PublishedView {
     return slots
   }
 
-  private findFacts(): Facts {
+  private computeFacts(): Facts {
     const { context } = this
     const epoch = this.epochs.highest()
     const leader = this.epochs.leader()?.uid
@@ -343,13 +343,16 @@ export class PublishedView {
     for (const { before, after } of changes) {
       if (before === undefined || after !== undefined) continue
       const { cause, downReason: reason } = context.state.members.get(before.uid) ?? FORGOTTEN
-      const mayRunOn = cause === 'downed' || reason !== 'none'
+      // A member that left has a `reason` only if it was removed without confirming its exit.
+      const mayStillRun = cause === 'downed' || reason !== 'none'
       context.publish({
         type: 'memberRemoved',
         member: { ...before, status: 'removed' },
         cause,
         ...(cause === 'downed' && { reason }),
-        ...(mayRunOn && { downRemovalMarginMs: removalMarginMs(context) + this.extraMarginMs(before.uid) }),
+        ...(mayStillRun && {
+          downRemovalMarginMs: removalMarginMs(context) + this.extraMarginMs(before.uid),
+        }),
       })
     }
     for (const { before, after: member } of changes) {

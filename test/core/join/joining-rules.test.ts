@@ -44,7 +44,7 @@ it('does nothing before it is started, and starts once', () => {
   joining.start()
   joining.start()
   joining.tick()
-  joining.letGo()
+  joining.releaseLinks()
   expect(s.effects()).toEqual(['connect 2', 'initJoin 2', 'disconnect 2'])
   expect(joining.nextDeadline()).toBe(50_500)
 })

@@ -50,19 +50,19 @@ it('yields if the other side does not, and resets that timeout afterwards', () =
     refuse(3)
     expect(outcome(ms + 20_000)).toBe('yields')
     expect(s.effects()).toEqual(['probe 3', 'probe 3'])
-    sides.succeeded(peer(9, 3))
+    sides.forgetOlderIncarnations(peer(9, 3))
     expect(sides.decide()).toBeUndefined()
   }
 })
 
 it('requires a rejection and an answer to the confirming dial', () => {
   const { s, sides, refuse, outcome } = setUp(3, [2, 3])
-  sides.answers(at(2))
+  sides.removedMemberAnswered(at(2))
   expect(outcome(0)).toBeUndefined()
   refuse(2)
   s.time(500)
-  sides.answers(at(2))
-  sides.answers(at(3))
+  sides.removedMemberAnswered(at(2))
+  sides.removedMemberAnswered(at(3))
   expect(outcome(10_000)).toBe('waits')
   expect(outcome(12_500)).toBeUndefined()
   expect(sides.otherAddresses()).toEqual([])
@@ -80,19 +80,19 @@ it('does not count members, or nodes that have left, exited or rejoined', () => 
   expect(sides.nextDeadline()).toBeUndefined()
   refuse(5)
   sides.refusedBy(uid(8), at(6))
-  sides.succeeded(peer(20))
-  sides.succeeded(peer(5))
+  sides.forgetOlderIncarnations(peer(20))
+  sides.forgetOlderIncarnations(peer(5))
   expect(sides.otherAddresses()).toEqual([at(5), at(6)])
   s.add(9, peer(9, 5))
-  expect(sides.addresses()).toEqual([at(6), at(2)])
+  expect(sides.downedAddresses()).toEqual([at(6), at(2)])
   expect(sides.otherAddresses()).toEqual([at(6)])
 })
 
 it('searches for the 32 most recently downed members', () => {
   const { s, sides } = setUp(40, range(2, 40))
-  expect(sides.addresses()).toEqual(range(9, 40).map(at))
+  expect(sides.downedAddresses()).toEqual(range(9, 40).map(at))
   s.forget(10)
-  expect(sides.addresses()).toEqual(range(9, 40).map(at))
+  expect(sides.downedAddresses()).toEqual(range(9, 40).map(at))
 })
 
 it('yields to an unknown cluster that rejects it twice, and reports it once', () => {

@@ -6,10 +6,10 @@ import { at, Scene, type Setup } from '../scene.js'
 function setUp(setup: Setup = {}) {
   const s = new Scene(2, { seeds: [1, 2, 7, 9].map(at), ...setup })
   const seeds = new SeedRedial(s.context)
-  seeds.choose(true)
+  seeds.updateAbsent(true)
   const step = s.stepper(() => {
-    seeds.callIfDue()
-    for (const n of [2, 7, 8]) seeds.missed(at(n))
+    seeds.redialIfDue()
+    for (const n of [2, 7, 8]) seeds.scheduleRedial(at(n))
   })
   step()
   return { s, seeds, step }
@@ -29,9 +29,9 @@ it('dials an absent seed twice a second for ever, and one that answers only once
 it('dials a seed while it is unreachable, and none once other members dial', () => {
   const { s, seeds, step } = setUp({ seeds: [at(2)] })
   s.setVerdicts([2])
-  seeds.choose(true)
+  seeds.updateAbsent(true)
   expect(step(500).effects()).toEqual(['probe 2'])
-  seeds.choose(false)
+  seeds.updateAbsent(false)
   expect([step(1000).effects(), seeds.nextDeadline()]).toEqual([[], undefined])
 })
 

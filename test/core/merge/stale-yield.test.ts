@@ -13,9 +13,9 @@ function withoutTheFourth() {
 
 it('ignores only the members that follow the decision of a removed member', () => {
   const { staleYield } = withoutTheFourth()
-  expect(staleYield.hear(uid(2), decidedBy(4))).toBe(true)
+  expect(staleYield.markIfStale(uid(2), decidedBy(4))).toBe(true)
   expect([2, 3].map((n) => staleYield.has(uid(n)))).toEqual([true, false])
-  expect(staleYield.hear(uid(3), decidedBy(4))).toBe(true)
+  expect(staleYield.markIfStale(uid(3), decidedBy(4))).toBe(true)
   expect([2, 3].map((n) => staleYield.has(uid(n)))).toEqual([true, true])
 })
 
@@ -23,12 +23,12 @@ it('does so after the tombstone is pruned', () => {
   const { state, staleYield } = withoutTheFourth()
   state.raiseFloor(uid(4))
   state.forget(uid(4))
-  expect(staleYield.hear(uid(2), decidedBy(4))).toBe(true)
+  expect(staleYield.markIfStale(uid(2), decidedBy(4))).toBe(true)
 })
 
 it('accepts and relays the decision of a member', () => {
   const { state, staleYield } = withoutTheFourth()
-  expect(staleYield.hear(uid(2), decidedBy(3))).toBe(false)
+  expect(staleYield.markIfStale(uid(2), decidedBy(3))).toBe(false)
   state.merge(decidedBy(3), uid(2))
   expect(wholeState(state)).toMatchObject({ yieldsTo: [at(9)], yieldsBy: uid(3) })
 })
@@ -37,5 +37,5 @@ it.each(['shuts down already', 'has a released member'])('a cluster that %s igno
   const { state, staleYield } = withoutTheFourth()
   if (how === 'has a released member') state.hasSeenLegacyAck = true
   else state.putPresence({ ...state.ownPresence, shuttingDown: true })
-  expect(staleYield.hear(uid(2), decidedBy(4))).toBe(false)
+  expect(staleYield.markIfStale(uid(2), decidedBy(4))).toBe(false)
 })

@@ -2,6 +2,9 @@
  * Helps the majority side request the lease first in two cases where `acquireDelayMs` alone would not: its
  * reachability stabilises late, or some of its members crashed or restarted. This is for availability only.
  * Safety rests on the lease, which only one side gets.
+ *
+ * `../driver.ts` uses this with the `leaseMajority` strategy, under which the minority waits `acquireDelayMs`
+ * before it requests the lease.
  */
 
 import type { ReadonlyContext } from '../../context/context.js'
@@ -21,7 +24,7 @@ export class AcquireDelay {
   private suspectedMs: ReadonlyMap<Uid, number> = new Map()
   private rowsVersion = -1
   /** The last `dueAtMs` for which the lease was requested. */
-  private askedForMs: number | undefined
+  private requestedForMs: number | undefined
   /** The result of this node's last failed dial to each suspect. */
   private readonly dials = new Map<Uid, 'refused' | 'silent'>()
 
@@ -58,7 +61,7 @@ export class AcquireDelay {
    * Backdates a slow verdict towards the first suspicion. New observers can delay a verdict by seconds on
    * just one side.
    */
-  private readonly missedMs = (uid: Uid, verdictMs: number): number => {
+  private readonly backdatedVerdictMs = (uid: Uid, verdictMs: number): number => {
     const lagMs = verdictMs - (this.suspectedMs.get(uid) ?? verdictMs)
     if (lagMs <= VERDICT_WITHIN_MS) return verdictMs
     return verdictMs - Math.min(lagMs, this.context.settings.downing.stableAfterMs / 2)
@@ -69,8 +72,8 @@ export class AcquireDelay {
     const { context, epochs, timing, lease } = this
     if (context.settings.downing.decidesByLease !== true || !epochs.isLeader || lease.token !== undefined)
       return
-    const atMs = timing.firstDueAtMs(this.missedMs)
-    if (atMs === undefined || atMs === this.askedForMs) return
+    const atMs = timing.firstDueAtMs(this.backdatedVerdictMs)
+    if (atMs === undefined || atMs === this.requestedForMs) return
     return atMs + EARLY_ACQUIRE_GAIN_MS_MIN < (timing.decideAtMs() ?? 0) ? atMs : undefined
   }
 
@@ -94,7 +97,7 @@ export class AcquireDelay {
     if (terms === undefined) return
     const isMajority = evidence['minority'] === false
     if (!isMajority && !this.isMajorityWithRestarted(({ uid }) => epochs.hasAcked(uid))) return
-    this.askedForMs = atMs
+    this.requestedForMs = atMs
     this.lease.request({ ...terms, acquireDelayMs: 0 }, 'headStart')
   }
 
@@ -115,7 +118,7 @@ export class AcquireDelay {
       .currentMembers()
       .filter(({ roles }) => typeof role !== 'string' || roles.includes(role))
     const all = members.filter((member) => context.voters.counts(member) || this.hasRestartedHere(member))
-    const dead = this.deadAmong(all)
+    const dead = this.crashedAmong(all)
     const hasHostHere = (member: MemberEntry) => this.hasRestartedHere(member) || dead.has(member)
     if (!all.some(hasHostHere)) return false
     const here = all.filter(
@@ -128,20 +131,21 @@ export class AcquireDelay {
    * Returns the members whose host refuses connections, and so is on this side. This holds only if dials to
    * another member time out; otherwise the partition may be a firewall that rejects.
    */
-  private deadAmong(members: readonly MemberEntry[]): ReadonlySet<MemberEntry> {
-    const missed = members.filter(
+  private crashedAmong(members: readonly MemberEntry[]): ReadonlySet<MemberEntry> {
+    const unreached = members.filter(
       (member) => !isReached(this.context, member) && !this.hasRestartedHere(member),
     )
-    const dropsPackets = missed.some(({ uid }) => this.dials.get(uid) === 'silent')
-    return new Set(missed.filter(({ uid }) => dropsPackets && this.dials.get(uid) === 'refused'))
+    const dropsPackets = unreached.some(({ uid }) => this.dials.get(uid) === 'silent')
+    return new Set(unreached.filter(({ uid }) => dropsPackets && this.dials.get(uid) === 'refused'))
   }
 
   /** Whether the member's next incarnation has asked to join on this side. */
   private hasRestartedHere({ uid, upNumber, downReason, origin }: MemberEntry): boolean {
     const { context } = this
-    const asked = downReason === 'replaced' ? context.state.currentMember(origin) : undefined
+    const replacedBy = downReason === 'replaced' ? context.state.currentMember(origin) : undefined
     return (
-      upNumber > 0 && (context.voters.isRestarted(uid) || (asked !== undefined && isReached(context, asked)))
+      upNumber > 0 &&
+      (context.voters.isRestarted(uid) || (replacedBy !== undefined && isReached(context, replacedBy)))
     )
   }
 }

@@ -2,6 +2,9 @@
  * A safety rule for leases that do not record removals. The other side may have acquired the lease, removed
  * this node and released it again. A node that cannot rule that out downs itself instead of requesting the
  * lease.
+ *
+ * The *note* is the list of removed members that other leases store (`holder.ts`). `../driver.ts` checks this
+ * rule before it requests the lease for a decision.
  */
 
 import type { ReadonlyContext } from '../../context/context.js'

@@ -11,24 +11,27 @@ import type { MemberEntry } from '../../model/model.js'
 import type { Decided } from '../decide.js'
 
 export class PossiblyUpJoiners {
-  private known: readonly MemberEntry[] = []
+  private seenMembers: readonly MemberEntry[] = []
   private possiblyUp: ReadonlySet<Uid> = new Set()
 
   constructor(private readonly context: ReadonlyContext) {}
 
+  /**
+   * If a member that was up has been downed, marks all current joiners: that member may have been the leader.
+   */
   observe(): void {
-    const { context, known } = this
-    if (context.settings.downing.decidesByLease !== true || context.currentMembers() === known) return
-    this.known = context.currentMembers()
+    const { context, seenMembers } = this
+    if (context.settings.downing.decidesByLease !== true || context.currentMembers() === seenMembers) return
+    this.seenMembers = context.currentMembers()
     // Until this node is up, it cannot tell whether a removal preceded a join, so it considers all
     // tombstones.
-    const wasUp = known.some(({ uid, upNumber }) => uid === context.self && upNumber > 0)
-    const before = wasUp ? known : context.state.members.values()
+    const wasUp = seenMembers.some(({ uid, upNumber }) => uid === context.self && upNumber > 0)
+    const before = wasUp ? seenMembers : context.state.members.values()
     const isAnyDowned = before.some(({ uid, upNumber }) => {
       const { status, cause } = context.state.members.get(uid) ?? {}
       return upNumber > 0 && (status === 'down' || cause === 'downed')
     })
-    const joiners = this.known.filter(({ upNumber }) => upNumber === 0).map(({ uid }) => uid)
+    const joiners = this.seenMembers.filter(({ upNumber }) => upNumber === 0).map(({ uid }) => uid)
     this.possiblyUp = new Set(joiners.filter((uid) => isAnyDowned || this.possiblyUp.has(uid)))
   }
 

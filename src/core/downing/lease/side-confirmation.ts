@@ -5,6 +5,9 @@
  * The leader acquires the lease, which keeps the minority out, and starts an epoch. It acts once a majority
  * has acknowledged, and otherwise releases the lease. The wait for acks is limited (`waitEndsMs`). This is
  * for availability, not safety.
+ *
+ * An epoch is a round in which the members acknowledge the leader's state (`convergence/epochs.ts`).
+ * `../driver.ts` calls `delaysDecision` before it acts.
  */
 
 import { nextAfter, type ReadonlyContext } from '../../context/context.js'

@@ -54,8 +54,8 @@ export function withoutIndirect(
 ): Observation {
   const { suspectedObservers, bothEnds } = indirect
   const between = (set: ReadonlySet<Uid>, a: ObservedAccusation) => set.has(a.observer) && set.has(a.subject)
-  const heard = countedSuspicions(observation)
-  const accusations = heard.filter(
+  const counted = countedSuspicions(observation)
+  const accusations = counted.filter(
     (a) =>
       downable.has(a.observer) &&
       downable.has(a.subject) &&
@@ -63,7 +63,7 @@ export function withoutIndirect(
       !between(bothEnds, a),
   )
   const subjects = new Set(accusations.map((a) => a.subject))
-  const suspected = new Set(heard.map((a) => a.subject))
+  const suspected = new Set(counted.map((a) => a.subject))
   // An unreachable member that is not suspected has all its observers on the other side, and stays
   // unreachable.
   const isReachable = (m: ObservedMember) => !subjects.has(m.uid) && (m.reachable || suspected.has(m.uid))

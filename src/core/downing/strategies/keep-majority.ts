@@ -33,16 +33,16 @@ function decideMajority(members: readonly ObservedMember[], role: string | undef
   const eligible = withRole(members, role)
   const counted = eligible.filter(counts)
   const { here, there } = split(counted)
-  const plain = majority(here, there, counted)
-  if (plain.decision !== 'downUnreachable') return plain
-  const again = majority(
+  const verdict = majority(here, there, counted)
+  if (verdict.decision !== 'downUnreachable') return verdict
+  const recount = majority(
     here.filter((m) => !isLeaving(m)),
     eligible.filter((m) => !m.reachable && (counts(m) || isJoiner(m))),
     counted.filter((m) => !isLeaving(m)),
   )
-  if (again.decision === 'downUnreachable') return plain
+  if (recount.decision === 'downUnreachable') return verdict
   const why = 'members that were joining or leaving may give the other side a majority too'
-  return { decision: 'downAll', evidence: { ...plain.evidence, pessimistic: again.decision, why } }
+  return { decision: 'downAll', evidence: { ...verdict.evidence, pessimistic: recount.decision, why } }
 }
 
 /** `tieBreakers` are ordered by address; the side that holds the first of them wins a tie. */

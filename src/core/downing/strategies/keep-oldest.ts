@@ -35,28 +35,28 @@ export function keepOldest(options: KeepOldestOptions = {}): DowningStrategy {
 
 function decideOldest(eligible: readonly ObservedMember[], downIfAlone: boolean): Verdict {
   const counted = eligible.filter(counts)
-  const plain = sideOfOldest(counted, counted, downIfAlone)
-  if (plain.decision !== 'downUnreachable') return plain
+  const verdict = sideOfOldest(counted, counted, downIfAlone)
+  if (verdict.decision !== 'downUnreachable') return verdict
   const staying = counted.filter((m) => !isLeaving(m))
   // Joiners affect only whether the oldest member is alone.
-  const company = downIfAlone ? [...staying, ...eligible.filter(isJoiner)] : staying
-  const again = sideOfOldest(staying, company, downIfAlone)
-  if (again.decision === 'downUnreachable') return plain
+  const population = downIfAlone ? [...staying, ...eligible.filter(isJoiner)] : staying
+  const recount = sideOfOldest(staying, population, downIfAlone)
+  if (recount.decision === 'downUnreachable') return verdict
   const why = 'members that were joining or leaving may let the other side survive too'
-  return { decision: 'downAll', evidence: { ...plain.evidence, pessimistic: again.decision, why } }
+  return { decision: 'downAll', evidence: { ...verdict.evidence, pessimistic: recount.decision, why } }
 }
 
-/** Decides by the oldest of `candidates`. `company` lists the members that determine whether it is alone. */
+/** Decides by the oldest of `candidates`. Whether it is alone is judged among `population`. */
 function sideOfOldest(
   candidates: readonly ObservedMember[],
-  company: readonly ObservedMember[],
+  population: readonly ObservedMember[],
   downIfAlone: boolean,
 ): Verdict {
   const oldest = oldestOf(candidates)
   if (oldest === undefined) return { decision: 'downAll', evidence: { why: 'no member counts' } }
-  const { here, there } = split(company)
-  const [its, others] = oldest.reachable ? [here, there] : [there, here]
-  const alone = downIfAlone && its.length === 1 && others.length >= 2
+  const { here, there } = split(population)
+  const [oldestSide, others] = oldest.reachable ? [here, there] : [there, here]
+  const alone = downIfAlone && oldestSide.length === 1 && others.length >= 2
   const survives = oldest.reachable !== alone
   const evidence = { oldest: oldest.nodeId, reachable: here.length, unreachable: there.length, alone }
   const why = alone
@@ -77,7 +77,7 @@ function holdsOldest(
   const oldest = oldestOf(members)
   if (oldest === undefined) return false
   const here = members.filter((m) => reached.has(m.uid)).length
-  const isAlone = (its: number): boolean => downIfAlone && its === 1 && members.length > 2
+  const isAlone = (oldestSide: number): boolean => downIfAlone && oldestSide === 1 && members.length > 2
   return reached.has(oldest.uid) ? !isAlone(here) : isAlone(members.length - here)
 }
 

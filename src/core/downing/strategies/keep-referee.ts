@@ -23,9 +23,9 @@ export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
     keepsOne: true,
     isEnough: (members, reached) => {
       // Use the referee's newest incarnation: an earlier one may still be a voter.
-      const held = members.filter((m) => isAt(m, parsed)).map((m) => m.uid)
-      const present = held.toSorted().at(-1)
-      return present !== undefined && reached.has(present) && reached.size >= downAllIfLessThanNodes
+      const incarnations = members.filter((m) => isAt(m, parsed)).map((m) => m.uid)
+      const newest = incarnations.toSorted().at(-1)
+      return newest !== undefined && reached.has(newest) && reached.size >= downAllIfLessThanNodes
     },
     decide: ({ members }) => decideReferee(members, referee, downAllIfLessThanNodes),
   }
@@ -35,7 +35,7 @@ function isAt(member: ObservedMember, address: Address | undefined): boolean {
   return address !== undefined && sameAddress(member.address, address)
 }
 
-function decideReferee(members: readonly ObservedMember[], referee: string, least: number): Verdict {
+function decideReferee(members: readonly ObservedMember[], referee: string, membersMin: number): Verdict {
   const { here, there } = split(members.filter(counts))
   const evidence = { referee, reachable: here.length, unreachable: there.length }
   const address = parseAddress(referee)
@@ -43,8 +43,8 @@ function decideReferee(members: readonly ObservedMember[], referee: string, leas
     const why = `${referee}, the referee, is not on this side`
     return { decision: 'downReachable', evidence: { ...evidence, why } }
   }
-  if (here.length < least) {
-    const why = `${here.length} on the side of the referee, but downAllIfLessThanNodes is ${least}`
+  if (here.length < membersMin) {
+    const why = `${here.length} on the side of the referee, but downAllIfLessThanNodes is ${membersMin}`
     return { decision: 'downAll', evidence: { ...evidence, why } }
   }
   const why = `${referee}, the referee, is on this side`

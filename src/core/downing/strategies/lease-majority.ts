@@ -23,11 +23,13 @@ export function leaseMajorityRule(options: LeaseMajorityRule = {}): DowningStrat
   const { role, acquireDelayMs = 2000, releaseAfterMs = 40_000 } = options
   return {
     name: 'leaseMajority',
+    // The default down-all deadline leaves the minority time to request the lease and get an answer.
     ...timesOf(options, acquireDelayMs + LEASE_ANSWER_MS + LEASE_MARGIN_MS),
     settings: roleSetting(role),
     acquireDelayMs,
     releaseAfterMs,
     decidesByLease: true,
+    // No number of members may continue without the rest. Only the lease allows that.
     isEnough: () => false,
     decide: (observation) => {
       const indirect = indirectVerdict(observation)
