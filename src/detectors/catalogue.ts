@@ -60,7 +60,7 @@ const MIN_STD_DEVIATION_MS = 100
 /** The histogram detector uses the p99 of the observed intervals. */
 const SHARE_THRESHOLD = 0.99
 
-const itself = (threshold: number): number => threshold
+const sameAsThreshold = (threshold: number): number => threshold
 
 /** Sorts the thresholds, rounds them for display and adds the default. */
 function sweep(defaultThreshold: number, thresholds: readonly number[]): readonly number[] {
@@ -80,7 +80,7 @@ const FIXED: DetectorEntry = {
       5 * intervalMs,
       INTERVALS.map((intervals) => intervals * intervalMs),
     ),
-  suspicionLevel: itself,
+  suspicionLevel: sameAsThreshold,
   create: ({ threshold }) => new FixedDetector({ timeoutMs: threshold }),
 }
 
@@ -94,7 +94,7 @@ const MARGIN = {
       intervalMs,
       INTERVALS.map((intervals) => (intervals - 1) * intervalMs),
     ),
-  suspicionLevel: itself,
+  suspicionLevel: sameAsThreshold,
 }
 
 const CHEN: DetectorEntry = {
@@ -123,7 +123,7 @@ const BERTIER: DetectorEntry = {
   unit: '',
   defaultThreshold: () => 4,
   thresholds: () => [2, 4, 8],
-  suspicionLevel: itself,
+  suspicionLevel: sameAsThreshold,
   create: ({ intervalMs, threshold, windowSize = WINDOW_SIZE }) =>
     new BertierDetector({ intervalMs, phi: threshold, windowSize }),
 }
@@ -151,7 +151,7 @@ const PHI = {
   unit: '',
   defaultThreshold: () => PHI_DEFAULT,
   thresholds: () => sweep(PHI_DEFAULT, PHIS),
-  suspicionLevel: itself,
+  suspicionLevel: sameAsThreshold,
 }
 
 const PHI_NORMAL: DetectorEntry = {
@@ -280,7 +280,7 @@ const KAPPA: DetectorEntry = {
   unit: 'beats',
   defaultThreshold: () => 2.5,
   thresholds: () => [0.9, 0.99, 0.999, 1.5, 1.9, 1.99, 2.5, 2.9, 3.5, 4.5, 5.5, 6.5, 7.5, 8.5, 9.5],
-  suspicionLevel: itself,
+  suspicionLevel: sameAsThreshold,
   create: ({ intervalMs, threshold, windowSize = WINDOW_SIZE, learnOutages = false }) =>
     new KappaDetector({
       missingThreshold: threshold,

@@ -6,6 +6,7 @@
 /** The alternative thresholds, as multiples of the silence tolerated beyond the usual interval. */
 export const SHADOW_FACTORS = [0.25, 0.5, 0.75, 1, 1.5, 2, 3, 4] as const
 
+/** The result of one alternative threshold. The API calls a false positive a `mistake`. */
 export interface Shadow {
   readonly factor: number
   /** The number of false positives that this threshold would have produced. */
@@ -27,6 +28,7 @@ export class DetectionTally {
     this.beats += 1
     for (const [at, factor] of SHADOW_FACTORS.entries()) {
       const overMs = silentMs - (usualMs + factor * (toleratedMs - usualMs))
+      // The factors ascend, so the remaining thresholds were not exceeded either.
       if (overMs <= 0) return
       this.counts[at]! += 1
       this.sumsMs[at]! += overMs

@@ -16,7 +16,7 @@ export interface KappaOptions {
 
 const DEVIATION_MS_MIN = 0.1
 /** A heartbeat counts fractionally within this many deviations of its due time, and as 0 or 1 beyond. */
-const REACH = 8
+const CUTOFF_DEVIATIONS = 8
 const STEPS_MAX = 64
 /** Tolerance of the root search, relative to the threshold. */
 const TOLERANCE = 1e-12
@@ -44,8 +44,9 @@ export class KappaDetector extends IntervalDetector {
     this.fit()
     this.threshold = options.missingThreshold
     this.crossingBeat = Math.ceil(this.threshold)
-    const part = 1 + this.threshold - this.crossingBeat
-    this.crossingDeviations = part === 1 ? REACH : logOddsInverse(Math.log(part / (1 - part)))
+    const fraction = 1 + this.threshold - this.crossingBeat
+    this.crossingDeviations =
+      fraction === 1 ? CUTOFF_DEVIATIONS : logOddsInverse(Math.log(fraction / (1 - fraction)))
   }
 
   protected learn(intervalMs: number): void {
@@ -54,10 +55,10 @@ export class KappaDetector extends IntervalDetector {
   }
 
   protected levelAfter(silentMs: number): number {
-    const reachMs = REACH * this.deviationMs
-    const wholly = Math.max(0, Math.floor((silentMs - reachMs) / this.meanMs))
-    let missing = wholly
-    for (let beat = wholly + 1; beat * this.meanMs < silentMs + reachMs; beat += 1)
+    const cutoffMs = CUTOFF_DEVIATIONS * this.deviationMs
+    const fullyMissing = Math.max(0, Math.floor((silentMs - cutoffMs) / this.meanMs))
+    let missing = fullyMissing
+    for (let beat = fullyMissing + 1; beat * this.meanMs < silentMs + cutoffMs; beat += 1)
       missing += 1 / (1 + Math.exp(-logOdds((silentMs - beat * this.meanMs) / this.deviationMs)))
     return missing
   }
@@ -70,7 +71,7 @@ export class KappaDetector extends IntervalDetector {
     let lowMs = 0
     let lowError = this.levelAfter(lowMs) - this.threshold
     if (lowError >= 0) return lowMs
-    let highMs = this.crossingBeat * this.meanMs + REACH * this.deviationMs
+    let highMs = this.crossingBeat * this.meanMs + CUTOFF_DEVIATIONS * this.deviationMs
     let highError = this.levelAfter(highMs) - this.threshold
     let atMs = Math.max(0, this.crossingBeat * this.meanMs + this.crossingDeviations * this.deviationMs)
     let wasAbove: boolean | undefined

@@ -6,7 +6,7 @@
  * Health Awareness for More Accurate Failure Detection" (2018), section IV. Keep in sync with
  * `native/core/local_health.h`.
  */
-const MEMORY_MS = 30_000
+const DECAY_TIME_MS = 30_000
 /** A process that is late half of the time approaches `STRAIN_MAX`. */
 const LATE_WEIGHT = 4
 /**
@@ -18,15 +18,16 @@ const DELAYED_WEIGHT = 0.5
 const STRAIN_MAX = 2
 
 export class LocalHealth {
+  /** The accumulated evidence as of `updatedMs`. Up to `STRAIN_MAX` of it is added to the multiplier. */
   private strain = 0
   /** The part of `strain` caused by this process's own lateness. */
   private ownStrain = 0
-  private atMs = 0
-  private lastDelayed: string | undefined
+  private updatedMs = 0
+  private lastDelayedPeer: string | undefined
 
   /** Records that this process ran `lateMs` late. */
   noteLate(lateMs: number, nowMs: number): void {
-    const strain = (LATE_WEIGHT * Math.min(lateMs, LATE_MS_MAX)) / MEMORY_MS
+    const strain = (LATE_WEIGHT * Math.min(lateMs, LATE_MS_MAX)) / DECAY_TIME_MS
     this.add(strain, strain, nowMs)
   }
 
@@ -35,25 +36,25 @@ export class LocalHealth {
    * local problem. Repeated delays from one peer indicate a bad link and add no strain.
    */
   noteDelayed(uid: string, nowMs: number): void {
-    if (this.lastDelayed !== undefined && this.lastDelayed !== uid) this.add(DELAYED_WEIGHT, 0, nowMs)
-    this.lastDelayed = uid
+    if (this.lastDelayedPeer !== undefined && this.lastDelayedPeer !== uid) this.add(DELAYED_WEIGHT, 0, nowMs)
+    this.lastDelayedPeer = uid
   }
 
   /**
-   * Returns the multiplier of the acceptable pause, from 1 to 3. For a link that `hasCalmed`, only this
-   * process's own lateness counts.
+   * Returns the multiplier of the acceptable pause, from 1 to 3. For a link whose repeated delays have ended
+   * (`hasCalmed`, see `recurring-delays.ts`), only this process's own lateness counts.
    */
   multiplier(nowMs: number, hasCalmed = false): number {
     return 1 + Math.min(this.decayed(hasCalmed ? this.ownStrain : this.strain, nowMs), STRAIN_MAX)
   }
 
   private decayed(strain: number, nowMs: number): number {
-    return strain === 0 ? 0 : strain * Math.exp(-Math.max(0, nowMs - this.atMs) / MEMORY_MS)
+    return strain === 0 ? 0 : strain * Math.exp(-Math.max(0, nowMs - this.updatedMs) / DECAY_TIME_MS)
   }
 
   private add(strain: number, own: number, nowMs: number): void {
     this.strain = Math.min(this.decayed(this.strain, nowMs) + strain, 2 * STRAIN_MAX)
     this.ownStrain = Math.min(this.decayed(this.ownStrain, nowMs) + own, 2 * STRAIN_MAX)
-    this.atMs = nowMs
+    this.updatedMs = nowMs
   }
 }

@@ -26,6 +26,7 @@ export class PhiExponentialDetector extends IntervalDetector {
   private heldUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(private readonly options: PhiExponentialOptions) {
+    // Receive every interval: `learn` filters outages by their length, as Cassandra does.
     super(true)
     this.intervals = new SampleWindow(options.windowSize)
     this.intervals.add(2 * options.intervalMs)

@@ -22,7 +22,7 @@ const DELAYED_INTERVALS = 1.5
  * Caps samples while the window has fewer than `samples`. Otherwise one outage inflates the deviation, a
  * longer one is learned next, and eventually a crash goes undetected.
  */
-const YOUNG = { samples: 30, intervalsMax: 3 } as const
+const WARM_UP = { samples: 30, intervalsMax: 3 } as const
 
 /** Each heartbeat takes amortised constant time and allocates nothing. */
 export class PhiSentDetector extends IntervalDetector {
@@ -39,8 +39,8 @@ export class PhiSentDetector extends IntervalDetector {
   constructor(options: PhiSentOptions) {
     super(options.learnOutages ?? false)
     this.options = options
-    this.intervals = seeded(options)
-    this.timely = seeded(options)
+    this.intervals = seededWindow(options)
+    this.timely = seededWindow(options)
     this.delays = new RecurringDelays(options.windowSize)
     this.yAtThreshold = phiAkkaInverse(options.phiThreshold)
   }
@@ -48,8 +48,8 @@ export class PhiSentDetector extends IntervalDetector {
   /** Applies new options and discards the samples. The current silence continues. */
   reconfigure(options: PhiSentOptions): void {
     this.options = options
-    this.intervals = seeded(options)
-    this.timely = seeded(options)
+    this.intervals = seededWindow(options)
+    this.timely = seededWindow(options)
     this.delays = new RecurringDelays(options.windowSize)
     this.yAtThreshold = phiAkkaInverse(options.phiThreshold)
     if (this.hasBeat) this.freshUntilMs = this.lastBeatMs + this.suspectAfterMs()
@@ -94,36 +94,36 @@ export class PhiSentDetector extends IntervalDetector {
   protected learn(intervalMs: number): void {
     const { sendTimes = true, expectedIntervalMs } = this.options
     // The sender's clock is not trusted, so cap the gap at the requested interval.
-    const rhythmMs = sendTimes ? Math.min(this.sentGapMs, expectedIntervalMs) : 0
-    const sampleMs = Math.max(Math.min(intervalMs, this.sampleMsMax), rhythmMs)
+    const cappedSendGapMs = sendTimes ? Math.min(this.sentGapMs, expectedIntervalMs) : 0
+    const sampleMs = Math.max(Math.min(intervalMs, this.sampleMsMax), cappedSendGapMs)
     this.intervals.add(sampleMs)
     if (!this.isDelayed(intervalMs)) this.timely.add(sampleMs)
   }
 
   private get sampleMsMax(): number {
     const { expectedIntervalMs, acceptablePauseMs, windowSize } = this.options
-    if (this.intervals.count >= Math.min(YOUNG.samples, windowSize)) return Number.POSITIVE_INFINITY
-    return Math.max(expectedIntervalMs + acceptablePauseMs, YOUNG.intervalsMax * expectedIntervalMs)
+    if (this.intervals.count >= Math.min(WARM_UP.samples, windowSize)) return Number.POSITIVE_INFINITY
+    return Math.max(expectedIntervalMs + acceptablePauseMs, WARM_UP.intervalsMax * expectedIntervalMs)
   }
 
   private isDelayed(intervalMs: number): boolean {
     return intervalMs > DELAYED_INTERVALS * this.options.expectedIntervalMs
   }
 
-  private get counted(): SampleWindow {
+  private get activeWindow(): SampleWindow {
     return this.delays.areOver ? this.timely : this.intervals
   }
 
   private shiftedMeanMs(multiplier: number): number {
-    return this.counted.mean + this.options.acceptablePauseMs * multiplier
+    return this.activeWindow.mean + this.options.acceptablePauseMs * multiplier
   }
 
   private get flooredDeviationMs(): number {
-    return this.counted.deviation(this.options.minStdDeviationMs)
+    return this.activeWindow.deviation(this.options.minStdDeviationMs)
   }
 }
 
-function seeded({ windowSize, expectedIntervalMs }: PhiSentOptions): SampleWindow {
+function seededWindow({ windowSize, expectedIntervalMs }: PhiSentOptions): SampleWindow {
   const window = new SampleWindow(windowSize)
   window.addExpected(expectedIntervalMs)
   return window

@@ -7,14 +7,14 @@
  */
 /** Fewer delays show no pattern and hardly affect the deviation. */
 const COUNT_MIN = 3
-const CALM_PAUSES = 2
+const CALM_GAP_FACTOR = 2
 const CALM_MS_MIN = 10_000
 
 export class RecurringDelays {
-  private count = 0
-  private lastMs = 0
-  private pauseMsMax = 0
-  private beatsSince = 0
+  private delayCount = 0
+  private lastDelayMs = 0
+  private longestGapMs = 0
+  private timelyBeats = 0
   /** Updated on each heartbeat. */
   areOver = false
 
@@ -23,13 +23,13 @@ export class RecurringDelays {
 
   note(nowMs: number, isDelayed: boolean): void {
     if (isDelayed) {
-      if (this.beatsSince >= this.windowSize) this.count = 0
-      this.pauseMsMax = this.count === 0 ? 0 : Math.max(this.pauseMsMax, nowMs - this.lastMs)
-      this.count += 1
-      this.lastMs = nowMs
-      this.beatsSince = 0
-    } else this.beatsSince += 1
-    const calmMs = Math.max(CALM_MS_MIN, CALM_PAUSES * this.pauseMsMax)
-    this.areOver = this.count >= COUNT_MIN && nowMs - this.lastMs >= calmMs
+      if (this.timelyBeats >= this.windowSize) this.delayCount = 0
+      this.longestGapMs = this.delayCount === 0 ? 0 : Math.max(this.longestGapMs, nowMs - this.lastDelayMs)
+      this.delayCount += 1
+      this.lastDelayMs = nowMs
+      this.timelyBeats = 0
+    } else this.timelyBeats += 1
+    const calmMs = Math.max(CALM_MS_MIN, CALM_GAP_FACTOR * this.longestGapMs)
+    this.areOver = this.delayCount >= COUNT_MIN && nowMs - this.lastDelayMs >= calmMs
   }
 }

@@ -1,29 +1,33 @@
-/** A sliding window kept in sorted order. Adding a sample costs two binary searches and one array move. */
+/**
+ * A sliding window kept in sorted order. Adding a sample costs two binary searches and one array move.
+ * `histogram.ts` reads quantiles from it.
+ */
 export class SortedWindow {
-  private readonly arrived: Float64Array
+  /** A ring buffer of the same samples, which shows the one to evict. */
+  private readonly inArrivalOrder: Float64Array
   private readonly sorted: Float64Array
   private next = 0
   private count = 0
 
   /** Holds `size` samples, at least 1. */
   constructor(size: number) {
-    this.arrived = new Float64Array(Math.max(1, size))
-    this.sorted = new Float64Array(this.arrived.length)
+    this.inArrivalOrder = new Float64Array(Math.max(1, size))
+    this.sorted = new Float64Array(this.inArrivalOrder.length)
   }
 
   add(sample: number): void {
-    const { arrived, sorted } = this
-    const isFull = this.count === arrived.length
+    const { inArrivalOrder, sorted } = this
+    const isFull = this.count === inArrivalOrder.length
     // Shift the samples between the freed slot and the position of the new sample.
-    const hole = isFull ? this.countUpTo(arrived[this.next]!) - 1 : this.count
+    const hole = isFull ? this.countUpTo(inArrivalOrder[this.next]!) - 1 : this.count
     const upTo = this.countUpTo(sample)
-    const place = upTo > hole ? upTo - 1 : upTo
-    if (place > hole) sorted.copyWithin(hole, hole + 1, place + 1)
-    else sorted.copyWithin(place + 1, place, hole)
-    sorted[place] = sample
+    const insertAt = upTo > hole ? upTo - 1 : upTo
+    if (insertAt > hole) sorted.copyWithin(hole, hole + 1, insertAt + 1)
+    else sorted.copyWithin(insertAt + 1, insertAt, hole)
+    sorted[insertAt] = sample
     if (!isFull) this.count += 1
-    arrived[this.next] = sample
-    this.next = this.next + 1 === arrived.length ? 0 : this.next + 1
+    inArrivalOrder[this.next] = sample
+    this.next = this.next + 1 === inArrivalOrder.length ? 0 : this.next + 1
   }
 
   /** Share of the samples that do not exceed `value`; NaN while there is none. */

@@ -1,4 +1,8 @@
-/** The shape of a Weibull distribution from its coefficient of variation (deviation / mean). */
+/**
+ * The shape of a Weibull distribution from its coefficient of variation (deviation / mean). The relation has
+ * no closed-form inverse, and `weibull.ts` needs it for every sample. So it is solved once for a table, and
+ * then interpolated.
+ */
 
 const HALF_LN_2PI = Math.log(2 * Math.PI) / 2
 /** From this argument on, the terms of Stirling's series below reach full precision. */
@@ -15,25 +19,25 @@ let table: Float64Array | undefined
 
 /** Computes `ln gamma(x)` for `x > 0`, using `gamma(x + 1) = x gamma(x)` to reach `STIRLING_FROM`. */
 export function lnGamma(x: number): number {
-  let carried = 1
+  let product = 1
   while (x < STIRLING_FROM) {
-    carried *= x
+    product *= x
     x += 1
   }
   const inverse = 1 / x
   const square = inverse * inverse
   const series =
     inverse * (1 / 12 - square * (1 / 360 - square * (1 / 1260 - square * (1 / 1680 - square / 1188))))
-  return (x - 0.5) * Math.log(x) - x + HALF_LN_2PI + series - Math.log(carried)
+  return (x - 0.5) * Math.log(x) - x + HALF_LN_2PI + series - Math.log(product)
 }
 
 /** Returns `1 / shape` for a coefficient of variation. Builds the table on first use. */
 export function inverseShape(variation: number): number {
   table ??= makeTable()
-  const place = (Math.min(LN_TO, Math.max(LN_FROM, Math.log(variation))) - LN_FROM) * DENSITY
-  const index = Math.min(Math.floor(place), table.length - 2)
+  const position = (Math.min(LN_TO, Math.max(LN_FROM, Math.log(variation))) - LN_FROM) * DENSITY
+  const index = Math.min(Math.floor(position), table.length - 2)
   const below = table[index]!
-  return Math.exp(below + (place - index) * (table[index + 1]! - below))
+  return Math.exp(below + (position - index) * (table[index + 1]! - below))
 }
 
 /**

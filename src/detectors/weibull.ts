@@ -25,7 +25,7 @@ export class WeibullDetector extends IntervalDetector {
   private readonly intervals: SampleWindow
   private scaleMs = 0
   /** 1 / shape. */
-  private spread = 0
+  private reciprocalShape = 0
 
   constructor(private readonly options: WeibullOptions) {
     super(options.learnOutages ?? false)
@@ -40,16 +40,16 @@ export class WeibullDetector extends IntervalDetector {
   }
 
   protected levelAfter(silentMs: number): number {
-    return Math.min((silentMs / this.scaleMs) ** (1 / this.spread) / Math.LN10, Number.MAX_VALUE)
+    return Math.min((silentMs / this.scaleMs) ** (1 / this.reciprocalShape) / Math.LN10, Number.MAX_VALUE)
   }
 
   protected suspectAfterMs(): number {
-    return this.scaleMs * (this.options.phiThreshold * Math.LN10) ** this.spread
+    return this.scaleMs * (this.options.phiThreshold * Math.LN10) ** this.reciprocalShape
   }
 
   private fit(): void {
     const meanMs = Math.max(this.intervals.mean, INTERVAL_MS_MIN)
-    this.spread = inverseShape(this.intervals.deviation(DEVIATION_MS_MIN) / meanMs)
-    this.scaleMs = meanMs / Math.exp(lnGamma(1 + this.spread))
+    this.reciprocalShape = inverseShape(this.intervals.deviation(DEVIATION_MS_MIN) / meanMs)
+    this.scaleMs = meanMs / Math.exp(lnGamma(1 + this.reciprocalShape))
   }
 }

@@ -74,9 +74,9 @@ export function dnsDiscovery(options: DnsDiscoveryOptions): Discovery {
   return {
     name,
     lookup: async (signal) => {
-      const asked = await askInTurn({ servers, timeoutMs }, signal, ask)
-      if ('answer' in asked) return asked.answer
-      throw signal.aborted ? aborted(name, signal) : failure(name, asked.faults)
+      const outcome = await askInTurn({ servers, timeoutMs }, signal, ask)
+      if ('answer' in outcome) return outcome.answer
+      throw signal.aborted ? aborted(name, signal) : failure(name, outcome.faults)
     },
   }
 }
@@ -98,7 +98,7 @@ async function servicesOf(
   resolver: Resolver,
   domain: string,
 ): Promise<readonly ContactPoint[]> {
-  const records = await orNone(resolver.resolveSrv(domain))
+  const records = await emptyIfNotFound(resolver.resolveSrv(domain))
   // The target "." means that the service is not offered (RFC 2782).
   const offered = records.filter((record) => record.name !== '')
   return distinct(
@@ -108,11 +108,11 @@ async function servicesOf(
 }
 
 async function addressesOf(resolver: Resolver, domain: string): Promise<readonly string[]> {
-  const found = await orNone(resolver.resolve4(domain))
-  return found.length > 0 ? found : orNone(resolver.resolve6(domain))
+  const found = await emptyIfNotFound(resolver.resolve4(domain))
+  return found.length > 0 ? found : emptyIfNotFound(resolver.resolve6(domain))
 }
 
-async function orNone<T>(answer: Promise<T[]>): Promise<T[]> {
+async function emptyIfNotFound<T>(answer: Promise<T[]>): Promise<T[]> {
   try {
     return await answer
   } catch (error) {

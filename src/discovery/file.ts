@@ -34,6 +34,7 @@ export function fileDiscovery(path: string, options: FileDiscoveryOptions = {}):
     watch: (changed) => {
       // Unlike change notifications, polling works for swapped symbolic links and network file systems.
       const listener = (now: Stats): void => {
+        // A missing file has no links, and a lookup would only fail.
         if (now.nlink > 0) changed()
       }
       watchFile(file, { interval, persistent: false }, listener)

@@ -1,4 +1,7 @@
-/** A client of the Kubernetes API that authenticates as the pod's service account. */
+/**
+ * A client of the Kubernetes API that authenticates as the pod's service account. Discovery uses `request`,
+ * which throws. A caller that retries uses `attempt`, which returns a classified failure.
+ */
 import type { Agent } from 'node:http'
 import { type Check, type Endpoint, endpoint, text } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'

@@ -25,7 +25,7 @@ export interface KubernetesSite {
   readonly host: string | undefined
 }
 
-const KNOWN = namesOf<KubernetesSiteOptions>({
+const OPTION_NAMES = namesOf<KubernetesSiteOptions>({
   service: true,
   namespace: true,
   server: true,
@@ -47,7 +47,7 @@ const HASH_DIGITS = 12
  * ```
  */
 export async function kubernetesSite(options: KubernetesSiteOptions): Promise<KubernetesSite> {
-  const reader = new Reader(options, '', KNOWN, new Map())
+  const reader = new Reader(options, '', OPTION_NAMES, new Map())
   const service = serviceOf(reader)
   const pod = reader.optional('pod', text(253), hostname())
   const timeoutMs = reader.optional('timeoutMs', integer(1, 3_600_000), 30_000)

@@ -61,7 +61,7 @@ export interface Wanted {
 }
 
 /** An endpoint, with the address type and ports of its slice. */
-interface Listed {
+interface ListedEndpoint {
   readonly pod: string | undefined
   readonly host: string | undefined
   readonly addressType: EndpointSlice['addressType']
@@ -77,25 +77,27 @@ export function contactPointsOf(
 ): readonly ContactPoint[] {
   const listed = slices.flatMap(listedIn)
   // Slices are updated separately, so a pod is terminating as soon as any slice says so.
-  const ending = new Set(listed.flatMap(({ pod, isTerminating }) => (isTerminating ? (pod ?? []) : [])))
-  const alive = listed.filter(
-    ({ pod, isTerminating }) => !(pod === undefined ? isTerminating : ending.has(pod)),
+  const terminatingPods = new Set(
+    listed.flatMap(({ pod, isTerminating }) => (isTerminating ? (pod ?? []) : [])),
   )
-  const offered = alive.filter(
+  const alive = listed.filter(
+    ({ pod, isTerminating }) => !(pod === undefined ? isTerminating : terminatingPods.has(pod)),
+  )
+  const withPort = alive.filter(
     ({ ports }) => portName === undefined || ports.some(({ name }) => name === portName),
   )
-  if (alive.length > 0 && offered.length === 0) {
+  if (alive.length > 0 && withPort.length === 0) {
     const names = [...new Set(alive.flatMap(({ ports }) => ports.map(({ name }) => name || '(unnamed)')))]
     const message = `the service has no port named ${portName}; it has ${names.join(', ') || 'none'}`
     throw new DiscoveryError(discovery, 'malformed', message)
   }
-  return oncePerPod(offered, family).map(({ host, ports }) => {
+  return oncePerPod(withPort, family).map(({ host, ports }) => {
     const port = portName === undefined ? undefined : ports.find(({ name }) => name === portName)?.port
     return readContactPoint(discovery, 'an endpoint', { host, port })
   })
 }
 
-function listedIn({ addressType, endpoints, ports }: EndpointSlice): Listed[] {
+function listedIn({ addressType, endpoints, ports }: EndpointSlice): ListedEndpoint[] {
   return (endpoints ?? []).map(({ addresses, conditions, targetRef }) => ({
     pod: (targetRef?.kind ?? 'Pod') === 'Pod' ? targetRef?.uid || undefined : undefined,
     host: addresses[0],
@@ -109,8 +111,8 @@ function listedIn({ addressType, endpoints, ports }: EndpointSlice): Listed[] {
  * Deduplicates endpoints by pod uid. Endpoints without a pod cannot be matched across address families, so
  * only one family of them is used.
  */
-function oncePerPod(listed: readonly Listed[], family: AddressFamily): readonly Listed[] {
-  const chosen = new Map<string, Listed>()
+function oncePerPod(listed: readonly ListedEndpoint[], family: AddressFamily): readonly ListedEndpoint[] {
+  const chosen = new Map<string, ListedEndpoint>()
   for (const each of listed) {
     if (each.pod === undefined) continue
     const known = chosen.get(each.pod)

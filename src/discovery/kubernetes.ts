@@ -34,7 +34,7 @@ export interface Service {
 }
 
 const SLICES = { group: 'discovery.k8s.io', name: 'endpointslices', verbs: ['list'] }
-const KNOWN = namesOf<KubernetesDiscoveryOptions>({
+const OPTION_NAMES = namesOf<KubernetesDiscoveryOptions>({
   service: true,
   namespace: true,
   portName: true,
@@ -51,7 +51,7 @@ const KNOWN = namesOf<KubernetesDiscoveryOptions>({
  * time, up to one minute.
  */
 export function kubernetesDiscovery(options: KubernetesDiscoveryOptions): Discovery {
-  const reader = new Reader(options, '', KNOWN, new Map())
+  const reader = new Reader(options, '', OPTION_NAMES, new Map())
   const { name, slices } = serviceOf(reader)
   const portName = reader.optional('portName', label, undefined)
   const family = reader.optional('family', oneOf(['IPv4', 'IPv6'] as const), 'IPv4')

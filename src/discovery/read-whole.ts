@@ -1,4 +1,7 @@
-/** Reads a text file of limited size. */
+/**
+ * Reads a text file of limited size. It serves file discovery and the Kubernetes service account. `errors`
+ * builds the caller's kind of error.
+ */
 import { createReadStream } from 'node:fs'
 import { BadText, textOf } from '../options/text-file.js'
 import type { ErrorFactory } from './discovery.js'

@@ -3,6 +3,8 @@
  * own lane and can be overtaken. The sender therefore puts a marker on the ordinary lane, and the receiver
  * holds back later messages until the marker's body has arrived. Beyond the `reorder` limits in `limits.ts`,
  * it stops waiting, and the order may be lost.
+ *
+ * A *lane* is one of the data connections between two nodes. Order holds only within a lane.
  */
 
 import type { Uid } from '../core/model/address.js'
@@ -51,7 +53,7 @@ export function sendInOrder(
  */
 export function receiveInOrder(cluster: Cluster, topic: string, receiver: Receiver): () => void {
   /** A sender has an entry only while messages from it are held back. */
-  const lines = new Map<Uid, ReorderBuffer>()
+  const buffers = new Map<Uid, ReorderBuffer>()
   const deliver = (bytes: Uint8Array, from: Sender) => {
     try {
       receiver.deliver(bytes, from)
@@ -59,28 +61,28 @@ export function receiveInOrder(cluster: Cluster, topic: string, receiver: Receiv
       receiver.onError(error)
     }
   }
-  const endSmall = cluster.handle(topic, (bytes, { from }) => {
-    const line = lines.size === 0 ? undefined : lines.get(from.uid)
-    if (line === undefined) deliver(bytes, from)
-    else line.addMessage(bytes)
+  const removeSmallHandler = cluster.handle(topic, (bytes, { from }) => {
+    const buffer = buffers.size === 0 ? undefined : buffers.get(from.uid)
+    if (buffer === undefined) deliver(bytes, from)
+    else buffer.addMessage(bytes)
   })
-  const endLarge = cluster.handle(largeTopic(topic), (bytes, { from }) => {
+  const removeLargeHandler = cluster.handle(largeTopic(topic), (bytes, { from }) => {
     const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
     const number = view.readUInt32LE(1)
-    const line =
-      lines.get(from.uid) ??
+    const buffer =
+      buffers.get(from.uid) ??
       new ReorderBuffer(
         (message) => deliver(message, from),
-        () => lines.delete(from.uid),
+        () => buffers.delete(from.uid),
       )
-    lines.set(from.uid, line)
-    if (view[0] === MARK) line.addMark(number)
-    else line.addBody(number, view.subarray(HEAD_BYTES))
+    buffers.set(from.uid, buffer)
+    if (view[0] === MARK) buffer.addMark(number)
+    else buffer.addBody(number, view.subarray(HEAD_BYTES))
   })
   return () => {
-    endSmall()
-    endLarge()
-    for (const line of [...lines.values()]) line.release()
+    removeSmallHandler()
+    removeLargeHandler()
+    for (const buffer of [...buffers.values()]) buffer.release()
   }
 }
 
@@ -95,7 +97,7 @@ function headOf(kind: number, number: number): Buffer {
 }
 
 /** A message that is held back. It is delivered in the async context that interceptors gave it on arrival. */
-interface Held {
+interface HeldMessage {
   readonly length: number
   deliver(): void
 }
@@ -103,9 +105,9 @@ interface Held {
 /** Holds one sender's messages while a marker waits for its body, or a body for its marker. */
 class ReorderBuffer {
   /** Messages and marker numbers in send order. Entries before `#next` have been delivered. */
-  #places: (Held | number)[] = []
+  #queue: (HeldMessage | number)[] = []
   #next = 0
-  readonly #bodies = new Map<number, Held>()
+  readonly #bodies = new Map<number, HeldMessage>()
   #bytes = 0
   readonly #timer = setTimeout(() => this.release(), LIMITS.reorderMs).unref()
   readonly #deliver: (bytes: Uint8Array) => void
@@ -117,13 +119,13 @@ class ReorderBuffer {
   }
 
   addMessage(bytes: Uint8Array): void {
-    this.#places.push(this.#hold(bytes))
+    this.#queue.push(this.#hold(bytes))
     this.#bytes += bytes.length
     this.#advance()
   }
 
   addMark(number: number): void {
-    this.#places.push(number)
+    this.#queue.push(number)
     this.#advance()
   }
 
@@ -137,8 +139,8 @@ class ReorderBuffer {
    * Delivers everything held, even out of order. The sender reports a lost marker or body as a dead letter.
    */
   release(): void {
-    const rest = this.#places.splice(0).slice(this.#next)
-    const messages = rest.map((place) => (typeof place === 'number' ? this.#takeBody(place) : place))
+    const rest = this.#queue.splice(0).slice(this.#next)
+    const messages = rest.map((entry) => (typeof entry === 'number' ? this.#takeBody(entry) : entry))
     for (const body of this.#bodies.values()) messages.push(body)
     this.#bodies.clear()
     this.#end()
@@ -146,31 +148,31 @@ class ReorderBuffer {
   }
 
   #advance(): void {
-    while (this.#next < this.#places.length) {
-      const place = this.#places[this.#next]!
-      const message = typeof place === 'number' ? this.#takeBody(place) : place
+    while (this.#next < this.#queue.length) {
+      const entry = this.#queue[this.#next]!
+      const message = typeof entry === 'number' ? this.#takeBody(entry) : entry
       if (message === undefined) break
-      if (typeof place === 'number') this.#timer.refresh()
+      if (typeof entry === 'number') this.#timer.refresh()
       this.#next += 1
       this.#bytes -= message.length
       message.deliver()
     }
-    if (this.#next > 0 && 2 * this.#next >= this.#places.length) {
-      this.#places = this.#places.slice(this.#next)
+    if (this.#next > 0 && 2 * this.#next >= this.#queue.length) {
+      this.#queue = this.#queue.slice(this.#next)
       this.#next = 0
     }
-    const count = this.#places.length - this.#next + this.#bodies.size
+    const count = this.#queue.length - this.#next + this.#bodies.size
     if (count === 0) this.#end()
     else if (count > LIMITS.reorderMessagesMax || this.#bytes > LIMITS.reorderBytesMax) this.release()
   }
 
-  #hold(borrowed: Uint8Array): Held {
+  #hold(borrowed: Uint8Array): HeldMessage {
     const bytes = new Uint8Array(borrowed)
     // Version 0.2.0 cancels a marker with an empty body.
     return { length: bytes.length, deliver: bindContext(() => bytes.length > 0 && this.#deliver(bytes)) }
   }
 
-  #takeBody(number: number): Held | undefined {
+  #takeBody(number: number): HeldMessage | undefined {
     const body = this.#bodies.get(number)
     this.#bodies.delete(number)
     return body

@@ -46,6 +46,7 @@ function openQueue(cluster: Cluster, to: Uid): PeerQueue {
   const queue = new PeerQueue(to, () => drained(cluster, to))
   QUEUES.set(cluster, queues.set(to, queue))
   const emptied = queue.run(() => queues.delete(to))
+  // A leaving node waits for the queue. `beforeExit` returns the function that removes this hook.
   void emptied.then(cluster.beforeExit(() => emptied))
   return queue
 }

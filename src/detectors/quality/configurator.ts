@@ -65,7 +65,7 @@ const STEPS_PER_DECADE = 24
 /**
  * Adds 10% to the minimum feasible time, which uses the whole byte budget and changes with every measurement.
  */
-const LATER = 1.1
+const HEADROOM_FACTOR = 1.1
 /** Relative precision of a proposed detection time. */
 const PRECISION = 0.01
 /** The longest detection time that can be requested or proposed. */
@@ -102,12 +102,12 @@ export function settingFor(
   targets: DetectionTargets,
   network: Network,
   terms: Terms,
-  asked = configure(targets, network, terms),
+  configured = configure(targets, network, terms),
 ): DetectionSetting | undefined {
-  if (asked.feasible) return asked.setting
-  const leastMs = asked.nearest.detectWithinMs
+  if (configured.feasible) return configured.setting
+  const leastMs = configured.nearest.detectWithinMs
   if (leastMs === undefined) return undefined
-  const detectWithinMs = Math.min(leastMs * LATER, DETECT_WITHIN_MAX_MS)
+  const detectWithinMs = Math.min(leastMs * HEADROOM_FACTOR, DETECT_WITHIN_MAX_MS)
   return settingWithin({ ...targets, detectWithinMs }, network, terms)
 }
 
@@ -187,9 +187,9 @@ function nearestTo(targets: DetectionTargets, network: Network, terms: Terms): P
   const inTime = [...settingsWithin(targets.detectWithinMs, network, terms)]
   const accurate = inTime.filter((s) => s.expected.mistakesPerNodeDay <= targets.mistakesPerNodeDay)
   const cheap = inTime.filter((s) => s.expected.bytesPerSecond <= targets.bytesPerSecond)
-  const bytesPerSecond = least(accurate.map((s) => s.expected.bytesPerSecond))
-  const mistakesPerNodeDay = least(cheap.map((s) => s.expected.mistakesPerNodeDay))
-  const detectWithinMs = soonest(targets, network, terms)
+  const bytesPerSecond = roundedMinimum(accurate.map((s) => s.expected.bytesPerSecond))
+  const mistakesPerNodeDay = roundedMinimum(cheap.map((s) => s.expected.mistakesPerNodeDay))
+  const detectWithinMs = minDetectionMs(targets, network, terms)
   return {
     ...(detectWithinMs !== undefined && { detectWithinMs }),
     ...(mistakesPerNodeDay !== undefined && { mistakesPerNodeDay }),
@@ -200,7 +200,7 @@ function nearestTo(targets: DetectionTargets, network: Network, terms: Terms): P
 /**
  * Returns the minimum, rounded up to two significant digits so that the displayed value is still feasible.
  */
-function least(values: readonly number[]): number | undefined {
+function roundedMinimum(values: readonly number[]): number | undefined {
   const value = Math.min(...values)
   if (!Number.isFinite(value)) return undefined
   if (value === 0) return 0
@@ -209,20 +209,20 @@ function least(values: readonly number[]): number | undefined {
 }
 
 /** Finds the minimum feasible detection time by doubling and bisection. Feasibility is monotonic in time. */
-function soonest(targets: DetectionTargets, network: Network, terms: Terms): number | undefined {
+function minDetectionMs(targets: DetectionTargets, network: Network, terms: Terms): number | undefined {
   const suffices = (detectWithinMs: number) =>
     cheapest({ ...targets, detectWithinMs }, network, terms) !== undefined
-  let tooLittle = Math.max(1, Math.floor(targets.detectWithinMs))
-  let enough = tooLittle
+  let infeasibleMs = Math.max(1, Math.floor(targets.detectWithinMs))
+  let feasibleMs = infeasibleMs
   do {
-    if (!(enough < DETECT_WITHIN_MAX_MS)) return undefined
-    tooLittle = enough
-    enough = Math.min(2 * enough, DETECT_WITHIN_MAX_MS)
-  } while (!suffices(enough))
-  while (enough - tooLittle > Math.max(1, PRECISION * enough)) {
-    const middle = Math.floor((tooLittle + enough) / 2)
-    if (suffices(middle)) enough = middle
-    else tooLittle = middle
+    if (!(feasibleMs < DETECT_WITHIN_MAX_MS)) return undefined
+    infeasibleMs = feasibleMs
+    feasibleMs = Math.min(2 * feasibleMs, DETECT_WITHIN_MAX_MS)
+  } while (!suffices(feasibleMs))
+  while (feasibleMs - infeasibleMs > Math.max(1, PRECISION * feasibleMs)) {
+    const middle = Math.floor((infeasibleMs + feasibleMs) / 2)
+    if (suffices(middle)) feasibleMs = middle
+    else infeasibleMs = middle
   }
-  return enough
+  return feasibleMs
 }

@@ -15,12 +15,15 @@ export const COMMON_CAUSE_SHARE = 0.1
 export function falseVerdictsPerDay(link: LinkQuality, observers: number, policy: VerdictPolicy): number {
   const needed = policy === 'any' ? 1 : Math.floor(observers / 2) + 1
   // A false verdict starts when one observer errs while `needed - 1` others already do.
-  const others = choose(observers - 1, needed - 1) * link.mistakenShare ** (needed - 1)
-  const apart = observers * Math.min(1, others)
-  return link.mistakesPerDay * (COMMON_CAUSE_SHARE + (1 - COMMON_CAUSE_SHARE) * apart) + link.stallsPerDay
+  const others = binomial(observers - 1, needed - 1) * link.mistakenShare ** (needed - 1)
+  const independentFactor = observers * Math.min(1, others)
+  return (
+    link.mistakesPerDay * (COMMON_CAUSE_SHARE + (1 - COMMON_CAUSE_SHARE) * independentFactor) +
+    link.stallsPerDay
+  )
 }
 
-function choose(of: number, count: number): number {
+function binomial(of: number, count: number): number {
   let ways = 1
   for (let i = 0; i < count; i++) ways = (ways * (of - i)) / (i + 1)
   return ways

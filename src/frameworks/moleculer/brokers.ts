@@ -2,6 +2,8 @@
  * Tracks the other brokers of a namespace: the member that runs each nodeID, and whether it is available. A
  * broker is added by its registration or first packet, and removed when it disconnects or its member is
  * removed.
+ *
+ * `transporter.ts` feeds this table, and `discoverer.ts` reports its changes to moleculer.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterState } from '../../core/model/model.js'
@@ -17,9 +19,9 @@ export interface KnownBroker {
   readonly uid: Uid
   isAlive: boolean
   /** True if its registration was missing at the last review. */
-  isDoubted: boolean
+  wasUnregistered: boolean
   /** True if a packet to it may have been lost. */
-  isBehind: boolean
+  mayHaveMissedPacket: boolean
   /** True if it has sent a packet since the last heartbeat interval. */
   isHeard: boolean
   /** False while it is known only from a registration, which may be stale. */
@@ -32,22 +34,22 @@ export class KnownBrokers {
   readonly all = new Map<string, KnownBroker>()
   listener: BrokerListener | undefined
   /** The last registered instance id seen for each member. */
-  #offered = new Map<Uid, string | undefined>()
+  #instanceIds = new Map<Uid, string | undefined>()
   /** Members whose registration is stale, because their broker has sent DISCONNECT. */
   readonly #disconnected = new Set<Uid>()
-  #answering: ReadonlyMap<Uid, boolean> = new Map()
+  #availability: ReadonlyMap<Uid, boolean> = new Map()
   #availabilityState: ClusterState | undefined
 
   /** Applies a change of the membership or the registry. */
   update(state: ClusterState, offers: readonly Offer[]): void {
     this.#refreshAvailability(state)
-    const before = this.#offered
-    this.#offered = new Map(offers.map(({ member, metadata }) => [member.uid, metadata['instanceID']]))
+    const before = this.#instanceIds
+    this.#instanceIds = new Map(offers.map(({ member, metadata }) => [member.uid, metadata['instanceID']]))
     const registered = new Map(offers.map(({ member, metadata }) => [member.uid, metadata['nodeID']]))
     for (const uid of this.#disconnected)
-      if (before.get(uid) !== this.#offered.get(uid)) this.#disconnected.delete(uid)
+      if (before.get(uid) !== this.#instanceIds.get(uid)) this.#disconnected.delete(uid)
     for (const [nodeID, broker] of [...this.all]) {
-      const isAlive = this.#answering.get(broker.uid)
+      const isAlive = this.#availability.get(broker.uid)
       if (before.has(broker.uid) || registered.has(broker.uid))
         broker.isWithdrawn = registered.get(broker.uid) !== nodeID
       if (isAlive === undefined) this.all.delete(nodeID)
@@ -66,6 +68,7 @@ export class KnownBrokers {
     broker.isConfirmed = true
   }
 
+  /** Records that a member runs this nodeID. If it loses to the known member, the result is not stored. */
   #claim(nodeID: string, uid: Uid, isConfirmed: boolean): KnownBroker {
     const known = this.all.get(nodeID)
     if (known?.uid === uid) return known
@@ -74,11 +77,11 @@ export class KnownBrokers {
       isConfirmed,
       isWithdrawn: false,
       isAlive: false,
-      isDoubted: false,
-      isBehind: false,
+      wasUnregistered: false,
+      mayHaveMissedPacket: false,
       isHeard: false,
     }
-    const isAlive = this.#answering.get(uid) === true
+    const isAlive = this.#availability.get(uid) === true
     if (known !== undefined) {
       if (!replaces({ ...broker, isAlive }, known)) return broker
       this.#setAlive(nodeID, known, false)
@@ -90,7 +93,7 @@ export class KnownBrokers {
 
   /** Handles a DISCONNECT. Returns false if it is stale, because the broker already runs on another member. */
   forget(nodeID: string, uid: Uid): boolean {
-    if (this.#offered.has(uid)) this.#disconnected.add(uid)
+    if (this.#instanceIds.has(uid)) this.#disconnected.add(uid)
     if ((this.all.get(nodeID)?.uid ?? uid) !== uid) return false
     this.all.delete(nodeID)
     return true
@@ -99,12 +102,12 @@ export class KnownBrokers {
   /** Removes brokers that had no registration in two consecutive reviews. Their DISCONNECT was lost. */
   review(): void {
     for (const [nodeID, broker] of [...this.all]) {
-      const isGone = !this.#offered.has(broker.uid)
-      if (isGone && broker.isDoubted) {
+      const isGone = !this.#instanceIds.has(broker.uid)
+      if (isGone && broker.wasUnregistered) {
         this.all.delete(nodeID)
         this.#setAlive(nodeID, broker, false)
       }
-      broker.isDoubted = isGone
+      broker.wasUnregistered = isGone
     }
   }
 
@@ -114,14 +117,14 @@ export class KnownBrokers {
     this.all.clear()
     for (const [nodeID, broker] of all) this.#setAlive(nodeID, broker, false)
     this.listener = undefined
-    this.#offered = new Map()
+    this.#instanceIds = new Map()
     this.#disconnected.clear()
   }
 
   #refreshAvailability(state: ClusterState): void {
     if (state === this.#availabilityState) return
     this.#availabilityState = state
-    this.#answering = new Map(state.members.map((member) => [member.uid, canAnswer(member)]))
+    this.#availability = new Map(state.members.map((member) => [member.uid, canAnswer(member)]))
   }
 
   #setAlive(nodeID: string, broker: KnownBroker, isAlive: boolean): void {

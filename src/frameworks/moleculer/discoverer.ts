@@ -79,9 +79,9 @@ export class SkeinDiscoverer extends Discoverers.Base {
       if (!node?.available) void this.discoverNode(nodeID)
       // Reset a stale load figure, or the `CpuUsage` strategy would never choose that node again.
       else if (!broker.isHeard && !node.local) node.cpu = 0
-      if (broker.isBehind) void this.sendLocalNodeInfo(nodeID)
+      if (broker.mayHaveMissedPacket) void this.sendLocalNodeInfo(nodeID)
       broker.isHeard = false
-      broker.isBehind = false
+      broker.mayHaveMissedPacket = false
     }
   }
 }

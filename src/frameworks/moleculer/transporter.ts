@@ -1,4 +1,8 @@
-/** The moleculer transporter, which sends one broker's packets through a skein node. */
+/**
+ * The moleculer transporter, which sends one broker's packets through a skein node. Each broker registers its
+ * nodeID in the cluster's registry, and `brokers.ts` maps nodeIDs to members. Packets go directly to those
+ * members, in order (`../in-order.ts`).
+ */
 
 import { describeOptions } from '../../cluster/options/describe.js'
 import type { Uid } from '../../core/model/address.js'
@@ -32,7 +36,7 @@ export const BROKERS_OF = new WeakMap<object, KnownBrokers>()
  * Events that affect availability. Registry changes are not enough, since a broker can be known only by its
  * packets.
  */
-const CHANGES = [
+const AVAILABILITY_EVENTS = [
   'unreachable',
   'reachable',
   'memberDowned',
@@ -64,6 +68,7 @@ export class SkeinTransporter extends Transporters.Base {
 
   constructor(cluster: JoinOptions | ClusterSource) {
     super({})
+    // The result is unused: this call throws for invalid options now, before `connect` needs them.
     if (!isClusterSource(cluster)) describeOptions(cluster)
     this.#source = cluster
     BROKERS_OF.set(this, this.#brokers)
@@ -195,11 +200,11 @@ export class SkeinTransporter extends Transporters.Base {
     this.#cleanups = [
       registry.register(topic, { metadata: { nodeID: this.nodeID, instanceID: this.broker.instanceID } }),
       receiveInOrder(cluster, topic, {
-        deliver: (bytes, from) => this.#take(cluster, bytes, from.uid),
+        deliver: (bytes, from) => this.#receiveFrame(cluster, bytes, from.uid),
         onError: (error) => this.logger.warn('Invalid incoming packet.', error),
       }),
       registry.subscribe(topic, update),
-      ...CHANGES.map((type) => cluster.on(type, update, {})),
+      ...AVAILABILITY_EVENTS.map((type) => cluster.on(type, update, {})),
       cluster.on('deadLetter', ({ peer }) => this.#noteLoss(peer.uid), {}),
       cluster.on('closed', ({ reason }) => this.#onClosed(reason), {}),
     ]
@@ -220,7 +225,7 @@ export class SkeinTransporter extends Transporters.Base {
     this.broker.broadcastLocal('$transporter.disconnected', { graceFul: false })
   }
 
-  #take(cluster: Cluster, bytes: Uint8Array, from: Uid): void {
+  #receiveFrame(cluster: Cluster, bytes: Uint8Array, from: Uid): void {
     const { command, cpu, nodeID, data } = decodeBrokerFrame(bytes)
     if (command === 'DISCONNECT') {
       if (this.#brokers.forget(nodeID, from)) this.receive(command, data)
@@ -253,6 +258,6 @@ export class SkeinTransporter extends Transporters.Base {
   }
 
   #noteLoss(uid: Uid): void {
-    for (const broker of this.#brokers.all.values()) if (broker.uid === uid) broker.isBehind = true
+    for (const broker of this.#brokers.all.values()) if (broker.uid === uid) broker.mayHaveMissedPacket = true
   }
 }

@@ -1,6 +1,9 @@
 /**
  * The client's state of a NestJS call, and the per-node handler that receives the streamed values of all
  * calls.
+ *
+ * Values arrive as one-way messages, and the end of a call as the response to its request (`protocol.ts`).
+ * The end can overtake values, so it says how many there were.
  */
 import { SkeinError } from '../../errors.js'
 import type { Cluster } from '../../node/skein-node.js'
@@ -48,7 +51,7 @@ export class OpenCall {
   readonly #abort = SPARE_CONTROLLERS.pop() ?? new AbortController()
   #received = 0
   /** Set if the final response overtook some values. The timer limits the wait for them. */
-  #early: { readonly end: EndFrame; readonly timer: NodeJS.Timeout } | undefined
+  #earlyEnd: { readonly end: EndFrame; readonly timer: NodeJS.Timeout } | undefined
 
   constructor(listener: CallListener) {
     this.#listener = listener
@@ -64,21 +67,24 @@ export class OpenCall {
   }
 
   takeValue(index: number, packet: unknown): void {
-    if (index !== this.#received) return this.fail(this.#gap())
+    if (index !== this.#received) return this.fail(this.#lostValueError())
     this.#received += 1
-    this.#early?.timer.refresh()
+    this.#earlyEnd?.timer.refresh()
     this.#listener.onPacket(packet, false)
-    if (this.#early !== undefined) this.takeEnd(this.#early.end)
+    if (this.#earlyEnd !== undefined) this.takeEnd(this.#earlyEnd.end)
   }
 
   takeEnd(end: EndFrame): void {
     if (!this.isOpen) return
     const [count, packet] = end
     if (count > this.#received) {
-      this.#early ??= { end, timer: setTimeout(() => this.fail(this.#gap()), LIMITS.lateValueMs) }
+      this.#earlyEnd ??= {
+        end,
+        timer: setTimeout(() => this.fail(this.#lostValueError()), LIMITS.lateValueMs),
+      }
       return
     }
-    this.#forget()
+    this.#unregister()
     if (SPARE_CONTROLLERS.length < LIMITS.spareSignalsMax) SPARE_CONTROLLERS.push(this.#abort)
     this.#listener.onPacket(packet, true)
   }
@@ -91,15 +97,15 @@ export class OpenCall {
 
   /** Cancels the request, which makes the server unsubscribe from the handler's Observable. */
   cancel(): void {
-    if (this.#forget()) this.#abort.abort()
+    if (this.#unregister()) this.#abort.abort()
   }
 
-  #forget(): boolean {
-    clearTimeout(this.#early?.timer)
+  #unregister(): boolean {
+    clearTimeout(this.#earlyEnd?.timer)
     return OPEN_CALLS.delete(this.number)
   }
 
-  #gap(): SkeinError {
+  #lostValueError(): SkeinError {
     return new SkeinError(
       'ERR_SKEIN_STREAM_RESET',
       `the stream was ended after ${this.#received} values because the next one was lost in transit. Call again`,

@@ -1,4 +1,7 @@
-/** The NestJS client, which calls the instances of one service. */
+/**
+ * The NestJS client, which calls the instances of one service. It adapts NestJS's packets and serializers.
+ * `connection.ts` chooses the instance, and `calls.ts` collects the values of each call.
+ */
 
 import { Logger } from '@nestjs/common'
 import { ClientProxy, type ReadPacket, type WritePacket } from '@nestjs/microservices'
@@ -26,7 +29,7 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
   readonly #settings: ReturnType<typeof readClientOptions>
   readonly #binding: NodeBinding
   readonly #calls = new Set<OpenCall>()
-  readonly #events = new Set<Promise<unknown>>()
+  readonly #eventsInFlight = new Set<Promise<unknown>>()
   #connection: ServiceConnection | undefined
   #loggedAtMs = Number.NEGATIVE_INFINITY
 
@@ -55,8 +58,8 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
   async close(): Promise<void> {
     // An event emitted just before this call is still waiting for `connect`.
     await new Promise(setImmediate)
-    await withinGrace(Promise.allSettled(this.#events), LIMITS.gracePeriodMs)
-    for (const call of [...this.#calls]) call.fail(this.#closed())
+    await withinGrace(Promise.allSettled(this.#eventsInFlight), LIMITS.gracePeriodMs)
+    for (const call of [...this.#calls]) call.fail(this.#closedError())
     this.#connection = undefined
     this.#binding.close()
   }
@@ -90,7 +93,7 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     this.#calls.add(call)
     try {
       const serialized = this.serializer.serialize({ ...packet, id: String(call.number) })
-      this.#connected().call(call, encodeFrame([call.number, serialized] satisfies CallFrame))
+      this.#requireConnection().call(call, encodeFrame([call.number, serialized] satisfies CallFrame))
     } catch (error) {
       call.fail(error)
     }
@@ -104,14 +107,14 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     const pattern = this.normalizePattern(packet.pattern)
     let arrived: Promise<void> | undefined
     try {
-      arrived = this.#connected().emit(encodeFrame(this.serializer.serialize({ ...packet, pattern })))
-      this.#events.add(arrived)
+      arrived = this.#requireConnection().emit(encodeFrame(this.serializer.serialize({ ...packet, pattern })))
+      this.#eventsInFlight.add(arrived)
       return (await arrived) as T
     } catch (error) {
       this.#logLoss(pattern, error)
       throw error
     } finally {
-      if (arrived !== undefined) this.#events.delete(arrived)
+      if (arrived !== undefined) this.#eventsInFlight.delete(arrived)
     }
   }
 
@@ -124,12 +127,12 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     )
   }
 
-  #connected(): ServiceConnection {
-    if (this.#connection === undefined) throw this.#closed()
+  #requireConnection(): ServiceConnection {
+    if (this.#connection === undefined) throw this.#closedError()
     return this.#connection
   }
 
-  #closed(): SkeinError {
+  #closedError(): SkeinError {
     const why = `the client of ${JSON.stringify(this.#settings.service)} was closed; what it had sent may have been handled`
     return new SkeinError('ERR_SKEIN_CLOSED', why)
   }

@@ -1,4 +1,8 @@
-/** Routes the calls and events of a connected NestJS client to the instances of its service. */
+/**
+ * Routes the calls and events of a connected NestJS client to the instances of its service. They wait in
+ * queues while there is no instance or no room to send. An event is a request that the server answers on
+ * arrival.
+ */
 
 import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
@@ -33,7 +37,8 @@ export class ServiceConnection {
   readonly #callsTopic: string
   readonly #eventsTopic: string
   readonly #failuresTopic: string
-  readonly #failed = new Map<Uid, number[]>()
+  /** By server, the numbers of the failed calls that `#reportFailure` is about to send. */
+  readonly #unreportedFailures = new Map<Uid, number[]>()
   readonly #onError: (error: unknown) => void
   readonly #router: Router
   // Separate queues, so that unconfirmed events to a blocked instance do not delay calls.
@@ -73,19 +78,19 @@ export class ServiceConnection {
   /** Throws `ERR_SKEIN_OUTBOX_FULL`. */
   call(call: OpenCall, bytes: Uint8Array): void {
     let retriesLeft = LIMITS.queuedMsMax / LIMITS.callRetryMs
-    const go = () => {
+    const attempt = () => {
       if (!call.isOpen) return
       this.#router
         .request(this.#callsTopic, bytes, { timeoutMs: NO_TIMEOUT.timeoutMs, signal: call.signal })
         .then((answer) => call.takeEnd(decodeFrame<EndFrame>(answer)))
         .catch((error) => {
           // The outbox can also fill with unacknowledged data, for which there is no drain signal.
-          if (isOutboxFull(error) && retriesLeft-- > 0) return void setTimeout(go, LIMITS.callRetryMs)
+          if (isOutboxFull(error) && retriesLeft-- > 0) return void setTimeout(attempt, LIMITS.callRetryMs)
           if (call.isOpen) this.#reportFailure(call, error)
           call.fail(error)
         })
     }
-    this.#calls.add(go)
+    this.#calls.add(attempt)
   }
 
   /** Sends an event and resolves when it has arrived. */
@@ -133,12 +138,12 @@ export class ServiceConnection {
     if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_UNREACHABLE' || !error.maybeHandled) return
     if (error.peer === undefined) return
     const { uid } = error.peer
-    const known = this.#failed.get(uid)
+    const known = this.#unreportedFailures.get(uid)
     if (known !== undefined) return void known.push(number)
     const numbers = [number]
-    this.#failed.set(uid, numbers)
+    this.#unreportedFailures.set(uid, numbers)
     setImmediate(() => {
-      this.#failed.delete(uid)
+      this.#unreportedFailures.delete(uid)
       try {
         inCleanContext(() => this.#cluster.send(uid, this.#failuresTopic, encodeFrame(numbers)))
       } catch (error) {
@@ -168,7 +173,7 @@ export class ServiceConnection {
     if (this.#router.members().length === 0) return this.#router.request(this.#eventsTopic, bytes)
     const offers = this.#cluster.registry.find(this.#callsTopic).filter(({ member }) => canAnswer(member))
     let refusals = 0
-    const asked = offers.map(({ member }) =>
+    const requests = offers.map(({ member }) =>
       this.#cluster.request(member, this.#eventsTopic, bytes, NO_TIMEOUT).catch((error) => {
         if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') throw error
         // Ignore an instance that has just closed, unless all of them have.
@@ -176,6 +181,6 @@ export class ServiceConnection {
         if (refusals === offers.length) throw error
       }),
     )
-    return Promise.all(asked)
+    return Promise.all(requests)
   }
 }

@@ -38,13 +38,13 @@ export class CallReply {
    * The first value is held for a microtask. Most handlers emit only one, which then travels in the response
    * if it is short.
    */
-  #first: WritePacket | undefined
-  #count = 0
+  #heldFirst: WritePacket | undefined
+  #sentCount = 0
   readonly #unsent = new Set<Uint8Array>()
   #unsentBytes = 0
   #isSending = false
   /** The final packet, held until the queued values have been sent. */
-  #last: WritePacket | undefined
+  #finalPacket: WritePacket | undefined
   #isOver = false
 
   constructor(ports: ReplyPorts) {
@@ -83,9 +83,9 @@ export class CallReply {
 
   /** Ends the call after the queued values have been sent. */
   end(last: WritePacket): void {
-    if (this.#isOver || this.#last !== undefined) return
-    if (this.#first !== undefined && last.err === undefined) return this.#finishWithValue(this.#first)
-    this.#last = last
+    if (this.#isOver || this.#finalPacket !== undefined) return
+    if (this.#heldFirst !== undefined && last.err === undefined) return this.#finishWithValue(this.#heldFirst)
+    this.#finalPacket = last
     this.#queueFirst()
     void this.#send()
   }
@@ -102,8 +102,8 @@ export class CallReply {
 
   #add(packet: WritePacket): void {
     if (this.#isOver) return
-    if (this.#first === undefined && this.#count === 0 && this.#unsent.size === 0) {
-      this.#first = packet
+    if (this.#heldFirst === undefined && this.#sentCount === 0 && this.#unsent.size === 0) {
+      this.#heldFirst = packet
       return queueMicrotask(() => {
         this.#queueFirst()
         void this.#send()
@@ -115,8 +115,8 @@ export class CallReply {
   }
 
   #queueFirst(): void {
-    const first = this.#first
-    this.#first = undefined
+    const first = this.#heldFirst
+    this.#heldFirst = undefined
     if (first !== undefined) this.#queue(first)
   }
 
@@ -124,13 +124,13 @@ export class CallReply {
     if (this.#isOver) return
     const { call, serialize } = this.#ports
     try {
-      const index = this.#count + this.#unsent.size
+      const index = this.#sentCount + this.#unsent.size
       const bytes = encodeFrame([call, index, serialize(packet)] satisfies ValueFrame)
       this.#queueFrame(bytes)
     } catch (error) {
       return this.fail(error)
     }
-    if (this.#unsentBytes > LIMITS.unsentValuesBytesMax) this.fail(tooFast())
+    if (this.#unsentBytes > LIMITS.unsentValuesBytesMax) this.fail(overflowError())
   }
 
   /** Sends the queued values. It is bound to this call, because a shared Subject emits in its producer's context. */
@@ -143,10 +143,10 @@ export class CallReply {
         const queued = sendInOrder(cluster, message.from.uid, VALUES_TOPIC, bytes)
         if (queued !== undefined) await queued
         this.#unsent.delete(bytes)
-        this.#count += 1
+        this.#sentCount += 1
         this.#unsentBytes -= bytes.length
       }
-      if (this.#last !== undefined) this.#finish(this.#last)
+      if (this.#finalPacket !== undefined) this.#finish(this.#finalPacket)
     } catch (error) {
       this.fail(error)
     }
@@ -155,7 +155,7 @@ export class CallReply {
 
   /** Ends a call with its only value. Responses have no back-pressure, so a long value is streamed instead. */
   #finishWithValue(value: WritePacket): void {
-    this.#first = undefined
+    this.#heldFirst = undefined
     try {
       const json = JSON.stringify(this.#ports.serialize({ ...value, isDisposed: true }))
       if (json.length <= LIMITS.inlineResultLengthMax) return this.#respond(frameWithJson([0], json))
@@ -182,15 +182,17 @@ export class CallReply {
     if (this.#isOver) return
     try {
       const packet = this.#ports.serialize({ ...last, isDisposed: true })
-      this.#respond(encodeFrame([this.#count, packet] satisfies EndFrame))
+      this.#respond(encodeFrame([this.#sentCount, packet] satisfies EndFrame))
     } catch (error) {
       this.#ports.onError(error)
-      this.#respond(encodeFrame([this.#count, { err: INTERNAL_ERROR, isDisposed: true }] satisfies EndFrame))
+      this.#respond(
+        encodeFrame([this.#sentCount, { err: INTERNAL_ERROR, isDisposed: true }] satisfies EndFrame),
+      )
     }
   }
 }
 
-function tooFast(): SkeinError {
+function overflowError(): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_OUTBOX_FULL',
     `a handler is more than ${LIMITS.unsentValuesBytesMax} bytes ahead of its client; its stream was ended. Emit values more slowly, or in several calls`,

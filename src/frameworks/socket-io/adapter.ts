@@ -2,6 +2,9 @@
  * The adapter of one Socket.IO namespace. The base class serves most requests from other servers. Outgoing
  * requests are implemented here, because the base class only counts responses and would wait for a dead
  * server until the timeout.
+ *
+ * `server-group.ts` tracks the other servers and carries the messages. `recovery.ts` stores the sessions and
+ * broadcasts for connection state recovery.
  */
 
 import type { BroadcastOptions, ClusterMessage, ClusterResponse, Session } from 'socket.io-adapter'
@@ -27,9 +30,9 @@ type AckFlags = { readonly timeout?: number; readonly expectSingleResponse?: tru
 /** Collects the responses to a request that was sent to all other servers. */
 interface Collector {
   /** Handles one response. Returns true if it was that server's last. */
-  take(type: MessageType, answer: Answer, from: Uid): boolean
+  onResponse(type: MessageType, answer: Answer, from: Uid): boolean
   /** The server has finished responding or is gone. */
-  onSettled?(server: Uid): void
+  onServerDone?(server: Uid): void
   /** Called once, when all servers have finished or the request fails. */
   onEnd(error?: unknown): void
 }
@@ -40,7 +43,7 @@ interface PendingRequest {
   readonly timer: NodeJS.Timeout
 }
 
-const ANSWERS: readonly MessageType[] = [
+const RESPONSE_TYPES: readonly MessageType[] = [
   MessageType.RESTORE_SESSION_RESPONSE,
   MessageType.FETCH_SOCKETS_RESPONSE,
   MessageType.SERVER_SIDE_EMIT_RESPONSE,
@@ -54,7 +57,7 @@ let lastRequestId = 0
 export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
   readonly #group: ServerGroup
   readonly #timeoutMs: number
-  readonly #open = new Map<string, PendingRequest>()
+  readonly #pendingRequests = new Map<string, PendingRequest>()
   /** Undefined unless the server enables `connectionStateRecovery`. */
   readonly #recovery: Recovery | undefined
   readonly #origin = randomId()
@@ -98,28 +101,33 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
 
   override addSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
     this.#publishUnlessLocal(MessageType.SOCKETS_JOIN, { rooms }, options)
-    return super.addSockets(locally(options), rooms)
+    return super.addSockets(withLocalFlag(options), rooms)
   }
 
   override delSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
     this.#publishUnlessLocal(MessageType.SOCKETS_LEAVE, { rooms }, options)
-    return super.delSockets(locally(options), rooms)
+    return super.delSockets(withLocalFlag(options), rooms)
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): Promise<void> {
     this.#publishUnlessLocal(MessageType.DISCONNECT_SOCKETS, { close }, options)
-    return super.disconnectSockets(locally(options), close)
+    return super.disconnectSockets(withLocalFlag(options), close)
   }
 
   override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
-    const own = super.fetchSockets(locally(options))
+    const own = super.fetchSockets(withLocalFlag(options))
     if (options.flags?.local) return own
     const lists: unknown[][] = []
     await new Promise<void>((resolve, reject) => {
-      this.#gather(MessageType.FETCH_SOCKETS, { opts: plain(options) }, options.flags?.timeout, {
-        take: (_, { sockets }) => lists.push(sockets as unknown[]) > 0,
-        onEnd: (error) => (error === undefined ? resolve() : reject(error)),
-      })
+      this.#requestFromAll(
+        MessageType.FETCH_SOCKETS,
+        { opts: toWireOptions(options) },
+        options.flags?.timeout,
+        {
+          onResponse: (_, { sockets }) => lists.push(sockets as unknown[]) > 0,
+          onEnd: (error) => (error === undefined ? resolve() : reject(error)),
+        },
+      )
     })
     return [await own, ...lists].flat()
   }
@@ -128,8 +136,8 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     const ack = packet.at(-1)
     if (typeof ack !== 'function') return super.serverSideEmit(packet)
     const responses: unknown[] = []
-    this.#gather(MessageType.SERVER_SIDE_EMIT, { packet: packet.slice(0, -1) }, undefined, {
-      take: (_, answer) => responses.push(answer['packet']) > 0,
+    this.#requestFromAll(MessageType.SERVER_SIDE_EMIT, { packet: packet.slice(0, -1) }, undefined, {
+      onResponse: (_, answer) => responses.push(answer['packet']) > 0,
       onEnd: bindContext((error) => ack(error ?? null, responses)),
     })
   }
@@ -154,7 +162,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     const onOwnCount = (count: number) => {
       if (count > 0 || !needsClient) onCount(count)
     }
-    super.broadcastWithAck(packet, locally(options), onOwnCount, ack)
+    super.broadcastWithAck(packet, withLocalFlag(options), onOwnCount, ack)
   }
 
   override persistSession(session: SessionState): void {
@@ -172,8 +180,8 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
   /** Asks all other servers for a session. A closing server may hand it over to this one in the meantime. */
   #claimRemotely(pid: string, offset: string): Promise<Claim | null> {
     return new Promise((resolve) => {
-      this.#gather(MessageType.RESTORE_SESSION, { pid, offset }, undefined, {
-        take(_, { claim }) {
+      this.#requestFromAll(MessageType.RESTORE_SESSION, { pid, offset }, undefined, {
+        onResponse(_, { claim }) {
           if (claim !== undefined) resolve(claim as Claim | null)
           return true
         },
@@ -190,12 +198,14 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
   receive({ type, data }: AdapterMessage, from: Uid): void {
     const requestId = data?.requestId
     if (type === MessageType.ADAPTER_CLOSE) {
-      for (const id of requestId === undefined ? [...this.#open.keys()] : [requestId]) this.#settle(id, from)
-    } else if (ANSWERS.includes(type)) {
-      const open = this.#open.get(requestId!)
-      if (open?.missing.has(from) && open.collector.take(type, data!, from)) this.#settle(requestId!, from)
+      for (const id of requestId === undefined ? [...this.#pendingRequests.keys()] : [requestId])
+        this.#stopWaitingFor(id, from)
+    } else if (RESPONSE_TYPES.includes(type)) {
+      const open = this.#pendingRequests.get(requestId!)
+      if (open?.missing.has(from) && open.collector.onResponse(type, data!, from))
+        this.#stopWaitingFor(requestId!, from)
     } else if (type === MessageType.BROADCAST && requestId === undefined) {
-      const { rooms, except, flags } = data!['opts'] as Required<ReturnType<typeof plain>>
+      const { rooms, except, flags } = data!['opts'] as Required<ReturnType<typeof toWireOptions>>
       const options = { rooms: new Set(rooms), except: new Set(except), flags: flags ?? {} }
       this.#broadcastLocally(data!['packet'] as EventPacket, options, data!['stamp'] as Stamp | undefined)
     } else if (type === MessageType.RESTORE_SESSION) {
@@ -209,9 +219,13 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     } else this.onMessage({ type, data, uid: from, nsp: this.nsp.name } as ClusterMessage)
   }
 
+  /**
+   * Stops waiting for every server that is not in `servers`. A request that then awaits no server completes
+   * with the responses that it has.
+   */
   keepWaitingFor(servers: ReadonlySet<Uid>): void {
-    for (const [id, { missing }] of [...this.#open])
-      for (const server of [...missing]) if (!servers.has(server)) this.#settle(id, server)
+    for (const [id, { missing }] of [...this.#pendingRequests])
+      for (const server of [...missing]) if (!servers.has(server)) this.#stopWaitingFor(id, server)
   }
 
   protected override doPublish(message: ClusterMessage): Promise<string> {
@@ -227,7 +241,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
 
   #publishUnlessLocal(type: MessageType, data: object, options: BroadcastOptions): void {
     if (!options.flags?.local)
-      this.#group.publish(this.nsp.name, { type, data: { ...data, opts: plain(options) } })
+      this.#group.publish(this.nsp.name, { type, data: { ...data, opts: toWireOptions(options) } })
   }
 
   #gatherAcks(
@@ -242,8 +256,8 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     // For a request to one client, withhold the counts until it responds. Otherwise silence would look like
     // success.
     let withheld = expectSingleResponse ? 0 : undefined
-    this.#gather(MessageType.BROADCAST, { packet, opts: plain(options) }, timeout, {
-      take(type, answer, from) {
+    this.#requestFromAll(MessageType.BROADCAST, { packet, opts: toWireOptions(options) }, timeout, {
+      onResponse(type, answer, from) {
         if (type === MessageType.BROADCAST_CLIENT_COUNT) expected.set(from, answer['clientCount'] as number)
         else {
           received.set(from, (received.get(from) ?? 0) + 1)
@@ -251,7 +265,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
         }
         return expected.get(from) === (received.get(from) ?? 0)
       },
-      onSettled(server) {
+      onServerDone(server) {
         if (withheld !== undefined && received.size === 0) {
           withheld += 1
           return
@@ -263,48 +277,54 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     })
   }
 
-  #gather(type: MessageType, data: object, timeoutMs: number | undefined, collector: Collector): void {
+  /** Sends a request to the other servers, and passes the responses of the available ones to `collector`. */
+  #requestFromAll(
+    type: MessageType,
+    data: object,
+    timeoutMs: number | undefined,
+    collector: Collector,
+  ): void {
     const requestId = String(++lastRequestId)
     const missing = new Set(this.#group.answering)
     const expected = missing.size
     // The wording matches that of the Redis adapters.
     const onTimeout = () =>
-      this.#end(
+      this.#endRequest(
         requestId,
         new Error(`timeout reached: only ${expected - missing.size} responses received out of ${expected}`),
       )
     const timer = setTimeout(onTimeout, timeoutMs || this.#timeoutMs)
-    this.#open.set(requestId, { collector, missing, timer })
+    this.#pendingRequests.set(requestId, { collector, missing, timer })
     this.#group.publish(this.nsp.name, { type, data: { ...data, requestId } }, (error) => {
       // Ignore a failure for a server that is not awaited. Socket.IO cannot fail a broadcast early.
       const { peer } = error as { peer?: { uid: Uid } }
-      const isOfNoConcern = peer !== undefined && !missing.has(peer.uid)
-      if (isOfNoConcern || type === MessageType.BROADCAST) this.#group.report(error, this.nsp.name)
-      else this.#end(requestId, error)
+      const isNotAwaited = peer !== undefined && !missing.has(peer.uid)
+      if (isNotAwaited || type === MessageType.BROADCAST) this.#group.report(error, this.nsp.name)
+      else this.#endRequest(requestId, error)
     })
-    if (missing.size === 0) this.#end(requestId)
+    if (missing.size === 0) this.#endRequest(requestId)
   }
 
-  #settle(requestId: string, server: Uid): void {
-    const open = this.#open.get(requestId)
+  #stopWaitingFor(requestId: string, server: Uid): void {
+    const open = this.#pendingRequests.get(requestId)
     if (open === undefined || !open.missing.delete(server)) return
-    open.collector.onSettled?.(server)
-    if (open.missing.size === 0) this.#end(requestId)
+    open.collector.onServerDone?.(server)
+    if (open.missing.size === 0) this.#endRequest(requestId)
   }
 
-  #end(requestId: string, error?: unknown): void {
-    const open = this.#open.get(requestId)
+  #endRequest(requestId: string, error?: unknown): void {
+    const open = this.#pendingRequests.get(requestId)
     if (open === undefined) return
-    this.#open.delete(requestId)
+    this.#pendingRequests.delete(requestId)
     clearTimeout(open.timer)
     open.collector.onEnd(error)
   }
 }
 
-function locally(options: BroadcastOptions): BroadcastOptions {
+function withLocalFlag(options: BroadcastOptions): BroadcastOptions {
   return { ...options, flags: { ...options.flags, local: true } }
 }
 
-function plain({ rooms, except = new Set(), flags }: BroadcastOptions) {
+function toWireOptions({ rooms, except = new Set(), flags }: BroadcastOptions) {
   return { rooms: [...rooms], except: [...except], flags }
 }

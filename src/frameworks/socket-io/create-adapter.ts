@@ -18,7 +18,7 @@ export interface SocketIoAdapterOptions {
   readonly requestTimeoutMs?: number | undefined
 }
 
-const KNOWN = namesOf<SocketIoAdapterOptions>({ key: true, requestTimeoutMs: true })
+const OPTION_NAMES = namesOf<SocketIoAdapterOptions>({ key: true, requestTimeoutMs: true })
 
 /**
  * Creates the `adapter` option for one Socket.IO server. Throws `ERR_SKEIN_INVALID_OPTION`.
@@ -33,7 +33,7 @@ export function createAdapter(
 ): (namespace: { readonly name: string }) => Adapter {
   if (!isCluster(cluster))
     throw new InvalidOptionError('cluster', typeof cluster, 'a cluster; await joinCluster() first')
-  const reader = new Reader(options, '', KNOWN, new Map())
+  const reader = new Reader(options, '', OPTION_NAMES, new Map())
   const group = new ServerGroup(cluster, reader.optional('key', text(LIMITS.nameBytesMax), 'default'))
   const timeoutCheck = integer(1, LIMITS.timeoutMsMax)
   const timeoutMs = reader.optional('requestTimeoutMs', timeoutCheck, LIMITS.gatherTimeoutMs)

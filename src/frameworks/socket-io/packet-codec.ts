@@ -25,8 +25,8 @@ export function decodePacket(bytes: Uint8Array): unknown {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   if (view[0] !== WITH_PARTS) return JSON.parse(view.toString())
   let at = HEAD_BYTES + view.readUInt32LE(1)
-  const [value, places] = JSON.parse(view.toString('utf8', HEAD_BYTES, at)) as [unknown, [Path, number][]]
-  for (const [path, length] of places) {
+  const [value, locations] = JSON.parse(view.toString('utf8', HEAD_BYTES, at)) as [unknown, [Path, number][]]
+  for (const [path, length] of locations) {
     if (!(length >= 0 && at + length <= view.length)) throw new RangeError('a binary part is truncated')
     putAt(value, path, Buffer.from(view.subarray(at, at + length)))
     at += length
@@ -43,21 +43,21 @@ function withoutBinary(value: unknown, path: (string | number)[], parts: Part[])
     return null
   }
   const { toJSON } = value as { toJSON?: unknown }
-  const shown: unknown = typeof toJSON === 'function' ? toJSON.call(value) : value
-  if (typeof shown !== 'object' || shown === null) return shown
-  const source = shown as Record<string | number, unknown>
+  const jsonValue: unknown = typeof toJSON === 'function' ? toJSON.call(value) : value
+  if (typeof jsonValue !== 'object' || jsonValue === null) return jsonValue
+  const source = jsonValue as Record<string | number, unknown>
   let copy: typeof source | undefined
-  for (const key of Array.isArray(shown) ? shown.keys() : Object.keys(shown)) {
+  for (const key of Array.isArray(jsonValue) ? jsonValue.keys() : Object.keys(jsonValue)) {
     const item = source[key]
     if (typeof item !== 'object' || item === null) continue
     path.push(key)
     const plain = withoutBinary(item, path, parts)
     path.pop()
     if (plain === item) continue
-    copy ??= (Array.isArray(shown) ? [...shown] : { ...shown }) as typeof source
+    copy ??= (Array.isArray(jsonValue) ? [...jsonValue] : { ...jsonValue }) as typeof source
     copy[key] = plain
   }
-  return copy ?? shown
+  return copy ?? jsonValue
 }
 
 function bytesOf(value: object): Uint8Array | undefined {
