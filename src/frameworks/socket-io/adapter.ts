@@ -81,7 +81,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
           data: { archive },
         })
     this.#group.remove(this)
-    this.keepWaitingFor(new Set())
+    this.stopWaitingExceptFor(new Set())
   }
 
   override serverCount(): Promise<number> {
@@ -223,7 +223,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
    * Stops waiting for every server that is not in `servers`. A request that then awaits no server completes
    * with the responses that it has.
    */
-  keepWaitingFor(servers: ReadonlySet<Uid>): void {
+  stopWaitingExceptFor(servers: ReadonlySet<Uid>): void {
     for (const [id, { missing }] of [...this.#pendingRequests])
       for (const server of [...missing]) if (!servers.has(server)) this.#stopWaitingFor(id, server)
   }

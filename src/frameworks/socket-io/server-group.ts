@@ -27,7 +27,7 @@ export interface GroupAdapter {
   readonly nsp: { readonly name: string; readonly server: unknown }
   receive(message: AdapterMessage, from: Uid): void
   /** Stops waiting for responses from any server that is not in `servers`. */
-  keepWaitingFor(servers: ReadonlySet<Uid>): void
+  stopWaitingExceptFor(servers: ReadonlySet<Uid>): void
   listenerCount(event: 'error'): number
   emit(event: 'error', error: unknown): unknown
 }
@@ -54,7 +54,7 @@ export class ServerGroup {
     this.#key = key
     this.#topic = `socket.io/${key}`
     this.#servers = new ServerList(cluster, this.#topic, () => {
-      for (const adapter of this.#adapters.values()) adapter.keepWaitingFor(this.answering)
+      for (const adapter of this.#adapters.values()) adapter.stopWaitingExceptFor(this.answering)
     })
   }
 

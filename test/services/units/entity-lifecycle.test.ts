@@ -253,7 +253,7 @@ describe('the states of entities', () => {
     states.wake('none')
     states.record('empty', Uint8Array.of())
     states.record('é', bytes)
-    for (const id of 'xy') states.rest(id, bytes)
+    for (const id of 'xy') states.passivate(id, bytes)
     bytes.fill(0)
     const read = statesIn(await states.checkpoint().bytes())
     expect([...read.running].map((id) => read.of(id)?.join())).toEqual([undefined, '', '7'])

@@ -109,8 +109,8 @@ export class UnitRun {
     const { states, number } = this
     const steps = ++this.steps
     states.record(HEAD, Buffer.from(`${number} ${steps}`))
-    states.rest(`${steps}`, Buffer.from(`step ${steps} of run ${number}`.padEnd(64)))
-    states.rest(`${steps - STEPS_KEPT}`, undefined)
+    states.passivate(`${steps}`, Buffer.from(`step ${steps} of run ${number}`.padEnd(64)))
+    states.passivate(`${steps - STEPS_KEPT}`, undefined)
   }
 
   private async saveNow(): Promise<void> {
@@ -152,7 +152,7 @@ export function stepsIn(snapshot: Uint8Array, runs: readonly UnitRun[]): Readonl
     .map(Number) as [number, number]
   const recent = Array.from({ length: Math.min(steps, STEPS_KEPT) }, (_, i) => `${steps - i}`)
   // A TypeError in a unit fails the simulation.
-  if (entries.size !== 1 + recent.length || !recent.every((id) => entries.get(id)?.isResting))
+  if (entries.size !== 1 + recent.length || !recent.every((id) => entries.get(id)?.isPassivated))
     throw new TypeError(
       `the state of run ${number} after ${steps} steps has the entities ${[...entries.keys()]}`,
     )

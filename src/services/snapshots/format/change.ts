@@ -34,8 +34,8 @@ export function changeOf(
   let length = 0
   for (const id of ids) {
     const found = entries.get(id)
-    const entry = found ?? { id, state: undefined, isResting: false }
-    operations.push([found === undefined ? DELETE : found.isResting ? PASSIVATED : RUNNING, entry])
+    const entry = found ?? { id, state: undefined, isPassivated: false }
+    operations.push([found === undefined ? DELETE : found.isPassivated ? PASSIVATED : RUNNING, entry])
     length += 1 + entryBytes(entry)
     if (length > lengthMax) return undefined
   }
@@ -45,7 +45,7 @@ export function changeOf(
 /** Returns undefined if the state is so large that it should be written as a full snapshot. */
 export function replacementBy(state: Uint8Array): Uint8Array | undefined {
   if (state.length > SNAPSHOT_LIMITS.smallChangeBytes) return undefined
-  const entry = { id: '', state, isResting: false }
+  const entry = { id: '', state, isPassivated: false }
   return encode([[REPLACE, entry]], 1 + entryBytes(entry))
 }
 

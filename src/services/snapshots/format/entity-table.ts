@@ -14,7 +14,7 @@ export interface Entry {
   readonly id: string
   readonly state: Uint8Array | undefined
   /** True if the entity is passivated. */
-  readonly isResting: boolean
+  readonly isPassivated: boolean
 }
 
 export function bufferOf(bytes: Uint8Array): Buffer {
@@ -42,21 +42,21 @@ export function entryEnd(bytes: Buffer, at: number): number {
 }
 
 /** The state is a view of `bytes`. */
-export function readEntry(bytes: Buffer, at: number, isResting: boolean): Entry {
+export function readEntry(bytes: Buffer, at: number, isPassivated: boolean): Entry {
   const idEnd = at + HEAD_BYTES + bytes.readUInt16LE(at)
   const length = bytes.readUInt32LE(at + 2)
   const state = length === NO_STATE ? undefined : bytes.subarray(idEnd, idEnd + length)
-  return { id: bytes.toString('utf8', at + HEAD_BYTES, idEnd), state, isResting }
+  return { id: bytes.toString('utf8', at + HEAD_BYTES, idEnd), state, isPassivated }
 }
 
 export function* readTable(table: Uint8Array): Sliced<Map<string, Entry>> {
   const bytes = bufferOf(table)
   const entries = new Map<string, Entry>()
-  let isResting = false
+  let isPassivated = false
   for (let at = 0; at < bytes.length; at = entryEnd(bytes, at)) {
-    const entry = readEntry(bytes, at, isResting)
-    isResting ||= entries.has(entry.id)
-    entries.set(entry.id, isResting === entry.isResting ? entry : { ...entry, isResting })
+    const entry = readEntry(bytes, at, isPassivated)
+    isPassivated ||= entries.has(entry.id)
+    entries.set(entry.id, isPassivated === entry.isPassivated ? entry : { ...entry, isPassivated })
     if (entries.size % SNAPSHOT_LIMITS.sliceEntries === 0) yield
   }
   return entries
@@ -64,17 +64,17 @@ export function* readTable(table: Uint8Array): Sliced<Map<string, Entry>> {
 
 export function* writeTable(entries: Iterable<Entry>): Sliced<Uint8Array> {
   const { sliceEntries, sliceBytes } = SNAPSHOT_LIMITS
-  const [running, resting]: [Entry[], Entry[]] = [[], []]
+  const [running, passivated]: [Entry[], Entry[]] = [[], []]
   let length = 0
   yield* visitAll(entries, sliceEntries, (entry) => {
-    const group = entry.isResting ? resting : running
+    const group = entry.isPassivated ? passivated : running
     group.push(entry)
     length += entryBytes(entry)
   })
-  const marker = resting.slice(0, 1)
+  const marker = passivated.slice(0, 1)
   const bytes = Buffer.allocUnsafe(length + (marker[0] === undefined ? 0 : entryBytes(marker[0])))
   let [at, pausedAt, count] = [0, 0, 0]
-  for (const group of [running, marker, resting])
+  for (const group of [running, marker, passivated])
     for (const entry of group) {
       at = writeEntry(bytes, at, entry)
       if (++count % sliceEntries !== 0 && at - pausedAt < sliceBytes) continue

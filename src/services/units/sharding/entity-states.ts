@@ -27,7 +27,7 @@ export class EntityStates implements UnitState {
   #undo: Undo = { entries: new Map(), next: undefined }
   #revision = 0
   #size = 0
-  #restingCount = 0
+  #passivatedCount = 0
 
   constructor(clock = systemClock) {
     this.#clock = clock
@@ -54,7 +54,7 @@ export class EntityStates implements UnitState {
   }
 
   get restingCount(): number {
-    return this.#restingCount
+    return this.#passivatedCount
   }
 
   /** The entity's last recorded state. */
@@ -65,21 +65,21 @@ export class EntityStates implements UnitState {
   /** Marks the entity as running, with its previous state. */
   wake(id: string): void {
     const last = this.#entries.get(id)
-    if (last?.isResting !== false) this.#replace(id, last, { id, state: last?.state, isResting: false })
+    if (last?.isPassivated !== false) this.#replace(id, last, { id, state: last?.state, isPassivated: false })
   }
 
   /** Records the state of a running entity. */
   record(id: string, state: State): void {
     const last = this.#entries.get(id)
-    if (last?.isResting === false && isSame(last.state, state)) return
-    this.#replace(id, last, { id, state: state && new Uint8Array(state), isResting: false })
+    if (last?.isPassivated === false && isSame(last.state, state)) return
+    this.#replace(id, last, { id, state: state && new Uint8Array(state), isPassivated: false })
   }
 
   /** Marks the entity as passivated. One without state is removed. */
-  rest(id: string, state: State): void {
+  passivate(id: string, state: State): void {
     const last = this.#entries.get(id)
     if (last === undefined && state === undefined) return
-    this.#replace(id, last, state && { id, state: new Uint8Array(state), isResting: true })
+    this.#replace(id, last, state && { id, state: new Uint8Array(state), isPassivated: true })
   }
 
   checkpoint(): Checkpoint {
@@ -115,11 +115,11 @@ export class EntityStates implements UnitState {
   #adjustTotals(entry: Entry | undefined, sign: 1 | -1): void {
     if (entry === undefined) return
     this.#size += sign * entryBytes(entry)
-    if (entry.isResting) this.#restingCount += sign
+    if (entry.isPassivated) this.#passivatedCount += sign
   }
 
-  *#ids(areResting: boolean): Generator<string> {
-    for (const { id, isResting } of this.#entries.values()) if (isResting === areResting) yield id
+  *#ids(arePassivated: boolean): Generator<string> {
+    for (const { id, isPassivated } of this.#entries.values()) if (isPassivated === arePassivated) yield id
   }
 }
 

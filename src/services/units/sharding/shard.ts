@@ -415,7 +415,7 @@ export class Entities {
     if (sequence < resident.lastRecorded) return
     resident.isStateless = snapshot === undefined
     if (snapshot === null) {
-      this.#states.rest(id, undefined)
+      this.#states.passivate(id, undefined)
       void this.#passivate(resident)
     } else this.#states.record(id, stateOf(id, snapshot))
     resident.lastRecorded = sequence
@@ -436,7 +436,7 @@ export class Entities {
         const snapshot = await resident.entity.snapshot?.()
         // A newer state was saved meanwhile. Try again after the queued messages.
         if (sequence < resident.lastRequested) return void this.#passivate(resident, false)
-        this.#states.rest(id, snapshot === null ? undefined : stateOf(id, snapshot))
+        this.#states.passivate(id, snapshot === null ? undefined : stateOf(id, snapshot))
         resident.lastRecorded = sequence
       }
       await stopOne(resident)

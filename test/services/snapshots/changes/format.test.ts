@@ -44,9 +44,9 @@ test('a large shard is encoded over several turns, unaffected by changes meanwhi
 test('the bytes of a change are stable', () => {
   const states = new EntityStates()
   states.wake('a')
-  states.rest('b', Uint8Array.of(7))
+  states.passivate('b', Uint8Array.of(7))
   states.wake('c')
-  states.rest('c', undefined)
+  states.passivate('c', undefined)
   const bytes = Buffer.concat([states.checkpoint().change!, replacementBy(Uint8Array.of(9))!])
   expect(bytes.toString('hex')).toBe(
     '000100ffffffff61' + '010100010000006207' + '020100ffffffff63' + '0300000100000009',

@@ -179,7 +179,7 @@ test('a custom store that replaces save() gets every state in full', async () =>
 
 test('deleted entities leave the disk', async () => {
   const { platter, work, claim, link } = await begin(new Workload(1, 300, 1000))
-  for (const id of [...work.states.running]) work.states.rest(id, undefined)
+  for (const id of [...work.states.running]) work.states.passivate(id, undefined)
   await work.save(claim, 3)
   expect(Math.max(...platter.files.get('shard')!.stored.map(({ bytes }) => bytes.length))).toBeLessThan(
     10_000,

@@ -10,7 +10,7 @@ export type Contents = Readonly<Record<string, string>>
 export function contentsOf(snapshot: Uint8Array | undefined): Contents {
   const entries = [...atOnce(readTable(snapshot ?? new Uint8Array())).values()]
   return Object.fromEntries(
-    entries.map(({ id, state, isResting }) => [id, `${isResting ? 'resting' : 'running'} ${state}`]),
+    entries.map(({ id, state, isPassivated }) => [id, `${isPassivated ? 'resting' : 'running'} ${state}`]),
   )
 }
 
@@ -37,7 +37,7 @@ export class Workload {
   step(): void {
     const [id, choice] = [`é${Math.floor(this.#random() * this.entities)}`, this.#random()]
     if (choice < 0.85) return this.#set(id, choice < 0.6 ? 'running' : 'resting')
-    this.states.rest(id, undefined)
+    this.states.passivate(id, undefined)
     delete this.#model[id]
   }
 
