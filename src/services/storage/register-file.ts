@@ -5,7 +5,7 @@
  * value. A write syncs the first half before it touches the second. So neither a crash during a write nor
  * damage to one half can roll back a value whose write has completed. The authority stores its votes in one.
  */
-import { open, readFile, rename } from 'node:fs/promises'
+import { constants, open, readFile, rename } from 'node:fs/promises'
 import zlib from 'node:zlib'
 import { writeDurably } from './durable-file.js'
 import { type OnFault, storageError, WriteMonitor } from './faults.js'
@@ -13,6 +13,12 @@ import type { Register } from './storage.js'
 
 const HEADER_BYTES = 8
 const HALF_BYTES_MIN = 16 * 1024
+
+/**
+ * Liveness: each file operation costs a turn of the event loop, which takes seconds on an overloaded node, and a
+ * vote waits for all of them. So on Linux a write syncs itself. Elsewhere `O_DSYNC` may not flush the disk's cache.
+ */
+const WRITE_SYNCS = process.platform === 'linux'
 
 export class RegisterFile implements Register {
   readonly #monitor: WriteMonitor
@@ -57,18 +63,19 @@ export class RegisterFile implements Register {
   }
 
   async #overwrite(frame: Buffer): Promise<void> {
-    const file = await open(this.path, 'r+')
+    const file = await open(this.path, constants.O_RDWR | (WRITE_SYNCS ? constants.O_DSYNC : 0))
     try {
       for (const half of this.#order) {
         // If this write fails, the next one starts with the same half, so that the other stays intact.
         this.#order = [half, 1 - half]
         const { bytesWritten } = await file.write(frame, 0, frame.length, half * this.#halfBytes)
         if (bytesWritten < frame.length) throw new Error('the disk accepted only a part of the write')
-        await file.datasync()
+        if (!WRITE_SYNCS) await file.datasync()
       }
       this.#order = [0, 1]
     } finally {
-      await file.close()
+      // The outcome is known, and closing cannot change it.
+      file.close().catch(() => {})
     }
   }
 
