@@ -101,6 +101,7 @@ export class Authority {
       const timer = runtime.clock.schedule(Math.floor(timeoutMs / 2), () => this.#giveUpVote())
       signal.addEventListener('abort', () => timer.cancel())
     })
+    runtime.shutdown.add('handOverUnits', () => this.#driver?.submit({ type: 'handOver' }))
     cluster.once('listening', () => {
       if (this.#loadedState?.record !== undefined) this.start()
     })
@@ -157,6 +158,11 @@ export class Authority {
   /** The last record that this node has committed. Undefined unless it is the elected coordinator. */
   get committed(): AuthorityRecord | undefined {
     return this.#machine?.committed
+  }
+
+  /** True on the coordinator while a change of voters must go before the moves of units (V2). */
+  get isQuorumAtRisk(): boolean {
+    return this.#machine?.isQuorumAtRisk === true
   }
 
   get #wait(): AuthorityWait | undefined {

@@ -54,6 +54,25 @@ test('a leaver whose handover hangs gives up its vote at half of its deadline, a
   expect(factsOf(c)).toMatchObject({ hasLease: true, wait: undefined })
 })
 
+test.each([
+  { leavers: 4, voters: 2 },
+  { leavers: 2, voters: 6 },
+])(
+  '$leavers of six members hand over slowly, and $voters keep their votes meanwhile',
+  async ({ leavers, voters }) => {
+    await using run = await deploy(6, DISKS)
+    const { nodes } = run.test
+    const leaving = nodes.slice(0, leavers)
+    for (const node of leaving)
+      node.singleton(`slow-${node.self.nodeId}`, { run: () => new Promise(() => {}) })
+    await run.test.advance(2000)
+    for (const node of leaving) void node.shutdown({ timeoutMs: 20_000 })
+    await run.test.advance(3000)
+    expect(factsOf(nodes[0])).toMatchObject({ voters, hasLease: true })
+    expect(run.owners()).toEqual([`node-${leavers}`])
+  },
+)
+
 test('the durable voters alone are a quorum after a power failure, even if they are a minority', async () => {
   const each = (index: number) => (index < 3 ? DISKS : {})
   await using run = await deploy(7, { downing, each })

@@ -41,6 +41,8 @@ export class Follower {
   hasNews = true
   /** No quorum needs the vote of this member any more. */
   isDismissed = false
+  /** This member is leaving, and has begun to hand over its units (V2). */
+  isHandingOver = false
   #isForced = false
   #isRetiring = false
   #hasSeenCommit = false
@@ -73,7 +75,7 @@ export class Follower {
 
   /** This leaver gives up its vote, although it may still hold a lease (V2). */
   retire(): void {
-    this.#isRetiring = this.hasNews = true
+    if (!this.#isRetiring) this.#isRetiring = this.hasNews = true
   }
 
   /** True if the last accepted record lists this member as a voter or a holder. */

@@ -17,6 +17,7 @@ import type { AuthorityEffect, AuthorityInput, AuthoritySettings, View, VoterSta
 import { type Grant, type Message, waitFor } from './messages.js'
 import { hasIsolatingRules, Peers } from './peers.js'
 import { type Pending, PendingWaits } from './pending.js'
+import { quorumNeedsLeavers } from './reconfiguration.js'
 import type { AuthorityRecord } from './record.js'
 import { RevocationTimes } from './revocations.js'
 import { precedenceMs, renewalMs, retryMs } from './timing.js'
@@ -83,10 +84,12 @@ export class AuthorityMachine {
     return this.#role instanceof Coordinator ? this.#role.committed : undefined
   }
 
-  /**
-   * The addresses that the node should dial, because refusal can allow a new history, and silence cannot
-   * (A7).
-   */
+  /** V2. False unless this node is the elected coordinator. */
+  get isQuorumAtRisk(): boolean {
+    return this.#role instanceof Coordinator && this.#role.isQuorumAtRisk
+  }
+
+  /** The addresses that the node should dial. Refusal can allow a new history, and silence cannot (A7). */
   get probed(): readonly Address[] {
     return this.#role instanceof Candidate ? this.#role.probed : []
   }
@@ -177,6 +180,9 @@ export class AuthorityMachine {
       case 'copies':
         if (role instanceof Coordinator) role.proposeCopies(input.copies)
         return
+      case 'handOver':
+        this.follower.isHandingOver = true
+        return
       case 'retire':
         return this.follower.retire()
       case 'release':
@@ -252,6 +258,7 @@ export class AuthorityMachine {
     this.#revocationTimes.note(this.record, context.nowMs)
     this.#chooseCoordinator(nowMs)
     context.wakeAt(this.#choice.overdueAtMs)
+    if (follower.isHandingOver && quorumNeedsLeavers(context, this.record)) follower.retire()
     this.#acceptor.flush()
     follower.answer(nowMs, renewalMs(this.#leaseMs))
     if (follower.wait !== undefined) this.#waitsSinceMs ??= context.nowMs

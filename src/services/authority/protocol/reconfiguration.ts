@@ -6,8 +6,10 @@
 
 import { compareAddress, sameAddress } from '../../../core/model/address.js'
 import { memoized } from '../../../core/model/memoized.js'
+import type { Context } from './context.js'
 import { type AnsweredPeer, isInReach, type Peer, type Peers } from './peers.js'
-import type { Voter } from './record.js'
+import { isQuorum } from './quorum.js'
+import { type AuthorityRecord, allVoters, isIsolating, type Voter } from './record.js'
 
 export function voterOf({ member, status }: AnsweredPeer, since: number, id = status.id): Voter {
   const { uid, nodeId, address, roles, upNumber } = member
@@ -70,6 +72,29 @@ export function countedVoters(
   const stays = (voter: Voter) =>
     !replaced.has(voter) && (keepsVote(peers.get(voter.uid)) || isRestarting(voter))
   return merged(voters, voters.filter(stays), joining)
+}
+
+/**
+ * V2: true if some voters stay, but are no quorum by themselves. The change of voters must then not wait for the
+ * handover, whose load falls on those few members.
+ */
+export function quorumNeedsLeavers(
+  { peers, settings, arbiter }: Context,
+  record: AuthorityRecord | undefined,
+): boolean {
+  if (record === undefined || !isIsolating(record) || arbiter !== undefined) return false
+  const staying = allVoters(record).filter(({ uid }) => peers.get(uid)?.member.status === 'up')
+  return staying.length > 0 && !isQuorum(settings.rule, record, new Set(staying.map(({ id }) => id)))
+}
+
+/** V2: true while `record` has no quorum without the leavers that have given up their votes. */
+export function quorumNeedsRetired({ peers, settings }: Context, record: AuthorityRecord): boolean {
+  const retired = new Set(
+    peers.all.filter(({ status }) => status?.isRetiring).map(({ member }) => member.uid),
+  )
+  if (retired.size === 0) return false
+  const others = allVoters(record).filter(({ uid }) => !retired.has(uid))
+  return !isQuorum(settings.rule, record, new Set(others.map(({ id }) => id)))
 }
 
 /** The same voters, each with its entry among the holders if it has one. */

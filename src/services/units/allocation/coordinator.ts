@@ -169,7 +169,9 @@ export class Coordinator {
     this.#ask(term, silent, nowMs)
     const mayAssign = this.#isComplete ? !this.#awaitsOffers(silent, current, nowMs) : silent.length === 0
     // Wait for this node's own report, which a slow disk can delay: other offers are compared with its own.
-    if (!silent.some(({ uid }) => uid === this.#self)) this.#allocate(current, mayAssign, nowMs)
+    const hasOwnReport = !silent.some(({ uid }) => uid === this.#self)
+    // Liveness (V2): starting the leavers' units would slow the few members that must first become the quorum.
+    if (hasOwnReport && leases?.isQuorumAtRisk !== true) this.#allocate(current, mayAssign, nowMs)
     for (const peer of this.#peers.values()) {
       const message = peer.nextAssignment(term, nowMs, UNIT_LIMITS.repeatMs)
       if (message !== undefined) this.#emit({ type: 'send', to: peer.uid, message })
