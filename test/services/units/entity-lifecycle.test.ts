@@ -233,11 +233,11 @@ describe('the states of entities', () => {
       ['record', ONE, true],
       ['record', ONE, false],
       ['record', undefined, true],
-      ['rest', undefined, true],
-      ['rest', undefined, false],
+      ['passivate', undefined, true],
+      ['passivate', undefined, false],
       ['record', undefined, true],
-      ['rest', ONE, true],
-      ['rest', Uint8Array.of(2), true],
+      ['passivate', ONE, true],
+      ['passivate', Uint8Array.of(2), true],
       ['wake', ONE, true],
     ] as const
     for (const [at, [method, state, isChange]] of steps.entries()) {

@@ -50,7 +50,7 @@ export class Workload {
 
   #set(id: string, kind: 'running' | 'resting'): void {
     const state = `${++this.#steps}`.padEnd(this.stateBytes, '.')
-    this.states[kind === 'running' ? 'record' : 'rest'](id, Buffer.from(state))
+    this.states[kind === 'running' ? 'record' : 'passivate'](id, Buffer.from(state))
     this.#model[id] = `${kind} ${state}`
   }
 }
