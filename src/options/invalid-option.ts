@@ -34,7 +34,7 @@ export function refuseUnknownKeys(source: object, known: readonly string[], pref
     const near = intendedName(key, known) ?? nearest(key, known)
     const value = (source as Record<string, unknown>)[key]
     if (near !== undefined) throw unknownOption(prefix, key, value, near)
-    throw new InvalidOptionError(`${prefix}${key}`, value, `one of ${known.join(', ')}`)
+    throw new InvalidOptionError(`${prefix}${key}`, redacted(value), `one of ${known.join(', ')}`)
   }
 }
 
@@ -44,5 +44,14 @@ export function unknownOption(
   value: unknown,
   meant: string,
 ): InvalidOptionError {
-  return new InvalidOptionError(`${prefix}${key}`, value, `${prefix}${meant} (no option has this name)`)
+  return new InvalidOptionError(
+    `${prefix}${key}`,
+    redacted(value),
+    `${prefix}${meant} (no option has this name)`,
+  )
+}
+
+/** An unknown key may be a misspelled `secret`, `token` or `tls`, so strings and objects are hidden. */
+function redacted(value: unknown): unknown {
+  return typeof value === 'string' || (typeof value === 'object' && value !== null) ? '(not shown)' : value
 }

@@ -495,3 +495,11 @@ describe('defaults', () => {
     expect(fault({ seeds: seeds(3) }).message).toMatch(/3 seeds.*keepMajority\(\).*manual\(\)/)
   })
 })
+
+it.each([{ secrets: 'hunter2' }, { secrets: ['hunter2'] }, { credentials: { key: 'hunter2' } }])(
+  'hides the value of the unknown option %j',
+  (given) => {
+    const { message, value } = fault(given)
+    expect(JSON.stringify([message, value])).not.toContain('hunter2')
+  },
+)
