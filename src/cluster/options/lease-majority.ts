@@ -31,7 +31,8 @@ const checkSpelling = spellingOf<LeaseMajorityOptions>({
 export function leaseMajority(options: LeaseMajorityOptions): LeasedStrategy {
   checkSpelling(options)
   const { lease, ...rule } = options
-  return { ...leaseMajorityRule(rule), lease, forgetsRemoved: lease.note === undefined }
+  // A missing lease is reported by the validation in `check-downing.ts`.
+  return { ...leaseMajorityRule(rule), lease, forgetsRemoved: lease?.note === undefined }
 }
 
 export function leaseOf(strategy: DowningStrategy): Lease | undefined {
