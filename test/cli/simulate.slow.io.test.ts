@@ -151,6 +151,8 @@ describe('skein simulate', () => {
     [['--diagram', 'no-such-folder/a.svg'], /the diagram cannot be written: ENOENT/],
     [['--set', 'observersMax'], /expected NAME=VALUE, as observersMax=2/],
     [['--set', 'observerMax=2'], /the settings cannot be used: settings has "observerMax": expected only/],
+    [['--set', 'strategy=.5'], /strategy is 0\.5/],
+    [['--scenario', 'scale', '--nodes', '2'], /--nodes is at least 3/],
     [['--set', 'strategy=best'], /settings\.strategy is "best": expected one of/],
     [['--plan', 'no-such-file'], /the plan cannot be used: ENOENT/],
   ])('wrong flags end with one sentence: %s', async (flags, message) => {

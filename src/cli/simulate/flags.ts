@@ -35,7 +35,8 @@ export function setting(
   const [, name, text] = /^(\w+)=(.+)$/.exec(value) ?? []
   if (name === undefined || text === undefined)
     throw new InvalidArgumentError('expected NAME=VALUE, as observersMax=2')
-  return { ...before, [name]: /^(true|false|[\d.]+)$/.test(text) ? JSON.parse(text) : text }
+  if (text === 'true' || text === 'false') return { ...before, [name]: text === 'true' }
+  return { ...before, [name]: /^\d*\.?\d+$/.test(text) ? Number(text) : text }
 }
 
 /** Longest first, so that a time is written with the largest one that fits. */

@@ -112,6 +112,7 @@ async function run(command: Command, flags: SimulateFlags): Promise<void> {
   if (scenario === SCALE || (scenario === undefined && nodes.min >= SCALE_FROM_NODES)) {
     warnIgnored(command, NOT_FOR_SCALE, `is ignored by the scenario ${SCALE}`)
     const seeds = 3
+    if (nodes.max < seeds) command.error(`error: --nodes is at least ${seeds} for the scenario ${SCALE}`)
     if (crash > nodes.max - seeds)
       command.error(
         `error: --crash is at most ${nodes.max - seeds} for ${nodes.max} nodes, because the seeds keep running`,
