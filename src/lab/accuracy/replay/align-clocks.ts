@@ -31,7 +31,8 @@ function edgeOverMiddle(sentMs: Float64Array, arrivedMs: Float64Array): readonly
     if (hull.length === 1 && sentMs[beat] === sentMs[hull[0]!]) continue
     hull.push(beat)
   }
-  const middleMs = ((sentMs[0] ?? 0) + (sentMs.at(-1) ?? 0)) / 2
+  // Lost heartbeats at either end do not count, so the middle always lies within the hull.
+  const middleMs = ((sentMs[hull[0] ?? 0] ?? 0) + (sentMs[hull.at(-1) ?? 0] ?? 0)) / 2
   const after = Math.max(
     1,
     hull.findIndex((beat) => sentMs[beat]! >= middleMs),
