@@ -16,6 +16,7 @@ export interface LegListener {
 }
 
 export class TcpLeg implements LaneSocket {
+  readonly writev?: (parts: readonly Uint8Array[]) => number
   whyNotUnix: WhyNotUnix | undefined
   private owner: LaneSocketHandler | undefined
   private ownerReads = true
@@ -27,6 +28,7 @@ export class TcpLeg implements LaneSocket {
     private readonly socket: LaneSocket,
     private readonly listener: LegListener,
   ) {
+    if (socket.writev !== undefined) this.writev = socket.writev.bind(socket)
     socket.attach({
       onData: (bytes, from, to) =>
         this.owner?.onData(bytes, from, to) ?? this.readMessage(bytes.subarray(from, to)),
@@ -69,6 +71,10 @@ export class TcpLeg implements LaneSocket {
   setReading(on: boolean): void {
     this.ownerReads = on
     if (this.owner !== undefined) this.socket.setReading(on)
+  }
+
+  spin(micros: number, task: () => void): boolean {
+    return this.socket.spin?.(micros, task) ?? false
   }
 
   shutdown(): void {
