@@ -289,3 +289,11 @@ describe('an event stream that is blocked', () => {
     expect(response.sent).toEqual(sent)
   })
 })
+
+it('stops counting a stream that the server has ended', () => {
+  const { ask, host, feed } = rig()
+  const response = ask('get', '/events', { accept: 'text/event-stream' })
+  expect(host.isFollowed).toBe(true)
+  feed.end('over')
+  expect([response.sent.at(-1), host.isFollowed]).toEqual(['end', false])
+})

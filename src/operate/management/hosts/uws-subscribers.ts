@@ -123,6 +123,8 @@ const COMMENT = Buffer.from(KEEP_ALIVE)
 export class UwsStreamSubscriber implements Subscriber {
   readonly subscription: Subscription
   readonly medium = eventStreams
+  /** Called once, whichever side ends the stream. */
+  onClosed = (): void => {}
   readonly #response: UwsResponse
   readonly #setting: UwsSetting
   #isOpen = true
@@ -176,6 +178,7 @@ export class UwsStreamSubscriber implements Subscriber {
   }
 
   closed(): void {
+    if (this.#isOpen) this.onClosed()
     this.#isOpen = false
     clearTimeout(this.#commentTimer)
   }

@@ -214,9 +214,11 @@ export class UwsHost implements Host {
     response.writeStatus(statusLine(200))
     for (const [name, value] of Object.entries(STREAM_HEADERS)) response.writeHeader(name, value)
     const subscriber = new UwsStreamSubscriber(subscription, response, this.#setting)
+    subscriber.onClosed = () => {
+      this.#streams -= 1
+    }
     this.#streams += 1
     answer.onAborted = () => {
-      this.#streams -= 1
       subscriber.closed()
       this.#router.dismiss(subscriber)
     }
