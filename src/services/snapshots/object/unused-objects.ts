@@ -11,6 +11,8 @@ interface UnitObjects {
   readonly mayExist: ReadonlyMap<string, SnapshotPosition>
   /** Deleted keys that the record may still list. */
   readonly deleted: ReadonlySet<string>
+  /** The value of `mayExist` at the last call of `of`. `clear` keeps the objects that were added later. */
+  readonly examined?: ReadonlyMap<string, SnapshotPosition> | undefined
 }
 
 const NOTHING: UnitObjects = { mayExist: new Map(), deleted: new Set() }
@@ -25,17 +27,22 @@ export class UnusedObjects {
 
   /** Records that these objects may exist. */
   touch(unit: string, positions: readonly SnapshotPosition[]): void {
-    const { mayExist, deleted } = this.#units.get(unit) ?? NOTHING
+    const { mayExist, deleted, examined } = this.#units.get(unit) ?? NOTHING
     const added = positions.map((position) => [this.#keyOf(unit, position), position] as const)
     const all = new Map([...mayExist, ...added].filter(([key]) => !deleted.has(key)))
-    this.#units.set(unit, { mayExist: new Map([...all].slice(-SNAPSHOT_LIMITS.unusedMax)), deleted })
+    this.#units.set(unit, {
+      mayExist: new Map([...all].slice(-SNAPSHOT_LIMITS.unusedMax)),
+      deleted,
+      examined,
+    })
     evictOldest(this.#units)
   }
 
   /** The objects to delete if only `referenced` remain referenced. */
   of(unit: string, referenced: readonly SnapshotPosition[]): readonly SnapshotPosition[] {
     const stays = new Set(referenced.map((position) => this.#keyOf(unit, position)))
-    const { mayExist } = this.#units.get(unit) ?? NOTHING
+    const { mayExist, deleted } = this.#units.get(unit) ?? NOTHING
+    this.#units.set(unit, { mayExist, deleted, examined: mayExist })
     return [...mayExist].filter(([key]) => !stays.has(key)).map(([, position]) => position)
   }
 
@@ -51,6 +58,11 @@ export class UnusedObjects {
     const left = keys.flatMap((key, i) =>
       isGone(key, i) ? [] : [[key, positions[i] as SnapshotPosition] as const],
     )
-    this.#units.set(unit, { mayExist: new Map(left), deleted: new Set(keys.filter(isGone)) })
+    const { mayExist, examined } = this.#units.get(unit) ?? NOTHING
+    const added = [...mayExist].filter(([key]) => !examined?.has(key) && !keys.includes(key))
+    this.#units.set(unit, {
+      mayExist: new Map([...left, ...added].slice(-SNAPSHOT_LIMITS.unusedMax)),
+      deleted: new Set(keys.filter(isGone)),
+    })
   }
 }
