@@ -177,7 +177,7 @@ export class MutualRemoval {
       return { ...peer, outcome: 'waits', why: `${reason}: the smaller one yields` }
     for (const [other, { heardMs }] of this.survivors)
       if (heardMs < (this.redialledMs as number)) this.survivors.delete(other)
-    if (this.survivors.size === 0) return this.stopWaiting()
+    if (!this.isRefused()) return this.stopWaiting()
     const theirs = [...this.survivors.keys()].sort()
     const ours = this.context
       .currentMembers()

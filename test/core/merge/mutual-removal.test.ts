@@ -122,3 +122,11 @@ it('attributes an answer to the member last removed at the address', () => {
   sides.refusedBy(uid(9), at(3))
   expect(sides.decide()?.nodeId).toBe('n4')
 })
+
+it('does not yield if the only rejecting node has gone silent', () => {
+  const { sides, refuse, outcome } = setUp(4, [2, 3, 4])
+  refuse(2)
+  outcome(10_000)
+  for (const n of [3, 4]) sides.removedMemberAnswered(at(n))
+  expect(outcome(12_500)).toBeUndefined()
+})
