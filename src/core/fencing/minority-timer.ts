@@ -29,6 +29,7 @@ export class MinorityTimer {
    * confirmed by the roll call are then counted.
    */
   private isFarBehind = false
+  /** Covers unanswered roll calls. It counts all elapsed time, including this node's pauses. */
   private readonly wallTimer: RollCallWallTimer
 
   constructor(
@@ -38,8 +39,8 @@ export class MinorityTimer {
     this.wallTimer = new RollCallWallTimer(context, rollCall, (lost) => this.lacksQuorumWithout(lost))
   }
 
-  /** Returns the time without a quorum once the other side may be about to take over, else undefined. */
-  overdueMs(): number | undefined {
+  /** Counts the quorum if that is due. Returns the time without one once this node must fence itself. */
+  check(): number | undefined {
     const { verdicts, voters, nowMs } = this.context
     const hasChanged = verdicts.status !== this.seenVerdicts || voters.version !== this.seenVotersVersion
     if (hasChanged || (this.noQuorumSinceMs !== undefined && this.isFarBehind)) {
@@ -75,6 +76,7 @@ export class MinorityTimer {
     return earliest(this.dueMs(), this.wallTimer.nextDeadline())
   }
 
+  /** The next count or expiry. Undefined if this node has a quorum, or if the timer has already expired. */
   private dueMs(): number | undefined {
     if (this.uncountedSinceMs !== undefined) return this.countAtMs(this.uncountedSinceMs)
     if (this.noQuorumSinceMs === undefined) return undefined
@@ -82,7 +84,10 @@ export class MinorityTimer {
     return atMs > this.context.nowMs ? atMs : undefined
   }
 
-  /** How long after a partition the other side may take over: `stableAfterMs` plus the removal margin. */
+  /**
+   * When this node fences itself: after `stableAfterMs` plus the removal margin. The margin has a floor here, so
+   * that the downing strategy can decide first. With a margin below it, the other side may take over earlier.
+   */
   private takeoverAfterMs(): number {
     const {
       stableAfterMs,
@@ -96,6 +101,7 @@ export class MinorityTimer {
 
   /**
    * Records event loop lag. A lagging node detects a partition late, and the other side does not wait for it.
+   * The loop was blocked for at least `lateMs`, and for at most `atMostMs`.
    */
   late(lateMs: number, atMostMs: number): void {
     // A longer pause fences this node by itself.

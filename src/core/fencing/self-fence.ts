@@ -140,7 +140,7 @@ export class SelfFence {
     this.hasJustStarted = false
     if (this.isChecking) this.endCheckIfConfirmed()
     const isolatedMs = this.isolatedLeaver.overdueMs()
-    const overdueMs = this.minority.overdueMs() ?? isolatedMs
+    const overdueMs = this.minority.check() ?? isolatedMs
     // Verify a regained quorum. The messages that restored it may predate the partition, and their senders
     // may be gone.
     if (this.lackedQuorum && overdueMs === undefined && this.hasOtherMembers()) {

@@ -18,7 +18,10 @@ export interface SessionPorts {
   readonly logger: Logger
   /** The next incarnation of this process resumes its sessions, even those in memory. */
   readonly rejoins: boolean
-  /** The configured nodeId. Undefined if it derives from the address, and so may change on restart. */
+  /**
+   * The configured nodeId. A durable outbox stores it, to detect a copy from another node. Undefined if the id
+   * derives from the address, and so may change on restart.
+   */
   chosenNodeId(): string | undefined
   /** Runs a task after the current synchronous code. */
   readonly defer: (run: () => void) => void

@@ -22,7 +22,7 @@ export interface ReaderOwner<Value> {
   readonly topic: string
   readonly bufferMax: number
   readonly bufferBytesMax: number
-  /** Undefined in virtual time. */
+  /** Makes a busy reading loop yield to the event loop. Undefined in virtual time. */
   readonly pace: LoopPace | undefined
   /** Counts a message as running work, until the returned function is called. */
   started(): () => void

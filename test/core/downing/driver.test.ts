@@ -473,10 +473,10 @@ it('neither decides nor fences before the cluster has formed', () => {
   s.state.commit([uid(2)])
   s.setVerdicts([2])
   driver.observe()
-  minority.overdueMs()
+  minority.check()
   s.time(60_000)
   driver.decideIfDue()
-  expect([s.effects(), minority.overdueMs()]).toEqual([[], undefined])
+  expect([s.effects(), minority.check()]).toEqual([[], undefined])
 })
 
 it('waits another stableAfterMs if the lease holder is on its own side', () => {

@@ -1,6 +1,9 @@
 /**
  * Compares two detectors or protocols by their differences on the same heartbeats or faults. An outage that
  * misleads both cancels out, whereas it widens both of their confidence intervals.
+ *
+ * For protocols, a pair is one run of each. For replayed detectors, it is one *part* of the trace. A *curve*
+ * holds the results of one detector across its settings.
  */
 import type { AccuracyResult } from '../result.js'
 import type { Series } from './panel.js'
@@ -20,7 +23,8 @@ type Curve = readonly AccuracyResult[]
 
 /**
  * A sign-flip test in its normal approximation. Between equals, each difference is as likely to be negative
- * as positive, so the variance of their sum is the sum of their squares. It takes seven pairs that differ.
+ * as positive, so the variance of their sum is the sum of their squares.
+ * A significant result needs at least seven pairs that differ.
  */
 function isSignificantlyLower(own: readonly number[], other: readonly number[], ratioMin: number): boolean {
   if (own.length !== other.length) return false

@@ -18,6 +18,7 @@ export interface UserModules {
   readonly calls: ReadonlyMap<string, ProgramStep>
   /** Returns the program's options, followed by those from `--settings`. */
   optionsOf(node: ProgramNode): readonly Options[]
+  /** A hash of both files. The load test refuses a host whose copies differ. */
   readonly digest: string
 }
 

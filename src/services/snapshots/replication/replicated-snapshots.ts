@@ -60,7 +60,10 @@ export function replicatedSnapshots(
   const peers = new ReplicaClient(runtime)
   const holders = holdersIn(runtime, directory, authority)
   const summarize = async (units: readonly string[]) =>
-    (await summarizeDisk(disk, units)).map((one, i) => ({ ...one, awaits: witnesses.delaysFor(units[i]!) }))
+    (await summarizeDisk(disk, units)).map((one, i) => ({
+      ...one,
+      awaits: witnesses.awaitedNodeIds(units[i]!),
+    }))
   const relay = new IndexRelay({ runtime, peers, holders, authority, summarize })
   const witnesses: Witnesses = new Witnesses({
     runtime,

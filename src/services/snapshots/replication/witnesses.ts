@@ -147,7 +147,7 @@ export class Witnesses {
   }
 
   /** On a founder: the nodeIds that the unit's next owner has to wait for, if any. */
-  delaysFor(unit: string): readonly string[] | undefined {
+  awaitedNodeIds(unit: string): readonly string[] | undefined {
     return this.#returning.areAwaited && !this.#isIndexComplete ? this.#returning.awaitedFor(unit) : undefined
   }
 
