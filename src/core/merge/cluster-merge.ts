@@ -12,10 +12,10 @@
  * 4. The leader of the yielding cluster gossips the target as `state.yieldsTo`. Each member ends its
  *    incarnation once all know of it, or after `YIELD_WAIT_MS`.
  *
- * The cluster with the lower peak yields. In a tie, the later founder yields, and then the lower generation.
- * The generation rises when a cluster continues without members that may also continue (`state/lineage.ts`).
- * With current sizes, each could hold a stale size of the other, and both would yield. Several waits in this
- * file guard against the same result.
+ * The cluster with the lower peak yields. With current sizes, each could hold a stale size of the other, and
+ * both would yield. Several waits in this file guard against the same result. In a tie, the later founder
+ * yields, and then the lower generation. The generation rises when a cluster continues without members that may
+ * also continue (`state/lineage.ts`).
  *
  * Cards cannot rank clusters that have the same lineage (`same-lineage.ts`), or that have quarantined each
  * other (`mutual-removal.ts`).

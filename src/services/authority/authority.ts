@@ -23,7 +23,7 @@ import { AuthorityMachine } from './protocol/machine.js'
 import type { AuthoritySettings, VoterState } from './protocol/machine-io.js'
 import { isQuorum, MAJORITY, type QuorumRule, quorumRuleOf } from './protocol/quorum.js'
 import { type AuthorityRecord, allVoters, compareRecords, type Stamp, stampOf } from './protocol/record.js'
-import { leaseTimeMs } from './protocol/timing.js'
+import { leaseTimeMs, stopSkewMs } from './protocol/timing.js'
 import { QuorumIndex } from './quorum-index.js'
 import { StaleStart } from './stale-start.js'
 import { WaitNotice } from './wait-notice.js'
@@ -77,7 +77,7 @@ export class Authority {
   #hasIncarnationEnded = false
   #isRetiring = false
   #isReleased = false
-  readonly #exitWaiters: (() => void)[] = []
+  readonly #waiters = new Map<() => void, () => boolean>()
 
   constructor(options: AuthorityOptions) {
     const { runtime, directory, storage, downing, arbiter } = options
@@ -101,7 +101,7 @@ export class Authority {
       const timer = runtime.clock.schedule(Math.floor(timeoutMs / 2), () => this.#giveUpVote())
       signal.addEventListener('abort', () => timer.cancel())
     })
-    runtime.shutdown.add('handOverUnits', () => this.#driver?.submit({ type: 'handOver' }))
+    runtime.shutdown.add('handOverVote', (signal, timeoutMs) => this.#handOverVote(signal, timeoutMs))
     cluster.once('listening', () => {
       if (this.#loadedState?.record !== undefined) this.start()
     })
@@ -160,7 +160,7 @@ export class Authority {
     return this.#machine?.committed
   }
 
-  /** True on the coordinator while a change of voters must go before the moves of units (V2). */
+  /** True while a change of voters must go before the moves of units (V2). */
   get isQuorumAtRisk(): boolean {
     return this.#machine?.isQuorumAtRisk === true
   }
@@ -262,7 +262,7 @@ export class Authority {
     this.#isReleased = true
     if (this.#machine === undefined) return
     this.#driver?.submit({ type: 'release' })
-    await new Promise<void>((resolve) => void this.#exitWaiters.push(resolve))
+    await this.#until(() => this.#machine?.mayExit !== false)
   }
 
   /** The incarnation has ended, and its lease with it. */
@@ -271,7 +271,7 @@ export class Authority {
     this.#hasIncarnationEnded = true
     this.#driver?.suspend()
     this.staleStart?.incarnationEnded()
-    for (const resolve of this.#exitWaiters.splice(0)) resolve()
+    this.#wakeWaiters()
   }
 
   async close(): Promise<void> {
@@ -340,6 +340,28 @@ export class Authority {
     }
   }
 
+  /** V2: the handover of units would slow the few members that stay, so they become the quorum first. */
+  async #handOverVote(signal: AbortSignal, timeoutMs: number): Promise<void> {
+    const isDone = () => signal.aborted || this.#machine?.awaitsVoterChange !== true
+    if (isDone()) return
+    const timer = this.#options.runtime.clock.schedule(stopSkewMs(timeoutMs), () => this.#giveUpVote())
+    await this.#until(isDone)
+    timer.cancel()
+  }
+
+  /** Resolves after the first step of the machine that leaves `isDone` true, or when the incarnation ends. */
+  #until(isDone: () => boolean): Promise<void> {
+    return new Promise((resolve) => void this.#waiters.set(resolve, isDone))
+  }
+
+  #wakeWaiters(): void {
+    for (const [resolve, isDone] of this.#waiters) {
+      if (!this.#hasIncarnationEnded && !isDone()) continue
+      this.#waiters.delete(resolve)
+      resolve()
+    }
+  }
+
   #giveUpVote(): void {
     this.#isRetiring = true
     this.#driver?.submit({ type: 'retire' })
@@ -362,8 +384,7 @@ export class Authority {
     const wait = this.#wait
     if (wait !== undefined) this.#notice.waits(wait)
     else if (this.hasLease || this.protection === 'margins') this.#notice.ended()
-    if (this.#exitWaiters.length > 0 && this.#machine?.mayExit !== false)
-      for (const resolve of this.#exitWaiters.splice(0)) resolve()
+    this.#wakeWaiters()
     this.#leaseUser?.changed()
   }
 }

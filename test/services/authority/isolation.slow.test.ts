@@ -73,6 +73,30 @@ test.each([
   },
 )
 
+test('if the quorum needs the leavers, their units run until the voters have changed', async () => {
+  await using run = await deploy(3, DISKS)
+  const [a, b, c] = run.test.nodes
+  const votersAtStop: unknown[] = []
+  for (const node of [b, c]) {
+    const note = () => votersAtStop.push(factsOf(node)?.voters)
+    node.singleton('other', { run: ({ signal }) => signal.addEventListener('abort', note) })
+  }
+  await run.test.advance(2000)
+  await run.test.advanceUntil(Promise.all([a.shutdown(), b.shutdown()]))
+  expect(votersAtStop).toEqual([1])
+})
+
+test('members that stop within a second all keep their votes, so any two of three restart the work', async () => {
+  await using run = await deploy(3, DISKS)
+  const [a, b, c] = run.test.nodes
+  const first = [a.shutdown(), b.shutdown()]
+  await run.test.advance(500)
+  await run.test.advanceUntil(Promise.all([...first, c.shutdown()]))
+  await run.restart(a, b)
+  await run.test.advanceUntil(() => run.owners().length === 1)
+  expect(run.histories).toEqual(['firstStart'])
+})
+
 test('the durable voters alone are a quorum after a power failure, even if they are a minority', async () => {
   const each = (index: number) => (index < 3 ? DISKS : {})
   await using run = await deploy(7, { downing, each })

@@ -1,9 +1,10 @@
 /** The preallocated file that holds a voter's record. */
-import { readFile, stat, writeFile } from 'node:fs/promises'
+import { constants, type FileHandle, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { RegisterFile } from '../../../src/services/storage/register-file.js'
 import { folderForTest } from '../../support/folders.js'
+import { watchFiles } from './watched-files.js'
 
 async function written(...values: readonly string[]) {
   const folder = folderForTest()
@@ -26,6 +27,19 @@ test('a write reuses the space of the file, until the value outgrows it', async 
   expect(await stat(path)).toMatchObject({ ino, size })
   await register.write(Buffer.alloc(100_000, 'y'))
   expect(await reopen()).toBe('y'.repeat(100_000))
+})
+
+test('each half is synced before the next one is written', async () => {
+  const { register } = await written('first')
+  const { files, steps } = await watchFiles()
+  vi.spyOn(files, 'write').mockImplementation(async function (this: FileHandle, buffer) {
+    const info = await readFile(`/proc/self/fdinfo/${this.fd}`, 'utf8').catch(() => '')
+    const flags = Number.parseInt(/flags:\s*(\d+)/.exec(info)?.[1] ?? '0', 8)
+    steps.push('write', ...(flags & constants.O_DSYNC ? ['datasync'] : []))
+    return { buffer, bytesWritten: buffer.length }
+  })
+  await register.write(Buffer.from('second'))
+  expect(steps).toEqual(['write', 'datasync', 'write', 'datasync'])
 })
 
 test.each([0, 1])('damage to half %i does not roll the value back, and is repaired', async (half) => {

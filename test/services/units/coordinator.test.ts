@@ -1,7 +1,6 @@
 /** The coordinator over time: exhausted terms, pauses and cluster merges. */
 import { expect, test } from 'vitest'
 import type { ClusterState, Member } from '../../../src/core/model/model.js'
-import { Coordinator } from '../../../src/services/units/allocation/coordinator.js'
 import { lastFence } from '../../../src/services/units/allocation/fencing-token.js'
 import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
 import type { AllocationEffect, Term } from '../../../src/services/units/allocation/machine-io.js'
@@ -60,28 +59,6 @@ test('no member is assigned more than unitsMax units', () => {
   cluster.add('a', groups)
   cluster.pass(1000)
   expect(cluster.loads).toEqual({ a: UNIT_LIMITS.unitsMax })
-})
-
-test('no unit is assigned while the quorum depends on votes that leavers have given up', () => {
-  const uid = '00000000000000a1'
-  const address = { host: 'a', port: 1 }
-  const self = { uid, nodeId: 'a', address, roles: [], metadata: {}, status: 'up', reachability: 'reachable' }
-  const state = { members: [self] } as unknown as ClusterState
-  const election = { term: 1, holders: new Set([uid]), isIsolating: true, recovered: undefined }
-  const coordinator = new Coordinator(uid, () => {}, new Map())
-  const assigned = (isQuorumAtRisk: boolean) => {
-    coordinator.settle(state, 0, { ...election, isQuorumAtRisk, hasMargins: false, dateMs: 60_000 })
-    return [...(coordinator.unitsOf(uid) ?? [])]
-  }
-  coordinator.begin({ number: 1, assignmentNumbers: 0 })
-  assigned(true)
-  const term = { number: 1, coordinator: uid }
-  coordinator.receive(
-    uid,
-    { type: 'report', term, number: 1, order: 0, offers: [ONE], holds: [], downed: [] },
-    0,
-  )
-  expect([assigned(true), assigned(false)]).toEqual([[], ['one']])
 })
 
 test('an unstarted assignment of an earlier coordinator is void', () => {

@@ -37,6 +37,10 @@ export class Acceptor {
     return this.#writing !== undefined
   }
 
+  get hasWriteFailed(): boolean {
+    return this.#hasWriteFailed
+  }
+
   get isStored(): boolean {
     return this.#state === this.#stored
   }

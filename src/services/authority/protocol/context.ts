@@ -16,6 +16,8 @@ export interface Context {
   readonly nowMs: number
   readonly leaseMs: number
   readonly retryMs: number
+  /** V2: the cluster loses its quorum unless a change of voters ends before the leavers exit. */
+  readonly isQuorumAtRisk: boolean
   /** Asks for another step at this time, at the latest. Times in the past are ignored. */
   wakeAt(atMs: number): void
 }

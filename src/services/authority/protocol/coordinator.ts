@@ -13,7 +13,6 @@ import type { Accept } from './messages.js'
 import { NextRecord } from './next-record.js'
 import { type AnsweredPeer, canRead, idsOf, isInReach, type Peer } from './peers.js'
 import { isQuorum } from './quorum.js'
-import { quorumNeedsLeavers, quorumNeedsRetired } from './reconfiguration.js'
 import {
   type AuthorityRecord,
   holdersOf,
@@ -38,8 +37,6 @@ interface RoundStart {
 export class Coordinator {
   /** The last record that a quorum has accepted in this term. */
   committed: AuthorityRecord | undefined
-  /** V2: the cluster loses its quorum unless a change of voters ends before the leavers exit. */
-  isQuorumAtRisk = false
   readonly #next = new NextRecord()
   /** The last record that this node has sent, and the round in which it first did. */
   #record: AuthorityRecord
@@ -102,11 +99,6 @@ export class Coordinator {
       if (this.#record.previous !== undefined) this.#next.change.noteWait(context, this.#record, inReach)
       this.#renew(context, this.#grants, followers)
     }
-    const { committed } = this
-    this.isQuorumAtRisk =
-      committed !== undefined &&
-      quorumNeedsRetired(context, committed) &&
-      quorumNeedsLeavers(context, committed)
     this.#callMembers(context, answered)
     return true
   }

@@ -41,8 +41,6 @@ export class Follower {
   hasNews = true
   /** No quorum needs the vote of this member any more. */
   isDismissed = false
-  /** This member is leaving, and has begun to hand over its units (V2). */
-  isHandingOver = false
   #isForced = false
   #isRetiring = false
   #hasSeenCommit = false
@@ -85,6 +83,12 @@ export class Follower {
       record !== undefined &&
       [allVoters(record), holdersOf(record)].some((list) => list.some(({ id }) => id === votes.id))
     )
+  }
+
+  /** True if the last accepted record lists this member as an old or a new voter. */
+  get isVoter(): boolean {
+    const { record, votes } = this.acceptor
+    return record !== undefined && allVoters(record).some(({ id }) => id === votes.id)
   }
 
   release(): void {
@@ -181,7 +185,7 @@ export class Follower {
       usesMargins: this.protection === 'margins',
       isDiskBehind: !acceptor.isStored,
       rules: ISOLATING_RULES,
-      isIndexBehind: settings.isIndexBehind() || undefined,
+      isIndexBehind: settings.isIndexBehind() || acceptor.hasWriteFailed || undefined,
       isRetiring: this.#isRetiring || undefined,
     }
   }

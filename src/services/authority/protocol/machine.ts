@@ -84,9 +84,17 @@ export class AuthorityMachine {
     return this.#role instanceof Coordinator ? this.#role.committed : undefined
   }
 
-  /** V2. False unless this node is the elected coordinator. */
+  /** V2: the cluster loses its quorum unless a change of voters ends before the leavers exit. */
   get isQuorumAtRisk(): boolean {
-    return this.#role instanceof Coordinator && this.#role.isQuorumAtRisk
+    const { record } = this
+    if (record === undefined || this.#view === undefined || this.#arbiter !== undefined) return false
+    return quorumNeedsLeavers(this.#settings.rule, record, this.#view.members)
+  }
+
+  /** V2: true while this leaver should delay its handover, because a change of voters can still drop it. */
+  get awaitsVoterChange(): boolean {
+    const hasBadDisk = (this.follower.stuck?.missing.length ?? 0) > 0
+    return this.isQuorumAtRisk && this.follower.isVoter && !this.mayExit && !hasBadDisk
   }
 
   /** The addresses that the node should dial. Refusal can allow a new history, and silence cannot (A7). */
@@ -180,9 +188,6 @@ export class AuthorityMachine {
       case 'copies':
         if (role instanceof Coordinator) role.proposeCopies(input.copies)
         return
-      case 'handOver':
-        this.follower.isHandingOver = true
-        return
       case 'retire':
         return this.follower.retire()
       case 'release':
@@ -258,7 +263,6 @@ export class AuthorityMachine {
     this.#revocationTimes.note(this.record, context.nowMs)
     this.#chooseCoordinator(nowMs)
     context.wakeAt(this.#choice.overdueAtMs)
-    if (follower.isHandingOver && quorumNeedsLeavers(context, this.record)) follower.retire()
     this.#acceptor.flush()
     follower.answer(nowMs, renewalMs(this.#leaseMs))
     if (follower.wait !== undefined) this.#waitsSinceMs ??= context.nowMs
@@ -314,6 +318,7 @@ export class AuthorityMachine {
       self,
       nowMs,
       leaseMs: this.#leaseMs,
+      isQuorumAtRisk: this.isQuorumAtRisk,
       retryMs: retryMs(members.length, this.#leaseMs),
       wakeAt: (atMs) => {
         if (atMs > nowMs) this.#deadlineMs = Math.min(this.#deadlineMs, atMs + this.#pausedMs)

@@ -118,7 +118,7 @@ export interface Status {
   readonly isDiskBehind: boolean
   /** The newest rules that it knows. Release 0.3.0 sends neither this field nor the next two. */
   readonly rules?: number | undefined
-  /** Its disk has refused the last write to the index. */
+  /** Its disk hangs, or has refused the last write to the index or of its votes. */
   readonly isIndexBehind?: boolean | undefined
   /** It is leaving, and gives up its vote although it still works (V2). */
   readonly isRetiring?: boolean | undefined

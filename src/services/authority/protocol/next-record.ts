@@ -70,6 +70,8 @@ export class NextRecord {
     // A4: only a coordinator that stays drops leavers. So after a simultaneous stop, any quorum can restart.
     const stays = context.self.status === 'up'
     if (!stays && record.previous === undefined) this.change.end()
+    // Liveness (V2): other changes wait for one attempt to copy the index, which must beat the leavers' exit.
+    if (context.isQuorumAtRisk && this.#awaitsIndexCopy(context, term)) return record
     let next = record
     if (isIsolating(record)) {
       if (stays) next = this.#withHolders(context, term)
@@ -79,6 +81,12 @@ export class NextRecord {
     if (record.previous !== undefined) next = this.#finishOrReverse(context, term, next)
     else if (stays) next = this.#withVoters(context, term, next)
     return next === record || this.#admitInTerm(record, next) ? next : undefined
+  }
+
+  /** Starts the copy if it is due. */
+  #awaitsIndexCopy(context: Context, { record, followers }: Term): boolean {
+    if (record.previous === undefined || this.change.mustTurnBack(context, record, followers)) return false
+    return !this.change.mayFinish(context, record) && this.change.isCopying(record)
   }
 
   /**
@@ -155,7 +163,7 @@ export class NextRecord {
     // A member runs release 0.3.0, in which every holder is a voter.
     if (peers.all.some((peer) => isPresent(peer) && peer.status !== undefined && !hasIsolatingRules(peer)))
       return { ...basicPart(next), voters: holders, holders }
-    const voters = arbiter === undefined ? countedVoters(next.voters, holders, peers) : next.voters
+    const voters = arbiter === undefined ? countedVoters(next.voters, holders, context) : next.voters
     return voters === next.voters ? undefined : { ...next, voters }
   }
 

@@ -5,10 +5,12 @@
  */
 
 import { compareAddress, sameAddress } from '../../../core/model/address.js'
+import { memberByUid } from '../../../core/model/member-index.js'
 import { memoized } from '../../../core/model/memoized.js'
+import type { Member } from '../../../core/model/model.js'
 import type { Context } from './context.js'
-import { type AnsweredPeer, isInReach, type Peer, type Peers } from './peers.js'
-import { isQuorum } from './quorum.js'
+import { type AnsweredPeer, isInReach, type Peer } from './peers.js'
+import { isQuorum, type QuorumRule } from './quorum.js'
 import { type AuthorityRecord, allVoters, isIsolating, type Voter } from './record.js'
 
 export function voterOf({ member, status }: AnsweredPeer, since: number, id = status.id): Voter {
@@ -54,7 +56,7 @@ export function nextHolders(holders: readonly Voter[], facts: HolderFacts): read
 export function countedVoters(
   voters: readonly Voter[],
   holders: readonly Voter[],
-  peers: Peers,
+  { peers, isQuorumAtRisk }: Context,
 ): readonly Voter[] {
   const voting = setOf(voters)
   const joining = holders.filter((holder) => {
@@ -69,33 +71,32 @@ export function countedVoters(
     const successor = byNodeId.get(nodeId)
     return successor !== undefined && isInReach(successor) && (successor.status?.id ?? id) === id
   }
+  // Liveness (V2): there may be time for only one change, so the first leaver to give up its vote takes all along.
+  const dropsLeavers = isQuorumAtRisk && voters.some(({ uid }) => peers.get(uid)?.status?.isRetiring)
   const stays = (voter: Voter) =>
-    !replaced.has(voter) && (keepsVote(peers.get(voter.uid)) || isRestarting(voter))
+    !replaced.has(voter) &&
+    !(dropsLeavers && isLeaver(peers.get(voter.uid)?.member)) &&
+    (keepsVote(peers.get(voter.uid)) || isRestarting(voter))
   return merged(voters, voters.filter(stays), joining)
 }
 
-/**
- * V2: true if some voters stay, but are no quorum by themselves. The change of voters must then not wait for the
- * handover, whose load falls on those few members.
- */
+/** V2: true if several members leave, and the voters that stay are no quorum yet, but can become one. */
 export function quorumNeedsLeavers(
-  { peers, settings, arbiter }: Context,
-  record: AuthorityRecord | undefined,
+  rule: QuorumRule,
+  record: AuthorityRecord,
+  members: readonly Member[],
 ): boolean {
-  if (record === undefined || !isIsolating(record) || arbiter !== undefined) return false
-  const staying = allVoters(record).filter(({ uid }) => peers.get(uid)?.member.status === 'up')
-  return staying.length > 0 && !isQuorum(settings.rule, record, new Set(staying.map(({ id }) => id)))
+  if (countLeavers(members) < 2 || !isIsolating(record)) return false
+  const voters = allVoters(record)
+  const staying = voters.filter(({ uid }) => memberByUid(members, uid)?.status === 'up')
+  // V3: durable voters do not hurry to leave the history to members that forget it when they restart.
+  const isDurable = (voter: Voter) => voter.isDurable
+  if (staying.length === 0 || voters.some(isDurable) !== staying.some(isDurable)) return false
+  return !isQuorum(rule, record, new Set(staying.map(({ id }) => id)))
 }
 
-/** V2: true while `record` has no quorum without the leavers that have given up their votes. */
-export function quorumNeedsRetired({ peers, settings }: Context, record: AuthorityRecord): boolean {
-  const retired = new Set(
-    peers.all.filter(({ status }) => status?.isRetiring).map(({ member }) => member.uid),
-  )
-  if (retired.size === 0) return false
-  const others = allVoters(record).filter(({ uid }) => !retired.has(uid))
-  return !isQuorum(settings.rule, record, new Set(others.map(({ id }) => id)))
-}
+const isLeaver = (member: Member | undefined) => member?.status === 'leaving' || member?.status === 'exiting'
+const countLeavers = memoized((members: readonly Member[]) => members.filter(isLeaver).length)
 
 /** The same voters, each with its entry among the holders if it has one. */
 export function withEntriesOf(holders: readonly Voter[], voters: readonly Voter[]): readonly Voter[] {

@@ -39,3 +39,6 @@ export const RENEWAL_TIMEOUT_MS = 3000
  * refused connections for this long.
  */
 export const ALL_REFUSE_MS = 15_000
+
+/** V2: members that begin to leave within this time count as stopping together, and so keep their votes (A4). */
+export const stopSkewMs = (shutdownMs: number): number => Math.min(1000, Math.ceil(shutdownMs / 10))

@@ -27,7 +27,7 @@ export class VoterChange {
 
   /** Liveness: a joint record needs both quorums, so its new voters must be able to finish the change. */
   mayStart(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): boolean {
-    const able = ableIds(joint, followers)
+    const able = ableIds(context, joint, followers)
     if (isQuorumOfSet(context.settings.rule, joint.voters, joint.rules, able)) return true
     this.noteWait(context, joint, followers)
     return false
@@ -42,7 +42,7 @@ export class VoterChange {
     // Safety: under the rules of release 0.3.0, the old voters would become holders again.
     if (previous === undefined || rules === undefined || previousRules === undefined) return false
     if (nowMs < (this.#waitingSinceMs ?? nowMs) + renewalMs(leaseMs)) return false
-    const able = ableIds(joint, followers)
+    const able = ableIds(context, joint, followers)
     return (
       !isQuorumOfSet(settings.rule, voters, rules, able) &&
       isQuorumOfSet(settings.rule, previous, previousRules, able)
@@ -60,6 +60,11 @@ export class VoterChange {
     return false
   }
 
+  /** True while the index is being copied under this record. Any later record would restart the copy. */
+  isCopying(joint: AuthorityRecord): boolean {
+    return this.#copy?.record === joint && !this.#copy.hasFailed && !this.#isCopied
+  }
+
   indexCopied(record: AuthorityRecord, isCopied: boolean): void {
     const copy = this.#copy
     if (copy === undefined || record.term !== copy.record.term || record.previous !== copy.record.previous)
@@ -68,10 +73,11 @@ export class VoterChange {
     copy.hasFailed ||= record === copy.record
   }
 
-  noteWait({ nowMs, leaseMs }: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): void {
+  noteWait(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): void {
+    const { nowMs, leaseMs } = context
     this.#waitingSinceMs ??= nowMs
     if (nowMs < this.#waitingSinceMs + 2 * renewalMs(leaseMs)) return
-    const able = ableIds(joint, followers)
+    const able = ableIds(context, joint, followers)
     this.stuck = waitFor(
       'voters',
       joint.voters.filter(({ id }) => !able.has(id)),
@@ -79,9 +85,16 @@ export class VoterChange {
   }
 }
 
-/** The voters that can store this record and the index. */
-function ableIds(record: AuthorityRecord, followers: readonly AnsweredPeer[]): ReadonlySet<string> {
+/**
+ * The voters that can store this record and the index. A write is also late if the voter is merely overloaded.
+ * So while the quorum is at risk (V2), only a disk that has failed or hangs rules a voter out.
+ */
+function ableIds(
+  { isQuorumAtRisk }: Context,
+  record: AuthorityRecord,
+  followers: readonly AnsweredPeer[],
+): ReadonlySet<string> {
   const isAble = (peer: AnsweredPeer) =>
-    !peer.status.isDiskBehind && !peer.status.isIndexBehind && canRead(peer, record)
+    (isQuorumAtRisk || !peer.status.isDiskBehind) && !peer.status.isIndexBehind && canRead(peer, record)
   return idsOf(followers.filter(isAble))
 }

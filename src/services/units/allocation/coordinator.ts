@@ -169,9 +169,7 @@ export class Coordinator {
     this.#ask(term, silent, nowMs)
     const mayAssign = this.#isComplete ? !this.#awaitsOffers(silent, current, nowMs) : silent.length === 0
     // Wait for this node's own report, which a slow disk can delay: other offers are compared with its own.
-    const hasOwnReport = !silent.some(({ uid }) => uid === this.#self)
-    // Liveness (V2): starting the leavers' units would slow the few members that must first become the quorum.
-    if (hasOwnReport && leases?.isQuorumAtRisk !== true) this.#allocate(current, mayAssign, nowMs)
+    if (!silent.some(({ uid }) => uid === this.#self)) this.#allocate(current, mayAssign, nowMs)
     for (const peer of this.#peers.values()) {
       const message = peer.nextAssignment(term, nowMs, UNIT_LIMITS.repeatMs)
       if (message !== undefined) this.#emit({ type: 'send', to: peer.uid, message })
@@ -279,7 +277,10 @@ export class Coordinator {
       const shares =
         offer.placement === 'spread' ? sharesOf(units, holders, steady, givesUpShards) : undefined
       let moving = units.filter((unit) => isMoving(unit, holders.get(unit))).length
-      const movingMax = Math.max(1, Math.ceil(units.length / UNIT_LIMITS.movingShare))
+      // Liveness (V2): moves would slow the few members that must first become the quorum.
+      const movingMax = this.#leases?.isQuorumAtRisk
+        ? 0
+        : Math.max(1, Math.ceil(units.length / UNIT_LIMITS.movingShare))
       for (const unit of units) {
         const held = holders.get(unit)
         if (held === undefined) {
