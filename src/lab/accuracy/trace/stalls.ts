@@ -64,8 +64,8 @@ export const SUSPENDS = renewal(
 )
 
 /**
- * An overloaded machine, fitted to the loopback trace: 40 stalls above 100 ms per minute, and one above 1.6 s
- * every 2 minutes.
+ * An overloaded machine, fitted to a recording over loopback: about 20 stalls above 100 ms per minute, and one
+ * above 1.6 s every 2 minutes.
  */
 export const STARVATION = renewal(
   (random) => exponential(random, 1000),

@@ -232,8 +232,8 @@ export class Witnesses {
 
   /**
    * True if this cluster continues the history (the sequence of authority records) of an earlier one, which
-   * shows in that none of its members started the history. Each change of voters has copied the index (A4). A
-   * quorum of voters then knows every snapshot, so the waits for returning members are unnecessary.
+   * shows in that the node that started the history has never been its member. Each change of voters has copied
+   * the index (A4). A quorum of voters then knows every snapshot, so no read waits for returning members.
    */
   get #isIndexComplete(): boolean {
     const record = this.#authority.indexQuorum() && this.#authority.record
