@@ -93,13 +93,17 @@ export function resultOf(
     fdsMaxPerNode: rounded(sum(costs, ({ descriptorsMax }) => descriptorsMax) / measuredNodes),
     bytes,
     messages: spreadOf(costs, (node) => node.messages),
-    messageKinds: {
-      beats: spreadOf(costs, (node) => node.beats).mean,
-      gossip: spreadOf(costs, (node) => node.gossip).mean,
-      sent: spreadOf(costs, (node) => node.sent).mean,
-      received: spreadOf(costs, (node) => node.received).mean,
-    },
+    messageKinds: messageKindsOf(costs),
     coresUsed: rounded(cpuMsPerSecond / 1000),
+  }
+}
+
+function messageKindsOf(costs: readonly Collected['costs'][]): ViewResult['messageKinds'] {
+  return {
+    beats: spreadOf(costs, (node) => node.beats).mean,
+    gossip: spreadOf(costs, (node) => node.gossip).mean,
+    sent: spreadOf(costs, (node) => node.sent).mean,
+    received: spreadOf(costs, (node) => node.received).mean,
   }
 }
 

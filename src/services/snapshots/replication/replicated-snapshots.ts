@@ -59,11 +59,10 @@ export function replicatedSnapshots(
   cluster.once('listening', () => void disk.prepare?.())
   const peers = new ReplicaClient(runtime)
   const holders = holdersIn(runtime, directory, authority)
-  const summarize = async (units: readonly string[]) =>
-    (await summarizeDisk(disk, units)).map((one, i) => ({
-      ...one,
-      awaits: witnesses.awaitedNodeIds(units[i]!),
-    }))
+  const summarize = async (units: readonly string[]) => {
+    const summaries = await summarizeDisk(disk, units)
+    return summaries.map((one, i) => ({ ...one, awaits: witnesses.awaitedNodeIds(units[i]!) }))
+  }
   const relay = new IndexRelay({ runtime, peers, holders, authority, summarize })
   const witnesses: Witnesses = new Witnesses({
     runtime,
