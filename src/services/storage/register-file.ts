@@ -5,7 +5,7 @@
  * value. A write syncs the first half before it touches the second. So neither a crash during a write nor
  * damage to one half can roll back a value whose write has completed. The authority stores its votes in one.
  */
-import { constants, open, readFile, rename } from 'node:fs/promises'
+import { constants, type FileHandle, open, readFile, rename } from 'node:fs/promises'
 import zlib from 'node:zlib'
 import { writeDurably } from './durable-file.js'
 import { type OnFault, storageError, WriteMonitor } from './faults.js'
@@ -26,6 +26,8 @@ export class RegisterFile implements Register {
   #halfBytes = 0
   /** The halves in the order of writing. One that is damaged or outdated comes first. */
   #order = [0, 1]
+  /** Stays open until the end of the turn. A write that follows at once then saves the turn for opening. */
+  #idleFile: FileHandle | undefined
 
   constructor(
     private readonly path: string,
@@ -63,7 +65,9 @@ export class RegisterFile implements Register {
   }
 
   async #overwrite(frame: Buffer): Promise<void> {
-    const file = await open(this.path, constants.O_RDWR | (WRITE_SYNCS ? constants.O_DSYNC : 0))
+    const flags = constants.O_RDWR | (WRITE_SYNCS ? constants.O_DSYNC : 0)
+    const file = this.#idleFile ?? (await open(this.path, flags))
+    this.#idleFile = undefined
     try {
       for (const half of this.#order) {
         // If this write fails, the next one starts with the same half, so that the other stays intact.
@@ -74,14 +78,21 @@ export class RegisterFile implements Register {
       }
       this.#order = [0, 1]
     } finally {
-      // The outcome is known, and closing cannot change it.
-      file.close().catch(() => {})
+      this.#idleFile = file
+      setImmediate(() => this.#closeIdleFile())
     }
+  }
+
+  /** The outcome of each write is known, and closing cannot change it. */
+  #closeIdleFile(): void {
+    this.#idleFile?.close().catch(() => {})
+    this.#idleFile = undefined
   }
 
   async #grow(frame: Buffer): Promise<void> {
     const halfBytes = Math.ceil((4 * frame.length) / HALF_BYTES_MIN) * HALF_BYTES_MIN
     const half = Buffer.concat([frame], halfBytes)
+    this.#closeIdleFile()
     // After a failure, the size of the file is unknown.
     this.#halfBytes = 0
     await writeDurably(this.path, [half, half])
