@@ -22,8 +22,6 @@ const PHASES = {
   userTasks: 0.55,
   /** Finish the remaining requests and messages, including those of this node to itself. */
   finishLocalWork: 0.55,
-  /** If so many members leave that the others are no quorum, wait until a change of voters makes them one. */
-  handOverVote: 0.55,
   /** Stop the units, each with a last snapshot. */
   handOverUnits: 0.7,
   /** Copy the snapshots on this node's disk to other members. */

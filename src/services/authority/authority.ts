@@ -77,7 +77,7 @@ export class Authority {
   #hasIncarnationEnded = false
   #isRetiring = false
   #isReleased = false
-  readonly #waiters = new Map<() => void, () => boolean>()
+  readonly #exitWaiters: (() => void)[] = []
 
   constructor(options: AuthorityOptions) {
     const { runtime, directory, storage, downing, arbiter } = options
@@ -96,12 +96,17 @@ export class Authority {
     }
     this.#index = new QuorumIndex(runtime, directory, this.#rule, () => this.#machine)
     // V2: the quorum must not depend on a leaver whose handover misses the deadline. So a leaver gives up its
-    // vote after half of that time.
+    // vote after half of that time, or much sooner if the quorum is at risk.
     runtime.shutdown.add('stopTakingWork', (signal, timeoutMs) => {
       const timer = runtime.clock.schedule(Math.floor(timeoutMs / 2), () => this.#giveUpVote())
-      signal.addEventListener('abort', () => timer.cancel())
+      const skewTimer = runtime.clock.schedule(stopSkewMs(timeoutMs), () =>
+        this.#driver?.submit({ type: 'mayRetire' }),
+      )
+      signal.addEventListener('abort', () => {
+        timer.cancel()
+        skewTimer.cancel()
+      })
     })
-    runtime.shutdown.add('handOverVote', (signal, timeoutMs) => this.#handOverVote(signal, timeoutMs))
     cluster.once('listening', () => {
       if (this.#loadedState?.record !== undefined) this.start()
     })
@@ -158,11 +163,6 @@ export class Authority {
   /** The last record that this node has committed. Undefined unless it is the elected coordinator. */
   get committed(): AuthorityRecord | undefined {
     return this.#machine?.committed
-  }
-
-  /** True while a change of voters must go before the moves of units (V2). */
-  get isQuorumAtRisk(): boolean {
-    return this.#machine?.isQuorumAtRisk === true
   }
 
   get #wait(): AuthorityWait | undefined {
@@ -262,7 +262,7 @@ export class Authority {
     this.#isReleased = true
     if (this.#machine === undefined) return
     this.#driver?.submit({ type: 'release' })
-    await this.#until(() => this.#machine?.mayExit !== false)
+    await new Promise<void>((resolve) => void this.#exitWaiters.push(resolve))
   }
 
   /** The incarnation has ended, and its lease with it. */
@@ -271,7 +271,7 @@ export class Authority {
     this.#hasIncarnationEnded = true
     this.#driver?.suspend()
     this.staleStart?.incarnationEnded()
-    this.#wakeWaiters()
+    for (const resolve of this.#exitWaiters.splice(0)) resolve()
   }
 
   async close(): Promise<void> {
@@ -340,28 +340,6 @@ export class Authority {
     }
   }
 
-  /** V2: the handover of units would slow the few members that stay, so they become the quorum first. */
-  async #handOverVote(signal: AbortSignal, timeoutMs: number): Promise<void> {
-    const isDone = () => signal.aborted || this.#machine?.awaitsVoterChange !== true
-    if (isDone()) return
-    const timer = this.#options.runtime.clock.schedule(stopSkewMs(timeoutMs), () => this.#giveUpVote())
-    await this.#until(isDone)
-    timer.cancel()
-  }
-
-  /** Resolves after the first step of the machine that leaves `isDone` true, or when the incarnation ends. */
-  #until(isDone: () => boolean): Promise<void> {
-    return new Promise((resolve) => void this.#waiters.set(resolve, isDone))
-  }
-
-  #wakeWaiters(): void {
-    for (const [resolve, isDone] of this.#waiters) {
-      if (!this.#hasIncarnationEnded && !isDone()) continue
-      this.#waiters.delete(resolve)
-      resolve()
-    }
-  }
-
   #giveUpVote(): void {
     this.#isRetiring = true
     this.#driver?.submit({ type: 'retire' })
@@ -384,7 +362,8 @@ export class Authority {
     const wait = this.#wait
     if (wait !== undefined) this.#notice.waits(wait)
     else if (this.hasLease || this.protection === 'margins') this.#notice.ended()
-    this.#wakeWaiters()
+    if (this.#exitWaiters.length > 0 && this.#machine?.mayExit !== false)
+      for (const resolve of this.#exitWaiters.splice(0)) resolve()
     this.#leaseUser?.changed()
   }
 }

@@ -38,22 +38,15 @@ export class CoordinatorTable {
   /** To be called after each step of the authority service. */
   refresh(): void {
     this.standby.refresh()
-    const [{ table }, { committed, isQuorumAtRisk }, last] = [this.standby, this.authority, this.election]
+    const [{ table }, { committed }, last] = [this.standby, this.authority, this.election]
     if (this.#completed !== table) this.#completed = undefined
     if (table === undefined || committed === undefined) {
       this.election = undefined
       return
     }
     const [holders, recovered] = [holdersOf(committed), this.#recoveredFrom(table)]
-    if (holders === last?.holders && recovered === last.recovered && isQuorumAtRisk === last.isQuorumAtRisk)
-      return
-    this.election = {
-      term: committed.term,
-      holders,
-      isIsolating: isIsolating(committed),
-      recovered,
-      isQuorumAtRisk,
-    }
+    if (holders === last?.holders && recovered === last.recovered) return
+    this.election = { term: committed.term, holders, isIsolating: isIsolating(committed), recovered }
   }
 
   write(effects: readonly AllocationEffect[]): void {

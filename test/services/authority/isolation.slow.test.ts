@@ -39,17 +39,15 @@ test('a node that is replaced with an empty disk again and again does not cost t
 })
 
 test('a leaver whose handover hangs gives up its vote at half of its deadline, and keeps its lease', async () => {
-  await using run = await deploy(3, DISKS)
-  const [a, b, c] = run.test.nodes
-  for (const node of [a, b]) {
-    node.beforeExit(() => new Promise(() => {}))
-    void node.shutdown({ timeoutMs: 20_000 })
-  }
+  await using run = await deploy(2, DISKS)
+  const [a, c] = run.test.nodes
+  a.beforeExit(() => new Promise(() => {}))
+  void a.shutdown({ timeoutMs: 20_000 })
   await run.test.advance(9500)
-  expect(factsOf(c)?.voters).toBe(3)
+  expect(factsOf(c)?.voters).toBe(2)
   await run.test.advance(1000)
   expect(factsOf(a)).toMatchObject({ voters: 1, hasLease: true })
-  for (const node of [a, b]) run.test.crash(node)
+  run.test.crash(a)
   await run.test.advance(10_000)
   expect(factsOf(c)).toMatchObject({ hasLease: true, wait: undefined })
 })
@@ -73,22 +71,10 @@ test.each([
   },
 )
 
-test('if the quorum needs the leavers, their units run until the voters have changed', async () => {
-  await using run = await deploy(3, DISKS)
-  const [a, b, c] = run.test.nodes
-  const votersAtStop: unknown[] = []
-  for (const node of [b, c]) {
-    const note = () => votersAtStop.push(factsOf(node)?.voters)
-    node.singleton('other', { run: ({ signal }) => signal.addEventListener('abort', note) })
-  }
-  await run.test.advance(2000)
-  await run.test.advanceUntil(Promise.all([a.shutdown(), b.shutdown()]))
-  expect(votersAtStop).toEqual([1])
-})
-
 test('members that stop within a second all keep their votes, so any two of three restart the work', async () => {
   await using run = await deploy(3, DISKS)
   const [a, b, c] = run.test.nodes
+  for (const node of [a, b]) node.beforeExit(() => run.test.sleep(4000))
   const first = [a.shutdown(), b.shutdown()]
   await run.test.advance(500)
   await run.test.advanceUntil(Promise.all([...first, c.shutdown()]))

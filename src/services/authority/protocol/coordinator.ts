@@ -112,7 +112,11 @@ export class Coordinator {
     // Without a quorum in reach the node becomes a candidate again, which reports the missing voters.
     if (this.committed === undefined && this.victory.base === undefined) return !peers.all.every(isInReach)
     const inReach = peers.answeredSince(0).filter(isInReach)
-    return !this.#isShutDown && !isQuorum(settings.rule, this.#record, idsOf(inReach))
+    // Liveness (A4): the old voters may have exited after answering the index copy. The rest needs only the new.
+    const record = this.#record
+    const mayFinish = this.committed === record && !this.#next.change.hasCopyFailed(record)
+    const needed = mayFinish ? { ...record, previous: undefined } : record
+    return !this.#isShutDown && !isQuorum(settings.rule, needed, idsOf(inReach))
   }
 
   /** A9. Safety: the first write must replace exactly the value that the candidate has judged. */

@@ -41,6 +41,8 @@ export class Follower {
   hasNews = true
   /** No quorum needs the vote of this member any more. */
   isDismissed = false
+  /** This leaver gives up its vote as soon as the quorum is at risk (V2). */
+  mayRetire = false
   #isForced = false
   #isRetiring = false
   #hasSeenCommit = false
@@ -83,12 +85,6 @@ export class Follower {
       record !== undefined &&
       [allVoters(record), holdersOf(record)].some((list) => list.some(({ id }) => id === votes.id))
     )
-  }
-
-  /** True if the last accepted record lists this member as an old or a new voter. */
-  get isVoter(): boolean {
-    const { record, votes } = this.acceptor
-    return record !== undefined && allVoters(record).some(({ id }) => id === votes.id)
   }
 
   release(): void {

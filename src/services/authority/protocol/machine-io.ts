@@ -64,6 +64,8 @@ export type AuthorityInput =
   | { readonly type: 'endTerm'; readonly term: number }
   /** The next record of this term is to name these copies of the coordinator's table (B3). */
   | { readonly type: 'copies'; readonly copies: TableCopies }
+  /** This incarnation is leaving, and from now on gives up its vote if the quorum is at risk (V2). */
+  | { readonly type: 'mayRetire' }
   /** This incarnation is leaving, and must give up its vote now (V2). */
   | { readonly type: 'retire' }
   /** This incarnation has stopped all exclusive work for good. */

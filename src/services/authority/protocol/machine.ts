@@ -85,16 +85,10 @@ export class AuthorityMachine {
   }
 
   /** V2: the cluster loses its quorum unless a change of voters ends before the leavers exit. */
-  get isQuorumAtRisk(): boolean {
+  get #isQuorumAtRisk(): boolean {
     const { record } = this
     if (record === undefined || this.#view === undefined || this.#arbiter !== undefined) return false
     return quorumNeedsLeavers(this.#settings.rule, record, this.#view.members)
-  }
-
-  /** V2: true while this leaver should delay its handover, because a change of voters can still drop it. */
-  get awaitsVoterChange(): boolean {
-    const hasBadDisk = (this.follower.stuck?.missing.length ?? 0) > 0
-    return this.isQuorumAtRisk && this.follower.isVoter && !this.mayExit && !hasBadDisk
   }
 
   /** The addresses that the node should dial. Refusal can allow a new history, and silence cannot (A7). */
@@ -188,6 +182,9 @@ export class AuthorityMachine {
       case 'copies':
         if (role instanceof Coordinator) role.proposeCopies(input.copies)
         return
+      case 'mayRetire':
+        this.follower.mayRetire = true
+        return
       case 'retire':
         return this.follower.retire()
       case 'release':
@@ -263,6 +260,7 @@ export class AuthorityMachine {
     this.#revocationTimes.note(this.record, context.nowMs)
     this.#chooseCoordinator(nowMs)
     context.wakeAt(this.#choice.overdueAtMs)
+    if (follower.mayRetire && context.isQuorumAtRisk) follower.retire()
     this.#acceptor.flush()
     follower.answer(nowMs, renewalMs(this.#leaseMs))
     if (follower.wait !== undefined) this.#waitsSinceMs ??= context.nowMs
@@ -318,7 +316,7 @@ export class AuthorityMachine {
       self,
       nowMs,
       leaseMs: this.#leaseMs,
-      isQuorumAtRisk: this.isQuorumAtRisk,
+      isQuorumAtRisk: this.#isQuorumAtRisk,
       retryMs: retryMs(members.length, this.#leaseMs),
       wakeAt: (atMs) => {
         if (atMs > nowMs) this.#deadlineMs = Math.min(this.#deadlineMs, atMs + this.#pausedMs)

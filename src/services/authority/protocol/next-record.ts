@@ -9,7 +9,8 @@ import type { Uid } from '../../../core/model/address.js'
 import { basicPart } from './compatibility.js'
 import type { Context } from './context.js'
 import type { LeaseGrants } from './lease-grants.js'
-import { type AnsweredPeer, hasIsolatingRules, isInReach, type Peer } from './peers.js'
+import { type AnsweredPeer, hasIsolatingRules, idsOf, isInReach, type Peer } from './peers.js'
+import { isQuorum } from './quorum.js'
 import { countedVoters, nextHolders, withEntriesOf } from './reconfiguration.js'
 import {
   type AuthorityRecord,
@@ -70,8 +71,7 @@ export class NextRecord {
     // A4: only a coordinator that stays drops leavers. So after a simultaneous stop, any quorum can restart.
     const stays = context.self.status === 'up'
     if (!stays && record.previous === undefined) this.change.end()
-    // Liveness (V2): other changes wait for one attempt to copy the index, which must beat the leavers' exit.
-    if (context.isQuorumAtRisk && this.#awaitsIndexCopy(context, term)) return record
+    if (this.#awaitsIndexCopy(context, term)) return record
     let next = record
     if (isIsolating(record)) {
       if (stays) next = this.#withHolders(context, term)
@@ -83,10 +83,14 @@ export class NextRecord {
     return next === record || this.#admitInTerm(record, next) ? next : undefined
   }
 
-  /** Starts the copy if it is due. */
+  /**
+   * Liveness (A4, V2): any later record restarts the copy of the index, and needs the old voters again. If those
+   * are about to exit or have gone, other changes wait for one attempt. This method starts it.
+   */
   #awaitsIndexCopy(context: Context, { record, followers }: Term): boolean {
     if (record.previous === undefined || this.change.mustTurnBack(context, record, followers)) return false
-    return !this.change.mayFinish(context, record) && this.change.isCopying(record)
+    if (!context.isQuorumAtRisk && isQuorum(context.settings.rule, record, idsOf(followers))) return false
+    return !this.change.hasCopyFailed(record) && !this.change.mayFinish(context, record)
   }
 
   /**

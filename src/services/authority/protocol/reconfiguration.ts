@@ -89,6 +89,7 @@ export function quorumNeedsLeavers(
   if (countLeavers(members) < 2 || !isIsolating(record)) return false
   const voters = allVoters(record)
   const staying = voters.filter(({ uid }) => memberByUid(members, uid)?.status === 'up')
+  if (staying.some(({ uid }) => memberByUid(members, uid)?.reachability === 'unreachable')) return false
   // V3: durable voters do not hurry to leave the history to members that forget it when they restart.
   const isDurable = (voter: Voter) => voter.isDurable
   if (staying.length === 0 || voters.some(isDurable) !== staying.some(isDurable)) return false

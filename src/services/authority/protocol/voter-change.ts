@@ -60,9 +60,9 @@ export class VoterChange {
     return false
   }
 
-  /** True while the index is being copied under this record. Any later record would restart the copy. */
-  isCopying(joint: AuthorityRecord): boolean {
-    return this.#copy?.record === joint && !this.#copy.hasFailed && !this.#isCopied
+  /** True if the last attempt to copy the index was made under this record, and has failed. */
+  hasCopyFailed(joint: AuthorityRecord): boolean {
+    return this.#copy?.record === joint && this.#copy.hasFailed
   }
 
   indexCopied(record: AuthorityRecord, isCopied: boolean): void {
@@ -70,7 +70,7 @@ export class VoterChange {
     if (copy === undefined || record.term !== copy.record.term || record.previous !== copy.record.previous)
       return
     this.#isCopied ||= isCopied
-    copy.hasFailed ||= record === copy.record
+    copy.hasFailed ||= !this.#isCopied && record === copy.record
   }
 
   noteWait(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): void {

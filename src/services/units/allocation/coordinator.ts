@@ -277,10 +277,7 @@ export class Coordinator {
       const shares =
         offer.placement === 'spread' ? sharesOf(units, holders, steady, givesUpShards) : undefined
       let moving = units.filter((unit) => isMoving(unit, holders.get(unit))).length
-      // Liveness (V2): moves would slow the few members that must first become the quorum.
-      const movingMax = this.#leases?.isQuorumAtRisk
-        ? 0
-        : Math.max(1, Math.ceil(units.length / UNIT_LIMITS.movingShare))
+      const movingMax = Math.max(1, Math.ceil(units.length / UNIT_LIMITS.movingShare))
       for (const unit of units) {
         const held = holders.get(unit)
         if (held === undefined) {

@@ -86,8 +86,6 @@ export interface Election {
    */
   readonly isIsolating: boolean
   readonly recovered: RecoveredUnits | undefined
-  /** V2: the cluster loses its quorum unless a change of voters ends before the leavers exit. */
-  readonly isQuorumAtRisk?: boolean
 }
 
 /**
