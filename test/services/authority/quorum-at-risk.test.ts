@@ -43,7 +43,7 @@ test('leavers whose units call another unit as they stop save their state, altho
 test('when one leaver gives up its vote, the coordinator also drops a leaver that still drains', async () => {
   await using run = await deploy(3, DISKS)
   const [a, b, c] = run.test.nodes
-  b.beforeExit(() => new Promise(() => {}))
+  for (const node of [a, b]) node.beforeExit(() => new Promise(() => {}))
   void b.shutdown()
   await run.test.advance(100)
   void a.shutdown({ timeoutMs: 2000 })
