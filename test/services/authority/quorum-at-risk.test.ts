@@ -108,3 +108,13 @@ test.each([true, false])('a change of standby waits for the copy of the index (s
   next.change.indexCopied(joint, isCopied)
   expect(after()).toMatchObject({ copies, previous: isCopied ? undefined : joint.previous })
 })
+
+test('a failed copy of the index lets a change of standby through, even if the next attempt is due', () => {
+  const { next, context, joint, after } = changeOfVoters(true)
+  const copies = { term: 1, uids: ['a'] }
+  next.copies = copies
+  expect(after()).toBe(joint)
+  Object.assign(context, { nowMs: joint.leaseMs / 2 })
+  next.change.indexCopied(joint, false)
+  expect(after()).toMatchObject({ copies, previous: joint.previous })
+})
