@@ -5,7 +5,7 @@
  */
 import { readdir, readFile, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { verifyChecksum } from './checksummed-value.js'
+import { addChecksum, verifyChecksum } from './checksummed-value.js'
 import type { Level, Operation } from './database.js'
 import { syncFolder } from './durable-file.js'
 import type { OnFault } from './faults.js'
@@ -14,6 +14,7 @@ import { readLog, withoutTornEnd } from './level-log.js'
 import { type LiveFiles, liveFilesOf } from './level-manifest.js'
 import { type Entry, readTable } from './level-table.js'
 import { BARRIER, setBarrier } from './release-barrier.js'
+import { RECOVERY } from './storage.js'
 
 const LOG = /^\d+\.log$/
 const TABLE = /^\d+\.(ldb|sst)$/
@@ -42,7 +43,9 @@ export async function recover(
   const operations = await readAll(path, files)
   const level = await open(rescued)
   try {
-    await level.batch([...operations], { sync: true })
+    const key = `${RECOVERY.part}\0${RECOVERY.key}`
+    const marker: Operation = { type: 'put', key, value: addChecksum(key, new Uint8Array()) }
+    await level.batch([...operations, marker], { sync: true })
   } finally {
     await level.close()
   }

@@ -1,5 +1,8 @@
 /** The key-value store in a node's `dataDir`. Only one process can open it at a time. */
 
+/** A recovery adds this empty entry, to record that writes may be lost. */
+export const RECOVERY = { part: 'recovery', key: '' }
+
 export interface Storage {
   readonly dataDir: string
   /** Why the last write failed, if it did. */

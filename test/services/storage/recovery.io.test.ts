@@ -11,6 +11,8 @@ import { folderForTest } from '../../support/folders.js'
 import { changedAt, loggedBatch, logRecord, tableEntry, tableOf } from './level-files.js'
 import { watchFiles } from './watched-files.js'
 
+const MARKER = expect.stringMatching(/^recovery/)
+
 type Files = Record<string, Buffer | string | undefined>
 
 const written = (key: string, number: number, kind = 1) =>
@@ -73,7 +75,7 @@ test.each<[string, Files, string[]]>([
   const { steps } = await watchFiles()
   await run()
   expect([kept(), faults]).toMatchObject([
-    entries,
+    [...entries, MARKER],
     [{ path, fault: expect.stringContaining(`${why}; ${entries.length} entries`) }],
   ])
   expect([await readdir(faults[0]!.setAside!), await readdir(path)]).toEqual([names, []])
@@ -93,7 +95,7 @@ test('the last write to a key wins across files, if its value is intact', async 
     '3.log': logRecord(changedAt(loggedBatch(10, 'f'), -1)),
   })
   await run()
-  expect(kept()).toEqual(['a5', 'b7', 'e0'])
+  expect(kept()).toEqual(['a5', 'b7', 'e0', MARKER])
 })
 
 test('a failed recovery closes its database, and moves nothing', async () => {

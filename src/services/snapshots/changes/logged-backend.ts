@@ -12,7 +12,7 @@ import { applyChanges, isReplacement } from '../format/change.js'
 import { type ChangeRecord, encodeRecord } from '../format/change-record.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Appended, ClaimMeta, LocalBackend, SnapshotMeta, UnitRecord } from '../model/backend.js'
-import { compareClaims, forbids, isDiscarded, newestFirst } from '../model/order.js'
+import { compareClaims, forbids, isDiscarded, latestAfter, newestFirst } from '../model/order.js'
 import { UnitQueue } from '../unit-queue.js'
 import {
   type Chain,
@@ -26,6 +26,7 @@ import {
 } from './chains.js'
 import { ChangeLog } from './change-log.js'
 import { atOnce, inSlices } from './slices.js'
+import { SuspectUnits } from './suspect-units.js'
 
 export interface LoggedParts {
   /** Holds the claims and the full snapshots. */
@@ -55,6 +56,7 @@ export class LoggedBackend implements LocalBackend {
   readonly #parts: LoggedParts
   readonly #files: LocalBackend
   readonly #log: ChangeLog
+  readonly #suspects: SuspectUnits
   /** Safety: it orders a unit's appends and claims. Reads and compactions do their long work outside it. */
   readonly #queue = new UnitQueue()
   /** Taken before `#queue`, so that a call that waits for a large file does not hold up appends. */
@@ -79,6 +81,7 @@ export class LoggedBackend implements LocalBackend {
     this.#parts = parts
     this.#files = parts.files
     this.#log = new ChangeLog(parts.storage, parts.clock.loop)
+    this.#suspects = new SuspectUnits(parts.storage)
   }
 
   get fault(): string | undefined {
@@ -92,6 +95,8 @@ export class LoggedBackend implements LocalBackend {
   /** Safety: await it before any other call. */
   async load(): Promise<void> {
     for await (const link of this.#log.load()) this.#addLink(link)
+    const units = async () => new Set([...this.#links.keys(), ...(await this.units())])
+    await this.#suspects.load(units, (unit) => this.look(unit))
   }
 
   async prepare(): Promise<void> {
@@ -108,7 +113,7 @@ export class LoggedBackend implements LocalBackend {
 
   async look(unit: string): Promise<UnitRecord> {
     const { claim, snapshots, incomplete } = await this.#layoutOf(unit)
-    return { claim, snapshots, incomplete }
+    return { claim, snapshots, incomplete, isSuspect: this.#suspects.has(unit, snapshots[0]) || undefined }
   }
 
   claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
@@ -254,6 +259,7 @@ export class LoggedBackend implements LocalBackend {
       links.splice(links.indexOf(missing), 1)
       if (links.length === 0) this.#links.delete(unit)
       this.#reportLoss(missing)
+      await this.#suspects.add(unit, metaOf(missing))
     })
   }
 
@@ -277,14 +283,14 @@ export class LoggedBackend implements LocalBackend {
 
   /** Matches the links with the current files, and drops those that no retained version needs. */
   async #deriveLayout(unit: string, mayWriteOrphan = true): Promise<Layout> {
-    const { claim, snapshots: files } = await this.#files.look(unit)
+    const { claim, snapshots: files, incomplete: damaged } = await this.#files.look(unit)
     const knownOrphans = this.#orphans.get(unit) ?? []
     const all = knownOrphans.concat(this.#links.get(unit) ?? [])
     const { chains, loose } = chainsOf(files, all)
     const [tail, first] = [this.#tails.get(unit), chains[0]]
     if (tail && (!first || newestFirst(first.root, tail.root) !== 0 || headOf(first) !== tail.version))
       this.#tails.delete(unit)
-    if (all.length === 0) return { claim, snapshots: files, chains }
+    if (all.length === 0) return { claim, snapshots: files, chains, incomplete: damaged }
     const snapshots = retainedIn(chains)
     // `isDiscarded` only compares positions: an orphan is newer than every readable version and the
     // tombstone.
@@ -304,9 +310,11 @@ export class LoggedBackend implements LocalBackend {
     const needed = ([] as Link[]).concat(...chains.map(({ links }) => links))
     if (needed.length > 0) this.#links.set(unit, needed)
     else this.#links.delete(unit)
+    const lost = [damaged, last && metaOf(last)]
+    const incomplete = latestAfter(last && orphanState ? metaOf(last) : snapshots[0], lost)
     if (last && orphanState)
-      return { claim, snapshots: [metaOf(last), ...snapshots], chains, unwritten: orphanState }
-    return { claim, snapshots, chains, incomplete: last && metaOf(last) }
+      return { claim, snapshots: [metaOf(last), ...snapshots], chains, incomplete, unwritten: orphanState }
+    return { claim, snapshots, chains, incomplete }
   }
 
   async #wholeStateIn(link: Link): Promise<Uint8Array | undefined> {

@@ -21,7 +21,14 @@ import { bareMeta } from '../format/metadata.js'
 import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { ClaimMeta, LocalBackend, SnapshotMeta, SnapshotPosition, UnitRecord } from '../model/backend.js'
-import { forbids, isDiscarded, lastDiscarded, mergeRecords, obsoleteSnapshots } from '../model/order.js'
+import {
+  forbids,
+  isDiscarded,
+  lastDiscarded,
+  latestAfter,
+  mergeRecords,
+  obsoleteSnapshots,
+} from '../model/order.js'
 import { UnitQueue } from '../unit-queue.js'
 
 /** The backend in a node's `dataDir`. */
@@ -67,13 +74,16 @@ export class DiskBackend implements LocalBackend {
     return this.#enqueue(unit, 'cannot be read', async (folder) => {
       const names = await namesIn(folder)
       const snapshots: SnapshotMeta[] = []
+      const damaged = names.flatMap((name) => (name.endsWith(DAMAGED) ? basename(name, DAMAGED) : []))
       for (const name of names) {
         if (parseSnapshotFile(name) === undefined) continue
         const path = join(folder, name)
         const mark = this.#headerCache.get(path) ?? (await this.#readMeta(path, unit))
         if (mark !== undefined) snapshots.push(mark)
+        else damaged.push(name)
       }
-      return mergeRecords([{ claim: await this.#latestClaim(folder, names), snapshots }])
+      const record = mergeRecords([{ claim: await this.#latestClaim(folder, names), snapshots }])
+      return { ...record, incomplete: latestAfter(record.snapshots[0], damaged.map(positionOf)) }
     })
   }
 

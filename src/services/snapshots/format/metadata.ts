@@ -22,7 +22,7 @@ const owner = json.openObject<SnapshotOwner>({ nodeId: json.text, uid: json.uid 
 const ORIGIN = json.openObject<Origin>({ fence, uid: json.uid, version })
 const FORK = json.openObject<Fork>({ history: json.text, fence, version })
 const BRANCH = json.openObject<Branch>({ history: json.text, forks: json.list(FORK) })
-const POSITION = json.openObject<HistoryPosition>({
+export const POSITION = json.openObject<HistoryPosition>({
   fence,
   owner,
   version,
@@ -39,10 +39,11 @@ export const META_FIELDS = {
   branch: json.optional(BRANCH),
 }
 const META = json.openObject<SnapshotMeta>(META_FIELDS)
-const RECORD = json.object<Pick<UnitRecord, 'claim' | 'snapshots' | 'incomplete'>>({
+const RECORD = json.object<Pick<UnitRecord, 'claim' | 'snapshots' | 'incomplete' | 'isSuspect'>>({
   claim: json.optional(CLAIM),
   snapshots: json.list(META),
   incomplete: json.optional(POSITION),
+  isSuspect: json.optional(json.flag),
 })
 
 function guardOf<T>(format: json.Format<T>) {

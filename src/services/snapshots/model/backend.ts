@@ -73,8 +73,10 @@ export interface UnitRecord {
    * A tombstone or index entry that has a higher token than the first snapshot, but a losing history (A8).
    */
   readonly overruled?: SnapshotPosition | undefined
-  /** On one disk: a later version whose change is intact, but whose base is damaged or missing (P3). */
+  /** On one disk: a later version whose file is damaged, or whose change has lost its base (P3). */
   readonly incomplete?: SnapshotPosition | undefined
+  /** On one disk: its log has lost records, which may have held later versions (P3). */
+  readonly isSuspect?: boolean | undefined
 }
 
 /** The nodes `at` hold this snapshot or a later one. */

@@ -16,6 +16,15 @@ export function newestFirst(a: SnapshotPosition, b: SnapshotPosition): number {
   return compareClaims(b, a) || b.version - a.version
 }
 
+/** The newest of `positions`, if it is later than `newest`. */
+export function latestAfter(
+  newest: SnapshotPosition | undefined,
+  positions: readonly (SnapshotPosition | undefined)[],
+): SnapshotPosition | undefined {
+  const [latest] = positions.filter((one) => one !== undefined).sort(newestFirst)
+  return latest && (newest === undefined || newestFirst(latest, newest) < 0) ? latest : undefined
+}
+
 /** Returns `storedClaim` if it fences `claim`. */
 export function forbids(storedClaim: ClaimMeta | undefined, claim: ClaimMeta): ClaimMeta | undefined {
   return storedClaim !== undefined && compareClaims(storedClaim, claim) > 0 ? storedClaim : undefined

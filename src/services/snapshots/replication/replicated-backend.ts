@@ -271,7 +271,9 @@ export class ReplicatedBackend implements SnapshotBackend {
             !beganWithout(withMergedMeta(meta), holding, affiliationOf))
     // Safety: a holder that is away may have the version that is damaged on another.
     const haveAllAnswered = holding?.at.every((nodeId) => records.some(({ names }) => names.includes(nodeId)))
-    const trusted = haveAllAnswered ? records : records.filter((one) => !damaged.includes(one))
+    const trusted = haveAllAnswered
+      ? records
+      : records.filter((one) => !damaged.includes(one) && !one.record.isSuspect)
     const found = trusted.flatMap(({ names, record }) =>
       names.map((name) => [name, record.snapshots.find((meta) => countsAsFound(meta, name))] as const),
     )

@@ -1,6 +1,7 @@
 import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { keepMajority } from '../../../../src/core/downing/strategies/keep-majority.js'
 import { compactDataDir } from '../../../../src/services/snapshots/changes/compact-data-dir.js'
 import { diskBackendIn } from '../../../../src/services/snapshots/disk/disk-backend.js'
 import { diskSnapshots } from '../../../../src/services/snapshots/disk/disk-snapshots.js'
@@ -57,6 +58,14 @@ test('a torn record ends the log, and damage is reported and leaves the last int
   expect(found).toEqual({ contents: versions[1], isReported: true })
 })
 
+async function diskIn(dataDir: string) {
+  const ignore = () => {}
+  const storage = await openStorage(dataDir, ignore)
+  const { disk } = await storeOn(diskBackendIn(dataDir, ignore), storage, ignore)
+  onTestFinished(() => disk.close().then(() => storage.close()))
+  return disk
+}
+
 /** `a` has the changes up to version 6 on a damaged base. `b` has only the file of version 2, or everything. */
 async function damagedAndIntact(copied: 'snapshots' | '.', nodeIds = 'ab') {
   const [{ folder, versions }, copy] = [await killed(), folderForTest()]
@@ -64,16 +73,6 @@ async function damagedAndIntact(copied: 'snapshots' | '.', nodeIds = 'ab') {
   const path = join(folder, 'snapshots', folderOf('shard'), `1.${ownerOf('a').uid}.2.snapshot`)
   const file = await readFile(path)
   await writeFile(path, changedAt(file, file.length - 1))
-  const diskIn = async (dataDir: string) => {
-    const storage = await openStorage(dataDir, () => {})
-    const { disk } = await storeOn(
-      diskBackendIn(dataDir, () => {}),
-      storage,
-      () => {},
-    )
-    onTestFinished(() => disk.close().then(() => storage.close()))
-    return disk
-  }
   return { versions, ...linked(nodeIds, { disks: { a: await diskIn(folder), b: await diskIn(copy) } }) }
 }
 
@@ -93,6 +92,62 @@ test('a claim on a damaged holder waits for one that is away', async () => {
   await expect(a.claim('shard')).rejects.toMatchObject(STORAGE)
   b.instead = {}
   expect(contentsOf((await a.claim('shard')).snapshot?.bytes)).toEqual(versions[6])
+})
+
+describe.each(['file', 'change'])('if the latest %s is corrupt on the only reachable holder', (kind) => {
+  /** `b` has an intact copy of version 6 and is away. `a` and `c` are a quorum. */
+  async function corrupted({ acceptOlder = false, isRestarted = false, isEveryCopy = false } = {}) {
+    const [{ folder, versions }, copy] = [await killed(), folderForTest()]
+    if (kind === 'file') await compactDataDir(folder, () => {})
+    await cp(folder, copy, { recursive: true })
+    for (const dataDir of isEveryCopy ? [folder, copy] : [folder]) {
+      const within = join(dataDir, kind === 'file' ? join('snapshots', folderOf('shard')) : 'store')
+      const path = join(
+        within,
+        (await readdir(within)).find((name) => /\.6\.snapshot$|^0\d+\.log$/.test(name))!,
+      )
+      const file = await readFile(path)
+      await writeFile(path, changedAt(file, file.length - 20))
+    }
+    if (isRestarted) await (await open(folder, 'a'))[Symbol.asyncDispose]()
+    const disks = { a: await diskIn(folder), b: await diskIn(copy), c: await diskIn(folderForTest()) }
+    const cluster = linked('abc', { disks, acceptOlder, downing: keepMajority() })
+    for (const { directory } of cluster.all)
+      directory.put('kept/shard', { fence: 1, version: 1, ...ownerOf('a'), at: ['a', 'b'] })
+    for (const type of ['look', 'claim', 'read']) cluster.b.instead[type] = failure('ERR_SKEIN_TIMEOUT')
+    return { versions, ...cluster }
+  }
+  const missing = (isAccepted: boolean) =>
+    expect.objectContaining({ type: 'snapshotMissing', at: ['a', 'b'], isAccepted })
+
+  test.each([
+    ['a', false],
+    ['c', true],
+  ] as const)('a claim on %s waits for the intact copy (after a restart: %s)', async (owner, isRestarted) => {
+    const { [owner]: node, b, versions } = await corrupted({ isRestarted })
+    await expect(node.claim('shard').then(({ snapshot }) => snapshot?.version)).rejects.toMatchObject(STORAGE)
+    expect(node.events).toContainEqual(missing(false))
+    b.instead = {}
+    expect(contentsOf((await node.claim('shard')).snapshot?.bytes)).toEqual(versions[6])
+  })
+
+  test('acceptOlderSnapshots ends the wait', async () => {
+    const { a } = await corrupted({ acceptOlder: true })
+    expect((await a.claim('shard')).snapshot?.version).toBe(5)
+    expect(a.events).toContainEqual(missing(true))
+  })
+
+  test('a claim falls back once every holder has answered, and a save restores the holder', async () => {
+    const { a, b, c } = await corrupted({ isEveryCopy: true })
+    const away = b.instead
+    b.instead = {}
+    const claim = await a.claim('shard')
+    expect(claim.snapshot?.version).toBe(5)
+    c.instead['keep'] = failure('ERR_SKEIN_TIMEOUT')
+    const version = await claim.save(claim.snapshot!.bytes)
+    b.instead = away
+    expect((await c.claim('shard')).snapshot?.version).toBe(version)
+  })
 })
 
 test("a repair does not index the copy of a damaged holder's older version", async () => {
