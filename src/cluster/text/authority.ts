@@ -44,7 +44,7 @@ export function authorityWaitText(wait: AuthorityWait): string {
     case 'newerState':
       return `persisted units wait for one of these nodes, which kept running after a member of this cluster had stopped and may have newer state: ${names}. Start one with its dataDir. To continue from the older state, ${OVERRIDE}`
     case 'voterChange':
-      return `a change of voters waits for ${names || 'the copy of the snapshot index'}. Leases continue, but saves may fail, and the quorum may depend on nodes that have gone. Check the disks and the network of the voters, or add a member`
+      return `a change of voters waits for ${names || 'the copy of the snapshot index'}. Leases continue while a quorum answers, but saves may fail, and the quorum may depend on nodes that have gone. Check the disks and the network of the voters, or add a member`
   }
 }
 
