@@ -23,6 +23,7 @@ const CURRENT = /^(MANIFEST-\d+)\n$/
 /** The suffix of a key in a table: the sequence number, with the operation in the lowest byte. */
 const KEY_TRAILER_BYTES = 8
 const PUT = 1n
+const SET_ASIDE = '.damaged-'
 
 export async function recover(
   path: string,
@@ -45,17 +46,25 @@ export async function recover(
   try {
     const key = `${RECOVERY.part}\0${RECOVERY.key}`
     const marker: Operation = { type: 'put', key, value: addChecksum(key, new Uint8Array()) }
-    await level.batch([...operations, marker], { sync: true })
+    await level.batch(operations.concat((await mayHaveLostChanges(path, names)) ? marker : []), {
+      sync: true,
+    })
   } finally {
     await level.close()
   }
   if (names.includes(BARRIER)) await setBarrier(rescued, true)
-  const setAside = `${path}.damaged-${new Date().toISOString().replaceAll(':', '')}`
+  const setAside = `${path}${SET_ASIDE}${new Date().toISOString().replaceAll(':', '')}`
   await rename(path, setAside)
   await rename(rescued, path)
   await syncFolder(dirname(path))
   const outcome = `${operations.length} entries were recovered, and recent changes may be missing`
   onFault({ path, fault: `${fault}; ${outcome}`, setAside })
+}
+
+/** A store without the barrier has no saved changes. But it may have had the marks of an earlier recovery. */
+async function mayHaveLostChanges(path: string, names: readonly string[]): Promise<boolean> {
+  if (names.includes(BARRIER)) return true
+  return (await readdir(dirname(path))).some((name) => name.startsWith(basename(path) + SET_ASIDE))
 }
 
 /** Reads one file at a time, so that the database may be larger than memory. */

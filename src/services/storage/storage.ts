@@ -1,6 +1,6 @@
 /** The key-value store in a node's `dataDir`. Only one process can open it at a time. */
 
-/** A recovery adds this empty entry, to record that writes may be lost. */
+/** A recovery adds this empty entry, to record that saved changes may be lost. */
 export const RECOVERY = { part: 'recovery', key: '' }
 
 export interface Storage {

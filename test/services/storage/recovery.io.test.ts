@@ -7,11 +7,10 @@ import type { Level, Operation } from '../../../src/services/storage/database.js
 import type { StorageFault } from '../../../src/services/storage/faults.js'
 import { openStorage } from '../../../src/services/storage/open-storage.js'
 import { recover } from '../../../src/services/storage/recovery.js'
+import { BARRIER } from '../../../src/services/storage/release-barrier.js'
 import { folderForTest } from '../../support/folders.js'
 import { changedAt, loggedBatch, logRecord, tableEntry, tableOf } from './level-files.js'
 import { watchFiles } from './watched-files.js'
-
-const MARKER = expect.stringMatching(/^recovery/)
 
 type Files = Record<string, Buffer | string | undefined>
 
@@ -75,7 +74,7 @@ test.each<[string, Files, string[]]>([
   const { steps } = await watchFiles()
   await run()
   expect([kept(), faults]).toMatchObject([
-    [...entries, MARKER],
+    entries,
     [{ path, fault: expect.stringContaining(`${why}; ${entries.length} entries`) }],
   ])
   expect([await readdir(faults[0]!.setAside!), await readdir(path)]).toEqual([names, []])
@@ -95,7 +94,17 @@ test('the last write to a key wins across files, if its value is intact', async 
     '3.log': logRecord(changedAt(loggedBatch(10, 'f'), -1)),
   })
   await run()
-  expect(kept()).toEqual(['a5', 'b7', 'e0', MARKER])
+  expect(kept()).toEqual(['a5', 'b7', 'e0'])
+})
+
+test.each([
+  ['saved changes', join('store', BARRIER)],
+  ['an earlier recovery', 'store.damaged-1'],
+])('a recovery records a possible loss if the store had %s', async (_, evidence) => {
+  const { run, kept, folder } = await storeOf({ CURRENT: '' })
+  await mkdir(join(folder, evidence))
+  await run()
+  expect(kept()).toEqual([expect.stringMatching(/^recovery/)])
 })
 
 test('a failed recovery closes its database, and moves nothing', async () => {

@@ -150,6 +150,15 @@ describe.each(['file', 'change'])('if the latest %s is corrupt on the only reach
   })
 })
 
+test('a store that is corrupted after its compaction causes no wait for an absent holder', async () => {
+  const { folder, versions } = await killed()
+  await compactDataDir(folder, () => {})
+  await writeFile(join(folder, 'store', 'CURRENT'), '')
+  const { a } = linked('a', { disks: { a: await diskIn(folder) } })
+  a.directory.put('kept/shard', { fence: 1, version: 1, ...ownerOf('a'), at: ['a', 'b'] })
+  expect(contentsOf((await a.claim('shard')).snapshot?.bytes)).toEqual(versions[6])
+})
+
 test("a repair does not index the copy of a damaged holder's older version", async () => {
   const { a, b, c, all, versions } = await damagedAndIntact('.', 'abc')
   for (const { directory } of all)
