@@ -24,7 +24,7 @@ import { binaryPath } from './paths.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '../..')
 const COPIED = [
-  ...['native', 'scripts', 'src', 'test'],
+  ...['dist', 'native', 'scripts', 'src', 'test'],
   ...['package.json', 'tsconfig.json', 'vitest.config.ts'],
 ]
 const ALL_SUITES = [
@@ -63,6 +63,10 @@ if (unknown.length > 0) {
   console.error(
     `sanitize: unknown kind "${unknown[0]}"; use ${Object.keys(KINDS).join(', ')} or nothing for both`,
   )
+  process.exit(2)
+}
+if (!existsSync(join(root, 'dist'))) {
+  console.error("sanitize: the loader's tests need dist. Run npm run build first")
   process.exit(2)
 }
 const outcomes = (wanted.length === 0 ? Object.keys(KINDS) : wanted).map((name) => sanitize(name))
