@@ -42,7 +42,7 @@ export class UnusedObjects {
   of(unit: string, referenced: readonly SnapshotPosition[]): readonly SnapshotPosition[] {
     const stays = new Set(referenced.map((position) => this.#keyOf(unit, position)))
     const { mayExist, deleted } = this.#units.get(unit) ?? NOTHING
-    this.#units.set(unit, { mayExist, deleted, examined: mayExist })
+    if (this.#units.has(unit)) this.#units.set(unit, { mayExist, deleted, examined: mayExist })
     return [...mayExist].filter(([key]) => !stays.has(key)).map(([, position]) => position)
   }
 
