@@ -307,6 +307,7 @@ export class AuthorityMachine {
 
   #contextOf({ self, members }: View, clockMs: number): Context {
     const nowMs = clockMs - this.#pausedMs
+    const isQuorumAtRisk = () => this.#isQuorumAtRisk
     return {
       settings: this.#settings,
       emit: this.#emit,
@@ -316,7 +317,10 @@ export class AuthorityMachine {
       self,
       nowMs,
       leaseMs: this.#leaseMs,
-      isQuorumAtRisk: this.#isQuorumAtRisk,
+      // Speed: this visits all voters, and only the coordinator and leavers need it.
+      get isQuorumAtRisk() {
+        return isQuorumAtRisk()
+      },
       retryMs: retryMs(members.length, this.#leaseMs),
       wakeAt: (atMs) => {
         if (atMs > nowMs) this.#deadlineMs = Math.min(this.#deadlineMs, atMs + this.#pausedMs)

@@ -71,7 +71,7 @@ export function countedVoters(
     const successor = byNodeId.get(nodeId)
     return successor !== undefined && isInReach(successor) && (successor.status?.id ?? id) === id
   }
-  // Liveness (V2): there may be time for only one change, so the first leaver to give up its vote takes all along.
+  // Liveness (V2): there may be time for only one change, so it drops all leavers once one has retired.
   const dropsLeavers = isQuorumAtRisk && voters.some(({ uid }) => peers.get(uid)?.status?.isRetiring)
   const stays = (voter: Voter) =>
     !replaced.has(voter) &&
