@@ -12,7 +12,6 @@ import type { ShellClock } from '../time/clock.js'
 import { systemClock } from '../time/clock.js'
 import { Deferred } from '../time/deferred.js'
 import { type AddonLoader, chooseTransport } from '../transport/choice.js'
-import { nextUid } from '../transport/incarnation.js'
 import { loadAddon } from '../transport/native/load.js'
 import { decodeMessage, encodeMessage } from '../wire/messages.js'
 import { joinChannel } from './events/tracing.js'
@@ -20,6 +19,7 @@ import { isCopy } from './founding/copied-disk.js'
 import type { LastMembersStore } from './founding/last-members.js'
 import type { MessageCodec } from './lifecycle/driver.js'
 import { joinAborted } from './lifecycle/join-failure.js'
+import { type NodeSources, systemSources } from './lifecycle/sources.js'
 import type { FindSeeds, NodeParts } from './lifecycle/supervisor.js'
 import { MemberNode } from './member-node.js'
 import type { Membership } from './membership.js'
@@ -41,6 +41,7 @@ const wireCodec: MessageCodec = { encode: encodeMessage, decode: decodeMessage }
 /** Injected dependencies and hooks for a join. */
 export interface JoinEnvironment {
   readonly clock?: ShellClock | undefined
+  readonly sources?: NodeSources | undefined
   readonly loadAddon?: AddonLoader
   readonly findSeeds?: FindSeeds
   /** Set if `findSeeds` uses discovery. */
@@ -64,6 +65,7 @@ export async function startMember<Node extends MemberNode>(
   const { options } = resolveOptions(given, () => canLoadAddon(load))
   const appVersion = await awaitVersion(options)
   const choice = chooseTransport(options.transport, load)
+  const { random, dateMs, nextUid } = environment.sources ?? systemSources
   const uid = nextUid(options.name)
   const nodeId = options.nodeId ?? `${options.advertise.host}/${uid}`
   const createTransport = (
@@ -92,7 +94,8 @@ export async function startMember<Node extends MemberNode>(
     codec: wireCodec,
     transport: createTransport(uid, options),
     defer: (run) => process.nextTick(run),
-    random: Math.random,
+    random,
+    dateMs,
     findSeeds: environment.findSeeds,
     lastMembers: environment.lastMembers,
     isCopy: (stored) => requiredContactPoints === undefined && isCopy(stored, options),
@@ -102,7 +105,11 @@ export async function startMember<Node extends MemberNode>(
       return { uid, transport: createTransport(uid, { ...rejoinAddresses(options, address), tls }) }
     },
     makeMachine: (self, seeds, facts) =>
-      new Machine({ ...machineSettings({ ...options, appVersion }, self, seeds), ...formation, ...facts }),
+      new Machine({
+        ...machineSettings({ ...options, appVersion, random }, self, seeds),
+        ...formation,
+        ...facts,
+      }),
   }
   const node = make(options, { nodeId, uid }, parts)
   await joinChannel.tracePromise(() => node.join(choice.fallbackReason), {
@@ -160,7 +167,7 @@ type SharedName = keyof ResolvedOptions & keyof MachineSettings
 
 /** Converts options to the state machine's settings. Settings without an option keep their defaults. */
 function machineSettings(
-  options: ResolvedOptions & { readonly appVersion: string },
+  options: ResolvedOptions & Pick<MachineSettings, 'appVersion' | 'random'>,
   self: Parameters<NodeParts['makeMachine']>[0],
   seeds: Parameters<NodeParts['makeMachine']>[1],
 ): MachineSettings {
@@ -190,7 +197,7 @@ function machineSettings(
     foundAloneAfterMs: options.foundAloneAfterMs === false ? 0 : options.foundAloneAfterMs,
     yieldsToOthers: options.onOtherCluster === 'join',
     rollCallTimeoutMs: options.rollCallTimeoutMs,
-    random: Math.random,
+    random: options.random,
   } satisfies Partial<MachineSettings> & Record<SharedName, unknown>
   return { ...MACHINE_DEFAULTS, ...given }
 }

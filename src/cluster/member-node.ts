@@ -405,7 +405,7 @@ export class MemberNode extends NodeEvents implements Membership {
 
   /** Returns the interface through which services use this node. */
   protected runtime(): ServiceRuntime {
-    const { clock, random } = this.#parts
+    const { clock, random, dateMs = Date.now } = this.#parts
     const { logger } = this.#options
     return {
       cluster: new SharedStateCluster(this, this.#supervisor),
@@ -414,7 +414,7 @@ export class MemberNode extends NodeEvents implements Membership {
       clock,
       random,
       logger,
-      dateMs: () => Date.now(),
+      dateMs,
       taskFailed: (source, error) => this.#exceptions?.warn(source, error),
       publish: (event) => this.#hub.publish(event),
       formation: formationFacts({

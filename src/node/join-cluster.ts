@@ -11,11 +11,13 @@ import type { ServiceDisk } from '../services/assembly/services.js'
 import { FaultFeed } from '../services/storage/faults.js'
 import { membersFileIn } from '../services/storage/members-file.js'
 import { openStorage } from '../services/storage/open-storage.js'
-import type { ShellClock } from '../time/clock.js'
 import { checkNodeOptions, type JoinOptions } from './join-options.js'
 import { type Cluster, type NodeResources, SkeinNode } from './skein-node.js'
 
 export type { JoinOptions }
+
+/** Replaces the system's clocks and randomness in a test cluster. */
+type VirtualHost = Pick<JoinEnvironment, 'clock' | 'sources'>
 
 /**
  * Starts a node and resolves once it is a member: up, or weakly up while another member is unreachable.
@@ -40,7 +42,7 @@ export async function joinWithDependencies(
   options: JoinOptions,
   membersStore: LastMembersStore | undefined,
   onCreated?: (node: SkeinNode) => void,
-  clock?: ShellClock,
+  virtual?: VirtualHost,
   disk?: ServiceDisk,
 ): Promise<Cluster> {
   checkNodeOptions(options)
@@ -50,7 +52,7 @@ export async function joinWithDependencies(
       { ...resources, snapshots, arbiter, failoverAfterMs, acceptOlderSnapshots },
       options,
       onCreated,
-      clock,
+      virtual,
     )
   if (dataDir === undefined) return join({ ...disk, lastMembers: membersStore })
   // Validate all options before writing to disk.
@@ -77,7 +79,7 @@ async function joinWith(
   resources: NodeResources,
   options: Known<JoinOptions>,
   onCreated: ((node: SkeinNode) => void) | undefined,
-  clock: ShellClock | undefined,
+  virtual: VirtualHost | undefined,
 ): Promise<SkeinNode> {
   const { management, setup } = options ?? {}
   // Load the HTTP modules only if they are needed.
@@ -86,12 +88,15 @@ async function joinWith(
       ? undefined
       : new (await import('./management.js')).NodeManagement(options, management)
   const makeNode = (...parts: ConstructorParameters<typeof MemberNode>) => {
-    const node = new SkeinNode({ ...resources, server, gauges: clock ? undefined : systemGauges() }, ...parts)
+    const node = new SkeinNode(
+      { ...resources, server, gauges: virtual ? undefined : systemGauges() },
+      ...parts,
+    )
     onCreated?.(node)
     return node
   }
   const environment: JoinEnvironment = {
-    clock,
+    ...virtual,
     lastMembers: resources.lastMembers,
     setup: setup as ((node: Membership) => unknown) | undefined,
   }

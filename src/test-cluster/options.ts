@@ -6,6 +6,9 @@ import type { OfSockets, TestClusterOptions, TestNodeOptions } from './test-clus
 
 export const TEST_LIMITS = {
   nodesMax: 250,
+  /** The range of `startDateMs`. The minimum catches a date in seconds; uids can express the maximum. */
+  dateMinMs: Date.UTC(2000, 0),
+  dateMaxMs: Date.UTC(2100, 0),
   /**
    * The default timeout of `advanceUntil`: twice the failover time after a silent crash, at default settings.
    */
@@ -33,6 +36,7 @@ const SOCKET_OPTIONS: readonly OfSockets[] = [
 
 export interface TestPlan {
   readonly network: { readonly latency?: LatencyRange; readonly seed: number }
+  readonly startDateMs: number | undefined
   optionsOf(index: number): TestNodeOptions
 }
 
@@ -40,13 +44,16 @@ export const duration = real(0, Number.MAX_SAFE_INTEGER)
 
 export function readPlan(given: TestClusterOptions | TestClusterOptions['each']): TestPlan {
   const options = typeof given === 'function' ? { each: given } : given
-  const { each, latency, seed = 1, ...common } = nodeOptions<TestClusterOptions>(options)
+  const { each, latency, seed = 1, startDateMs, ...common } = nodeOptions<TestClusterOptions>(options)
   if (each !== undefined) callable()(each, 'each')
   integer(0, Number.MAX_SAFE_INTEGER)(seed, 'seed')
+  if (startDateMs !== undefined)
+    integer(TEST_LIMITS.dateMinMs, TEST_LIMITS.dateMaxMs)(startDateMs, 'startDateMs')
   if (latency !== undefined)
     real(duration(latency?.minMs, 'latency.minMs'), Number.MAX_SAFE_INTEGER)(latency.maxMs, 'latency.maxMs')
   return {
     network: { seed, ...(latency && { latency }) },
+    startDateMs,
     optionsOf: (index) => ({ ...common, ...nodeOptions(each?.(index)) }),
   }
 }

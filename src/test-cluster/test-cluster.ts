@@ -36,8 +36,14 @@ export interface TestClusterOptions extends TestNodeOptions {
   readonly each?: ((index: number) => TestNodeOptions | undefined) | undefined
   /** The one-way latency. Default: 0.1 to 0.5 ms. */
   readonly latency?: LatencyRange | undefined
-  /** The random seed for latency and loss. Default: 1. */
+  /** The random seed for latency and loss, and with `startDateMs` for the nodes too. Default: 1. */
   readonly seed?: number | undefined
+  /**
+   * Makes the run repeatable. Uids and fencing tokens follow a virtual date that starts here, and the nodes'
+   * random choices follow `seed`. In Unix milliseconds, from the year 2000 to 2100. Default: the real date,
+   * so runs differ in detail.
+   */
+  readonly startDateMs?: number | undefined
 }
 
 /** A tuple of at least `Count` nodes, so that `const [a, b, c] = test.nodes` type-checks. */

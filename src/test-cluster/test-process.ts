@@ -3,6 +3,7 @@
  * `VirtualCluster` starts it. It runs a real node, with a pausable clock and an in-memory network and disk.
  */
 
+import type { NodeSources } from '../cluster/lifecycle/sources.js'
 import { keepMajority } from '../core/downing/strategies/keep-majority.js'
 import type { Address } from '../core/model/address.js'
 import { type JoinOptions, joinWithDependencies } from '../node/join-cluster.js'
@@ -27,6 +28,7 @@ export interface TestWorld {
   readonly time: TestTime
   readonly network: TestNetwork
   readonly bucket: BucketInMemory
+  readonly sources: NodeSources
 }
 
 /** The state that survives a restart. */
@@ -103,7 +105,7 @@ export class TestProcess {
         this.#joinOptions(world, contacts),
         membersStore,
         onCreated,
-        this.#clock,
+        { clock: this.#clock, sources: world.sources },
         serviceDisk,
       )
       this.hasJoined = true

@@ -1,10 +1,12 @@
 /** Implements `TestCluster`: manages simulated machines and processes, and injects faults. */
+import { seededSources, systemSources } from '../cluster/lifecycle/sources.js'
 import type { Address } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
 import type { Cluster } from '../node/skein-node.js'
 import { integer, oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
+import { createRandom, forkRandom } from '../time/random.js'
 import type { WayOptions } from '../transport/memory/link-faults.js'
 import { advanceUntil } from './advance-until.js'
 import { BucketInMemory, DiskInMemory } from './memory-storage.js'
@@ -29,7 +31,18 @@ export class VirtualCluster implements TestCluster {
   constructor(plan: TestPlan) {
     this.#plan = plan
     this.network = testNetwork({ ...plan.network, clock: this.#time })
-    this.#world = { test: this, time: this.#time, network: this.network, bucket: new BucketInMemory() }
+    const { startDateMs } = plan
+    const sources =
+      startDateMs === undefined
+        ? systemSources
+        : seededSources(forkRandom(createRandom(plan.network.seed)), () => startDateMs + this.nowMs)
+    this.#world = {
+      test: this,
+      time: this.#time,
+      network: this.network,
+      bucket: new BucketInMemory(),
+      sources,
+    }
   }
 
   /** Starts the nodes sequentially, so that their ages follow `nodes`. Closes the cluster if one fails. */

@@ -12,13 +12,6 @@ const SPREAD_MS = 65_536
 /** Bounds `lastUids`. The least recently used cluster is evicted, and then relies on the clock alone. */
 const CLUSTERS_MAX = 1024
 
-/**
- * The last uid per cluster, so that nodes started in the same millisecond get distinct, ordered uids.
- * Clusters are kept apart: a uid ahead of the clock would freeze the timestamps of the others, from which
- * their fencing tokens derive.
- */
-const lastUids = new Map<string, Uid>()
-
 /** Corrections for a wall clock that is behind the cluster's. */
 export interface DrawOptions {
   /** A uid that the result must exceed, taken from a join refusal. */
@@ -27,13 +20,25 @@ export interface DrawOptions {
   readonly aheadMs?: number | undefined
 }
 
-/** Returns a uid above the cluster's entry in `lastUids`, even if the clock goes backwards. */
-export function nextUid(cluster: string, { above, aheadMs = 0 }: DrawOptions = {}): Uid {
-  const startMs = above === undefined ? 0 : startOf(above) + 1 + randomInt(SPREAD_MS)
-  const dateMs = Math.max(Date.now() + aheadMs, startMs)
-  const uid = makeUid(dateMs, randomInt(2 ** RANDOM_BITS), lastUids.get(cluster))
-  lastUids.delete(cluster)
-  lastUids.set(cluster, uid)
-  if (lastUids.size > CLUSTERS_MAX) lastUids.delete(lastUids.keys().next().value as string)
-  return uid
+/** Returns a uid above the cluster's previous one, even if the clock goes backwards. */
+export type UidGenerator = (cluster: string, options?: DrawOptions) => Uid
+
+/** Creates a generator from a wall clock and a source of random integers below a limit. */
+export function uidGenerator(dateMs: () => number, randomBelow: (limit: number) => number): UidGenerator {
+  // The last uid per cluster, so that nodes started in the same millisecond get distinct, ordered uids.
+  // Clusters are kept apart: a uid ahead of the clock would freeze the timestamps of the others, from which
+  // their fencing tokens derive.
+  const lastUids = new Map<string, Uid>()
+  return (cluster, { above, aheadMs = 0 } = {}) => {
+    const earliestMs = above === undefined ? 0 : startOf(above) + 1 + randomBelow(SPREAD_MS)
+    const startMs = Math.max(dateMs() + aheadMs, earliestMs)
+    const uid = makeUid(startMs, randomBelow(2 ** RANDOM_BITS), lastUids.get(cluster))
+    lastUids.delete(cluster)
+    lastUids.set(cluster, uid)
+    if (lastUids.size > CLUSTERS_MAX) lastUids.delete(lastUids.keys().next().value as string)
+    return uid
+  }
 }
+
+/** The generator of this process. */
+export const nextUid = uidGenerator(() => Date.now(), randomInt)

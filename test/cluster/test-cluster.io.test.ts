@@ -171,6 +171,45 @@ describe('time', () => {
   })
 })
 
+describe('a start date', () => {
+  const startDateMs = Date.UTC(2026, 0)
+
+  /** The uids, the fencing tokens and the time of each event in a run with a partition and a restart. */
+  async function historyOf(seed: number): Promise<string[]> {
+    const history: string[] = []
+    await using test = await testCluster(3, {
+      seed,
+      startDateMs,
+      rejoin: true,
+      snapshots: 'replicated',
+      setup: (node, test) => {
+        const note = (what: unknown) => void history.push(`${test.nowMs} ${node.self.uid} ${what}`)
+        node.singleton('job', ({ fence }) => note(fence))
+        for (const type of ['memberUp', 'unreachable', 'memberRemoved'] as const)
+          node.on(type, () => note(type))
+      },
+    })
+    test.cut(test.nodes[0])
+    await test.advance(45_000)
+    test.heal()
+    await test.advance(15_000)
+    await test.restart(test.nodes[1])
+    const { fence } = await test.advanceUntil(test.nodes[2].lock('report'))
+    return [...history, String(fence)]
+  }
+
+  it('makes the seed determine the run', async () => {
+    const history = await historyOf(1)
+    expect(history).toContainEqual(expect.stringContaining('memberRemoved'))
+    expect(await historyOf(1)).toEqual(history)
+    expect(await historyOf(2)).not.toEqual(history)
+  })
+
+  it('is refused in seconds', async () => {
+    await expect(testCluster(1, { startDateMs: startDateMs / 1000 })).rejects.toThrow(/startDateMs/)
+  })
+})
+
 describe('faults', () => {
   it('a short partition heals, and a long one downs the minority', async () => {
     await using test = await testCluster(3)

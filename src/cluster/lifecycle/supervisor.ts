@@ -30,6 +30,8 @@ import type { Rejoin } from './rejoin-policy.js'
 
 /** The dependencies of a node. Tests supply their own clock, machine or codec. */
 export interface NodeParts extends IncarnationParts {
+  /** The wall clock. Default: the system's. */
+  readonly dateMs?: (() => number) | undefined
   readonly findSeeds?: FindSeeds | undefined
   /** Called once, between binding and joining. */
   readonly setup?: ((node: Membership) => unknown) | undefined
