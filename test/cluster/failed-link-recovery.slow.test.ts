@@ -2,7 +2,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { type Cluster, text } from '../../src/index.js'
-import { testCluster } from '../../src/subpaths/testing.js'
+import { testCluster } from '../support/test-cluster.js'
 
 type Test = Awaited<ReturnType<typeof testCluster>>
 type Options = NonNullable<Parameters<typeof testCluster>[1]>

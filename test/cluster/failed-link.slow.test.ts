@@ -1,8 +1,8 @@
 /** A single link fails, and all members stay reachable in the cluster's view. Runs in virtual time. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { type Cluster, type Router, text } from '../../src/index.js'
-import { testCluster } from '../../src/subpaths/testing.js'
 import { pattern } from '../messaging/endpoint-world.js'
+import { testCluster } from '../support/test-cluster.js'
 
 type Test = Awaited<ReturnType<typeof testCluster>>
 type Options = NonNullable<Parameters<typeof testCluster>[1]>

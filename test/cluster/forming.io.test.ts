@@ -1,7 +1,7 @@
 /** Tests the options that control which nodes come up, and when. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { manual } from '../../src/core/downing/strategies/manual.js'
-import { testCluster } from '../../src/subpaths/testing.js'
+import { testCluster } from '../support/test-cluster.js'
 import { waitFor } from '../support/wait.js'
 import { DetectionWorld } from './detection/world.js'
 import { eventTypes, Nodes, nodeIds, recordingLogger, statuses } from './support.js'

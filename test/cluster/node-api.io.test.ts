@@ -14,8 +14,9 @@ import {
   message,
   text,
 } from '../../src/index.js'
-import { memoryNetwork, testCluster } from '../../src/subpaths/testing.js'
+import { memoryNetwork } from '../../src/subpaths/testing.js'
 import { codeOf } from '../support/errors.js'
+import { testCluster } from '../support/test-cluster.js'
 
 const alone = () => ({ name: 'daily', listen: '10.0.0.1:1', transport: memoryNetwork().transport })
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Member } from '../../src/core/model/model.js'
-import { testCluster } from '../../src/subpaths/testing.js'
+import { testCluster } from '../support/test-cluster.js'
 
 it('a program that changes its member list affects neither other nodes nor the services', async () => {
   await using test = await testCluster(2)

@@ -2,7 +2,7 @@
 import { getEventListeners, getMaxListeners } from 'node:events'
 import { expect, it } from 'vitest'
 import type { Cluster } from '../../src/index.js'
-import { testCluster } from '../../src/subpaths/testing.js'
+import { testCluster } from '../support/test-cluster.js'
 
 const CALLS = 12
 const never = () => new Promise<never>(() => {})

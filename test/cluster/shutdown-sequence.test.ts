@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { Cluster } from '../../src/index.js'
 import { cronCoordinator } from '../../src/services/locks/cron.js'
-import { testCluster } from '../../src/subpaths/testing.js'
+import { testCluster } from '../support/test-cluster.js'
 
 const never = () => new Promise<never>(() => {})
 const text = (bytes: Uint8Array | undefined) => Buffer.from(bytes ?? []).toString()

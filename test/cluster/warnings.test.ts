@@ -8,6 +8,7 @@ import { ProcessClock } from '../../src/test-cluster/process-clock.js'
 import { testNetwork } from '../../src/test-cluster/test-network.js'
 import { TestTime } from '../../src/test-cluster/test-time.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
+import { sourcesOn } from '../support/test-cluster.js'
 import { recordingLogger } from './support.js'
 
 const seeds = ['10.0.0.1:1']
@@ -15,6 +16,7 @@ const seeds = ['10.0.0.1:1']
 function world() {
   const time = new TestTime()
   const network = testNetwork({ clock: time })
+  const sources = sourcesOn(time)
   const warnings: string[] = []
   const spy = vi.spyOn(process, 'emitWarning').mockImplementation((text, options) => {
     warnings.push(`${options?.code} ${text}`)
@@ -25,7 +27,7 @@ function world() {
   })
   const start = async (host: number, options: Partial<MemberOptions> = {}) => {
     const all = { name: 'shop', listen: `10.0.0.${host}:1`, seeds, transport: network.transport, ...options }
-    joinAsMember(all, { clock: new ProcessClock(time) }).catch(() => {})
+    joinAsMember(all, { clock: new ProcessClock(time), sources }).catch(() => {})
     await time.race(3000)
   }
   return { time, network, warnings, start }

@@ -1,5 +1,6 @@
 import { onTestFinished } from 'vitest'
-import { type TestCluster, type TestClusterOptions, testCluster } from '../../src/subpaths/testing.js'
+import type { TestCluster, TestClusterOptions } from '../../src/subpaths/testing.js'
+import { testCluster } from '../support/test-cluster.js'
 
 /** Polling options for conditions that become true asynchronously. */
 export const SOON = { timeout: 30_000, interval: 5 }

@@ -1,7 +1,7 @@
 /** A caller whose event loop was blocked reads its sockets before it blames a peer. */
 import { expect, it } from 'vitest'
 import { type Cluster, text } from '../../src/index.js'
-import { testCluster } from '../../src/subpaths/testing.js'
+import { testCluster } from '../support/test-cluster.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addEndpoint } from './endpoint-world.js'
 

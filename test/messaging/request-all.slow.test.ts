@@ -4,7 +4,8 @@ import { z } from 'zod'
 import { type Answers, type Cluster, type MessageContext, manual, message, text } from '../../src/index.js'
 import { pack, packReplies, unpack, unpackReplies } from '../../src/messaging/broadcast/protocol.js'
 import { ASK_TOPIC, type TopicTable } from '../../src/messaging/dispatch/topics.js'
-import { type TestCluster, type TestClusterOptions, testCluster } from '../../src/subpaths/testing.js'
+import type { TestCluster, TestClusterOptions } from '../../src/subpaths/testing.js'
+import { testCluster } from '../support/test-cluster.js'
 
 const COUNT = 10
 const ALL = Array.from({ length: COUNT }, (_, index) => `node-${index}`)

@@ -10,7 +10,8 @@ import {
   type TypedStream,
   text,
 } from '../../src/index.js'
-import { type TestCluster, testCluster } from '../../src/subpaths/testing.js'
+import type { TestCluster } from '../../src/subpaths/testing.js'
+import { testCluster } from '../support/test-cluster.js'
 
 const who = message<void, string>('who')
 const count = message('count', { input: z.number().max(9), output: z.number().max(5) })

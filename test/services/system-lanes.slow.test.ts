@@ -1,9 +1,9 @@
 /** skein's own traffic beside stuck user lanes, beside released nodes, and through relays. Runs in virtual time. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { type Cluster, text } from '../../src/index.js'
-import { testCluster } from '../../src/subpaths/testing.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { LaneName, TransportEvent } from '../../src/transport/transport.js'
+import { testCluster } from '../support/test-cluster.js'
 
 let test: Awaited<ReturnType<typeof testCluster>>
 afterEach(async () => {

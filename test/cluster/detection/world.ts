@@ -5,6 +5,7 @@ import type { Membership } from '../../../src/cluster/membership.js'
 import type { MemberOptions } from '../../../src/cluster/options/member-options.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import { MemoryNetwork } from '../../../src/transport/memory/memory-network.js'
+import { sourcesOn } from '../../support/test-cluster.js'
 
 /** The virtual time limit of an awaited operation. */
 const STEP_MS = 250
@@ -13,6 +14,7 @@ export class DetectionWorld {
   readonly clock = new VirtualClock()
   readonly network = new MemoryNetwork({ clock: this.clock, seed: 3 })
   readonly nodes: Membership[] = []
+  private readonly sources = sourcesOn(this.clock)
 
   async form(count: number, options: Partial<MemberOptions>): Promise<Membership[]> {
     const addresses = Array.from({ length: count }, (_, i) => `10.0.0.${i + 1}:7355`)
@@ -33,7 +35,10 @@ export class DetectionWorld {
       schedule: (delayMs: number, task: () => void) => this.clock.schedule(delayMs, task),
     }
     const transport: MemberOptions['transport'] = (of) => this.network.createTransport(of)
-    const node = await joinAsMember({ name: 'detection', transport, ...options }, { clock })
+    const node = await joinAsMember(
+      { name: 'detection', transport, ...options },
+      { clock, sources: this.sources },
+    )
     this.nodes.push(node)
     return node
   }

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { isCopy } from '../../../src/cluster/founding/copied-disk.js'
 import { keepMajority } from '../../../src/index.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 const at = (host: number) => ({ host: `10.0.0.${host}`, port: 1 })
 const storedWith = (seeds: number[]) => [

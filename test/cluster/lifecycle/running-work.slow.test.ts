@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { type Cluster, keepMajority } from '../../../src/index.js'
 import { RunningWork } from '../../../src/messaging/dispatch/running-work.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 type Job = () => Promise<void>
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { type Cluster, keepMajority, manual, text } from '../../../src/index.js'
-import { type TestCluster, type TestNodeOptions, testCluster } from '../../../src/subpaths/testing.js'
+import type { TestCluster, TestNodeOptions } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 import { record } from './support.js'
 
 const downing = keepMajority({ stableAfterMs: 3000 })

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { clusterFacts } from '../../../src/cli/operate/explain-lines.js'
 import { manual } from '../../../src/index.js'
 import { collectCluster } from '../../../src/operate/metrics/index.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 it('a lost zone and a lost centre are named in the log, the explanation and the metrics', async () => {
   const sites = [{ zone: 'a' }, { zone: 'b' }, { zone: 'c' }, { dataCenter: 'us' }]

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 describe('the site of a member', () => {
   it('is visible to all members, separate from the roles, and absent if not set', async () => {

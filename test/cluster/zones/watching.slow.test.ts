@@ -4,7 +4,7 @@ import type { MemberEntry } from '../../../src/core/model/model.js'
 import { Overlay } from '../../../src/core/overlay/overlay.js'
 import { ZoneObservers } from '../../../src/core/overlay/zone-observers.js'
 import { keepMajority, manual } from '../../../src/index.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 import { inZone, record, setDistance, ZONES } from './support.js'
 
 const inZones = (i: number) => ({ zone: ZONES[i % 3], downing: manual() })

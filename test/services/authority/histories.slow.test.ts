@@ -1,7 +1,7 @@
 /** When work waits, and when a new history starts (G2, A7, A8). All times are virtual. */
 import { expect, test } from 'vitest'
 import { type Cluster, keepMajority } from '../../../src/index.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 import { DISKS, deploy } from './deployment.js'
 
 const downing = keepMajority({ stableAfterMs: 7000 })

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { keepMajority, keepOldest } from '../../../src/index.js'
 import { cronCoordinator } from '../../../src/services/locks/cron.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 import { DISKS, deploy } from './deployment.js'
 
 test('a cluster without units or locks sends no message for them', async () => {

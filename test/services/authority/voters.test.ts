@@ -1,7 +1,7 @@
 /** Voters that are stalled, misconfigured or refusing at an awkward moment. All times are virtual. */
 import { expect, test, vi } from 'vitest'
 import { keepMajority, manual } from '../../../src/index.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 import { DISKS, deploy } from './deployment.js'
 
 const downing = keepMajority({ stableAfterMs: 7000 })

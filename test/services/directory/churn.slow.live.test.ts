@@ -10,9 +10,9 @@ import { MessagingEndpoint } from '../../../src/messaging/endpoint.js'
 import { DepartedMembers } from '../../../src/services/directory/departed-members.js'
 import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
 import { sharedPresence } from '../../../src/wire/entry-cache.js'
 import { uidOf } from '../../support/members.js'
+import { testCluster } from '../../support/test-cluster.js'
 import { memberOf, stagedNode } from './staged-node.js'
 
 it('does not accumulate incarnations over rejoins', async () => {

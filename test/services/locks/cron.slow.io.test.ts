@@ -3,8 +3,8 @@ import cron from 'node-cron'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { manual } from '../../../src/index.js'
 import { cronCoordinator } from '../../../src/services/locks/index.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
 import { type Service, servicesOf, sourceOf } from '../../e2e/examples/services.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 it('executes each scheduled run on one node, with a fencing token', async () => {
   await using test = await testCluster(3)

@@ -2,8 +2,9 @@
 import { describe, expect, it } from 'vitest'
 import { type Cluster, keepMajority, type Lock, manual, type Tenure } from '../../../src/index.js'
 import type { TopicTable } from '../../../src/messaging/dispatch/topics.js'
-import { type TestCluster, testCluster } from '../../../src/subpaths/testing.js'
+import type { TestCluster } from '../../../src/subpaths/testing.js'
 import { createRandom } from '../../../src/time/random.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 const downing = keepMajority({ stableAfterMs: 4000 })
 const code = (name: string) => ({ code: `ERR_SKEIN_${name}` })

@@ -1,6 +1,6 @@
 /** Session messages and publications that are sent just before `leave()`, in virtual time. */
 import { expect, it } from 'vitest'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 it.each([undefined, 'outbox'])(
   'delivers more than a send window before leaving (durable: %s)',

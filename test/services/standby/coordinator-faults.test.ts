@@ -1,6 +1,6 @@
 /** A coordinator that fails without going silent, and a table that takes long to copy. All times are virtual. */
 import { expect, test } from 'vitest'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 import { deploy } from '../authority/deployment.js'
 
 const FAST = { detection: { detectWithinMs: 1000 }, failoverAfterMs: 2000 }

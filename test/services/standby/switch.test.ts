@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest'
 import { type Cluster, keepMajority } from '../../../src/index.js'
 import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 /** The statuses of the members in `earlier` look like those of release 0.3.0, which knows no standby. */
 function hideRulesOf(earlier: ReadonlySet<string>) {

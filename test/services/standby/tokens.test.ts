@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { ceilingAbove, floorAfter, floorAt } from '../../../src/services/locks/token-ceiling.js'
 import { termAt, termOf, termStart } from '../../../src/services/units/allocation/fencing-token.js'
 import { UnitTokens } from '../../../src/services/units/allocation/unit-tokens.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { START_DATE_MS, testCluster } from '../../support/test-cluster.js'
 
 const DATE_MS = Date.UTC(2027, 0, 1, 0, 0, 0, 400)
 const SECOND = termAt(DATE_MS).number
@@ -68,7 +68,7 @@ test('quick changes of coordinator take no token ahead of the clock', async () =
     const lock = await cluster.advanceUntil(last.lock('x'))
     locks.push(lock.fence)
     void lock.release()
-    expect(lock.fence).toBeLessThan(floorAt(Date.now() + 1))
+    expect(lock.fence).toBeLessThan(floorAt(START_DATE_MS + cluster.nowMs + 1))
     await cluster.advanceUntil(() => units.length > locks.length)
   }
   for (const tokens of [units, locks]) expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b))

@@ -4,7 +4,7 @@ import { clusterFacts } from '../../../src/cli/operate/explain-lines.js'
 import type { Cluster } from '../../../src/index.js'
 import { ClusterView } from '../../../src/operate/management/dashboard/view/cluster-view.js'
 import { findings } from '../../../src/operate/management/dashboard/view/findings.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 const textOn = (node: Cluster) =>
   clusterFacts(node.explain())

@@ -1,6 +1,6 @@
 /** A publisher can wait for a subscriber that is behind. If it does not, only that subscriber loses messages. */
 import { expect, it, onTestFinished } from 'vitest'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 const ROW = new Uint8Array(50_000)
 const ROWS = 200

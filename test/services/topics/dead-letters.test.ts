@@ -1,7 +1,7 @@
 /** Lost publications are reported under the application's topic. All times are virtual. */
 import { expect, test } from 'vitest'
 import { silent } from '../../../src/options/network.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 test('every lost publication names its topic, and the log sums them up', async () => {
   const lines: string[] = []

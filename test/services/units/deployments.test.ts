@@ -1,7 +1,7 @@
 /** Hung user code, changed shard counts and proxies, on whole nodes in virtual time. */
 import { expect, test } from 'vitest'
 import type { Cluster, ShardedOptions } from '../../../src/index.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 const never = () => new Promise<never>(() => {})
 const text = (bytes: Uint8Array | undefined) => Buffer.from(bytes ?? []).toString()

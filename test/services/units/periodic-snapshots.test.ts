@@ -1,6 +1,6 @@
 /** When the shards of a group take their periodic snapshots. All times are virtual. */
 import { expect, test } from 'vitest'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 const INTERVAL_MS = 10_000
 

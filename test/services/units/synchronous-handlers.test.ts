@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { type Cluster, dispatch, message, on, text, type UnitContext } from '../../../src/index.js'
 import type { Entity } from '../../../src/services/units/sharding/entity.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 type Make = (
   context: UnitContext,

@@ -2,7 +2,7 @@
 import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest'
 import { z } from 'zod'
 import { type Cluster, dispatch, json, message, on, type Sharded, text } from '../../../src/index.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 const add = message<string, number>('cart.add')
 const list = message<void, string[]>('cart.list')

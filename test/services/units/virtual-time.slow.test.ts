@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { type Cluster, text } from '../../../src/index.js'
-import { testCluster } from '../../../src/subpaths/testing.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 const NOTHING = new Uint8Array(0)
 

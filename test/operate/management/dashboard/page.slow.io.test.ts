@@ -9,8 +9,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } 
 import type { Membership } from '../../../../src/cluster/membership.js'
 import type { ManagementOptions } from '../../../../src/operate/management/options.js'
 import { type ManagementServer, openManagement } from '../../../../src/operate/management/server.js'
-import { testCluster } from '../../../../src/subpaths/testing.js'
 import { Nodes } from '../../../cluster/support.js'
+import { testCluster } from '../../../support/test-cluster.js'
 import { WAIT_MS } from '../../../support/wait.js'
 import { Authority } from '../../../transport/tls-certificates.js'
 

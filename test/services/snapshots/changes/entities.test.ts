@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { type Cluster, keepMajority, type Sharded } from '../../../../src/index.js'
 import { LoggedBackend } from '../../../../src/services/snapshots/changes/logged-backend.js'
-import { testCluster } from '../../../../src/subpaths/testing.js'
+import { testCluster } from '../../../support/test-cluster.js'
 import { counterOnly, shard } from '../../units/shard.js'
 import { contentsOf, Workload } from './workload.js'
 

@@ -1,7 +1,7 @@
 /** A `save()` that has no state to store warns once, and its receipt claims nothing. */
 import { expect, test } from 'vitest'
 import type { Cluster, Unit, UnitContext } from '../../../../src/index.js'
-import { testCluster } from '../../../../src/subpaths/testing.js'
+import { testCluster } from '../../../support/test-cluster.js'
 
 type Save = (context: UnitContext) => Promise<undefined>
 
