@@ -140,7 +140,8 @@ export const DEBOUNCE_MS_MAX = 500
 // zone-partitions.ts
 
 /**
- * How long a zone event waits for further zones. Observers detect a partition within one heartbeat of each
- * other, and a roll call finds the rest.
+ * How long a zone event waits for further zones. Observers with equal timeouts detect a partition within one
+ * heartbeat of each other, and a roll call finds the rest. The event does not wait for an observer that has
+ * extended its timeouts (`detectors/local-health.ts`).
  */
 export const ZONE_BATCH_MS = 2500

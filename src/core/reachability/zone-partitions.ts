@@ -72,7 +72,10 @@ export class ZonePartitions {
       ({ name, reachability }) => reachability === 'unreachable' && !this.lost.has(name),
     )
     this.lossDueMs = newlyLost.length === 0 ? undefined : (this.lossDueMs ?? context.nowMs + ZONE_BATCH_MS)
-    if (this.lossDueMs === undefined || (context.nowMs < this.lossDueMs && this.mayLoseMore(zones))) return
+    if (this.lossDueMs === undefined) return
+    // Downing ends the wait: once its members are removed, no zone is left to report.
+    const isDowning = newlyLost.some(({ members }) => members.some(({ status }) => status === 'down'))
+    if (context.nowMs < this.lossDueMs && !isDowning && this.mayLoseMore(zones)) return
     this.lossDueMs = undefined
     for (const { name } of newlyLost) this.lost.add(name)
     for (const oldest of this.lost) if (this.lost.size > LOST_MAX) this.lost.delete(oldest)

@@ -93,6 +93,16 @@ describe('a partition between zones', () => {
     expect(reported.slice(1)).toMatchObject([{ type: 'zoneReachable', zones: ['c'] }])
   })
 
+  it('is reported if downing begins while the event waits for another zone', async () => {
+    const downing = keepMajority({ stableAfterMs: 2000 })
+    await using test = await testCluster(5, (i) => ({ ...inZones(i), downing }))
+    const survivors = [test.nodes[0], test.nodes[1], test.nodes[3]]
+    const reported = survivors.map((node) => record(node, /^zone/))
+    test.cut(survivors)
+    await test.advanceUntil(() => survivors.every(({ state }) => state.members.length === 3))
+    for (const events of reported) expect(events).toMatchObject([{ type: 'zoneUnreachable', zones: ['c'] }])
+  })
+
   it('that a third zone bridges is reported without downing any member', async () => {
     await using test = await testCluster(12, inZones)
     const reported = test.nodes.map((node) => record(node, /^zone/))
