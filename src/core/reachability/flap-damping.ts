@@ -17,6 +17,11 @@ export class FlapDamping {
     this.penaltyUpdatedMs = nowMs
   }
 
+  /** Removes what remains of the penalty for the flap at `flapMs`. */
+  retractFlap(flapMs: number): void {
+    this.penalty = Math.max(0, this.penalty - 2 ** ((flapMs - this.penaltyUpdatedMs) / FLAP_HALF_LIFE_MS))
+  }
+
   /**
    * Records the peer's published reachability, and returns true on a first verdict. Earlier flaps concerned
    * only a link and are forgiven. A hold for them could outlast `stableAfterMs`, and get a member downed that

@@ -34,6 +34,8 @@ interface PeerHealth {
   /** The failure detector misses the peer's heartbeats. */
   silent: boolean
   readonly damping: FlapDamping
+  /** When the current silence was counted as a flap, if it was. */
+  flapMs: number | undefined
   /** Flap damping: the peer is heard again, but stays suspected until this time. */
   heldUntilMs: number | undefined
   /** The transport reports that the peer's process has ended. */
@@ -93,7 +95,19 @@ export class LocalSuspicions {
       // A flap during the hold is invisible to other members, so the hold is long enough: add no penalty.
       const isHeld = this.context.nowMs < (health.heldUntilMs ?? Number.NEGATIVE_INFINITY)
       health.heldUntilMs = undefined
-      if (!isHeld && this.areFewSilent()) health.damping.recordFlap(this.context.nowMs)
+      if (!this.areFewSilent()) this.retractFlaps()
+      else if (!isHeld) {
+        health.flapMs = this.context.nowMs
+        health.damping.recordFlap(health.flapMs)
+      }
+    }
+  }
+
+  /** The peers behind a partition fall silent one by one, so the first few were counted as flapping. */
+  private retractFlaps(): void {
+    for (const health of this.peers.values()) {
+      if (health.flapMs !== undefined) health.damping.retractFlap(health.flapMs)
+      health.flapMs = undefined
     }
   }
 
@@ -101,6 +115,7 @@ export class LocalSuspicions {
     const { nowMs, settings } = this.context
     const holdMs = health.silent && settings.dampsFlapping ? health.damping.holdMs(nowMs) : 0
     if (holdMs > 0) health.heldUntilMs = nowMs + holdMs
+    health.flapMs = undefined
     health.silent = false
     health.gone = false
   }
@@ -192,6 +207,7 @@ export class LocalSuspicions {
       this.peers.set(uid, {
         silent: false,
         damping: new FlapDamping(),
+        flapMs: undefined,
         heldUntilMs: undefined,
         gone: false,
         stalledSinceMs: undefined,

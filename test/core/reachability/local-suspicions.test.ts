@@ -79,6 +79,13 @@ it.each([
   expect(rows()).toBe('')
 })
 
+it('counts no flap for the first peer that a partition silences', () => {
+  const { suspicions, rows } = setUp()
+  for (const suspected of [true, false, true, false])
+    for (const n of [2, 3]) suspicions.suspicion(uid(n), suspected, 'silence')
+  expect(rows()).toBe('')
+})
+
 it('halves the penalty every minute after the last flap', () => {
   const damping = new FlapDamping()
   for (const _ of range(1, 4)) damping.recordFlap(600_000)
