@@ -170,7 +170,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (lane.outbox.unsentBytes >= DATA_LIMITS.flushBytes && !lane.isBlocked) {
       this.watch(lane)
       lane.flush()
-    } else this.markDirty(lane)
+    } else if (!lane.isDirty) this.markDirty(lane)
   }
 
   /**

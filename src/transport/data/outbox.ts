@@ -25,6 +25,8 @@ const SIZES_LAST = DATA_LIMITS.segmentBytes.length - 1
 const TRICKLE_BYTES = DATA_LIMITS.segmentBytes[0]
 /** Below this a loop is quicker than `TypedArray.set`. */
 const LOOP_BYTES_MAX = 16
+/** Speed: V8 otherwise looks this method up on each call. */
+const setBytes = Uint8Array.prototype.set
 
 export class Outbox {
   /** The send window for unacknowledged bytes. It is checked per segment, so a write can overshoot it. */
@@ -132,7 +134,7 @@ export class Outbox {
     length: number,
   ): void {
     const at = this.reserve(kind, flags, topic, correlation, length)
-    if (length > 0) this.current!.bytes.set(body, at)
+    if (length > 0) setBytes.call(this.current!.bytes, body, at)
   }
 
   /**
