@@ -32,6 +32,11 @@ export class AsyncPace {
     return this.used < BATCH_BUDGET
   }
 
+  /** Whether the latest async handler of this batch was of this kind. */
+  isLatest(kind: object): boolean {
+    return kind === this.lastKind
+  }
+
   /** `kind` identifies handlers that probably take equally long, such as those of one topic. */
   onStarted(kind: object): void {
     if (kind !== this.lastKind) this.switchTo(kind)

@@ -103,7 +103,7 @@ export class InboundMessages {
   }
 
   /** A separate method, because a closure in `onMessage` would cost an allocation for every message. */
-  private trackAsyncHandler(result: PromiseLike<unknown>, context: InboundContext, bytes: number): void {
+  trackAsyncHandler(result: PromiseLike<unknown>, context: InboundContext, bytes: number): void {
     this.running ??= new RunningHandlers(this.link)
     const { running } = this
     running.count += 1
@@ -124,7 +124,7 @@ export class InboundMessages {
   }
 
   /** Reuses one context for consecutive messages without headers on the same topic and lane, for speed. */
-  private contextOf(topic: Topic, lane: DataLane): InboundContext {
+  contextOf(topic: Topic, lane: DataLane): InboundContext {
     const last = this.lastContext
     if (last !== undefined && this.lastContextOf === topic && last.lane === lane) return last
     const context = new InboundContext(this.link.sender, topic.name, lane, false)

@@ -8,7 +8,7 @@
  */
 import { Deadline } from '../../time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
-import type { Lane } from '../../transport/data/lane.js'
+import type { Lane, RunReceiver } from '../../transport/data/lane.js'
 import { DataKind, decodeTimeout, FailureCode } from '../../wire/data-frame.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS as LIMITS } from '../limits.js'
@@ -19,6 +19,7 @@ import type { StreamTable } from '../streams/streams.js'
 import { AsyncPace } from './async-pace.js'
 import type { Backlog, Work } from './backlog.js'
 import type { InboundMessages } from './inbound-messages.js'
+import { SynchronousRun } from './synchronous-run.js'
 import { RESERVED_TOPICS, type Topic, waitsInBacklog } from './topics.js'
 import { NO_BYTES, type WaitingFrame, WaitingFrames } from './waiting-frames.js'
 
@@ -84,6 +85,14 @@ export class LaneInbox implements Work {
     const ownsMemory = this.lane.name === 'large' && (kind === MESSAGE || kind === REQUEST)
     const kept = ownsMemory ? bytes : endpoint.slab.copy(bytes, from, to)
     this.push(kind, flags, topic, correlation, kept, headers, deadlineMs)
+  }
+
+  /** Returns undefined unless only the time limit can delay further messages of this topic. */
+  receiverOfRun(topic: Topic): RunReceiver | undefined {
+    const { link, pace } = this
+    if (this.waiting !== undefined || topic.handler === undefined) return undefined
+    if (!pace.hasRoom || pace.isLatest(topic) || !link.messages.hasRoom) return undefined
+    return new SynchronousRun(link.endpoint, link.messages, this, pace, topic, this.lane.name)
   }
 
   /** Whether a response must wait, so that it does not overtake the messages that were sent before it. */

@@ -6,7 +6,7 @@
 import { SkeinError } from '../../errors.js'
 import { utf8BytesMax } from '../../platform/utf8.js'
 import type { Association, AssociationEnd } from '../../transport/data/association.js'
-import type { Lane, LaneFault } from '../../transport/data/lane.js'
+import type { Lane, LaneFault, RunReceiver } from '../../transport/data/lane.js'
 import type { UnackedFrame } from '../../transport/data/unacked-frames.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import type { DataLane } from '../../transport/transport.js'
@@ -377,6 +377,10 @@ export class PeerLink implements DispatchingLink {
       default:
         return this.inboxOf(lane).take(kind, flags, topic, correlation, bytes, from, to, headers)
     }
+  }
+
+  receiverOfRun(lane: Lane<Topic>, topic: Topic): RunReceiver | undefined {
+    return this.inboxOf(lane).receiverOfRun(topic)
   }
 
   private inboxOf(lane: Lane<Topic>): LaneInbox {

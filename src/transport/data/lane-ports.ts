@@ -11,6 +11,13 @@ export type LaneFault =
   | 'badPosition'
   | 'badTopic'
 
+/** Receives the messages of one run (see message-run.ts). */
+export interface RunReceiver {
+  /** Called before each message. On false, that message goes to `onFrame` instead. */
+  mayContinue(): boolean
+  onMessage(bytes: Uint8Array, size: number): void
+}
+
 /** Receives all frames except `resume`, `ack` and `topic`, which the lane handles itself. */
 export interface FrameReceiver<T> {
   onFrame(
@@ -23,6 +30,8 @@ export interface FrameReceiver<T> {
     from: number,
     to: number,
   ): void
+  /** Called if the next message has the topic of the last one. On undefined, it goes to `onFrame`. */
+  receiverOfRun?(lane: Lane<T>, topic: T): RunReceiver | undefined
   /** Sees each frame that a muted lane skips, once. Such a frame may carry the acks of a relayed lane. */
   onMutedFrame?(
     kind: number,

@@ -32,12 +32,13 @@ import type { DataLane } from '../transport.js'
 import type { FrameReceiver, LaneFault, LaneOwner } from './lane-ports.js'
 import { LaneProgress } from './lane-progress.js'
 import { OutgoingTopics, readTopicName } from './lane-topics.js'
+import { continuesRun, readRun } from './message-run.js'
 import { Outbox } from './outbox.js'
 import type { SegmentPool } from './segments.js'
 
 export type * from './lane-ports.js'
 
-const { resume: RESUME, ack: ACK, topic: TOPIC } = DataKind
+const { resume: RESUME, ack: ACK, topic: TOPIC, message: MESSAGE } = DataKind
 const NO_BYTES = new Uint8Array(0)
 const FRAME_LENGTH_MAX = DATA_HEADER_BYTES + DATA_LIMITS.frameBodyBytesMax
 
@@ -60,7 +61,7 @@ export class Lane<T> implements LaneSocketHandler {
   private received = 0
   private receivedFrames = 0
   /** The sequence number of the next incoming frame. */
-  private expected = 1
+  expected = 1
   private acknowledged = 0
   private acknowledgedFrames = 0
   /** The value of `received` before the latest frame. */
@@ -409,7 +410,7 @@ export class Lane<T> implements LaneSocketHandler {
       const length = view.getUint32(offset + at, true)
       if (length > FRAME_LENGTH_MAX) return 'frameTooLarge'
       if (length < DATA_HEADER_BYTES) return 'frameTooShort'
-      const end = at + DATA_LENGTH_BYTES + length
+      let end = at + DATA_LENGTH_BYTES + length
       if (end > to) break
       const head = view.getUint32(offset + at + KIND_AT, true)
       if (((head >>> 16) & 0xff) !== this.number) return 'unexpectedFrame'
@@ -429,6 +430,9 @@ export class Lane<T> implements LaneSocketHandler {
         this.countReceived(end - at)
         const correlation = view.getUint32(offset + at + CORRELATION_AT, true)
         receiver.onFrame(this, kind, (head >>> 8) & 0xff, topic, correlation, bytes, at + BODY_AT, end)
+        if (kind === MESSAGE && topic !== undefined && to - end >= BODY_AT && this.socket === socket)
+          if (bytes.length > 0 && continuesRun(view, offset + at, offset + end))
+            end += readRun(this, topic, view, bytes, offset + end, offset + to)
         // If the handler closed the socket, discard the remaining bytes.
         if (this.socket !== socket) return to - from
         // If it detached the buffer, the peer must resend them on a new socket.
@@ -470,7 +474,7 @@ export class Lane<T> implements LaneSocketHandler {
     )
   }
 
-  private countReceived(bytes: number): void {
+  countReceived(bytes: number): void {
     this.bytesBeforeFrame = this.received
     this.receivedFrames += 1
     this.received += bytes
