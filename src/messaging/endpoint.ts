@@ -67,6 +67,7 @@ export interface EndpointPorts extends DataPlanePorts {
 export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<Topic, PeerLink> {
   readonly plane: DataPlane<Topic, PeerLink>
   readonly slab = new Slab()
+  readonly waitingSlab = new Slab()
   readonly views = new ViewMaker()
   readonly counters = createCounters()
   /** The identity of this node. It is set once the transport listens, before anything is sent. */

@@ -46,6 +46,8 @@ export interface Endpoint {
   readonly departed: Set<{ end(reason: AssociationEnd): void }>
   readonly refuses: 'none' | 'others' | 'all'
   readonly slab: Slab
+  /** Holds the frames that wait. The application never gets its buffers, because it could detach them. */
+  readonly waitingSlab: Slab
   readonly views: ViewMaker
   readonly self: PeerHello | undefined
   readonly certificateNote: CertificateNote | undefined

@@ -92,3 +92,19 @@ it('yields to the event loop once the handler turns slow', async () => {
     MESSAGING_LIMITS.handlersPerClockRead,
   )
 })
+
+it('keeps the waiting messages if a handler detaches the bytes of one', async () => {
+  const { world, a, b } = burst(1, (): void => {
+    b.node.busyMs += MESSAGING_LIMITS.turnMs
+  })
+  const handled: number[] = []
+  b.endpoint.topics.handle('waits', (bytes) => {
+    if (handled.push(Number(textOf(bytes))) !== 50) return
+    // A byte stream detaches the buffer of a chunk, or throws where Node.js protects it.
+    new ReadableStream({ type: 'bytes', start: (stream) => stream.enqueue(bytes as never) })
+  })
+  for (const n of upTo(100)) a.to(b).send('waits', String(n))
+  await world.pass(500)
+  expect(handled).toEqual(upTo(100))
+  expect(b.endpoint.backlog.bytes).toBe(0)
+})

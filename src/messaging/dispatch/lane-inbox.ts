@@ -6,6 +6,7 @@
  * The lane keeps reading meanwhile, because acks, cancellations and skein's own frames must get through. It
  * pauses only if the queue exceeds a memory limit.
  */
+import { isShared } from '../../platform/shared-buffers.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
 import type { Lane, RunReceiver } from '../../transport/data/lane.js'
@@ -83,7 +84,7 @@ export class LaneInbox implements Work {
     }
     // A reassembled message owns its memory.
     const ownsMemory = this.lane.name === 'large' && (kind === MESSAGE || kind === REQUEST)
-    const kept = ownsMemory ? bytes : endpoint.slab.copy(bytes, from, to)
+    const kept = ownsMemory ? bytes : endpoint.waitingSlab.copy(bytes, from, to)
     this.push(kind, flags, topic, correlation, kept, headers, deadlineMs)
   }
 
@@ -304,7 +305,10 @@ export class LaneInbox implements Work {
     if (obstacle !== undefined || this.lane.isMuted || !this.hasTime) return false
     waiting.withdraw(frame)
     if (kind === RESPONSE) link.requests.conclude(correlation)
-    else this.dispatch(kind, flags, topic, correlation, bytes, 0, bytes.length, headers, deadlineMs, true)
+    else {
+      const given = isShared(bytes.buffer) ? link.endpoint.slab.copyOf(bytes) : bytes
+      this.dispatch(kind, flags, topic, correlation, given, 0, given.length, headers, deadlineMs, true)
+    }
     return true
   }
 
