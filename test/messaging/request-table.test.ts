@@ -3,19 +3,13 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MessagingEndpoint } from '../../src/messaging/endpoint.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import { type PendingRequest, RequestTable } from '../../src/messaging/requests/request-table.js'
+import { PendingRequest, RequestTable } from '../../src/messaging/requests/request-table.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { OPTIONS } from './endpoint-world.js'
 
 function request(deadlineMs = 0): PendingRequest {
-  return {
-    topic: 't',
-    deadlineMs,
-    resolve: () => {},
-    reject: () => {},
-    signal: undefined,
-    onAbort: undefined,
-  }
+  const ignore = () => {}
+  return new PendingRequest('t', deadlineMs, 0, false, ignore, ignore, undefined)
 }
 
 describe('a table of requests', () => {

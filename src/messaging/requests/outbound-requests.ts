@@ -31,7 +31,7 @@ import type { Link } from '../ports.js'
 import type { RequestOptions } from '../types.js'
 import { afterReading } from './after-reading.js'
 import { BurstSplitter } from './burst-splitter.js'
-import { type PendingRequest, RequestTable } from './request-table.js'
+import { PendingRequest, RequestTable } from './request-table.js'
 import { type RequestTrace, requestChannel } from './request-tracing.js'
 
 let capturedResolve: PendingRequest['resolve'] | undefined
@@ -123,18 +123,7 @@ export class OutboundRequests {
     const deadlineMs = nowMs + timeoutMs
     const signal = options?.signal
     if (signal?.aborted === true) throw abortedError(topic)
-    const pending: PendingRequest = {
-      topic,
-      deadlineMs,
-      task: this.task,
-      kept: undefined,
-      isJson,
-      resolve,
-      reject,
-      signal,
-      onAbort: undefined,
-      isLarge: false,
-    }
+    const pending = new PendingRequest(topic, deadlineMs, this.task, isJson, resolve, reject, signal)
     const correlation = this.table.add(pending)
     if (correlation === undefined) throw tooManyRequests(this.link.sender)
     try {
@@ -188,7 +177,7 @@ export class OutboundRequests {
     const { plane, counters } = this.link.endpoint
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - plane.nowMs()))
     try {
-      this.begin(topic, bytes, { ...options, timeoutMs, signal }, pending.isJson === true, resolve, reject)
+      this.begin(topic, bytes, { ...options, timeoutMs, signal }, pending.isJson, resolve, reject)
       // The other link has counted this request already.
       counters.requestsOut -= 1
     } catch (error) {
@@ -223,7 +212,7 @@ export class OutboundRequests {
   }
 
   private sendCancel(correlation: number, { isLarge }: PendingRequest): void {
-    if (isLarge === true) {
+    if (isLarge) {
       this.link.transfers.cancel(correlation)
       return this.link.releaseIfLow()
     }

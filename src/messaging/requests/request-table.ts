@@ -17,21 +17,25 @@ export interface KeptResponse {
   readonly details: MessageHeaders | undefined
 }
 
-export interface PendingRequest {
-  readonly topic: string
-  deadlineMs: number
-  /** Numbers the task that made the request. */
-  readonly task?: number
-  kept?: KeptResponse | undefined
-  /** True if the request resolves with the parsed JSON response instead of its bytes. */
-  readonly isJson?: boolean
-  readonly resolve: (response: unknown) => void
-  readonly reject: (error: unknown) => void
-  /** The caller's signal and the listener attached to it. */
-  readonly signal: AbortSignal | undefined
+/** A class, so that V8 does not pretenure it: see "Allocation" in docs/internals/data-lanes.md. */
+export class PendingRequest {
+  kept: KeptResponse | undefined
+  /** The listener attached to `signal`. */
   onAbort: (() => void) | undefined
   /** True if the request was sent on the large lane. */
-  isLarge?: boolean
+  isLarge = false
+
+  constructor(
+    readonly topic: string,
+    public deadlineMs: number,
+    /** Numbers the task that made the request. */
+    readonly task: number,
+    /** True if the request resolves with the parsed JSON response instead of its bytes. */
+    readonly isJson: boolean,
+    readonly resolve: (response: unknown) => void,
+    readonly reject: (error: unknown) => void,
+    readonly signal: AbortSignal | undefined,
+  ) {}
 }
 
 export class RequestTable {

@@ -3,15 +3,21 @@ import { type Span, SpanStatusCode } from '@opentelemetry/api'
 import { isSkeinError } from '../../errors.js'
 import { textOf } from '../../messaging/failures.js'
 
+/** Not a `Map`, which would promote every span: see "Allocation" in docs/internals/data-lanes.md. */
 export class OpenSpans {
-  private readonly spans = new Map<unknown, Span>()
+  private readonly slots = new WeakMap<object, number>()
+  private readonly spans: (Span | undefined)[] = []
+  private readonly freeSlots: number[] = []
 
-  add(call: unknown, span: Span): void {
-    this.spans.set(call, span)
+  add(call: object, span: Span): void {
+    const slot = this.freeSlots.pop() ?? this.spans.length
+    this.slots.set(call, slot)
+    this.spans[slot] = span
   }
 
-  fail(call: unknown, error: unknown): void {
-    const span = this.spans.get(call)
+  fail(call: object, error: unknown): void {
+    const slot = this.slots.get(call)
+    const span = slot === undefined ? undefined : this.spans[slot]
     if (span === undefined) return
     const message = textOf(error)
     span.recordException(error instanceof Error ? error : message)
@@ -20,12 +26,21 @@ export class OpenSpans {
   }
 
   /** Idempotent. */
-  end(call: unknown): void {
-    this.spans.get(call)?.end()
-    this.spans.delete(call)
+  end(call: object): void {
+    const slot = this.slots.get(call)
+    if (slot === undefined) return
+    this.slots.delete(call)
+    this.endAt(slot)
+    this.freeSlots.push(slot)
   }
 
   endAll(): void {
-    for (const call of this.spans.keys()) this.end(call)
+    for (const slot of this.spans.keys()) this.endAt(slot)
+  }
+
+  private endAt(slot: number): void {
+    const span = this.spans[slot]
+    this.spans[slot] = undefined
+    span?.end()
   }
 }

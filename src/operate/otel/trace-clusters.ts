@@ -60,9 +60,9 @@ function traceChannel<T extends JoinTrace | LeaveTrace | RequestTrace>(
   begin: (call: T) => Span,
 ): () => void {
   const open = new OpenSpans()
-  const onStart = (call: unknown) => open.add(call, begin(call as T))
-  const onError = (call: unknown) => open.fail(call, (call as T).error)
-  const onSettled = (call: unknown) => open.end(call)
+  const onStart = (call: unknown) => open.add(call as T, begin(call as T))
+  const onError = (call: unknown) => open.fail(call as T, (call as T).error)
+  const onSettled = (call: unknown) => open.end(call as T)
   channel.start.subscribe(onStart)
   channel.error.subscribe(onError)
   channel.asyncEnd.subscribe(onSettled)

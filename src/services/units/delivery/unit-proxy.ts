@@ -32,18 +32,13 @@ import { OneTimer } from '../../../time/clock.js'
 import type { Directory } from '../../directory/directory.js'
 import type { AwaitedKeys } from '../../directory/lookups.js'
 import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
-import { DirectMessages, type Listed } from './direct-messages.js'
+import { DirectMessages } from './direct-messages.js'
 import { aborted, broken, bufferFull, closed, expired, named, refusalOf, verdictOf } from './errors.js'
 import { failureOf } from './failures.js'
 import { DELIVERY_LIMITS } from './limits.js'
 import { locate, ownerOf, UNIT_PREFIX } from './locate.js'
-import {
-  type BufferEffect,
-  type BufferInput,
-  MessageBuffer,
-  type UnitLocation,
-  type UnitMessage,
-} from './message-buffer.js'
+import { type BufferEffect, type BufferInput, MessageBuffer } from './message-buffer.js'
+import { PendingMessage, Recipient } from './pending-message.js'
 import { encodeName, join, UNIT_TOPIC, undelivered } from './protocol.js'
 import { Route } from './route.js'
 
@@ -98,34 +93,6 @@ export interface Unit {
    * or `_CLOSED` if the message is not accepted.
    */
   send(bytes: Payload, options?: UnitSendOptions): void
-}
-
-/** A unit or entity, with the encoded prefix of its messages. */
-interface Recipient extends Addressee {
-  readonly route: Route
-  readonly head: Payload
-}
-
-/** A message that is not settled yet. */
-interface PendingMessage extends UnitMessage, Listed<PendingMessage> {
-  readonly to: Recipient
-  readonly type: MessageType | undefined
-  readonly frame: Payload
-  readonly headers: MessageHeaders | undefined
-  readonly signal: AbortSignal | undefined
-  /** The unit's location when the message was accepted. */
-  readonly place: UnitLocation
-  readonly resolve: (answer: Uint8Array) => void
-  readonly reject: (error: unknown, maybeHandled: boolean) => void
-  giveUp: (() => void) | undefined
-  /** The receiver of the last attempt. */
-  sentTo: Uid | undefined
-  /** The caller's async context, captured if the message is buffered, so that interceptors see its trace. */
-  scope: AsyncResource | undefined
-  /** The error of the last attempt. */
-  lastError: unknown
-  /** True once the message is sent, unless every attempt was declined. */
-  maybeHandled: boolean
 }
 
 const unitName = text(DELIVERY_LIMITS.nameBytesMax)
@@ -261,13 +228,13 @@ export class UnitMessages {
   unit(name: string): Unit {
     unitName(name, 'name')
     const route = new Route(name)
-    return this.#createProxy(name, { unit: name, entity: undefined, route, head: route.head })
+    return this.#createProxy(name, new Recipient(name, undefined, route, route.head))
   }
 
   /** Returns a function that creates the proxies for the entities of a shard. */
   shard(unit: string): (id: string) => Unit {
     const route = new Route(unit)
-    return (id) => this.#createProxy(id, { unit, entity: id, route, head: join(route.head, encodeName(id)) })
+    return (id) => this.#createProxy(id, new Recipient(unit, id, route, join(route.head, encodeName(id))))
   }
 
   #createProxy(name: string, to: Recipient): Unit {
@@ -334,34 +301,29 @@ export class UnitMessages {
   ): void {
     try {
       const frame = frameOf(to, type, payload)
-      const { timeoutMs, idempotent, signal, headers } = readOptions(options)
+      const checked = readOptions(options)
+      const { timeoutMs, signal, headers } = checked
       const headersJson = headers && stringifyHeaders(headers)
       if (this.#isClosed) throw closed(to, false)
       if (signal?.aborted === true) throw aborted(to, false)
       const { clock, cluster } = this.#runtime
-      const pending: PendingMessage = {
-        id: ++this.#lastId,
-        unit: to.unit,
-        entity: to.entity,
-        bytes: Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson)),
-        deadlineMs: clock.nowMs() + timeoutMs,
-        idempotent,
+      const bytes =
+        Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson))
+      const deadlineMs = clock.nowMs() + timeoutMs
+      const place = to.route.locate(this.#directory, cluster.state)
+      const id = ++this.#lastId
+      const pending = new PendingMessage(
+        id,
         to,
         type,
         frame,
-        headers,
-        signal,
-        place: to.route.locate(this.#directory, cluster.state),
+        bytes,
+        deadlineMs,
+        checked,
+        place,
         resolve,
         reject,
-        giveUp: undefined,
-        sentTo: undefined,
-        scope: undefined,
-        lastError: undefined,
-        maybeHandled: false,
-        previous: undefined,
-        next: undefined,
-      }
+      )
       if (signal !== undefined) this.#watchSignal(pending)
       this.#sendOrBuffer(pending, timeoutMs)
     } catch (error) {

@@ -1,0 +1,62 @@
+/**
+ * What `unit-proxy.ts` keeps about a message until it is settled. These are classes, so that V8 does not
+ * pretenure them: see "Allocation" in docs/internals/data-lanes.md.
+ */
+import type { AsyncResource } from 'node:async_hooks'
+import type { Uid } from '../../../core/model/address.js'
+import type { Payload } from '../../../messaging/bytes.js'
+import type { MessageType } from '../../../messaging/codecs/message-type.js'
+import type { MessageHeaders } from '../../../messaging/headers.js'
+import type { Addressee } from '../unit-names.js'
+import type { Listed } from './direct-messages.js'
+import type { UnitLocation, UnitMessage } from './message-buffer.js'
+import type { Route } from './route.js'
+
+/** A unit or entity, with the encoded prefix of its messages. */
+export class Recipient implements Addressee {
+  constructor(
+    readonly unit: string,
+    readonly entity: string | undefined,
+    readonly route: Route,
+    readonly head: Payload,
+  ) {}
+}
+
+export class PendingMessage implements UnitMessage, Listed<PendingMessage> {
+  readonly unit: string
+  readonly entity: string | undefined
+  readonly idempotent: boolean
+  readonly headers: MessageHeaders | undefined
+  readonly signal: AbortSignal | undefined
+  giveUp: (() => void) | undefined
+  /** The receiver of the last attempt. */
+  sentTo: Uid | undefined
+  /** The caller's async context, captured if the message is buffered, so that interceptors see its trace. */
+  scope: AsyncResource | undefined
+  /** The error of the last attempt. */
+  lastError: unknown
+  /** True once the message is sent, unless every attempt was declined. */
+  maybeHandled = false
+  previous: PendingMessage | undefined
+  next: PendingMessage | undefined
+
+  constructor(
+    readonly id: number,
+    readonly to: Recipient,
+    readonly type: MessageType | undefined,
+    readonly frame: Payload,
+    readonly bytes: number,
+    readonly deadlineMs: number,
+    options: Pick<PendingMessage, 'idempotent' | 'headers' | 'signal'>,
+    /** The unit's location when the message was accepted. */
+    readonly place: UnitLocation,
+    readonly resolve: (answer: Uint8Array) => void,
+    readonly reject: (error: unknown, maybeHandled: boolean) => void,
+  ) {
+    this.unit = to.unit
+    this.entity = to.entity
+    this.idempotent = options.idempotent
+    this.headers = options.headers
+    this.signal = options.signal
+  }
+}
