@@ -8,6 +8,8 @@ import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../core/model/downing-strategy.js'
+import { MemberFeatures } from '../../messaging/peers/member-features.js'
+import { encodeFeatureList, FEATURES_TOPIC } from '../../wire/features.js'
 import { Authority } from '../authority/authority.js'
 import type { AuthorityRecord } from '../authority/protocol/record.js'
 import { LiveDirectory } from '../directory/live-directory.js'
@@ -75,6 +77,7 @@ export function createServices(runtime: ServiceRuntime, resources: ServiceResour
 export class Services {
   readonly directory: LiveDirectory
   readonly authority: Authority
+  readonly features: MemberFeatures
   /** Undefined without an external store, if the node has no `dataDir` or uses an arbiter. */
   readonly snapshots: SnapshotStore | undefined
   readonly units: UnitService
@@ -121,7 +124,9 @@ export class Services {
     // A node that holds no snapshots still counts in the quorum of the index of their holders.
     if (this.#replicated === undefined) witnessSnapshots(runtime, directory, authority)
     this.snapshots = resources.snapshots ?? this.#replicated
-    const support = new MemberSupport(runtime.cluster, runtime.clock, authority)
+    this.features = new MemberFeatures(runtime.cluster, runtime.clock)
+    runtime.cluster.handle(FEATURES_TOPIC, encodeFeatureList)
+    const support = new MemberSupport(this.features, authority)
     this.#monitor = this.snapshots && this.#monitorStore(this.snapshots, support)
     this.units = new UnitService(
       {

@@ -1,4 +1,5 @@
 /** Queries members for their units and locks on demand. It sends nothing until an operator asks. */
+
 import type { Ownership, OwnershipOptions } from '../../cluster/diagnostics/ownership.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
@@ -7,6 +8,7 @@ import { isSkeinError, SkeinError } from '../../errors.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { spellingOf } from '../../options/spelling.js'
+import { FEATURES } from '../../wire/features.js'
 import type { Directory } from '../directory/directory.js'
 import { TABLE_UNIT } from '../locks/protocol.js'
 import { ownerOf, UNIT_PREFIX, type UnitOwner } from '../units/delivery/locate.js'
@@ -15,7 +17,7 @@ import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
 import { mergeOwnership } from './merge.js'
 
 /** The request is the name prefix in UTF-8, and the response is an `Inventory`. */
-const TOPIC = 'skein:ownership'
+const TOPIC = FEATURES.ownershipQueries.topic
 
 const checkNames = spellingOf<OwnershipOptions>({ prefix: true })
 

@@ -1,6 +1,7 @@
 /** Lists entities by querying each shard in bounded pages. Listing starts no entity. */
 
 import { isSkeinError, SkeinError } from '../../../errors.js'
+import { FEATURES } from '../../../wire/features.js'
 import * as json from '../../../wire/json.js'
 import { hashOf } from '../allocation/placement.js'
 import { shardQuery } from '../delivery/protocol.js'
@@ -49,7 +50,9 @@ export function entityList(shards: readonly string[], unitOf: (name: string) => 
       })
       return readAnswer(shard, answer)
     } catch (error) {
-      throw isSkeinError(error) && error.message.includes(OLD_RELEASE_ERROR) ? tooOld(shard, error) : error
+      throw isSkeinError(error) && error.message.includes(FEATURES.entityLists.text)
+        ? tooOld(shard, error)
+        : error
     }
   }
   return {
@@ -87,9 +90,6 @@ export function answerQuery(bytes: Uint8Array, all: Iterable<EntityInfo>, count:
 function partOf(id: string, parts: number): number {
   return (hashOf(id) >>> 12) % parts
 }
-
-/** The error with which release 0.1.0 answers a query. */
-const OLD_RELEASE_ERROR = 'this message names no entity'
 
 function tooOld(shard: string, cause: SkeinError): SkeinError {
   const what = `${shard} runs on a node of an earlier release, which cannot list its entities`

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest'
+import { MemberFeatures } from '../../../../src/messaging/peers/member-features.js'
 import { MemberSupport } from '../../../../src/services/snapshots/changes/member-support.js'
 import { failure, member, ScriptedNode, settled, uidOf } from '../../units/scripted-node.js'
 
@@ -8,7 +9,9 @@ test('changes are used while no member has proved older, and each is asked once'
     if (uid === uidOf('d')) throw failure('ERR_SKEIN_NO_HANDLER')
     return new Uint8Array()
   })
-  const support = new MemberSupport(node.runtime.cluster, node.clock, { record: undefined })
+  const support = new MemberSupport(new MemberFeatures(node.runtime.cluster, node.clock), {
+    record: undefined,
+  })
   const beforeAndAfterAnswers = async (nodeIds: string) => {
     node.members = [...nodeIds].map((nodeId) => member(nodeId))
     const before = support.allReadChanges()
