@@ -10,9 +10,14 @@ const HEADER = 'error'
 /** Long strings, typically stacks, are truncated so that they leave room for the other properties. */
 const STRING_LENGTH_MAX = 3000
 
+/** Marks a failure of a unit's owner, rather than of its handler. It applies to one hop only. */
+export const UNDELIVERED = 'skeinUndelivered'
+
 /** Returns the body of the headers frame, or undefined if the message alone describes the error. */
 export function encodeErrorDetails(error: unknown, extra: readonly string[]): Uint8Array | undefined {
   const entries: string[] = []
+  if (error instanceof Error && 'thrown' in error && UNDELIVERED in error)
+    entries.push(`"${UNDELIVERED}":${JSON.stringify(error[UNDELIVERED])}`)
   let bytesLeft: number = MESSAGING_LIMITS.errorDetailsBytesMax
   for (const key of new Set(['name', 'code', ...extra])) {
     const json = propertyAsJson(error, key, extra.includes(key))
@@ -46,6 +51,7 @@ export function remoteCause(message: string, headers: MessageHeaders | undefined
   if (typeof name === 'string') cause.name = name
   // The local stack would show only the code that decoded the frame.
   cause.stack = typeof stack === 'string' ? stack : `${cause.name}: ${message}`
+  if (UNDELIVERED in rest) Object.defineProperty(cause, UNDELIVERED, { value: rest[UNDELIVERED] })
   // Skip inherited names, such as `__proto__` and `toString`.
   for (const [key, value] of Object.entries(rest)) if (!(key in cause)) Reflect.set(cause, key, value)
   return cause

@@ -6,7 +6,7 @@ export type NowOrLater<T> = T | Promise<T>
 export function whenDone<T, R>(
   task: () => T | PromiseLike<T>,
   onValue: (value: T) => NowOrLater<R>,
-  onError: (error: unknown) => never,
+  onError: (error: unknown) => NowOrLater<never>,
 ): NowOrLater<R> {
   let result: T | PromiseLike<T>
   try {

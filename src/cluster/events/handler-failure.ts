@@ -1,6 +1,8 @@
 /** Attributes errors to the user's topic when several handlers share one internal topic. */
+
 import type { MessagingEvent } from '../../messaging/endpoint.js'
 import { textOf } from '../../messaging/failures.js'
+import { UNDELIVERED } from '../../messaging/remote-error.js'
 
 /** Wraps a handler's error. `handlerFailed` reports `topic` and `thrown`; the requester gets the message. */
 export class HandlerFailure extends Error {
@@ -14,6 +16,19 @@ export class HandlerFailure extends Error {
   /** The code of the wrapped error. */
   get code(): unknown {
     return (this.thrown as { readonly code?: unknown } | undefined | null)?.code
+  }
+}
+
+/** The owner could not start the recipient, save its state, or keep it. After `start`, no handler has run. */
+export type DeliveryStep = 'start' | 'save' | 'ownership'
+
+/** A failure of a unit's owner, which the sender treats as a failed delivery. */
+export class DeliveryFailure extends HandlerFailure {
+  readonly [UNDELIVERED]: DeliveryStep
+
+  constructor(topic: string, thrown: unknown, step: DeliveryStep) {
+    super(topic, thrown)
+    this[UNDELIVERED] = step
   }
 }
 

@@ -1,14 +1,19 @@
 /** Publishes which units this node owns in the directory, and tracks their fencing tokens. */
+
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/directory.js'
 import { firstFence, lastFence, restartFence } from './allocation/fencing-token.js'
 import { fenceIn, ownerOf, UNIT_PREFIX, type UnitOwner } from './delivery/locate.js'
+import { addressOf } from './unit-names.js'
 
 export class OwnerRecords {
   /** The last fencing token of each unit that has run on this node. */
   readonly #fences = new Map<string, number>()
   /** The directory records of the units that run here. */
   readonly #records = new Map<string, JsonValue>()
+  /** How often each unit has been assigned to this node, and the units by their latest address. */
+  readonly #tenures = new Map<string, number>()
+  readonly #byAddress = new Map<string, string>()
 
   constructor(
     private readonly runtime: ServiceRuntime,
@@ -25,9 +30,24 @@ export class OwnerRecords {
 
   started(unit: string, { nodeId, uid }: UnitOwner, fence: number, isStarting?: boolean): void {
     this.#fences.set(unit, fence)
+    const tenure = this.#records.has(unit) ? this.#tenures.get(unit)! : this.#beginTenure(unit)
     // Earlier releases count up from this record, so publish the highest token that this owner can reach.
-    this.#records.set(unit, { nodeId, uid, fence: lastFence(fence), ...(isStarting && { isStarting }) })
+    this.#records.set(unit, {
+      nodeId,
+      uid,
+      fence: lastFence(fence),
+      tenure,
+      ...(isStarting && { isStarting }),
+    })
     this.#publish(unit)
+  }
+
+  /**
+   * Safety: the address of an earlier tenure names no unit. The network may deliver a message after its unit has
+   * moved away and back, when the sender has resent it and made later calls.
+   */
+  unitAt(address: string): string {
+    return this.#byAddress.get(address) ?? address
   }
 
   stopped(unit: string): void {
@@ -43,6 +63,14 @@ export class OwnerRecords {
     const owner = ownerOf(record)
     if (owner !== undefined && !this.runtime.cluster.state.members.some(({ uid }) => uid === owner.uid))
       this.#publish(unit)
+  }
+
+  #beginTenure(unit: string): number {
+    const tenure = (this.#tenures.get(unit) ?? 0) + 1
+    this.#tenures.set(unit, tenure)
+    this.#byAddress.delete(addressOf(unit, tenure - 1))
+    this.#byAddress.set(addressOf(unit, tenure), unit)
+    return tenure
   }
 
   #publish(unit: string): void {

@@ -5,23 +5,25 @@
  * Without the permit, as after a process pause, another node may own the unit, so a response could confirm a
  * change that is lost.
  */
+import { DeliveryFailure, HandlerFailure } from '../../cluster/events/handler-failure.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Payload } from '../../messaging/bytes.js'
 import { InterceptedContext } from '../../messaging/dispatch/message-context.js'
 import { isGivenUp, RequestDeclined, RequestExpired } from '../../messaging/failures.js'
 import type { MessageContext } from '../../messaging/messaging.js'
-import type { NowOrLater } from '../../platform/now-or-later.js'
+import { type NowOrLater, whenDone } from '../../platform/now-or-later.js'
 import type { Authority } from '../authority/authority.js'
 import type { WorkPermit } from '../authority/permit.js'
 import { stopsToo } from './delivery/locate.js'
 import { splitName, UNIT_TOPIC } from './delivery/protocol.js'
 import type { UnitSupervisor } from './lifecycle/supervisor.js'
+import { topicOf } from './unit-names.js'
 
 export interface ReceiverPorts {
   readonly runtime: ServiceRuntime
   readonly authority: Pick<Authority, 'hasLease'>
   readonly permit: WorkPermit
-  readonly supervisors: ReadonlyMap<string, UnitSupervisor>
+  supervisorAt(address: string): UnitSupervisor | undefined
   /** Identifies this node's incarnation. Undefined while the node is not a member. */
   incarnation(): object | undefined
 }
@@ -47,7 +49,7 @@ function receive(
 ): NowOrLater<Payload | undefined> {
   const { runtime, permit, authority } = ports
   const message = splitName(bytes)
-  const supervisor = message && ports.supervisors.get(message.name)
+  const supervisor = message && ports.supervisorAt(message.name)
   if (message === undefined || supervisor === undefined) throw new RequestDeclined()
   const { name } = supervisor
   const { length } = message.rest
@@ -64,11 +66,24 @@ function receive(
     if (isGivenUp(context, runtime.clock.nowMs())) throw new RequestExpired(`${UNIT_TOPIC}/${name}`, length)
   }
   const incarnation = ports.incarnation()
-  const releaseWhenPermitted = (answer: Payload | undefined) => {
-    if (permit.isValid) return answer
-    const hasIncarnationEnded = () => incarnation === undefined || incarnation !== ports.incarnation()
-    return permit.require(name, hasIncarnationEnded).then(() => answer)
+  return whenDone(
+    () => supervisor.handle(message.rest, refuseLate, context.headers, mayUseInPlace),
+    (answer) => (permit.isValid ? answer : regainPermit(ports, name, incarnation).then(() => answer)),
+    (error) => {
+      if (!(error instanceof HandlerFailure)) throw error
+      const isLost = error.code === 'ERR_SKEIN_FENCED' && !(supervisor.isRunning && permit.isValid)
+      if (isLost) throw new DeliveryFailure(error.topic, error.thrown, 'ownership')
+      if (permit.isValid || error instanceof DeliveryFailure) throw error
+      // A handler's error can show the state, as a response does.
+      return regainPermit(ports, name, incarnation).then(() => Promise.reject(error))
+    },
+  )
+}
+
+async function regainPermit(ports: ReceiverPorts, unit: string, incarnation: object | undefined) {
+  try {
+    await ports.permit.require(unit, () => incarnation === undefined || incarnation !== ports.incarnation())
+  } catch (error) {
+    throw new DeliveryFailure(topicOf({ unit }), error, 'ownership')
   }
-  const answer = supervisor.handle(message.rest, refuseLate, context.headers, mayUseInPlace)
-  return answer instanceof Promise ? answer.then(releaseWhenPermitted) : releaseWhenPermitted(answer)
 }

@@ -25,3 +25,8 @@ export function pathOf({ unit, entity }: Addressee): string {
 export function topicOf(addressee: Addressee): string {
   return `${UNIT_TOPIC}/${pathOf(addressee)}`
 }
+
+/** The name in messages to one tenure of a unit's owner. No other name has a control character. */
+export function addressOf(unit: string, tenure: number | undefined): string {
+  return tenure === undefined ? unit : `${unit}\0${tenure}`
+}

@@ -401,7 +401,7 @@ export class UnitService {
     receiveUnitMessages({
       ...this.#parts,
       permit: this.#permit,
-      supervisors: this.#supervisors,
+      supervisorAt: (address) => this.#supervisors.get(this.#records.unitAt(address)),
       incarnation: () => (this.#isOutOfCluster ? undefined : this.#machine),
     })
     this.#parts.directory.onChange(

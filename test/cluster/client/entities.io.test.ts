@@ -1,6 +1,16 @@
 /** A client that addresses sharded entities. */
+
 import { expect, test } from 'vitest'
-import { type Cluster, connectCluster, joinCluster, keepMajority } from '../../../src/index.js'
+import { ShardRouter } from '../../../src/client/shard-router.js'
+import {
+  type Cluster,
+  type ClusterClient,
+  connectCluster,
+  joinCluster,
+  keepMajority,
+} from '../../../src/index.js'
+import { silent } from '../../../src/options/network.js'
+import { testCluster } from '../../support/test-cluster.js'
 
 test('a client reaches entities, and follows them when their host leaves', async () => {
   const setup = (node: Cluster) =>
@@ -18,4 +28,37 @@ test('a client reaches entities, and follows them when their host leaves', async
   expect(await proxy.entities().count()).toBe(1)
   await client.close()
   await expect(ask()).rejects.toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
+})
+
+test("a client's only call, in flight to a silent owner, follows a fast failover", async () => {
+  await using run = await testCluster({
+    nodes: 3,
+    failoverAfterMs: 2500,
+    detection: { detectWithinMs: 1000 },
+  })
+  const [successor, owner, contact] = run.nodes
+  for (const node of [owner, successor]) {
+    node.sharded('where', { shards: 1, factory: () => ({ handle: () => node.self.nodeId }) })
+    await run.advance(10_000)
+  }
+  // A client cannot use the virtual network, so its router borrows the connections of a member.
+  const client = {
+    contact: contact.self,
+    get members() {
+      return contact.state.members
+    },
+    request: contact.request.bind(contact),
+    on: (_type: string, listener: () => void) => contact.on('unreachable', listener),
+  }
+  const router = new ShardRouter('where', client as unknown as ClusterClient, silent, () => {})
+  await run.advanceUntil(router.hostedShards())
+  const ask = async () =>
+    Buffer.from(await router.post.shard('where#0')('one').request('', { idempotent: true })).toString()
+  expect(await run.advanceUntil(ask())).toBe(owner.self.nodeId)
+  run.cut(owner)
+  const call = ask()
+  await run.advance(6000)
+  expect(await call).toBe(successor.self.nodeId)
+  expect(contact.state.members.map(({ status }) => status)).toEqual(['up', 'up', 'up'])
+  router.close()
 })

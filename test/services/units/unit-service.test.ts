@@ -102,6 +102,7 @@ describe('the fencing token of a unit', () => {
   test('ranks its record, which holds the highest token that the owner can reach', async () => {
     const { node, store } = await assigned()
     expect(node.directory.get('unit/job')?.value).toEqual({
+      tenure: 1,
       nodeId: 'b',
       uid: uidOf('b'),
       fence: fencingToken(1, 2) - 1,

@@ -2,10 +2,12 @@
  * Builds the errors for undelivered or unanswered messages to units. `verdictOf` also tells `unit-proxy.ts`
  * whether a failed attempt may be repeated.
  */
+import type { DeliveryStep } from '../../../cluster/events/handler-failure.js'
 import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../../errors.js'
 import { InvalidMessageError } from '../../../messaging/codecs/invalid-message.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { CutOffError, causeIn, UnsentError } from '../../../messaging/failures.js'
+import { UNDELIVERED } from '../../../messaging/remote-error.js'
 import { STARTING } from '../lifecycle/errors.js'
 import { type Addressee, textOfAddressee } from '../unit-names.js'
 import { DELIVERY_LIMITS } from './limits.js'
@@ -48,6 +50,7 @@ const OBSTACLE_TEXTS: Readonly<Record<Obstacle, (waitCause: WaitCause) => string
   stalled: ({ owner }) =>
     `its owner ${owner} is stalled: the process is alive, but its event loop is blocked`,
   successor: ({ owner }) => `its owner ${owner} is gone, and no node has taken over yet; ${NO_OWNER_ADVICE}`,
+  moving: ({ owner }) => `it has moved to ${owner}, and its former owner has not answered earlier messages`,
   refused: ({ owner, why }) =>
     `its owner ${owner} is declining its messages: ${why || 'the unit is starting or stopping; check that node for unitFailed events'}`,
 }
@@ -84,9 +87,26 @@ function replaceTopic(to: Addressee, message: string): string {
   return `${before}${aMessage(to)}${rest}`
 }
 
+/** The error of an attempt that was abandoned at a former owner. */
+export function ownerChanged(): SkeinError {
+  return new SkeinError('ERR_SKEIN_UNREACHABLE', 'its owner was replaced before it responded', {
+    retryable: true,
+  })
+}
+
+/** The errors of a failed save. They also identify one that a handler rethrows, or that an older owner reports. */
+const SAVE_CODES: readonly unknown[] = ['ERR_SKEIN_STORAGE', 'ERR_SKEIN_FENCED', 'ERR_SKEIN_INVALID_STATE']
+
+/** The step at which the owner has failed, if the remote error is not the handler's own. */
+export function failedStepOf(error: unknown): DeliveryStep | undefined {
+  if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_REMOTE_ERROR') return undefined
+  const cause = (error.cause ?? {}) as { [UNDELIVERED]?: DeliveryStep; code?: unknown }
+  return cause[UNDELIVERED] ?? (SAVE_CODES.includes(cause.code) ? 'save' : undefined)
+}
+
 /** The error for a message whose connection failed in flight. It keeps the code of `error`. */
 export function broken(to: Addressee, error: unknown): unknown {
-  if (!isSkeinError(error)) return error
+  if (!isSkeinError(error) || failedStepOf(error) !== undefined) return named(to, error)
   // The messaging layer's own advice is for a plain request.
   const failure = replaceTopic(to, error.message).replace(
     /\. (It may have been handled|Send to the node again).*/s,
@@ -144,6 +164,7 @@ export function verdictOf(error: unknown): 'refused' | 'broken' | 'answered' {
   // An owner that other members can reach keeps the unit, so waiting would not help.
   if (!isSkeinError(error) || error instanceof CutOffError) return 'answered'
   if (error instanceof UnsentError) return 'refused'
+  if (failedStepOf(error) === 'ownership') return 'broken'
   switch (error.code) {
     case 'ERR_SKEIN_NOT_MEMBER':
     case 'ERR_SKEIN_NO_HANDLER':

@@ -31,14 +31,12 @@ export function locate(
   const owner = ownerOf(record)
   if (owner === undefined) return { isOpen: false, obstacle: 'start', uid: undefined, mark }
   const { uid } = owner
+  const { isStarting, tenure } = record!.value as { isStarting?: unknown; tenure?: unknown }
+  const at = { uid, mark, ...(Number.isSafeInteger(tenure) && { tenure: tenure as number }) }
   const member = memberByUid(state.members, uid)
-  if (member === undefined || member.status === 'down')
-    return { isOpen: false, obstacle: 'successor', uid, mark }
-  if (member.reachability !== 'reachable') return { isOpen: false, obstacle: member.reachability, uid, mark }
-  const { isStarting } = (record?.value ?? {}) as { isStarting?: unknown }
-  return isStarting === true
-    ? { isOpen: false, obstacle: 'starting', uid, mark }
-    : { isOpen: true, uid, mark }
+  if (member === undefined || member.status === 'down') return { isOpen: false, obstacle: 'successor', ...at }
+  if (member.reachability !== 'reachable') return { isOpen: false, obstacle: member.reachability, ...at }
+  return isStarting === true ? { isOpen: false, obstacle: 'starting', ...at } : { isOpen: true, ...at }
 }
 
 export function fenceIn(record: DirectoryRecord | undefined): number {

@@ -5,6 +5,8 @@
  * have been handled is resent only if it is idempotent. Each unit and entity has its own FIFO queue, so a
  * slow one does not block the others.
  *
+ * When the owner changes, a queue sends nothing until its messages to the former owner are settled or abandoned.
+ *
  * A message that would be sent at once may bypass the buffer: see `allowsDirect`.
  */
 import type { Uid } from '../../../core/model/address.js'
@@ -19,19 +21,21 @@ import { DELIVERY_LIMITS } from './limits.js'
  * - `start`: the unit has never run;
  * - `starting`: its factory has not returned;
  * - `successor`: its owner is down or removed, and is not replaced yet;
+ * - `moving`: earlier messages are still in flight to its former owner;
  * - `refused`: its owner declines the messages.
  */
-export type Obstacle = 'start' | 'starting' | 'unreachable' | 'stalled' | 'successor' | 'refused'
+export type Obstacle = 'start' | 'starting' | 'unreachable' | 'stalled' | 'successor' | 'moving' | 'refused'
 
-/** Where a unit runs. `mark` changes each time the owner rewrites its directory record. */
-export type UnitLocation =
-  | { readonly isOpen: true; readonly uid: Uid; readonly mark: number }
-  | {
-      readonly isOpen: false
-      readonly obstacle: Obstacle
-      readonly uid: Uid | undefined
-      readonly mark: number
-    }
+/** Where a unit runs. */
+export type UnitLocation = {
+  /** Changes each time the owner rewrites its directory record. */
+  readonly mark: number
+  /** Changes each time the unit returns to this owner. Releases before 0.5.0 record none. */
+  readonly tenure?: number
+} & (
+  | { readonly isOpen: true; readonly uid: Uid }
+  | { readonly isOpen: false; readonly obstacle: Obstacle; readonly uid: Uid | undefined }
+)
 
 export interface UnitMessage {
   /** Rises with every message. */
@@ -56,6 +60,8 @@ export type BufferInput =
     }
   /** The location of a unit with buffered messages may have changed. */
   | { readonly type: 'moved'; readonly unit: string; readonly place: UnitLocation }
+  /** A former owner is unreachable, stalled or down, so its responses are not worth waiting for. */
+  | { readonly type: 'silent'; readonly uid: Uid }
   /** The receiver declined the message without handling it. */
   | { readonly type: 'refused'; readonly id: number }
   /** The connection failed, and the message may have been handled. */
@@ -65,7 +71,15 @@ export type BufferInput =
   | { readonly type: 'givenUp'; readonly id: number }
 
 export type BufferEffect =
-  | { readonly type: 'send'; readonly id: number; readonly uid: Uid; readonly timeoutMs: number }
+  | {
+      readonly type: 'send'
+      readonly id: number
+      readonly uid: Uid
+      readonly tenure: number | undefined
+      readonly timeoutMs: number
+    }
+  /** The attempt at a former owner no longer counts. The message is then resent, or is `broken`. */
+  | { readonly type: 'abandoned'; readonly id: number }
   /** The buffer is full. `of` says whether for this recipient or for all. */
   | { readonly type: 'full'; readonly id: number; readonly of: 'unit' | 'all' }
   /** The deadline passed while the message was queued. */
@@ -76,10 +90,10 @@ export type BufferEffect =
 interface BufferedMessage {
   readonly message: UnitMessage
   /** The receiver. Undefined while the message is queued. */
-  sentTo: Uid | undefined
+  sentTo: UnitLocation | undefined
   /** The queue's `locationVersion` when the message was sent. */
   locationVersion: number
-  /** Set while the message is queued. In flight, the request has its own timeout. */
+  /** Set while the message is queued, or at a former owner. A request in flight has its own timeout. */
   deadline: Deadline | undefined
 }
 
@@ -92,7 +106,9 @@ interface Queue extends HeldLoad {
   locationVersion: number
   readonly waiting: BufferedMessage[]
   /** Sent, and not answered yet. */
-  inFlight: number
+  readonly inFlight: Set<BufferedMessage>
+  /** How many of those went to a former owner. */
+  atFormerOwners: number
   /** Consecutive refusals at this location. */
   refusals: number
   /** The end of the retry backoff, or of the wait for a refusal of the `trial` message. */
@@ -109,6 +125,9 @@ export class MessageBuffer {
   readonly #queues = new Map<string, Map<string | undefined, Queue>>()
   /** Messages in flight to each owner. */
   readonly #inFlight = new Map<Uid, number>()
+  readonly #atFormerOwners = new Set<BufferedMessage>()
+  /** The number of queues whose owner is not available. */
+  #closedQueues = 0
   readonly #deadlines = new DeadlineHeap()
   readonly #ofUnits: HeldLoad = { messages: 0, bytes: 0 }
   readonly #ofEntities: HeldLoad = { messages: 0, bytes: 0 }
@@ -138,6 +157,16 @@ export class MessageBuffer {
     return this.#queues.keys()
   }
 
+  /** Some messages are queued, or in flight to an owner that may be replaced. */
+  get awaitsOwner(): boolean {
+    return this.#deadlines.size > 0 || this.#closedQueues > 0
+  }
+
+  /** The former owners that still have messages in flight. */
+  formerOwners(): ReadonlySet<Uid> {
+    return new Set(Array.from(this.#atFormerOwners, ({ sentTo }) => sentTo!.uid!))
+  }
+
   get size(): number {
     return this.#held.size
   }
@@ -156,7 +185,10 @@ export class MessageBuffer {
     const queue = this.#held.size === 0 ? undefined : this.#queues.get(unit)?.get(entity)
     return (
       queue === undefined ||
-      (queue.waiting.length === 0 && !isSet(queue.due) && sameLocation(queue.place, place))
+      (queue.waiting.length === 0 &&
+        queue.atFormerOwners === 0 &&
+        !isSet(queue.due) &&
+        sameLocation(queue.place, place))
     )
   }
 
@@ -165,6 +197,10 @@ export class MessageBuffer {
     if (input.type === 'handedOver') return this.#accept(input.message, input.place)
     if (input.type === 'moved') {
       for (const queue of [...(this.#queues.get(input.unit)?.values() ?? [])]) this.#move(queue, input.place)
+      return
+    }
+    if (input.type === 'silent') {
+      for (const held of [...this.#atFormerOwners]) if (held.sentTo?.uid === input.uid) this.#abandon(held)
       return
     }
     const held = this.#held.get(input.id)
@@ -204,7 +240,8 @@ export class MessageBuffer {
   #adopt(message: UnitMessage, sentTo: UnitLocation, place: UnitLocation): void {
     const queue = this.#queues.get(message.unit)?.get(message.entity) ?? this.#createQueue(message, place)
     const held = this.#hold(queue, message)
-    this.#setInFlight(queue, held, sentTo.uid!)
+    this.#setInFlight(queue, held, sentTo)
+    this.#checkOwner(queue, held)
     // The message went to an earlier location, so its refusal must not add backoff at the current one.
     if (!sameLocation(queue.place, sentTo)) held.locationVersion -= 1
   }
@@ -228,21 +265,47 @@ export class MessageBuffer {
       waiting: [],
       messages: 0,
       bytes: 0,
-      inFlight: 0,
+      inFlight: new Set(),
+      atFormerOwners: 0,
       refusals: 0,
       due: undefined,
       trial: undefined,
     }
     const queues = this.#queues.get(unit) ?? new Map<string | undefined, Queue>()
     this.#queues.set(unit, queues.set(entity, queue))
+    if (!place.isOpen) this.#closedQueues += 1
     return queue
   }
 
   #move(queue: Queue, place: UnitLocation): void {
     if (sameLocation(queue.place, place)) return
+    this.#closedQueues += Number(queue.place.isOpen) - Number(place.isOpen)
     queue.place = place
     queue.locationVersion += 1
+    for (const held of queue.inFlight) this.#checkOwner(queue, held)
     this.#endBackoff(queue)
+  }
+
+  /** After a handover, the former owner's last responses and refusals may still be on their way. */
+  #checkOwner(queue: Queue, held: BufferedMessage): void {
+    const { uid, tenure } = queue.place
+    if (uid === undefined) return
+    if (uid === held.sentTo?.uid && tenure === held.sentTo.tenure) return this.#clearFormerOwner(queue, held)
+    if (this.#atFormerOwners.has(held)) return
+    this.#atFormerOwners.add(held)
+    queue.atFormerOwners += 1
+    this.#setDeadline(queue, held, this.#nowMs + DELIVERY_LIMITS.formerOwnerMs)
+  }
+
+  #clearFormerOwner(queue: Queue, held: BufferedMessage): void {
+    if (!this.#atFormerOwners.delete(held)) return
+    queue.atFormerOwners -= 1
+    this.#clear(held.deadline)
+  }
+
+  #abandon({ message: { id } }: BufferedMessage): void {
+    this.#effects.push({ type: 'abandoned', id })
+    this.#applyInput({ type: 'broken', id })
   }
 
   /** Requeues a message in its original position. Only a refusal from the current location adds backoff. */
@@ -267,23 +330,31 @@ export class MessageBuffer {
     let at = waiting.length
     while (at > 0 && waiting[at - 1]!.message.id > held.message.id) at -= 1
     waiting.splice(at, 0, held)
-    held.deadline ??= new Deadline(() => this.#expire(queue, held))
-    this.#deadlines.set(held.deadline, held.message.deadlineMs)
+    this.#setDeadline(queue, held, held.message.deadlineMs)
   }
 
-  #setInFlight(queue: Queue, held: BufferedMessage, uid: Uid): void {
-    held.sentTo = uid
+  #setDeadline(queue: Queue, held: BufferedMessage, atMs: number): void {
+    held.deadline ??= new Deadline(() =>
+      held.sentTo === undefined ? this.#expire(queue, held) : this.#abandon(held),
+    )
+    this.#deadlines.set(held.deadline, atMs)
+  }
+
+  #setInFlight(queue: Queue, held: BufferedMessage, place: UnitLocation): void {
+    const uid = place.uid!
+    held.sentTo = place
     held.locationVersion = queue.locationVersion
-    queue.inFlight += 1
+    queue.inFlight.add(held)
     this.#inFlight.set(uid, (this.#inFlight.get(uid) ?? 0) + 1)
   }
 
   /** Stops counting the message as in flight. */
   #clearInFlight(queue: Queue, held: BufferedMessage): void {
-    const uid = held.sentTo
+    const uid = held.sentTo?.uid
     if (uid === undefined) return
     held.sentTo = undefined
-    queue.inFlight -= 1
+    queue.inFlight.delete(held)
+    this.#clearFormerOwner(queue, held)
     const rest = this.#inFlight.get(uid)! - 1
     if (rest > 0) this.#inFlight.set(uid, rest)
     else this.#inFlight.delete(uid)
@@ -320,12 +391,13 @@ export class MessageBuffer {
     this.#clear(queue.due)
     const queues = this.#queues.get(queue.unit)!
     queues.delete(queue.entity)
+    if (!queue.place.isOpen) this.#closedQueues -= 1
     if (queues.size === 0) this.#queues.delete(queue.unit)
   }
 
   #expire(queue: Queue, held: BufferedMessage): void {
     const { place } = queue
-    const obstacle = place.isOpen ? 'refused' : place.obstacle
+    const obstacle = place.isOpen ? (queue.atFormerOwners > 0 ? 'moving' : 'refused') : place.obstacle
     this.#effects.push({ type: 'expired', id: held.message.id, obstacle })
     this.#remove(queue, held, false)
   }
@@ -351,19 +423,19 @@ export class MessageBuffer {
    * Whether the queue may send now. An owner accepts a limited number of requests from each member, so a
    * queue leaves as many slots free as it uses. Liveness: it may always use `ownerShareMin`.
    */
-  #maySend({ place, due, inFlight }: Queue): boolean {
-    if (!place.isOpen || isSet(due)) return false
+  #maySend({ place, due, inFlight, atFormerOwners }: Queue): boolean {
+    if (!place.isOpen || isSet(due) || atFormerOwners > 0) return false
     const { ownerMessagesMax, ownerShareMin } = UNIT_LIMITS
-    return inFlight < Math.max(ownerShareMin, ownerMessagesMax - (this.#inFlight.get(place.uid) ?? 0))
+    return inFlight.size < Math.max(ownerShareMin, ownerMessagesMax - (this.#inFlight.get(place.uid) ?? 0))
   }
 
   #send(queue: Queue, held: BufferedMessage): void {
     const { id, deadlineMs } = held.message
     const uid = queue.place.uid!
     this.#clear(held.deadline)
-    this.#setInFlight(queue, held, uid)
+    this.#setInFlight(queue, held, queue.place)
     const timeoutMs = Math.max(1, deadlineMs - this.#nowMs)
-    this.#effects.push({ type: 'send', id, uid, timeoutMs })
+    this.#effects.push({ type: 'send', id, uid, tenure: queue.place.tenure, timeoutMs })
   }
 
   /** Flushes the queue if the trial message was not refused. After a backoff, sends the next trial. */

@@ -11,6 +11,7 @@ import type { DeadLetter, DeadLetterReason } from '../../../messaging/messaging.
 import { nameLength, readName } from '../../../platform/utf8.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { type Addressee, topicOf } from '../unit-names.js'
+import { failedStepOf } from './errors.js'
 
 export { UNIT_TOPIC }
 
@@ -74,6 +75,7 @@ const REASONS: Partial<Record<SkeinErrorCode, DeadLetterReason>> = {
   ERR_SKEIN_QUARANTINED: 'quarantined',
   ERR_SKEIN_CLOSED: 'closed',
   ERR_SKEIN_OUTBOX_FULL: 'outboxFull',
+  ERR_SKEIN_REMOTE_ERROR: 'refused',
   ERR_SKEIN_BUSY: 'refused',
   ERR_SKEIN_INVALID_MESSAGE: 'refused',
   ERR_SKEIN_FRAME_TOO_LARGE: 'refused',
@@ -82,10 +84,7 @@ const REASONS: Partial<Record<SkeinErrorCode, DeadLetterReason>> = {
 /** The placeholder for an unknown owner address. */
 const NOWHERE: Address = { host: '', port: 0 }
 
-/**
- * The dead letter of a one-way message. Undefined if its handler threw or the unit keeps failing, which the
- * owner reports.
- */
+/** The dead letter of a one-way message. Undefined if its handler threw, which the owner reports. */
 export function undelivered(
   to: Addressee,
   bytes: number,
@@ -94,7 +93,9 @@ export function undelivered(
   owner: { readonly uid: Uid; readonly nodeId: string; readonly address?: Address } | undefined,
 ): DeadLetter | undefined {
   const code = isSkeinError(error) ? error.code : undefined
-  if (code === 'ERR_SKEIN_REMOTE_ERROR') return undefined
+  // The error of a unit that kept failing until the deadline is retryable.
+  const isFinal = isSkeinError(error) && code === 'ERR_SKEIN_REMOTE_ERROR' && !error.retryable
+  if (isFinal && failedStepOf(error) === undefined) return undefined
   const { uid = NO_UID, nodeId = '', address = NOWHERE } = owner ?? {}
   const reason = (code && REASONS[code]) ?? 'unreachable'
   return {

@@ -1,19 +1,22 @@
 /** Caches what all messages to one unit share: their prefix, and the unit's location. */
+
 import type { ClusterState } from '../../../core/model/model.js'
 import type { Payload } from '../../../messaging/bytes.js'
 import type { Directory, DirectoryRecord } from '../../directory/directory.js'
+import { addressOf } from '../unit-names.js'
 import { locate, UNIT_PREFIX } from './locate.js'
 import type { UnitLocation } from './message-buffer.js'
 import { encodeName } from './protocol.js'
 
 export class Route {
-  readonly head: Payload
+  /** The prefix for the last location. */
+  head: Payload
   readonly #key: string
   #record: DirectoryRecord | undefined
   #members: ClusterState['members'] | undefined
   #place: UnitLocation | undefined
 
-  constructor(unit: string) {
+  constructor(private readonly unit: string) {
     this.head = encodeName(unit)
     this.#key = UNIT_PREFIX + unit
   }
@@ -25,6 +28,7 @@ export class Route {
       this.#record = record
       this.#members = members
       this.#place = locate(record, { members })
+      this.head = encodeName(addressOf(this.unit, this.#place.tenure))
     }
     return this.#place
   }

@@ -1,12 +1,13 @@
 /**
  * Sends messages to units on any node, for members and clients. It performs the I/O that `MessageBuffer`
  * decides on. As an optimisation, a message that need not wait is sent *direct*, bypassing the buffer. The
- * buffer adopts all direct messages once a message must wait or be retried, so that its limits cover them.
+ * buffer adopts all direct messages once a message must wait or be retried, or an owner may have changed.
  */
 
 import { AsyncResource } from 'node:async_hooks'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
+import { memberByUid } from '../../../core/model/member-index.js'
 import type { ClusterState } from '../../../core/model/model.js'
 import { isSkeinError } from '../../../errors.js'
 import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
@@ -33,7 +34,18 @@ import type { Directory } from '../../directory/directory.js'
 import type { AwaitedKeys } from '../../directory/lookups.js'
 import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
 import { DirectMessages } from './direct-messages.js'
-import { aborted, broken, bufferFull, closed, expired, named, refusalOf, verdictOf } from './errors.js'
+import {
+  aborted,
+  broken,
+  bufferFull,
+  closed,
+  expired,
+  failedStepOf,
+  named,
+  ownerChanged,
+  refusalOf,
+  verdictOf,
+} from './errors.js'
 import { failureOf } from './failures.js'
 import { DELIVERY_LIMITS } from './limits.js'
 import { locate, ownerOf, UNIT_PREFIX } from './locate.js'
@@ -77,8 +89,8 @@ export interface Unit {
    * have been handled. Rejects with:
    * - `ERR_SKEIN_OUTBOX_FULL` at once, if the buffer is full;
    * - `_UNREACHABLE` at the deadline if it was not handled, or `_TIMEOUT` if it may have been;
-   * - `_UNREACHABLE` or `_QUARANTINED` if the connection fails in flight, unless it is `idempotent`;
-   * - `_REMOTE_ERROR` if the handler throws, or the unit keeps failing until the deadline;
+   * - `_UNREACHABLE` or `_QUARANTINED` if the connection or owner fails in flight, unless it is `idempotent`;
+   * - `_REMOTE_ERROR` if the handler throws, or the owner cannot start the recipient or save its state;
    * - `_BUSY`, `_FRAME_TOO_LARGE`, `_ABORTED` or `_CLOSED`.
    */
   request(bytes: Payload, options?: UnitRequestOptions): Promise<Uint8Array>
@@ -200,22 +212,19 @@ export class UnitMessages {
     this.#timer = new OneTimer(runtime.clock, () => this.#stepBuffer([]))
     directory.onChange(
       contextNeutral(({ key }) => {
-        if (this.#buffer.size > 0 && key.startsWith(UNIT_PREFIX))
-          this.#refreshLocations([key.slice(UNIT_PREFIX.length)])
+        if (key.startsWith(UNIT_PREFIX)) this.#refreshLocations([key.slice(UNIT_PREFIX.length)])
       }),
     )
-    const moveAll = () => {
-      if (this.#buffer.size > 0) this.#refreshLocations([...this.#buffer.units()])
-    }
+    const moveAll = () => this.#refreshLocations([...this.#buffer.units()])
     for (const type of AVAILABILITY_EVENTS) runtime.cluster.on(type, moveAll)
     // Use the event: the `closed` promise waits for units, which may be waiting for a response.
     runtime.cluster.on('closed', () => this.#end())
     runtime.shutdown?.add('finishLocalWork', () => this.#sendsSettled())
   }
 
-  /** Some messages are buffered here, rather than in flight. */
+  /** Some messages are buffered here, or in flight to an owner that may be replaced. */
   get hasWaiting(): boolean {
-    return !this.#isClosed && this.#buffer.nextDeadline() !== undefined
+    return !this.#isClosed && this.#buffer.awaitsOwner
   }
 
   #sendsSettled(): Promise<void> {
@@ -228,13 +237,13 @@ export class UnitMessages {
   unit(name: string): Unit {
     unitName(name, 'name')
     const route = new Route(name)
-    return this.#createProxy(name, new Recipient(name, undefined, route, route.head))
+    return this.#createProxy(name, new Recipient(name, undefined, route))
   }
 
   /** Returns a function that creates the proxies for the entities of a shard. */
   shard(unit: string): (id: string) => Unit {
     const route = new Route(unit)
-    return (id) => this.#createProxy(id, new Recipient(unit, id, route, join(route.head, encodeName(id))))
+    return (id) => this.#createProxy(id, new Recipient(unit, id, route))
   }
 
   #createProxy(name: string, to: Recipient): Unit {
@@ -300,17 +309,17 @@ export class UnitMessages {
     options = NO_OPTIONS,
   ): void {
     try {
+      const { clock, cluster } = this.#runtime
+      const place = to.route.locate(this.#directory, cluster.state)
       const frame = frameOf(to, type, payload)
       const checked = readOptions(options)
       const { timeoutMs, signal, headers } = checked
       const headersJson = headers && stringifyHeaders(headers)
       if (this.#isClosed) throw closed(to, false)
       if (signal?.aborted === true) throw aborted(to, false)
-      const { clock, cluster } = this.#runtime
       const bytes =
         Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson))
       const deadlineMs = clock.nowMs() + timeoutMs
-      const place = to.route.locate(this.#directory, cluster.state)
       const id = ++this.#lastId
       const pending = new PendingMessage(
         id,
@@ -324,6 +333,8 @@ export class UnitMessages {
         resolve,
         reject,
       )
+      // A change of owner can resend the message at any time.
+      if (pending.idempotent) pending.scope = new AsyncResource(SCOPE)
       if (signal !== undefined) this.#watchSignal(pending)
       this.#sendOrBuffer(pending, timeoutMs)
     } catch (error) {
@@ -343,11 +354,11 @@ export class UnitMessages {
     const { id, place } = pending
     if (this.#buffer.allowsDirect(pending, place, this.#direct)) {
       this.#direct.add(pending)
-      return this.#transmit(pending, place.uid!, timeoutMs)
+      return this.#transmit(pending, place.uid!, place.tenure, timeoutMs)
     }
     this.#pending.set(id, pending)
     this.#stepBuffer([...this.#adoptDirect(), { type: 'handedOver', message: pending, place }])
-    if (pending.sentTo === undefined) pending.scope = new AsyncResource(SCOPE)
+    if (pending.sentTo === undefined) pending.scope ??= new AsyncResource(SCOPE)
   }
 
   /** Returns the inputs that pass all direct messages to the buffer. */
@@ -371,7 +382,15 @@ export class UnitMessages {
   }
 
   #refreshLocations(units: readonly string[]): void {
-    this.#stepBuffer(units.map((unit) => ({ type: 'moved', unit, place: this.#locationOf(unit) })))
+    if (this.#buffer.size + this.#direct.messages === 0) return
+    const moves = units.map((unit) => ({ type: 'moved', unit, place: this.#locationOf(unit) }) as const)
+    this.#stepBuffer([...this.#adoptDirect(), ...moves])
+    for (const uid of this.#buffer.formerOwners()) {
+      // The connection to a removed member ends by itself, after its last responses.
+      const member = memberByUid(this.#runtime.cluster.state.members, uid)
+      if (member !== undefined && (member.reachability !== 'reachable' || member.status === 'down'))
+        this.#stepBuffer([{ type: 'silent', uid }])
+    }
   }
 
   #stepBuffer(inputs: readonly BufferInput[]): void {
@@ -389,8 +408,20 @@ export class UnitMessages {
     if (pending === undefined) return
     switch (effect.type) {
       case 'send':
-        if (pending.scope === undefined) return this.#transmit(pending, effect.uid, effect.timeoutMs)
-        return pending.scope.runInAsyncScope(this.#transmit, this, pending, effect.uid, effect.timeoutMs)
+        if (pending.scope === undefined)
+          return this.#transmit(pending, effect.uid, effect.tenure, effect.timeoutMs)
+        return pending.scope.runInAsyncScope(
+          this.#transmit,
+          this,
+          pending,
+          effect.uid,
+          effect.tenure,
+          effect.timeoutMs,
+        )
+      case 'abandoned':
+        pending.attempt += 1
+        pending.lastError = ownerChanged()
+        return
       case 'full':
         return this.#fail(pending, (to) => bufferFull(to, effect.of))
       case 'broken':
@@ -408,17 +439,21 @@ export class UnitMessages {
     }
   }
 
-  #transmit(pending: PendingMessage, uid: Uid, timeoutMs: number): void {
-    const { frame, headers, signal, maybeHandled } = pending
+  #transmit(pending: PendingMessage, uid: Uid, tenure: number | undefined, timeoutMs: number): void {
+    const { attempt, headers, signal, maybeHandled } = pending
+    const frame = pending.frameFor(tenure)
     pending.sentTo = uid
     pending.maybeHandled = true
     this.#runtime.cluster.request({ uid }, UNIT_TOPIC, frame, { timeoutMs, signal, headers }).then(
       (answer) => {
+        if (attempt !== pending.attempt) return
         const from = this.#remove(pending)
         if (from !== undefined) pending.resolve(answer)
         if (from === 'buffer') this.#stepBuffer([{ type: 'answered', id: pending.id }])
       },
-      (error) => this.#onError(pending, error, maybeHandled),
+      (error) => {
+        if (attempt === pending.attempt) this.#onError(pending, error, maybeHandled)
+      },
     )
   }
 
@@ -428,7 +463,7 @@ export class UnitMessages {
     const type = verdictOf(error)
     pending.lastError = error
     if (type === 'answered') {
-      const reported = isSkeinError(error) ? error.maybeHandled : undefined
+      const reported = isSkeinError(error) ? failedStepOf(error) !== 'start' && error.maybeHandled : undefined
       pending.maybeHandled = wasMaybeHandled || (reported ?? retryRule(error)?.maybeHandled ?? true)
       this.#fail(pending, (to) => named(to, error))
       return this.#stepBuffer([{ type, id }])

@@ -3,7 +3,7 @@
  * It stops on `passivate()`, after an idle timeout, or when its snapshot is `null`.
  */
 
-import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
+import { DeliveryFailure, HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { SkeinError } from '../../../errors.js'
 import { isBytes, isThenable, notBytes, type Payload } from '../../../messaging/bytes.js'
 import { turnsOf } from '../../../messaging/dispatch/backlog.js'
@@ -268,7 +268,9 @@ export class Entities {
     }
     const fail = (error: unknown): never => {
       if (error instanceof RequestDeclined) throw error
-      throw new HandlerFailure(topicOf({ unit: this.#context.name, entity: resident.id }), error)
+      const topic = topicOf({ unit: this.#context.name, entity: resident.id })
+      if (resident.entity === undefined) throw new DeliveryFailure(topic, error, 'start')
+      throw new HandlerFailure(topic, error)
     }
     return whenDone(
       () => (resident.entity === undefined ? startAndHandle() : handle(resident.entity)),

@@ -1,0 +1,148 @@
+/** Calls follow the owner of their unit, and the owner's own failures are delivery failures. */
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { type Cluster, type DeadLetter, dispatch, message, on } from '../../../src/index.js'
+import { testCluster } from '../../support/test-cluster.js'
+
+const set = message<number, void>('set')
+const outcome = (call: Promise<unknown>) =>
+  call.then(
+    () => 'answered',
+    (error) => error,
+  )
+
+/** The job runs on `owner`, moves to `standby` at a fast failover, and returns. A negative value is slow. */
+async function failover() {
+  const test = await testCluster({
+    nodes: 3,
+    snapshots: 'replicated',
+    failoverAfterMs: 2500,
+    detection: { detectWithinMs: 1000 },
+  })
+  onTestFinished(() => test.close())
+  const [standby, owner, caller] = test.nodes
+  const handled: number[] = []
+  const [job] = [owner, standby].map((node) =>
+    node.host('flag', {
+      state: { value: 0 },
+      ...(node === standby && { standBy: { afterMs: 1000 } }),
+      handle: dispatch(
+        on(set, async (value, state) => {
+          if (value < 0 && node === owner) await test.sleep(6000)
+          state.value = value
+          handled.push(value)
+        }),
+      ),
+    }),
+  )
+  await test.advance(20_000)
+  const flag = caller.unit('flag')
+  await test.advanceUntil(flag.request(set, 0))
+  return { test, owner, job: job!, caller, flag, handled }
+}
+
+function lettersOf(node: Cluster): DeadLetter[] {
+  const letters: DeadLetter[] = []
+  node.on('deadLetter', (letter) => void (letter.topic?.startsWith('skein:unit/') && letters.push(letter)))
+  return letters
+}
+
+describe('at a fast failover', () => {
+  it('calls in flight are resent or failed before later ones leave', async () => {
+    const { test, owner, caller, flag, handled } = await failover()
+    const letters = lettersOf(caller)
+    test.cut(owner)
+    const calls = [flag.request(set, 1, { idempotent: true }), flag.request(set, 2)].map(outcome)
+    flag.send(set, 3)
+    await test.advance(2000)
+    await test.advanceUntil(flag.request(set, 4), { timeoutMs: 5000 })
+    expect(handled).toEqual([0, 1, 4])
+    expect(await Promise.all(calls)).toMatchObject([
+      'answered',
+      { code: 'ERR_SKEIN_UNREACHABLE', maybeHandled: true },
+    ])
+    expect(letters).toMatchObject([{ maybeDelivered: true }])
+  })
+
+  it('a delayed call is not handled after the unit has returned', async () => {
+    const { test, owner, flag, handled } = await failover()
+    let delayMs = 30_000
+    owner.use(async (call, next) => {
+      if (call.topic === 'skein:unit' && delayMs > 0) await test.sleep(delayMs)
+      return next()
+    })
+    const first = flag.request(set, 1, { idempotent: true })
+    await test.advance(10)
+    delayMs = 0
+    test.cut(owner)
+    await test.advanceUntil(first.then(() => flag.request(set, 2)))
+    test.heal()
+    await test.advanceUntil(new Promise((resolve) => owner.once('unitStarted', resolve)), {
+      timeoutMs: 20_000,
+    })
+    await test.advance(30_000)
+    expect(handled).toEqual([0, 1, 2])
+  })
+
+  it.each([true, false])('a lost lease is a delivery failure (idempotent: %s)', async (idempotent) => {
+    const { test, owner, handled } = await failover()
+    const letters = lettersOf(owner)
+    owner.unit('flag').send(set, -1, { idempotent, timeoutMs: 7000 })
+    await test.advance(10)
+    test.cut(owner)
+    await test.advance(6500)
+    expect(handled).toEqual([0, -1])
+    // An idempotent message waits for the next owner until its deadline.
+    expect(letters).toHaveLength(idempotent ? 0 : 1)
+    await test.advance(1000)
+    expect(letters).toMatchObject([{ maybeDelivered: true }])
+  })
+})
+
+it('a handover fails no call and keeps their order, although the former owner responds late', async () => {
+  const { test, owner, job, flag, handled } = await failover()
+  owner.use(async (_call, next) => {
+    try {
+      return await next()
+    } finally {
+      await test.sleep(3000)
+    }
+  })
+  const calls = [flag.request(set, 1)]
+  await test.advance(100)
+  void job.close()
+  for (let value = 2; value < 20; value++) {
+    await test.advance(200)
+    calls.push(flag.request(set, value))
+  }
+  await test.advanceUntil(Promise.all(calls))
+  expect(handled).toEqual(Array.from({ length: 20 }, (_, value) => value))
+})
+
+it('a failure to start or to save is a delivery failure, unlike the error of a handler', async () => {
+  const test = await testCluster({ nodes: 1, snapshots: 'replicated' })
+  onTestFinished(() => test.close())
+  const [node] = test.nodes
+  const letters = lettersOf(node)
+  const meters = node.sharded('meters', {
+    shards: 1,
+    state: async (id: string) => (id === 'broken' ? Promise.reject(new Error('no database')) : { value: 0 }),
+    handle: dispatch(
+      on(set, async (value, state, { id }): Promise<void> => {
+        if (id === 'nested') await meters.entity('broken').request(set, value)
+        state.value = value
+      }),
+    ),
+  })
+  const call = (id: string) => {
+    meters.entity(id).send(set, 1)
+    return test.advanceUntil(outcome(meters.entity(id).request(set, 2)))
+  }
+  expect(await call('broken')).toMatchObject({ maybeHandled: false, cause: { message: 'no database' } })
+  expect(await call('nested')).toMatchObject({ maybeHandled: true })
+  test.failDisk(node, 'full')
+  expect(await call('unsaved')).toMatchObject({ maybeHandled: true, cause: { code: 'ERR_SKEIN_STORAGE' } })
+  expect(letters).toMatchObject([
+    { topic: 'skein:unit/meters#0/broken', reason: 'refused', maybeDelivered: false },
+    { topic: 'skein:unit/meters#0/unsaved', reason: 'refused', maybeDelivered: true },
+  ])
+})
