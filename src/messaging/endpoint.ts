@@ -24,7 +24,7 @@ import { Backlog } from './dispatch/backlog.js'
 import type { LaneInbox } from './dispatch/lane-inbox.js'
 import { expectsResponse, type InboundContext } from './dispatch/message-context.js'
 import { checkTopic, RELAY_TOPIC, type Topic, TopicTable } from './dispatch/topics.js'
-import { RequestDeclined, RequestExpired } from './failures.js'
+import { RequestDeclined, RequestExpired, RequestShed } from './failures.js'
 import type { ResolvedMessagingOptions } from './options.js'
 import { PeerLink } from './peers/peer-link.js'
 import type { LaneRecovered, LaneStalled } from './peers/stalled-lanes.js'
@@ -188,6 +188,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   /** Reports an error that a handler threw, and returns the failure code for the caller. */
   handlerFailed(error: unknown, context: MessageContext): FailureCode {
     if (error instanceof RequestExpired) this.requestExpired(context.from, error.topic, error.bytes)
+    if (error instanceof RequestShed) return FailureCode.busy
     if (error instanceof RequestDeclined) return FailureCode.noHandler
     this.counters.handlersFailed += 1
     const event = { type: 'handlerFailed', topic: context.topic, from: context.from, error } as const

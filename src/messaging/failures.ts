@@ -24,6 +24,13 @@ export class RequestExpired extends RequestDeclined {
   }
 }
 
+export const TOO_LATE = 'its queue is too long to respond before the deadline'
+
+/** Declines a request that would expire in its queue. The caller sees `ERR_SKEIN_BUSY`. */
+export class RequestShed extends RequestExpired {
+  override message = TOO_LATE
+}
+
 export function peerText(peer: Sender): string {
   return peer.nodeId === '' ? formatAddress(peer.address) : `${peer.nodeId} at ${formatAddress(peer.address)}`
 }

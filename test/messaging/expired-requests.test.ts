@@ -37,9 +37,9 @@ describe('a burst of requests that time out', () => {
         handled.length = 0
         const crowd = Array.from({ length: 200 }, () => ask(300))
         await world.settle(Promise.all(crowd))
-        // This many fit the timeout; a few more run before the next clock reading.
-        expect(handled.length).toBeGreaterThanOrEqual(15)
-        expect(handled.length).toBeLessThan(30)
+        // 15 fit the timeout, and an eighth of it is a margin.
+        expect(handled.length).toBeGreaterThanOrEqual(13)
+        expect(handled.length).toBeLessThanOrEqual(15)
         await world.pass(2000)
         const letters = eventsOf(b, 'deadLetter').slice(round - 1)
         const count = 200 - handled.length

@@ -4,8 +4,10 @@
  * rotation, one "share" each. A running handler is never interrupted. All nodes on one event loop share one
  * backlog.
  */
+
 import { inCleanContext } from '../../platform/async-context.js'
 import type { EventLoop, ShellClock } from '../../time/clock.js'
+import { LoadShedder, type QueuedWork } from '../flow/load-shedder.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 
 /** A source of handler calls, such as one lane of one peer. */
@@ -14,6 +16,11 @@ export interface Work {
   isListed: boolean
   /** Calls handlers while `hasTime` allows it. The source lists itself again if more remains. */
   run(): void
+  /** Called after `run` and the promise continuations of its handlers. */
+  onShareEnd?(nowMs: number): void
+  /** Whether requests wait here. `queued` lists all that waits, for load shedding. */
+  readonly hasRequests?: boolean
+  queued?(nowMs: number): Iterator<QueuedWork>
 }
 
 /** The part of the backlog for services that queue messages themselves. */
@@ -42,6 +49,7 @@ export class Backlog {
   /** Changes with each turn of the event loop in which handlers have run. */
   turn = 0
   private readonly listed: Work[] = []
+  private readonly shedder = new LoadShedder()
   /** The source whose share is running. The share includes the promise continuations of its handlers. */
   private current: Work | undefined
   /** When the measurement of this turn began. It ends when the event loop has polled for I/O. */
@@ -88,6 +96,7 @@ export class Backlog {
     this.listed.push(work)
     if (this.isOpen) return
     this.isOpen = true
+    this.shedder.onQueueFormed(this.clock.nowMs())
     this.scheduleTurn()
   }
 
@@ -143,10 +152,21 @@ export class Backlog {
     if (this.current === undefined) this.runNext()
   }
 
+  private shed(nowMs: number): void {
+    const sources = this.listed.some(({ hasRequests }) => hasRequests) ? this.listed : []
+    this.shedder.shed(
+      nowMs,
+      sources.flatMap((work) => work.queued?.(nowMs) ?? []),
+    )
+  }
+
   private readonly runNext = (): void => {
+    const nowMs = this.clock.nowMs()
+    this.current?.onShareEnd?.(nowMs)
     this.current = undefined
     this.isOpen = this.listed.length > 0
-    if (!this.isOpen || (this.isTimed && this.clock.nowMs() - this.sinceMs >= TURN_MS)) return
+    if (!this.isOpen || (this.isTimed && nowMs - this.sinceMs >= TURN_MS)) return
+    if (this.isTimed && this.shedder.isDue(nowMs)) this.shed(nowMs)
     const work = this.listed.shift()!
     work.isListed = false
     this.current = work

@@ -6,11 +6,14 @@
  * The lane keeps reading meanwhile, because acks, cancellations and skein's own frames must get through. It
  * pauses only if the queue exceeds a memory limit.
  */
+
 import { isShared } from '../../platform/shared-buffers.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
 import type { Lane, RunReceiver } from '../../transport/data/lane.js'
 import { DataKind, decodeTimeout, FailureCode } from '../../wire/data-frame.js'
+import { TOO_LATE } from '../failures.js'
+import type { QueuedWork } from '../flow/load-shedder.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS as LIMITS } from '../limits.js'
 import { DeadLetterBox, reportedTopic } from '../peers/dead-letters.js'
@@ -21,6 +24,7 @@ import { AsyncPace } from './async-pace.js'
 import type { Backlog, Work } from './backlog.js'
 import type { InboundMessages } from './inbound-messages.js'
 import { SynchronousRun } from './synchronous-run.js'
+import { TopicCosts } from './topic-costs.js'
 import { RESERVED_TOPICS, type Topic, waitsInBacklog } from './topics.js'
 import { NO_BYTES, type WaitingFrame, WaitingFrames } from './waiting-frames.js'
 
@@ -49,6 +53,8 @@ export class LaneInbox implements Work {
   private obstacle: Obstacle | undefined
   private pollDeadline: Deadline | undefined
   private isEnded = false
+  /** Created when a request first waits. */
+  private costs: TopicCosts | undefined
 
   constructor(
     private readonly link: DispatchingLink,
@@ -82,6 +88,7 @@ export class LaneInbox implements Work {
       endpoint.counters.requestsRepeated += 1
       return
     }
+    if (kind === REQUEST) this.costs ??= new TopicCosts(this.backlog.clock)
     // A reassembled message owns its memory.
     const ownsMemory = this.lane.name === 'large' && (kind === MESSAGE || kind === REQUEST)
     const kept = ownsMemory ? bytes : endpoint.waitingSlab.copy(bytes, from, to)
@@ -132,6 +139,32 @@ export class LaneInbox implements Work {
       while (waiting.first !== undefined && !this.isFenced && this.step(waiting, waiting.first));
     } finally {
       this.regulate()
+    }
+  }
+
+  onShareEnd(nowMs: number): void {
+    this.costs?.endSample(nowMs)
+  }
+
+  get hasRequests(): boolean {
+    return this.waiting !== undefined && this.waiting.requests.size > 0
+  }
+
+  *queued(nowMs: number): Generator<QueuedWork> {
+    for (const frame of this.waiting ?? []) {
+      const { kind, flags, topic } = frame
+      const deadlineMs = kind === REQUEST ? frame.deadlineMs : Number.POSITIVE_INFINITY
+      if (deadlineMs <= nowMs) continue
+      yield {
+        arrivedAtMs: Number.isFinite(deadlineMs) ? deadlineMs - decodeTimeout(flags) : nowMs,
+        deadlineMs,
+        costMs: this.costs?.estimateMs(topic, nowMs) ?? 0,
+        refuse: () => {
+          this.skip(frame)
+          this.link.inbound.responses.refuse(frame.correlation, FailureCode.busy, TOO_LATE)
+          this.regulate()
+        },
+      }
     }
   }
 
@@ -306,6 +339,7 @@ export class LaneInbox implements Work {
     waiting.withdraw(frame)
     if (kind === RESPONSE) link.requests.conclude(correlation)
     else {
+      this.costs?.onDispatch(topic)
       const given = isShared(bytes.buffer) ? link.endpoint.slab.copyOf(bytes) : bytes
       this.dispatch(kind, flags, topic, correlation, given, 0, given.length, headers, deadlineMs, true)
     }

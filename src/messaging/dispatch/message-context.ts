@@ -19,7 +19,7 @@ export class InboundContext implements MessageContext {
     readonly abortable: boolean,
     readonly headers: MessageHeaders = NO_HEADERS,
     /** The local time by which the caller will have timed out. */
-    private readonly deadlineMs = Number.POSITIVE_INFINITY,
+    readonly deadlineMs = Number.POSITIVE_INFINITY,
   ) {}
 
   get isAborted(): boolean {
@@ -56,7 +56,14 @@ export class InterceptedContext extends InboundContext {
     private readonly original: MessageContext,
     headers: MessageHeaders,
   ) {
-    super(original.from, original.topic, original.lane, expectsResponse(original), headers)
+    super(
+      original.from,
+      original.topic,
+      original.lane,
+      expectsResponse(original),
+      headers,
+      deadlineOf(original),
+    )
     if (original.session !== undefined) this.session = original.session
   }
 
@@ -72,4 +79,9 @@ export class InterceptedContext extends InboundContext {
 /** True if the sender expects a response. */
 export function expectsResponse(context: MessageContext): boolean {
   return context instanceof InboundContext && context.abortable
+}
+
+/** The local time by which the caller will have timed out. Infinite unless the context is that of a request. */
+export function deadlineOf(context: MessageContext | undefined): number {
+  return context instanceof InboundContext ? context.deadlineMs : Number.POSITIVE_INFINITY
 }

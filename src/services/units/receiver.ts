@@ -65,6 +65,8 @@ function receive(
     if (permit.usesLease && !authority.hasLease) throw new RequestDeclined('it is renewing its lease')
     if (isGivenUp(context, runtime.clock.nowMs())) throw new RequestExpired(`${UNIT_TOPIC}/${name}`, length)
   }
+  refuseLate.unit = name
+  refuseLate.context = context
   const incarnation = ports.incarnation()
   return whenDone(
     () => supervisor.handle(message.rest, refuseLate, context.headers, mayUseInPlace),

@@ -1,6 +1,8 @@
 /** The common interface of units. `host`, `singleton` and `sharded` adapt user code to it. */
+
 import type { Payload } from '../../messaging/bytes.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
+import type { MessageContext } from '../../messaging/types.js'
 import type { SaveKind, UnitState } from './lifecycle/state-writer.js'
 import type { Save } from './save.js'
 
@@ -37,7 +39,12 @@ export type UnitAnswer = Payload | undefined | void
 export type SaveState = (state: UnitState, kind?: SaveKind) => Promise<number | undefined>
 
 /** Called just before a message is handled. Throws if it has expired or must not be handled here. */
-export type RefuseLate = () => void
+export interface RefuseLate {
+  (): void
+  /** For load shedding in the mailbox. */
+  readonly unit?: string
+  readonly context?: MessageContext
+}
 
 export interface RunningUnit {
   /** If true, messages are not serialized, and `handle` gets borrowed bytes and the headers. */

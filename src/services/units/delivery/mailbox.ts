@@ -1,7 +1,13 @@
 /** Serializes the messages and maintenance tasks of one unit or entity. The message queue is bounded. */
-import type { Turns } from '../../../messaging/dispatch/backlog.js'
-import { RequestDeclined } from '../../../messaging/failures.js'
+
+import { turnsOf } from '../../../messaging/dispatch/backlog.js'
+import { deadlineOf } from '../../../messaging/dispatch/message-context.js'
+import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
+import { isGivenUp, RequestDeclined, RequestShed } from '../../../messaging/failures.js'
+import { LoadShedder, type QueuedWork } from '../../../messaging/flow/load-shedder.js'
+import { ServiceTime } from '../../../messaging/flow/service-time.js'
 import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import type { ShellClock } from '../../../time/clock.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { RefuseLate } from '../unit.js'
 
@@ -9,11 +15,20 @@ interface QueueEntry {
   /** The size of a message. Undefined for a task. */
   readonly bytes: number | undefined
   readonly refuseLate: RefuseLate
+  readonly arrivedAtMs: number
   readonly begin: () => void
   readonly refuse: (error: unknown) => void
 }
 
 const neverLate: RefuseLate = () => {}
+
+/** The measurements of a mailbox in which messages wait. */
+class Load {
+  readonly shedder = new LoadShedder()
+  readonly serviceTime = new ServiceTime()
+  /** When the current message left the queue. Undefined during a task, or if the message did not wait. */
+  startedAtMs: number | undefined
+}
 
 export class Mailbox {
   #waiting: QueueEntry[] | undefined
@@ -22,11 +37,15 @@ export class Mailbox {
   #messages = 0
   #bytes = 0
   readonly #onIdle: () => void
-  readonly #turns: Turns | undefined
+  readonly #clock: ShellClock | undefined
+  #load: Load | undefined
 
-  /** `onIdle` is called each time the mailbox becomes idle. With `turns`, a long queue lets timers run. */
-  constructor(onIdle: () => void = () => {}, turns?: Turns) {
-    this.#turns = turns
+  /**
+   * `onIdle` is called each time the mailbox becomes idle. With `clock`, a long queue lets timers run, and
+   * refuses the messages that it cannot finish in time.
+   */
+  constructor(onIdle: () => void = () => {}, clock?: ShellClock) {
+    this.#clock = clock
     this.#onIdle = onIdle
   }
 
@@ -64,7 +83,7 @@ export class Mailbox {
     this.#messages += 1
     this.#bytes += bytes
     await this.#waitForTurn(bytes, refuseLate, false)
-    const turns = this.#turns
+    const turns = this.#clock && turnsOf(this.#clock)
     if (turns?.mayContinue() === false) await new Promise<void>((resolve) => turns.continueLater(resolve))
     try {
       refuseLate()
@@ -111,16 +130,55 @@ export class Mailbox {
   /** Resolves when the entry reaches the front of the queue. */
   #waitForTurn(bytes: number | undefined, refuseLate: RefuseLate, isNext: boolean): Promise<void> {
     return new Promise((begin, refuse) => {
+      const arrivedAtMs = bytes === undefined ? 0 : this.#onArrival()
       this.#waiting ??= []
-      const waiting = { bytes, refuseLate, begin, refuse }
+      const waiting = { bytes, refuseLate, arrivedAtMs, begin, refuse }
       if (isNext) this.#waiting.unshift(waiting)
       else this.#waiting.push(waiting)
     })
   }
 
+  /** Returns the time. */
+  #onArrival(): number {
+    const nowMs = this.#clock?.nowMs() ?? 0
+    this.#load ??= new Load()
+    if (this.#messages === 1) this.#load.shedder.onQueueFormed(nowMs)
+    else this.#shedIfDue(this.#load, nowMs)
+    return nowMs
+  }
+
+  #onTurnEnd(load: Load): void {
+    const nowMs = this.#clock?.nowMs() ?? 0
+    if (load.startedAtMs !== undefined) load.serviceTime.add(nowMs, nowMs - load.startedAtMs)
+    this.#shedIfDue(load, nowMs)
+    load.startedAtMs = this.#waiting?.[0]?.bytes === undefined ? undefined : nowMs
+  }
+
+  #shedIfDue({ shedder, serviceTime }: Load, nowMs: number): void {
+    if (this.#waiting === undefined || !shedder.isDue(nowMs)) return
+    const costMs = serviceTime.estimateMs(nowMs)
+    const refused = new Set<QueueEntry>()
+    const queued: QueuedWork[] = []
+    for (const entry of this.#waiting) {
+      const { context } = entry.refuseLate
+      if (context === undefined || isGivenUp(context, nowMs)) continue
+      const { arrivedAtMs } = entry
+      queued.push({ arrivedAtMs, deadlineMs: deadlineOf(context), costMs, refuse: () => refused.add(entry) })
+    }
+    shedder.shed(nowMs, [queued.values()])
+    if (refused.size === 0) return
+    this.#waiting = this.#waiting.filter((entry) => !refused.has(entry))
+    for (const entry of refused) {
+      this.#releaseCapacity(entry)
+      entry.refuse(new RequestShed(`${UNIT_TOPIC}/${entry.refuseLate.unit}`, entry.bytes!))
+    }
+  }
+
   #startNext(): void {
+    if (this.#load !== undefined) this.#onTurnEnd(this.#load)
     const next = this.#waiting?.shift()
     if (next === undefined) {
+      if (this.#load?.shedder.isOverloaded === false) this.#load = undefined
       this.#waiting = undefined
       this.#isBusy = false
       this.#onIdle()

@@ -10,7 +10,6 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
 import { isBytes, notBytes, type Payload } from '../../../messaging/bytes.js'
-import { turnsOf } from '../../../messaging/dispatch/backlog.js'
 import { RequestDeclined, textOf } from '../../../messaging/failures.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
 import { sharedController } from '../../../options/signals.js'
@@ -110,7 +109,7 @@ export class UnitSupervisor {
     this.#program = program
     this.#ports = ports
     this.#idleSinceMs = ports.runtime.clock.nowMs()
-    this.#mailbox = new Mailbox(undefined, turnsOf(ports.runtime.clock))
+    this.#mailbox = new Mailbox(undefined, ports.runtime.clock)
     this.#drain = new Drain(ports.runtime.clock)
     // A unit outlives the call that happened to start it, and must not inherit its async context.
     this.ended = new Promise((resolve) => {

@@ -6,7 +6,6 @@
 import { DeliveryFailure, HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { SkeinError } from '../../../errors.js'
 import { isBytes, isThenable, notBytes, type Payload } from '../../../messaging/bytes.js'
-import { turnsOf } from '../../../messaging/dispatch/backlog.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
@@ -297,7 +296,7 @@ export class Entities {
       if (resident.entity !== undefined) return this.#idle.add(resident)
       this.#residents.delete(id)
       this.#touched?.delete(resident)
-    }, turnsOf(this.#ports.clock))
+    }, this.#ports.clock)
     const resident: Resident = {
       id,
       mailbox,
