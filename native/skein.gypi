@@ -49,6 +49,20 @@
     {'target_name': 'skein_core', 'type': 'static_library', 'sources': ['../build/unity/core.cc']},
   ],
   'conditions': [
+    ['OS=="linux"', {
+      'targets': [
+        # Not an addon: `skein load --dilate` preloads it.
+        {
+          'target_name': 'skein-dilate',
+          # node-gyp sets its own extension in this late phase.
+          'target_conditions': [['1==1', {'product_extension': 'so'}]],
+          'sources': ['dilate/dilate.cc'],
+          'cflags!': ['-fvisibility=hidden'],
+          'ldflags': ['-s', '-Wl,--as-needed'],
+          'libraries': ['-ldl'],
+        },
+      ],
+    }],
     ['skein_tests==1', {
       'targets': [
         {

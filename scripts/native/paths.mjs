@@ -1,6 +1,6 @@
 // The addon's paths and unity sources. The paths must match the loader in src/transport/native/load.ts.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 
 /** glibc and musl binaries are not interchangeable; only glibc names itself in the report. */
 function isMusl() {
@@ -13,6 +13,11 @@ export function binaryPath(root) {
 
 export function prebuildPath(root) {
   return join(root, 'prebuilds', `${process.platform}${isMusl() ? 'musl' : ''}-${process.arch}`, 'skein.node')
+}
+
+/** The library of `skein load --dilate` lies beside the addon. Only Linux has one. */
+export function dilationBeside(addon) {
+  return join(dirname(addon), 'skein-dilate.so')
 }
 
 /** The parts of native/io that need neither libuv nor OpenSSL. */

@@ -5,7 +5,7 @@ import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, statSync } fro
 import { basename, dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { crossBinary, currentTargets, TARGETS } from './cross/targets.mjs'
-import { binaryPath, prebuildPath } from './paths.mjs'
+import { binaryPath, dilationBeside, prebuildPath } from './paths.mjs'
 
 /** The newest glibc that a local build may require: that of RHEL 9. */
 const GLIBC_MAX = [2, 34]
@@ -33,7 +33,8 @@ if (missing.length > 0 && !process.argv.includes('--if-built')) {
 }
 for (const target of current) ship(target)
 // Remove stale binaries of earlier runs.
-for (const path of missing.map(stagedPath)) if (path !== shipped) rmSync(path, { force: true })
+for (const path of missing.map(stagedPath))
+  if (path !== shipped) rmSync(dirname(path), { recursive: true, force: true })
 if (current.length > 0) console.log(`stage-binary: ${current.map(({ name }) => name).join(', ')}`)
 if (!current.map(stagedPath).includes(shipped)) shipOwnBuild()
 
@@ -42,10 +43,20 @@ function stagedPath({ name }) {
 }
 
 function ship(target) {
-  const fresh = `${crossBinary(target)}.${process.pid}`
-  copyFileSync(crossBinary(target), fresh)
-  mkdirSync(dirname(stagedPath(target)), { recursive: true })
-  renameSync(fresh, stagedPath(target))
+  copyAtomically(crossBinary(target), stagedPath(target))
+  shipDilation(crossBinary(target), stagedPath(target))
+}
+
+function shipDilation(builtAddon, shippedAddon) {
+  const library = dilationBeside(builtAddon)
+  if (existsSync(library)) copyAtomically(library, dilationBeside(shippedAddon))
+}
+
+function copyAtomically(from, to) {
+  const fresh = `${from}.${process.pid}`
+  copyFileSync(from, fresh)
+  mkdirSync(dirname(to), { recursive: true })
+  renameSync(fresh, to)
 }
 
 function shipOwnBuild() {
@@ -54,6 +65,7 @@ function shipOwnBuild() {
     console.log('stage-binary: no native binary was built, so the package will use the net transport')
     return
   }
+  shipDilation(built, shipped)
   try {
     stripAndStage()
   } catch (error) {

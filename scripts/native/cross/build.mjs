@@ -3,7 +3,7 @@
 // Zig links its C++ library statically. `tools.mjs` downloads it, and the variable ZIG overrides its path.
 import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { writeUnitySources } from '../paths.mjs'
+import { dilationBeside, writeUnitySources } from '../paths.mjs'
 import {
   chosenTargets,
   crossBinary,
@@ -32,6 +32,10 @@ function build(target) {
   rmSync(stampFile(target), { force: true })
   const objects = writeUnitySources(ROOT).map((source) => compile(target, source))
   link(target, crossBinary(target), ['-shared', ...objects, ...linkFlags(target)])
+  if (target.system !== 'macos') {
+    const object = compile(target, join(ROOT, 'native/dilate/dilate.cc'), ['-fvisibility=default'])
+    link(target, dilationBeside(crossBinary(target)), ['-shared', object, '-ldl'], 'cc')
+  }
   writeFileSync(stampFile(target), digest)
 }
 

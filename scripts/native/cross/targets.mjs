@@ -46,7 +46,7 @@ export function stampFile(target) {
 
 /** Hashes the contents of all inputs, so that switching branches and back causes no rebuild. */
 export function sourcesDigest() {
-  const sources = ['core', 'io', 'binding'].flatMap((folder) =>
+  const sources = ['core', 'io', 'binding', 'dilate'].flatMap((folder) =>
     readdirSync(join(ROOT, 'native', folder)).map((name) => `native/${folder}/${name}`),
   )
   const others = [

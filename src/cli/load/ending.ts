@@ -14,10 +14,10 @@ const FAILURES: Readonly<Record<FailureKind, readonly [code: string, remedy?: st
   noStorage: ['ERR_LOAD_NO_STORAGE', 'Pass --data-dir <folder>, or set snapshots in --settings'],
   program: ['ERR_LOAD_PROGRAM', 'Fix or catch this error in the --program module'],
   nodeStart: ['ERR_LOAD_NODE_START', 'Check the node options in --settings and --program'],
-  notFormed: ['ERR_LOAD_NOT_FORMED', 'Raise --timeout, or use fewer --nodes'],
+  notFormed: ['ERR_LOAD_NOT_FORMED', 'Raise --timeout, or use fewer --nodes or --dilate auto'],
   timeout: [
     'ERR_LOAD_TIMEOUT',
-    'Raise --timeout, use fewer --nodes, or look for code that blocks the event loop',
+    'Raise --timeout, use fewer --nodes or --dilate auto, or look for code that blocks the event loop',
   ],
   process: [
     'ERR_LOAD_PROCESS',

@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type Address, parseAddress } from '../../core/model/address.js'
 import { LOAD_BOUNDS } from '../../lab/load/bounds.js'
+import { plannedMs } from '../../lab/load/durations.js'
 import type { LoadPlan } from '../../lab/load/load.js'
 import type { CoordinatorConfig } from '../../lab/load/machines/coordinator.js'
 import type { HostConfig } from '../../lab/load/machines/host-agent.js'
@@ -25,6 +26,7 @@ export interface LoadFlags extends DowningFlags {
   readonly scenario: readonly NamedScenario[]
   readonly profile: keyof typeof PROFILES
   readonly timeout: number
+  readonly dilate?: number | 'auto'
   readonly json: boolean
   readonly details: boolean
   readonly sweep?: readonly number[]
@@ -50,6 +52,7 @@ export interface LoadConfig {
   /** The plans run in sequence, each with a new cluster. */
   readonly plans: readonly LoadPlan[]
   readonly limits: readonly WrittenLimit[]
+  readonly dilation: number | 'auto' | undefined
   /** Undefined if the nodes run on this machine. */
   readonly coordinator: CoordinatorConfig | undefined
 }
@@ -70,6 +73,7 @@ export function configOf(command: Command, flags: LoadFlags): LoadConfig {
       : undefined) ??
     (flags.rest < 1 || flags.lateMs < 1 ? '--rest and --late-ms must be 1 or more' : undefined) ??
     secondsError(flags) ??
+    dilationError(flags) ??
     (limits.length > LOAD_BOUNDS.limitsMax
       ? `at most ${LOAD_BOUNDS.limitsMax} limits are allowed`
       : undefined)
@@ -77,7 +81,7 @@ export function configOf(command: Command, flags: LoadFlags): LoadConfig {
   const { hosts, listen, secretFile: secret, timeout } = flags
   const coordinator =
     hosts === undefined ? undefined : { hosts, listen: listen!, secret, timeoutMs: 1000 * timeout }
-  return { plans: plansOf(flags), limits, coordinator }
+  return { plans: plansOf(flags), limits, dilation: flags.dilate, coordinator }
 }
 
 /** Validates the flags of `--host`. Only the coordinator accepts flags that define the test. */
@@ -102,6 +106,14 @@ export function address(text: string): Address {
   return parseAddress(text) ?? { host: parsed.host, port: 0 }
 }
 
+/** Parses `--dilate`. The factor may be written as the output shows it, such as `16x`. */
+export function dilationIn(text: string): number | 'auto' {
+  if (text === 'auto') return text
+  const factor = Number(/^(\d+)x?$/.exec(text)?.[1])
+  if (factor >= 1 && factor <= LOAD_BOUNDS.dilationMax) return factor
+  throw new InvalidArgumentError(`expected auto, or a whole number from 1 to ${LOAD_BOUNDS.dilationMax}`)
+}
+
 /** Reads a JSON settings file. For a module, returns the path for the node processes to import. */
 export function settingsIn(file: string): NodeSetup['settings'] {
   if (/\.[cm]?[jt]s$/.test(file)) return file
@@ -122,6 +134,16 @@ function secondsError({ timeout, rest }: LoadFlags): string | undefined {
   const { secondsMax } = LOAD_BOUNDS
   if (Math.max(timeout, rest) <= secondsMax) return undefined
   return `--timeout and --rest are in seconds, up to ${secondsMax}`
+}
+
+function dilationError({ dilate = 1, scenario, timeout, rest }: LoadFlags): string | undefined {
+  if (dilate === 1) return undefined
+  const steps = scenario.map((named) => named.scenario)
+  if (steps.some(({ kind }) => kind === 'hogs' || kind === 'quota'))
+    return 'hogs and quota cannot be used with --dilate, which would hide the CPU shortage that they test'
+  const seconds = Math.max(timeout, rest, ...steps.map((step) => plannedMs(step) / 1000))
+  if (dilate === 'auto' || dilate * seconds <= LOAD_BOUNDS.secondsMax) return undefined
+  return `at --dilate ${dilate}, ${seconds} s would take over a week. Shorten the scenario, --timeout or --rest`
 }
 
 /** Checks the output paths before a long run. */

@@ -15,6 +15,7 @@ import { wrapText } from '../wrap-text.js'
 import {
   address,
   configOf,
+  dilationIn,
   hostConfigOf,
   type LoadFlags,
   limitsIn,
@@ -58,6 +59,11 @@ function addTestFlags(command: Command): void {
       'time limit for each scenario beyond its planned duration, for recovery, for open calls and for hosts to join',
       whole,
       120,
+    )
+    .option(
+      '--dilate <factor>',
+      "slow the nodes' clocks by this whole factor, or by one that fits (auto), to give each node more CPU",
+      dilationIn,
     )
     .option(
       '--sweep <counts>',

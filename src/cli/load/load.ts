@@ -3,14 +3,16 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SkeinError } from '../../errors.js'
+import { runAtFittingFactor } from '../../lab/load/dilation/auto.js'
 import { comparableRuns, type Growth, growthOf } from '../../lab/load/growth.js'
-import { describeLoad, type LoadListener, runLoad } from '../../lab/load/load.js'
+import { describeLoad, type LoadListener, type LoadPlan, type LoadRun, runLoad } from '../../lab/load/load.js'
 import { HostCoordinator } from '../../lab/load/machines/coordinator.js'
 import { THIS_MACHINE } from '../../lab/load/machines/this-machine.js'
 import { loadReport } from '../../lab/load/report/load-report.js'
 import type { LoadReport, Measured } from '../../lab/load/report/report-data.js'
 import type { HostFacts, LoadResult } from '../../lab/load/result.js'
 import { needsServices, type SetupFacts } from '../../lab/load/setup/node-setup.js'
+import { dilationNote } from '../../lab/load/verdicts/dilation.js'
 import { figuresOf } from '../../lab/load/verdicts/figures.js'
 import { checkLimits, type Limit, readLimit } from '../../lab/load/verdicts/limits.js'
 import { summaryOf } from '../../lab/load/verdicts/summary.js'
@@ -20,6 +22,7 @@ import { EXIT } from '../exit.js'
 import { printCodedFailure } from '../failure.js'
 import { linePrinter } from '../line-printer.js'
 import { isLive, painter, wantsColours } from '../style.js'
+import { wrapText } from '../wrap-text.js'
 import { endingOf } from './ending.js'
 import type { LoadConfig } from './flags.js'
 import { LoadProgress } from './progress.js'
@@ -45,7 +48,9 @@ class LoadRunner {
   private readonly machine = machineText(describeMachine())
   private readonly printLine = linePrinter()
   private readonly paint = painter(wantsColours(process.stdout))
-  private readonly progress = new LoadProgress()
+  private readonly progress: LoadProgress
+  /** Why `--dilate auto` started again. */
+  private readonly restarts: string[] = []
   private readonly results: LoadResult[] = []
   private facts: SetupFacts | undefined
   private limits: readonly Limit[] = []
@@ -54,7 +59,9 @@ class LoadRunner {
   constructor(
     private readonly config: LoadConfig,
     private readonly output: LoadOutput,
-  ) {}
+  ) {
+    this.progress = new LoadProgress(config.dilation !== undefined)
+  }
 
   async run(): Promise<number> {
     const { exit, failure } = await endingOf((signal) => this.test(signal))
@@ -89,36 +96,66 @@ class LoadRunner {
       if (!this.output.json)
         this.print([...setupLines(this.facts), ...(coordinator?.facts().map(hostLine) ?? [])])
       const run = { machines: coordinator ?? THIS_MACHINE, listener: this.listener(), signal }
-      for (const [i, plan] of plans.entries()) await runLoad(plan, { ...run, facts: described[i]! })
+      for (const [i, plan] of plans.entries()) await this.runPlan(plan, { ...run, facts: described[i]! })
     } finally {
       this.hosts = coordinator?.facts() ?? []
       await coordinator?.close()
     }
   }
 
+  private async runPlan(plan: LoadPlan, run: LoadRun): Promise<void> {
+    const { dilation } = this.config
+    if (dilation !== 'auto') return runLoad(plan, { ...run, dilation })
+    const first = this.results.length
+    await runAtFittingFactor(plan, run, ({ line, advice }) => {
+      this.results.length = first
+      const note = `At ${line.dilation}x, ${line.scenario} overloaded the machine (${line.loopLagP99Ms} ms of event loop lag), so the test started again at ${advice!.dilation}x.`
+      this.restarts.push(note)
+      this.announce(note)
+    }).finally(() => {
+      if (this.output.json) for (const result of this.results.slice(first)) this.printResult(result)
+    })
+  }
+
   private listener(): LoadListener {
     const { progress, config, output } = this
+    return {
+      starting: (factor) => {
+        if (factor > 1) this.announce(dilationNote(factor))
+      },
+      doing: (scenario, expectedMs) => progress.doing(scenario, expectedMs),
+      pulse: isLive(process.stderr) ? (pulses) => progress.pulse(pulses) : undefined,
+      result: (result) => {
+        this.results.push(result)
+        // A program that reads the JSON must not see a result that a restart discards.
+        if (!(output.json && config.dilation === 'auto')) this.printResult(result)
+      },
+    }
+  }
+
+  private printResult(result: LoadResult): void {
+    const { config, output } = this
+    if (!output.json) return this.print(resultLines(result, this.paint, output.details))
     const { setup } = config.plans[0]!
     // For compatibility, a membership-only test prints only the fields of `LoadLine`.
     const isMembershipOnly =
       !needsServices(setup) && setup.downing === undefined && config.limits.length === 0
-    return {
-      doing: (scenario) => progress.doing(scenario),
-      pulse: isLive(process.stderr) ? (pulses) => progress.pulse(pulses) : undefined,
-      result: (result) => {
-        this.results.push(result)
-        const line = isMembershipOnly && result.downed.length === 0 ? result.line : figuresOf(result)
-        this.print(output.json ? [JSON.stringify(line)] : resultLines(result, this.paint, output.details))
-        if (output.json && result.advice !== undefined)
-          this.printToStderr(`${result.line.scenario}: ${result.advice.text}`)
-      },
-    }
+    this.print([
+      JSON.stringify(isMembershipOnly && result.downed.length === 0 ? result.line : figuresOf(result)),
+    ])
+    if (result.advice !== undefined) this.printToStderr(`${result.line.scenario}: ${result.advice.text}`)
+  }
+
+  private announce(text: string): void {
+    if (this.output.json) this.printToStderr(text)
+    else this.print(wrapText(text))
   }
 
   private measured(breakdown: string | undefined): Measured {
     const { startedAt, machine, facts, results, hosts } = this
     const { settings = {}, flows = [], replaced = [] } = facts ?? {}
     const notes = [
+      ...this.restarts,
       ...(breakdown === undefined ? [] : [`The test was aborted: ${breakdown}.`]),
       ...(replaced.length === 0 ? [] : [`The test overrode these options: ${replaced.join(', ')}.`]),
     ]

@@ -1,20 +1,39 @@
-/** Shows the live status of a load test on a terminal. */
+/** Shows the status of a load test: in place on a terminal, and otherwise as an occasional line. */
 import { durationText } from '../../cluster/text/duration.js'
 import type { Pulse } from '../../lab/load/host-protocol.js'
 import { StatusLine } from '../status-line.js'
+import { isLive } from '../style.js'
+
+const LOG_EVERY_MS = 30_000
 
 export class LoadProgress extends StatusLine {
-  private scenario = ''
+  private readonly startedMs = performance.now()
+  private readonly logging: NodeJS.Timeout | undefined
+  private scenario = { name: 'starting', sinceMs: 0, expectedMs: [] as readonly number[] }
   private figures = ''
   private last: { readonly atMs: number; readonly cpuMs: number; readonly messages: number } | undefined
 
-  constructor() {
-    const startedMs = performance.now()
-    super(() => [durationText(performance.now() - startedMs), this.scenario + this.figures].join(' '))
+  /** With `logs`, progress is also printed when standard error is not a terminal. */
+  constructor(logs: boolean) {
+    super(() => this.status())
+    if (logs && !isLive(process.stderr))
+      this.logging = setInterval(() => console.error(this.status()), LOG_EVERY_MS)
   }
 
-  doing(scenario: string): void {
-    this.scenario = scenario
+  doing(name: string, expectedMs: readonly number[]): void {
+    this.scenario = { name, sinceMs: performance.now(), expectedMs }
+  }
+
+  override close(): void {
+    clearInterval(this.logging)
+    super.close()
+  }
+
+  private status(): string {
+    const { name, sinceMs, expectedMs } = this.scenario
+    const nowMs = performance.now()
+    const times = [durationText(nowMs - this.startedMs), ...remainingText(expectedMs, nowMs - sinceMs)]
+    return `[${times.join(', ')}] ${name}${this.figures}`
   }
 
   pulse(pulses: readonly Pulse[]): void {
@@ -41,4 +60,11 @@ export class LoadProgress extends StatusLine {
       `event loop lag ${Math.round(lagMs)} ms`,
     ].join(', ')}`
   }
+}
+
+function remainingText([currentMs, ...later]: readonly number[], spentMs: number): string[] {
+  if (currentMs === undefined) return []
+  const laterMs = later.reduce((sum, ms) => sum + ms, 0)
+  if (spentMs < currentMs) return [`about ${durationText(currentMs - spentMs + laterMs)} left`]
+  return [laterMs === 0 ? 'longer than expected' : `over ${durationText(laterMs)} left`]
 }

@@ -4,6 +4,7 @@ import type { Growth } from '../../lab/load/growth.js'
 import type { Summary } from '../../lab/load/report/report-data.js'
 import type { CallFigures, HostFacts, LoadResult, UserFigures, Verdict } from '../../lab/load/result.js'
 import type { SetupFacts } from '../../lab/load/setup/node-setup.js'
+import { bothTimesText, nodeCpuText } from '../../lab/load/verdicts/dilation.js'
 import {
   countsText,
   downedText,
@@ -58,6 +59,11 @@ export function resultLines(result: LoadResult, paint: Paint, details: boolean):
     ...(Number.isFinite(line.rssKiBPerNode)
       ? [`  per node: ${cost.join(', ')}`, `  event loop lag: ${line.loopLagP99Ms} ms (p99)`]
       : []),
+    ...(line.dilation === undefined ? [] : [`  ${bothTimesText(line)}`]),
+    ...(line.busiestNode === undefined ? [] : [`  busiest node: ${nodeCpuText(line.busiestNode)}`]),
+    ...(result.atRest?.busiestNode === undefined
+      ? []
+      : [`  busiest node afterwards: ${nodeCpuText(result.atRest.busiestNode)}`]),
     ...(line.work === undefined || !details ? [] : workLines(line.work, '  ')),
     ...falseReports
       .slice(0, 1)
@@ -78,7 +84,7 @@ export function overloadLines(results: readonly LoadResult[], paint: Paint): str
   if (lagging.length === 0) return []
   const cause =
     lagging.find(({ advice }) => advice !== undefined)?.advice?.text ??
-    'The machine was overloaded, or the program blocked the event loop.'
+    'The machine was overloaded, or the program blocked the event loop. Try --dilate auto.'
   const text = `Timings are unreliable in ${namesText(lagging.map(({ line }) => line.scenario))}. ${cause}`
   return ['', ...wrapText(text).map((line) => paint('yellow', line))]
 }
@@ -99,6 +105,9 @@ function consequenceLines(result: LoadResult, paint: Paint): string[] {
       : [
           `${callImpact}; longest ${units === undefined ? 'call' : 'call or unit handover'} ${timeText(stoodStillMs)}`,
           ...callLines(users),
+          ...((result.line.dilation ?? 1) > 1
+            ? ['  these latencies are not valid, because time is dilated']
+            : []),
         ]),
     ...(units === undefined ? [] : [unitsText(units)]),
     ...(Object.keys(troubles).length === 0 ? [] : [`error events: ${countsText(troubles)}`]),

@@ -14,14 +14,13 @@ export const LOAD_BOUNDS = {
   limitsMax: 1000,
   /** One week for each of a scenario, `--timeout` and `--rest`. A timer above 24 days would overflow. */
   secondsMax: 604_800,
+  /** The factor of `--dilate`. */
+  dilationMax: 1000,
   /** Processes in the `hogs` scenario. */
   hogsMax: 1024,
   /** Size of a JSON settings file or a limits file. */
   fileBytesMax: 2 ** 20,
 } as const
 
-/**
- * A test of this many nodes is *large*. Its nodes stand for separate machines but share a few event loops, so it
- * avoids the costs that only this sharing causes.
- */
+/** From this size on, nodes use TCP as separate machines would, instead of Unix sockets. */
 export const LARGE_TEST_NODES = 500

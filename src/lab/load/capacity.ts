@@ -1,6 +1,7 @@
 /** Checks before a load test that the machine has enough resources, and gives advice if it was overloaded. */
 import { availableParallelism, freemem } from 'node:os'
 import { SkeinError } from '../../errors.js'
+import { fittingFactor } from './dilation/factor.js'
 import type { Advice, ViewResult } from './result.js'
 
 /** Resource estimates with headroom. In an idle cluster of 60, a node uses 27 descriptors and 2 MiB. */
@@ -9,6 +10,8 @@ export const NEEDS = {
   descriptorsPerNode: 36,
   /** Monitoring links, a listener, and the services' connections to the coordinator and four neighbours. */
   descriptorsWithServices: 28,
+  /** The coordinator has a link and a lane to each member. */
+  coordinatorDescriptorsPerNode: 2,
   /** A link and a lane to a new peer, at both ends, for the call and for one more that its handler makes. */
   descriptorsPerCall: 8,
   /** Frequent calls reuse connections, so the estimate for a program's calls ends here. */
@@ -59,7 +62,8 @@ export function processesForProgram(
   const descriptorsEach =
     NEEDS.descriptorsWithServices + Math.min(ofCalls, 2 * nodes, NEEDS.callDescriptorsMax)
   // A node warns of a shortage at nine tenths of the limit.
-  return Math.ceil((nodes * descriptorsEach) / (0.9 * descriptors))
+  const room = 0.9 * descriptors - Math.min(nodes * NEEDS.coordinatorDescriptorsPerNode, descriptors / 2)
+  return Math.ceil((nodes * descriptorsEach) / room)
 }
 
 /** Checks the processes of one machine, given their node counts. Throws `ERR_SKEIN_CAPACITY`. */
@@ -98,25 +102,31 @@ export function unsupportedScenario(why: string): SkeinError {
  * with the square of the node count and falls with the core count.
  */
 export function adviceFor(
-  { line: { nodes, loopLagP99Ms }, coresUsed }: ViewResult,
+  { line: { nodes, loopLagP99Ms, dilation: factor = 1 }, ...result }: ViewResult,
   lagMaxMs: number,
   machines: readonly Capacity[],
 ): Advice | undefined {
   if (loopLagP99Ms <= lagMaxMs) return undefined
-  const cores = machines.reduce((sum, machine) => sum + (machine.cores ?? 1), 0)
+  const cores = coresOf(machines)
+  const coresUsed = Math.round((100 * result.coresUsed) / factor) / 100
   const excess = loopLagP99Ms / lagMaxMs
   const nodesMax = Math.max(1, roundedDown(nodes / Math.sqrt(excess)))
   // Lag at low CPU use means that the nodes could not get the cores.
   const isStarved = coresUsed < CPU_BOUND_SHARE * cores
   const coresNeeded = Math.max(1, Math.ceil((isStarved ? coresUsed : cores) * excess))
+  const dilation = fittingFactor(factor, excess)
   const text = [
     `Event loop lag was ${loopLagP99Ms} ms (p99); timings are reliable up to ${lagMaxMs} ms.`,
     `The nodes used ${coresUsed} of ${cores} cores.`,
     isStarved
-      ? 'Stop other programs, raise --processes, or look for code that blocks the event loop.'
-      : 'Use fewer --nodes, or more machines (--hosts).',
+      ? `Use --dilate ${dilation}, stop other programs, raise --processes, or look for code that blocks the event loop.`
+      : `Use --dilate ${dilation}, fewer --nodes, or more machines (--hosts).`,
   ].join(' ')
-  return { nodesMax, coresNeeded, isCpuBound: !isStarved, text }
+  return { nodesMax, coresNeeded, isCpuBound: !isStarved, dilation, text }
+}
+
+export function coresOf(machines: readonly Capacity[]): number {
+  return machines.reduce((sum, machine) => sum + (machine.cores ?? 1), 0)
 }
 
 /** Rounds down to two significant digits. */

@@ -2,8 +2,6 @@
 
 import type { Uid } from '../../core/model/address.js'
 import { LiveFailure } from '../live/live-failure.js'
-import { sharedClockMs } from '../live/shared-clock.js'
-import { LARGE_TEST_NODES } from './bounds.js'
 import type { LoadHost } from './load-cluster.js'
 import { allUp, type LoadTest } from './load-test.js'
 import type { ViewResult } from './result.js'
@@ -18,33 +16,20 @@ const EXCLUSION_TEXT = 'seeds and fault targets are excluded'
 export function start(test: LoadTest, hosts: readonly LoadHost[]): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {
-    const late = lateStarters(hosts)
-    const atMs = await cluster.startNodes(hosts.filter((host) => !late.includes(host)))
-    await cluster.startNodes(late)
+    const atMs = await cluster.startNodes(hosts)
     await cluster.expect(() => allUp(cluster.uids))
     return { atMs }
   })
 }
 
-/**
- * A process needs seconds to start hundreds of nodes. If the first node has its own process, it and the few
- * victims (fault targets) would come up meanwhile in some runs, and `form` would measure a mass join instead.
- * So the victims start last.
- */
-function lateStarters(hosts: readonly LoadHost[]): readonly LoadHost[] {
-  const nodes = hosts.reduce((sum, { places }) => sum + places.length, 0)
-  const isFirstApart = nodes >= LARGE_TEST_NODES && hosts[0]?.places.length === 1
-  return isFirstApart ? hosts.filter(({ victimsOf }) => victimsOf !== undefined) : []
-}
-
 export async function add(test: LoadTest, { count }: Of<'add'>): Promise<ViewResult> {
-  return start(test, [await test.cluster.addHost(test.parts.moreHosts(count))])
+  return start(test, await Promise.all(test.parts.moreHosts(count).map((spec) => test.cluster.addHost(spec))))
 }
 
 export function quiet(test: LoadTest, { forMs }: Of<'quiet'>): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {
-    const atMs = sharedClockMs()
+    const atMs = test.cluster.time.nowMs()
     await cluster.expect(() => allUp(cluster.uids))
     await test.sleep(forMs)
     return { atMs }
@@ -77,7 +62,7 @@ export function leave(test: LoadTest, { count }: Of<'leave'>): Promise<ViewResul
     const going = cluster.hosts.map((host) => ({ host, uids: host.uids.filter((uid) => leaving.has(uid)) }))
     for (const host of cluster.hosts) host.uids = host.uids.filter((uid) => !leaving.has(uid))
     await cluster.expect(() => allUp(cluster.uids))
-    const atMs = sharedClockMs()
+    const atMs = test.cluster.time.nowMs()
     await Promise.all(going.map(({ host, uids }) => cluster.ask(host, { cmd: 'leave', uids })))
     return {
       atMs,
@@ -90,7 +75,7 @@ export function leave(test: LoadTest, { count }: Of<'leave'>): Promise<ViewResul
 /** Restarts nodes one at a time, each with a new timeout. Convergence is timed from the last restart. */
 export function rollingRestart(test: LoadTest, { count }: Of<'rolling-restart'>): Promise<ViewResult> {
   return test.measure(async () => {
-    const startedMs = sharedClockMs()
+    const startedMs = test.cluster.time.nowMs()
     let atMs = startedMs
     const nodes = pickEligibleNodes(test, 'rolling-restart', count)
     for (const node of nodes) {
@@ -125,7 +110,7 @@ export function churn(test: LoadTest, { sharePerMinute, forMs }: Of<'churn'>): P
     await cluster.expect(() => allUp(cluster.uids))
     const remark =
       nodes.length < count ? fewerText(nodes.length, count, 'were replaced') : `${count} nodes replaced`
-    return { atMs: Math.max(sharedClockMs(), ...times), remark, isPartial: nodes.length < count }
+    return { atMs: Math.max(test.cluster.time.nowMs(), ...times), remark, isPartial: nodes.length < count }
   })
 }
 

@@ -3,7 +3,7 @@
  * to answer.
  */
 import { LiveFailure } from '../live/live-failure.js'
-import { sharedClockMs } from '../live/shared-clock.js'
+import type { ClusterTime } from './dilation/cluster-time.js'
 
 /** Time after the deadline in which processes can still deliver their measurements. */
 export const DEADLINE_GRACE_MS = 5000
@@ -26,20 +26,24 @@ export class Deadline {
 
   constructor(
     readonly timeoutMs: number,
+    private readonly time: ClusterTime,
     private readonly listener: DeadlineListener,
   ) {}
 
   /** Starts a step that may take `plannedMs` plus the timeout. Replaces the previous deadline. */
   start(step: string, plannedMs = 0): void {
-    const { timeoutMs, listener } = this
+    const { timeoutMs, time, listener } = this
     const allowedMs = plannedMs + timeoutMs
     const message = `${step} did not finish within --timeout (${timeoutMs / 1000} s)`
     this.cancel()
-    this.atMs = sharedClockMs() + allowedMs
+    this.atMs = time.nowMs() + allowedMs
     this.timers = [
-      setTimeout(() => listener.checkpoint(), allowedMs - timeoutMs / 2),
-      setTimeout(() => listener.checkpoint(), allowedMs),
-      setTimeout(() => listener.expired(new LoadTimeout(message)), allowedMs + DEADLINE_GRACE_MS),
+      setTimeout(() => listener.checkpoint(), time.realMs(allowedMs - timeoutMs / 2)),
+      setTimeout(() => listener.checkpoint(), time.realMs(allowedMs)),
+      setTimeout(
+        () => listener.expired(new LoadTimeout(message)),
+        time.realMs(allowedMs + DEADLINE_GRACE_MS),
+      ),
     ]
   }
 

@@ -4,10 +4,10 @@
  */
 import type { Uid } from '../../core/model/address.js'
 import { LiveFailure } from '../live/live-failure.js'
-import { sharedClockMs } from '../live/shared-clock.js'
 import { victimsKey } from './layout.js'
 import type { LoadCluster, LoadHost } from './load-cluster.js'
 import { type ActionOutcome, allUp, type LoadTest } from './load-test.js'
+import { withLaterPhases } from './measure.js'
 import type { Expectation } from './observer.js'
 import type { ViewResult } from './result.js'
 import type { Scenario } from './scenarios.js'
@@ -25,7 +25,7 @@ export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): P
   const result = await test.measure(async () => {
     await cluster.expect(() => withUnreachable([...new Set([...cluster.uids, ...gone])], gone))
     await cluster.takeLastNotes(victims)
-    const atMs = sharedClockMs()
+    const atMs = cluster.time.nowMs()
     for (const victim of victims) {
       if (scenario.kind === 'crash') cluster.kill(victim)
       else cluster.stop(victim)
@@ -33,8 +33,7 @@ export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): P
     await test.sleep(scenario.forMs)
     return { atMs }
   })
-  await test.restore(victims)
-  return result
+  return withLaterPhases(result, [await test.restore(victims)])
 }
 
 /** Pauses the victims. Convergence is timed from when they resume. */
@@ -46,7 +45,7 @@ export function pause(test: LoadTest, scenario: Of<'pause'>): Promise<ViewResult
     for (const victim of victims) cluster.stop(victim)
     await test.sleep(scenario.forMs)
     for (const victim of victims) cluster.resume(victim)
-    return { atMs: sharedClockMs() }
+    return { atMs: cluster.time.nowMs() }
   }, victims)
 }
 
@@ -56,9 +55,9 @@ export function flap(test: LoadTest, scenario: Of<'flap'>): Promise<ViewResult> 
   const victims = victimsOf(cluster, scenario)
   return test.measure(async () => {
     await cluster.expect(() => allUp(cluster.uids, uidsOf(victims)))
-    const untilMs = sharedClockMs() + scenario.forMs
+    const untilMs = cluster.time.nowMs() + scenario.forMs
     const pauseRepeatedly = async (victim: LoadHost): Promise<void> => {
-      while (sharedClockMs() < untilMs) {
+      while (cluster.time.nowMs() < untilMs) {
         const pauseMs = FLAP.stillMinMs + Math.random() * (FLAP.stillMaxMs - FLAP.stillMinMs)
         cluster.stop(victim)
         await test.sleep(pauseMs)
@@ -67,7 +66,7 @@ export function flap(test: LoadTest, scenario: Of<'flap'>): Promise<ViewResult> 
       }
     }
     await Promise.all(victims.map(pauseRepeatedly))
-    return { atMs: sharedClockMs() }
+    return { atMs: cluster.time.nowMs() }
   }, victims)
 }
 
@@ -82,17 +81,17 @@ export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<V
     const otherSideOf = ({ side }: LoadHost): readonly Uid[] =>
       uidsOf(cluster.hosts.filter((host) => host.side !== side))
     await cluster.expect((host) => withUnreachable(cluster.uids, otherSideOf(host)))
-    const partitionedAtMs = sharedClockMs()
+    const partitionedAtMs = cluster.time.nowMs()
     await environment.cut()
     const wasDetected = await cluster.agree(partitionedAtMs + forMs)
-    const seenMs = sharedClockMs()
+    const seenMs = cluster.time.nowMs()
     await test.sleep(Math.max(0, partitionedAtMs + forMs - seenMs))
     await cluster.expect((host) => allUp(cluster.uids, otherSideOf(host)))
     await environment.heal()
     const remark = wasDetected
       ? `each side saw the other unreachable after ${seconds(seenMs - partitionedAtMs)}`
       : `the sides did not fully detect the partition within ${seconds(forMs)}`
-    return { atMs: sharedClockMs(), remark, hasFailed: !wasDetected }
+    return { atMs: cluster.time.nowMs(), remark, hasFailed: !wasDetected }
   })
 }
 
@@ -102,7 +101,7 @@ export function loss(test: LoadTest, { share, forMs }: Of<'loss'>): Promise<View
   const { environment } = test.parts
   return test.measure(async () => {
     await cluster.expect(() => allUp(cluster.uids))
-    const atMs = sharedClockMs()
+    const atMs = cluster.time.nowMs()
     await environment.lose(share)
     await test.sleep(forMs)
     await environment.heal()

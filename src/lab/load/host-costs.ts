@@ -4,6 +4,7 @@ import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Membership } from '../../cluster/membership.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import { sumWork, workBetween } from '../report/work-per-node.js'
+import type { CpuAccounts } from './dilation/cpu-accounts.js'
 import type { HostCosts, NodeTraffic, Pulse } from './host-protocol.js'
 
 /** Sampling interval for lag. At 10 ms sampling costs as much as three nodes; at 50 ms, a third of one. */
@@ -26,7 +27,10 @@ export class CostMeter {
   private readonly messages = new WeakMap<Membership, number>()
   private pulses = 0
 
-  constructor(private readonly nodes: ReadonlySet<Membership>) {}
+  constructor(
+    private readonly nodes: ReadonlySet<Membership>,
+    private readonly accounts: CpuAccounts | undefined,
+  ) {}
 
   /** Starts measuring event loop lag, at a finer resolution if the process has many nodes. */
   watchLoop(hasMany: boolean): void {
@@ -39,6 +43,7 @@ export class CostMeter {
   begin(): void {
     this.startedMs = sharedClockMs()
     this.cpuAtStartMs = cpuMs()
+    this.accounts?.begin()
     this.lag?.reset()
     this.descriptorsMax = 0
     this.atStart = new Map([...this.nodes].map((node) => [node, node.counters()]))
@@ -62,6 +67,7 @@ export class CostMeter {
       loopLagP99Ms: this.loopLagP99Ms(),
       nodes: readings.map(([before, after]) => trafficBetween(before, after)),
       work: sumWork(readings.map(([before, after]) => workBetween(before, after))),
+      busiestNode: this.accounts?.busiest(),
     }
   }
 

@@ -2,6 +2,7 @@
 import type { Uid } from '../../core/model/address.js'
 import type { WorkCounters } from '../../core/work-counts.js'
 import type { Expectation, Observed } from './observer.js'
+import type { NodeCpu } from './result.js'
 import type { NodeSetup, SetupFacts } from './setup/node-setup.js'
 import type { Notes } from './work/journal.js'
 
@@ -16,6 +17,10 @@ export interface ProcessConfig {
   readonly seeds: readonly string[]
   /** The initial cluster size. */
   readonly nodes: number
+  /** The size after all `add` scenarios. */
+  readonly nodesMax: number
+  /** The factor of `--dilate`. If it is set, the process measures the CPU time of each node. */
+  readonly dilation?: number | undefined
   readonly setup: NodeSetup
   /** The index of this process's machine. */
   readonly host: number
@@ -104,6 +109,7 @@ export interface HostCosts {
   readonly nodes: readonly NodeTraffic[]
   /** The total membership work of those nodes. */
   readonly work: WorkCounters
+  readonly busiestNode?: NodeCpu | undefined
 }
 
 export interface NodeTraffic {

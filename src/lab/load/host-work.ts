@@ -13,6 +13,7 @@ import type { InvalidOptionError } from '../../options/invalid-option.js'
 import type { ProgramContext } from '../../subpaths/load.js'
 import { Deferred } from '../../time/deferred.js'
 import { LiveFailure } from '../live/live-failure.js'
+import type { CpuAccounts } from './dilation/cpu-accounts.js'
 import type { NodePlace, ProcessConfig } from './host-protocol.js'
 import { TRAFFIC_TOPIC } from './host-traffic.js'
 import { factsOf, importSkein, nodeOptions } from './setup/node-options.js'
@@ -37,6 +38,7 @@ export class HostWork {
     private readonly terms: ProcessConfig,
     private readonly modules: UserModules,
     readonly journal: Journal,
+    private readonly accounts: CpuAccounts | undefined,
   ) {
     this.callers = new Callers(journal, terms.process)
     this.failure.promise.catch(() => {})
@@ -63,6 +65,7 @@ export class HostWork {
   }
 
   async join(place: NodePlace): Promise<Joined> {
+    this.accounts?.enter(this.accounts.of(place.nodeId))
     const options = nodeOptions(place, this.terms, this.modules)
     const node = needsServices(this.terms.setup)
       ? await this.joinWithServices(place, options)
@@ -89,7 +92,7 @@ export class HostWork {
       ended.abort()
       throw error
     })
-    const source = new CallSource(flowClients)
+    const source = new CallSource(flowClients, () => this.accounts?.enter(this.accounts.of(place.nodeId)))
     callers.add(source)
     cluster.on('rejoining', () => callers.remove(source))
     cluster.on('rejoined', () => callers.add(source))

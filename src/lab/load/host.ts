@@ -4,11 +4,11 @@
  */
 
 import diagnostics from 'node:diagnostics_channel'
-import { setFlagsFromString } from 'node:v8'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { forwardWarnings, serveCommands } from '../live/serve-commands.js'
-import { LARGE_TEST_NODES } from './bounds.js'
+import type { CpuAccounts } from './dilation/cpu-accounts.js'
+import { trackNodeCpu } from './dilation/node-cpu.js'
 import { CostMeter } from './host-costs.js'
 import { HostNodes } from './host-nodes.js'
 import type { HostAnswer, HostCommand, ProcessConfig } from './host-protocol.js'
@@ -35,6 +35,7 @@ const traffic = new Traffic()
 let work: HostWork
 let nodes: HostNodes
 let meter: CostMeter
+let accounts: CpuAccounts | undefined
 let isEvaluationQueued = false
 let sampling: NodeJS.Timeout | undefined
 
@@ -46,6 +47,7 @@ serveCommands<HostCommand, HostAnswer>(answer, (command) => {
 })
 
 async function answer(command: HostCommand): Promise<HostAnswer> {
+  accounts?.enter(accounts.overhead)
   switch (command.cmd) {
     case 'describe': {
       const { terms } = command
@@ -78,14 +80,13 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
 }
 
 async function prepare(terms: ProcessConfig): Promise<string> {
-  // Hundreds of nodes make all of skein's code hot at once. With full inlining, compiling takes a quarter of the CPU.
-  if (terms.nodes >= LARGE_TEST_NODES) setFlagsFromString('--max-inlined-bytecode-size-cumulative=100')
   const modules = await loadUserModules(terms.setup, terms.nodes)
   // Import now, so that loading is not measured as part of formation.
   if (needsServices(terms.setup)) await importSkein()
-  work = new HostWork(terms, modules, journal)
+  if (terms.dilation !== undefined) accounts = trackNodeCpu()
+  work = new HostWork(terms, modules, journal, accounts)
   nodes = new HostNodes(work)
-  meter = new CostMeter(nodes.members)
+  meter = new CostMeter(nodes.members, accounts)
   diagnostics.subscribe(EVENT_CHANNEL, (message) => {
     // Ignore other clusters that the program may have started.
     if ((message as DiagnosticsMessage).cluster === terms.cluster) onNodeEvent(message as DiagnosticsMessage)

@@ -4,9 +4,8 @@ import { availableParallelism } from 'node:os'
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { shares } from '../live/shares.js'
-import { LARGE_TEST_NODES } from './bounds.js'
 import { type Capacity, checkCapacity, processesForProgram, processesNeeded } from './capacity.js'
-import type { Scenario } from './scenarios.js'
+import type { NamedScenario, Scenario } from './scenarios.js'
 
 export const SEEDS = 3
 
@@ -46,7 +45,7 @@ export interface LayoutConfig {
  * scenarios do not fit the cluster size.
  */
 export function layOut(config: LayoutConfig, ...machines: readonly Capacity[]): Layout {
-  const { nodes, processes, scenarios, lanes, services } = config
+  const { nodes, processes, scenarios, lanes } = config
   const victims = victimsOf(scenarios)
   const targeted = victims.reduce((sum, process) => sum + process.nodes, 0)
   const sizes = sidesOf(nodes, scenarios)
@@ -61,13 +60,9 @@ export function layOut(config: LayoutConfig, ...machines: readonly Capacity[]): 
   const plans = groups.map(({ nodes: size, ...placement }) => {
     const machine = machines[placement.host]!
     const nodesOnMachine = machines.length === 1 ? nodes : size
-    const forProgram = services
-      ? processesForProgram(nodesOnMachine, machine, services.callsPerSecond / nodes)
-      : 0
     const defaultProcesses = Math.max(
       machine.cores ?? availableParallelism(),
-      processesNeeded(nodesOnMachine, machine, lanes),
-      forProgram,
+      processesForDescriptors(nodesOnMachine, machine, config),
     )
     const count =
       processes === undefined ? (defaultProcesses * size) / nodesOnMachine : (processes * size) / nodes
@@ -76,14 +71,17 @@ export function layOut(config: LayoutConfig, ...machines: readonly Capacity[]): 
   const { side, host } = groups.at(-1)!
   // The first processes hold the seeds, so interleave the machines.
   const nonVictims = machines.length === 1 ? plans.flat() : interleave(plans)
-  const isolatesFirstNode = services !== undefined && processes === undefined && nodes >= LARGE_TEST_NODES
-  const all = [
-    ...(isolatesFirstNode ? withFirstNodeApart(nonVictims) : nonVictims),
-    ...victims.map((process) => ({ ...process, side, host })),
-  ]
+  const all = [...nonVictims, ...victims.map((process) => ({ ...process, side, host }))]
   for (const [i, machine] of machines.entries()) {
     const own = all.filter((plan) => plan.host === i).map((plan) => plan.nodes)
-    checkCapacity([...own, ...(i === 0 ? added(scenarios) : [])], machine, lanes)
+    checkCapacity(
+      [
+        ...own,
+        ...(i === 0 ? added(scenarios).flatMap((count) => addedProcesses(count, machine, config)) : []),
+      ],
+      machine,
+      lanes,
+    )
   }
   const layout = { processes: all, sides: sizes.length }
   checkSteps(
@@ -94,14 +92,18 @@ export function layOut(config: LayoutConfig, ...machines: readonly Capacity[]): 
   return layout
 }
 
-/**
- * The first node forms the cluster and becomes its coordinator. It connects to every member, and all leases would
- * wait for an event loop that it shared with hundreds of nodes.
- */
-function withFirstNodeApart(plans: readonly ProcessPlan[]): readonly ProcessPlan[] {
-  const [first, ...rest] = plans
-  if (first === undefined || first.nodes === 1) return plans
-  return [{ ...first, nodes: 1 }, ...rest, { ...first, nodes: first.nodes - 1 }]
+/** Returns the node counts of the processes that an `add` scenario starts. */
+export function addedProcesses(count: number, machine: Capacity, config: LayoutConfig): readonly number[] {
+  return shares(count, processesForDescriptors(count, machine, { ...config, nodes: config.nodes + count }))
+}
+
+function processesForDescriptors(
+  count: number,
+  machine: Capacity,
+  { nodes, lanes, services }: LayoutConfig,
+): number {
+  const forProgram = services ? processesForProgram(count, machine, services.callsPerSecond / nodes) : 0
+  return Math.max(processesNeeded(count, machine, lanes), forProgram)
 }
 
 /**
@@ -164,7 +166,15 @@ function interleave<T>(lists: readonly (readonly T[])[]): readonly T[] {
   return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item)
 }
 
-/** Returns the size of each `add` scenario. Each gets its own process. */
+/** Returns the cluster size after all `add` scenarios, if no node leaves. */
+export function largestSize(plan: {
+  readonly nodes: number
+  readonly scenarios: readonly NamedScenario[]
+}): number {
+  return added(plan.scenarios.map(({ scenario }) => scenario)).reduce((sum, count) => sum + count, plan.nodes)
+}
+
+/** Returns the size of each `add` scenario. */
 export function added(scenarios: readonly Scenario[]): readonly number[] {
   return scenarios.flatMap((scenario) => (scenario.kind === 'add' ? [scenario.count] : []))
 }

@@ -1,13 +1,14 @@
 /**
  * Controls the node processes of a load test: starts them, sends commands and signals, and collects results.
- * A `LoadHost` is one such process, whereas its field `host` is the index of its machine.
+ * A `LoadHost` is one such process, whereas its field `host` is the index of its machine. Durations are
+ * in cluster time.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Uid } from '../../core/model/address.js'
 import { Deferred } from '../../time/deferred.js'
 import { LiveFailure } from '../live/live-failure.js'
-import { sharedClockMs } from '../live/shared-clock.js'
 import { DEADLINE_GRACE_MS, Deadline } from './deadline.js'
+import type { ClusterTime } from './dilation/cluster-time.js'
 import type { Collected, HostAnswer, HostCommand, NodePlace, ProcessConfig, Pulse } from './host-protocol.js'
 import type { Placement } from './layout.js'
 import type { Environment, NodeProcess } from './machines/environment.js'
@@ -72,8 +73,9 @@ export class LoadCluster {
     environment: Environment,
     signal: AbortSignal,
     timeoutMs: number,
+    readonly time: ClusterTime,
   ) {
-    this.deadline = new Deadline(timeoutMs, {
+    this.deadline = new Deadline(timeoutMs, time, {
       checkpoint: () => this.#checkpoint(),
       expired: this.#aborted.reject,
     })
@@ -103,7 +105,7 @@ export class LoadCluster {
 
   /** Starts a process without nodes. Resolves when it has loaded the user's modules. */
   async addHost(spec: HostSpec): Promise<LoadHost> {
-    const process = this.#environment.start(spec.name, spec)
+    const process = this.#environment.start(spec.name, spec, this.time)
     const host: LoadHost = { ...spec, process, uids: [], isStopped: false }
     const terms = { ...this.#processConfig, host: spec.host, process: ++this.#processes }
     const { prepared } = await this.ask(host, { cmd: 'prepare', nodes: spec.places, terms })
@@ -129,7 +131,7 @@ export class LoadCluster {
   /** Resets the measurements in all processes that are not stopped. */
   async begin(): Promise<void> {
     this.#checkpoints = new Map()
-    await this.#askAll(({ host }) => ({ cmd: 'begin', offsetMs: this.#environment.offsetMs(host) }))
+    await this.#askAll(({ host }) => ({ cmd: 'begin', offsetMs: this.#offsetMs(host) }))
   }
 
   /**
@@ -152,10 +154,10 @@ export class LoadCluster {
    */
   async agree(untilMs: number): Promise<boolean> {
     let agreed: Promise<boolean> | undefined
-    for (let leftMs = untilMs - sharedClockMs(); leftMs > 0; leftMs = untilMs - sharedClockMs()) {
+    for (let leftMs = untilMs - this.time.nowMs(); leftMs > 0; leftMs = untilMs - this.time.nowMs()) {
       agreed ??= this.#askAll(() => ({ cmd: 'agree' }), Math.ceil(leftMs) + ROSTER_EVERY_MS).then(() => true)
       const over = new AbortController()
-      const later = sleep(Math.min(leftMs, ROSTER_EVERY_MS), false, { signal: over.signal })
+      const later = sleep(this.time.realMs(Math.min(leftMs, ROSTER_EVERY_MS)), false, { signal: over.signal })
       const hasAgreed = await Promise.race([agreed, later]).finally(() => over.abort())
       const { isWhole, isChanged } = await this.#refreshIncarnations()
       if (hasAgreed && isWhole && !isChanged) return true
@@ -203,12 +205,12 @@ export class LoadCluster {
     command: HostCommand,
     timeoutMs = Math.max(ANSWER_TIMEOUT_MS, this.deadline.timeoutMs + 2 * DEADLINE_GRACE_MS),
   ): Promise<HostAnswer> {
-    return Promise.race([this.#aborted.promise, process.ask(command, timeoutMs)])
+    return Promise.race([this.#aborted.promise, process.ask(command, this.time.realMs(timeoutMs))])
   }
 
   async sleep(ms: number): Promise<void> {
     const over = new AbortController()
-    const slept = sleep(ms, undefined, { signal: over.signal })
+    const slept = sleep(this.time.realMs(ms), undefined, { signal: over.signal })
     await Promise.race([slept, this.#aborted.promise]).finally(() => over.abort())
   }
 
@@ -216,11 +218,11 @@ export class LoadCluster {
   stop(host: LoadHost): void {
     host.isStopped = true
     host.process.signal('SIGSTOP')
-    this.ledger.signalled('stood', host.uids, sharedClockMs())
+    this.ledger.signalled('stood', host.uids, this.time.nowMs())
   }
 
   resume(host: LoadHost): void {
-    this.ledger.signalled('wentOn', host.uids, sharedClockMs())
+    this.ledger.signalled('wentOn', host.uids, this.time.nowMs())
     host.process.signal('SIGCONT')
     host.isStopped = false
   }
@@ -229,7 +231,7 @@ export class LoadCluster {
   kill(host: LoadHost): void {
     this.#hosts.delete(host)
     host.process.signal('SIGKILL')
-    this.ledger.signalled('stood', host.uids, sharedClockMs())
+    this.ledger.signalled('stood', host.uids, this.time.nowMs())
   }
 
   /** Ends all processes. */
@@ -246,6 +248,10 @@ export class LoadCluster {
 
   #askAll(command: (host: LoadHost) => HostCommand, timeoutMs?: number): Promise<readonly HostAnswer[]> {
     return Promise.all(this.#runningHosts.map((host) => this.ask(host, command(host), timeoutMs)))
+  }
+
+  #offsetMs(machine: number): number {
+    return this.#environment.offsetMs(machine) / this.time.factor
   }
 
   #checkpoint(): void {
@@ -282,7 +288,7 @@ export class LoadCluster {
   async #drainJournal(host: LoadHost, isLast: boolean): Promise<void> {
     const { notes } = await this.ask(host, {
       cmd: 'notes',
-      offsetMs: this.#environment.offsetMs(host.host),
+      offsetMs: this.#offsetMs(host.host),
       isLast,
     })
     this.ledger.add(notes!)

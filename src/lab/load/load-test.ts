@@ -1,7 +1,6 @@
 /** Measures one scenario at a time on the cluster under test. */
 import { readFileSync } from 'node:fs'
 import type { Uid } from '../../core/model/address.js'
-import { sharedClockMs } from '../live/shared-clock.js'
 import { DEADLINE_GRACE_MS, LoadTimeout } from './deadline.js'
 import type { HostMeasurement, HostSpec, LoadCluster, LoadHost } from './load-cluster.js'
 import type { Environment } from './machines/environment.js'
@@ -27,8 +26,8 @@ export interface TestParts {
   readonly beatIntervalMs: number
 
   readonly environment: Environment
-  /** Allocates a process and addresses for added nodes. */
-  readonly moreHosts: (count: number) => HostSpec
+  /** Allocates processes and addresses for added nodes. */
+  readonly moreHosts: (count: number) => readonly HostSpec[]
 }
 
 export class LoadTest {
@@ -49,7 +48,7 @@ export class LoadTest {
 
   /** Runs `act`, which applies the change and sets the expected view, then waits for convergence. */
   async measure(act: () => Promise<ActionOutcome>, targeted: readonly LoadHost[] = []): Promise<ViewResult> {
-    this.progress = { atMs: sharedClockMs(), targeted }
+    this.progress = { atMs: this.cluster.time.nowMs(), targeted }
     await this.cluster.begin()
     const outcome = await act()
     this.progress.atMs = outcome.atMs
@@ -78,7 +77,7 @@ export class LoadTest {
   /** Measures views and costs without injecting anything, until `wait` resolves. */
   async watch(wait: () => Promise<void>): Promise<ViewResult> {
     const { cluster } = this
-    const atMs = sharedClockMs()
+    const atMs = this.cluster.time.nowMs()
     await cluster.begin()
     await cluster.expect(() => allUp(cluster.uids))
     await wait()
@@ -96,7 +95,7 @@ export class LoadTest {
   }
 
   /** Restarts killed or stopped processes at the same addresses, and waits for convergence. */
-  async restore(hosts: readonly LoadHost[]): Promise<void> {
+  async restore(hosts: readonly LoadHost[]): Promise<ViewResult> {
     const { cluster } = this
     cluster.deadline.start(`recovery from ${this.scenario}`)
     for (const host of hosts) cluster.kill(host)
@@ -104,10 +103,11 @@ export class LoadTest {
       hosts.map(({ process, uids, isStopped, ...spec }) => cluster.addHost(spec)),
     )
     await cluster.begin()
-    await cluster.startNodes(restored)
+    const atMs = await cluster.startNodes(restored)
     await cluster.expect(() => allUp(cluster.uids))
     if (!(await this.settled(cluster.deadline.atMs)))
       throw new LoadTimeout(`the cluster did not recover from ${this.scenario} within --timeout`)
+    return this.collectResult({ atMs }, restored)
   }
 
   /** Rejects with `LiveFailure` if the test is aborted. */

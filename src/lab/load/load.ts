@@ -2,20 +2,21 @@
 import { randomBytes } from 'node:crypto'
 import { SkeinError } from '../../errors.js'
 import { LiveFailure } from '../live/live-failure.js'
-import { sharedClockMs } from '../live/shared-clock.js'
 import { adviceFor } from './capacity.js'
 import { add, churn, leave, quiet, rollingRestart, start, traffic } from './changes.js'
 import { DEADLINE_GRACE_MS, LoadTimeout } from './deadline.js'
-import { crash, FLAP, flap, loss, partition, pause } from './faults.js'
+import { ClusterTime } from './dilation/cluster-time.js'
+import { expectedMs, plannedMs } from './durations.js'
+import { crash, flap, loss, partition, pause } from './faults.js'
 import type { Pulse } from './host-protocol.js'
-import { type Layout, layOut, SEEDS, seedsIn } from './layout.js'
+import { addedProcesses, type Layout, largestSize, layOut, SEEDS, seedsIn } from './layout.js'
 import { type HostSpec, LoadCluster } from './load-cluster.js'
 import { LoadTest } from './load-test.js'
 import type { Environment, Machines } from './machines/environment.js'
 import { LocalProcesses } from './machines/local-processes.js'
 import { Phases } from './phases.js'
-import { hogs, NEED_MS, quota } from './pressure.js'
-import type { LoadResult, ViewResult } from './result.js'
+import { hogs, quota } from './pressure.js'
+import type { Consequences, LoadResult, ViewResult } from './result.js'
 import type { NamedScenario, Scenario } from './scenarios.js'
 import { hasWork, type NodeSetup, needsServices, type SetupFacts } from './setup/node-setup.js'
 import type { Flow } from './work/flows.js'
@@ -36,7 +37,10 @@ export interface LoadPlan {
 }
 
 export interface LoadListener {
-  doing(scenario: string): void
+  /** A new cluster starts, with this dilation factor. */
+  starting(factor: number): void
+  /** `expectedMs` estimates the real duration of this scenario and of each later one. */
+  doing(scenario: string, expectedMs: readonly number[]): void
   result(result: LoadResult): void
   /** Receives a sample from each process every second. If omitted, no samples are taken. */
   readonly pulse?: ((pulses: readonly Pulse[]) => void) | undefined
@@ -47,16 +51,14 @@ const PULSE_INTERVAL_MS = 1000
 /**
  * Validates the user's modules and options in a separate process. Rejects with `ERR_SKEIN_INVALID_OPTION`.
  */
-export async function describeLoad(
-  { setup, nodes, timeoutMs }: LoadPlan,
-  signal: AbortSignal,
-): Promise<SetupFacts> {
+export async function describeLoad(plan: LoadPlan, signal: AbortSignal): Promise<SetupFacts> {
+  const { setup, nodes, timeoutMs } = plan
   const localProcesses = new LocalProcesses()
   const stop = () => void localProcesses.close()
   signal.addEventListener('abort', stop)
   // Placeholder addresses for validation. Nothing connects to them.
   const seeds = Array.from({ length: SEEDS }, (_, i) => `127.0.0.1:${i + 1}`)
-  const terms = { cluster: 'load', seeds, nodes, setup, host: 0, process: 0 }
+  const terms = { cluster: 'load', seeds, nodes, nodesMax: largestSize(plan), setup, host: 0, process: 0 }
   try {
     return (
       await localProcesses.start('setup').ask({ cmd: 'describe', terms }, timeoutMs + DEADLINE_GRACE_MS)
@@ -76,69 +78,49 @@ export interface LoadRun {
   readonly machines: Machines
   readonly listener: LoadListener
   readonly signal: AbortSignal
+  /** The factor of `--dilate`. */
+  readonly dilation?: number | undefined
 }
 
 /**
  * Rejects with `ERR_SKEIN_CAPACITY` or `ERR_SKEIN_INVALID_OPTION` before starting anything. Rejects with
  * `LiveFailure` if a process exits, a step times out or `signal` fires. Always ends the processes it started.
  */
-export async function runLoad(plan: LoadPlan, { facts, machines, listener, signal }: LoadRun): Promise<void> {
-  const { nodes, setup, timeoutMs } = plan
-  const scenarios = plan.scenarios.map(({ scenario }) => scenario)
-  const capacities = machines.capacities()
-  const services = needsServices(setup) ? { callsPerSecond: programRate(facts.flows) } : undefined
-  const layout = layOut({ ...plan, scenarios, services, lanes: lanesFor(facts.flows, nodes) }, ...capacities)
-  const environment = await machines.open(layout, scenarios)
-  const specs = specsOf(layout, environment)
-  const seeds = specs.flatMap((spec) => spec.places.slice(0, spec.seeds).map(({ listen }) => listen))
-  const name = `load-${randomBytes(3).toString('hex')}`
-  const cluster = new LoadCluster(
-    { cluster: name, seeds, nodes, setup },
-    facts,
-    environment,
-    signal,
-    timeoutMs,
+export async function runLoad(plan: LoadPlan, run: LoadRun): Promise<void> {
+  const { listener } = run
+  const { test, specs } = await openTest(plan, run)
+  const { cluster } = test
+  const restMs = hasWork(plan.setup) ? plan.restMs : undefined
+  const phases = new Phases(test, restMs)
+  const expected = plan.scenarios.map(({ scenario }) =>
+    cluster.time.realMs(expectedMs(scenario, restMs ?? 0)),
   )
-  const moreHosts = (count: number): HostSpec => {
-    const placement = { side: 0, host: 0 }
-    return {
-      name: `process ${cluster.hosts.length} (added)`,
-      places: environment.places(placement, count),
-      seeds: 0,
-      ...placement,
-    }
-  }
-  const test = new LoadTest({ cluster, beatIntervalMs: facts.beatIntervalMs, environment, moreHosts })
-  const phases = new Phases(test, hasWork(setup) ? plan.restMs : undefined)
-  // Timings are unreliable once event loop lag exceeds half a heartbeat interval, or any flow's `lateMs`.
-  const lagMaxMs = Math.min(facts.beatIntervalMs, ...facts.flows.map(({ lateMs }) => lateMs * 2)) / 2
   const pulse = watchPulse(cluster, listener)
   try {
+    listener.starting(cluster.time.factor)
     cluster.deadline.start('starting the node processes')
     const hosts = await Promise.all(specs.map((spec) => cluster.addHost(spec)))
-    for (const { name, scenario } of plan.scenarios) {
+    for (const [i, { name, scenario }] of plan.scenarios.entries()) {
       test.scenario = name
-      listener.doing(name)
+      listener.doing(name, expected.slice(i))
       const isFirst = scenario.kind === 'form'
-      const fromMs = sharedClockMs()
+      const fromMs = cluster.time.nowMs()
+      const report = (result: ViewResult & Consequences) =>
+        listener.result(
+          completed({ ...result, size: plan.nodes }, scenario, cluster.time.nowMs() - fromMs, run),
+        )
       cluster.deadline.start(name, plannedMs(scenario))
       const result = await phases
         .around(() => (isFirst ? start(test, hosts) : runScenario(test, scenario)), isFirst)
         .catch((error: unknown) => {
           if (error instanceof LoadTimeout) {
-            const toMs = sharedClockMs()
+            const toMs = cluster.time.nowMs()
             const consequences = cluster.ledger.close({ beforeMs: undefined, fromMs, toMs, endMs: toMs })
-            listener.result({ ...test.timedOut(error), ...consequences, size: nodes })
+            report({ ...test.timedOut(error), ...consequences })
           }
           throw error
         })
-      // These scenarios cause event loop lag on purpose.
-      const isStarved = scenario.kind === 'hogs' || scenario.kind === 'quota'
-      listener.result({
-        ...result,
-        size: nodes,
-        advice: isStarved ? undefined : adviceFor(result, lagMaxMs, machines.distinct()),
-      })
+      report(result)
       if (isFirst && !result.line.ok && plan.scenarios.length > 1)
         throw new LiveFailure(
           'the cluster did not form, so the remaining scenarios were skipped',
@@ -151,11 +133,53 @@ export async function runLoad(plan: LoadPlan, { facts, machines, listener, signa
   }
 }
 
-/** The time that a scenario takes by design, which does not count against `--timeout`. */
-function plannedMs(scenario: Scenario): number {
-  if (scenario.kind === 'quota') return NEED_MS + scenario.forMs
-  if (scenario.kind === 'flap') return scenario.forMs + FLAP.stillMaxMs + FLAP.awakeMs
-  return 'forMs' in scenario ? scenario.forMs : 0
+/** Reserves addresses and plans the first processes, but starts none. */
+async function openTest(plan: LoadPlan, { facts, machines, signal, dilation }: LoadRun) {
+  const { nodes, setup, timeoutMs } = plan
+  const scenarios = plan.scenarios.map(({ scenario }) => scenario)
+  const capacities = machines.capacities()
+  const services = needsServices(setup) ? { callsPerSecond: programRate(facts.flows) } : undefined
+  const config = { ...plan, scenarios, services, lanes: lanesFor(facts.flows, nodes) }
+  const layout = layOut(config, ...capacities)
+  if (dilation !== undefined) await machines.requireDilation()
+  const environment = await machines.open(layout, scenarios)
+  const specs = specsOf(layout, environment)
+  const seeds = specs.flatMap((spec) => spec.places.slice(0, spec.seeds).map(({ listen }) => listen))
+  const name = `load-${randomBytes(3).toString('hex')}`
+  const terms = { cluster: name, seeds, nodes, nodesMax: largestSize(plan), dilation, setup }
+  const cluster = new LoadCluster(terms, facts, environment, signal, timeoutMs, new ClusterTime(dilation))
+  const placement = { side: 0, host: 0 }
+  const moreHosts = (count: number): readonly HostSpec[] =>
+    addedProcesses(count, capacities[0]!, config).map((own, i) => ({
+      name: `process ${cluster.hosts.length + i} (added)`,
+      places: environment.places(placement, own),
+      seeds: 0,
+      ...placement,
+    }))
+  return {
+    specs,
+    test: new LoadTest({ cluster, beatIntervalMs: facts.beatIntervalMs, environment, moreHosts }),
+  }
+}
+
+/** Adds both times to a dilated result, and advice to an overloaded one. */
+function completed(
+  measured: LoadResult,
+  { kind }: Scenario,
+  clusterMs: number,
+  { facts, machines, dilation }: LoadRun,
+): LoadResult {
+  const times = dilation && {
+    dilation,
+    clusterMs: Math.round(clusterMs),
+    realMs: Math.round(clusterMs * dilation),
+  }
+  const result = { ...measured, line: { ...measured.line, ...(times || {}) } }
+  // These scenarios cause event loop lag on purpose.
+  if (kind === 'hogs' || kind === 'quota') return result
+  // Timings are unreliable once event loop lag exceeds half a heartbeat interval, or any flow's `lateMs`.
+  const lagMaxMs = Math.min(facts.beatIntervalMs / 2, ...facts.flows.map(({ lateMs }) => lateMs))
+  return { ...result, advice: adviceFor(result, lagMaxMs, machines.distinct()) }
 }
 
 function specsOf(layout: Layout, environment: Environment): readonly HostSpec[] {

@@ -1,6 +1,7 @@
 /** Aggregates the measurements of all processes into one scenario result. */
 import type { Uid } from '../../core/model/address.js'
 import { type LiveWorkPerNode, liveWorkPerNode, sumWork } from '../report/work-per-node.js'
+import { busiestOf } from './dilation/cpu-accounts.js'
 import type { Collected, HostCosts, NodeTraffic } from './host-protocol.js'
 import {
   FALSE_REPORTS_MAX,
@@ -73,6 +74,7 @@ export function resultOf(
       loopLagP99Ms,
       overloaded: loopLagP99Ms > beatIntervalMs / 2,
       work: workOf(costs),
+      busiestNode: busiestOf(costs.map((host) => host.busiestNode)),
     },
     remark,
     agreedMs: agreedMs.map(Math.round),
@@ -96,6 +98,18 @@ export function resultOf(
     messageKinds: messageKindsOf(costs),
     coresUsed: rounded(cpuMsPerSecond / 1000),
   }
+}
+
+/** Adds the false positives, event loop lag and busiest node from the later phases of a scenario. */
+export function withLaterPhases(result: ViewResult, later: readonly ViewResult[]): ViewResult {
+  const all = [result, ...later]
+  const suspected = all.flatMap((part) => part.suspected)
+  const [mostLagged = result] = all.toSorted((a, b) => b.line.loopLagP99Ms - a.line.loopLagP99Ms)
+  const { loopLagP99Ms, overloaded } = mostLagged.line
+  const falseUnreachable = sum(suspected, ({ reports }) => reports)
+  const busiestNode = busiestOf(all.map(({ line }) => line.busiestNode))
+  const line = { ...result.line, falseUnreachable, loopLagP99Ms, overloaded, busiestNode }
+  return { ...result, line, suspected, coresUsed: mostLagged.coresUsed }
 }
 
 function messageKindsOf(costs: readonly Collected['costs'][]): ViewResult['messageKinds'] {

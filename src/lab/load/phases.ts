@@ -1,6 +1,6 @@
 /** Measures calls before, during and after a scenario. One scenario's `after` is the next one's `before`. */
-import { sharedClockMs } from '../live/shared-clock.js'
 import type { LoadTest } from './load-test.js'
+import { withLaterPhases } from './measure.js'
 import type { Consequences, ViewResult } from './result.js'
 
 const POLL_MS = 250
@@ -18,23 +18,23 @@ export class Phases {
    */
   async around(runScenario: () => Promise<ViewResult>, isFirst: boolean): Promise<ViewResult & Consequences> {
     const { test, restMs } = this
-    const { ledger } = test.cluster
-    const fromMs = sharedClockMs()
+    const { ledger, time } = test.cluster
+    const fromMs = time.nowMs()
     const result = await runScenario()
     if (restMs === undefined || (isFirst && !result.line.ok)) {
       await test.cluster.takeNotes()
-      const nowMs = sharedClockMs()
+      const nowMs = time.nowMs()
       return { ...result, ...ledger.close({ beforeMs: undefined, fromMs, toMs: nowMs, endMs: nowMs }) }
     }
     test.cluster.deadline.start(`measuring the calls of ${test.scenario}`, isFirst ? restMs : 0)
     const recovery = await test.watch(async () => {
       if (isFirst) await this.startCalls().then(() => test.sleep(restMs))
-      await this.awaitCalls(sharedClockMs(), 'answered')
+      await this.awaitCalls(time.nowMs(), 'answered')
     })
-    const toMs = sharedClockMs()
+    const toMs = time.nowMs()
     test.cluster.deadline.start(`measuring the calls after ${test.scenario}`, restMs)
     const rest = await test.watch(() => test.sleep(restMs))
-    const endMs = sharedClockMs()
+    const endMs = time.nowMs()
     await this.awaitCalls(endMs, 'all')
     const consequences = ledger.close({
       beforeMs: isFirst ? undefined : fromMs - restMs,
@@ -43,7 +43,14 @@ export class Phases {
       endMs,
     })
     const { cpuMsPerNodeSecond, rssKiBPerNode, bytesPerNodeSecond, fdsPerNode, loopLagP99Ms } = rest.line
-    const atRest = { cpuMsPerNodeSecond, rssKiBPerNode, bytesPerNodeSecond, fdsPerNode, loopLagP99Ms }
+    const atRest = {
+      cpuMsPerNodeSecond,
+      rssKiBPerNode,
+      bytesPerNodeSecond,
+      fdsPerNode,
+      loopLagP99Ms,
+      busiestNode: rest.line.busiestNode,
+    }
     return { ...withLaterPhases(result, [recovery, rest]), ...consequences, atRest }
   }
 
@@ -63,23 +70,13 @@ export class Phases {
    */
   private async awaitCalls(untilMs: number, which: 'answered' | 'all'): Promise<void> {
     const { cluster } = this.test
+    const { time } = cluster
     await cluster.takeNotes()
     for (;;) {
       await cluster.takeNotes()
-      if (!cluster.ledger.calls.isWaiting(untilMs, sharedClockMs(), which)) return
-      if (sharedClockMs() >= cluster.deadline.atMs) return
+      if (!cluster.ledger.calls.isWaiting(untilMs, time.nowMs(), which)) return
+      if (time.nowMs() >= cluster.deadline.atMs) return
       await cluster.sleep(POLL_MS)
     }
   }
-}
-
-/** Adds the false positives and event loop lag from the later phases of a scenario. */
-function withLaterPhases(result: ViewResult, later: readonly ViewResult[]): ViewResult {
-  const all = [result, ...later]
-  const suspected = all.flatMap((part) => part.suspected)
-  const [mostLagged = result] = all.toSorted((a, b) => b.line.loopLagP99Ms - a.line.loopLagP99Ms)
-  const { loopLagP99Ms, overloaded } = mostLagged.line
-  const falseUnreachable = suspected.reduce((sum, { reports }) => sum + reports, 0)
-  const line = { ...result.line, falseUnreachable, loopLagP99Ms, overloaded }
-  return { ...result, line, suspected, coresUsed: mostLagged.coresUsed }
 }

@@ -1,7 +1,6 @@
 /** Load scenarios that starve the nodes of CPU. No member should become unreachable. */
 import { CpuHogs } from '../live/cpu-hogs.js'
 import { CpuQuota } from '../live/cpu-quota.js'
-import { sharedClockMs } from '../live/shared-clock.js'
 import { allUp, type LoadTest } from './load-test.js'
 import type { ViewResult } from './result.js'
 import type { Scenario } from './scenarios.js'
@@ -22,7 +21,7 @@ export function hogs(test: LoadTest, { count, forMs }: Of<'hogs'>): Promise<View
     } finally {
       busy.close()
     }
-    return { atMs: sharedClockMs() }
+    return { atMs: cluster.time.nowMs() }
   })
 }
 
@@ -45,6 +44,6 @@ export function quota(test: LoadTest, { share, forMs }: Of<'quota'>): Promise<Vi
       limited.close()
     }
     const [needed, given] = [cores, share * cores].map((part) => `${(100 * part).toFixed(1)} %`)
-    return { atMs: sharedClockMs(), remark: `the nodes had ${given} of a core, and needed ${needed}` }
+    return { atMs: cluster.time.nowMs(), remark: `the nodes had ${given} of a core, and needed ${needed}` }
   })
 }

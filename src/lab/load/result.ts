@@ -36,6 +36,21 @@ export interface LoadLine {
   readonly overloaded: boolean
   /** The mean membership work of the nodes that are members at the end. Absent if there are none. */
   readonly work?: LiveWorkPerNode | undefined
+  /** The factor of `--dilate`. This and the following fields are absent without that flag. */
+  readonly dilation?: number
+  /** The duration of the whole scenario in cluster time, in which all other times and rates are given too. */
+  readonly clusterMs?: number
+  /** The same duration in real time. */
+  readonly realMs?: number
+  readonly busiestNode?: NodeCpu | undefined
+}
+
+/** The CPU time of one node on its event loop, per second of cluster time. 1,000 is a whole core. */
+export interface NodeCpu {
+  readonly nodeId: string
+  /** The mean in the phase that contains the node's busiest second. */
+  readonly cpuMsPerSecond: number
+  readonly peakCpuMsPerSecond: number
 }
 
 /** The distribution over nodes of a mean rate per second. */
@@ -83,7 +98,7 @@ export interface ViewResult {
   readonly messages: Spread
   /** Messages per node and second by kind. `sent` and `received` count application messages. */
   readonly messageKinds: Readonly<Record<'beats' | 'gossip' | 'sent' | 'received', number>>
-  /** The CPU use of all nodes, in cores. */
+  /** The CPU use of all nodes, in cores of cluster time. */
   readonly coresUsed: number
 }
 
@@ -101,6 +116,8 @@ export interface Advice {
   readonly coresNeeded: number
   /** True if the nodes themselves used up the CPU. Otherwise the lag says nothing about scale. */
   readonly isCpuBound: boolean
+  /** The factor of `--dilate` at which the test would fit. */
+  readonly dilation: number
   readonly text: string
 }
 
@@ -124,7 +141,12 @@ export interface Consequences {
 
 export type Costs = Pick<
   LoadLine,
-  'cpuMsPerNodeSecond' | 'rssKiBPerNode' | 'bytesPerNodeSecond' | 'fdsPerNode' | 'loopLagP99Ms'
+  | 'cpuMsPerNodeSecond'
+  | 'rssKiBPerNode'
+  | 'bytesPerNodeSecond'
+  | 'fdsPerNode'
+  | 'loopLagP99Ms'
+  | 'busiestNode'
 >
 
 export interface Downed {

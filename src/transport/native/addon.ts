@@ -214,4 +214,6 @@ export interface Addon {
   readonly lanes: NativeLanes
   readonly unix: NativeUnix
   readonly core: NativeCore
+  /** The CPU time that the calling thread has used. */
+  threadCpuMs(): number
 }

@@ -3,12 +3,13 @@
  * process can build the addon and try again.
  */
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { SkeinError } from '../../errors.js'
 import { NOT_FOUND, ownFolder, requireHere } from '../../platform/package-files.js'
 import { ADDON_LAYOUT, type Addon } from './addon.js'
 
 let loaded: Addon | undefined
+let loadedFrom = ''
 
 /** Returns the addon, or throws `ERR_SKEIN_ADDON_LOAD` with the paths tried and the build command. */
 export function loadAddon(): Addon {
@@ -24,6 +25,12 @@ export function nativeAvailable(): boolean {
   } catch {
     return false
   }
+}
+
+/** Returns the folder of the addon that `loadAddon` loads. */
+export function addonFolder(): string {
+  loadAddon()
+  return loadedFrom
 }
 
 function findAddon(): Addon {
@@ -43,6 +50,7 @@ function findAddon(): Addon {
     }
     try {
       const addon = requireHere(binary) as Partial<Addon>
+      loadedFrom = dirname(binary)
       if (addon.layout === ADDON_LAYOUT) return addon as Addon
       tried.push(`${path} (built for another version: layout ${addon.layout}, expected ${ADDON_LAYOUT})`)
     } catch (error) {

@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest'
 import { sharedClockMs } from '../../../src/lab/live/shared-clock.js'
 import { churn, leave, rollingRestart } from '../../../src/lab/load/changes.js'
+import { ClusterTime } from '../../../src/lab/load/dilation/cluster-time.js'
 import type { LoadTest } from '../../../src/lab/load/load-test.js'
 
 /** A stub process with three seeds, in which each restart appears to take an hour. */
@@ -16,6 +17,7 @@ function testOf(nodes: number): LoadTest {
     hosts: [{ uids, seeds: 3 }],
     uids,
     ask,
+    time: new ClusterTime(),
     expect: nothing,
     excuse: nothing,
     deadline: { start() {} },

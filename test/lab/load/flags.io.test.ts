@@ -36,7 +36,16 @@ it('rejects unusable output paths', () => {
   expect(() => config('--results', join(folder, 'not', 'yet'))).not.toThrow()
 })
 
+it('reads --dilate, and refuses what it cannot run', () => {
+  expect(['auto', '16', '16x'].map((text) => config('--dilate', text).dilation)).toEqual(['auto', 16, 16])
+  expect(config().dilation).toBeUndefined()
+  expect(() => config('--dilate', '2', '--scenario', 'hogs:4')).toThrow('would hide the CPU shortage')
+  expect(() => config('--dilate', '1000', '--scenario', 'quiet:3600s')).toThrow('over a week')
+})
+
 it.each([
+  ['--dilate', '0', 'a whole number from 1 to 1000'],
+  ['--dilate', '1.5', 'a whole number from 1 to 1000'],
   ['--timeout', '9999999', 'up to 604800'],
   ['--rest', '9999999', 'up to 604800'],
   ['--scenario', 'quiet:9999999s', 'the maximum duration is 604800 s'],

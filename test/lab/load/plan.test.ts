@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { isSkeinError } from '../../../src/errors.js'
 import { type Capacity, checkCapacity, NEEDS, processesNeeded } from '../../../src/lab/load/capacity.js'
-import { layOut, seedsIn } from '../../../src/lab/load/layout.js'
+import { addedProcesses, layOut, seedsIn } from '../../../src/lab/load/layout.js'
 import { readScenarios, SCENARIO_USAGES } from '../../../src/lab/load/scenarios.js'
 
 const ROOM: Capacity = { descriptors: 20_000, memoryMiB: 20_000 }
@@ -146,8 +146,14 @@ describe('the processes for a program', () => {
     expect(sizesOf(200, 2000)).toEqual([50, 50, 50, 50])
   })
 
-  it('include one for the coordinator of a large test', () => {
-    expect(sizesOf(1000, 20)).toEqual([1, 333, 334, 332])
+  it('are several for a scale-out that exceeds the descriptors of one', () => {
+    const config = {
+      nodes: 11,
+      scenarios: [{ kind: 'add', count: 989 }],
+      services: { callsPerSecond: 20 },
+    } as const
+    expect(() => layOut(config, ROOM)).not.toThrow()
+    expect(addedProcesses(989, ROOM, config)).toHaveLength(3)
   })
 
   it('are as many as the user asks for', () => {

@@ -118,6 +118,12 @@ describe('installed with scripts off and no compiler', () => {
     expect(script('native.mjs', joinTwo('native'))).toBe('a,b true\nleft left\n')
   })
 
+  test('a load test runs in dilated time', ({ skip }) => {
+    skip(!withNative || process.platform !== 'linux', NO_BINARY)
+    const load = ['node_modules/skein/dist/cli/main.js', 'load', '--nodes', '2', '--dilate', '2', '--json']
+    expect(JSON.parse(run('node', load, project, bare))).toMatchObject({ ok: true, dilation: 2 })
+  })
+
   test('the three-node example runs', () => {
     expect(script('three-nodes.mjs', guideExample(27_360))).toMatch(GUIDE_EXAMPLE_OUTPUT)
   })

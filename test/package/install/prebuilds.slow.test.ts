@@ -12,7 +12,8 @@ beforeEach(() => {
   tree = makeScratch()
   cpSync(join(ROOT, 'scripts'), join(tree, 'scripts'), { recursive: true })
   symlinkSync(join(ROOT, 'node_modules'), join(tree, 'node_modules'))
-  for (const folder of ['core', 'io', 'binding']) mkdirSync(join(tree, 'native', folder), { recursive: true })
+  for (const folder of ['core', 'io', 'binding', 'dilate'])
+    mkdirSync(join(tree, 'native', folder), { recursive: true })
   writeFileSync(join(tree, 'native/io/a.cc'), 'first')
 })
 

@@ -11,6 +11,7 @@ import { createTransport, type MessageTransport } from '../../../messaging/stand
 import { Deferred } from '../../../time/deferred.js'
 import { LiveFailure } from '../../live/live-failure.js'
 import { type Capacity, unsupportedScenario } from '../capacity.js'
+import { dilationRefused } from '../dilation/preload.js'
 import { added, type Layout } from '../layout.js'
 import type { HostFacts } from '../result.js'
 import { dropsPackets, type Scenario } from '../scenarios.js'
@@ -92,6 +93,14 @@ export class HostCoordinator implements Machines {
     return byMachine(this.hosts.map(({ hello }) => hello))
   }
 
+  async requireDilation(): Promise<void> {
+    const checks = this.hosts.map(async (host) => {
+      const answer = await host.execute({ do: 'tryDilation' })
+      if (answer !== true) throw dilationRefused(host.address, `${answer ?? 'its skein is too old'}`)
+    })
+    await Promise.all(checks)
+  }
+
   async open(layout: Layout, scenarios: readonly Scenario[]): Promise<Environment> {
     const { hosts } = this
     const sideOf = (host: number): number | undefined =>
@@ -113,7 +122,7 @@ export class HostCoordinator implements Machines {
           nodeId: `node-${number++}`,
           listen: formatAddress({ host: hosts[host]!.address, port }),
         })),
-      start: (name, { host }) => hosts[host]!.start(name),
+      start: (name, { host }, dilation) => hosts[host]!.start(name, dilation),
       offsetMs: (host) => hosts[host]!.clock.offsetMs,
       cut: () => filter(1),
       lose: filter,

@@ -1,5 +1,6 @@
 /** The interfaces that let a load test run on this machine or on remote hosts. */
 import type { Capacity } from '../capacity.js'
+import type { Dilation } from '../dilation/cluster-time.js'
 import type { HostAnswer, HostCommand, NodePlace } from '../host-protocol.js'
 import type { Layout, Placement } from '../layout.js'
 import type { Scenario } from '../scenarios.js'
@@ -20,6 +21,8 @@ export interface Machines {
   capacities(): readonly Capacity[]
   /** Returns the capacity of each physical machine, counting shared cores once. */
   distinct(): readonly Capacity[]
+  /** Rejects with `ERR_SKEIN_CAPACITY` unless every machine can slow its nodes' clocks. */
+  requireDilation(): Promise<void>
   /** Rejects with `ERR_SKEIN_CAPACITY` if these machines cannot run a scenario. */
   open(layout: Layout, scenarios: readonly Scenario[]): Promise<Environment>
 }
@@ -28,8 +31,8 @@ export interface Machines {
 export interface Environment {
   /** Allocates unused node ids and addresses. */
   places(placement: Placement, count: number): readonly NodePlace[]
-  start(name: string, placement: Placement): NodeProcess
-  /** How far this process's clock is ahead of that machine's. */
+  start(name: string, placement: Placement, dilation: Dilation): NodeProcess
+  /** How far this process's clock is ahead of that machine's, in real time. */
   offsetMs(host: number): number
   /** Drops every packet between the nodes of the two sides. */
   cut(): Promise<void>

@@ -14,6 +14,8 @@ import { noPortFilter, PortFilter } from '../../live/port-filter.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { describeMachine, machineText } from '../../report/machine.js'
 import { capacityOfMachine } from '../capacity.js'
+import type { Dilation } from '../dilation/cluster-time.js'
+import { dilated, noDilation } from '../dilation/preload.js'
 import type { NodeProcess } from './environment.js'
 import { LocalProcesses } from './local-processes.js'
 import {
@@ -153,10 +155,12 @@ class HostAgent {
     switch (request.do) {
       case 'clock':
         return sharedClockMs()
+      case 'tryDilation':
+        return noDilation() ?? true
       case 'ports':
         return freePorts(request.count, this.transport.address.host, new Set(request.except))
       case 'start':
-        return this.start(request.process, request.name)
+        return this.start(request.process, request.name, request.dilation)
       case 'ask':
         return this.processOf(request.process).ask(request.command, request.timeoutMs)
       case 'signal':
@@ -174,9 +178,9 @@ class HostAgent {
     }
   }
 
-  private start(number: number, name: string): void {
+  private start(number: number, name: string, dilation: Dilation): void {
     this.own ??= new LocalProcesses()
-    const started = this.own.start(name)
+    const started = this.own.start(name, (argv) => dilated(dilation, argv))
     this.processes.set(number, started)
     void started.ended
       .then(() => {

@@ -3,6 +3,7 @@ import { createRequire } from 'node:module'
 import type { FailureKind } from '../../live/live-failure.js'
 import type { PacketRule } from '../../live/port-filter.js'
 import type { Capacity } from '../capacity.js'
+import type { Dilation } from '../dilation/cluster-time.js'
 import type { HostCommand } from '../host-protocol.js'
 import type { Hardware } from './shared-cores.js'
 
@@ -33,9 +34,11 @@ export interface Welcome {
 export type MachineCommand =
   /** Returns the host's clock. */
   | { readonly do: 'clock' }
+  /** Returns true, or why the host cannot slow clocks. */
+  | { readonly do: 'tryDilation' }
   /** Returns free ports. */
   | { readonly do: 'ports'; readonly count: number; readonly except: readonly number[] }
-  | { readonly do: 'start'; readonly process: number; readonly name: string }
+  | { readonly do: 'start'; readonly process: number; readonly name: string; readonly dilation: Dilation }
   /** Forwards a command to a node process and returns its reply. */
   | {
       readonly do: 'ask'

@@ -2,6 +2,7 @@
 import { noCpuQuota } from '../../live/cpu-quota.js'
 import { HostNetwork, noHostNetwork } from '../../live/host-network.js'
 import { capacityOfMachine, unsupportedScenario } from '../capacity.js'
+import { dilated, dilationRefused, noDilation } from '../dilation/preload.js'
 import { added } from '../layout.js'
 import { Places } from '../places.js'
 import { dropsPackets } from '../scenarios.js'
@@ -11,6 +12,11 @@ import { LocalProcesses } from './local-processes.js'
 export const THIS_MACHINE: Machines = {
   capacities: () => [capacityOfMachine()],
   distinct: () => [capacityOfMachine()],
+
+  async requireDilation() {
+    const why = noDilation()
+    if (why !== undefined) throw dilationRefused('this machine', why)
+  },
 
   async open({ sides, processes }, scenarios) {
     if (scenarios.some(({ kind }) => kind === 'quota')) requireQuota()
@@ -23,8 +29,11 @@ export const THIS_MACHINE: Machines = {
     const localProcesses = new LocalProcesses()
     return {
       places: ({ side }, count) => places.take(side, count),
-      start: (name, { side }) =>
-        localProcesses.start(name, network && ((argv) => network.command(side, argv))),
+      start: (name, { side }, dilation) =>
+        localProcesses.start(name, (argv) => {
+          const command = dilated(dilation, argv)
+          return network?.command(side, command) ?? command
+        }),
       offsetMs: () => 0,
       cut: async () => network!.cut([0], [1]),
       lose: async (share) => network!.lose(share),

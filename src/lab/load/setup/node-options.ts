@@ -30,9 +30,12 @@ export function importSkein(): Promise<typeof Skein> {
   return import(new URL('../../../entries/index.js', import.meta.url).href)
 }
 
-export function factsOf({ nodeId }: NodePlace, { nodes, host, seeds, setup }: ProcessConfig): ProgramNode {
+export function factsOf(
+  { nodeId }: NodePlace,
+  { nodes, host, seeds, setup, dilation = 1 }: ProcessConfig,
+): ProgramNode {
   const index = Number(nodeId.slice('node-'.length))
-  return { nodeId, index, nodes, host, seeds, options: setup.programOptions ?? {} }
+  return { nodeId, index, nodes, host, seeds, dilation, options: setup.programOptions ?? {} }
 }
 
 /** Builds one node's options. Downing defaults to `keepMajority()` with its production timings. */
@@ -102,7 +105,7 @@ function givenOptions(place: NodePlace, config: ProcessConfig, modules: UserModu
   // Separate machines would use TCP, and the move to a Unix socket doubles the event loop turns that a first
   // call needs.
   const transport =
-    config.nodes >= LARGE_TEST_NODES && needsServices(config.setup) ? { unixSockets: false } : {}
+    config.nodesMax >= LARGE_TEST_NODES && needsServices(config.setup) ? { unixSockets: false } : {}
   const layers = [
     transport,
     PROFILES[profile],

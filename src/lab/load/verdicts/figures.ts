@@ -3,11 +3,13 @@ import { liveWorkPerNode } from '../../report/work-per-node.js'
 import type { CallFigures, Costs, LoadLine, LoadResult, UnitFigures } from '../result.js'
 
 /** This and the following records list metric names. Their types make the compiler reject a missing name. */
-const LINE: Readonly<Record<Exclude<keyof LoadLine, 'scenario' | 'work'>, true>> = {
+const LINE: Readonly<Record<Exclude<keyof LoadLine, 'scenario' | 'work' | 'busiestNode'>, true>> = {
   ...{ nodes: true, ok: true, firstMs: true, p50Ms: true, p99Ms: true, lastMs: true, views: true },
   ...{ falseUnreachable: true, flaps: true, bytesPerNodeSecond: true, cpuMsPerNodeSecond: true },
   ...{ rssKiBPerNode: true, fdsPerNode: true, timeWait: true, loopLagP99Ms: true, overloaded: true },
+  ...{ dilation: true, clusterMs: true, realMs: true },
 }
+const BUSIEST_NODE = ['busiestNode.cpuMsPerSecond', 'busiestNode.peakCpuMsPerSecond']
 const CALLS: Readonly<Record<Exclude<keyof CallFigures, 'why'>, true>> = {
   ...{
     calls: true,
@@ -20,7 +22,7 @@ const CALLS: Readonly<Record<Exclude<keyof CallFigures, 'why'>, true>> = {
   },
   ...{ p50Ms: true, p90Ms: true, p99Ms: true, p999Ms: true, maxMs: true },
 }
-const COSTS: Readonly<Record<keyof Costs, true>> = {
+const COSTS: Readonly<Record<Exclude<keyof Costs, 'busiestNode'>, true>> = {
   ...{
     cpuMsPerNodeSecond: true,
     rssKiBPerNode: true,
@@ -39,14 +41,19 @@ export const PHASE_PATHS = ['before', 'during', 'after'].flatMap((phase) =>
 )
 
 /** The metrics of every test. */
-export const PLAIN_PATHS = [...Object.keys(LINE), 'downed', ...pathsOf('work', liveWorkPerNode({}, 0))]
+export const PLAIN_PATHS = [
+  ...Object.keys(LINE),
+  ...BUSIEST_NODE,
+  'downed',
+  ...pathsOf('work', liveWorkPerNode({}, 0)),
+]
 
 /** The metrics of a test with calls, apart from `flows.NAME.*` and `counts.NAME`. */
 export const CALL_PATHS = [
   'noticedMs',
   'stoodStillMs',
   ...PHASE_PATHS,
-  ...Object.keys(COSTS).map((name) => `atRest.${name}`),
+  ...[...Object.keys(COSTS), ...BUSIEST_NODE].map((name) => `atRest.${name}`),
   ...Object.keys(UNITS).map((name) => `units.${name}`),
 ]
 

@@ -1,15 +1,16 @@
 /** Decides whether a load test passed, and states every kind of failure in one headline. */
 import type { Measured, Summary } from '../report/report-data.js'
 import type { CallFigures, LoadResult, Phases } from '../result.js'
+import { dilationWarnings, factorsOf } from './dilation.js'
 import { counted, namesText, wholeText } from './format.js'
 
 export type NameOf = (result: LoadResult) => string
 
 export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'answers'> {
   const { results, verdicts, breakdown } = measured
-  const where = (what: string, applies: (result: LoadResult) => boolean): string[] => {
+  const where = (what: string, applies: (result: LoadResult) => boolean, preposition = 'in'): string[] => {
     const names = results.filter(applies).map(nameOf)
-    return names.length === 0 ? [] : [`${what} in ${namesText(names)}`]
+    return names.length === 0 ? [] : [`${what} ${preposition} ${namesText(names)}`]
   }
   const broken = verdicts.filter(({ holds }) => !holds).length
   const checks = counted(verdicts.length, 'limit check')
@@ -28,15 +29,26 @@ export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'a
     ...where('a fencing token did not increase', ({ units }) => (units?.fencesFallen ?? 0) > 0),
     ...where('healthy nodes were reported unreachable', ({ line }) => line.falseUnreachable > 0),
     ...where('too few nodes were eligible', ({ isPartial }) => isPartial === true),
-    ...where('the machine was overloaded', ({ line, advice }) => line.overloaded || advice !== undefined),
+    ...where(
+      'the machine was overloaded',
+      ({ line, advice }) => line.overloaded || advice !== undefined,
+      'during',
+    ),
+    ...dilationWarnings(measured, nameOf),
   ]
+  const factors = factorsOf(results).map((factor) => `${factor}x`)
+  const time = factors.length === 0 ? '' : ` (dilated ${factors.join(', ')})`
   const hasWarnings = warnings.length > 0
   if (failures.length > 0)
-    return { hasPassed: false, hasWarnings, verdict: `Failed: ${[...failures, ...warnings].join('; ')}` }
+    return {
+      hasPassed: false,
+      hasWarnings,
+      verdict: `Failed${time}: ${[...failures, ...warnings].join('; ')}`,
+    }
   const limits = verdicts.length === 0 ? 'no limits were set' : `${checks} passed`
   const verdict = hasWarnings
-    ? `Passed with warnings: ${[...warnings, limits].join('; ')}`
-    : `Passed: every scenario converged, and ${limits}`
+    ? `Passed with warnings${time}: ${[...warnings, limits].join('; ')}`
+    : `Passed${time}: every scenario converged, and ${limits}`
   return { hasPassed: true, hasWarnings, verdict }
 }
 

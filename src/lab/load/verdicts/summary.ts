@@ -1,7 +1,9 @@
 /** Summarises a load test: the verdict, impact on calls, false positives, cost per node and scaling limit. */
 import { countText, timeText } from '../../../page/format.js'
+import { busiestOf } from '../dilation/cpu-accounts.js'
 import type { Answer, Measured, Summary } from '../report/report-data.js'
 import type { Costs, LoadResult } from '../result.js'
+import { factorsOf, nodeCpuText } from './dilation.js'
 import { counted, downedText, impactText, namesText, unitsText, wholeText } from './format.js'
 import { headlineOf, type NameOf } from './headline.js'
 
@@ -43,7 +45,10 @@ function callImpactCard(results: readonly LoadResult[], nameOf: NameOf): Answer 
   const details = sorted.map((result) => {
     const { noticedMs, during, after } = result.users!
     const calls = counted(during.calls + after.calls, 'call')
-    const wait = `max latency ${timeText(Math.max(during.maxMs, after.maxMs))}`
+    const wait =
+      factorsOf([result]).length > 0
+        ? 'latencies are not valid in dilated time'
+        : `max latency ${timeText(Math.max(during.maxMs, after.maxMs))}`
     if (noticedMs === 0) return `${nameOf(result)}: none of ${calls} affected; ${wait}`
     return `${nameOf(result)}: ${timeText(noticedMs)}; ${impactText(during, after)} of ${calls}; ${wait}`
   })
@@ -95,6 +100,7 @@ function costCard(all: readonly LoadResult[], nameOf: NameOf): Answer {
   const costliest = sorted.at(-1)!
   const shareOf = ({ cpuMsPerNodeSecond }: Costs): string =>
     `${countText(cpuMsPerNodeSecond / 10)} % of a core`
+  const busiest = busiestOf(own.map(({ line }) => line.busiestNode))
   const details = [
     baseline.atRest === undefined
       ? `in ${nameOf(baseline)}`
@@ -103,6 +109,7 @@ function costCard(all: readonly LoadResult[], nameOf: NameOf): Answer {
     ...(costliest.line.cpuMsPerNodeSecond > costs.cpuMsPerNodeSecond
       ? [`peak ${shareOf(costliest.line)}, in ${nameOf(costliest)}`]
       : []),
+    ...(busiest === undefined ? [] : [`busiest node: ${nodeCpuText(busiest)}`]),
   ]
   const answer = `${shareOf(costs)}, ${countText(costs.rssKiBPerNode / 1024)} MiB`
   return { question, answer, details, isBad: false }

@@ -27,8 +27,11 @@ export class CallSource {
   private openCalls = 0
   private onIdle: (() => void) | undefined
 
-  /** `lines` is keyed by flow name. */
-  constructor(readonly lines: ReadonlyMap<string, FlowClient>) {}
+  /** `lines` is keyed by flow name. `enter` charges the CPU time of a call to the node. */
+  constructor(
+    readonly lines: ReadonlyMap<string, FlowClient>,
+    readonly enter = () => {},
+  ) {}
 
   note(change: 1 | -1): void {
     this.openCalls += change
@@ -114,6 +117,7 @@ export class Callers {
       return journal.failed(flow.name, dueMs, overdueMs, source === undefined ? 'noMember' : 'tooManyOpen')
     this.openCalls += 1
     source.note(1)
+    source.enter()
     try {
       const outcome = await source.lines
         .get(flow.name)!

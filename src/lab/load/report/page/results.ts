@@ -7,7 +7,9 @@ import { outcomeText, settingText } from '../../verdicts/format.js'
 import type { LoadReport } from '../report-data.js'
 import { numbers, table } from './table.js'
 
-type Figure = { [K in keyof LoadLine]-?: LoadLine[K] extends number | null ? K : never }[keyof LoadLine]
+type Figure = {
+  [K in keyof LoadLine]-?: LoadLine[K] extends number | null | undefined ? K : never
+}[keyof LoadLine]
 
 const LABEL_COLUMNS: readonly Column<LoadResult>[] = [
   { heading: 'Scenario', text: ({ line }) => line.scenario },
@@ -48,6 +50,26 @@ export function costsTable(results: readonly LoadResult[]): HTMLElement[] {
     metricColumn('Descriptors', 'fdsPerNode', countText, 'per node'),
     metricColumn('Event loop lag', 'loopLagP99Ms', timeText, 'p99 in the worst process'),
   ])
+}
+
+export function dilationTable(results: readonly LoadResult[]): HTMLElement[] {
+  const cpu =
+    (name: 'cpuMsPerSecond' | 'peakCpuMsPerSecond') =>
+    ({ line }: LoadResult) =>
+      line.busiestNode?.[name] ?? Number.NaN
+  return table(
+    'Both times, and the busiest node',
+    results.filter(({ line }) => line.dilation !== undefined),
+    [
+      ...LABEL_COLUMNS,
+      metricColumn('Factor', 'dilation', String),
+      metricColumn('Cluster time', 'clusterMs', timeText),
+      metricColumn('Real time', 'realMs', timeText),
+      { heading: 'Busiest node', text: ({ line }) => line.busiestNode?.nodeId ?? '' },
+      numbers('Its CPU ms/s', cpu('cpuMsPerSecond'), countText),
+      numbers('In its busiest second', cpu('peakCpuMsPerSecond'), countText),
+    ],
+  )
 }
 
 export function setupTables({ settings, flows, hosts }: LoadReport): HTMLElement[] {

@@ -1,0 +1,81 @@
+/**
+ * Tracks for which node the event loop works. A callback belongs to the node that registered it. Async hooks
+ * show that for timers, promises and Node.js sockets. The addon and the handlers' backlog call back without
+ * them, so this module wraps those two. Production nodes therefore need no instrumentation.
+ */
+import { createHook, executionAsyncResource } from 'node:async_hooks'
+import { Backlog, type Work } from '../../../messaging/dispatch/backlog.js'
+import type { Addon } from '../../../transport/native/addon.js'
+import { loadAddon } from '../../../transport/native/load.js'
+import { type CpuAccount, CpuAccounts } from './cpu-accounts.js'
+
+const ACCOUNT = Symbol('account')
+type Owned = { [ACCOUNT]?: CpuAccount }
+
+/** Must be called before the first node starts, and only once in a process. */
+export function trackNodeCpu(): CpuAccounts {
+  const addon = loadAddon()
+  const accounts = new CpuAccounts({ cpuMs: addon.threadCpuMs, nowMs: () => performance.now() })
+  createHook({
+    init(_id, _type, _trigger, resource: Owned) {
+      resource[ACCOUNT] = accounts.current
+    },
+    before() {
+      accounts.enter((executionAsyncResource() as Owned)[ACCOUNT] ?? accounts.current)
+    },
+  }).enable()
+  trackAddon(addon, accounts)
+  trackBacklog(accounts)
+  return accounts
+}
+
+function bound(accounts: CpuAccounts, task: () => void): () => void {
+  const account = accounts.current
+  return () => {
+    accounts.enter(account)
+    task()
+  }
+}
+
+function trackAddon(addon: Addon, accounts: CpuAccounts): void {
+  class NativeTransport extends addon.NativeTransport {
+    override start(ring: ArrayBuffer, onWake: () => void): boolean {
+      return super.start(ring, bound(accounts, onWake))
+    }
+  }
+  Object.assign(addon, { NativeTransport })
+  const { lanes } = addon
+  const { start, attach, destroy } = lanes
+  const owners = new Map<number, CpuAccount>()
+  lanes.attach = (index) => {
+    owners.set(index, accounts.current)
+    attach(index)
+  }
+  lanes.destroy = (index) => {
+    owners.delete(index)
+    destroy(index)
+  }
+  lanes.start = (buffer, onEvent) => {
+    const first = accounts.current
+    // All nodes share the async resource that `start` creates.
+    accounts.enter(accounts.overhead)
+    start(buffer, (index, event, bytes) => {
+      accounts.enter(owners.get(index) ?? accounts.overhead)
+      return onEvent(index, event, bytes)
+    })
+    accounts.enter(first)
+  }
+}
+
+function trackBacklog(accounts: CpuAccounts): void {
+  const { add, continueLater } = Backlog.prototype
+  const known = new WeakSet<Work>()
+  Backlog.prototype.add = function (work) {
+    if (!known.has(work)) work.run = bound(accounts, work.run.bind(work))
+    known.add(work)
+    add.call(this, work)
+  }
+  Backlog.prototype.continueLater = function (task) {
+    continueLater.call(this, bound(accounts, task))
+  }
+}

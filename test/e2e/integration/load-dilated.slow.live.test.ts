@@ -1,0 +1,70 @@
+/** Runs `skein load --dilate` with real processes. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { freePorts } from '../../../src/lab/live/free-ports.js'
+import type { LoadLine } from '../../../src/lab/load/result.js'
+import { nativeAvailable } from '../../../src/transport/native/load.js'
+import { SkeinProcess } from '../../cli/process.js'
+import { folderForFile } from '../../support/folders.js'
+
+const root = folderForFile()
+
+/** Writes a program that can call `burn`, which uses CPU time at any factor. */
+function program(name: string, text: string): string {
+  const burn = `const cpuMs = () => (process.cpuUsage().user + process.cpuUsage().system) / 1000
+    const burn = (ms) => { for (const end = cpuMs() + ms; cpuMs() < end; ); }\n`
+  writeFileSync(join(root, name), burn + text)
+  return join(root, name)
+}
+
+describe.runIf(process.platform === 'linux' && nativeAvailable())(
+  'skein load --dilate',
+  { timeout: 400_000 },
+  () => {
+    const FLAGS = ['load', '--nodes', '3', '--processes', '1', '--rest', '1', '--json']
+
+    it('charges a handler to its node, also on a remote host', async () => {
+      const listen = `127.0.0.1:${(await freePorts(1))[0]}`
+      const busy = program(
+        'handler.mjs',
+        `export function setup(cluster, { count, dilation }) {
+        count('factors', dilation)
+        cluster.handle('work', () => burn(20))
+      }
+      const call = (cluster) => Promise.all([1, 2, 3, 4].map(() => cluster.request('node-2', 'work', '')))
+      export const traffic = { work: { perSecond: 8, call } }`,
+      )
+      const host = new SkeinProcess(['load', '--host', listen])
+      const run = new SkeinProcess([
+        ...FLAGS,
+        '--dilate',
+        '3',
+        '--program',
+        busy,
+        '--hosts',
+        '1',
+        '--listen',
+        listen,
+      ])
+      expect(await Promise.all([run.ended, host.ended]), run.stderr.join('\n')).toEqual([0, 0])
+      const form = run.json[0] as unknown as Required<LoadLine>
+      expect(form).toMatchObject({ dilation: 3, counts: { factors: 9 }, busiestNode: { nodeId: 'node-2' } })
+      expect(form.realMs / form.clusterMs).toBeCloseTo(3)
+      // A host that ran in real time, or a wrong clock offset, would put convergence outside the scenario.
+      expect(form.lastMs).toBeLessThan(form.clusterMs)
+      expect(form.lastMs).toBeGreaterThan(0)
+    })
+
+    it('starts an overloaded test again, and warns of the node that needs more than a core', async () => {
+      const busy = program(
+        'timer.mjs',
+        'export default (_, { index }) => index === 1 && setTimeout(burn, 300, 1300)',
+      )
+      const run = new SkeinProcess([...FLAGS, '--dilate', 'auto', '--program', busy])
+      expect(await run.ended, run.stderr.join('\n')).toBe(0)
+      expect(run.json).toMatchObject([{ scenario: 'form', busiestNode: { nodeId: 'node-1' } }])
+      expect(run.stderr.join('\n')).toMatch(/At 1x, form overloaded.*node-1 would need more than one core/s)
+    })
+  },
+)
