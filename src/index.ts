@@ -217,12 +217,14 @@ export type {
   SingletonOptions,
 } from './services/units/singleton.js'
 export type {
+  AlarmTime,
   StatefulEntityContext,
   StatefulHostOptions,
   StatefulShardedOptions,
   StatefulSingletonOptions,
   StateOptions,
 } from './services/units/state/options.js'
+export type { DeepReadonly } from './services/units/state/read-only.js'
 export type { UnitAnswer, UnitContext } from './services/units/unit.js'
 export type * from './subpaths/deprecated-types.js'
 export type {

@@ -21,6 +21,7 @@ import type { Membership } from '../cluster/membership.js'
 import type { NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { ResolvedOptions } from '../cluster/options/member-options.js'
 import type { UniqueAddress } from '../core/model/address.js'
+import type { Fixed } from '../messaging/codecs/message-type.js'
 import { callable, oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { contextNeutral } from '../platform/async-context.js'
@@ -58,8 +59,9 @@ import type {
   StatefulHostOptions,
   StatefulShardedOptions,
   StatefulSingletonOptions,
+  WithSchema,
 } from '../services/units/state/options.js'
-import { entitiesWithState, hasState, unitWithState } from '../services/units/state/stateful.js'
+import { hasState, unitWithState } from '../services/units/state/stateful.js'
 import type { CertificateOptions } from '../transport/transport.js'
 import { LazyServices } from './lazy-services.js'
 
@@ -98,6 +100,11 @@ export interface Cluster extends TopicSource, Membership {
    * unit has no owner. Throws `ERR_SKEIN_INVALID_OPTION`.
    */
   unit(name: string): Unit
+  /** Runs a job whose persistent `state` has the type of its `schema`. */
+  host<State extends object>(
+    name: string,
+    options: WithSchema<State, StatefulHostOptions<Fixed<State>>>,
+  ): HostedUnit & UnitCalls
   /** Runs a job with a persistent, typed `state` on this node. Otherwise like the overload with `snapshot`. */
   host<State extends object>(name: string, options: StatefulHostOptions<State>): HostedUnit & UnitCalls
   /**
@@ -111,6 +118,11 @@ export interface Cluster extends TopicSource, Membership {
     name: string,
     options: StatefulHostOptions<State & object> | HostOptions<State>,
   ): HostedUnit & UnitCalls
+  /** Runs one instance in the cluster, whose persistent `state` has the type of its `schema`. */
+  singleton<State extends object>(
+    name: string,
+    options: WithSchema<State, StatefulSingletonOptions<Fixed<State>>>,
+  ): HostedUnit & UnitCalls
   /** Runs one instance in the cluster, with a persistent, typed `state`. Throws like `host`. */
   singleton<State extends object>(
     name: string,
@@ -123,6 +135,11 @@ export interface Cluster extends TopicSource, Membership {
     name: string,
     definition: StatefulSingletonOptions<State> | SingletonDefinition | SingletonHandler,
   ): SingletonHandle & UnitCalls
+  /** Distributes entities whose persistent `state` has the type of their `schema`. */
+  sharded<State extends object>(
+    name: string,
+    options: WithSchema<State, StatefulShardedOptions<Fixed<State>>>,
+  ): Sharded
   /**
    * Distributes entities over the nodes that declare this name, one instance per id. Give them a persistent,
    * typed `state`, or a `factory`. Throws like `host`.
@@ -299,15 +316,15 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   host(name: string, given: object): HostedUnit & UnitCalls {
     this.refuseIfEnded()
-    const options = hasState(given) ? unitWithState('host', name, given) : given
-    return this.#withCalls(host(this.#services.units, name, options as HostOptions<unknown>))
+    const { units } = this.#services
+    if (hasState(given)) return this.#withCalls(unitWithState(units, 'host', name, given))
+    return this.#withCalls(host(units, name, given as HostOptions<unknown>))
   }
 
   singleton(name: string, given: object): HostedUnit & UnitCalls {
     this.refuseIfEnded()
     const { units } = this.#services
-    if (hasState(given))
-      return this.#withCalls(host(units, name, unitWithState('singleton', name, given), 'oldest'))
+    if (hasState(given)) return this.#withCalls(unitWithState(units, 'singleton', name, given))
     return this.#withCalls(singleton(units, name, given as SingletonDefinition) as HostedUnit)
   }
 
@@ -323,9 +340,7 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   sharded(name: string, given: object): Sharded {
     this.refuseIfEnded()
-    const options = hasState(given)
-      ? entitiesWithState(name, given as StatefulShardedOptions<object>)
-      : (given as ShardedOptions)
+    const options = given as ShardedOptions | StatefulShardedOptions<object>
     const { directory, snapshots } = this
     const stored = {
       directory,

@@ -6,7 +6,7 @@ export type NowOrLater<T> = T | Promise<T>
 export function whenDone<T, R>(
   task: () => T | PromiseLike<T>,
   onValue: (value: T) => NowOrLater<R>,
-  onError: (error: unknown) => NowOrLater<never>,
+  onError: (error: unknown) => NowOrLater<NoInfer<R>>,
 ): NowOrLater<R> {
   let result: T | PromiseLike<T>
   try {
@@ -17,4 +17,9 @@ export function whenDone<T, R>(
   if (typeof result === 'string' || typeof (result as Partial<PromiseLike<T>> | null)?.then !== 'function')
     return onValue(result as T)
   return Promise.resolve(result).then(onValue, onError)
+}
+
+/** Like `value.then(next)`, but synchronous unless `value` is a promise. */
+export function andThen<T, R>(value: NowOrLater<T>, next: (value: T) => NowOrLater<R>): NowOrLater<R> {
+  return value instanceof Promise ? value.then(next) : next(value)
 }

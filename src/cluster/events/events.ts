@@ -229,6 +229,17 @@ export type ShellEvent =
       readonly reason: 'notRemembered' | 'noSnapshot' | 'notPersisted' | 'starting'
     }
   /**
+   * A stored state does not fit its declaration. Emitted once per declared name, reason and field.
+   * - `missing`: it lacks fields of the initial state, and does not record whether a handler deleted them.
+   * - `dropped`: a write is about to drop stored fields that the schema omits.
+   */
+  | {
+      readonly type: 'stateMismatch'
+      readonly unit: string
+      readonly reason: 'missing' | 'dropped'
+      readonly fields: readonly string[]
+    }
+  /**
    * This node's incarnation ended for `reason`. The node joins again after `delayMs` as incarnation `uid`,
    * and its member list is empty until `rejoined`. The reason `closed` means that the previous join failed.
    */

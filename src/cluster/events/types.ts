@@ -27,6 +27,7 @@ const TYPES: Readonly<Record<ShellEventType, true>> = {
   unitStopped: true,
   unitFailed: true,
   saveIgnored: true,
+  stateMismatch: true,
   rejoining: true,
   rejoined: true,
   closed: true,

@@ -39,6 +39,7 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   storageFault: {},
   closed: { key: ({ cutOff }) => cutOff !== undefined && 'cutOff' },
   saveIgnored: { key: ({ reason }) => reason },
+  stateMismatch: { key: ({ unit, reason, fields }) => `${unit} ${reason} ${fields}` },
   laneStalled: { key: ({ cause }) => cause },
   shortage: { key: ({ resource }) => resource },
   snapshotMissing: { key: ({ isAccepted }) => !isAccepted && 'waiting' },

@@ -142,6 +142,7 @@ export function eventText(event: ShellEvent): EventText {
     case 'unitStopped':
     case 'unitFailed':
     case 'saveIgnored':
+    case 'stateMismatch':
       return workText(event)
     case 'authorityWaits':
     case 'authorityRestored':
@@ -243,6 +244,7 @@ function workText(
         | 'unitStopped'
         | 'unitFailed'
         | 'saveIgnored'
+        | 'stateMismatch'
     }
   >,
 ): EventText {
@@ -253,6 +255,12 @@ function workText(
     }
     case 'saveIgnored':
       return warn(`save() of ${event.unit} has stored nothing: ${SAVE_REMEDIES[event.reason]}`)
+    case 'stateMismatch':
+      return warn(
+        event.reason === 'missing'
+          ? `the stored state of ${event.unit} lacks ${event.fields.join(', ')}, which a handler may have deleted, so skein adds nothing. If a field is new, give it a default in the schema, or set version and migrate`
+          : `a write to ${event.unit} drops the stored ${event.fields.join(', ')}, which this release's schema omits. Add each field to the schema, or raise version to drop it on purpose`,
+      )
     case 'snapshotConflict': {
       const { unit, kept, other } = event
       return warn(

@@ -77,11 +77,21 @@ export function codingOf<Value, Given>(
       stringify === undefined ? encodeValue(codec, topic, value) : Buffer.from(stringify(value)),
     read: (bytes, refuse) => {
       const value = decode(codec, bytes, refuse)
-      if (schema === undefined) return value as Value
-      const result = schema.validate(value)
-      return isThenable(result) ? result.then((late) => checked(late, refuse)) : checked(result, refuse)
+      return schema === undefined ? (value as Value) : validate(schema, value, refuse)
     },
   }
+}
+
+/** Returns the schema's output, or throws the error from `refuse`. */
+export function validate<Value>(
+  schema: StandardSchema<unknown, Value>['~standard'],
+  value: unknown,
+  refuse: Refuse,
+): Value | Promise<Value> {
+  const result = schema.validate(value)
+  return isThenable(result)
+    ? Promise.resolve(result).then((late) => checked(late, refuse))
+    : checked(result, refuse)
 }
 
 function stringifyFor(topic: string, value: unknown): string {

@@ -11,11 +11,13 @@ import {
 } from '../../messaging/codecs/message-type.js'
 import { payloadOf } from '../../messaging/codecs/shape.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
-import { callable } from '../../options/checks.js'
+import { callable, flag } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { Reader } from '../../options/reader.js'
 import type { NowOrLater } from '../../platform/now-or-later.js'
 import { withInPlace } from './delivery/in-place.js'
 import { splitName } from './delivery/protocol.js'
+import { type DeepReadonly, markReadOnly } from './state/read-only.js'
 import type { UnitAnswer, UnitContext } from './unit.js'
 
 /** A message type with its handler, for `dispatch`. `Given` lists the handler's arguments after the value. */
@@ -24,7 +26,16 @@ export interface MessageCase<Given extends unknown[] = []> {
   readonly type: MessageType
   /** Receives only values that `type` has validated. */
   readonly handler: (value: never, ...given: Given) => unknown
+  /** True if the handler does not modify the state. */
+  readonly readOnly?: boolean | undefined
 }
+
+/** The arguments of a handler after the value. With `ReadOnly`, it cannot modify the state. */
+type HandlerArguments<Given extends unknown[], ReadOnly> = [ReadOnly] extends [true]
+  ? Given extends [infer State, infer Context]
+    ? [state: DeepReadonly<State>, context: Context]
+    : Given
+  : Given
 
 /**
  * Pairs a message type with a handler, for `dispatch`. The handler's result is the response. It receives
@@ -34,9 +45,24 @@ export interface MessageCase<Given extends unknown[] = []> {
 export function on<In, Answered, Given extends unknown[] = []>(
   type: Handleable<In, Answered>,
   handler: (value: In, ...given: Fixed<Given>) => Fixed<Answered> | Promise<Fixed<Answered>>,
-): MessageCase<Given> {
+): MessageCase<Given>
+/** With `readOnly: true`, the handler must not modify the state, and skein does not serialize it afterwards. */
+export function on<In, Answered, Given extends unknown[] = [], ReadOnly extends boolean = false>(
+  type: Handleable<In, Answered>,
+  handler: (
+    value: In,
+    ...given: Fixed<HandlerArguments<Given, ReadOnly>>
+  ) => Fixed<Answered | DeepReadonly<Answered>> | Promise<Fixed<Answered | DeepReadonly<Answered>>>,
+  options: { readonly readOnly?: ReadOnly | undefined },
+): MessageCase<Given>
+export function on(
+  type: Handleable<unknown, unknown>,
+  handler: AnyCase['handler'],
+  options: object = {},
+): AnyCase {
   callable()(handler, 'handler')
-  return { type: typeOf(type), handler }
+  const readOnly = new Reader(options, '', ['readOnly']).optional('readOnly', flag, false)
+  return { type: typeOf(type), handler, readOnly }
 }
 
 /** The arguments of `handle` other than the bytes. */
@@ -67,10 +93,15 @@ export function dispatch<Args extends unknown[] = [bytes: Uint8Array]>(
 ): (...args: Args) => UnitAnswer | Promise<UnitAnswer> {
   const byTopic = tableOf(cases as readonly unknown[] as readonly AnyCase[])
   const canBorrow = cases.every(({ type }) => type.input.borrows === false)
-  return withInPlace<(...args: Args) => NowOrLater<UnitAnswer>>(
+  const handle = withInPlace<(...args: Args) => NowOrLater<UnitAnswer>>(
     (...args) => callCase(byTopic, args, answerOf),
     canBorrow ? (...args) => callCase(byTopic, args, payloadAnswerOf) : undefined,
   )
+  markReadOnly(
+    handle,
+    cases.flatMap(({ type, readOnly }) => (readOnly ? type.topic : [])),
+  )
+  return handle
 }
 
 function callCase(

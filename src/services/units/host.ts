@@ -80,20 +80,29 @@ const isFunction = callable()
 const interval = integer(10, 86_400_000)
 const delayCheck = integer(0, 86_400_000)
 
-/** With the placement `oldest`, the unit is a persisted singleton. */
-export function host<State>(
-  units: UnitService,
-  name: string,
-  options: HostOptions<State>,
-  placement: 'home' | 'oldest' = 'home',
-): HostedUnit {
+export function host<State>(units: UnitService, name: string, options: HostOptions<State>): HostedUnit {
   for (const method of ['create', 'snapshot', 'restore'] as const) isFunction(options?.[method], method)
   for (const method of ['run', 'handle', 'stop'] as const)
     if (options[method] !== undefined) isFunction(options[method], method)
   // A class instance may have additional properties.
   if (Object.getPrototypeOf(options) === Object.prototype) refuseUnknownKeys(options, KEYS, '')
+  return offerPersisted(units, name, 'home', options, startOf(options))
+}
+
+/** With the placement `oldest`, the unit is a persisted singleton. */
+export function offerPersisted(
+  units: UnitService,
+  name: string,
+  placement: 'home' | 'oldest',
+  options: Pick<HostOptions<unknown>, 'standBy' | 'intervalMs' | 'abandonAfterMs'>,
+  start: UnitProgram['start'],
+): HostedUnit {
+  const intervalMs = interval(options.intervalMs ?? UNIT_LIMITS.snapshotIntervalMs, 'intervalMs')
   const standBy = standByOf(options.standBy ?? false)
-  units.offer({ group: name, placement, shards: 0, standBy }, programOf(options))
+  units.offer(
+    { group: name, placement, shards: 0, standBy },
+    { isPersisted: true, intervalMs, abandonAfterMs: abandonTimeOf(options), start },
+  )
   return handleOf(units, name)
 }
 
@@ -117,25 +126,19 @@ export function abandonTimeOf({ abandonAfterMs }: { readonly abandonAfterMs?: nu
   return abandonAfterMs === undefined ? undefined : interval(abandonAfterMs, 'abandonAfterMs')
 }
 
-function programOf<State>(options: HostOptions<State>): UnitProgram {
-  const intervalMs = interval(options.intervalMs ?? UNIT_LIMITS.snapshotIntervalMs, 'intervalMs')
-  return {
-    isPersisted: true,
-    intervalMs,
-    abandonAfterMs: abandonTimeOf(options),
-    start: async (context, snapshot) => {
-      const state =
-        snapshot === undefined ? await options.create(context) : await options.restore(snapshot, context)
-      const { handle, stop } = options
-      return {
-        handle:
-          handle &&
-          wrapHandler(handle, (inner) => (bytes: Uint8Array) => inner.call(options, state, bytes, context)),
-        snapshot: () => options.snapshot(state),
-        work: options.run?.(state, context),
-        stop: stop && (() => stop.call(options, state)),
-      }
-    },
+function startOf<State>(options: HostOptions<State>): UnitProgram['start'] {
+  return async (context, snapshot) => {
+    const state =
+      snapshot === undefined ? await options.create(context) : await options.restore(snapshot, context)
+    const { handle, stop } = options
+    return {
+      handle:
+        handle &&
+        wrapHandler(handle, (inner) => (bytes: Uint8Array) => inner.call(options, state, bytes, context)),
+      snapshot: () => options.snapshot(state),
+      work: options.run?.(state, context),
+      stop: stop && (() => stop.call(options, state)),
+    }
   }
 }
 

@@ -64,6 +64,12 @@ export const UNIT_LIMITS = {
   entityTurnMs: 5000,
   /** Entities that a shard starts, serializes or stops without a pause. */
   sliceEntities: 128,
+  /** Idle entities with a typed state that the shards of one name together serialize per interval, by default. */
+  idlePolls: 256,
+  /** How often a waiting alarm reads the wall clock again, which may have been set meanwhile. */
+  alarmCheckMs: 600_000,
+  /** Fields that the `stateMismatch` events of one declaration name. */
+  mismatchesMax: 64,
   /** How long a shard may drain before a handoff. */
   drainMs: 500,
   /** A shard is saved without its slow entities after `intervalMs` divided by this. */

@@ -164,6 +164,10 @@ export class UnitService {
     })
   }
 
+  get runtime(): ServiceRuntime {
+    return this.#parts.runtime
+  }
+
   get clock(): ShellClock {
     return this.#parts.runtime.clock
   }

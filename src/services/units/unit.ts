@@ -5,6 +5,7 @@ import type { MessageHeaders } from '../../messaging/headers.js'
 import type { MessageContext } from '../../messaging/types.js'
 import type { SaveKind, UnitState } from './lifecycle/state-writer.js'
 import type { Save } from './save.js'
+import type { TurnResult } from './state/held-response.js'
 
 /** The context of one running instance of a unit. */
 export interface UnitContext {
@@ -55,12 +56,17 @@ export interface RunningUnit {
         refuseLate: RefuseLate,
         headers?: MessageHeaders,
         mayUseInPlace?: boolean,
-      ) => UnitAnswer | Promise<UnitAnswer>)
+      ) => TurnResult | Promise<TurnResult>)
     | undefined
   /** Serializes the state. Called between messages, or by `context.save()`. */
   readonly snapshot?: (() => Uint8Array | Promise<Uint8Array>) | undefined
-  /** An alternative to `snapshot`: the unit saves itself through the `saveState` argument of `start`. */
-  readonly save?: (() => Promise<number | undefined>) | undefined
+  /**
+   * An alternative to `snapshot`: the unit saves itself through the `saveState` argument of `start`. `inTurn`
+   * runs a task between messages.
+   */
+  readonly save?:
+    | ((kind: SaveKind, inTurn: (task: () => Promise<void>) => Promise<void>) => Promise<number | undefined>)
+    | undefined
   /** The background work. It should resolve soon after the signal aborts. */
   readonly work?: Promise<void> | undefined
   readonly stop?: (() => void | Promise<void>) | undefined

@@ -32,6 +32,7 @@ export function shard(
   const writer = new StateWriter({ fence: 1, snapshot: undefined, save, discard: async () => {} })
   const entities = new Entities(factory, context, statesIn(kept), {
     clock,
+    dateMs: () => clock.nowMs(),
     saveState: (state) => writer.save(state),
     intervalMs: INTERVAL_MS,
     passivateAfterMs,

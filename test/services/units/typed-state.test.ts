@@ -221,6 +221,44 @@ function inferredTypes(node: Cluster): void {
     run: (cart) => void expectTypeOf(cart.items).toEqualTypeOf<string[]>(),
     handle: dispatch(on(add, (item, cart, { fence }) => cart.items.push(item) + fence)),
   })
+  const Order = z.object({
+    status: z.enum(['new', 'paid']),
+    items: z.array(z.string()),
+    at: z.number().nullable(),
+  })
+  node.sharded('orders', {
+    state: { status: 'new', items: [], at: null },
+    schema: Order,
+    start: (order) => expectTypeOf(order).toEqualTypeOf<z.infer<typeof Order>>(),
+    handle: dispatch(
+      on(clear, (_, order) => void expectTypeOf(order).toEqualTypeOf<z.infer<typeof Order>>()),
+      on(list, (_, order) => order.items, { readOnly: true }),
+      // @ts-expect-error the state is read-only
+      on(add, (item, order) => order.items.push(item), { readOnly: true }),
+      on(add, (item, order, { fence }) => order.items.push(item) + fence, { readOnly: false }),
+    ),
+  })
+  node.singleton('order', {
+    schema: Order,
+    state: { status: 'new', items: [], at: null },
+    handle: dispatch(
+      on(clear, (_, order) => void expectTypeOf(order).toEqualTypeOf<z.infer<typeof Order>>()),
+    ),
+  })
+  node.host('order', {
+    state: (id: string) => ({ status: 'new' as const, items: [id], at: null }),
+    schema: Order,
+    handle: dispatch(
+      on(clear, (_, order) => void expectTypeOf(order).toEqualTypeOf<z.infer<typeof Order>>()),
+    ),
+  })
+  node.sharded('tickets', {
+    state: { status: 'new', cents: 0 },
+    schema: z.object({ status: z.enum(['new', 'paid']), cents: z.number() }),
+    handle: dispatch(on(clear, (_, { status }) => void expectTypeOf(status).toEqualTypeOf<'new' | 'paid'>())),
+  })
+  // @ts-expect-error the enum has no such value
+  node.singleton('order', { state: { status: 'lost', items: [], at: null }, schema: Order })
   // @ts-expect-error the initial state does not match the schema
   node.singleton('cart', { state: { items: [1] }, schema: Cart })
   expectTypeOf(node.singleton('cart', { state: {} }).request(list)).toEqualTypeOf<Promise<string[]>>()

@@ -82,7 +82,8 @@ export class StateWriter {
     next.state = state
     next.revision = revision
     next.isExplicit ||= kind === 'explicit'
-    return isNew ? next.done : next.done.then(() => undefined)
+    // Each caller waits for the same number of steps, so they resume in order.
+    return next.done.then((version) => (isNew ? version : undefined))
   }
 
   #queueWrite(state: UnitState, kind: SaveKind): Promise<number | undefined> {

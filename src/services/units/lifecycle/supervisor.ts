@@ -26,6 +26,7 @@ import { Mailbox } from '../delivery/mailbox.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { type IgnoredReason, NOT_STORED, reportIgnoredSave, withReceipt } from '../save.js'
 import { Drain } from '../sharding/handoff-drain.js'
+import { released } from '../state/held-response.js'
 import type { RefuseLate, RunningUnit, SaveState, UnitAnswer, UnitContext, UnitProgram } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 import { abandoned, isCode, responseWithheld, STARTING, saveFenced } from './errors.js'
@@ -170,7 +171,9 @@ export class UnitSupervisor {
     }
     this.#drain.enter()
     const inTurn =
-      unit.isConcurrent === true ? answer : () => this.#mailbox.message(bytes.length, refuseLate, answer)
+      unit.isConcurrent === true
+        ? (answer as () => NowOrLater<UnitAnswer>)
+        : () => released(this.#mailbox.message(bytes.length, refuseLate, answer), this.name)
     return whenDone(inTurn, this.#onAnswer, this.#onFailure)
   }
 
@@ -203,7 +206,7 @@ export class UnitSupervisor {
   ): Promise<number | undefined> {
     if (incarnation === undefined) return undefined
     const { unit, writer } = incarnation
-    if (unit.save !== undefined) return unit.save()
+    if (unit.save !== undefined) return unit.save(kind, take)
     const { snapshot } = unit
     if (writer === undefined || snapshot === undefined) return undefined
     let written: Promise<number | undefined> | undefined

@@ -22,6 +22,8 @@ interface Undo {
 }
 
 export class EntityStates implements UnitState {
+  /** Called when the state of an entity is replaced or deleted. */
+  onChange: (id: string, state: State) => void = () => {}
   readonly #clock: ShellClock
   #entries = new Map<string, Entry>()
   #undo: Undo = { entries: new Map(), next: undefined }
@@ -43,6 +45,10 @@ export class EntityStates implements UnitState {
 
   get revision(): number {
     return this.#revision
+  }
+
+  get entries(): Iterable<Entry> {
+    return this.#entries.values()
   }
 
   get running(): Iterable<string> {
@@ -71,15 +77,20 @@ export class EntityStates implements UnitState {
   /** Records the state of a running entity. */
   record(id: string, state: State): void {
     const last = this.#entries.get(id)
-    if (last?.isPassivated === false && isSame(last.state, state)) return
+    if (last?.isPassivated === false && isSameState(last.state, state)) return
     this.#replace(id, last, { id, state: state && new Uint8Array(state), isPassivated: false })
   }
 
   /** Marks the entity as passivated. One without state is removed. */
   passivate(id: string, state: State): void {
+    this.put(id, state && new Uint8Array(state), true)
+  }
+
+  /** Takes over the bytes without a copy. Undefined removes the entity. */
+  put(id: string, state: State, isPassivated: boolean): void {
     const last = this.#entries.get(id)
-    if (last === undefined && state === undefined) return
-    this.#replace(id, last, state && { id, state: new Uint8Array(state), isPassivated: true })
+    if (last !== undefined || state !== undefined)
+      this.#replace(id, last, state && { id, state, isPassivated })
   }
 
   checkpoint(): Checkpoint {
@@ -110,6 +121,7 @@ export class EntityStates implements UnitState {
     this.#adjustTotals(last, -1)
     this.#adjustTotals(next, 1)
     this.#revision += 1
+    if (last?.state !== next?.state) this.onChange(id, next?.state)
   }
 
   #adjustTotals(entry: Entry | undefined, sign: 1 | -1): void {
@@ -123,6 +135,6 @@ export class EntityStates implements UnitState {
   }
 }
 
-function isSame(a: State, b: State): boolean {
+export function isSameState(a: State, b: State): boolean {
   return a === undefined || b === undefined ? a === b : Buffer.compare(a, b) === 0
 }

@@ -5,46 +5,57 @@
 
 import { DeliveryFailure, HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { SkeinError } from '../../../errors.js'
-import { isBytes, isThenable, notBytes, type Payload } from '../../../messaging/bytes.js'
+import type { Payload } from '../../../messaging/bytes.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
-import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import { andThen, type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import type { ShellClock } from '../../../time/clock.js'
 import { withTimeout } from '../../../time/with-timeout.js'
 import { inSlices, type Priority, visitAll } from '../../snapshots/changes/slices.js'
-import { type HeaderContext, withHeaders } from '../delivery/current-message.js'
+import { SNAPSHOT_LIMITS } from '../../snapshots/limits.js'
+import { withHeaders } from '../delivery/current-message.js'
 import { inPlaceOf } from '../delivery/in-place.js'
 import { Mailbox } from '../delivery/mailbox.js'
 import { readEntityMessage } from '../delivery/protocol.js'
 import { abandoned } from '../lifecycle/errors.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { type IgnoredReason, NOT_STORED, withReceipt } from '../save.js'
+import type { IgnoredReason } from '../save.js'
+import { HeldResponse, released, type TurnResult } from '../state/held-response.js'
+import { SaveGate } from '../state/save-gate.js'
+import { alarmOf } from '../state/stored-record.js'
+import type { TypedEntities } from '../state/typed-entity.js'
 import type { RefuseLate, SaveState, UnitContext } from '../unit.js'
 import { topicOf } from '../unit-names.js'
-import type { Entity, EntityContext, EntityFactory } from './entity.js'
+import { Alarms } from './alarms.js'
+import type { EntityFactory } from './entity.js'
+import { EntityInstance, type InstancePorts, type RunningEntity } from './entity-instance.js'
 import { answerQuery, type EntityInfo } from './entity-list.js'
 import type { EntityStates } from './entity-states.js'
 import { IdleTracker } from './idle-tracker.js'
 
 /** An entity that is starting, running or stopping. */
-interface Resident {
-  readonly id: string
-  readonly mailbox: Mailbox
-  entity: Entity | undefined
-  /** The context that was passed to the factory. */
-  context: HeaderContext | undefined
-  /** The numbers of the last requested and the last recorded snapshot, which may complete out of order. */
-  lastRequested: number
-  lastRecorded: number
+class Resident {
+  /** The latest instance that has started. */
+  instance: EntityInstance | undefined
   /** True while a shard snapshot waits for this entity's state. */
-  isAwaited: boolean
-  /** Its last snapshot was undefined. */
-  isStateless?: boolean
+  isAwaited = false
+
+  constructor(
+    readonly id: string,
+    readonly mailbox: Mailbox,
+  ) {}
+
+  /** Undefined unless it is running. */
+  get entity(): RunningEntity | undefined {
+    return this.instance?.entity
+  }
 }
 
 export interface EntityPorts {
   readonly clock: ShellClock
+  /** The wall clock, for alarms. */
+  readonly dateMs: () => number
   /** Persists the shard. Undefined unless `remember` is true. */
   readonly saveState: SaveState | undefined
   /** Other members that have the shard's snapshot. */
@@ -53,8 +64,8 @@ export interface EntityPorts {
   readonly intervalMs: number
   /** Undefined disables idle passivation. */
   readonly passivateAfterMs: number | undefined
-  /** If false, periodic snapshots skip entities that have been idle since the last one. */
-  readonly snapshotIdle: boolean
+  /** Whether a periodic snapshot includes the entities that have been idle since the last one, or how many. */
+  readonly snapshotIdle: boolean | number
   /** See `ShardedOptions`. */
   readonly abandonAfterMs?: number | undefined
   /** Whether the entity belongs to this shard. */
@@ -67,12 +78,17 @@ export interface EntityPorts {
 export class Entities {
   readonly #residents = new Map<string, Resident>()
   readonly #states: EntityStates
-  readonly #factory: EntityFactory
+  readonly #factory: EntityFactory | TypedEntities
   readonly #context: UnitContext
   readonly #ports: EntityPorts
   readonly #idle: IdleTracker<Resident>
   /** Entities that have started or had a message since their last snapshot. Undefined without `remember`. */
   readonly #touched: Set<Resident> | undefined
+  readonly #gate: SaveGate | undefined
+  readonly #alarms: Alarms | undefined
+  readonly #instancePorts: InstancePorts
+  /** The entities whose turn it is, if `snapshotIdle` is a number. */
+  #rotation: Iterator<Resident> | undefined
   #isPolling = false
   /** Set after the final snapshot. Later changes are not saved. */
   #isPastFinalSave = false
@@ -83,7 +99,12 @@ export class Entities {
   #abandonIfDue: (() => void) | undefined
 
   /** `states` are those of the shard's last snapshot. */
-  constructor(factory: EntityFactory, context: UnitContext, states: EntityStates, ports: EntityPorts) {
+  constructor(
+    factory: EntityFactory | TypedEntities,
+    context: UnitContext,
+    states: EntityStates,
+    ports: EntityPorts,
+  ) {
     this.#factory = factory
     this.#context = context
     this.#ports = ports
@@ -92,6 +113,23 @@ export class Entities {
     this.#idle = new IdleTracker(ports.clock, ports.passivateAfterMs, (resident) =>
       this.#passivateIfIdle(resident),
     )
+    const { clock, dateMs, saveState, copies, failed, saveIgnored } = ports
+    const gate = saveState && new SaveGate(states, saveState)
+    this.#gate = gate
+    const hasShardStopped = () => this.#hasStopped
+    this.#instancePorts = { context, states, gate, copies, failed, saveIgnored, hasShardStopped }
+    if (typeof factory !== 'function' && factory.hasAlarms)
+      this.#alarms = new Alarms({
+        clock,
+        dateMs,
+        failed,
+        signal: context.signal,
+        fire: (id) => this.#fireAlarm(id),
+      })
+    states.onChange = (id, state) => {
+      gate?.changed(id)
+      this.#alarms?.set(id, alarmOf(state))
+    }
   }
 
   /** Restarts the entities that were running. One that fails is retried with its next message. */
@@ -104,8 +142,48 @@ export class Entities {
         .turn(() => this.#createEntity(resident))
         .catch((error) => this.#ports.failed(id, error))
     })
+    if (this.#alarms !== undefined) await this.#armAlarms(this.#alarms)
     // A slow factory delays only its own entity.
     if (made.length > 0) await this.#waitBriefly(made)
+  }
+
+  #armAlarms(alarms: Alarms): Promise<void> {
+    const arming = visitAll(this.#states.entries, SNAPSHOT_LIMITS.sliceEntries, ({ id, state }) =>
+      alarms.set(id, alarmOf(state)),
+    )
+    return inSlices(arming, this.#ports.clock)
+  }
+
+  async #fireAlarm(id: string): Promise<void> {
+    const resident = this.#residentOf(id)
+    const fire = async () => {
+      // A message ahead in the mailbox may have removed the alarm, or the entity.
+      if (!this.#alarms?.isDue(id)) return undefined
+      const entity = resident.entity ?? (await this.#createEntity(resident))
+      await this.#context.ready()
+      this.#touched?.add(resident)
+      return entity.alarm?.()
+    }
+    const result = await resident.mailbox.turn(fire)
+    if (result instanceof HeldResponse) await result.saved.then(result.respond)
+  }
+
+  /** Resolves with the entity's record, once that is saved. Starts no entity. */
+  async readStored(id: string): Promise<Uint8Array | undefined> {
+    const record = this.#states.of(id)
+    await this.#gate?.whenSaved(id)
+    return record
+  }
+
+  /** Stops the entity after its queued messages, and saves another record. Undefined deletes it. */
+  async replaceStored(id: string, record: Uint8Array | undefined): Promise<void> {
+    const [resident, copy] = [this.#residentOf(id), copyOf(record)]
+    await resident.mailbox.turn(async () => {
+      if (this.#context.signal.aborted) throw new RequestDeclined()
+      await resident.instance?.stop('passivating').catch((error) => this.#ports.failed(id, error))
+      if (this.#gate !== undefined) this.#states.put(id, copy, true)
+    })
+    await this.#gate?.whenSaved(id)
   }
 
   /** Called for each message that is declined because this shard is stopping. */
@@ -132,15 +210,17 @@ export class Entities {
     const { mailbox, entity } = resident
     const inPlace = mayUseInPlace && mailbox.isIdle ? inPlaceOf(entity?.handle) : undefined
     const message = inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
-    return mailbox.message(message.length, refuseLate, () =>
+    const result = mailbox.message(message.length, refuseLate, () =>
       this.#answer(resident, message, refuseLate, headers, inPlace),
     )
+    const answer = typeof this.#factory === 'function' ? result : released(result, this.#context.name, id)
+    return answer as NowOrLater<Payload | undefined>
   }
 
   /** Collects and saves the states that may have changed. See `UnitContext.save`. */
   async save(): Promise<number | undefined> {
-    const { saveState } = this.#ports
-    if (saveState === undefined) return undefined
+    const gate = this.#gate
+    if (gate === undefined) return undefined
     // A stopping shard takes its final snapshot.
     const isLast = this.#context.signal.aborted
     if (isLast) this.#stoppingSinceMs ??= this.#ports.clock.nowMs()
@@ -150,18 +230,32 @@ export class Entities {
         ? undefined
         : this.#collectState(resident, turnMs)
     const { snapshotIdle } = this.#ports
-    const collectsAll = isLast || (snapshotIdle && this.#residents.size <= UNIT_LIMITS.sliceEntities)
+    const collectsAll = isLast || (snapshotIdle === true && this.#residents.size <= UNIT_LIMITS.sliceEntities)
     const touched = new Set(collectsAll ? undefined : this.#touched)
+    if (typeof snapshotIdle === 'number')
+      for (const resident of this.#nextInRotation(snapshotIdle)) touched.add(resident)
     const slow = await this.#beginAll(collectsAll ? this.#residents.values() : touched, collect)
     // Polling all idle entities of a busy node can take long, so the changes of messages do not wait for it.
-    if (snapshotIdle && !collectsAll && !this.#isPolling)
+    if (snapshotIdle === true && !collectsAll && !this.#isPolling)
       slow.push(this.#pollIdle((resident) => (touched.has(resident) ? undefined : collect(resident))))
     const hasAll = slow.length === 0 || (await this.#waitBriefly(slow))
     // Save each state as it arrives, because the node may exit first. The last save retries failures.
-    const save = () => saveState(this.#states, 'automatic')
+    const save = () => gate.saveAll('automatic')
     if (isLast && !hasAll) await Promise.allSettled([save(), ...slow.map((one) => one.then(save))])
     if (isLast) this.#isPastFinalSave = true
     return save()
+  }
+
+  *#nextInRotation(count: number): Generator<Resident> {
+    for (let left = Math.min(count, this.#residents.size); left > 0; ) {
+      this.#rotation ??= this.#residents.values()
+      const next = this.#rotation.next()
+      if (next.done) this.#rotation = undefined
+      else {
+        left -= 1
+        yield next.value
+      }
+    }
   }
 
   async #pollIdle(collect: (resident: Resident) => Promise<void> | undefined): Promise<void> {
@@ -207,7 +301,7 @@ export class Entities {
     this.#idle.end()
     const count = this.#residents.size
     const stops = await this.#beginAll(this.#residents.values(), (resident) =>
-      resident.mailbox.turn(() => stopOne(resident)),
+      resident.mailbox.turn(() => resident.instance?.stop()),
     )
     await this.#stoppedOrAbandoned(Promise.allSettled(stops), count)
     this.#hasStopped = true
@@ -250,15 +344,15 @@ export class Entities {
     message: Uint8Array,
     refuseLate: RefuseLate,
     headers: MessageHeaders,
-    inPlace: Entity['handle'] | undefined,
-  ): NowOrLater<Payload | undefined> {
+    inPlace: RunningEntity['handle'] | undefined,
+  ): NowOrLater<TurnResult> {
     // The sender retries with the shard's next owner.
     if (this.#context.signal.aborted) throw new RequestDeclined()
-    const handle = (entity: Entity) => {
+    const handle = (entity: RunningEntity) => {
       if (this.#hasStopped) throw new RequestDeclined()
       this.#touched?.add(resident)
       const handler = inPlace ?? entity.handle
-      return withHeaders(resident.context!, headers, () => handler.call(entity, message))
+      return withHeaders(resident.instance!.context, headers, () => handler.call(entity, message))
     }
     const startAndHandle = async () => {
       const entity = await this.#createEntity(resident)
@@ -297,70 +391,36 @@ export class Entities {
       this.#residents.delete(id)
       this.#touched?.delete(resident)
     }, this.#ports.clock)
-    const resident: Resident = {
-      id,
-      mailbox,
-      entity: undefined,
-      context: undefined,
-      lastRequested: 0,
-      lastRecorded: 0,
-      isAwaited: false,
-    }
+    const resident: Resident = new Resident(id, mailbox)
     this.#residents.set(id, resident)
     return resident
   }
 
   /** Creates the entity, within a mailbox turn. After a failure, the next message tries again. */
-  async #createEntity(resident: Resident): Promise<Entity> {
-    const { id } = resident
-    const context = this.#contextOf(resident)
+  async #createEntity(resident: Resident): Promise<RunningEntity> {
+    const { id, mailbox } = resident
+    const instance = new EntityInstance(id, mailbox, this.#instancePorts)
     const { clock, abandonAfterMs } = this.#ports
-    const making = this.#factory(id, context, copyOf(this.#states.of(id)))
-    const late = () => abandoned(id, `start within abandonAfterMs (${abandonAfterMs} ms)`)
-    const made = await (abandonAfterMs === undefined
-      ? making
-      : withTimeout(Promise.resolve(making), clock, abandonAfterMs, late))
-    if (typeof made?.handle !== 'function')
-      throw new InvalidOptionError('factory', made, `to return an entity for ${id}, with a method handle`)
-    resident.entity = made
-    resident.context = context
-    this.#touched?.add(resident)
-    if (this.#ports.saveState !== undefined) this.#states.wake(id)
-    return made
-  }
-
-  #contextOf(resident: Resident): EntityContext {
-    const { name, fence, signal, ready } = this.#context
-    return {
-      name,
-      fence,
-      signal,
-      headers: NO_HEADERS,
-      ready,
-      save: withReceipt(() => this.#saveOne(resident), this.#ports.copies),
-      passivate: () => void this.#passivate(resident),
+    const [factory, stored] = [this.#factory, this.#states.of(id)]
+    try {
+      const making: NowOrLater<RunningEntity> =
+        typeof factory === 'function'
+          ? factory(id, instance.context, copyOf(stored))
+          : factory.start(instance, stored)
+      const late = () => abandoned(id, `start within abandonAfterMs (${abandonAfterMs} ms)`)
+      const made = await (abandonAfterMs === undefined
+        ? making
+        : withTimeout(Promise.resolve(making), clock, abandonAfterMs, late))
+      if (typeof made?.handle !== 'function')
+        throw new InvalidOptionError('factory', made, `to return an entity for ${id}, with a method handle`)
+      instance.started(made)
+      resident.instance = instance
+      this.#touched?.add(resident)
+      return made
+    } catch (error) {
+      void instance.stop()
+      throw error
     }
-  }
-
-  /** Bypasses the mailbox, because the entity's handler may await the save. */
-  async #saveOne(resident: Resident): Promise<number | undefined | typeof NOT_STORED> {
-    const { saveState } = this.#ports
-    if (saveState === undefined) return this.#ignoreSave(resident, 'notRemembered')
-    if (resident.context === undefined) return this.#ignoreSave(resident, 'starting')
-    const wasRunning = resident.entity !== undefined
-    // The next message could modify the snapshot before it is copied.
-    resident.mailbox.deferNext()
-    await this.#takeSnapshot(resident)
-    if (this.#hasStopped) throw shardStoppedError(resident.id)
-    // Even without a state, the write records that the entity runs.
-    const version = await saveState(this.#states)
-    if (resident.isStateless) return this.#ignoreSave(resident, 'noSnapshot')
-    return wasRunning ? version : undefined
-  }
-
-  #ignoreSave({ id }: Resident, reason: IgnoredReason): typeof NOT_STORED {
-    this.#ports.saveIgnored(id, reason)
-    return NOT_STORED
   }
 
   /**
@@ -400,49 +460,19 @@ export class Entities {
     }
   }
 
-  /** Takes and records a snapshot. Returns undefined if that was synchronous. */
+  /** Returns undefined if it was synchronous. An entity that changes without messages never counts as idle. */
   #takeSnapshot(resident: Resident): Promise<void> | undefined {
-    if (resident.entity === undefined) return undefined
-    const sequence = ++resident.lastRequested
-    const snapshot = resident.entity.snapshot?.()
-    if (isThenable(snapshot))
-      return Promise.resolve(snapshot).then((state) => this.#recordSnapshot(resident, sequence, state))
-    this.#recordSnapshot(resident, sequence, snapshot)
-    return undefined
-  }
-
-  #recordSnapshot(resident: Resident, sequence: number, snapshot: unknown): void {
-    const { id } = resident
-    if (sequence < resident.lastRecorded) return
-    resident.isStateless = snapshot === undefined
-    if (snapshot === null) {
-      this.#states.passivate(id, undefined)
-      void this.#passivate(resident)
-    } else this.#states.record(id, stateOf(id, snapshot))
-    resident.lastRecorded = sequence
+    const { instance } = resident
+    const keepPolling = () => {
+      if (instance?.entity && instance.state?.changesByItself && this.#ports.snapshotIdle !== false)
+        this.#touched?.add(resident)
+    }
+    return andThen(instance?.collect(), keepPolling) ?? undefined
   }
 
   /** Passivates an entity whose idle time has expired. */
   #passivateIfIdle(resident: Resident): void {
-    if (resident.mailbox.isIdle) void this.#passivate(resident)
-  }
-
-  /** Passivates the entity after its current message. Queued messages go to the next instance. */
-  async #passivate(resident: Resident, isNext = true): Promise<void> {
-    const { id, mailbox, entity } = resident
-    const end = async () => {
-      if (resident.entity === undefined || (entity !== undefined && resident.entity !== entity)) return
-      if (this.#ports.saveState !== undefined) {
-        const sequence = ++resident.lastRequested
-        const snapshot = await resident.entity.snapshot?.()
-        // A newer state was saved meanwhile. Try again after the queued messages.
-        if (sequence < resident.lastRequested) return void this.#passivate(resident, false)
-        this.#states.passivate(id, snapshot === null ? undefined : stateOf(id, snapshot))
-        resident.lastRecorded = sequence
-      }
-      await stopOne(resident)
-    }
-    await mailbox.turn(end, isNext).catch((error) => this.#ports.failed(id, error))
+    if (resident.mailbox.isIdle) void resident.instance?.passivate()
   }
 
   get #count(): number {
@@ -461,24 +491,6 @@ export class Entities {
     for (const id of this.#notRecreated) yield { id, isRunning: false }
     for (const id of this.#states.resting) yield { id, isRunning: false }
   }
-}
-
-async function stopOne(resident: Resident): Promise<void> {
-  const { entity } = resident
-  resident.entity = undefined
-  await entity?.stop?.()
-}
-
-function shardStoppedError(id: string): SkeinError {
-  return new SkeinError(
-    'ERR_SKEIN_FENCED',
-    `the shard of ${id} has stopped on this node and can no longer save. The next instance starts from the last snapshot`,
-  )
-}
-
-function stateOf(id: string, snapshot: unknown): Uint8Array | undefined {
-  if (snapshot === undefined || isBytes(snapshot)) return snapshot
-  throw notBytes(snapshot, `the snapshot of ${id}`)
 }
 
 function copyOf(state: Uint8Array | undefined): Uint8Array | undefined {

@@ -7,6 +7,8 @@ import { inSlices } from '../../snapshots/changes/slices.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import type { Unit } from '../delivery/unit-proxy.js'
 import { UNIT_LIMITS } from '../limits.js'
+import type { StatefulShardedOptions } from '../state/options.js'
+import { entitiesWithState, hasState } from '../state/stateful.js'
 import { pathOf } from '../unit-names.js'
 import type { UnitService } from '../unit-service.js'
 import type { EntityFactory } from './entity.js'
@@ -83,17 +85,23 @@ export function sharded(
   units: UnitService,
   sender: UnitSender,
   name: string,
-  options: ShardedOptions,
+  options: ShardedOptions | StatefulShardedOptions<object>,
   countPorts?: ShardCountPorts,
 ): Sharded {
-  const reader = new Reader(options, '', KEYS, new Map())
-  const factory = reader.required('factory', callable<EntityFactory>())
+  const isTyped = hasState(options)
+  const { reader, factory } = isTyped
+    ? entitiesWithState(units, name, options as StatefulShardedOptions<object>)
+    : readFactory(options)
   const shards = reader.optional('shards', shardCount, UNIT_LIMITS.shards)
   const passivateAfterMs = reader.optional('passivateAfterMs', delayCheck, undefined)
-  const snapshotIdle = reader.optional('snapshotIdle', flag, true)
+  const snapshotIdle = reader.optional(
+    'snapshotIdle',
+    flag,
+    isTyped ? Math.ceil(UNIT_LIMITS.idlePolls / shards) : true,
+  )
   const intervalMs = reader.optional('intervalMs', interval, UNIT_LIMITS.snapshotIntervalMs)
   const abandonAfterMs = reader.optional('abandonAfterMs', interval, undefined)
-  const isPersisted = reader.optional('remember', flag, false)
+  const isPersisted = reader.optional('remember', flag, isTyped)
   const count =
     countPorts &&
     new ShardCount(name, shards, { ...countPorts, snapshots: isPersisted ? countPorts.snapshots : undefined })
@@ -111,6 +119,7 @@ export function sharded(
       if (snapshot !== undefined) await inSlices(states.load(snapshot), units.clock)
       const entities = new Entities(factory, context, states, {
         clock: units.clock,
+        dateMs: units.runtime.dateMs,
         saveState,
         copies: () => units.supervisor(context.name)?.copies(),
         intervalMs,
@@ -141,4 +150,9 @@ export function sharded(
     close: () => units.withdraw(name),
     [Symbol.asyncDispose]: () => units.withdraw(name),
   }
+}
+
+function readFactory(options: unknown) {
+  const reader = new Reader(options, '', KEYS)
+  return { reader, factory: reader.required('factory', callable<EntityFactory>()) }
 }

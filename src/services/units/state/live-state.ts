@@ -1,67 +1,223 @@
 /**
- * The typed state of one running entity, singleton or job. It knows whether the state needs a save. User code
- * modifies the state in place, so a change is detected by encoding it and comparing the bytes.
+ * The typed state of one running entity, singleton or job. User code modifies it in place. A *capture* encodes
+ * it, and replaces the record only if the encoding differs from that of the last capture or of the load.
  */
-import type { UnitContext } from '../unit.js'
-import type { StateFormat } from './state-format.js'
+import { isBytes } from '../../../messaging/bytes.js'
+import { andThen, type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import type { UnitAnswer } from '../unit.js'
+import { HeldResponse, type TurnResult } from './held-response.js'
+import type { LoadedState, StateType } from './state-type.js'
+import { readRecord, type StoredRecord, writeRecord } from './stored-record.js'
+import { restoreInto } from './values.js'
 
-interface Version {
-  readonly bytes: Uint8Array
-  /** The bytes, once they have passed the check. */
-  readonly checked: Uint8Array | Promise<Uint8Array>
-  isSaved: boolean
+/** The place of one record in the snapshot of a unit. */
+export interface StateSlot {
+  /** Takes over the bytes, for the next write. Undefined deletes the record. */
+  put(record: Uint8Array | undefined): void
+  /** See `SaveGate.whenSaved`. */
+  whenSaved(): Promise<unknown> | undefined
 }
 
 export class LiveState {
   /** The object that user code modifies. */
   value: object
-  readonly #format: StateFormat
+  alarmAtMs: number | undefined
+  isDeleted = false
+  /** True if `run` shares the state with the handlers. */
+  hasRun = false
+  /** True once the state was found changed without a message or a save. */
+  changesByItself = false
+  readonly #type: StateType
   readonly #owner: string
-  /** The last snapshot that was taken, by `save` or by the periodic timer. */
-  #latest: Version | undefined
-  /** The last snapshot that passed the check. */
-  #lastValidBytes: Uint8Array | undefined
+  readonly #slot: StateSlot
+  /** What the slot has. */
+  #record: StoredRecord | undefined
+  /** The encoding at the last capture. Until the first change, it can differ from the record's. */
+  #body: Uint8Array
+  /** See `StateFormat.isPlain`. */
+  #isPlain: boolean
+  #isDeletionCaptured = false
+  #omitted: LoadedState['omitted']
+  /** A handler has run since the last capture, or that capture has failed. */
+  #mayDiffer = false
+  /** A capture that waits for an asynchronous schema. */
+  #capturing: Promise<void> | undefined
 
-  constructor(format: StateFormat, owner: string, value: object) {
-    this.#format = format
+  /** `id` is for a `state` function, and `owner` for errors. */
+  static async open(
+    type: StateType,
+    id: string,
+    owner: string,
+    slot: StateSlot,
+    stored: Uint8Array | undefined,
+  ) {
+    const record = stored && readRecord(stored)
+    if (record && !record.isInitial)
+      return new LiveState(type, owner, slot, await type.load(record, owner), record)
+    const state = new LiveState(type, owner, slot, await type.create(id), undefined)
+    // Refuse an invalid initial state before any handler runs.
+    await type.format.check(state.value, state.#body, true, owner)
+    if (type.isComputed) await state.capture(true)
+    return state
+  }
+
+  private constructor(
+    type: StateType,
+    owner: string,
+    slot: StateSlot,
+    { value, omitted }: LoadedState,
+    record: StoredRecord | undefined,
+  ) {
+    this.#type = type
     this.#owner = owner
+    this.#slot = slot
     this.value = value
+    this.alarmAtMs = record?.alarmAtMs
+    this.#record = record
+    this.#omitted = omitted
+    const body = type.format.encode(value, owner)
+    this.#body = record !== undefined && isSame(body, record.body) ? record.body : new Uint8Array(body)
+    this.#isPlain = type.format.isPlain(value)
   }
 
-  /** Throws or rejects with `ERR_SKEIN_INVALID_STATE`. */
-  snapshot(): Uint8Array | Promise<Uint8Array> {
-    return this.#currentVersion().checked
+  /** True if a deletion or a change of the alarm is not captured yet. */
+  get hasNewMetadata(): boolean {
+    return this.isDeleted ? !this.#isDeletionCaptured : this.alarmAtMs !== this.#record?.alarmAtMs
   }
 
-  /** Saves the state unless this instance has already saved it. `canUndo`: an invalid state is reverted. */
-  async save(context: UnitContext, canUndo: boolean): Promise<void> {
-    let version: Version
-    try {
-      version = this.#currentVersion()
-      await version.checked
-    } catch (error) {
-      if (canUndo && this.#lastValidBytes !== undefined)
-        this.value = await this.#format.decode(new Uint8Array(this.#lastValidBytes), this.#owner)
-      throw error
-    }
-    if (version.isSaved) return
-    await context.save()
-    version.isSaved = true
+  /**
+   * True if `respond` captures before the handler, which may delay it. An undo must not discard what background
+   * work has done before the message.
+   */
+  get capturesFirst(): boolean {
+    return this.#type.undoOnError && (this.hasRun || this.changesByItself)
   }
 
-  #currentVersion(): Version {
-    const bytes = this.#format.encode(this.value, this.#owner)
-    if (this.#latest !== undefined && Buffer.compare(bytes, this.#latest.bytes) === 0) return this.#latest
-    const accept = () => {
-      this.#lastValidBytes = bytes
-      return bytes
+  /** A snapshot for a unit that must write (P1), although its initial state is untouched. */
+  placeholder(): Uint8Array {
+    const { version, format } = this.#type
+    return writeRecord({ body: this.#body, version, isInitial: format.allowsTrailer || version > 0 })
+  }
+
+  /** Runs a handler within a turn of the mailbox. Its answer or error is held until the state is saved. */
+  respond(handler: () => NowOrLater<UnitAnswer>, isReadOnly: boolean): NowOrLater<TurnResult> {
+    const { autoSave, undoOnError } = this.#type
+    const captured = this.capturesFirst ? this.#captureOrUndo() : undefined
+    const finish = (respond: () => UnitAnswer, hasFailed: boolean) => {
+      this.#mayDiffer ||= !isReadOnly || this.hasRun || this.changesByItself
+      const needsCapture = ((autoSave || undoOnError) && this.#mayDiffer) || this.hasNewMetadata
+      if (!needsCapture) return this.#hold(respond)
+      return whenDone(
+        () => (hasFailed && undoOnError ? this.#undo() : this.#captureOrUndo()),
+        () => this.#hold(respond),
+        // The handler's own error is the more useful one, unless it shows a state that cannot be saved.
+        (error) => this.#hold(hasFailed && !this.#mayDiffer ? respond : throwing(error)),
+      )
     }
-    const check = this.#format.check(this.value, bytes, this.#owner)
-    this.#latest = {
-      bytes,
-      checked: check instanceof Promise ? check.then(accept) : accept(),
-      isSaved: false,
+    const answered = (answer: UnitAnswer) => {
+      // The next message can modify bytes that belong to the state.
+      const kept = isBytes(answer) && !this.#isPlain ? new Uint8Array(answer) : answer
+      return finish(() => kept, false)
     }
-    return this.#latest
+    return andThen(captured, () => whenDone(handler, answered, (error) => finish(throwing(error), true)))
+  }
+
+  /** Captures the state between messages. */
+  poll(): NowOrLater<void> {
+    const [body, isExpected] = [this.#body, this.#mayDiffer]
+    return andThen(this.capture(), () => {
+      this.changesByItself ||= !isExpected && this.#body !== body
+    })
+  }
+
+  /**
+   * Puts a changed state into the slot. With `isExplicit`, user code has asked for it, so an initial or migrated
+   * state counts as changed. Throws or rejects with `ERR_SKEIN_INVALID_STATE`.
+   */
+  capture(isExplicit = false): NowOrLater<void> {
+    if (this.#capturing !== undefined) {
+      const again = () => this.capture(isExplicit)
+      return this.#capturing.then(again, again)
+    }
+    if (this.isDeleted) return this.#captureDeletion()
+    const [type, { value, alarmAtMs }, record] = [this.#type, this, this.#record]
+    this.#mayDiffer = true
+    const body = type.format.encode(value, this.#owner)
+    const isChanged =
+      !isSame(body, this.#body) ||
+      (isExplicit && !this.#omitted && (record?.version !== type.version || !isSame(body, record.body)))
+    const deleted = type.deletedIn(value, record?.deleted)
+    const captured = andThen(type.format.check(value, body, isChanged, this.#owner), (isPlain) => {
+      const hasNewAlarm = alarmAtMs !== record?.alarmAtMs
+      if (isChanged || (hasNewAlarm && record === undefined)) {
+        if (this.#omitted !== undefined) type.warn(this.#owner, 'dropped', this.#omitted)
+        this.#omitted = undefined
+        this.#body = this.#put({ body, version: type.version, alarmAtMs, deleted }).body
+      } else if (hasNewAlarm) this.#put({ ...record!, alarmAtMs })
+      this.#isPlain = isPlain
+      this.#mayDiffer = false
+    })
+    if (captured === undefined) return undefined
+    this.#capturing = captured.finally(() => {
+      this.#capturing = undefined
+    })
+    return this.#capturing
+  }
+
+  captureMetadata(): NowOrLater<void> {
+    return this.hasNewMetadata ? this.capture() : undefined
+  }
+
+  #captureDeletion(): void {
+    if (!this.#isDeletionCaptured) this.#slot.put(undefined)
+    this.#isDeletionCaptured = true
+  }
+
+  #put(record: StoredRecord): StoredRecord {
+    const bytes = writeRecord(record)
+    this.#slot.put(bytes)
+    this.#record = readRecord(bytes)
+    return this.#record
+  }
+
+  #hold(respond: () => UnitAnswer): TurnResult {
+    const saved = this.#type.autoSave ? this.#slot.whenSaved() : undefined
+    return saved === undefined ? respond() : new HeldResponse(saved, respond)
+  }
+
+  /** By default, an invalid state stays if an undo could also discard the work of `run` or of earlier messages. */
+  #captureOrUndo(): NowOrLater<void> {
+    const { autoSave, undoOnError } = this.#type
+    if (!undoOnError && (this.hasRun || !autoSave)) return this.capture()
+    return whenDone(
+      () => this.capture(),
+      () => {},
+      (error) => this.#undo().then(throwing(error)),
+    )
+  }
+
+  /** Returns to the last capture. */
+  async #undo(): Promise<void> {
+    const { format } = this.#type
+    while (this.#capturing !== undefined) await this.#capturing.catch(() => {})
+    this.isDeleted = this.#isDeletionCaptured
+    this.alarmAtMs = this.#record?.alarmAtMs
+    await andThen(format.restore(this.#body, this.#isPlain, this.#owner), (restored) => {
+      this.value = restoreInto(this.value, restored)
+      // The schema may have reordered or transformed the fields, which is not a change by user code.
+      const body = format.encode(this.value, this.#owner)
+      if (!isSame(body, this.#body)) this.#body = new Uint8Array(body)
+      this.#mayDiffer = false
+    })
+  }
+}
+
+function isSame(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && Buffer.compare(a, b) === 0
+}
+
+function throwing(error: unknown): () => never {
+  return () => {
+    throw error
   }
 }

@@ -24,19 +24,57 @@ export interface StateOptions<State extends object> {
    * at a handoff and by `context.save()`. Default: true.
    */
   readonly autoSave?: boolean | undefined
+  /** Discards the unsaved changes of a handler that throws. Recommended. Default: false, so they are saved. */
+  readonly undoOnError?: boolean | undefined
+  /**
+   * The version of the state's shape, which is stored with each write. A node refuses to load a higher one.
+   * Default: 0.
+   */
+  readonly version?: number | undefined
+  /**
+   * Returns the current shape of a state that was stored with the lower version `from`. It runs before the
+   * schema, at each load until the next write.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: the shapes of earlier releases have no type in this one
+  readonly migrate?: ((stored: any, from: number) => object | Promise<object>) | undefined
 }
+
+/**
+ * Options whose schema alone determines the type of the state. The initial state would widen a value of an enum
+ * to `string`.
+ */
+export type WithSchema<State, Options> = Options & { readonly schema: Shape<State, unknown> }
+
+/** When an alarm fires. A time in the past means as soon as possible. */
+export type AlarmTime = Date | { readonly afterMs: number }
 
 /** The context of an entity with a `state`. */
 export interface StatefulEntityContext extends EntityContext {
   readonly id: string
   /** Deletes the state and stops the entity after the current message. The next message starts it afresh. */
   delete(): void
+  /** Replaces the entity's one alarm, or removes it with `null`. It is saved with the state. */
+  setAlarm(when: AlarmTime | null): void
+  /** The time of the next alarm. Within `alarm`, it is null until that sets another. */
+  getAlarm(): Date | null
 }
 
 /** Defines entities with a persistent, typed state. */
 export interface StatefulShardedOptions<State extends object>
   extends StateOptions<State>,
-    Omit<ShardedOptions, 'factory' | 'remember'> {
+    Omit<ShardedOptions, 'factory' | 'remember' | 'snapshotIdle'> {
+  /**
+   * Whether periodic snapshots serialize idle entities, to find changes that a timer has not saved. By default
+   * about 256 of them take turns, and one that was found changed is always included.
+   */
+  readonly snapshotIdle?: boolean | undefined
+  /** Called each time the entity starts on a node, before its first message. If it throws, the start fails. */
+  readonly start?: ((state: State, context: StatefulEntityContext) => unknown) | undefined
+  /**
+   * Handles the alarm of `context.setAlarm()`, between messages and at least once. It wakes a passivated entity.
+   * If it throws, the node emits `unitFailed` and retries with a backoff.
+   */
+  readonly alarm?: ((state: State, context: StatefulEntityContext) => unknown) | undefined
   /** Handles one message at a time: `dispatch(on(type, (value, state, context) => response))`. */
   readonly handle: (
     state: State,
@@ -51,6 +89,8 @@ export interface StatefulShardedOptions<State extends object>
 export interface StatefulSingletonOptions<State extends object>
   extends StateOptions<State>,
     Pick<HostOptions<State>, 'handle' | 'stop' | 'intervalMs' | 'abandonAfterMs'> {
+  /** Called each time the unit starts on a node, before `run` and the first message. */
+  readonly start?: ((state: State, context: UnitContext) => unknown) | undefined
   /**
    * Background work, which calls `context.save()` to store its progress. It should return soon after
    * `context.signal` aborts. If it throws, the unit restarts from its last snapshot.

@@ -1,89 +1,147 @@
-/** Converts a typed state to and from its snapshot, which is plain JSON text by default. */
+/** Encodes, decodes and validates a typed state. Its errors have the code `ERR_SKEIN_INVALID_STATE`. */
 import { SkeinError } from '../../../errors.js'
+import { isBytes, notBytes } from '../../../messaging/bytes.js'
 import type { Codec } from '../../../messaging/codecs/codec.js'
 import { issueText } from '../../../messaging/codecs/invalid-message.js'
-import { jsonCodec } from '../../../messaging/codecs/json.js'
-import { type Coding, codingOf, type Refuse, type Shape } from '../../../messaging/codecs/shape.js'
+import { parseJson, stringifyJson } from '../../../messaging/codecs/json.js'
+import {
+  codingOf,
+  decodingIssues,
+  type Refuse,
+  type Shape,
+  type StandardSchema,
+  validate,
+} from '../../../messaging/codecs/shape.js'
 import { STRUCTURED_CODEC } from '../../../messaging/codecs/structured.js'
 import { textOf } from '../../../messaging/failures.js'
+import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
+import { type Loss, lossesBetween, lostInJson } from './losses.js'
+import { STRUCTURED_TAG } from './stored-record.js'
+import { copyOf } from './values.js'
 
-/** The first byte of the structured encoding. It never occurs in UTF-8. */
-const STRUCTURED_TAG = 0xff
-const JSON_CODEC = jsonCodec<unknown>()
 const NOT_SAVED = 'It was not saved; the last snapshot remains'
-const NOT_LOADED =
-  'The snapshot is unchanged, and messages fail until you deploy a schema that accepts or converts it'
 
 export class StateFormat {
-  readonly #codec: Pick<Codec<unknown>, 'encode'>
-  readonly #coding: Coding<unknown>
-  readonly #hasSchema: boolean
+  readonly #encoding: 'json' | 'structured' | Codec<unknown>
+  readonly #schema: StandardSchema['~standard'] | undefined
 
-  constructor(name: string, schema: Shape<unknown> | undefined, encoding: 'json' | 'structured') {
-    const written = encoding === 'json' ? JSON_CODEC : STRUCTURED_CODEC
-    // Both encodings are read, so that the option can change once state is stored.
-    const decode = (bytes: Uint8Array) =>
-      (bytes[0] === STRUCTURED_TAG ? STRUCTURED_CODEC : JSON_CODEC).decode(bytes)
-    this.#coding = codingOf(schema, name, 'schema', { ...written, decode })
-    this.#codec = schema === undefined || '~standard' in schema ? written : schema
-    this.#hasSchema = schema !== undefined
+  constructor(name: string, shape: Shape<unknown> | undefined, encoding: 'json' | 'structured') {
+    // Refuses a shape that is neither a schema nor a codec.
+    codingOf(shape, name, 'schema')
+    const isCodec = shape !== undefined && !('~standard' in shape)
+    this.#encoding = isCodec ? shape : encoding
+    this.#schema = isCodec ? undefined : shape?.['~standard']
   }
 
-  /** Throws `ERR_SKEIN_INVALID_STATE`. `owner` names the unit or entity. */
+  /** False for the application's own format, whose decoder may not ignore the trailer of a record. */
+  get allowsTrailer(): boolean {
+    return typeof this.#encoding === 'string' || this.#encoding.name === 'json'
+  }
+
+  /** True if a loaded state has passed through a schema or a codec. */
+  get hasShape(): boolean {
+    return this.#schema !== undefined || typeof this.#encoding !== 'string'
+  }
+
+  /** The result may be a view of a pooled buffer. `owner` names the unit or entity. */
   encode(state: object, owner: string): Uint8Array {
+    const encoding = this.#encoding
     try {
-      return this.#codec.encode(state)
+      if (encoding === 'json') return Buffer.from(stringifyJson(state))
+      const bytes = (encoding === 'structured' ? STRUCTURED_CODEC : encoding).encode(state)
+      if (isBytes(bytes)) return bytes
+      throw notBytes(bytes, 'the result of the codec')
     } catch (error) {
-      throw invalid(`the state of ${owner} cannot be serialized: ${textOf(error)}. ${NOT_SAVED}`, error)
+      const field = typeof encoding === 'string' ? unserializableField(state, encoding) : undefined
+      const why = issueText({ message: textOf(error), path: field === undefined ? [] : [field] })
+      throw invalidState(`the state of ${owner} cannot be serialized: ${why}. ${NOT_SAVED}`, error)
     }
   }
 
-  /**
-   * Throws or rejects with `ERR_SKEIN_INVALID_STATE` if the schema rejects `bytes`. Without a schema, it
-   * checks only a JSON state, with `lostInJson`.
-   */
-  check(state: object, bytes: Uint8Array, owner: string): unknown {
-    if (this.#hasSchema) return this.#coding.read(bytes, refusal(`the state of ${owner}`, NOT_SAVED))
-    const lost = this.#codec === JSON_CODEC ? lostInJson(state) : undefined
-    if (lost === undefined) return undefined
-    throw invalid(
-      `the state of ${owner} contains ${lost}, which JSON does not preserve. ${NOT_SAVED}. Use plain data, or set encoding: 'structured'`,
-    )
+  /** Does not apply the schema. Both encodings are read, so that the option can change once state is stored. */
+  decode(body: Uint8Array, refuse: Refuse): unknown {
+    const encoding = this.#encoding
+    try {
+      if (typeof encoding !== 'string') return encoding.decode(new Uint8Array(body))
+      return body[0] === STRUCTURED_TAG ? STRUCTURED_CODEC.decode(body) : parseJson(body, 0, body.length)
+    } catch (error) {
+      throw refuse(decodingIssues(typeof encoding === 'string' ? encoding : encoding.name, error), error)
+    }
   }
 
-  /** Rejects with `ERR_SKEIN_INVALID_STATE`. */
-  async decode(bytes: Uint8Array, owner: string): Promise<object> {
-    const refuse = refusal(`the stored state of ${owner}`, NOT_LOADED)
-    const state = await this.#coding.read(bytes, refuse)
-    if (typeof state === 'object' && state !== null) return state
-    throw refuse([{ message: 'it is not an object', path: [] }])
+  /** Applies the schema. The result may contain the objects of its defaults. */
+  validate(value: unknown, refuse: Refuse): NowOrLater<unknown> {
+    return this.#schema === undefined ? value : validate(this.#schema, value, refuse)
+  }
+
+  /** True if `decode` alone restores this state. */
+  isPlain(state: object): boolean {
+    return this.#encoding === 'json' && lostInJson(state) === undefined
+  }
+
+  /**
+   * Throws or rejects unless `state` would load back from its encoding `body`. Returns `isPlain(state)`. A body
+   * that has not changed can still hide a loss, such as a `Map` in place of `{}`.
+   */
+  check(state: object, body: Uint8Array, isChanged: boolean, owner: string): NowOrLater<boolean> {
+    const isJson = this.#encoding === 'json'
+    const loss = isJson ? lostInJson(state) : undefined
+    const isPlain = isJson && loss === undefined
+    if (isJson && this.#schema === undefined) {
+      if (loss !== undefined) throw this.#lossError(loss, owner)
+      return true
+    }
+    if (!isChanged && (isPlain || this.#encoding === 'structured')) return isPlain
+    const refuse = refusal(`the state of ${owner}`, NOT_SAVED)
+    const loading = this.validate(this.decode(body, refuse), refuse)
+    // Background work can modify the state during an asynchronous validation.
+    const written = loading instanceof Promise ? copyOf(state) : state
+    return andThen(loading, (loaded) => {
+      const [first] = lossesBetween(written, loaded)
+      if (first !== undefined) throw this.#lossError(first, owner)
+      return isPlain
+    })
+  }
+
+  /** Recreates a state from its own encoding. */
+  restore(body: Uint8Array, isPlain: boolean, owner: string): NowOrLater<object> {
+    const refuse = refusal(`the state of ${owner}`, NOT_SAVED)
+    const decoded = this.decode(body, refuse)
+    return (isPlain ? decoded : andThen(this.validate(decoded, refuse), copyOf)) as NowOrLater<object>
+  }
+
+  #lossError({ path, value }: Loss, owner: string): SkeinError {
+    const [encoding, field] = [this.#encoding, path.join('.')]
+    const shape = typeof encoding === 'string' ? 'schema' : 'codec'
+    if (value === undefined)
+      return invalidState(
+        `the state of ${owner} has the field ${field}, which its ${shape} drops. ${NOT_SAVED}. Add the field to the ${shape}`,
+      )
+    const format = encoding === 'json' ? 'JSON' : `its ${shape === 'codec' ? shape : 'encoding'}`
+    const remedy = encoding === 'json' ? "set encoding: 'structured'" : `a ${shape} that restores it`
+    return invalidState(
+      `the state of ${owner} contains ${value}${field && ` in ${field}`}, which ${format} does not preserve. ${NOT_SAVED}. Use plain data, or ${remedy}`,
+    )
   }
 }
 
-function invalid(message: string, cause?: unknown): SkeinError {
+function unserializableField(state: object, encoding: 'json' | 'structured'): string | undefined {
+  const encode = encoding === 'json' ? JSON.stringify : STRUCTURED_CODEC.encode
+  return Object.keys(state).find((key) => {
+    try {
+      encode(state[key as keyof object])
+      return false
+    } catch {
+      return true
+    }
+  })
+}
+
+export function invalidState(message: string, cause?: unknown): SkeinError {
   return new SkeinError('ERR_SKEIN_INVALID_STATE', message, { cause })
 }
 
-function refusal(what: string, outcome: string): Refuse {
+export function refusal(what: string, outcome: string): Refuse {
   return (issues, cause) =>
-    invalid(`${what} is invalid: ${issues.map(issueText).join('; ')}. ${outcome}`, cause)
-}
-
-/**
- * Describes the first non-finite number, function or class instance, which JSON would silently change. It
- * ignores undefined and symbols. `value` has no cycles, since it was encoded.
- */
-function lostInJson(value: unknown): string | undefined {
-  if (typeof value === 'number') return Number.isFinite(value) ? undefined : String(value)
-  if (typeof value === 'function') return 'a function'
-  if (typeof value !== 'object' || value === null) return undefined
-  // A plain object of another realm has a different `Object.prototype`.
-  const prototype = Object.getPrototypeOf(value)
-  if (!Array.isArray(value) && prototype !== null && Object.getPrototypeOf(prototype) !== null)
-    return `an instance of ${value.constructor?.name}`
-  for (const child of Object.values(value)) {
-    const lost = lostInJson(child)
-    if (lost !== undefined) return lost
-  }
-  return undefined
+    invalidState(`${what} is invalid: ${issues.map(issueText).join('; ')}. ${outcome}`, cause)
 }

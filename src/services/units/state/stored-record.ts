@@ -1,0 +1,111 @@
+/**
+ * The stored form of a typed state: the encoded state, and skein's metadata. See "Typed state" in
+ * docs/internals/saved-changes.md.
+ *
+ * Metadata that other readers may ignore is a trailer of whitespace, so the record remains plain JSON. A
+ * version or an alarm must not be ignored. It goes into a header, which release 0.4.0 cannot decode.
+ */
+import * as json from '../../../wire/json.js'
+import { bufferOf } from '../../snapshots/format/entity-table.js'
+
+interface Metadata {
+  /** The application's `version`. */
+  readonly version?: number | undefined
+  /** In Unix milliseconds. */
+  readonly alarmAtMs?: number | undefined
+  /** Fields of the initial state that user code has removed. Undefined if the writer did not track them. */
+  readonly deleted?: readonly string[] | undefined
+  /** The body is an untouched initial state, which was written only to outrank earlier owners (P1). */
+  readonly isInitial?: boolean | undefined
+}
+
+export interface StoredRecord extends Metadata {
+  readonly body: Uint8Array
+  /** 0 if the application has declared none. */
+  readonly version: number
+}
+
+const METADATA = json.object<Metadata>({
+  version: json.optional(json.count),
+  alarmAtMs: json.optional(json.count),
+  deleted: json.optional(json.list(json.text)),
+  isInitial: json.optional(json.flag),
+})
+
+/** The first byte of the structured encoding. It never occurs in UTF-8. */
+export const STRUCTURED_TAG = 0xff
+const HEADER_START = Buffer.from('\xfeskein', 'latin1')
+const TRAILER_END = Buffer.from('\r\t\r\n')
+const [NEWLINE, ZERO_BIT, ONE_BIT] = [0x0a, 0x20, 0x09]
+/** V8's encoding of `null`, at which the structured decoder stops. */
+const STRUCTURED_END = 0x30
+const NO_BYTES = new Uint8Array()
+const NONE_DELETED: Metadata = { deleted: [] }
+
+export function needsHeader({ version, alarmAtMs }: Pick<StoredRecord, 'version' | 'alarmAtMs'>): boolean {
+  return version > 0 || alarmAtMs !== undefined
+}
+
+/** The result has its own buffer. */
+export function writeRecord(record: StoredRecord): Uint8Array {
+  const { body, deleted, isInitial } = record
+  if (needsHeader(record))
+    return new Uint8Array(
+      Buffer.concat([HEADER_START, json.encode(METADATA, record), Buffer.of(NEWLINE), body]),
+    )
+  if (deleted === undefined && !isInitial) return new Uint8Array(body)
+  const metadata = deleted?.length || isInitial ? json.encode(METADATA, { deleted, isInitial }) : NO_BYTES
+  const bytes = new Uint8Array(body.length + 1 + 8 * metadata.length + TRAILER_END.length)
+  bytes.set(body)
+  let at = body.length
+  bytes[at++] = trailerStartOf(body)
+  for (const byte of metadata)
+    for (let bit = 0; bit < 8; bit += 1) bytes[at++] = (byte >> bit) & 1 ? ONE_BIT : ZERO_BIT
+  bytes.set(TRAILER_END, at)
+  return bytes
+}
+
+/** Bytes without valid metadata are all body. The body is a view of `bytes`. */
+export function readRecord(bytes: Uint8Array): StoredRecord {
+  return readHeader(bytes) ?? readTrailer(bytes) ?? recordOf(bytes, {})
+}
+
+export function alarmOf(bytes: Uint8Array | undefined): number | undefined {
+  return bytes && readHeader(bytes)?.alarmAtMs
+}
+
+function readHeader(bytes: Uint8Array): StoredRecord | undefined {
+  if (!hasAt(bytes, 0, HEADER_START)) return undefined
+  const end = bufferOf(bytes).indexOf(NEWLINE)
+  const metadata = end < 0 ? undefined : json.decode(METADATA, bytes.subarray(HEADER_START.length, end))
+  return metadata && recordOf(bytes.subarray(end + 1), metadata)
+}
+
+function readTrailer(bytes: Uint8Array): StoredRecord | undefined {
+  const end = bytes.length - TRAILER_END.length
+  if (!hasAt(bytes, end, TRAILER_END)) return undefined
+  let start = end
+  while (bytes[start - 1] === ZERO_BIT || bytes[start - 1] === ONE_BIT) start -= 1
+  if (bytes[start - 1] !== trailerStartOf(bytes)) return undefined
+  const metadata = start === end ? NONE_DELETED : json.decode(METADATA, packBits(bytes.subarray(start, end)))
+  return metadata && recordOf(bytes.subarray(0, start - 1), metadata)
+}
+
+function packBits(bits: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(Math.ceil(bits.length / 8))
+  for (let at = 0; at < bits.length; at += 1) if (bits[at] === ONE_BIT) bytes[at >> 3]! |= 1 << (at & 7)
+  return bytes
+}
+
+function recordOf(body: Uint8Array, { version = 0, alarmAtMs, deleted, isInitial }: Metadata): StoredRecord {
+  return { body, version, alarmAtMs, deleted, isInitial }
+}
+
+function trailerStartOf(body: Uint8Array): number {
+  return body[0] === STRUCTURED_TAG ? STRUCTURED_END : NEWLINE
+}
+
+function hasAt(bytes: Uint8Array, at: number, part: Uint8Array): boolean {
+  for (let i = 0; i < part.length; i += 1) if (bytes[at + i] !== part[i]) return false
+  return true
+}

@@ -1,0 +1,30 @@
+/** Adapts the `handle` of a declaration with a `state`. All instances share the result, as a method. */
+import { InvalidOptionError } from '../../../options/invalid-option.js'
+import type { NowOrLater } from '../../../platform/now-or-later.js'
+import { wrapHandler } from '../delivery/in-place.js'
+import type { UnitAnswer } from '../unit.js'
+import type { TurnResult } from './held-response.js'
+import type { LiveState } from './live-state.js'
+import { readOnlyTest } from './read-only.js'
+
+export interface HandlerScope<Context> {
+  readonly state: LiveState
+  readonly context: Context
+}
+
+export function typedHandler<Context>(
+  handle: (state: object, bytes: Uint8Array, context: Context) => NowOrLater<UnitAnswer>,
+): (bytes: Uint8Array) => NowOrLater<TurnResult> {
+  if (typeof handle !== 'function')
+    throw new InvalidOptionError('handle', handle, 'dispatch(on(type, (value, state) => response), ...)')
+  const isReadOnly = readOnlyTest(handle)
+  return wrapHandler(
+    handle,
+    (inner) =>
+      function (this: HandlerScope<Context>, borrowed: Uint8Array) {
+        const { state, context } = this
+        const bytes = state.capturesFirst ? new Uint8Array(borrowed) : borrowed
+        return state.respond(() => inner(state.value, bytes, context), isReadOnly(bytes))
+      },
+  )
+}

@@ -1,0 +1,69 @@
+/** Copies and restores the objects of a typed state. */
+import { isDeepStrictEqual, types } from 'node:util'
+
+export type Fields = Record<string, unknown>
+
+export function isObject(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null
+}
+
+/** False for arrays and class instances. */
+export function isPlainObject(value: unknown): value is Fields {
+  if (!isObject(value)) return false
+  // A plain object of another realm has a different `Object.prototype`.
+  const prototype = Object.getPrototypeOf(value)
+  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null
+}
+
+/** A deep copy. Unlike `structuredClone`, it keeps the instances of the application's classes as they are. */
+export function copyOf<T>(value: T, copies = new Map<unknown, unknown>()): T {
+  if (!isObject(value)) return value
+  if (copies.has(value)) return copies.get(value) as T
+  const copy = shallowCopyOf(value)
+  if (copy === undefined) return value
+  copies.set(value, copy)
+  if (Array.isArray(copy) || isPlainObject(copy))
+    for (const key of Object.keys(copy)) (copy as Fields)[key] = copyOf(value[key], copies)
+  else if (types.isMap(value))
+    for (const [key, item] of value)
+      (copy as Map<unknown, unknown>).set(copyOf(key, copies), copyOf(item, copies))
+  else if (types.isSet(value)) for (const item of value) (copy as Set<unknown>).add(copyOf(item, copies))
+  return copy as T
+}
+
+/** The copy of a map or set is empty. */
+function shallowCopyOf(value: object): object | undefined {
+  if (Array.isArray(value)) return value.slice()
+  if (Object.getPrototypeOf(value) === null) return Object.assign(Object.create(null), value)
+  if (isPlainObject(value)) return { ...value }
+  if (Buffer.isBuffer(value)) return Buffer.from(value)
+  if (types.isTypedArray(value)) return value.slice()
+  const name = value.constructor?.name
+  if (name === 'Date' && types.isDate(value)) return new Date(value)
+  if (name === 'Map' && types.isMap(value)) return new Map()
+  return name === 'Set' && types.isSet(value) ? new Set() : undefined
+}
+
+/**
+ * Gives `target` the content of `source`, because background work may refer to it. Unchanged fields keep their
+ * objects too. Returns `source` if `target` cannot be modified from outside.
+ */
+export function restoreInto(target: object, source: object): object {
+  if (types.isMap(target) && types.isMap(source)) {
+    target.clear()
+    for (const [key, item] of source) target.set(key, item)
+  } else if (types.isSet(target) && types.isSet(source)) {
+    target.clear()
+    for (const item of source) target.add(item)
+  } else if ((Array.isArray(target) || isPlainObject(target)) && Object.isExtensible(target)) {
+    const former = new Map(Object.entries(target))
+    for (const key of former.keys()) delete (target as Fields)[key]
+    if (Array.isArray(target)) target.length = (source as unknown[]).length
+    for (const [key, restored] of Object.entries(source)) {
+      const value = isDeepStrictEqual(former.get(key), restored) ? former.get(key) : restored
+      // An assignment would treat the key `__proto__` as the prototype.
+      Object.defineProperty(target, key, { value, enumerable: true, writable: true, configurable: true })
+    }
+  } else return source
+  return target
+}
