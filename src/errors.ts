@@ -117,9 +117,48 @@ export class SkeinError extends Error {
   }
 }
 
+/** What a caller learns about the error that a handler threw. */
+export interface RemoteCause extends Error {
+  readonly code?: string | number
+  /** The properties that the handling node lists in `messaging.errorProperties`. */
+  readonly [property: string]: unknown
+}
+
+export interface MessageIssue {
+  readonly message: string
+  /** The path to the invalid property. Empty if the issue concerns the whole value. */
+  readonly path: readonly (string | number)[]
+}
+
+/** The properties that the errors of one code add to `SkeinError`. */
+interface PropertiesByCode {
+  /** `cause` is absent if no handler threw, for example if the response was too large. */
+  ERR_SKEIN_REMOTE_ERROR: { readonly cause?: RemoteCause }
+  ERR_SKEIN_INVALID_MESSAGE: { readonly issues: readonly MessageIssue[] }
+  ERR_SKEIN_DETECTION_INFEASIBLE: {
+    readonly nearest: Readonly<
+      Partial<Record<'detectWithinMs' | 'mistakesPerNodeDay' | 'bytesPerSecond', number>>
+    >
+  }
+}
+
+/** A `SkeinError` with this code, and with the properties that belong to it. */
+export type SkeinErrorOf<Code extends SkeinErrorCode> = SkeinError & {
+  readonly code: Code
+} & (Code extends keyof PropertiesByCode ? PropertiesByCode[Code] : unknown)
+
+/** True for a skein error with this code. It narrows the type to that code's properties. */
+export function isSkeinError<Code extends SkeinErrorCode>(
+  value: unknown,
+  code: Code,
+): value is SkeinErrorOf<Code>
 /** True for any skein error, also one made by another copy of the package. */
-export function isSkeinError(value: unknown): value is SkeinError {
-  return typeof value === 'object' && value !== null && (value as Record<symbol, unknown>)[BRAND] === true
+export function isSkeinError(value: unknown): value is SkeinError
+export function isSkeinError(value: unknown, code?: unknown): boolean {
+  if (typeof value !== 'object' || value === null || (value as Record<symbol, unknown>)[BRAND] !== true)
+    return false
+  // `errors.filter(isSkeinError)` passes an index.
+  return typeof code !== 'string' || (value as SkeinError).code === code
 }
 
 /** The message of an `Error`, or any other thrown value as a string. */

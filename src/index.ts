@@ -100,7 +100,13 @@ export type {
 export type { AggregationPolicy } from './core/model/settings.js'
 export { type Zone, zonesOf } from './core/model/zones.js'
 export type { DetectionSetting, DetectionTargets } from './detectors/quality/configurator.js'
-export { isSkeinError, SkeinError, type SkeinErrorCode } from './errors.js'
+export {
+  isSkeinError,
+  type RemoteCause,
+  SkeinError,
+  type SkeinErrorCode,
+  type SkeinErrorOf,
+} from './errors.js'
 export type {
   Answer,
   Answers,

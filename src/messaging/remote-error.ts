@@ -2,7 +2,10 @@
  * Carries the identity of a handler's error to the caller: its `name`, its `code` and the properties listed in
  * `messaging.errorProperties`. These details travel in a headers frame before the failure frame. Versions
  * 0.1.0 and 0.2.0 ignore that frame and read only the message.
+ *
+ * A handler that lets another handler's error through passes on that error's identity.
  */
+import { isSkeinError } from '../errors.js'
 import { encodeHeaders, type MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
 
@@ -12,6 +15,8 @@ const STRING_LENGTH_MAX = 3000
 
 /** Marks a failure of a unit's owner, rather than of its handler. It applies to one hop only. */
 export const UNDELIVERED = 'skeinUndelivered'
+/** The errors that `remoteCause` has built. */
+const remoteCauses = new WeakSet<Error>()
 
 /** Returns the body of the headers frame, or undefined if the message alone describes the error. */
 export function encodeErrorDetails(error: unknown, extra: readonly string[]): Uint8Array | undefined {
@@ -19,8 +24,9 @@ export function encodeErrorDetails(error: unknown, extra: readonly string[]): Ui
   if (error instanceof Error && 'thrown' in error && UNDELIVERED in error)
     entries.push(`"${UNDELIVERED}":${JSON.stringify(error[UNDELIVERED])}`)
   let bytesLeft: number = MESSAGING_LIMITS.errorDetailsBytesMax
-  for (const key of new Set(['name', 'code', ...extra])) {
-    const json = propertyAsJson(error, key, extra.includes(key))
+  const { origin, keys } = identityOf(error)
+  for (const key of new Set([...keys, ...extra])) {
+    const json = propertyAsJson(origin, key, extra.includes(key))
     if (json === undefined || (key === 'name' && json === '"Error"')) continue
     const entry = `${JSON.stringify(key)}:${json}`
     const bytes = Buffer.byteLength(entry) + 1
@@ -31,12 +37,24 @@ export function encodeErrorDetails(error: unknown, extra: readonly string[]): Ui
   return entries.length === 0 ? undefined : encodeHeaders({ [HEADER]: `{${entries.join(',')}}` })
 }
 
-/** Returns undefined for a property that is absent, throws when read, or cannot be represented. */
-function propertyAsJson(error: unknown, key: string, allowsObjects: boolean): string | undefined {
+/** Returns the error that the caller is told about, and the properties that identify it. */
+function identityOf(error: unknown): { readonly origin: unknown; readonly keys: readonly string[] } {
   try {
     // Units wrap their handlers' errors, to attribute them to a topic.
     const thrown = error instanceof Error && 'thrown' in error ? error.thrown : error
-    const value = (thrown as Record<string, unknown>)[key]
+    if (!isSkeinError(thrown) || !remoteCauses.has(thrown.cause as Error))
+      return { origin: thrown, keys: ['name', 'code'] }
+    // The text of the failure frame names each hop, so the original message travels here.
+    return { origin: thrown.cause, keys: ['name', 'code', 'message'] }
+  } catch {
+    return { origin: undefined, keys: [] }
+  }
+}
+
+/** Returns undefined for a property that is absent, throws when read, or cannot be represented. */
+function propertyAsJson(error: unknown, key: string, allowsObjects: boolean): string | undefined {
+  try {
+    const value = (error as Record<string, unknown>)[key]
     if (typeof value === 'string') return JSON.stringify(value.slice(0, STRING_LENGTH_MAX))
     return allowsObjects || typeof value === 'number' ? JSON.stringify(value) : undefined
   } catch {
@@ -45,12 +63,13 @@ function propertyAsJson(error: unknown, key: string, allowsObjects: boolean): st
 }
 
 /** Rebuilds the handler's error, for the `cause` of `ERR_SKEIN_REMOTE_ERROR`. */
-export function remoteCause(message: string, headers: MessageHeaders | undefined): Error {
-  const { name, stack, message: _, ...rest } = parseDetails(headers?.[HEADER])
-  const cause = new Error(message)
+export function remoteCause(text: string, headers: MessageHeaders | undefined): Error {
+  const { name, stack, message, ...rest } = parseDetails(headers?.[HEADER])
+  const cause = new Error(typeof message === 'string' ? message : text)
+  remoteCauses.add(cause)
   if (typeof name === 'string') cause.name = name
   // The local stack would show only the code that decoded the frame.
-  cause.stack = typeof stack === 'string' ? stack : `${cause.name}: ${message}`
+  cause.stack = typeof stack === 'string' ? stack : `${cause.name}: ${cause.message}`
   if (UNDELIVERED in rest) Object.defineProperty(cause, UNDELIVERED, { value: rest[UNDELIVERED] })
   // Skip inherited names, such as `__proto__` and `toString`.
   for (const [key, value] of Object.entries(rest)) if (!(key in cause)) Reflect.set(cause, key, value)

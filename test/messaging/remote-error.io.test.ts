@@ -1,6 +1,9 @@
 /** The caller gets the name, code and message of a handler's error, and nothing else unless the node opts in. */
+
 import { inspect } from 'node:util'
 import { expect, it } from 'vitest'
+import { z } from 'zod'
+import { isSkeinError, message } from '../../src/index.js'
 import { remoteCause } from '../../src/messaging/remote-error.js'
 import { nodesOf } from '../frameworks/support.js'
 import { errorOf } from '../support/errors.js'
@@ -67,3 +70,34 @@ it.each(['{', 'null', '"text"', '{"__proto__":null,"toString":1,"name":5}'])(
     expect(String(remoteCause('why', { error }))).toBe('Error: why')
   },
 )
+
+it('the identity survives any number of hops, unless a handler throws an error of its own', async () => {
+  const [a, b] = (await nodesOf(2, { messaging: { errorProperties: ['status'] } })).nodes
+  const hop = message<number, void>('hop')
+  const stock = b.sharded('stock', { shards: 1, factory: () => ({ handle: failInWarehouse }) })
+  b.handle(hop, async (left) => {
+    await (left === 0 ? stock.entity('pears').request('') : a.request(b.self, hop, left - 1))
+  })
+  b.handle('wrap', () =>
+    a.request(b.self, hop, 0).catch((cause) => {
+      throw Object.assign(new Error('no order', { cause }), { code: 'REJECTED' })
+    }),
+  )
+  await expect(a.request(b.self, hop, 40)).rejects.toMatchObject({ cause: { ...IDENTITY, status: 409 } })
+  await expect(a.request(b.self, 'wrap', '')).rejects.toMatchObject({ cause: { code: 'REJECTED' } })
+})
+
+it('isSkeinError narrows by code, and still works as a callback', async () => {
+  const [a] = (await nodesOf(1)).nodes
+  const buy = message('buy', { input: z.object({ count: z.number().min(1) }) })
+  a.handle(buy, failInWarehouse)
+  const errors: unknown[] = await Promise.all(
+    [0, 1].map((count) => errorOf(() => a.request(a.self, buy, { count }))),
+  )
+  const meanings = errors.map((error) => {
+    if (isSkeinError(error, 'ERR_SKEIN_REMOTE_ERROR')) return error.cause?.code
+    return isSkeinError(error, 'ERR_SKEIN_INVALID_MESSAGE') && error.issues[0]?.path
+  })
+  expect(meanings).toEqual([['count'], 'SOLD_OUT'])
+  expect(errors.filter(isSkeinError).map(({ maybeHandled }) => maybeHandled)).toEqual([false, true])
+})

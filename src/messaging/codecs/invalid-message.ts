@@ -1,12 +1,8 @@
 /** Validation errors of typed messages, and their encoding in failure frames. */
-import { SkeinError } from '../../errors.js'
+import { type MessageIssue, SkeinError } from '../../errors.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 
-export interface MessageIssue {
-  readonly message: string
-  /** The path to the invalid property. Empty if the issue concerns the whole value. */
-  readonly path: readonly (string | number)[]
-}
+export type { MessageIssue }
 
 /**
  * `ERR_SKEIN_INVALID_MESSAGE`. `maybeHandled` is false for invalid input and true for an invalid response.
