@@ -1,9 +1,11 @@
 /**
  * Turns the `input` or `output` of a message type, a codec or a Standard Schema, into an encoder and decoder.
  */
+
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { isThenable, type Payload } from '../bytes.js'
 import { textOf } from '../failures.js'
+import { BytesInJson } from './bytes-in-json.js'
 import { type Codec, encodeValue, encodingFailed } from './codec.js'
 import type { MessageIssue } from './invalid-message.js'
 import { jsonCodec, stringifyJson } from './json.js'
@@ -68,7 +70,7 @@ export function codingOf<Value, Given>(
     schema === undefined || (schema.version === 1 && typeof schema.validate === 'function')
   if (!isSchemaValidOrAbsent || typeof codec?.encode !== 'function' || typeof codec.decode !== 'function')
     throw new InvalidOptionError(path, shape, 'a codec such as jsonCodec(), or a Standard Schema (version 1)')
-  const stringify = codec === JSON_CODEC ? (value: Given) => stringifyFor(topic, value) : undefined
+  const stringify = codec === JSON_CODEC ? stringifierFor(topic) : undefined
   return {
     stringify,
     borrows: codec.borrows,
@@ -94,11 +96,15 @@ export function validate<Value>(
     : checked(result, refuse)
 }
 
-function stringifyFor(topic: string, value: unknown): string {
-  try {
-    return stringifyJson(value)
-  } catch (error) {
-    throw encodingFailed(JSON_CODEC.name, topic, error)
+function stringifierFor(topic: string): (value: unknown) => string {
+  const bytes = new BytesInJson(topic)
+  return (value) => {
+    try {
+      bytes.note(value)
+      return stringifyJson(value)
+    } catch (error) {
+      throw encodingFailed(JSON_CODEC.name, topic, error)
+    }
   }
 }
 
