@@ -2,7 +2,6 @@
 
 import { type InspectOptions, inspect } from 'node:util'
 import { CertificateMonitor } from '../cluster/diagnostics/certificate-monitor.js'
-import { LinkRefs } from '../cluster/lifecycle/link-refs.js'
 import { findMember, type NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { WaitOptions } from '../cluster/waits.js'
 import type { Address, Uid } from '../core/model/address.js'
@@ -42,6 +41,7 @@ import { systemClock } from '../time/clock.js'
 import { Deadline } from '../time/deadlines.js'
 import type { CertificateOptions, PeerStatus, TlsOptions, TransportEvent } from '../transport/transport.js'
 import type { ClientEvent, ClusterClient } from './client.js'
+import { ContactLinks } from './contact-links.js'
 import { Follower } from './follower.js'
 import { isInUse, PauseRecovery } from './pause-recovery.js'
 import { ShardRouter } from './shard-router.js'
@@ -70,6 +70,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #callees: OnDemandDialer
   readonly #systemCallees: OnDemandDialer
   readonly #allMembers: AllMembers
+  readonly #links: ContactLinks
   readonly #follower: Follower
   readonly #recovery: PauseRecovery
   readonly #certificate: CertificateMonitor | undefined
@@ -92,8 +93,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   constructor(parts: PreparedTransport, contacts: readonly Address[], { zone, host, tls }: ClientSettings) {
     super()
     const { transport, messaging, dial, identity } = parts
-    const wishes = new LinkRefs(transport)
-    const forContacts = wishes.layer()
+    this.#links = new ContactLinks(transport, contacts)
     const environment = {
       clock: systemClock,
       defer: (run: () => void) => process.nextTick(run),
@@ -105,7 +105,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     this.#endpoints = new Endpoints(messaging, {
       ...environment,
       transport,
-      links: () => wishes.layer(),
+      links: () => this.#links.layer(),
       emit: (event) => this.#publish(event),
     })
     for (const one of this.#endpoints.both) one.certificateNote = (peer) => this.#certificate?.noteFor(peer)
@@ -121,9 +121,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     this.#follower = new Follower({
       ...environment,
       request: (...poll) => this.#poll(...poll),
-      dialContacts: (isWanted) => {
-        for (const contact of contacts) forContacts[isWanted ? 'connect' : 'disconnect'](contact)
-      },
+      dialContacts: (isWanted) => (isWanted ? this.#links.startSearch() : this.#links.endSearch()),
       linked: () => [...this.#linked.values()],
       changed: () => this.#onChange(),
     })
@@ -380,6 +378,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       this.#calleesOf(endpoint).onTransportEvent(own),
     )
     if (event.type === 'badInput') this.#certificate?.noteRejection(event)
+    if (event.type === 'identityChanged') this.#links.onReplaced(event.address)
     if (event.type === 'linkDown') this.#linked.delete(event.uid)
     if (event.type !== 'linkUp') return
     this.#linked.set(event.peer.uid, event.peer)
