@@ -2,8 +2,10 @@
  * Keeps a client's member list current by long-polling one member, the contact. Switches to another member if
  * the contact fails, leaves or may be on the minority side of a partition.
  */
+
 import { VIEW, VIEW_TOPIC, type View } from '../cluster/client-views.js'
 import type { Uid } from '../core/model/address.js'
+import { isInService } from '../core/model/serving.js'
 import { isSkeinError } from '../errors.js'
 import { peerText, textOf } from '../messaging/failures.js'
 import type { Sender } from '../messaging/messaging.js'
@@ -45,7 +47,7 @@ export class Follower {
     if (this.searchTimer !== undefined || this.isStopped) return
     const round = () => {
       this.searchTimer = this.ports.clock.schedule(LIMITS.searchMs, round)
-      const up = this.view.members.filter(({ status }) => status === 'up')
+      const up = this.view.members.filter(isInService)
       for (const peer of [...this.sampleUnpolled(this.ports.linked()), ...this.sampleUnpolled(up)])
         this.consider(peer)
     }
@@ -154,6 +156,5 @@ export class Follower {
 
 /** True if the sender is up or weakly up, and does not report that it may be on a losing side. */
 function isReliableContact({ isDoubtful, members }: View, { uid }: Sender): boolean {
-  const status = members.find((member) => member.uid === uid)?.status
-  return !isDoubtful && (status === 'up' || status === 'weaklyUp')
+  return !isDoubtful && members.some((member) => member.uid === uid && isInService(member))
 }

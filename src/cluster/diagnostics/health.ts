@@ -1,5 +1,7 @@
 /** Computes a node's readiness, for `cluster.health()` and `/health/ready`. */
+
 import type { ClusterState } from '../../core/model/model.js'
+import { isInService } from '../../core/model/serving.js'
 import type { EventHub } from '../events/hub.js'
 import { eventText } from '../text/events.js'
 
@@ -21,7 +23,7 @@ export const ABSENCES = ['bootstrapWaiting', 'foundingWaits', 'rejoining'] as co
 export function whyNotReady({ self, fenced, formed }: ClusterState): string | undefined {
   if (self.status === 'joining' && !formed)
     return 'this node is joining, and waits until enough members have joined (minMembers)'
-  if (self.status !== 'up' && self.status !== 'weaklyUp') return `this node is ${self.status}`
+  if (!isInService(self)) return `this node is ${self.status}`
   return fenced
     ? 'this process was paused or has no quorum, and waits for confirmation that it is still a member'
     : undefined

@@ -3,9 +3,11 @@
  * Up to `directMax` recipients get direct requests. With more, some of them act as delegates and forward the
  * request to the others (delegation.ts), which limits the caller's connections.
  */
+
 import type { Uid } from '../../core/model/address.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import type { Member } from '../../core/model/model.js'
+import { isInService } from '../../core/model/serving.js'
 import { abortSignal, callable, flag, integer, text } from '../../options/checks.js'
 import { spellingOf } from '../../options/spelling.js'
 import { bytesFor, type Payload } from '../bytes.js'
@@ -117,7 +119,8 @@ export class AllMembers {
     if (where !== undefined) callable()(where, 'where')
     const excludedUid = flag(includeSelf, 'includeSelf') ? undefined : this.ports.endpoint.self?.uid
     return this.ports.state().members.filter((member) => {
-      if ((member.status !== 'up' && member.status !== 'weaklyUp') || member.uid === excludedUid) return false
+      // An unreachable member is included, so that the caller learns that its answer is missing.
+      if (!isInService(member) || member.uid === excludedUid) return false
       if (zone !== undefined && member.zone !== zone) return false
       return (role === undefined || member.roles.includes(role)) && (where === undefined || where(member))
     })

@@ -9,6 +9,7 @@
 import type { Uid } from '../../core/model/address.js'
 import { memberByUid } from '../../core/model/member-index.js'
 import type { Member } from '../../core/model/model.js'
+import { canServe } from '../../core/model/serving.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { RelayMonitor } from '../../transport/data/data-plane-ports.js'
 import type { MessagingEndpoint } from '../endpoint.js'
@@ -354,5 +355,5 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
 }
 
 function canCarry(member: Member | undefined): boolean {
-  return member?.reachability === 'reachable' && (member.status === 'up' || member.status === 'weaklyUp')
+  return member !== undefined && canServe(member)
 }

@@ -1,10 +1,12 @@
 /**
- * Tracks the members that a router may choose: those with its role that are up, reachable and not stalled.
+ * Tracks the members that a router may choose: those with its role that can serve.
  * Members that this node reaches directly are preferred. The lists are ordered by address and cached until
  * something changes.
  */
+
 import { formatAddress, type Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
+import { canServe, isInService } from '../../core/model/serving.js'
 import { DISTANCE, nearestOf, type Reach } from '../peers/local-reachability.js'
 import { ROUTING_LIMITS } from './limits.js'
 import { Routee } from './routee.js'
@@ -140,8 +142,7 @@ export class Routees {
     state: RoutedState,
     routee = this.#known.get(member.uid),
   ): string | undefined {
-    if (member.status !== 'up') return `is ${member.status}`
-    if (member.reachability !== 'reachable') return `is ${member.reachability}`
+    if (!canServe(member)) return `is ${isInService(member) ? member.reachability : member.status}`
     if (member.uid === state.self.uid && !this.#includeSelf)
       return 'is this node (pass includeSelf: true to the router to allow it)'
     return routee?.lost === true ? 'is quarantined' : undefined

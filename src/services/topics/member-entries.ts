@@ -25,11 +25,6 @@ export type ReadValue<T> = (value: JsonValue) => T | undefined
 
 const NONE: readonly never[] = []
 
-/** True if the member is reachable and has joined, and is not leaving. */
-export function isReady({ status, reachability }: Member): boolean {
-  return reachability === 'reachable' && (status === 'up' || status === 'weaklyUp')
-}
-
 export class MemberEntries<T extends JsonValue> {
   readonly #runtime: ServiceRuntime
   readonly #directory: Directory

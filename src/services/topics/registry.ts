@@ -1,7 +1,9 @@
 /** The service registry: nodes register services by key, and every member can look them up locally. */
+
 import { metadata as metadataCheck } from '../../cluster/options/checks.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
+import { canServe } from '../../core/model/serving.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../../messaging/registration.js'
 import { createRouter, type Router } from '../../messaging/routing/router.js'
@@ -12,7 +14,7 @@ import { Reader } from '../../options/reader.js'
 import type { Directory, JsonValue } from '../directory/directory.js'
 import { SERVICES } from '../directory/known-node.js'
 import { SERVICE_LIMITS } from './limits.js'
-import { isReady, MemberEntries, type MemberEntry } from './member-entries.js'
+import { MemberEntries, type MemberEntry } from './member-entries.js'
 
 type Metadata = Readonly<Record<string, string>>
 
@@ -185,7 +187,7 @@ export class Services implements ServiceRegistry {
 
 function offersOf(entries: readonly MemberEntry<Metadata>[]): readonly Offer[] {
   const offers = entries.map(({ member, value }) => ({ member, metadata: value }))
-  const isReadyOffer = ({ member }: Offer) => isReady(member)
+  const isReadyOffer = ({ member }: Offer) => canServe(member)
   return [...offers.filter(isReadyOffer), ...offers.filter((offer) => !isReadyOffer(offer))]
 }
 

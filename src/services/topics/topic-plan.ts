@@ -1,6 +1,8 @@
 /** Computes the nodes to which a publication goes, from the members' subscriptions. */
+
 import type { Member } from '../../core/model/model.js'
-import { isReady, type MemberEntry } from './member-entries.js'
+import { canServe } from '../../core/model/serving.js'
+import type { MemberEntry } from './member-entries.js'
 import { topicHead } from './topic-frame.js'
 
 /** The group name of ungrouped subscribers. */
@@ -33,7 +35,7 @@ export function planOf(topic: string, entries: readonly MemberEntry<readonly str
       routes.push({ to: 'each', members, head: topicHead({ type: 'each' }, topic) })
       continue
     }
-    const ready = members.filter(isReady)
+    const ready = members.filter(canServe)
     const head = topicHead({ type: 'group', group }, topic)
     routes.push({ to: 'one', members: ready.length > 0 ? ready : members, head })
   }
