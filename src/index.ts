@@ -163,6 +163,8 @@ export type { MessagingOptions } from './messaging/options.js'
 export type { LaneRecovered, LaneStalled } from './messaging/peers/stalled-lanes.js'
 export type { ListenOptions, Registration } from './messaging/registration.js'
 export type { RequestTrace } from './messaging/requests/request-tracing.js'
+export type { AvoidReason } from './messaging/routing/avoidances.js'
+export type { AvoidedMember } from './messaging/routing/pools.js'
 export type { Router, RouterCounters } from './messaging/routing/router.js'
 export type {
   RoleRouterOptions,

@@ -21,6 +21,7 @@ import { OnDemandDialer } from '../messaging/peers/dial-on-demand.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { logEvent, StallReach } from '../messaging/peers/stalled-lanes.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
+import { Pools } from '../messaging/routing/pools.js'
 import type { RoutedState } from '../messaging/routing/routees.js'
 import { createRouter, type Router } from '../messaging/routing/router.js'
 import {
@@ -70,6 +71,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #callees: OnDemandDialer
   readonly #systemCallees: OnDemandDialer
   readonly #allMembers: AllMembers
+  readonly #pools = new Pools()
   readonly #links: ContactLinks
   readonly #follower: Follower
   readonly #recovery: PauseRecovery
@@ -206,6 +208,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
         request: (to, topic, bytes, options) => this.#linkTo(to).request(topic, bytes, options),
         stream: (to, topic, source, options) => this.#linkTo(to).stream(topic, source, options),
       },
+      pools: this.#pools,
       reach: new StallReach(this.#endpoint.plane.health),
       requestTimeoutMs: this.#endpoint.options.requestTimeoutMs,
     })

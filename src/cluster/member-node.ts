@@ -411,6 +411,7 @@ export class MemberNode extends NodeEvents implements Membership {
       cluster: new SharedStateCluster(this, this.#supervisor),
       shutdown: this.#shutdown,
       reach: this.#messaging,
+      pools: this.#messaging.pools,
       clock,
       random,
       logger,

@@ -15,6 +15,7 @@ import type {
 } from '../messaging/messaging.js'
 import type { Reach } from '../messaging/peers/local-reachability.js'
 import type { ListenOptions } from '../messaging/registration.js'
+import type { Pools } from '../messaging/routing/pools.js'
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
 import type { EventOf, ShellEvent, ShellEventType } from './events/events.js'
@@ -58,6 +59,8 @@ export interface ServiceRuntime {
   readonly cluster: ServiceCluster
   /** Local reachability of peers. */
   readonly reach: Reach
+  /** What the node's routers have learned. */
+  readonly pools?: Pools
   readonly clock: ShellClock
   /** From 0 to 1. */
   readonly random: () => number

@@ -386,3 +386,17 @@ test('bursts of calls and results above the outbox limit succeed, each with its 
   )
   expect(await Promise.all(names.map(() => ask('texts', [page.length])))).toEqual(names.map(() => [page]))
 })
+
+test('calls avoid an instance that lacks the pattern, or keeps failing it', async () => {
+  const { nodes, a, b, ask, askMany } = await service(2)
+  a.strategy.addHandler('new', async () => 'a')
+  for (let i = 0; i < 20; i++) expect(await ask('new')).toEqual(['a'])
+
+  a.strategy.addHandler('price', async () => 7)
+  b.strategy.addHandler('price', async () => throwError(() => 'no database'))
+  const prices = () => Promise.all(Array.from({ length: 40 }, () => ask('price').catch((error) => error)))
+  expect(await prices()).toContain('no database')
+  await nodes.advance(200)
+  expect(await prices()).not.toContain('no database')
+  expect((await askMany(20)).size).toBe(2)
+})

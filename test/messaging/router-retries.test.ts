@@ -154,10 +154,9 @@ describe('a failed attempt', () => {
     const rig = new RouterRig([member(1), member(2)], { strategy: 'roundRobin', attemptsMax: 5 })
     rig.answers.set('n1', failure('ERR_SKEIN_NO_HANDLER')).set('n2', failure('ERR_SKEIN_TIMEOUT'))
     for (let i = 0; i < 2; i++) {
-      const from = rig.calls.length
       await expect(rig.router.request('t', BYTES, { idempotent: true })).rejects.toThrow()
-      expect(rig.called.slice(from).filter((to) => to === 'n1').length).toBe(1)
     }
+    expect(rig.called.filter((to) => to === 'n1').length).toBe(1)
   })
 
   it('is retried with the current membership', async () => {
@@ -249,7 +248,7 @@ describe('the budget', () => {
     const rig = new RouterRig(three, { retryRatio: 0, retryPerSecondMin: 0.1 })
     for (const n of [1, 2, 3]) rig.answers.set(`n${n}`, failure('ERR_SKEIN_REMOTE_ERROR'))
     for (let i = 0; i < 5; i++) await expect(rig.router.request('t', BYTES)).rejects.toThrow()
-    for (const n of [1, 2, 3]) rig.answers.set(`n${n}`, failure('ERR_SKEIN_NO_HANDLER'))
+    for (const n of [1, 2, 3]) rig.answers.set(`n${n}`, failure('ERR_SKEIN_BUSY'))
     await expect(rig.router.request('t', BYTES)).rejects.toThrow('failed 2 times')
     expect(rig.router.counters()).toMatchObject({ retries: 1, retriesOverBudget: 1 })
   })

@@ -12,7 +12,7 @@ function ids(rig: RouterRig): string[] {
 }
 
 describe('the candidate list of a router', () => {
-  it('is the members of the role that are up and reachable, by address', () => {
+  it('is the members of the role that can serve, by address', () => {
     const all = [
       ...MEMBER_STATUSES.slice(0, -1).map((status, i) => member(10 + i, { status })),
       member(3, { reachability: 'unreachable' }),
@@ -21,7 +21,7 @@ describe('the candidate list of a router', () => {
       member(2, { roles: ['web', 'db'] }),
       member(1),
     ]
-    expect(ids(new RouterRig(all))).toEqual(['n1', 'n2', 'n12'])
+    expect(ids(new RouterRig(all))).toEqual(['n1', 'n2', 'n11', 'n12'])
   })
 
   it('excludes this node unless includeSelf is set', () => {
@@ -242,7 +242,6 @@ describe('options', () => {
       role: 'db',
       preferZone: true,
       zoneInFlightMax: 16,
-      strategy: 'powerOfTwoChoices',
       includeSelf: false,
       attemptsMax: 3,
       retryRatio: 0.2,

@@ -23,6 +23,7 @@ import type { PeerLink } from '../../messaging/peers/peer-link.js'
 import { StallReach } from '../../messaging/peers/stalled-lanes.js'
 import { RelayedPeers } from '../../messaging/relay/relayed-peers.js'
 import { RouteLog } from '../../messaging/relay/route-log.js'
+import { Pools } from '../../messaging/routing/pools.js'
 import { createRouter, type Router, type RouterPorts } from '../../messaging/routing/router.js'
 import {
   type RoleRouterOptions,
@@ -37,6 +38,7 @@ import { membersFor, stateIn } from './data-center-view.js'
 import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 
 export class MemberMessaging implements Reach {
+  readonly pools = new Pools()
   #changes = 0
   #stalls: Reach
   #relayedPeers: readonly [user: RelayedPeers, system: RelayedPeers]
@@ -158,6 +160,7 @@ export class MemberMessaging implements Reach {
       messaging,
       requestValue: (to, type, payload, options) => this.linkTo(to).requestValue(type, payload, options),
       reach: this,
+      pools: this.pools,
       requestTimeoutMs: this.#endpoint.options.requestTimeoutMs,
     })
   }

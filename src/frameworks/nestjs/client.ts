@@ -93,7 +93,11 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     this.#calls.add(call)
     try {
       const serialized = this.serializer.serialize({ ...packet, id: String(call.number) })
-      this.#requireConnection().call(call, encodeFrame([call.number, serialized] satisfies CallFrame))
+      this.#requireConnection().call(
+        call,
+        this.normalizePattern(packet.pattern),
+        encodeFrame([call.number, serialized] satisfies CallFrame),
+      )
     } catch (error) {
       call.fail(error)
     }

@@ -5,8 +5,8 @@
  */
 
 import type { Uid } from '../../core/model/address.js'
-import { isSkeinError } from '../../errors.js'
-import type { Router } from '../../messaging/routing/router.js'
+import { isSkeinError, SkeinError } from '../../errors.js'
+import { type Router, requestForFramework } from '../../messaging/routing/router.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { inCleanContext } from '../../platform/async-context.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
@@ -21,6 +21,7 @@ import {
   encodeFrame,
   eventsTopic,
   failuresTopic,
+  NO_HANDLER,
 } from './protocol.js'
 import { SendQueue } from './send-queue.js'
 
@@ -30,6 +31,27 @@ type Settings = ReturnType<typeof readClientOptions>
  * NestJS calls have no timeout, and streams can be long-lived. Calls still fail if their instance is gone.
  */
 const NO_TIMEOUT = { timeoutMs: LIMITS.timeoutMsMax }
+
+/** Tells the router about an error in a response. The caller gets the response itself. */
+class FailedCall extends SkeinError {
+  constructor(
+    readonly end: EndFrame,
+    lacksHandler: boolean,
+  ) {
+    super(
+      lacksHandler ? 'ERR_SKEIN_NO_HANDLER' : 'ERR_SKEIN_REMOTE_ERROR',
+      'the service responded with an error',
+    )
+  }
+}
+
+function readEnd(response: Uint8Array): EndFrame {
+  const end = decodeFrame<EndFrame>(response)
+  const { err, status } = (end[1] ?? {}) as { err?: unknown; status?: unknown }
+  // Only the server sets `status`. A handler that passes on another service's refusal has run.
+  if (err) throw new FailedCall(end, err === NO_HANDLER && status === 'error')
+  return end
+}
 
 export class ServiceConnection {
   readonly #cluster: Cluster
@@ -76,14 +98,17 @@ export class ServiceConnection {
   }
 
   /** Throws `ERR_SKEIN_OUTBOX_FULL`. */
-  call(call: OpenCall, bytes: Uint8Array): void {
+  call(call: OpenCall, pattern: string, bytes: Uint8Array): void {
     let retriesLeft = LIMITS.queuedMsMax / LIMITS.callRetryMs
     const attempt = () => {
       if (!call.isOpen) return
-      this.#router
-        .request(this.#callsTopic, bytes, { timeoutMs: NO_TIMEOUT.timeoutMs, signal: call.signal })
-        .then((answer) => call.takeEnd(decodeFrame<EndFrame>(answer)))
+      const options = { timeoutMs: NO_TIMEOUT.timeoutMs, signal: call.signal }
+      requestForFramework(this.#router, this.#callsTopic, bytes, options, { type: pattern, read: readEnd })
+        .then((end) => call.takeEnd(end))
         .catch((error) => {
+          // After several attempts, the router wraps the last error.
+          const failed = [error, error?.cause].find((one) => one instanceof FailedCall)
+          if (failed !== undefined) return call.takeEnd(failed.end)
           // The outbox can also fill with unacknowledged data, for which there is no drain signal.
           if (isOutboxFull(error) && retriesLeft-- > 0) return void setTimeout(attempt, LIMITS.callRetryMs)
           if (call.isOpen) this.#reportFailure(call, error)

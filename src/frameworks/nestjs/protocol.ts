@@ -13,6 +13,9 @@ export type ValueFrame = readonly [call: number, index: number, packet: unknown]
 /** The response: the number of preceding values, and the final packet. */
 export type EndFrame = readonly [count: number, packet: unknown]
 
+/** Must match the text of NestJS's own transports, because clients compare it. */
+export const NO_HANDLER = 'There is no matching message handler defined in the remote service.'
+
 export const VALUES_TOPIC = 'nestjs-values'
 
 /** The topic for calls. It is also the registry key of the service's instances. */

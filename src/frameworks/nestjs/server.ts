@@ -22,6 +22,7 @@ import {
   decodeFrame,
   eventsTopic,
   failuresTopic,
+  NO_HANDLER,
   VALUES_TOPIC,
 } from './protocol.js'
 import { CallReply } from './reply.js'
@@ -31,9 +32,6 @@ import { WildcardPatterns } from './wildcards.js'
  * Restricts a handler in a hybrid application to this transport: `@MessagePattern('sum', SKEIN_TRANSPORT)`.
  */
 export const SKEIN_TRANSPORT: symbol = Symbol.for('skein.nestjs')
-
-/** Must match the text of NestJS's own transports, because clients compare it. */
-const NO_HANDLER = 'There is no matching message handler defined in the remote service.'
 
 /**
  * The `strategy` of a microservice. Throws `ERR_SKEIN_INVALID_OPTION`.

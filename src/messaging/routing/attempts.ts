@@ -3,6 +3,7 @@
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { about } from '../failures.js'
+import { ROUTING_LIMITS } from './limits.js'
 import { retryRule } from './retry-rules.js'
 import type { Routee } from './routee.js'
 import { ANY_ROLE } from './router-options.js'
@@ -34,6 +35,7 @@ export function requestFailed(topic: string, role: string, failed: readonly Atte
   const { error } = decisive
   if (!isSkeinError(error)) return error
   const list = failed
+    .slice(-ROUTING_LIMITS.attemptsCeiling)
     .map((attempt) => `${attempt.routee.member.nodeId} (${codeOf(attempt.error)})`)
     .join(', ')
   const to = role === ANY_ROLE ? '' : ` to the role ${JSON.stringify(role)}`

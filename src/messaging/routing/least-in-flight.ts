@@ -2,7 +2,6 @@
 import type { Routee, RoutingStrategy } from './routee.js'
 
 export class LeastInFlight implements RoutingStrategy {
-  readonly keyed = false
   /**
    * The index at which the search starts. It rotates, or the first member would get all traffic at low load.
    */

@@ -3,6 +3,8 @@ export const ROUTING_LIMITS = {
   /** Default and maximum number of attempts per request, including the first. */
   attemptsMax: 3,
   attemptsCeiling: 16,
+  /** Refusals for a missing handler that do not count as attempts of a request. */
+  refusalsMax: 64,
   /** Default number of retries that each request adds to the budget. */
   retryRatio: 0.2,
   /** Default and maximum of the retries per second that are allowed regardless of traffic. */
@@ -20,4 +22,55 @@ export const ROUTING_LIMITS = {
   zoneInFlightCeiling: 1_000_000,
   /** Members listed in one error message. */
   namedMembersMax: 10,
+} as const
+
+/** How routers learn from outcomes. */
+export const OUTLIER_LIMITS = {
+  /** A round takes calls for this long, or this many. While `roundsMax` await their verdict, it takes more. */
+  roundMs: 100,
+  roundCalls: 256,
+  roundsMax: 32,
+  /** A call is overdue after `overdueMinMs`, and after this multiple of the mean latency. */
+  overdueFactor: 4,
+  overdueMinMs: 1000,
+  /** The weight of one call in a mean latency. */
+  latencyWeight: 1 / 8,
+  /** The calls of one round to one member count as at most this many. */
+  weightMax: 16,
+  /** An outlier's success rate is below this fraction of its peers'. */
+  successRatio: 0.8,
+  /** Among equal members, one comparison in 10^7 reaches this log-likelihood ratio by chance. */
+  evidenceMin: 14,
+  failuresMin: 3,
+  /** An unproven suspicion starts afresh after this many calls. */
+  suspicionCallsMax: 512,
+  /** The time between the probes of an avoided member. */
+  backoffMinMs: 1000,
+  backoffMaxMs: 16_000,
+  busyMs: 100,
+  /** At most one call in this many is a probe. */
+  callsPerProbe: 10,
+  /** How long the outcomes of an unused type, and the back-off of a recovered member, are kept. */
+  forgetMs: 60_000,
+  /** Message types per pool, pools per node, and avoided members in one report. */
+  typesMax: 1024,
+  poolsMax: 256,
+  reportedMax: 256,
+} as const
+
+/** When calls leave the local zone. */
+export const ZONE_LIMITS = {
+  /** The zone is slow after this many calls in a row took `slowFactor` x the expected latency + `slackMs`. */
+  slowInRow: 3,
+  slowFactor: 2,
+  slackMs: 50,
+  /** Until they are measured, other zones are expected to answer within this share of the timeout. */
+  timeoutShare: 1 / 8,
+  /** A measurement is valid for this time, and for this multiple of itself. */
+  remoteValidMs: 10_000,
+  remoteValidLatencies: 20,
+  /** The bounds of the balance of sample calls, and what a failure in another zone takes from it. */
+  samplesMax: 32,
+  sampleDebtMax: 32,
+  failedSampleCost: 16,
 } as const

@@ -1,38 +1,49 @@
 /**
  * Adds zone preference to another strategy. It chooses among the members with spare capacity in the local
- * zone, then among those in any zone, then among all members.
+ * zone, then among those in any zone, then among all members. A slow local zone loses its preference.
  */
-import type { Routee, RoutingStrategy } from './routee.js'
+import type { Routee, RoutingStrategy, ZoneAdvice } from './routee.js'
+
+/** Caches the local and the other members of each list. */
+const splits = new WeakMap<
+  readonly Routee[],
+  { readonly near: readonly Routee[]; readonly far: readonly Routee[] }
+>()
+
+function split(routees: readonly Routee[]) {
+  const parts = {
+    near: routees.filter(({ isLocal }) => isLocal),
+    far: routees.filter(({ isLocal }) => !isLocal),
+  }
+  splits.set(routees, parts)
+  return parts
+}
 
 export class OwnZoneFirst implements RoutingStrategy {
-  readonly keyed = false
   /** Separate instances, so that spillover does not disturb the rotation within the local zone. */
   readonly #local: RoutingStrategy
   readonly #remote: RoutingStrategy
-  readonly #zone: string
   readonly #hasRoom: (routee: Routee) => boolean
-  #all: readonly Routee[] | undefined
-  #near: readonly Routee[] = []
 
-  /** A member has spare capacity while it has fewer than `inFlightMax` pending requests from this router. */
-  constructor(make: () => RoutingStrategy, zone: string, inFlightMax: number) {
+  /** A member has spare capacity while it has fewer than `inFlightMax` pending requests. */
+  constructor(make: () => RoutingStrategy, inFlightMax: number) {
     this.#local = make()
     this.#remote = make()
-    this.#zone = zone
     this.#hasRoom = ({ inFlight }) => inFlight < inFlightMax
   }
 
-  choose(routees: readonly Routee[], key: string): Routee {
-    if (routees !== this.#all) {
-      this.#all = routees
-      this.#near = routees.filter(({ member }) => member.zone === this.#zone)
+  choose(routees: readonly Routee[], key: string, zone?: ZoneAdvice): Routee {
+    const { near, far } = splits.get(routees) ?? split(routees)
+    if (near.length === 0) return this.#remote.choose(routees, key)
+    if (zone !== undefined && far.length > 0) {
+      if (zone.isSlow) return this.#remote.choose(routees, key)
+      if (zone.takeSample()) return this.#remote.choose(far, key)
     }
-    if (this.#near.length === 0) return this.#remote.choose(routees, key)
-    const first = this.#local.choose(this.#near, key)
+    const first = this.#local.choose(near, key)
     if (this.#hasRoom(first)) return first
-    const near = this.#near.filter(this.#hasRoom)
-    if (near.length > 0) return this.#local.choose(near, key)
-    const free = routees.filter(this.#hasRoom)
+    const nearAndFree = near.filter(this.#hasRoom)
+    if (nearAndFree.length > 0) return this.#local.choose(nearAndFree, key)
+    const free = far.filter(this.#hasRoom)
     return this.#remote.choose(free.length > 0 ? free : routees, key)
   }
 }

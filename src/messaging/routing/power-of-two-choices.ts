@@ -6,7 +6,6 @@
 import type { Routee, RoutingStrategy } from './routee.js'
 
 export class PowerOfTwoChoices implements RoutingStrategy {
-  readonly keyed = false
   readonly #random: () => number
 
   constructor(random: () => number) {

@@ -8,8 +8,6 @@ import type { Routee, RoutingStrategy } from './routee.js'
 const KEY_SEED = 0
 
 export class Rendezvous implements RoutingStrategy {
-  readonly keyed = true
-
   choose(routees: readonly Routee[], key: string): Routee {
     const hash = hashText(key, KEY_SEED)
     let best = routees[0]!

@@ -6,7 +6,6 @@ import type { Member } from '../../core/model/model.js'
 import type { Routee, RoutingStrategy } from './routee.js'
 
 export class RoundRobin implements RoutingStrategy {
-  readonly keyed = false
   readonly #random: () => number
   /** The index of `#last` in `#list`. */
   #at = 0

@@ -1,4 +1,4 @@
-/** A router's state for one member, and the interface of routing strategies. */
+/** A pool's state for one member, and the interface of routing strategies. */
 import type { Member } from '../../core/model/model.js'
 import { DISTANCE, type Distance } from '../peers/local-reachability.js'
 import { hashText } from './hash.js'
@@ -6,7 +6,7 @@ import { hashText } from './hash.js'
 export class Routee {
   /** Replaced whenever the member's entry in the cluster state changes. */
   member: Member
-  /** Pending requests from this router. */
+  /** Pending requests from the pool's routers. */
   inFlight = 0
   /** Until this time, the router prefers other members. */
   setAsideUntilMs = Number.NEGATIVE_INFINITY
@@ -14,6 +14,10 @@ export class Routee {
   distance: Distance = DISTANCE.direct
   /** True if this incarnation is quarantined. */
   lost = false
+  /** True once the member is no longer in the pool. */
+  isGone = false
+  /** True if the member is in this node's zone. */
+  isLocal = false
   /**
    * The two halves of the member's 64-bit rendezvous hash. It derives from `nodeId`, so keys return after a
    * restart.
@@ -28,13 +32,14 @@ export class Routee {
   }
 }
 
+/** Tells a strategy when to leave the local zone; see `ZoneHealth`. */
+export interface ZoneAdvice {
+  readonly isSlow: boolean
+  takeSample(): boolean
+}
+
 /** Chooses one of the eligible members. A strategy does no I/O. */
 export interface RoutingStrategy {
-  /**
-   * True if the key determines the member. The router then preserves that affinity, except to retry a
-   * request, or if it has no route to the member.
-   */
-  readonly keyed: boolean
-  /** `routees` is non-empty, distinct and ordered by address. Only keyed strategies use `key`. */
-  choose(routees: readonly Routee[], key: string): Routee
+  /** `routees` is non-empty, distinct and ordered by address. Only `rendezvous` uses `key`. */
+  choose(routees: readonly Routee[], key: string, zone?: ZoneAdvice): Routee
 }

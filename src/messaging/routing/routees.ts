@@ -20,10 +20,12 @@ export interface RoutedState {
 
 export class Routees {
   readonly #role: string
+  readonly #dataCenter: string | undefined
   readonly #includeSelf: boolean
   /** All members with the role, including ineligible ones, so that `inFlight` counts survive an outage. */
   #known = new Map<Uid, Routee>()
   #builtFor: RoutedState | undefined
+  #selfUid: Uid | undefined
   #eligible: readonly Routee[] = []
   readonly #reach: Reach | undefined
   #reachVersion: number | undefined
@@ -32,7 +34,8 @@ export class Routees {
   /** The time at which the cached `#preferred` expires, unless the state changes first. */
   #preferredUntilMs = Number.NEGATIVE_INFINITY
 
-  constructor(role: string, includeSelf: boolean, reach?: Reach) {
+  constructor(role: string, includeSelf: boolean, reach?: Reach, dataCenter?: string) {
+    this.#dataCenter = dataCenter
     this.#reach = reach
     this.#role = role
     this.#includeSelf = includeSelf
@@ -118,6 +121,13 @@ export class Routees {
   #build(state: RoutedState): void {
     const known = new Map<Uid, Routee>()
     const eligible: Routee[] = []
+    const { uid, zone, dataCenter } = state.self
+    for (const routee of this.#known.values()) {
+      routee.isGone = true
+      // A quarantine concerns two incarnations, so it ends when this node rejoins.
+      if (uid !== this.#selfUid) routee.lost = false
+    }
+    this.#selfUid = uid
     for (const member of state.members) {
       if (!this.#hasRole(member)) continue
       const routee = this.#known.get(member.uid) ?? new Routee(member)
@@ -125,6 +135,9 @@ export class Routees {
         routee.member = member
         routee.setAsideUntilMs = Number.NEGATIVE_INFINITY
       }
+      routee.isGone = false
+      // A zone in another data center is remote, even if it has the same name.
+      routee.isLocal = member.zone === zone && (this.#dataCenter ?? dataCenter) === dataCenter
       known.set(member.uid, routee)
       if (this.#whyIneligible(member, state, routee) === undefined) eligible.push(routee)
     }

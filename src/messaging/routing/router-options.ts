@@ -13,14 +13,17 @@ import { ROUTING_LIMITS as LIMITS } from './limits.js'
 import { ROUTING_STRATEGIES, type RoutingStrategyName } from './strategy.js'
 
 export interface RouterOptions {
-  /** How the router chooses a member. Default `powerOfTwoChoices`. */
+  /** How the router chooses a member. Default: `rendezvous` for calls with a `key`, else `powerOfTwoChoices`. */
   readonly strategy?: RoutingStrategyName | undefined
   /**
    * Whether the router may choose this node, if it has the role. A single-node cluster needs it. Default:
    * false with a role, and true without one.
    */
   readonly includeSelf?: boolean | undefined
-  /** Attempts per request, including the first. 1 to 16; 1 disables retries. Default 3. */
+  /**
+   * Attempts per request, including the first. A member without the handler does not count while another may
+   * have it. 1 to 16; 1 disables retries. Default 3.
+   */
   readonly attemptsMax?: number | undefined
   /** The retry budget, as a fraction of this router's requests. 0 to 1. Default 0.2. */
   readonly retryRatio?: number | undefined
@@ -32,7 +35,7 @@ export interface RouterOptions {
    */
   readonly setAsideMs?: number | undefined
   /**
-   * Whether to prefer members in this node's zone while one of them is below `zoneInFlightMax`. Ignored by
+   * Whether to prefer members in this node's zone while they are healthy and not overloaded. Ignored by
    * `rendezvous`, which maps a key to the same member from every zone. Default true.
    */
   readonly preferZone?: boolean | undefined
@@ -51,22 +54,22 @@ export interface RoleRouterOptions extends RouterOptions {
 /** The `role` of a router over all members. No member can have it. */
 export const ANY_ROLE = ''
 
-export type ResolvedRouterOptions = Resolved<Omit<RouterOptions, 'dataCenter'>> &
-  Pick<RouterOptions, 'dataCenter'> & { readonly role: string }
+export type ResolvedRouterOptions = Resolved<Omit<RouterOptions, 'dataCenter' | 'strategy'>> &
+  Pick<RouterOptions, 'dataCenter' | 'strategy'> & { readonly role: string }
 
 export interface RouterSendOptions extends SendOptions {
-  /** The routing key. Required by `rendezvous` and ignored by other strategies. */
+  /** Equal keys reach one member, unless the router names a strategy other than `rendezvous`. */
   readonly key?: string | undefined
 }
 
 export interface RouterStreamOptions extends StreamOptions {
-  /** The routing key. Required by `rendezvous` and ignored by other strategies. */
+  /** Equal keys reach one member, unless the router names a strategy other than `rendezvous`. */
   readonly key?: string | undefined
 }
 
 /** Options of a routed request. `timeoutMs` covers all attempts together. */
 export interface RouterRequestOptions extends RequestOptions {
-  /** The routing key. Required by `rendezvous` and ignored by other strategies. */
+  /** Equal keys reach one member, unless the router names a strategy other than `rendezvous`. */
   readonly key?: string | undefined
   /** Allows a retry even if an earlier attempt may have been handled. Default false. */
   readonly idempotent?: boolean | undefined
@@ -117,7 +120,7 @@ export function resolveRouterOptions(
   const reader = new Reader(options, '', KNOWN, new Map())
   return {
     role: roleName === undefined ? ANY_ROLE : role(roleName, 'role'),
-    strategy: reader.optional('strategy', oneOf(ROUTING_STRATEGIES), 'powerOfTwoChoices'),
+    strategy: reader.optional('strategy', oneOf(ROUTING_STRATEGIES), undefined),
     includeSelf: reader.optional('includeSelf', flag, roleName === undefined),
     attemptsMax: reader.optional('attemptsMax', integer(1, LIMITS.attemptsCeiling), LIMITS.attemptsMax),
     retryRatio: reader.optional('retryRatio', real(0, 1), LIMITS.retryRatio),

@@ -1,6 +1,6 @@
 /**
  * Load-balances messages and requests over the members with a role. A failed request is retried if that is
- * safe and its timeout and the retry budget allow it.
+ * safe and its timeout and the retry budget allow it. Each outcome is reported to the router's pool.
  *
  * The router reads the cluster state for each choice. It has no timer: each attempt carries its own timeout.
  */
@@ -22,13 +22,13 @@ import type {
   StreamOptions,
 } from '../messaging.js'
 import type { AnyTopic } from '../messenger.js'
-import type { Reach } from '../peers/local-reachability.js'
 import { type Attempt, requestFailed } from './attempts.js'
-import { OwnZoneFirst } from './own-zone.js'
+import { Chooser } from './chooser.js'
+import { ROUTING_LIMITS } from './limits.js'
+import { type AvoidedMember, Pool, type PoolPorts, type Pools } from './pools.js'
 import { RetryBudget } from './retry-budget.js'
 import { retryRule } from './retry-rules.js'
-import type { Routee, RoutingStrategy } from './routee.js'
-import { type RoutedState, Routees } from './routees.js'
+import type { Routee } from './routee.js'
 import {
   ANY_ROLE,
   checkRouterRequest,
@@ -40,7 +40,7 @@ import {
   type RouterStreamOptions,
   timeoutCheck,
 } from './router-options.js'
-import { routingStrategy } from './strategy.js'
+import { type Outcome, outcomeOf, type TypeHealth } from './type-health.js'
 
 /** Monotonic counters of one router. */
 export interface RouterCounters {
@@ -61,7 +61,7 @@ export interface Router {
   send<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: RouterSendOptions): boolean
   /**
    * Sends to a member with the role; see `Messaging.send`. If its outbox is full, the router tries another
-   * member, except with `rendezvous`. Throws `ERR_SKEIN_UNREACHABLE`, with the reasons, if no member is
+   * member, unless a key chose it. Throws `ERR_SKEIN_UNREACHABLE`, with the reasons, if no member is
    * eligible.
    */
   send(topic: string, bytes: Payload, options?: RouterSendOptions): boolean
@@ -96,6 +96,8 @@ export interface Router {
   stream(topic: string, source?: AsyncIterable<Payload>, options?: RouterStreamOptions): MessageStream
   /** Returns the members that the router currently chooses from, ordered by address. */
   members(): readonly Member[]
+  /** Returns those of them that it skips for a message type, and why. */
+  avoided(): readonly AvoidedMember[]
   counters(): RouterCounters
   /**
    * Refuses further calls with `ERR_SKEIN_CLOSED`. Pending requests finish their current attempt. Idempotent.
@@ -104,11 +106,7 @@ export interface Router {
 }
 
 /** The dependencies of a router. */
-export interface RouterPorts {
-  /** Must return the same object until the state changes. */
-  state(): RoutedState
-  /** Monotonic milliseconds. */
-  nowMs(): number
+export interface RouterPorts extends PoolPorts {
   /** In [0, 1). */
   random(): number
   readonly messaging: Pick<ByteMessaging<Member>, 'send' | 'request'> & {
@@ -126,43 +124,55 @@ export interface RouterPorts {
     payload: Payload,
     options: RequestOptions,
   ) => Promise<unknown>
-  readonly reach?: Reach | undefined
+  /** The node's pools. Without them, the router has a pool of its own. */
+  readonly pools?: Pools | undefined
   /** The timeout of requests without `timeoutMs`. */
   readonly requestTimeoutMs: number
 }
 
-export function createRouter(options: ResolvedRouterOptions, ports: RouterPorts): Router {
-  return new RoleRouter(options, ports)
+/** A call of a framework that sends all its message types on one topic, and reports errors in its responses. */
+export interface FrameworkCall<Out> {
+  /** The name under which the router learns. */
+  readonly type: string
+  /** Decodes a response. Throws the `SkeinError` that corresponds to an error in it. */
+  read(response: Uint8Array): Out
 }
 
-function strategyOf(options: ResolvedRouterOptions, ports: RouterPorts): RoutingStrategy {
-  const make = () => routingStrategy(options.strategy, () => ports.random())
-  const plain = make()
-  if (!options.preferZone || plain.keyed) return plain
-  const { zone, dataCenter } = ports.state().self
-  // A zone in another data center is remote, even if it has the same name.
-  return zone === undefined || (options.dataCenter ?? dataCenter) !== dataCenter
-    ? plain
-    : new OwnZoneFirst(make, zone, options.zoneInFlightMax)
+export function createRouter(
+  options: ResolvedRouterOptions,
+  ports: RouterPorts,
+  kind: 'role' | 'service' = 'role',
+): Router {
+  return new RoleRouter(options, ports, ports.pools?.of(kind, options, ports) ?? new Pool(options, ports))
+}
+
+/** Sends a framework's request through a router that `createRouter` made. */
+export function requestForFramework<Out>(
+  router: Router,
+  topic: string,
+  bytes: Uint8Array,
+  options: RouterRequestOptions,
+  call: FrameworkCall<Out>,
+): Promise<Out> {
+  return (router as RoleRouter).route(topic, bytes, options, call) as Promise<Out>
 }
 
 class RoleRouter implements Router {
   readonly role: string
   readonly #options: ResolvedRouterOptions
   readonly #ports: RouterPorts
-  readonly #strategy: RoutingStrategy
-  readonly #routees: Routees
+  readonly #pool: Pool
+  readonly #chooser: Chooser
   readonly #budget: RetryBudget
   readonly #counters = { requests: 0, sends: 0, retries: 0, retriesOverBudget: 0, withoutMember: 0 }
-  readonly #nowMs = (): number => this.#ports.nowMs()
   #closed = false
 
-  constructor(options: ResolvedRouterOptions, ports: RouterPorts) {
+  constructor(options: ResolvedRouterOptions, ports: RouterPorts, pool: Pool) {
     this.role = options.role
     this.#options = options
     this.#ports = ports
-    this.#strategy = strategyOf(options, ports)
-    this.#routees = new Routees(options.role, options.includeSelf, ports.reach)
+    this.#pool = pool
+    this.#chooser = new Chooser(options, pool, () => ports.random())
     this.#budget = new RetryBudget(options)
   }
 
@@ -173,17 +183,25 @@ class RoleRouter implements Router {
   }
 
   request<Out>(topic: AnyTopic, value?: unknown, options: RouterRequestOptions = {}): Promise<Out> {
-    return this.#request(topic, value, options) as Promise<Out>
+    return this.route(topic, value, options) as Promise<Out>
   }
 
   stream<Stream>(given: AnyTopic, source?: unknown, options: RouterStreamOptions = {}): Stream {
     return openStream(given, source, (topic, chunks) => {
       this.#refuseIfClosed(topic)
       checkRouterStream(options, topic)
-      const { key, headers, signal } = options
-      return this.#withOneMember(key, topic, (to) =>
-        this.#ports.messaging.stream(to, topic, chunks, { headers, signal }),
-      )
+      const { headers, signal } = options
+      const startedMs = this.#ports.nowMs()
+      const health = this.#pool.streams.use(topic, startedMs)
+      return this.#withOneMember(this.#keyOf(options), topic, health, startedMs, (routee) => {
+        const stream = this.#ports.messaging.stream(routee.member, topic, chunks, { headers, signal })
+        const note = (outcome: Outcome) => health.noteHandler(routee, outcome, startedMs, this.#ports.nowMs())
+        stream.sent.then(
+          () => note('success'),
+          (error) => note(outcomeOf(error)),
+        )
+        return stream
+      })
     })
   }
 
@@ -193,31 +211,43 @@ class RoleRouter implements Router {
     this.#counters.sends += 1
     const { lane, headers } = options
     const sendOptions: SendOptions = { ...(lane && { lane }), ...(headers !== undefined && { headers }) }
-    return this.#withOneMember(options.key, topic, (to) =>
-      this.#ports.messaging.send(to, topic, bytes, sendOptions),
+    const health = this.#pool.requests.peek(topic, this.#ports)
+    return this.#withOneMember(this.#keyOf(options), topic, health, undefined, ({ member }) =>
+      this.#ports.messaging.send(member, topic, bytes, sendOptions),
     )
   }
 
   /** Calls `send` with one member, and with another if it throws and `#nextForSend` allows a retry. */
-  #withOneMember<T>(key: string | undefined, topic: string, send: (to: Member) => T): T {
+  #withOneMember<T>(
+    key: string | undefined,
+    topic: string,
+    health: TypeHealth | undefined,
+    nowMs: number | undefined,
+    send: (to: Routee) => T,
+  ): T {
     const failed: Attempt[] = []
-    let routee = this.#choose(key, topic)
+    let routee = this.#chooser.first(key, health, nowMs) ?? this.#failWithoutMember(topic)
     for (;;) {
       const { member } = routee
       try {
-        return send(member)
+        return send(routee)
       } catch (error) {
         const attempt = { routee, member, error }
         failed.push(attempt)
         this.#recordFailure(attempt)
-        const next = this.#nextForSend(failed)
+        const next = key === undefined ? this.#nextForSend(failed, health) : undefined
         if (next === undefined) throw error
         routee = next
       }
     }
   }
 
-  async #request(given: AnyTopic, value: unknown, options: RouterRequestOptions): Promise<unknown> {
+  async route(
+    given: AnyTopic,
+    value: unknown,
+    options: RouterRequestOptions,
+    call?: FrameworkCall<unknown>,
+  ): Promise<unknown> {
     const type = typeof given === 'string' ? undefined : typeOf(given)
     const topic = type?.topic ?? (given as string)
     this.#refuseIfClosed(topic)
@@ -228,25 +258,43 @@ class RoleRouter implements Router {
     if (attemptTimeoutMs !== undefined) timeoutCheck(attemptTimeoutMs, 'attemptTimeoutMs')
     const startedMs = this.#ports.nowMs()
     this.#counters.requests += 1
-    let routee = this.#choose(options.key, topic)
+    const key = this.#keyOf(options)
+    const health = this.#pool.requests.use(call?.type ?? topic, startedMs)
+    health.advance(startedMs)
+    let routee = this.#chooser.first(key, health, startedMs) ?? this.#failWithoutMember(topic)
     this.#budget.deposit(startedMs)
     const failed: Attempt[] = []
     let remainingMs = timeoutMs
+    let nowMs = startedMs
     for (;;) {
       const { member } = routee
       const attemptMs = attemptTimeoutMs === undefined ? remainingMs : Math.min(attemptTimeoutMs, remainingMs)
+      const sentMs = nowMs
+      // The failures of a keyed call may be those of its key, so they do not count against the member.
+      const tally = key === undefined ? health.begin(routee, sentMs) : undefined
+      let outcome: Outcome = 'success'
       routee.inFlight += 1
       try {
-        return await this.#attempt(member, type ?? topic, payload, attemptOptions(options, attemptMs))
+        const response = await this.#attempt(
+          member,
+          type ?? topic,
+          payload,
+          attemptOptions(options, attemptMs),
+        )
+        return call === undefined ? response : call.read(response as Uint8Array)
       } catch (error) {
+        outcome = outcomeOf(error)
         const attempt = { routee, member, error }
         failed.push(attempt)
         this.#recordFailure(attempt)
       } finally {
         routee.inFlight -= 1
+        nowMs = this.#ports.nowMs()
+        if (tally !== undefined) health.end(tally, outcome, sentMs, attemptMs, nowMs)
+        health.noteHandler(routee, outcome, sentMs, nowMs)
       }
-      remainingMs = Math.floor(startedMs + timeoutMs - this.#ports.nowMs())
-      const next = remainingMs < 1 ? undefined : this.#nextForRequest(failed, options)
+      remainingMs = Math.floor(startedMs + timeoutMs - nowMs)
+      const next = remainingMs < 1 ? undefined : this.#nextForRequest(failed, options, health)
       if (next === undefined) throw requestFailed(topic, this.role, failed)
       routee = next
     }
@@ -267,7 +315,13 @@ class RoleRouter implements Router {
   }
 
   members(): readonly Member[] {
-    return this.#closed ? [] : this.#pool().map(({ member }) => member)
+    if (this.#closed) return []
+    const routees = this.#options.strategy === 'rendezvous' ? this.#pool.inReach() : this.#pool.preferred()
+    return routees.map(({ member }) => member)
+  }
+
+  avoided(): readonly AvoidedMember[] {
+    return this.#closed || this.#options.strategy === 'rendezvous' ? [] : [...this.#pool.avoided()]
   }
 
   counters(): RouterCounters {
@@ -278,30 +332,21 @@ class RoleRouter implements Router {
     this.#closed = true
   }
 
-  /**
-   * Keyed strategies ignore this router's own failures, so that all routers agree while any route to a member
-   * exists.
-   */
-  #pool(): readonly Routee[] {
-    const state = this.#ports.state()
-    return this.#strategy.keyed ? this.#routees.inReach(state) : this.#routees.preferred(state, this.#nowMs)
+  /** Returns the key that chooses the member of a call, if one does. */
+  #keyOf({ key }: Pick<RouterSendOptions, 'key'>): string | undefined {
+    const { strategy } = this.#options
+    if (strategy === undefined) return key === undefined || key === null ? undefined : String(key)
+    if (strategy !== 'rendezvous') return undefined
+    if (typeof key === 'string') return key
+    throw new InvalidOptionError('key', key, 'a string, which the rendezvous strategy requires')
   }
 
-  #choose(key: string | undefined, topic: string): Routee {
-    if (this.#strategy.keyed && typeof key !== 'string') {
-      throw new InvalidOptionError(
-        'key',
-        key,
-        `a string, which the ${this.#options.strategy} strategy requires`,
-      )
-    }
-    const pool = this.#pool()
-    if (pool.length > 0) return this.#strategy.choose(pool, key ?? '')
+  #failWithoutMember(topic: string): never {
     this.#counters.withoutMember += 1
     const { dataCenter } = this.#options
     const where = dataCenter === undefined ? '' : ` in data centre ${dataCenter}`
     const which = this.role === ANY_ROLE ? '' : ` with the role ${JSON.stringify(this.role)}`
-    const why = this.#routees.why(this.#ports.state())
+    const why = this.#pool.routees.why(this.#pool.state)
     const error = new SkeinError(
       'ERR_SKEIN_UNREACHABLE',
       `${JSON.stringify(topic)}: no member${which}${where} is available: ${why}. Nothing was sent; try again when one is up and reachable`,
@@ -317,36 +362,40 @@ class RoleRouter implements Router {
   #recordFailure({ routee, member, error }: Attempt): void {
     const code = isSkeinError(error) ? error.code : undefined
     if (code === 'ERR_SKEIN_QUARANTINED') {
-      this.#routees.lose(routee)
+      this.#pool.routees.lose(routee)
     } else if (code === 'ERR_SKEIN_UNREACHABLE' || code === 'ERR_SKEIN_OUTBOX_FULL') {
       if (routee.member !== member) return
-      this.#routees.setAside(routee, this.#ports.nowMs() + this.#options.setAsideMs)
+      this.#pool.routees.setAside(routee, this.#ports.nowMs() + this.#options.setAsideMs)
     }
   }
 
   /**
    * Chooses the next member for a one-way message. Failed sends queued nothing, so this cannot duplicate it.
    */
-  #nextForSend(failed: readonly Attempt[]): Routee | undefined {
+  #nextForSend(failed: readonly Attempt[], health: TypeHealth | undefined): Routee | undefined {
     const rule = retryRule(failed.at(-1)!.error)
-    if (rule === undefined || rule.maybeHandled || this.#strategy.keyed) return undefined
+    if (rule === undefined || rule.maybeHandled) return undefined
     if (failed.length >= this.#options.attemptsMax) return undefined
-    return this.#chooseForRetry(failed, '')
+    return this.#chooser.forRetry(failed, undefined, health)
   }
 
   /**
    * Chooses the member for a retry, or returns undefined. The budget is checked last, because the check
    * spends it.
    */
-  #nextForRequest(failed: readonly Attempt[], options: RouterRequestOptions): Routee | undefined {
+  #nextForRequest(
+    failed: readonly Attempt[],
+    options: RouterRequestOptions,
+    health: TypeHealth,
+  ): Routee | undefined {
     const rule = retryRule(failed.at(-1)!.error)
     if (rule === undefined || (rule.maybeHandled && options.idempotent !== true)) return undefined
-    if (this.#closed || options.signal?.aborted === true || failed.length >= this.#options.attemptsMax) {
+    if (this.#closed || options.signal?.aborted === true || !this.#hasAttemptLeft(failed, health)) {
       return undefined
     }
-    const next = this.#chooseForRetry(failed, options.key ?? '')
+    const next = this.#chooser.forRetry(failed, this.#keyOf(options), health)
     if (next === undefined) return undefined
-    if (!this.#budget.withdraw(this.#ports.nowMs())) {
+    if (!lackedHandler(failed.at(-1)!) && !this.#budget.withdraw(this.#ports.nowMs())) {
       this.#counters.retriesOverBudget += 1
       return undefined
     }
@@ -354,23 +403,13 @@ class RoleRouter implements Router {
     return next
   }
 
-  /**
-   * Prefers untried members, then members whose failure may be transient, and last the member that has just
-   * failed.
-   */
-  #chooseForRetry(failed: readonly Attempt[], key: string): Routee | undefined {
-    const pool = this.#pool()
-    const isUntried = (routee: Routee) => failed.every((attempt) => attempt.routee !== routee)
-    const near = pool.filter(isUntried)
-    const untried = near.length > 0 ? near : this.#routees.distant(this.#ports.state()).filter(isUntried)
-    if (untried.length > 0) return this.#strategy.choose(untried, key)
-    const retryable = pool.filter((routee) =>
-      failed.every((attempt) => attempt.routee !== routee || retryRule(attempt.error)?.sameMember === true),
-    )
-    const last = failed.at(-1)!.routee
-    const others = retryable.filter((routee) => routee !== last)
-    const rest = others.length > 0 ? others : retryable
-    return rest.length > 0 ? this.#strategy.choose(rest, key) : undefined
+  /** Members without the handler do not count while another member may have it. */
+  #hasAttemptLeft(failed: readonly Attempt[], { avoidances }: TypeHealth): boolean {
+    const { attemptsMax } = this.#options
+    if (failed.length < attemptsMax) return true
+    const refusals = Math.min(failed.filter(lackedHandler).length, ROUTING_LIMITS.refusalsMax)
+    if (attemptsMax === 1 || failed.length - refusals >= attemptsMax) return false
+    return this.#pool.inReach().some((routee) => avoidances.reasonOf(routee) !== 'noHandler')
   }
 
   #refuseIfClosed(topic: string): void {
@@ -379,6 +418,10 @@ class RoleRouter implements Router {
     const why = `the router of ${which} is closed; nothing was sent`
     throw about(new SkeinError('ERR_SKEIN_CLOSED', why), undefined, topic, false)
   }
+}
+
+function lackedHandler({ error }: Attempt): boolean {
+  return isSkeinError(error, 'ERR_SKEIN_NO_HANDLER')
 }
 
 /** Strips the options that only the router understands. */

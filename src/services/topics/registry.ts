@@ -6,7 +6,7 @@ import type { ClusterState, Member } from '../../core/model/model.js'
 import { canServe } from '../../core/model/serving.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../../messaging/registration.js'
-import { createRouter, type Router } from '../../messaging/routing/router.js'
+import { createRouter, type Router, type RouterPorts } from '../../messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../messaging/routing/router-options.js'
 import { abortSignal, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -142,7 +142,7 @@ export class Services implements ServiceRegistry {
   }
 
   router(key: string, options: RouterOptions = {}): Router {
-    const { cluster, clock, random, reach } = this.#runtime
+    const { cluster, clock, random, reach, pools } = this.#runtime
     let cachedFor: readonly [ClusterState, readonly Offer[]] | undefined
     let cachedState: ClusterState
     // The router detects changes by identity, so return the same object for an unchanged member.
@@ -152,7 +152,7 @@ export class Services implements ServiceRegistry {
       routees.set(member, routee)
       return routee
     }
-    return createRouter(resolveRouterOptions(checkName(key, 'key'), options), {
+    const ports: RouterPorts = {
       // Present the providers to the router as members whose role is `key`.
       state: () => {
         const offers = this.find(key)
@@ -165,8 +165,10 @@ export class Services implements ServiceRegistry {
       random,
       messaging: cluster,
       reach,
+      pools,
       requestTimeoutMs: MESSAGING_LIMITS.requestTimeoutMs,
-    })
+    }
+    return createRouter(resolveRouterOptions(checkName(key, 'key'), options), ports, 'service')
   }
 
   /** See `MemberEntries`. */

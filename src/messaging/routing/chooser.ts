@@ -1,0 +1,82 @@
+/** Chooses the member for each attempt of one router, from its strategy and what its pool has learned. */
+import type { Attempt } from './attempts.js'
+import { OwnZoneFirst } from './own-zone.js'
+import type { Pool } from './pools.js'
+import { Rendezvous } from './rendezvous.js'
+import { retryRule } from './retry-rules.js'
+import type { Routee, RoutingStrategy } from './routee.js'
+import type { ResolvedRouterOptions } from './router-options.js'
+import { routingStrategy } from './strategy.js'
+import type { TypeHealth } from './type-health.js'
+
+const BY_KEY = new Rendezvous()
+
+export class Chooser {
+  readonly #options: ResolvedRouterOptions
+  readonly #pool: Pool
+  readonly #random: () => number
+  readonly #strategy: RoutingStrategy
+  /** A type that avoids members has its own rotation, which does not disturb that of the others. */
+  readonly #ownStrategies = new WeakMap<TypeHealth, RoutingStrategy>()
+
+  constructor(options: ResolvedRouterOptions, pool: Pool, random: () => number) {
+    this.#options = options
+    this.#pool = pool
+    this.#random = random
+    this.#strategy = this.#makeStrategy()
+  }
+
+  /** Chooses for a first attempt. Pass `nowMs` if the call reports its outcome, so that it can be a probe. */
+  first(key: string | undefined, health: TypeHealth | undefined, nowMs?: number): Routee | undefined {
+    const routees = key === undefined ? this.#pool.preferred(health) : this.#pool.inReach()
+    if (routees.length === 0) return undefined
+    if (key !== undefined) return BY_KEY.choose(routees, key)
+    const zone = nowMs === undefined ? undefined : health?.zone
+    if (health === undefined || health.avoidances.isEmpty) return this.#strategy.choose(routees, '', zone)
+    const probed = nowMs === undefined ? undefined : health.avoidances.takeProbe(nowMs)
+    if (probed !== undefined) return probed
+    // A member that throws at once looks idle, so a choice by load would favour it.
+    if (health.avoidances.keepsThrower) return routees[Math.floor(this.#random() * routees.length)]
+    const own = this.#ownStrategies.get(health) ?? this.#makeStrategy()
+    this.#ownStrategies.set(health, own)
+    return own.choose(routees, '', zone)
+  }
+
+  /**
+   * Prefers untried members: near ones, distant ones, and then those avoided as busy. Next come members whose failure
+   * may be transient, and last the member that has just failed.
+   */
+  forRetry(
+    failed: readonly Attempt[],
+    key: string | undefined,
+    health: TypeHealth | undefined,
+  ): Routee | undefined {
+    const pool = this.#pool
+    const choose = (routees: readonly Routee[]) =>
+      routees.length === 0
+        ? undefined
+        : (key === undefined ? this.#strategy : BY_KEY).choose(routees, key ?? '')
+    const tried = new Set(failed.map(({ routee }) => routee))
+    const isUntried = (routee: Routee) => !tried.has(routee)
+    const last = failed.at(-1)!.routee
+    const wasBusy = (routee: Routee) => health?.avoidances.reasonOf(routee) === 'busy'
+    const routees = key === undefined ? pool.preferred(health) : pool.inReach()
+    const untried =
+      choose(routees.filter(isUntried)) ??
+      choose(pool.routees.distant(pool.state).filter(isUntried)) ??
+      choose(pool.preferred().filter(isUntried).filter(wasBusy))
+    if (untried !== undefined) return untried
+    const retryable = routees.filter((routee) =>
+      failed.every((attempt) => attempt.routee !== routee || retryRule(attempt.error)?.sameMember === true),
+    )
+    return choose(retryable.filter((routee) => routee !== last)) ?? choose(retryable)
+  }
+
+  #makeStrategy(): RoutingStrategy {
+    const { strategy = 'powerOfTwoChoices', preferZone, zoneInFlightMax } = this.#options
+    const make = () => routingStrategy(strategy, this.#random)
+    return preferZone && this.#pool.state.self.zone !== undefined
+      ? new OwnZoneFirst(make, zoneInFlightMax)
+      : make()
+  }
+}

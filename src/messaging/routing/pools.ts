@@ -1,0 +1,134 @@
+/**
+ * A *pool* is a set of members with what a node has learned about them. The node's routers over the same
+ * members share one, so that a router that is created for a single call learns too, and is cheap.
+ */
+import type { Reach } from '../peers/local-reachability.js'
+import type { AvoidReason } from './avoidances.js'
+import { OUTLIER_LIMITS as LIMITS } from './limits.js'
+import type { Routee } from './routee.js'
+import { type RoutedState, Routees } from './routees.js'
+import type { ResolvedRouterOptions } from './router-options.js'
+import { TypeHealth } from './type-health.js'
+
+/** A member that routers skip for one message type. */
+export interface AvoidedMember {
+  /** The router's role or service. Empty for a router over all members. */
+  readonly role: string
+  /** The message type or topic. */
+  readonly type: string
+  readonly nodeId: string
+  readonly reason: AvoidReason
+}
+
+export interface PoolPorts {
+  /** Must return the same object until the state changes. */
+  state(): RoutedState
+  /** Monotonic milliseconds. */
+  nowMs(): number
+  readonly reach?: Reach | undefined
+}
+
+export class Pool {
+  readonly routees: Routees
+  /** A topic has separate handlers for requests and streams. */
+  readonly requests = new HealthTable()
+  readonly streams = new HealthTable()
+  readonly #role: string
+  readonly #ports: PoolPorts
+  readonly #nowMs = (): number => this.#ports.nowMs()
+
+  constructor({ role, includeSelf, dataCenter }: ResolvedRouterOptions, ports: PoolPorts) {
+    this.routees = new Routees(role, includeSelf, ports.reach, dataCenter)
+    this.#role = role
+    this.#ports = ports
+  }
+
+  get state(): RoutedState {
+    return this.#ports.state()
+  }
+
+  /** The members for a keyed call. They ignore outcomes, so that all nodes agree while any route exists. */
+  inReach(): readonly Routee[] {
+    return this.routees.inReach(this.state)
+  }
+
+  /** The members for a call without a key. */
+  preferred(health?: TypeHealth): readonly Routee[] {
+    const preferred = this.routees.preferred(this.state, this.#nowMs)
+    if (health === undefined || health.avoidances.isEmpty) return preferred
+    return health.avoidances.narrow(preferred, this.inReach())
+  }
+
+  *avoided(): Generator<AvoidedMember> {
+    for (const table of [this.requests, this.streams])
+      for (const [type, health] of table.current(this.#nowMs())) {
+        if (health.avoidances.isEmpty) continue
+        this.preferred(health)
+        for (const { routee, reason } of health.avoidances.inEffect)
+          yield { role: this.#role, type, nodeId: routee.member.nodeId, reason }
+      }
+  }
+}
+
+/** The health of each message type that was used within `forgetMs`. */
+class HealthTable {
+  readonly #byType = new Map<string, TypeHealth>()
+  #sweptMs = Number.NEGATIVE_INFINITY
+
+  /** For a call that reports its outcome. Beyond `typesMax`, the result serves only that call. */
+  use(type: string, nowMs: number): TypeHealth {
+    const known = this.#byType.get(type)
+    if (known !== undefined && isCurrent(known, nowMs)) {
+      known.usedMs = nowMs
+      return known
+    }
+    if (known !== undefined || nowMs - this.#sweptMs >= LIMITS.backoffMinMs) this.current(nowMs)
+    const health = new TypeHealth(nowMs)
+    if (this.#byType.size < LIMITS.typesMax) this.#byType.set(type, health)
+    return health
+  }
+
+  /** For a one-way message. Reads the clock only if a member is avoided. */
+  peek(type: string, clock: Pick<PoolPorts, 'nowMs'>): TypeHealth | undefined {
+    const known = this.#byType.get(type)
+    return known?.avoidances.isEmpty === false && isCurrent(known, clock.nowMs()) ? known : undefined
+  }
+
+  current(nowMs: number): ReadonlyMap<string, TypeHealth> {
+    this.#sweptMs = nowMs
+    for (const [type, health] of this.#byType) if (!isCurrent(health, nowMs)) this.#byType.delete(type)
+    return this.#byType
+  }
+}
+
+function isCurrent({ usedMs }: TypeHealth, nowMs: number): boolean {
+  return nowMs - usedMs < LIMITS.forgetMs
+}
+
+/** The pools of one node. Beyond `poolsMax`, the oldest is left to the routers that already use it. */
+export class Pools {
+  readonly #all = new Map<string, Pool>()
+
+  of(kind: 'role' | 'service', options: ResolvedRouterOptions, ports: PoolPorts): Pool {
+    const key = JSON.stringify([
+      kind,
+      options.role,
+      options.dataCenter,
+      options.includeSelf,
+      options.setAsideMs,
+    ])
+    const pool = this.#all.get(key) ?? new Pool(options, ports)
+    this.#all.set(key, pool)
+    if (this.#all.size > LIMITS.poolsMax) this.#all.delete(this.#all.keys().next().value!)
+    return pool
+  }
+
+  /** Lists at most `reportedMax` distinct entries. */
+  avoided(): AvoidedMember[] {
+    const found = new Map<string, AvoidedMember>()
+    for (const pool of this.#all.values())
+      for (const one of pool.avoided())
+        if (found.set(JSON.stringify(one), one).size === LIMITS.reportedMax) return [...found.values()]
+    return [...found.values()]
+  }
+}
