@@ -15,6 +15,7 @@ export type {
   MissingNode,
   PendingWait,
 } from './cluster/diagnostics/authority-facts.js'
+export type { CallCounts, CallReport } from './cluster/diagnostics/call-report.js'
 export type { ClusterExplanation, Explained } from './cluster/diagnostics/explanation.js'
 export type { Health } from './cluster/diagnostics/health.js'
 export type { LaneFacts } from './cluster/diagnostics/lane-facts.js'

@@ -76,6 +76,8 @@ export class MemberNode extends NodeEvents implements Membership {
       this.refuseIfEnded()
       return this.queryOwnership(options)
     },
+    calls: () => this.#messaging.callReport(this.#parts.clock.nowMs()),
+    measureCalls: () => this.#messaging.meter.start(this.#parts.clock),
     whatIf: () => decideAll(this.#incarnation.machine.downingObservation(), this.#options.downing),
     recordBeats: (listener) => {
       this.refuseIfEnded()
@@ -411,6 +413,7 @@ export class MemberNode extends NodeEvents implements Membership {
       cluster: new SharedStateCluster(this, this.#supervisor),
       shutdown: this.#shutdown,
       reach: this.#messaging,
+      meter: this.#messaging.meter,
       pools: this.#messaging.pools,
       clock,
       random,

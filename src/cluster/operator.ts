@@ -3,6 +3,7 @@
 import type { WhatIf } from '../core/downing/decide-all.js'
 import type { Troubles } from '../core/view/troubles.js'
 import type { AuthorityFacts } from './diagnostics/authority-facts.js'
+import type { CallReport } from './diagnostics/call-report.js'
 import type { BeatListener } from './diagnostics/heartbeat-recorder.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
 import type { WorkWaits } from './diagnostics/work-waits.js'
@@ -21,6 +22,10 @@ export interface Operator {
    * even if some do not answer. Rejects with `ERR_SKEIN_INVALID_OPTION`, `_BUSY` or `_CLOSED`.
    */
   ownership(options?: OwnershipOptions): Promise<Ownership>
+  /** Returns the calls that were measured, and the members that this node's routers avoid. */
+  calls(): CallReport
+  /** Measures this node's calls until the returned function is called. Metrics and the dashboard use this. */
+  measureCalls(): () => void
   /** A dry run of every downing strategy on the current view. The configured strategy comes first. */
   whatIf(): readonly WhatIf[]
   /**

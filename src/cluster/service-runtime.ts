@@ -4,6 +4,7 @@ import type { FormationFacts } from '../core/founding/formation-facts.js'
 import type { Uid } from '../core/model/address.js'
 import type { Affiliation, ClusterState, Member, ReportedDate } from '../core/model/model.js'
 import type { Payload } from '../messaging/bytes.js'
+import type { CallMeter } from '../messaging/call-meter.js'
 import type {
   Handler,
   MessageStream,
@@ -61,6 +62,7 @@ export interface ServiceRuntime {
   readonly reach: Reach
   /** What the node's routers have learned. */
   readonly pools?: Pools
+  readonly meter?: CallMeter
   readonly clock: ShellClock
   /** From 0 to 1. */
   readonly random: () => number

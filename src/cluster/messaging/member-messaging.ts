@@ -12,6 +12,7 @@ import { isSkeinError, type SkeinError } from '../../errors.js'
 import { AllMembers } from '../../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../../messaging/broadcast/answers.js'
 import type { Payload } from '../../messaging/bytes.js'
+import { type CallMeter, LATENCY_BOUNDS_MS } from '../../messaging/call-meter.js'
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import type { Endpoints } from '../../messaging/endpoints.js'
 import { encodeHeaders } from '../../messaging/headers.js'
@@ -33,6 +34,7 @@ import {
 import { silent } from '../../options/network.js'
 import type { Logger } from '../../options/types.js'
 import { Deadline } from '../../time/deadlines.js'
+import type { CallReport } from '../diagnostics/call-report.js'
 import type { SendToAllOptions } from '../options/method-options.js'
 import { membersFor, stateIn } from './data-center-view.js'
 import { findMember, type NodeReference, nameOf } from './member-lookup.js'
@@ -71,6 +73,19 @@ export class MemberMessaging implements Reach {
 
   get #endpoint(): MessagingEndpoint {
     return this.#endpoints.user
+  }
+
+  get meter(): CallMeter {
+    return this.#endpoint.topics.meter
+  }
+
+  callReport(atMs: number): CallReport {
+    return {
+      atMs,
+      latencyBoundsMs: LATENCY_BOUNDS_MS,
+      types: this.meter.counts(),
+      avoided: this.pools.avoided(),
+    }
   }
 
   get version(): number {

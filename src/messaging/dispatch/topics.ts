@@ -3,6 +3,7 @@
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
+import { CallMeter } from '../call-meter.js'
 import type { Handler, StreamHandler, Topic } from '../types.js'
 import { EarlyArrivals } from './early-arrivals.js'
 import { Interceptors } from './interceptors.js'
@@ -57,6 +58,7 @@ export type { Topic }
 
 export class TopicTable {
   readonly interceptors = new Interceptors(() => this.wrapAll())
+  readonly meter = new CallMeter(() => this.wrapAll())
   /** The async handlers that no open request or stream accounts for. */
   readonly running = new RunningWork()
   private readonly handled = new Map<string, Topic>()
@@ -171,8 +173,14 @@ export class TopicTable {
   }
 
   private wrapped(name: string, handler: Handler): Handler {
-    const own = this.withLendingPolicy(name, handler)
+    const own = this.measured(name, this.withLendingPolicy(name, handler))
     return this.interceptors.isOn && isApplicationTopic(name) ? this.interceptors.around(own) : own
+  }
+
+  /** Units measure their own messages, which share one topic. */
+  private measured(name: string, handler: Handler): Handler {
+    if (!this.meter.isOn || name.startsWith(RESERVED_TOPICS)) return handler
+    return (bytes, context) => this.meter.handle(name, '', () => handler(bytes, context))
   }
 
   private withLendingPolicy(name: string, handler: Handler): Handler {

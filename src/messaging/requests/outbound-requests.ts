@@ -9,7 +9,7 @@ import { replaceHeaders } from '../call-options.js'
 import { invalidAnswer } from '../codecs/invalid-message.js'
 import { parseJson } from '../codecs/json.js'
 import { decodingIssues } from '../codecs/shape.js'
-import { RELAY_TOPIC, waitsInBacklog } from '../dispatch/topics.js'
+import { RELAY_TOPIC, RESERVED_TOPICS, waitsInBacklog } from '../dispatch/topics.js'
 import {
   abortedError,
   about,
@@ -96,7 +96,9 @@ export class OutboundRequests {
     } catch (error) {
       reject(about(error, this.link.sender, topic, false))
     }
-    return promise as Promise<T>
+    const { meter } = this.link.endpoint.topics
+    const isMeasured = meter.isOn && typeof topic === 'string' && !topic.startsWith(RESERVED_TOPICS)
+    return (isMeasured ? meter.request(topic, '', promise) : promise) as Promise<T>
   }
 
   private askTraced(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {

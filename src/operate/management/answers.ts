@@ -119,6 +119,15 @@ export class Answers {
     return prefix === '' ? this.#cached('units', query) : query()
   }
 
+  calls(): Reply {
+    const { cluster } = this
+    if (cluster === undefined) return this.members()
+    return this.#cached('calls', () => {
+      this.#metrics.measureCalls(cluster)
+      return json(200, cluster.operator.calls())
+    })
+  }
+
   decisions(): Reply {
     return this.#cached('decide', () =>
       this.#runCommand({ cmd: 'decide' }, ({ decisions }) => ({ decisions })),

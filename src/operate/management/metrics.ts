@@ -10,9 +10,13 @@ export interface MetricsRegistry {
   metrics(): Promise<string>
 }
 
+/** Longer than any usual scrape interval. */
+const MEASURE_MS = 300_000
+
 export class Metrics {
   readonly #registry: MetricsRegistry | undefined
   #collected: Promise<Collected> | undefined
+  #stopMeasuring: (() => void) | undefined
 
   /** Without `registry`, the metrics get a new one. */
   constructor(registry: MetricsRegistry | undefined) {
@@ -33,8 +37,21 @@ export class Metrics {
     return reply(200, registry.contentType, await registry.metrics())
   }
 
+  /** Measures the node's calls for a while. A node whose metrics nobody reads then stops paying for them. */
+  measureCalls(cluster: Membership | undefined): void {
+    if (cluster === undefined) return
+    const stop = cluster.operator.measureCalls()
+    const timer = setTimeout(stop, MEASURE_MS).unref()
+    this.#stopMeasuring?.()
+    this.#stopMeasuring = () => {
+      clearTimeout(timer)
+      stop()
+    }
+  }
+
   /** Unregisters the metrics, because the registry may be shared. */
   stop(): void {
+    this.#stopMeasuring?.()
     this.#collected?.then(({ stop }) => stop()).catch(() => {})
   }
 

@@ -42,6 +42,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   '/cluster/units': getRoute(({ answers, query }) => answers.units(query.get('prefix') ?? '')),
   '/cluster/peers': getRoute(({ answers }) => answers.peers()),
   '/cluster/counters': getRoute(({ answers, counters }) => answers.counters(counters())),
+  '/cluster/calls': getRoute(({ answers }) => answers.calls()),
   '/cluster/decisions': getRoute(({ answers }) => answers.decisions()),
   '/cluster/down': { POST: down },
   '/cluster/go-on-without': { POST: goOnWithout },

@@ -114,6 +114,8 @@ export async function openManagement(
     files: new Files(options.dashboard ? (extras.dashboard ?? DASHBOARD_FOLDER) : undefined),
   })
   const host = await openHost({ ...options, tls }, router, limits)
+  // The first scrape then includes the calls before it.
+  metrics.measureCalls(extras.node ?? controlled.cluster())
   let closing: Promise<void> | undefined
   const { port, name } = host
   return {

@@ -1,7 +1,9 @@
 /** Registers the metrics with prom-client. The caller passes the module in, because it is optional. */
+
 import type { Counter, Gauge, Registry } from 'prom-client'
 import type { Membership } from '../../cluster/membership.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { CALL_METRICS, type CallMetric } from './calls.js'
 import { METRICS } from './catalogue.js'
 import { eachValue, type Metric, type Unit } from './metric.js'
 import { MeteredNode } from './reading.js'
@@ -27,9 +29,11 @@ export function collectWith(client: PromClient, cluster: Membership, options: Co
   const node = new MeteredNode(cluster, '_')
   const nodes = nodesIn(registry) ?? register(client, registry)
   nodes.add(node)
+  const stopMeasuring = cluster.operator.measureCalls()
   return {
     registry,
     stop() {
+      stopMeasuring()
       if (!nodes.delete(node) || nodes.size > 0 || nodesIn(registry) !== nodes) return
       for (const name of NAMES) registry.removeSingleMetric(name)
     },
@@ -43,7 +47,7 @@ export function prometheusName({ name, unit, kind }: Pick<Metric, 'name' | 'unit
   return `${name.replaceAll('.', '_')}${unit === undefined ? '' : UNITS[unit]}${kind === 'counter' ? '_total' : ''}`
 }
 
-const NAMES = METRICS.map(prometheusName)
+const NAMES = [...METRICS.map(prometheusName), ...CALL_METRICS.map(({ name }) => name)]
 
 function nodesIn(registry: Registry): Set<MeteredNode> | undefined {
   const first: object | undefined = registry.getSingleMetric(NAMES[0]!)
@@ -56,6 +60,7 @@ function register(client: PromClient, registry: Registry): Set<MeteredNode> {
     throw new InvalidOptionError('registry', taken, 'a registry in which no other metric has this name')
   const nodes = new Set<MeteredNode>()
   const [first] = METRICS.map((metric) => make(client, metric, registry, nodes))
+  for (const metric of CALL_METRICS) registry.registerMetric(ofCalls(metric, nodes))
   collected.set(first!, nodes)
   return nodes
 }
@@ -90,4 +95,26 @@ function make(
       for (const node of distinct(nodes)) eachValue(metric, node, (labels, value) => this.inc(labels, value))
     },
   })
+}
+
+/** prom-client's `Histogram` cannot take finished buckets, so this implements what a registry needs of a metric. */
+function ofCalls({ name, kind: type, help, read }: CallMetric, nodes: ReadonlySet<MeteredNode>): Gauge {
+  const metric = {
+    name,
+    type,
+    reset() {},
+    async get() {
+      // An OpenMetrics registry changes the name of a counter.
+      const name: string = metric.name
+      const values = [...distinct(nodes)].flatMap((node) =>
+        read(node.calls()).map(({ suffix = '', labels, value }) => ({
+          metricName: name + suffix,
+          labels: { ...node.labels, ...labels },
+          value,
+        })),
+      )
+      return { name, type, help, values, aggregator: 'sum' }
+    },
+  }
+  return metric as unknown as Gauge
 }

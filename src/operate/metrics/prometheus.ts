@@ -7,7 +7,7 @@ import { type Collected, type CollectOptions, collectWith } from './collecting.j
 const checkOptionNames = spellingOf<CollectOptions>({ registry: true })
 
 /**
- * Registers a node's metrics. They are computed on each scrape, at no cost per message. Each has the labels
+ * Registers a node's metrics, and measures its calls until you call `stop`. Each metric has the labels
  * `skein_cluster` and `skein_node` (the advertised address), so several nodes can share a registry. After the
  * node closes, its counters remain and `skein_ready` is 0 until you call `stop`.
  *

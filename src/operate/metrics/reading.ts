@@ -2,6 +2,7 @@
 
 import type { DetectionReport } from '../../cluster/detection/report.js'
 import type { AuthorityFacts } from '../../cluster/diagnostics/authority-facts.js'
+import type { CallReport } from '../../cluster/diagnostics/call-report.js'
 import { type LaneFacts, laneFacts } from '../../cluster/diagnostics/lane-facts.js'
 import type { WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import type { Membership } from '../../cluster/membership.js'
@@ -68,6 +69,11 @@ export class MeteredNode {
       })
     }
     return this.reading
+  }
+
+  calls(): CallReport {
+    const report = this.cluster.operator.calls()
+    return this.closed ? { ...report, avoided: [] } : report
   }
 
   /** A peer that has returned is reported as 0, because OpenTelemetry repeats a series' last value. */

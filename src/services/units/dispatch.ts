@@ -1,4 +1,5 @@
 /** Combines handlers for `message()` types into the single `handle` of a unit or entity. */
+
 import { isBytes, isThenable } from '../../messaging/bytes.js'
 import { refusedInput } from '../../messaging/codecs/invalid-message.js'
 import {
@@ -15,6 +16,7 @@ import { callable, flag } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import type { NowOrLater } from '../../platform/now-or-later.js'
+import { noteDispatched } from './delivery/call-labels.js'
 import { withInPlace } from './delivery/in-place.js'
 import { splitName } from './delivery/protocol.js'
 import { type DeepReadonly, markReadOnly } from './state/read-only.js'
@@ -141,6 +143,7 @@ function tableOf(cases: readonly AnyCase[]): ReadonlyMap<string, AnyCase> {
     const { topic } = typeOf(one.type)
     if (byTopic.has(topic)) throw new InvalidOptionError('cases', topic, 'one handler for each topic')
     byTopic.set(topic, one)
+    noteDispatched(topic)
   }
   return byTopic
 }

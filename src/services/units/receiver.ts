@@ -5,6 +5,7 @@
  * Without the permit, as after a process pause, another node may own the unit, so a response could confirm a
  * change that is lost.
  */
+
 import { DeliveryFailure, HandlerFailure } from '../../cluster/events/handler-failure.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Payload } from '../../messaging/bytes.js'
@@ -14,6 +15,7 @@ import type { MessageContext } from '../../messaging/messaging.js'
 import { type NowOrLater, whenDone } from '../../platform/now-or-later.js'
 import type { Authority } from '../authority/authority.js'
 import type { WorkPermit } from '../authority/permit.js'
+import { typeLabel, unitLabel } from './delivery/call-labels.js'
 import { stopsToo } from './delivery/locate.js'
 import { splitName, UNIT_TOPIC } from './delivery/protocol.js'
 import type { UnitSupervisor } from './lifecycle/supervisor.js'
@@ -29,10 +31,19 @@ export interface ReceiverPorts {
 }
 
 export function receiveUnitMessages(ports: ReceiverPorts): void {
-  ports.runtime.cluster.handle(UNIT_TOPIC, (bytes, context) =>
+  const { cluster, meter } = ports.runtime
+  const take = (bytes: Uint8Array, context: MessageContext) =>
     context instanceof InterceptedContext
       ? intercepted(ports, bytes, context)
-      : receive(ports, bytes, context),
+      : receive(ports, bytes, context)
+  const takeMeasured = (bytes: Uint8Array, context: MessageContext) => {
+    const message = splitName(bytes)
+    const unit = message && ports.supervisorAt(message.name)?.name
+    const type = unit && typeLabel(unit, message.rest)
+    return type ? meter!.handle(type, unitLabel(unit), () => take(bytes, context)) : take(bytes, context)
+  }
+  cluster.handle(UNIT_TOPIC, (bytes, context) =>
+    meter?.isOn === true ? takeMeasured(bytes, context) : take(bytes, context),
   )
 }
 

@@ -1,9 +1,11 @@
 /** Checks the alerts, Grafana dashboard and monitoring page against the exported metrics. */
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Registry } from 'prom-client'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
+import { CALL_METRICS } from '../../../src/operate/metrics/calls.js'
 import { METRICS } from '../../../src/operate/metrics/catalogue.js'
 import { prometheusName } from '../../../src/operate/metrics/collecting.js'
 import { collectCluster } from '../../../src/operate/metrics/prometheus.js'
@@ -44,6 +46,14 @@ const LABELS = new Map(
     ['skein_cluster', 'skein_node', 'instance', ...(metric.label === undefined ? [] : [metric.label])],
   ]),
 )
+for (const { name, kind, labels } of CALL_METRICS)
+  LABELS.set(name, [
+    'skein_cluster',
+    'skein_node',
+    'instance',
+    ...labels,
+    ...(kind === 'histogram' ? ['le'] : []),
+  ])
 
 let samples: readonly Sample[]
 let nodes: Nodes
@@ -68,7 +78,7 @@ function faultsOf(expression: string, named: readonly string[] = []): string[] {
   )
   const faults = selectors.length === 0 ? [`no metric in ${expression}`] : []
   for (const [, name, matchers = ''] of selectors) {
-    const labels = LABELS.get(name!)
+    const labels = LABELS.get(name!.replace(/(?<=_seconds)_(bucket|count)$/, ''))
     if (labels === undefined) {
       faults.push(`there is no ${name}`)
       continue
@@ -163,6 +173,8 @@ it('monitoring.md lists every metric, and none that is not there', () => {
     const { kind, label, help } = metric
     return `| \`${prometheusName(metric)}\` | ${kind} | ${label === undefined ? '' : `\`${label}\``} | ${help} |`
   })
+  for (const { name, kind, labels, help } of CALL_METRICS)
+    expected.push(`| \`${name}\` | ${kind} | \`${labels.join('`, `')}\` | ${help} |`)
   const table = page
     .slice(page.indexOf('## All metrics'))
     .split('\n')

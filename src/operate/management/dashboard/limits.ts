@@ -12,6 +12,9 @@ export const DASHBOARD_LIMITS = {
   /** The polling delay after a relevant event. */
   askSoonMs: 300,
   unitsEveryMs: 5000,
+  /** How often the Calls tab polls, and the period that its figures cover. */
+  callsEveryMs: 2000,
+  callsWindowMs: 30_000,
   answerTimeoutMs: 10_000,
   reconnectMinMs: 500,
   reconnectMaxMs: 20_000,

@@ -6,6 +6,7 @@ import { DashboardEventFeed } from './feed/event-feed.js'
 import { Poller } from './feed/poller.js'
 import { Focus } from './focus.js'
 import { DASHBOARD_LIMITS } from './limits.js'
+import { callsPanel } from './panels/calls.js'
 import { detailsPanel } from './panels/details.js'
 import { downingPanel } from './panels/downing.js'
 import { eventLog } from './panels/event-log.js'
@@ -47,10 +48,12 @@ const ring = new Ring(place('ring'), view, focus)
 const log = eventLog(page)
 const [members, links, downing] = [membersTable(page), linksTable(page), downingPanel()]
 const units = unitsPanel()
+const calls = callsPanel()
 const inTabs = [
   { name: 'Events', content: log.element, show: log.show },
   { name: 'Members', content: element('div', {}, members.element), show: members.show },
   { name: 'Units', content: units.element, show: units.show },
+  { name: 'Calls', content: calls.element, show: calls.show },
   { name: 'Links', content: links.element, show: links.show },
   { name: 'Downing', content: downing.element, show: downing.show },
 ]

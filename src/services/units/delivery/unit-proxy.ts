@@ -33,6 +33,7 @@ import { OneTimer } from '../../../time/clock.js'
 import type { Directory } from '../../directory/directory.js'
 import type { AwaitedKeys } from '../../directory/lookups.js'
 import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
+import { measuredRequest } from './call-labels.js'
 import { DirectMessages } from './direct-messages.js'
 import {
   aborted,
@@ -166,7 +167,7 @@ const AVAILABILITY_EVENTS = [
 ] as const
 
 /** The part of a member that sending needs. A client supplies it too. */
-export interface ProxyRuntime extends Pick<ServiceRuntime, 'clock' | 'logger'> {
+export interface ProxyRuntime extends Pick<ServiceRuntime, 'clock' | 'logger' | 'meter'> {
   /** A client has no shutdown sequence. */
   readonly shutdown?: ServiceRuntime['shutdown']
   readonly cluster: {
@@ -247,12 +248,17 @@ export class UnitMessages {
   }
 
   #createProxy(name: string, to: Recipient): Unit {
-    const request = (first: unknown, second?: unknown, options?: UnitRequestOptions) =>
-      isType(first)
+    const request = (first: unknown, second?: unknown, options?: UnitRequestOptions) => {
+      const response = isType(first)
         ? this.#requestTyped(to, first, second, options)
         : new Promise((resolve, reject) =>
             this.#submit(to, undefined, first, resolve, reject, second as UnitRequestOptions | undefined),
           )
+      const { meter } = this.#runtime
+      return meter?.isOn === true
+        ? measuredRequest(meter, to, isType(first) ? first.topic : undefined, response)
+        : response
+    }
     const send = (first: unknown, second?: unknown, options?: UnitSendOptions) => {
       if (!isType(first)) return this.#send(to, undefined, first, second as UnitSendOptions | undefined)
       const type = typeOf(first)

@@ -1,0 +1,73 @@
+/**
+ * The Prometheus metrics of the application's calls. Unlike those of the catalogue, they have several labels,
+ * and their series appear with the first call. OpenTelemetry has its own conventions: see `rpc-durations.ts`.
+ */
+import type { CallReport } from '../../cluster/diagnostics/call-report.js'
+
+export interface CallSample {
+  /** Follows the metric's name, for the parts of a histogram. */
+  readonly suffix?: string
+  readonly labels: Readonly<Record<string, string | number>>
+  readonly value: number
+}
+
+export interface CallMetric {
+  readonly name: string
+  readonly kind: 'counter' | 'gauge' | 'histogram'
+  readonly labels: readonly string[]
+  readonly help: string
+  read(report: CallReport): readonly CallSample[]
+}
+
+export const CALL_METRICS: readonly CallMetric[] = [
+  {
+    name: 'skein_call_duration_seconds',
+    kind: 'histogram',
+    labels: ['direction', 'type', 'unit'],
+    help: 'Requests sent (out), and requests and messages handled (in), with their latency',
+    read: ({ types, latencyBoundsMs }) =>
+      types.flatMap(({ direction, type, unit, buckets, calls, totalMs }) => {
+        const labels = { direction, type, unit }
+        let value = 0
+        const cumulative = buckets.map((count, at) => {
+          const boundMs = latencyBoundsMs[at]
+          value += count
+          return {
+            suffix: '_bucket',
+            labels: { ...labels, le: boundMs === undefined ? '+Inf' : boundMs / 1000 },
+            value,
+          }
+        })
+        return [
+          ...cumulative,
+          { suffix: '_sum', labels, value: totalMs / 1000 },
+          { suffix: '_count', labels, value: calls },
+        ]
+      }),
+  },
+  {
+    name: 'skein_call_errors_total',
+    kind: 'counter',
+    labels: ['direction', 'type', 'unit', 'code'],
+    help: 'Calls that failed, by the error code that a caller gets',
+    read: ({ types }) =>
+      types.flatMap(({ direction, type, unit, errors }) =>
+        // One series always exists, so that the error ratio of a healthy type is 0 instead of absent.
+        Object.entries({ ERR_SKEIN_REMOTE_ERROR: 0, ...errors }).map(([code, value]) => ({
+          labels: { direction, type, unit, code },
+          value,
+        })),
+      ),
+  },
+  {
+    name: 'skein_router_avoided',
+    kind: 'gauge',
+    labels: ['role', 'type', 'member', 'reason'],
+    help: '1 for each member that the routers of this node avoid for a message type',
+    read: ({ avoided }) =>
+      avoided.map(({ role, type, nodeId, reason }) => ({
+        labels: { role, type, member: nodeId, reason },
+        value: 1,
+      })),
+  },
+]

@@ -1,0 +1,41 @@
+/** Names the calls to units for metrics, without shard numbers, entity ids or anything from a payload. */
+import type { CallMeter } from '../../../messaging/call-meter.js'
+import { SHARD_SIGN } from '../allocation/offer.js'
+import type { Addressee } from '../unit-names.js'
+import { splitName } from './protocol.js'
+
+/** The type of a message that is plain bytes, or whose type no unit of this process handles. */
+const UNTYPED = '_BYTES'
+
+/** A frame does not say whether it is typed, so only these names are taken for types. */
+const dispatched = new Set<string>()
+const DISPATCHED_MAX = 4096
+
+export function noteDispatched(type: string): void {
+  if (dispatched.size < DISPATCHED_MAX) dispatched.add(type)
+}
+
+/** The name of a unit, or the sharded name of a shard. */
+export function unitLabel(unit: string): string {
+  const at = unit.indexOf(SHARD_SIGN)
+  return at < 0 ? unit : unit.slice(0, at)
+}
+
+/** `message` follows the unit's name in a frame. Returns undefined for skein's own queries to a shard. */
+export function typeLabel(unit: string, message: Uint8Array): string | undefined {
+  const payload = unit.includes(SHARD_SIGN) ? splitName(message)?.rest : message
+  if (payload === undefined) return undefined
+  const name = splitName(payload)?.name
+  return name !== undefined && dispatched.has(name) ? name : UNTYPED
+}
+
+/** Measures a request to a unit, with its waits and retries, unless it is a query to a shard. */
+export function measuredRequest<T>(
+  meter: CallMeter,
+  { unit, entity }: Addressee,
+  type: string | undefined,
+  response: Promise<T>,
+): Promise<T> {
+  const isQuery = entity === undefined && unit.includes(SHARD_SIGN)
+  return isQuery ? response : meter.request(type ?? UNTYPED, unitLabel(unit), response)
+}

@@ -1,0 +1,91 @@
+/** The metrics of the application's calls. */
+import { Registry } from 'prom-client'
+import { expect, test } from 'vitest'
+import { dispatch, joinCluster, message, on } from '../../../src/index.js'
+import { callRates } from '../../../src/operate/management/dashboard/view/call-rates.js'
+import { serveManagement } from '../../../src/operate/management/server.js'
+import { collectCluster } from '../../../src/operate/metrics/prometheus.js'
+import { nodesOf } from '../../frameworks/support.js'
+import { figure, scrape } from './scrape.js'
+
+const price = message<boolean, number>('price')
+const COUNT = 'skein_call_duration_seconds_count'
+
+test('both ends count calls, errors and latency by type, also for entities', async () => {
+  const cluster = await nodesOf(2)
+  const [a, b] = cluster.nodes
+  const handler = async (fails: boolean) => {
+    await cluster.sleep(30)
+    if (fails) throw new Error('no database')
+    return 7
+  }
+  b.handle(price, handler)
+  b.sharded('carts', { shards: 2, factory: () => ({ handle: dispatch(on(price, handler)) }) })
+  const carts = await cluster.advanceUntil(a.shardedProxy('carts'))
+  const call = async () => {
+    for (const id of ['x', 'y', 'z', 'w'])
+      await cluster.advanceUntil(
+        Promise.allSettled([
+          a.request(b.self, price, id === 'x'),
+          carts.entity(id).request(price, id === 'x'),
+        ]),
+      )
+  }
+  await call()
+  const before = a.operator.calls()
+  expect(before.types).toEqual([])
+
+  const { registry, stop } = collectCluster(a)
+  collectCluster(b, { registry })
+  await call()
+  await cluster.advanceUntil(carts.entities().count())
+  const samples = await scrape(registry)
+  expect(samples.filter(({ name }) => name === COUNT)).toHaveLength(4)
+  for (const direction of ['in', 'out'])
+    for (const unit of ['', 'carts']) {
+      const labels = { direction, unit, type: 'price' }
+      expect(figure(samples, COUNT, labels)).toBe(4)
+      expect(figure(samples, 'skein_call_errors_total', labels)).toBe(1)
+      const below = (le: string) => figure(samples, 'skein_call_duration_seconds_bucket', { ...labels, le })
+      expect(['0.025', '0.05', '+Inf'].map(below)).toEqual([0, 4, 4])
+    }
+  const after = a.operator.calls()
+  expect(callRates(before, { ...after, atMs: before.atMs + 2000 })[0]).toMatchObject({
+    perSecond: 2,
+    errorShare: 0.25,
+    p99Ms: 50,
+  })
+
+  stop()
+  await call()
+  expect(callRates(after, a.operator.calls())).toEqual([])
+})
+
+test('generated topics and payloads do not become labels without bound', async () => {
+  const cluster = await nodesOf(1)
+  const [a] = cluster.nodes
+  const registry = new Registry()
+  registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE as never)
+  collectCluster(a, { registry })
+  const raw = a.sharded('raw', { shards: 1, factory: () => ({ handle: () => '' }) })
+  await cluster.advanceUntil(raw.entity('x').request('\x06\0secret'))
+  await Promise.allSettled(Array.from({ length: 300 }, (_, id) => a.request(a.self, `"user"\n${id}`, '')))
+  const samples = await scrape(registry)
+  expect(figure(samples, COUNT, { direction: 'in', type: '_BYTES', unit: 'raw' })).toBe(1)
+  expect(figure(samples, 'skein_call_errors_total', { type: '_OTHER', code: 'ERR_SKEIN_NO_HANDLER' })).toBe(
+    173,
+  )
+})
+
+test('the management server shows calls from its start, and whom routers avoid', async () => {
+  const options = { name: 'shop', listen: '127.0.0.1:0' }
+  await using a = await joinCluster({ ...options, nodeId: 'a' })
+  await using b = await joinCluster({ ...options, seeds: [a.self.address] })
+  const { url } = await serveManagement(b, { listen: '127.0.0.1:0' })
+  b.handle(price, () => 7)
+  await Promise.all([1, 2].map(() => b.router().request(price, false)))
+  const samples = await scrape({ metrics: async () => (await fetch(`${url}/metrics`)).text() })
+  expect(figure(samples, COUNT, { direction: 'in' })).toBe(2)
+  expect(figure(samples, 'skein_router_avoided', { type: 'price', member: 'a', reason: 'noHandler' })).toBe(1)
+  expect(await (await fetch(`${url}/cluster/calls`)).json()).toMatchObject({ avoided: [{ nodeId: 'a' }] })
+})
