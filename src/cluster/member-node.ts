@@ -38,6 +38,7 @@ import { type Health, HealthWatch } from './diagnostics/health.js'
 import { type BeatListener, HeartbeatRecorder } from './diagnostics/heartbeat-recorder.js'
 import { explainLanes } from './diagnostics/lane-facts.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
+import type { UnitFault } from './diagnostics/unit-faults.js'
 import type { WorkWaits } from './diagnostics/work-waits.js'
 import type { Closed } from './events/events.js'
 import { EventHub } from './events/hub.js'
@@ -72,6 +73,7 @@ export class MemberNode extends NodeEvents implements Membership {
     troubles: () => this.#incarnation.machine.troubles(this.#parts.clock.nowMs()),
     authority: () => this.authorityFacts(),
     waits: () => this.workWaits(),
+    faults: () => this.unitFaults(),
     ownership: async (options = {}) => {
       this.refuseIfEnded()
       return this.queryOwnership(options)
@@ -242,6 +244,10 @@ export class MemberNode extends NodeEvents implements Membership {
   /** Why this node cannot run the units that it declares. */
   protected workFault(): string | undefined {
     return undefined
+  }
+
+  protected unitFaults(): readonly UnitFault[] {
+    return []
   }
 
   protected workWaits(): WorkWaits {

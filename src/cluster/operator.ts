@@ -6,6 +6,7 @@ import type { AuthorityFacts } from './diagnostics/authority-facts.js'
 import type { CallReport } from './diagnostics/call-report.js'
 import type { BeatListener } from './diagnostics/heartbeat-recorder.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
+import type { UnitFault } from './diagnostics/unit-faults.js'
 import type { WorkWaits } from './diagnostics/work-waits.js'
 
 export interface Operator {
@@ -17,6 +18,8 @@ export interface Operator {
   authority(): AuthorityFacts | undefined
   /** Returns the units and locks that wait, like `explain().waits`. It sends nothing. */
   waits(): WorkWaits
+  /** Returns the entities that cannot load and the handlers that hang, like `explain().faults`. It sends nothing. */
+  faults(): readonly UnitFault[]
   /**
    * Asks up to 128 members which units they run and which locks they hold or wait for. Resolves within 2 s,
    * even if some do not answer. Rejects with `ERR_SKEIN_INVALID_OPTION`, `_BUSY` or `_CLOSED`.

@@ -10,6 +10,7 @@ import type { ClusterExplanation } from '../cluster/diagnostics/explanation.js'
 import type { Gauges } from '../cluster/diagnostics/os-resources.js'
 import type { Ownership, OwnershipOptions } from '../cluster/diagnostics/ownership.js'
 import { ResourceMonitor } from '../cluster/diagnostics/resource-monitor.js'
+import type { UnitFault } from '../cluster/diagnostics/unit-faults.js'
 import type { WorkWaits } from '../cluster/diagnostics/work-waits.js'
 import type { Closed } from '../cluster/events/events.js'
 import type { LastMembersStore } from '../cluster/founding/last-members.js'
@@ -408,6 +409,10 @@ export class SkeinNode extends MemberNode implements Cluster {
     return this.#services.units.fault
   }
 
+  protected override unitFaults(): readonly UnitFault[] {
+    return this.#waits.faults()
+  }
+
   protected override workWaits(): WorkWaits {
     return this.#waits.list()
   }
@@ -451,11 +456,12 @@ export class SkeinNode extends MemberNode implements Cluster {
     const snapshots = this.#services.snapshotFacts()
     const shortages = this.#shortages?.facts() ?? []
     const authority = this.#services.authority.facts()
-    const [waits, badDisks] = [this.#waits.list(), this.#waits.badDisks()]
+    const [waits, faults, badDisks] = [this.#waits.list(), this.#waits.faults(), this.#waits.badDisks()]
     return {
       ...explanation,
       ...(authority && { authority }),
       ...(waits.listed.length > 0 && { waits }),
+      ...(faults.length > 0 && { faults }),
       ...(badDisks.length > 0 && { badDisks }),
       ...(snapshots && { snapshots }),
       ...(shortages.length > 0 && { shortages }),

@@ -12,6 +12,7 @@ export type {
 } from '../cluster/detection/report.js'
 export type { Shortage, SnapshotFacts } from '../cluster/diagnostics/explanation.js'
 export type { BeatEvent, BeatListener } from '../cluster/diagnostics/heartbeat-recorder.js'
+export type { UnitFault } from '../cluster/diagnostics/unit-faults.js'
 export type { Operator } from '../cluster/operator.js'
 export type { WhatIf } from '../core/downing/decide-all.js'
 export type {

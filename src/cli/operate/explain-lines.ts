@@ -4,6 +4,7 @@ import { detectionFigures } from '../../cluster/detection/report-text.js'
 import type { ClusterExplanation, Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import { durationText } from '../../cluster/text/duration.js'
 import { nodeText } from '../../cluster/text/events.js'
+import { faultLines } from '../../cluster/text/unit-faults.js'
 import { timedPendingText, waitLines } from '../../cluster/text/waits.js'
 import type { MemberFacts } from '../../core/view/explain.js'
 import type { Paint } from '../style.js'
@@ -43,10 +44,11 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
   ]
 }
 
-function workFacts({ authority, waits, badDisks = [] }: ClusterExplanation): Fact[] {
+function workFacts({ authority, waits, faults = [], badDisks = [] }: ClusterExplanation): Fact[] {
   const pending = (authority?.pending ?? []).map(timedPendingText)
   return [
     ['waiting', waits === undefined ? [] : waitLines(waits, WAITS_LISTED_MAX)],
+    ['unit faults', faultLines(faults, WAITS_LISTED_MAX)],
     ['authority', authority === undefined ? [] : [authority.why, ...pending]],
     ['bad disks', badDisks.map(({ forMs, why }) => `for ${durationText(forMs)}, ${why}`)],
   ]

@@ -18,6 +18,7 @@ import { ExplainText } from '../text/explain.js'
 import { type ZoneFacts, zoneFacts } from '../text/zones.js'
 import type { AuthorityFacts } from './authority-facts.js'
 import type { LaneFacts } from './lane-facts.js'
+import type { UnitFault } from './unit-faults.js'
 import type { BadDisk, WorkWaits } from './work-waits.js'
 
 /** Adds a human-readable description to `T`. */
@@ -78,6 +79,8 @@ export interface ClusterExplanation {
   readonly authority?: AuthorityFacts
   /** The units and locks that wait, on any reachable member. Absent if there are none. */
   readonly waits?: WorkWaits
+  /** Entities that cannot load and handlers that hang: up to 100 entries, this node's first. Absent if there are none. */
+  readonly faults?: readonly UnitFault[]
   /** The first 16 reachable members whose disk fails. Absent if there are none. */
   readonly badDisks?: readonly BadDisk[]
   /** The state of snapshot storage. Absent without `dataDir` or `snapshots`. */

@@ -12,6 +12,7 @@ import { AUTHORITY } from './authority.js'
 import { DEAD_LETTER_REASONS, DROP_REASONS, QUARANTINE_CAUSES } from './label-values.js'
 import { byValue, counter, gauge, type Metric, metric, type Values } from './metric.js'
 import type { Counters, Live } from './reading.js'
+import { UNIT_FAULTS } from './unit-faults.js'
 
 const CURRENT_STATUSES = MEMBER_STATUSES.filter((status) => status !== 'removed')
 
@@ -286,7 +287,13 @@ const TRAFFIC: readonly Metric[] = [
   ),
 ]
 
-export const METRICS: readonly Metric[] = [...MEMBERSHIP, ...AUTHORITY, ...DETECTION, ...TRAFFIC]
+export const METRICS: readonly Metric[] = [
+  ...MEMBERSHIP,
+  ...AUTHORITY,
+  ...UNIT_FAULTS,
+  ...DETECTION,
+  ...TRAFFIC,
+]
 
 /** Returns the measured round-trip times in seconds, in ascending order. */
 function roundTrips(watched: Live['watched']): number[] {

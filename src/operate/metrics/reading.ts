@@ -4,6 +4,7 @@ import type { DetectionReport } from '../../cluster/detection/report.js'
 import type { AuthorityFacts } from '../../cluster/diagnostics/authority-facts.js'
 import type { CallReport } from '../../cluster/diagnostics/call-report.js'
 import { type LaneFacts, laneFacts } from '../../cluster/diagnostics/lane-facts.js'
+import type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
 import type { WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../core/model/address.js'
@@ -13,6 +14,7 @@ import type { PeerStatus } from '../../transport/transport.js'
 
 /** How many addresses `missingPeers` remembers. */
 const MISSING_PEERS_MAX = 64
+const FAULT_LABELS_MAX = 64
 
 export type Counters = Readonly<Record<string, number>>
 
@@ -23,6 +25,8 @@ export interface Live {
   readonly troubles: Troubles
   readonly authority: AuthorityFacts | undefined
   readonly waits: WorkWaits
+  /** The faults on this node, by label. Those that have ended have a count of 0, as in `missingPeers`. */
+  readonly faults: ReadonlyMap<string, UnitFault>
   /** By address: 1 if exclusive work waits for that node, 0 if it did earlier. */
   readonly missingPeers: Readonly<Record<string, number>>
   readonly detection: DetectionReport
@@ -43,6 +47,7 @@ export class MeteredNode {
   readonly labels: Readonly<Record<string, string>>
   readonly cluster: Membership
   private everMissing: readonly string[] = []
+  private lastFaults: Live['faults'] = new Map()
   private closed = false
   private reading: Reading | undefined
 
@@ -83,6 +88,17 @@ export class MeteredNode {
     return Object.fromEntries(this.everMissing.map((peer) => [peer, Number(missing.includes(peer))]))
   }
 
+  private faults(): Live['faults'] {
+    const { operator, self } = this.cluster
+    const own = operator.faults().filter(({ nodeId }) => nodeId === self.nodeId)
+    const labelOf = ({ name, messageType }: UnitFault) => (messageType ? `${name}#${messageType}` : name)
+    const all = new Map(own.map((fault) => [labelOf(fault), fault]))
+    for (const [label, fault] of this.lastFaults)
+      if (!all.has(label)) all.set(label, { ...fault, count: 0, forMs: 0 })
+    this.lastFaults = new Map([...all].slice(0, FAULT_LABELS_MAX))
+    return this.lastFaults
+  }
+
   private snapshot(): Reading {
     const { cluster } = this
     const counters = { ...cluster.counters(), detectionMistakes: cluster.detection().members.mistakes }
@@ -97,6 +113,7 @@ export class MeteredNode {
         troubles: cluster.operator.troubles(),
         authority,
         waits: cluster.operator.waits(),
+        faults: this.faults(),
         missingPeers: this.missingPeers(authority),
         detection: cluster.detection(),
         queuedBytes: cluster.queuedBytes(),

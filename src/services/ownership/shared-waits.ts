@@ -1,6 +1,6 @@
 /**
  * Tells the other members what only this node knows: which of its units and lock claims are waiting, and the
- * fault of its disk. The report is a directory record, which exists only during a wait or a fault, and
+ * faults of its units and disk. The report is a directory record, which exists only during a wait or a fault, and
  * changes at most once per `shareEveryMs`.
  */
 
@@ -8,8 +8,10 @@ import type { WorkWait } from '../../cluster/diagnostics/work-waits.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { memberByUid } from '../../core/model/member-index.js'
 import { contextNeutral } from '../../platform/async-context.js'
+import * as json from '../../wire/json.js'
 import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'
 import { DIRECTORY_LIMITS } from '../directory/limits.js'
+import type { LocalFault } from '../units/operator/fault-tracker.js'
 import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
 
 const PREFIX = 'waits/'
@@ -24,8 +26,21 @@ export type Wait = Omit<WorkWait, 'why' | 'forMs'> & {
 export interface WaitReport {
   readonly waits: readonly Wait[]
   readonly omitted: number
+  readonly faults: readonly LocalFault[]
   readonly disk?: { readonly fault: string; readonly sinceMs: number } | undefined
 }
+
+const FAULTS = json.list(
+  json.object<LocalFault>({
+    reason: json.oneOf('load', 'hang'),
+    name: json.text,
+    messageType: json.optional(json.text),
+    count: json.count,
+    ids: json.list(json.text),
+    sinceMs: json.finite,
+    detail: json.optional(json.text),
+  }),
+)
 
 export class SharedWaits {
   readonly #runtime: ServiceRuntime
@@ -77,10 +92,11 @@ export class SharedWaits {
     return this.#directory.list(PREFIX).flatMap((record) => {
       const author = memberByUid(members, uidOf(record) ?? '')
       if (author?.reachability !== 'reachable' || author.uid === self.uid) return []
-      const { waits, omitted, disk } = record.value as unknown as WaitReport
+      const { waits, omitted, faults, disk } = record.value as unknown as WaitReport
       const report = {
         waits: Array.isArray(waits) ? waits.filter(isWait) : [],
         omitted: Number.isSafeInteger(omitted) ? omitted : 0,
+        faults: json.read(FAULTS, faults) ?? [],
         disk: typeof disk?.fault === 'string' && Number.isFinite(disk.sinceMs) ? disk : undefined,
       }
       return { nodeId: author.nodeId, ...shifted(report, this.#arrivals.get(record.key) ?? nowMs) }
@@ -92,9 +108,9 @@ export class SharedWaits {
     const { cluster, clock } = this.#runtime
     const { uid, nodeId } = cluster.self
     const all = this.#report()
-    if (all.waits.length > 0 || all.disk !== undefined) this.watch()
+    if (all.waits.length + all.faults.length > 0 || all.disk !== undefined) this.watch()
     const report = bounded(shifted(all, -clock.nowMs()))
-    const isEmpty = report.waits.length === 0 && report.disk === undefined
+    const isEmpty = report.waits.length + report.faults.length === 0 && report.disk === undefined
     // Compare without `sinceMs`: it is relative to now, so it would cause a write in every check.
     const content = isEmpty
       ? undefined
@@ -119,17 +135,19 @@ function uidOf(record: DirectoryRecord | undefined): string | undefined {
   return typeof uid === 'string' ? uid : undefined
 }
 
-function shifted({ waits, omitted, disk }: WaitReport, byMs: number): WaitReport {
+function shifted({ waits, omitted, faults, disk }: WaitReport, byMs: number): WaitReport {
   const shift = <T extends { sinceMs: number }>(one: T) => ({ ...one, sinceMs: one.sinceMs + byMs })
-  return { waits: waits.map(shift), omitted, disk: disk && shift(disk) }
+  return { waits: waits.map(shift), omitted, faults: faults.map(shift), disk: disk && shift(disk) }
 }
 
 /** Keeps the first waits that are worth reporting and fit a record. Its times are relative to now. */
-function bounded({ waits: all, disk }: WaitReport): WaitReport {
+function bounded({ waits: all, faults: allFaults, disk }: WaitReport): WaitReport {
   const lasting = all.filter(({ reason, sinceMs }) => reason === 'owner' || -sinceMs >= LIMITS.briefWaitMs)
   const waits = lasting.slice(0, LIMITS.sharedWaitsMax)
   while (Buffer.byteLength(JSON.stringify(waits)) > DIRECTORY_LIMITS.valueBytesMax / 2) waits.pop()
-  return { waits, omitted: lasting.length - waits.length, disk }
+  const faults = allFaults.slice(0, LIMITS.sharedWaitsMax)
+  while (Buffer.byteLength(JSON.stringify(faults)) > DIRECTORY_LIMITS.valueBytesMax / 3) faults.pop()
+  return { waits, omitted: lasting.length - waits.length, faults, disk }
 }
 
 function isWait(wait: Partial<Wait> | null): boolean {

@@ -1,11 +1,13 @@
 /**
  * Combines the waits that this node knows of with those that other members report. A wait is a unit that does
- * not run, or a lock that is not granted, with its cause. The same reports also name failing disks. Both
- * serve only diagnostics.
+ * not run, or a lock that is not granted, with its cause. The same reports also name failing disks and the
+ * faults of units. They serve only diagnostics.
  */
 
+import type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
 import type { BadDisk, WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import { internal } from '../../cluster/events/hub.js'
+import { unitFaultText } from '../../cluster/text/unit-faults.js'
 import { workWaitText } from '../../cluster/text/waits.js'
 import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
 import { SharedWaits, type Wait, type WaitReport } from './shared-waits.js'
@@ -43,6 +45,7 @@ export class Waits {
         type,
         internal(() => void (!this.#shared.isWatching && isInUse() && this.watch())),
       )
+    units.faults.onFault = () => this.watch()
     runtime.cluster.on('storageFault', () => {
       this.#refreshDiskFault()
       this.watch()
@@ -69,6 +72,18 @@ export class Waits {
     return { listed, omitted: reports.reduce((sum, one) => sum + one.omitted, all.length - listed.length) }
   }
 
+  faults(): UnitFault[] {
+    const { runtime, units } = this.#sources
+    const own = { nodeId: runtime.cluster.self.nodeId, faults: units.faults.list() }
+    return [own, ...this.#shared.others()]
+      .flatMap(({ nodeId, faults }) => faults.map((fault) => ({ ...fault, nodeId })))
+      .slice(0, LIMITS.waitsMax)
+      .map(({ sinceMs, detail, ...rest }) => {
+        const fault = { ...rest, forMs: Math.max(0, Math.round(runtime.clock.nowMs() - sinceMs)) }
+        return { ...fault, why: unitFaultText(fault, detail) }
+      })
+  }
+
   badDisks(): BadDisk[] {
     const { cluster, clock } = this.#sources.runtime
     const reports = [
@@ -86,7 +101,7 @@ export class Waits {
 
   #report(): WaitReport {
     const waits = merged(this.#own.ofThisNode().filter(({ reason }) => reason !== 'holder'))
-    return { waits, omitted: 0, disk: this.#refreshDiskFault() }
+    return { waits, omitted: 0, faults: this.#sources.units.faults.list(), disk: this.#refreshDiskFault() }
   }
 
   #refreshDiskFault(): WaitReport['disk'] {

@@ -33,6 +33,7 @@ import { LeaseViews } from './lease-view.js'
 import { onMemberArrival } from './lifecycle/late-snapshots.js'
 import { UnitSupervisor } from './lifecycle/supervisor.js'
 import { UNIT_LIMITS } from './limits.js'
+import { FaultTracker } from './operator/fault-tracker.js'
 import { OwnerRecords } from './owner-records.js'
 import { receiveUnitMessages } from './receiver.js'
 import { mismatchError } from './sharding/shard-count.js'
@@ -80,6 +81,7 @@ export interface UnitServiceParts {
 
 export class UnitService {
   readonly exclusive: ExclusiveTasks
+  readonly faults: FaultTracker
   readonly #parts: UnitServiceParts
   /** The present incarnation of this node. */
   #self: NodeIdentity
@@ -113,6 +115,7 @@ export class UnitService {
     const { cluster, clock } = given.runtime
     this.#parts = given
     this.#self = self
+    this.faults = new FaultTracker(clock)
     this.#records = new OwnerRecords(given.runtime, given.directory)
     const { disk, authority } = given
     this.#terms =
@@ -352,6 +355,7 @@ export class UnitService {
   #end(): void {
     this.#isOutOfCluster = true
     this.#isClosed = true
+    this.faults.close()
     for (const { onWithdrawn } of this.#groups.values()) for (const resolve of onWithdrawn) resolve()
     for (const resolve of this.#releaseWaiters.splice(0)) resolve()
   }
@@ -502,6 +506,7 @@ export class UnitService {
     const isOver = () => this.#isOutOfCluster || machine !== this.#machine || leasesLost !== this.#leasesLost
     return new UnitSupervisor(unit, program, {
       runtime,
+      faults: this.faults,
       claim: async (fence) => {
         const claim = program.isPersisted ? await this.#claim(unit, fence, isOver) : undefined
         if (this.#permit.usesLease) await this.#permit.require(unit, isOver)
@@ -533,6 +538,7 @@ export class UnitService {
           this.#unsaved.add(unit)
         this.#supervisors.delete(unit)
         this.#records.stopped(unit)
+        this.faults.forget(unit)
         this.#updatePauseDetection()
         const reportStopped = () => {
           if (machine === this.#machine) this.#submit([{ type: 'stopped', unit }])

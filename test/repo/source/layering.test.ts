@@ -72,13 +72,14 @@ const LAYERS: Readonly<Record<string, string>> = {
 
 /**
  * The parts of a folder, lowest first. A part may import only those before it. The folder's other files are on
- * top. The first four parts of `cluster` only declare types.
+ * top. The first five parts of `cluster` only declare types.
  */
 const INNER_LAYERS: Readonly<Record<string, string>> = {
   core: `model input-kinds work-counts collections state quorum overlay context convergence founding reachability
     data-centers downing gossip join merge leave fencing view`,
-  cluster: `diagnostics/authority-facts diagnostics/ownership diagnostics/work-waits events/events limits text events
-    death-watches waits detection diagnostics lease founding options messaging operator membership lifecycle`,
+  cluster: `diagnostics/authority-facts diagnostics/ownership diagnostics/work-waits diagnostics/unit-faults
+    events/events limits text events death-watches waits detection diagnostics lease founding options messaging operator
+    membership lifecycle`,
 }
 
 const moduleOf = (path: string) => path.replace(/^src\/|\.[jt]s$/g, '')

@@ -24,9 +24,13 @@ export function unitLabel(unit: string): string {
 /** `message` follows the unit's name in a frame. Returns undefined for skein's own queries to a shard. */
 export function typeLabel(unit: string, message: Uint8Array): string | undefined {
   const payload = unit.includes(SHARD_SIGN) ? splitName(message)?.rest : message
-  if (payload === undefined) return undefined
-  const name = splitName(payload)?.name
-  return name !== undefined && dispatched.has(name) ? name : UNTYPED
+  return payload && (dispatchedTypeOf(payload) ?? UNTYPED)
+}
+
+export function dispatchedTypeOf(payload: Uint8Array): string | undefined {
+  // Speed: the second byte of a topic's length is 0, so most plain bytes need no decoding.
+  const name = payload[1] === 0 ? splitName(payload)?.name : undefined
+  return name !== undefined && dispatched.has(name) ? name : undefined
 }
 
 /** Measures a request to a unit, with its waits and retries, unless it is a query to a shard. */

@@ -24,6 +24,7 @@ import { withHeaders } from '../delivery/current-message.js'
 import { inPlaceOf } from '../delivery/in-place.js'
 import { Mailbox } from '../delivery/mailbox.js'
 import { UNIT_LIMITS } from '../limits.js'
+import type { FaultTracker } from '../operator/fault-tracker.js'
 import { type IgnoredReason, NOT_STORED, reportIgnoredSave, withReceipt } from '../save.js'
 import { Drain } from '../sharding/handoff-drain.js'
 import { released } from '../state/held-response.js'
@@ -35,6 +36,7 @@ import { type SaveKind, StateWriter, type UnitState } from './state-writer.js'
 
 export interface UnitPorts {
   readonly runtime: ServiceRuntime
+  readonly faults?: FaultTracker
   /** Claims the unit's snapshots. Resolves with undefined if the unit is not persisted. */
   claim(fence: number): Promise<SnapshotClaim | undefined>
   /** Other members that have its last snapshot. */
@@ -167,7 +169,8 @@ export class UnitSupervisor {
       if (unit.handle === undefined) throw new Error(`${this.name} has no message handler`)
       if (unit.isConcurrent === true) return unit.handle(bytes, refuseLate, headers, mayUseInPlace)
       const handler = inPlace ?? unit.handle
-      return withHeaders(incarnation.context, headers, () => handler.call(unit, bytes, refuseLate))
+      const result = withHeaders(incarnation.context, headers, () => handler.call(unit, bytes, refuseLate))
+      return this.#ports.faults?.watch(this.name, undefined, bytes, result) ?? result
     }
     this.#drain.enter()
     const inTurn =

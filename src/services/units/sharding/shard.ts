@@ -20,6 +20,7 @@ import { Mailbox } from '../delivery/mailbox.js'
 import { readEntityMessage } from '../delivery/protocol.js'
 import { abandoned } from '../lifecycle/errors.js'
 import { UNIT_LIMITS } from '../limits.js'
+import type { Activity, FaultTracker } from '../operator/fault-tracker.js'
 import type { IgnoredReason } from '../save.js'
 import { HeldResponse, released, type TurnResult } from '../state/held-response.js'
 import { SaveGate } from '../state/save-gate.js'
@@ -54,6 +55,7 @@ class Resident {
 
 export interface EntityPorts {
   readonly clock: ShellClock
+  readonly faults?: FaultTracker
   /** The wall clock, for alarms. */
   readonly dateMs: () => number
   /** Persists the shard. Undefined unless `remember` is true. */
@@ -162,7 +164,7 @@ export class Entities {
       const entity = resident.entity ?? (await this.#createEntity(resident))
       await this.#context.ready()
       this.#touched?.add(resident)
-      return entity.alarm?.()
+      return this.#watch(id, '(alarm)', entity.alarm?.())
     }
     const result = await resident.mailbox.turn(fire)
     if (result instanceof HeldResponse) await result.saved.then(result.respond)
@@ -352,7 +354,8 @@ export class Entities {
       if (this.#hasStopped) throw new RequestDeclined()
       this.#touched?.add(resident)
       const handler = inPlace ?? entity.handle
-      return withHeaders(resident.instance!.context, headers, () => handler.call(entity, message))
+      const result = withHeaders(resident.instance!.context, headers, () => handler.call(entity, message))
+      return this.#watch(resident.id, message, result)
     }
     const startAndHandle = async () => {
       const entity = await this.#createEntity(resident)
@@ -378,6 +381,10 @@ export class Entities {
       },
       fail,
     )
+  }
+
+  #watch<T>(id: string, activity: Activity, result: T): T {
+    return this.#ports.faults?.watch(this.#context.name, id, activity, result) ?? result
   }
 
   #residentOf(id: string): Resident {
@@ -408,17 +415,23 @@ export class Entities {
           ? factory(id, instance.context, copyOf(stored))
           : factory.start(instance, stored)
       const late = () => abandoned(id, `start within abandonAfterMs (${abandonAfterMs} ms)`)
-      const made = await (abandonAfterMs === undefined
-        ? making
-        : withTimeout(Promise.resolve(making), clock, abandonAfterMs, late))
+      const made = await this.#watch(
+        id,
+        '(start)',
+        abandonAfterMs === undefined
+          ? making
+          : withTimeout(Promise.resolve(making), clock, abandonAfterMs, late),
+      )
       if (typeof made?.handle !== 'function')
         throw new InvalidOptionError('factory', made, `to return an entity for ${id}, with a method handle`)
       instance.started(made)
+      this.#ports.faults?.recovered(this.#context.name, id)
       resident.instance = instance
       this.#touched?.add(resident)
       return made
     } catch (error) {
       void instance.stop()
+      if (!this.#context.signal.aborted) this.#ports.faults?.startFailed(this.#context.name, id, error)
       throw error
     }
   }

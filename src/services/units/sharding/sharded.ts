@@ -119,6 +119,7 @@ export function sharded(
       if (snapshot !== undefined) await inSlices(states.load(snapshot), units.clock)
       const entities = new Entities(factory, context, states, {
         clock: units.clock,
+        faults: units.faults,
         dateMs: units.runtime.dateMs,
         saveState,
         copies: () => units.supervisor(context.name)?.copies(),

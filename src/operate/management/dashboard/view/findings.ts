@@ -2,6 +2,7 @@
 
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import { nodeText } from '../../../../cluster/text/events.js'
+import { faultLines } from '../../../../cluster/text/unit-faults.js'
 import { timedPendingText, waitLines } from '../../../../cluster/text/waits.js'
 import type { Uid } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
@@ -42,15 +43,22 @@ export function findings(view: ClusterView): readonly Finding[] {
 }
 
 /** Waiting for the holder of a lock is normal, and is not listed. */
-function ofWork({ authority, waits, badDisks = [] }: ClusterExplanation): Finding[] {
+function ofWork({ authority, waits, faults = [], badDisks = [] }: ClusterExplanation): Finding[] {
   const listed = waits?.listed.filter(({ reason }) => reason !== 'holder') ?? []
   const lines = listed.length === 0 ? [] : waitLines({ listed, omitted: waits?.omitted ?? 0 }, LISTED_MAX)
   const pending = (authority?.pending ?? []).slice(0, LISTED_MAX).map(timedPendingText)
+  const linesOf = (reason: string) =>
+    faultLines(
+      faults.filter((one) => one.reason === reason),
+      LISTED_MAX,
+    )
   const entries = (severity: Severity, about: string, texts: readonly string[]) =>
     texts.map((why): Finding => ({ severity, about, why }))
   return [
     ...entries('alarm', 'Authority', authority?.wait === undefined ? [] : [authority.why]),
     ...entries('alarm', 'Waiting', lines),
+    ...entries('alarm', 'Cannot load', linesOf('load')),
+    ...entries('warning', 'Hung handler', linesOf('hang')),
     ...entries(lines.length > 0 ? 'alarm' : 'warning', 'Authority', pending),
     ...entries(
       'warning',

@@ -38,6 +38,7 @@ export function headline(view: ClusterView, nowMs: number): Headline {
     resourceProblem(view) ??
     stalledOrDown(view, nowMs) ??
     waitingWork(view) ??
+    unitFaults(view) ??
     remoteOutage(view) ??
     changing(view) ??
     allUp(view)
@@ -148,6 +149,15 @@ function waitingWork({ explanation }: ClusterView): Headline | undefined {
   const who = names(all.map((nodeId) => ({ nodeId })))
   const longestMs = Math.max(...listed.map(({ forMs }) => forMs))
   return { severity: 'alarm', text: `Waiting for ${seconds(longestMs)}: ${who}`, spoken: `Waiting: ${who}` }
+}
+
+function unitFaults({ explanation }: ClusterView): Headline | undefined {
+  const { faults = [] } = explanation ?? {}
+  const unloadable = faults.filter(({ reason }) => reason === 'load')
+  const who = (some: typeof faults) =>
+    names([...new Set(some.map(({ name }) => name))].map((nodeId) => ({ nodeId })))
+  if (unloadable.length > 0) return plain('alarm', `Entities cannot load: ${who(unloadable)}`)
+  return faults.length === 0 ? undefined : plain('warning', `Hung handlers: ${who(faults)}`)
 }
 
 function remoteOutage({ explanation }: ClusterView): Headline | undefined {

@@ -1,0 +1,39 @@
+/** The metrics of this node's entities that cannot load and handlers that hang. No label holds an entity id. */
+import type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
+import { gauge, type Metric } from './metric.js'
+import type { Live } from './reading.js'
+
+const valuesOf =
+  (reason: UnitFault['reason'], value: (fault: UnitFault) => number) =>
+  ({ faults }: Live) =>
+    Object.fromEntries(
+      [...faults].flatMap(([label, one]) => (one.reason === reason ? [[label, value(one)]] : [])),
+    )
+
+export const UNIT_FAULTS: readonly Metric[] = [
+  gauge(
+    'entities_unloadable',
+    {
+      label: 'name',
+      help: 'Entities on this node whose last start failed; skein explain gives ids and the error; absent before the first',
+    },
+    valuesOf('load', ({ count }) => count),
+  ),
+  gauge(
+    'handlers_hung',
+    {
+      label: 'handler',
+      help: 'Handlers of units and entities that have run for 5 s or more, by name#type; absent before the first',
+    },
+    valuesOf('hang', ({ count }) => count),
+  ),
+  gauge(
+    'handler_hang',
+    {
+      unit: 's',
+      label: 'handler',
+      help: 'How long the oldest hung handler has run, by name#type; absent before the first',
+    },
+    valuesOf('hang', ({ forMs }) => forMs / 1000),
+  ),
+]
