@@ -46,6 +46,10 @@ export const GROUPS = {
   },
   services: {
     entities: ['--expose-gc bench/services/entities.mjs', 'memory left by passivated entities'],
+    'entity-export': [
+      'bench/services/entity-export.mjs',
+      "export and import of entities, and the CLI's memory",
+    ],
     locks: ['bench/services/locks/main.mjs', 'locks against a Redis lock'],
     saves: ['bench/services/saves/main.mjs', 'saves as the number of entities grows, against Redis'],
     snapshots: ['bench/services/snapshots/main.mjs', 'snapshots under kills, damage and power loss'],

@@ -14,6 +14,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   watch: async () => (await import('./watch/watch-command.js')).watchCommand(),
   explain: async () => (await import('./operate/explain-command.js')).explainCommand(),
   units: async () => (await import('./operate/units-command.js')).unitsCommand(),
+  entities: async () => (await import('./operate/entities-command.js')).entitiesCommand(),
   down: async () => (await import('./operate/down-command.js')).downCommand(),
   'down-unreachable': async () =>
     (await import('./operate/down-unreachable-command.js')).downUnreachableCommand(),

@@ -1,5 +1,5 @@
 /** Wraps stdout so that write errors are reported instead of crashing the process. */
-import { fstatSync, writeSync } from 'node:fs'
+import { fstatSync, writeFileSync } from 'node:fs'
 import type { Sink } from './output.js'
 
 const STDOUT_FD = 1
@@ -14,7 +14,8 @@ export function stdoutSink(onError: (error: NodeJS.ErrnoException) => void): Sin
   const kind = fstatSync(STDOUT_FD, { bigint: true })
   if (!process.stdout.isTTY && !kind.isFIFO() && !kind.isSocket()) {
     return (text) => {
-      writeSync(STDOUT_FD, text)
+      // Unlike `writeSync`, this reports a disk that fills up in the middle of the text.
+      writeFileSync(STDOUT_FD, text)
     }
   }
   process.stdout.on('error', onError)

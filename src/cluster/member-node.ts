@@ -40,6 +40,7 @@ import { explainLanes } from './diagnostics/lane-facts.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
 import type { UnitFault } from './diagnostics/unit-faults.js'
 import type { WorkWaits } from './diagnostics/work-waits.js'
+import type { EntityOperator } from './entity-operator.js'
 import type { Closed } from './events/events.js'
 import { EventHub } from './events/hub.js'
 import { leaveChannel } from './events/tracing.js'
@@ -80,6 +81,7 @@ export class MemberNode extends NodeEvents implements Membership {
     },
     calls: () => this.#messaging.callReport(this.#parts.clock.nowMs()),
     measureCalls: () => this.#messaging.meter.start(this.#parts.clock),
+    entities: (name) => this.entityOperator(name),
     whatIf: () => decideAll(this.#incarnation.machine.downingObservation(), this.#options.downing),
     recordBeats: (listener) => {
       this.refuseIfEnded()
@@ -244,6 +246,10 @@ export class MemberNode extends NodeEvents implements Membership {
   /** Why this node cannot run the units that it declares. */
   protected workFault(): string | undefined {
     return undefined
+  }
+
+  protected entityOperator(name: string): EntityOperator {
+    throw new InvalidOptionError('name', name, 'a sharded type, but this member has no services')
   }
 
   protected unitFaults(): readonly UnitFault[] {

@@ -8,6 +8,7 @@ import type { BeatListener } from './diagnostics/heartbeat-recorder.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
 import type { UnitFault } from './diagnostics/unit-faults.js'
 import type { WorkWaits } from './diagnostics/work-waits.js'
+import type { EntityOperator } from './entity-operator.js'
 
 export interface Operator {
   /**
@@ -29,6 +30,11 @@ export interface Operator {
   calls(): CallReport
   /** Measures this node's calls until the returned function is called. Metrics and the dashboard use this. */
   measureCalls(): () => void
+  /**
+   * Lists, shows, deletes, exports and imports the entities of `sharded(name)`. This node need not host them.
+   * Throws `ERR_SKEIN_INVALID_OPTION` for an unknown name, or `_CLOSED`.
+   */
+  entities(name: string): EntityOperator
   /** A dry run of every downing strategy on the current view. The configured strategy comes first. */
   whatIf(): readonly WhatIf[]
   /**

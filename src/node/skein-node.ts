@@ -12,6 +12,7 @@ import type { Ownership, OwnershipOptions } from '../cluster/diagnostics/ownersh
 import { ResourceMonitor } from '../cluster/diagnostics/resource-monitor.js'
 import type { UnitFault } from '../cluster/diagnostics/unit-faults.js'
 import type { WorkWaits } from '../cluster/diagnostics/work-waits.js'
+import type { EntityOperator } from '../cluster/entity-operator.js'
 import type { Closed } from '../cluster/events/events.js'
 import type { LastMembersStore } from '../cluster/founding/last-members.js'
 import type { Arbiter } from '../cluster/lease/arbiter.js'
@@ -47,6 +48,7 @@ import type { ServiceRegistry } from '../services/topics/registry.js'
 import type { TopicSource } from '../services/topics/topic.js'
 import type { Unit } from '../services/units/delivery/unit-proxy.js'
 import { type HostedUnit, type HostOptions, host } from '../services/units/host.js'
+import { LiveEntityOperator } from '../services/units/operator/live-entity-operator.js'
 import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 import { recordedShardCount } from '../services/units/sharding/shard-count.js'
 import { type Sharded, type ShardedOptions, sharded } from '../services/units/sharding/sharded.js'
@@ -407,6 +409,11 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   protected override workFault(): string | undefined {
     return this.#services.units.fault
+  }
+
+  protected override entityOperator(name: string): EntityOperator {
+    this.refuseIfEnded()
+    return new LiveEntityOperator(name, this.#lazyServices, this.directory, this.#services.units)
   }
 
   protected override unitFaults(): readonly UnitFault[] {

@@ -13,6 +13,7 @@ export type {
 export type { Shortage, SnapshotFacts } from '../cluster/diagnostics/explanation.js'
 export type { BeatEvent, BeatListener } from '../cluster/diagnostics/heartbeat-recorder.js'
 export type { UnitFault } from '../cluster/diagnostics/unit-faults.js'
+export type { EntityOperator, EntityScanOptions, StoredEntity } from '../cluster/entity-operator.js'
 export type { Operator } from '../cluster/operator.js'
 export type { WhatIf } from '../core/downing/decide-all.js'
 export type {

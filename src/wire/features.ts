@@ -34,6 +34,7 @@ export const FEATURES = {
   /** Whether a member knows these rules. The authority record decides whether they are in force. */
   isolatingRules: { since: '0.4.0', sign: 'field', field: '`rules` in the messages of the authority' },
   savedChanges: { since: '0.4.0', sign: 'handler', topic: FEATURES_TOPIC },
+  entityCommands: { since: '0.5.0', sign: 'field', field: '`rows` in the response to a shard query' },
   unitTenures: { since: '0.5.0', sign: 'field', field: '`tenure` in the owner record of a unit' },
 } as const satisfies Record<string, Sign & { readonly since: Release }>
 

@@ -2,6 +2,7 @@
 
 import type { Closed } from '../../cluster/events/events.js'
 import type { Watched } from '../../operate/control-socket/client.js'
+import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import type { ControlAnswer, ControlCommand } from '../../operate/control-socket/protocol.js'
 import type { AgentClient } from './agent-client.js'
 import type { HttpClient } from './http-client.js'
@@ -35,6 +36,12 @@ export class HttpAgent implements AgentClient {
       case 'units': {
         const query = new URLSearchParams({ prefix: command.prefix ?? '' })
         return this.#read(`/cluster/units?${query}`, isOwnership, (ownership) => ({ ownership }))
+      }
+      case 'entities': {
+        const options = { timeoutMs: CONTROL_LIMITS.entityTimeoutMs, isExact: true }
+        const result = await this.#client.request('/cluster/entities', command.request, options)
+        if (isEntityResult(result)) return { result: result as never }
+        throw this.#client.notSkeinError('its response has an unexpected format')
       }
       case 'decide':
         return this.#read(
@@ -115,6 +122,10 @@ function isExplanation({ members, downing, convergence }: Json): boolean {
 
 function isOwnership({ units, locks }: Json): boolean {
   return [units, locks].every((rows) => Array.isArray(rows) && rows.every(isObject))
+}
+
+function isEntityResult({ count, entities = [] }: Json): boolean {
+  return typeof count === 'number' && Array.isArray(entities) && entities.every(isObject)
 }
 
 function areNodes(value: unknown): boolean {

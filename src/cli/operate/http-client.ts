@@ -43,9 +43,13 @@ export class HttpClient {
     return this.#token === undefined ? {} : { authorization: `Bearer ${this.#token}` }
   }
 
-  /** Uses POST if there is a body. Rejects with `OperatorError`. */
-  async request(path: string, body?: Json): Promise<Json> {
-    const timeoutMs = CONTROL_LIMITS.answerTimeoutMs
+  /** Uses POST if there is a body. With `isExact`, the caller escapes what it prints. Rejects with `OperatorError`. */
+  async request(
+    path: string,
+    body?: Json,
+    options: { timeoutMs?: number; isExact?: boolean } = {},
+  ): Promise<Json> {
+    const { timeoutMs = CONTROL_LIMITS.answerTimeoutMs, isExact = false } = options
     const signal = AbortSignal.timeout(timeoutMs)
     let status: number | undefined
     let text: string
@@ -58,7 +62,7 @@ export class HttpClient {
         throw new NoAgent(`${this.place} does not answer within ${timeoutMs} ms: ${TIMEOUT_HINT}`)
       throw new NoAgent(`${this.place} cannot be reached: ${causeText(error as Error)}`)
     }
-    const answer = parse(text)
+    const answer = parse(text, isExact && status === 200)
     if (answer === undefined) throw this.notSkeinError(`it answers with status ${status} and no JSON`)
     if (status === 200 || status === 202) return answer
     throw this.#refusal(status, answer)
@@ -148,9 +152,9 @@ async function textOf(response: IncomingMessage): Promise<string> {
 }
 
 /** Returns undefined unless the text is a JSON object. */
-function parse(text: string): Json | undefined {
+function parse(text: string, isExact: boolean): Json | undefined {
   try {
-    const value = JSON.parse(text, printable) as unknown
+    const value = JSON.parse(text, isExact ? undefined : printable) as unknown
     return typeof value === 'object' && value !== null ? (value as Json) : undefined
   } catch {
     return undefined

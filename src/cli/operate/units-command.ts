@@ -6,10 +6,7 @@ import { tableLines } from '../table.js'
 import { wrapText } from '../wrap-text.js'
 import { connectAgent } from './connect.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
-import { OperatorError } from './operator-error.js'
-
-/** How the control socket and the management server of an earlier release reject the query. */
-const UNSUPPORTED = ['ERR_UNKNOWN_COMMAND', 'ERR_SKEIN_NOT_MEMBER']
+import { OperatorError, UNSUPPORTED } from './operator-error.js'
 
 export function unitsCommand(): Command {
   return operatorCommand(

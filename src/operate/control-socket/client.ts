@@ -33,7 +33,7 @@ const HUNG_UP = 'it closed the connection; it has just stopped, or is out of fil
 export async function ask(
   path: string,
   command: ControlCommand,
-  timeoutMs: number = CONTROL_LIMITS.answerTimeoutMs,
+  timeoutMs: number = CONTROL_LIMITS[command.cmd === 'entities' ? 'entityTimeoutMs' : 'answerTimeoutMs'],
 ): Promise<ControlAnswer> {
   for await (const answer of answers(connect(endpointOf(path)), command, timeoutMs)) return answer
   throw new ControlFailure('ERR_NO_ANSWER', HUNG_UP)
@@ -89,7 +89,7 @@ async function* answers(
       for (let line = lines.next(); line !== undefined; line = lines.next()) {
         clearTimeout(timer)
         hasAnswered = true
-        yield read(line)
+        yield read(line, command.cmd === 'entities')
       }
       if (lines.isTooLong) throw new ControlFailure('ERR_REPLY_TOO_LONG', 'the reply exceeds the size limit')
     }
@@ -112,8 +112,10 @@ export function printable(_key: string, value: unknown): unknown {
   return typeof value === 'string' ? value.replace(CONTROL_CHARACTERS, '\ufffd') : value
 }
 
-function read(line: string): ControlAnswer {
-  const reply = JSON.parse(line, printable) as ControlReply
+/** With `isExact`, the caller escapes what it prints. */
+function read(line: string, isExact: boolean): ControlAnswer {
+  const reply = JSON.parse(line, isExact ? undefined : printable) as ControlReply
+  if (!reply.ok && isExact) return read(line, false)
   if (!reply.ok) throw new ControlFailure(reply.code, reply.message)
   return reply
 }

@@ -5,6 +5,7 @@ import { findMember } from '../../cluster/messaging/member-lookup.js'
 import { nodeText } from '../../cluster/text/events.js'
 import { formatAddress } from '../../core/model/address.js'
 import { errorText, isSkeinError } from '../../errors.js'
+import { type EntityRequest, executeEntityRequest } from './entities.js'
 import type { Outsider } from './outsider.js'
 import { overrideObstacle } from './override.js'
 import type {
@@ -55,6 +56,19 @@ export async function answerUnits(
 ): Promise<ControlReply> {
   try {
     return { id, ok: true, ownership: await requireJoined(controlled).operator.ownership({ prefix }) }
+  } catch (error) {
+    return refusalOf(id, error)
+  }
+}
+
+/** Answers the asynchronous `entities` command. Never rejects. */
+export async function answerEntities(
+  controlled: Controlled,
+  { id, request }: { readonly id: number; readonly request?: unknown },
+): Promise<ControlReply> {
+  try {
+    const { operator } = requireJoined(controlled)
+    return { id, ok: true, result: await executeEntityRequest(operator, request as EntityRequest) }
   } catch (error) {
     return refusalOf(id, error)
   }

@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net'
 import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../core/model/model.js'
-import { answer, answerUnits, type Controlled } from './commands.js'
+import { answer, answerEntities, answerUnits, type Controlled } from './commands.js'
 import { SocketEventFeed } from './event-feed.js'
 import type { ServerLimits } from './limits.js'
 import { LineReader } from './line-reader.js'
@@ -117,6 +117,7 @@ export class ControlConnection {
     if (request.cmd === 'watch') this.#startWatch(request.id, request.events === true)
     else if (request.cmd === 'record') this.#startRecording(request.id)
     else if (request.cmd === 'units') void this.#sendLater(answerUnits(this.#controlled, request))
+    else if (request.cmd === 'entities') void this.#sendLater(answerEntities(this.#controlled, request))
     else this.#send(answer(this.#controlled, request as ControlRequest))
   }
 
@@ -176,10 +177,10 @@ export class ControlConnection {
     this.#send({ id: watch.id, ok: true, ...(isNew && { state }), ...(happened && { happened }) })
   }
 
-  /** Only a subscriber without a backlog may stay idle. */
+  /** Only a subscriber without a backlog, or a client that awaits a reply, may stay idle. */
   #onIdle(): void {
     if (this.#socket.writableLength > 0 || this.#socket.writableEnded) this.#socket.destroy()
-    else if (this.#watch === undefined && this.#recording === undefined)
+    else if (!this.#isAnswering && this.#watch === undefined && this.#recording === undefined)
       this.refuse('ERR_IDLE', `no request within ${this.#limits.idleMs} ms`)
   }
 

@@ -1,7 +1,7 @@
 /** The limits of the control socket. */
 export const CONTROL_LIMITS = {
-  /** Fits a request that lists the uids of 12,288 members. */
-  requestBytesMax: 256 * 1024,
+  /** Fits a page of an import that ends with the longest entity. */
+  requestBytesMax: 16 * 1024 * 1024,
   /** Fits the explanation of 12,288 members with 100 observers each. */
   replyBytesMax: 64 * 1024 * 1024,
   connectionsMax: 32,
@@ -24,6 +24,12 @@ export const CONTROL_LIMITS = {
   answerTimeoutMs: 5000,
   /** The client's timeout while it identifies the local agents. */
   whoTimeoutMs: 1500,
+  /** A page of entities ends once it has this many characters, or has taken this long. */
+  entityPageLength: 256 * 1024,
+  entityPageMs: 2000,
+  entityLineBytesMax: 15 * 1024 * 1024,
+  /** The client's timeout for entities. The node waits up to 60 s for a shard that moves. */
+  entityTimeoutMs: 70_000,
 } as const
 
 /** The server's limits, which tests override. */

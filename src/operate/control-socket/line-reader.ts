@@ -8,7 +8,10 @@ export class LineReader {
   #headBytes = 0
   #chunk: Buffer = Buffer.alloc(0)
 
-  constructor(lineBytesMax: number) {
+  constructor(
+    lineBytesMax: number,
+    private readonly decode = (line: Buffer) => line.toString('utf8'),
+  ) {
     this.#lineBytesMax = lineBytesMax
   }
 
@@ -27,7 +30,7 @@ export class LineReader {
     if (taken > 0) this.#head.push(this.#chunk.subarray(0, taken))
     this.#chunk = this.#chunk.subarray(end === -1 ? taken : end + 1)
     if (end === -1) return undefined
-    const line = Buffer.concat(this.#head).toString('utf8')
+    const line = this.decode(Buffer.concat(this.#head))
     this.#head = []
     this.#headBytes = 0
     return line

@@ -12,6 +12,7 @@ import type { WhatIf } from '../../core/downing/decide-all.js'
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterState, MemberStatus } from '../../core/model/model.js'
 import type { PeerStatus } from '../../transport/transport.js'
+import type { EntityRequest, EntityResult } from './entities.js'
 
 /** Increases only for incompatible changes. New commands and fields are compatible. */
 export const CONTROL_VERSION = 1
@@ -25,8 +26,9 @@ export type ControlCommand =
   | { readonly cmd: 'down'; readonly node: string; readonly onlyUnreachable?: boolean }
   /** Makes a waiting node form a cluster, or overrides a member's missing quorum. */
   | { readonly cmd: 'found' }
-  /** Lists the owners of units and locks. This is the only command that queries other members. */
+  /** Lists the owners of units and locks. */
   | { readonly cmd: 'units'; readonly prefix?: string | undefined }
+  | { readonly cmd: 'entities'; readonly request: EntityRequest }
   /** Continues without these members, even without a quorum. They must be exactly the unreachable ones. */
   | { readonly cmd: 'goOnWithout'; readonly nodes: readonly string[] }
 
@@ -50,6 +52,8 @@ export interface ControlAnswer {
   readonly state?: ClusterState
   readonly explanation?: ClusterExplanation
   readonly ownership?: Ownership
+  /** The reply to `entities`. */
+  readonly result?: EntityResult
   readonly detection?: DetectionReport
   /** What each downing strategy would do. */
   readonly decisions?: readonly WhatIf[]

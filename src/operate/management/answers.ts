@@ -7,7 +7,7 @@ import type { Membership } from '../../cluster/membership.js'
 import { findMember } from '../../cluster/messaging/member-lookup.js'
 import type { ClusterState } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
-import { answer, answerUnits, type Controlled } from '../control-socket/commands.js'
+import { answer, answerEntities, answerUnits, type Controlled } from '../control-socket/commands.js'
 import type { ControlAnswer, ControlCommand, ControlRefusal } from '../control-socket/protocol.js'
 import { type ErrorCode, json, jsonText, type Reply, refusal } from './exchange.js'
 import type { Metrics } from './metrics.js'
@@ -126,6 +126,17 @@ export class Answers {
       this.#metrics.measureCalls(cluster)
       return json(200, cluster.operator.calls())
     })
+  }
+
+  async entities(request: object): Promise<Reply> {
+    const replied = await answerEntities(this.#controlled, { id: 0, request })
+    if (replied.ok)
+      return {
+        ...json(200, replied.result),
+        logged: JSON.stringify({ ...request, entities: replied.result?.count }),
+      }
+    const isOfShard = replied.code.startsWith('ERR_SKEIN_') && !(replied.code in REFUSALS)
+    return isOfShard ? refusal(502, 'shardFailed', replied.message) : refusalOf(replied)
   }
 
   decisions(): Reply {

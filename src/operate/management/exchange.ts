@@ -3,7 +3,6 @@
  * so both servers behave alike and handlers need no socket.
  */
 import { STATUS_CODES } from 'node:http'
-import type { ManagementLimits } from './limits.js'
 
 /** The only headers that hosts pass to the router. */
 export const READ_HEADERS = [
@@ -35,12 +34,15 @@ export interface Reply {
   readonly body: string | Uint8Array
   /** Set for error responses. */
   readonly code?: ErrorCode
+  /** Logged instead of the request's body, if that may hold application data. */
+  readonly logged?: string
 }
 
 /** Tells the host to read the body and pass it to `take`. */
 export interface BodyWanted {
+  readonly bodyBytesMax: number
   /** Never throws. */
-  take(body: string): Reply
+  take(body: string): Reply | Promise<Reply>
 }
 
 /** Tells the host to subscribe the client to events. */
@@ -88,6 +90,8 @@ export type ErrorCode =
   | 'notWaiting'
   /** The route needs a package or feature that is absent. */
   | 'notInstalled'
+  /** The owner of a shard has not responded, or could not execute the command. */
+  | 'shardFailed'
   /** An internal error. */
   | 'unknown'
 
@@ -126,7 +130,7 @@ export function refusal(
   return { ...reply(status, 'application/json; charset=utf-8', body, headers), code }
 }
 
-export function bodyTooLong({ bodyBytesMax }: ManagementLimits): Reply {
+export function bodyTooLong({ bodyBytesMax }: BodyWanted): Reply {
   return refusal(413, 'tooLong', `the body may have at most ${bodyBytesMax} bytes; nothing changed`)
 }
 

@@ -7,7 +7,7 @@ import { MANAGEMENT_LIMITS } from './limits.js'
 type Fields = Readonly<Record<string, unknown>>
 
 /** Rejects unknown fields, because ignoring a misspelt one could change the request's effect. */
-function withFields(body: string, known: readonly string[], act: (fields: Fields) => Reply): Reply {
+function withFields<R>(body: string, known: readonly string[], act: (fields: Fields) => R): R | Reply {
   let fields: unknown
   try {
     fields = JSON.parse(body)
@@ -65,4 +65,8 @@ export function join(answers: Answers, body: string): Reply {
       ? answers.join(seeds)
       : invalid(`seeds must be 1 to ${MANAGEMENT_LIMITS.seedsMax} strings such as "10.0.0.5:7355"`)
   })
+}
+
+export function entities(answers: Answers, body: string): Reply | Promise<Reply> {
+  return withFields(body, ['action', 'name', 'id', 'after', 'entities'], (fields) => answers.entities(fields))
 }

@@ -11,7 +11,7 @@ import { type Outcome, type Reply, type Request, refusal } from './exchange.js'
 import type { Files } from './files.js'
 import type { ManagementLimits } from './limits.js'
 import { RequestRate } from './request-rate.js'
-import { EVENTS, ROUTES, type Route } from './routes.js'
+import { ENTITIES, EVENTS, ROUTES, type Route } from './routes.js'
 import type { TokenAuth } from './token-auth.js'
 
 export interface RouterParts {
@@ -106,14 +106,6 @@ export class RequestRouter {
     this.#parts.feed.remove(subscriber)
   }
 
-  #guard(make: () => Reply): Reply {
-    try {
-      return this.countRefusal(make())
-    } catch (error) {
-      return this.fault(error)
-    }
-  }
-
   #route(request: Request): Outcome {
     const { limits } = this.#parts
     const { method, path, query, remote } = request
@@ -166,7 +158,7 @@ export class RequestRouter {
   }
 
   #servePost(request: Request, change: NonNullable<Route['POST']>): Outcome {
-    const { answers, auth, logger } = this.#parts
+    const { answers, auth, limits, logger } = this.#parts
     const { path, remote, headers } = request
     const refused = auth.refuse(headers.authorization)
     if (refused !== undefined) {
@@ -182,14 +174,24 @@ export class RequestRouter {
       return { reply: refusal(415, 'notJson', why) }
     }
     const take = (body: string) => {
-      return this.#guard(() => {
-        const reply = change(answers, body)
+      const record = (reply: Reply) => {
         if (reply.code === undefined)
-          logger.info({ path, remote, body }, `management: ${remote} requested ${path}, and it was accepted`)
-        return reply
-      })
+          logger.info(
+            { path, remote, body: reply.logged ?? body },
+            `management: ${remote} requested ${path}, and it was accepted`,
+          )
+        return this.countRefusal(reply)
+      }
+      try {
+        const reply = change(answers, body)
+        return reply instanceof Promise ? reply.then(record) : record(reply)
+      } catch (error) {
+        return this.fault(error)
+      }
     }
-    return { body: { take } }
+    return {
+      body: { take, bodyBytesMax: path === ENTITIES ? limits.entityBodyBytesMax : limits.bodyBytesMax },
+    }
   }
 }
 

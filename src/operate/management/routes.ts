@@ -8,7 +8,7 @@ import type { Answers } from './answers.js'
 import { type Outcome, type Reply, type Request, refusal } from './exchange.js'
 import type { Files } from './files.js'
 import { MANAGEMENT_LIMITS } from './limits.js'
-import { down, found, goOnWithout, join, leave } from './mutations.js'
+import { down, entities, found, goOnWithout, join, leave } from './mutations.js'
 
 export interface RouteContext {
   readonly request: Request
@@ -24,7 +24,7 @@ export interface RouteContext {
 export interface Route {
   readonly GET?: (context: RouteContext) => Outcome
   /** Called only for authorized requests. */
-  readonly POST?: (answers: Answers, body: string) => Reply
+  readonly POST?: (answers: Answers, body: string) => Reply | Promise<Reply>
 }
 
 function getRoute(handler: (context: RouteContext) => Reply | Promise<Reply>): Route {
@@ -33,6 +33,9 @@ function getRoute(handler: (context: RouteContext) => Reply | Promise<Reply>): R
 
 /** This route streams, so it does not support HEAD. */
 export const EVENTS = '/events'
+
+/** Saved states are application data, so even reading them is a POST that needs the token. */
+export const ENTITIES = '/cluster/entities'
 
 /** The keys match the paths in openapi.json. */
 export const ROUTES: Readonly<Record<string, Route>> = {
@@ -49,6 +52,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   '/cluster/found': { POST: found },
   '/cluster/leave': { POST: leave },
   '/cluster/join': { POST: join },
+  [ENTITIES]: { POST: entities },
   '/bootstrap/contact': getRoute(contact),
   '/bootstrap/explain': getRoute(({ answers }) => answers.bootstrap()),
   '/health/alive': getRoute(({ answers }) => answers.alive()),

@@ -65,6 +65,7 @@ const BODIES: Readonly<Record<string, object>> = {
   '/cluster/leave': { node: 'n2' },
   '/cluster/go-on-without': { nodes: ['n1'] },
   '/cluster/found': {},
+  '/cluster/entities': { action: 'list', name: 'carts' },
   '/cluster/join': { seeds: ['10.0.0.5:7355'] },
 }
 

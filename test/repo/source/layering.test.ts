@@ -78,8 +78,8 @@ const INNER_LAYERS: Readonly<Record<string, string>> = {
   core: `model input-kinds work-counts collections state quorum overlay context convergence founding reachability
     data-centers downing gossip join merge leave fencing view`,
   cluster: `diagnostics/authority-facts diagnostics/ownership diagnostics/work-waits diagnostics/unit-faults
-    events/events limits text events death-watches waits detection diagnostics lease founding options messaging operator
-    membership lifecycle`,
+    events/events limits text events death-watches waits detection diagnostics lease founding options messaging
+    entity-operator operator membership lifecycle`,
 }
 
 const moduleOf = (path: string) => path.replace(/^src\/|\.[jt]s$/g, '')

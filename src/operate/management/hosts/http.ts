@@ -190,14 +190,14 @@ export class HttpHost implements Host {
   }
 
   #readBody(message: IncomingMessage, response: ServerResponse, wanted: BodyWanted): void {
-    const { bodyBytesMax } = this.#limits
+    const { bodyBytesMax } = wanted
     const chunks: Buffer[] = []
     let bytes = 0
     message.on('data', (chunk: Buffer) => {
       bytes += chunk.length
       if (bytes <= bodyBytesMax) chunks.push(chunk)
       else if (!response.headersSent) {
-        void this.#answer(message, response, this.#router.countRefusal(bodyTooLong(this.#limits)))
+        void this.#answer(message, response, this.#router.countRefusal(bodyTooLong(wanted)))
       }
     })
     message.on('end', () => {

@@ -200,11 +200,11 @@ export class UwsHost implements Host {
     const take = (chunk: ArrayBuffer, isLast: boolean) => {
       bytes += chunk.byteLength
       if (!answer.isPending) return
-      if (bytes > this.#limits.bodyBytesMax)
-        return answer.send(this.#router.countRefusal(bodyTooLong(this.#limits)), true)
+      if (bytes > wanted.bodyBytesMax)
+        return answer.send(this.#router.countRefusal(bodyTooLong(wanted)), true)
       // Copy the chunk, which is detached after this callback.
       chunks.push(Buffer.from(new Uint8Array(chunk)))
-      if (isLast) answer.send(wanted.take(Buffer.concat(chunks).toString()))
+      if (isLast) this.#sendWhenReady(answer, wanted.take(Buffer.concat(chunks).toString()))
     }
     answer.response.onData((chunk, isLast) => this.#contain(answer, () => take(chunk, isLast)))
   }

@@ -7,6 +7,13 @@ export const OPERATOR_LIMITS = {
   failedStartMs: 300_000,
   idsListed: 5,
   errorCharactersMax: 300,
-  /** Topics of `dispatch` that can appear in a report. */
-  messageTypesMax: 4096,
+  /** A message with more than one entity. This is below the lowest `messageBytesMax`. */
+  messageBytes: 60 * 1024,
+  /** How much an import reads ahead, and how many of its messages are in flight. */
+  batchBytes: 1024 * 1024,
+  writesMax: 32,
+  /** An imported state. In Base64 and with the rest of its batch, it fits the sender's buffer for one unit. */
+  stateBytesMax: 10 * 1024 * 1024,
+  /** How long a shard reuses its sorted ids for a scan. */
+  indexMs: 10_000,
 } as const

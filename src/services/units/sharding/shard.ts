@@ -21,6 +21,7 @@ import { readEntityMessage } from '../delivery/protocol.js'
 import { abandoned } from '../lifecycle/errors.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { Activity, FaultTracker } from '../operator/fault-tracker.js'
+import { ShardCommands } from '../operator/shard-commands.js'
 import type { IgnoredReason } from '../save.js'
 import { HeldResponse, released, type TurnResult } from '../state/held-response.js'
 import { SaveGate } from '../state/save-gate.js'
@@ -91,6 +92,7 @@ export class Entities {
   readonly #instancePorts: InstancePorts
   /** The entities whose turn it is, if `snapshotIdle` is a number. */
   #rotation: Iterator<Resident> | undefined
+  #commands: ShardCommands | undefined
   #isPolling = false
   /** Set after the final snapshot. Later changes are not saved. */
   #isPastFinalSave = false
@@ -178,12 +180,14 @@ export class Entities {
   }
 
   /** Stops the entity after its queued messages, and saves another record. Undefined deletes it. */
-  async replaceStored(id: string, record: Uint8Array | undefined): Promise<void> {
+  async replaceStored(id: string, record: Uint8Array | undefined, refuseLate?: RefuseLate): Promise<void> {
     const [resident, copy] = [this.#residentOf(id), copyOf(record)]
     await resident.mailbox.turn(async () => {
       if (this.#context.signal.aborted) throw new RequestDeclined()
+      refuseLate?.()
       await resident.instance?.stop('passivating').catch((error) => this.#ports.failed(id, error))
       if (this.#gate !== undefined) this.#states.put(id, copy, true)
+      this.#ports.faults?.recovered(this.#context.name, id)
     })
     await this.#gate?.whenSaved(id)
   }
@@ -203,7 +207,7 @@ export class Entities {
     mayUseInPlace = true,
   ): NowOrLater<Payload | undefined> {
     const { id, message: borrowed } = readEntityMessage(bytes)
-    if (id === undefined) return answerQuery(borrowed, this.#all(), this.#count)
+    if (id === undefined) return this.#query(borrowed, refuseLate)
     if (!this.#ports.isHere(id))
       throw new Error(
         `${id} is in another shard here; offer this name with the same number of shards on all members`,
@@ -486,6 +490,19 @@ export class Entities {
   /** Passivates an entity whose idle time has expired. */
   #passivateIfIdle(resident: Resident): void {
     if (resident.mailbox.isIdle) void resident.instance?.passivate()
+  }
+
+  #query(bytes: Uint8Array, refuseLate: RefuseLate): NowOrLater<Uint8Array> {
+    this.#commands ??= new ShardCommands({
+      ...this.#ports,
+      isPersisted: this.#gate !== undefined,
+      all: () => this.#all(),
+      isRunning: (id) => this.#residents.get(id)?.entity !== undefined,
+      peek: (id) => this.#states.of(id),
+      read: (id) => this.readStored(id),
+      replace: (...change) => this.replaceStored(...change),
+    })
+    return this.#commands.answer(bytes, refuseLate) ?? answerQuery(bytes, this.#all(), this.#count)
   }
 
   get #count(): number {

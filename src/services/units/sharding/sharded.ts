@@ -94,11 +94,8 @@ export function sharded(
     : readFactory(options)
   const shards = reader.optional('shards', shardCount, UNIT_LIMITS.shards)
   const passivateAfterMs = reader.optional('passivateAfterMs', delayCheck, undefined)
-  const snapshotIdle = reader.optional(
-    'snapshotIdle',
-    flag,
-    isTyped ? Math.ceil(UNIT_LIMITS.idlePolls / shards) : true,
-  )
+  const idleDefault = isTyped ? Math.ceil(UNIT_LIMITS.idlePolls / shards) : true
+  const snapshotIdle = reader.optional('snapshotIdle', flag, idleDefault)
   const intervalMs = reader.optional('intervalMs', interval, UNIT_LIMITS.snapshotIntervalMs)
   const abandonAfterMs = reader.optional('abandonAfterMs', interval, undefined)
   const isPersisted = reader.optional('remember', flag, isTyped)

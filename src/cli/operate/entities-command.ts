@@ -1,0 +1,136 @@
+/** `skein entities`: lists, shows, deletes, exports and imports the saved states of a sharded type. */
+import { once } from 'node:events'
+import { stat } from 'node:fs/promises'
+import { inspect } from 'node:util'
+import { Command } from 'commander'
+import type { StoredEntity } from '../../cluster/entity-operator.js'
+import { STRUCTURED_CODEC } from '../../messaging/codecs/structured.js'
+import { printable } from '../../operate/control-socket/client.js'
+import type { EntityRequest, EntityResult } from '../../operate/control-socket/entities.js'
+import { exitHelp } from '../exit.js'
+import type { AgentClient } from './agent-client.js'
+import { canAsk, confirm } from './confirm.js'
+import { connectAgent } from './connect.js'
+import { jsonText, readPages } from './entity-file.js'
+import { OPERATE_MEANINGS, type OperatorFlags, operatorCommand } from './operator-command.js'
+import { OperatorError, UNSUPPORTED } from './operator-error.js'
+
+interface Call {
+  readonly client: AgentClient
+  readonly name: string
+  readonly flags: OperatorFlags & { readonly yes?: boolean }
+  print(line: string): void
+}
+
+export function entitiesCommand(): Command {
+  const parent = new Command('entities')
+    .description('list, show, delete, export and import the saved states of entities')
+    .addHelpText('after', exitHelp(OPERATE_MEANINGS))
+  const add = (action: string, description: string, run: (call: Call, argument: string) => Promise<void>) => {
+    const command: Command = operatorCommand(action, description, async (name, flags, print) =>
+      run({ client: await connectAgent(flags), name: name!, flags, print }, command.args[1]!),
+    )
+    parent.addCommand(command)
+    return command.argument('<name>', 'the name passed to sharded()')
+  }
+  add('list', 'print the ids of the entities that run or have a saved state', (call) => scan(call, 'list'))
+  add('show', "print an entity's saved state, version and alarm", show).argument('<id>', 'the entity')
+  add('delete', 'stop an entity, and delete its state and alarm', remove)
+    .argument('<id>', 'the entity')
+    .option('--yes', 'skip the confirmation')
+  add('export', 'print all saved states, one JSON object per line', (call) => scan(call, 'export'))
+  add('import', 'save the entities of an export, replacing those with the same ids', importFile)
+    .argument('<file>', 'the output of export, or - for standard input')
+    .option('--yes', 'skip the confirmation')
+  return parent
+}
+
+async function ask(client: AgentClient, request: EntityRequest): Promise<EntityResult> {
+  const { result } = await client.ask({ cmd: 'entities', request }).catch((error: OperatorError) => {
+    if (!UNSUPPORTED.includes(error.code)) throw error
+    const message = `${client.place} has no commands for entities; use a node that runs 0.5.0 or later`
+    throw new OperatorError(message, 'ERR_UNKNOWN_COMMAND')
+  })
+  return result!
+}
+
+async function scan({ client, name, flags, print }: Call, action: 'list' | 'export'): Promise<void> {
+  const lineOf = (one: StoredEntity) =>
+    action === 'export' || flags.json ? jsonText(one) : printable('', one.id)
+  let after: string | undefined
+  do {
+    const { entities = [], next } = await ask(client, { action, name, after }).catch((error) => {
+      throw after === undefined ? error : withNote(error, 'The output is incomplete')
+    })
+    if (entities.length > 0) print(entities.map(lineOf).join('\n'))
+    if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
+    after = next
+  } while (after !== undefined)
+}
+
+async function show({ client, name, flags, print }: Call, id: string): Promise<void> {
+  const [entity] = (await ask(client, { action: 'show', name, id })).entities ?? []
+  if (entity === undefined) throw new OperatorError(`${entityText(name, id)} has no saved state`)
+  if (flags.json) return print(jsonText(entity))
+  const { version, alarmAtMs } = entity
+  const alarm = alarmAtMs === undefined ? '' : `, alarm at ${new Date(alarmAtMs).toJSON()}`
+  print(`${entityText(name, id)}${version ? `, version ${version}` : ''}${alarm}\n${stateText(entity)}`)
+}
+
+function stateText({ state, base64 }: StoredEntity): string {
+  if (base64 === undefined) return jsonText(state, 2)
+  try {
+    const value = STRUCTURED_CODEC.decode(Buffer.from(base64, 'base64'))
+    const text = inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null })
+    return text.replace(/[^\P{Cc}\n]/gu, '\ufffd')
+  } catch {
+    return `Base64: ${jsonText(base64)}`
+  }
+}
+
+async function remove({ client, name, flags, print }: Call, id: string): Promise<void> {
+  if (flags.yes !== true && canAsk()) await confirm(`Permanently delete ${entityText(name, id)}?`)
+  const { count } = await ask(client, { action: 'delete', name, id })
+  if (flags.json) print(JSON.stringify({ deleted: count }))
+  else print(`${entityText(name, id)} ${count === 0 ? 'had no saved state' : 'is deleted'}`)
+}
+
+async function importFile({ client, name, flags, print }: Call, path: string): Promise<void> {
+  let imported = 0
+  // A pipe can be read only once, so only a file is checked in advance.
+  const isFile = path !== '-' && (await stat(path).catch(() => undefined))?.isFile() !== false
+  const what = isFile ? countText(await countIn(path)) : 'the entities'
+  if (flags.yes !== true && canAsk())
+    await confirm(`Import ${what} into ${jsonText(name)}, and replace those with the same ids?`)
+  try {
+    for await (const entities of readPages(path))
+      imported += (await ask(client, { action: 'import', name, entities })).count
+  } catch (error) {
+    throw withNote(error, `The import stopped after ${countText(imported)}, and can be repeated`)
+  }
+  print(flags.json ? JSON.stringify({ imported }) : `imported ${countText(imported)} into ${jsonText(name)}`)
+}
+
+async function countIn(path: string): Promise<number> {
+  let count = 0
+  try {
+    for await (const page of readPages(path)) count += page.length
+  } catch (error) {
+    throw withNote(error, 'Nothing changed')
+  }
+  return count
+}
+
+function withNote(error: unknown, note: string): unknown {
+  return error instanceof OperatorError
+    ? new OperatorError(`${error.message}. ${note}`, error.code, error.exit)
+    : error
+}
+
+function entityText(name: string, id: string): string {
+  return `entity ${jsonText(id)} of ${jsonText(name)}`
+}
+
+function countText(count: number): string {
+  return `${count} ${count === 1 ? 'entity' : 'entities'}`
+}

@@ -1,0 +1,55 @@
+/** The file of `skein entities export`: one JSON object per line. */
+import { createReadStream } from 'node:fs'
+import { checkStoredEntity, type StoredEntity } from '../../cluster/entity-operator.js'
+import { errorText } from '../../errors.js'
+import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
+import { LineReader } from '../../operate/control-socket/line-reader.js'
+import { decodeText, PlainBytes } from '../../options/text-file.js'
+import { wrongUsage } from './operator-error.js'
+
+/** Also escapes the control characters and line separators that JSON allows, for terminals and editors. */
+export function jsonText(value: unknown, indent?: number): string {
+  const escaped = (one: string) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`
+  return JSON.stringify(value, undefined, indent).replace(/[\x7f-\x9f\u2028\u2029]/g, escaped)
+}
+
+/** Yields the entities of a file, or of standard input for `-`, in pages. Throws `OperatorError`. */
+export async function* readPages(path: string): AsyncGenerator<StoredEntity[]> {
+  let [page, length, lineNumber] = [[] as StoredEntity[], 0, 1]
+  try {
+    for await (const line of linesOf(path === '-' ? process.stdin : createReadStream(path))) {
+      if (line.trim() !== '') page.push(checkStoredEntity(parse(line)))
+      lineNumber += 1
+      length += line.length
+      if (length < CONTROL_LIMITS.entityPageLength) continue
+      yield page
+      page = []
+      length = 0
+    }
+  } catch (error) {
+    const where = 'syscall' in (error as Error) ? '' : `line ${lineNumber} of `
+    throw wrongUsage(`${where}${path === '-' ? 'standard input' : path} cannot be read: ${errorText(error)}`)
+  }
+  yield page
+}
+
+function parse(line: string): unknown {
+  try {
+    return JSON.parse(line.trim())
+  } catch {
+    throw new Error('it is not JSON; expected one object per line, as `skein entities export` prints them')
+  }
+}
+
+async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
+  const { entityLineBytesMax } = CONTROL_LIMITS
+  const [plain, lines] = [new PlainBytes(), new LineReader(entityLineBytesMax, decodeText)]
+  function* split(bytes: Buffer) {
+    lines.push(bytes)
+    for (let line = lines.next(); line !== undefined; line = lines.next()) yield line
+    if (lines.isTooLong) throw new Error(`it is longer than ${entityLineBytesMax} bytes`)
+  }
+  for await (const chunk of input) yield* split(plain.push(chunk))
+  yield* split(Buffer.concat([plain.end(), Buffer.from('\n')]))
+  if (plain.isTorn) throw new Error('it ends in the middle of a character')
+}

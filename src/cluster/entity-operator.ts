@@ -1,0 +1,78 @@
+/** The types of `cluster.operator.entities(name)`, and the validation of an entity to import. */
+import { integer, text } from '../options/checks.js'
+import { InvalidOptionError } from '../options/invalid-option.js'
+import { namesOf, Reader } from '../options/reader.js'
+
+/** An entity's saved state, as plain JSON data. It has either `state` or `base64`. */
+export interface StoredEntity {
+  readonly id: string
+  /** The state, if it is stored as compact JSON. */
+  readonly state?: unknown
+  /** The bytes of a state in any other encoding. */
+  readonly base64?: string | undefined
+  /** The `version` of the declaration that saved it. */
+  readonly version?: number | undefined
+  /** When its alarm is due, in Unix milliseconds. */
+  readonly alarmAtMs?: number | undefined
+  /** The fields of the initial state that a handler has deleted. */
+  readonly deletedFields?: readonly string[] | undefined
+}
+
+export interface EntityScanOptions {
+  /** Continues an earlier iteration after this id. */
+  readonly after?: string | undefined
+}
+
+/**
+ * Reads and replaces the saved states of one sharded type, through the owners of its shards. No entity starts, and
+ * no schema runs. Methods reject like a request to an entity, or with `ERR_SKEIN_INVALID_OPTION`.
+ */
+export interface EntityOperator {
+  /** Yields each entity that runs or has a saved state, by shard and then by id. */
+  list(options?: EntityScanOptions): AsyncIterable<{ readonly id: string; readonly isRunning: boolean }>
+  /** Resolves with undefined if the entity has no saved state. */
+  show(id: string): Promise<StoredEntity | undefined>
+  /** Stops the entity after its queued messages, and deletes its state and alarm. False if it had no saved state. */
+  delete(id: string): Promise<boolean>
+  /** Yields each saved state, in the order of `list`. Entities keep running, so this is not an atomic snapshot. */
+  export(options?: EntityScanOptions): AsyncIterable<StoredEntity>
+  /**
+   * Replaces the states of these ids, and resolves with their number once they are saved. Running entities stop
+   * first. After a failure some may be saved, and the import can be repeated.
+   */
+  import(entities: Iterable<StoredEntity> | AsyncIterable<StoredEntity>): Promise<number>
+}
+
+/** The length of an entity id in UTF-8. */
+const ID_BYTES_MAX = 256
+export const entityIdCheck = text(ID_BYTES_MAX)
+
+const FIELDS = namesOf<StoredEntity>({
+  id: true,
+  state: true,
+  base64: true,
+  version: true,
+  alarmAtMs: true,
+  deletedFields: true,
+})
+const count = integer(0, Number.MAX_SAFE_INTEGER)
+
+/** Throws `ERR_SKEIN_INVALID_OPTION`. */
+export function checkStoredEntity(given: unknown): StoredEntity {
+  const reader = new Reader(given, 'entity.', FIELDS)
+  reader.required('id', entityIdCheck)
+  reader.optional('version', count, undefined)
+  reader.optional('alarmAtMs', count, undefined)
+  const { id, state, base64, deletedFields = [] } = given as StoredEntity
+  if ((state === undefined) === (base64 === undefined))
+    throw new InvalidOptionError('entity', id, 'either state or base64')
+  if (base64 !== undefined && !isBase64(base64))
+    throw new InvalidOptionError('entity.base64', '(not shown)', 'Base64 text with padding')
+  if (!Array.isArray(deletedFields) || deletedFields.some((field) => typeof field !== 'string'))
+    throw new InvalidOptionError('entity.deletedFields', deletedFields, 'a list of field names')
+  return given as StoredEntity
+}
+
+function isBase64(value: unknown): boolean {
+  return typeof value === 'string' && Buffer.from(value, 'base64').toString('base64') === value
+}

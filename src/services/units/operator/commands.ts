@@ -1,0 +1,42 @@
+/** The wire format of an operator's commands to a shard. They travel as shard queries. */
+import * as json from '../../../wire/json.js'
+
+export interface Row {
+  readonly id: string
+  readonly isRunning?: boolean | undefined
+  /** The stored bytes in Base64. In a `replace`, undefined deletes the entity. */
+  readonly record?: string | undefined
+}
+
+export type ShardCommand =
+  | { readonly type: 'scan'; readonly after?: string | undefined; readonly withRecords: boolean }
+  | { readonly type: 'show'; readonly id: string }
+  | { readonly type: 'replace'; readonly rows: readonly Row[] }
+
+export interface ShardReply {
+  /** For `replace`: the entities that had a saved state. */
+  readonly rows: readonly Row[]
+  readonly hasMore?: boolean | undefined
+}
+
+const ROWS = json.list(
+  json.object<Row>({ id: json.text, isRunning: json.optional(json.flag), record: json.optional(json.text) }),
+)
+
+export const COMMAND = json.variants<ShardCommand>({
+  scan: { after: json.optional(json.text), withRecords: json.flag },
+  show: { id: json.text },
+  replace: { rows: ROWS },
+})
+export const REPLY = json.object<ShardReply>({ rows: ROWS, hasMore: json.optional(json.flag) })
+
+const KEYS_BYTES = 40
+
+/** An upper bound on the encoded size of a row whose record has this many bytes. */
+export function rowBytes(id: string, recordBytes: number): number {
+  return KEYS_BYTES + 3 * id.length + 4 * Math.ceil(recordBytes / 3)
+}
+
+export function base64Of(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
+}

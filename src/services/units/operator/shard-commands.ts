@@ -1,0 +1,96 @@
+/** Executes an operator's commands on the owner of a shard. */
+import type { ShellClock } from '../../../time/clock.js'
+import * as json from '../../../wire/json.js'
+import type { EntityInfo } from '../sharding/entity-list.js'
+import type { RefuseLate } from '../unit.js'
+import {
+  base64Of,
+  COMMAND,
+  REPLY,
+  type Row,
+  rowBytes,
+  type ShardCommand,
+  type ShardReply,
+} from './commands.js'
+import { OPERATOR_LIMITS as LIMITS } from './limits.js'
+
+export interface CommandPorts {
+  readonly clock: ShellClock
+  readonly isPersisted: boolean
+  isHere(id: string): boolean
+  all(): Iterable<EntityInfo>
+  isRunning(id: string): boolean
+  /** The latest record, which may not be saved yet. */
+  peek(id: string): Uint8Array | undefined
+  read(id: string): Promise<Uint8Array | undefined>
+  replace(id: string, record: Uint8Array | undefined, refuseLate: RefuseLate): Promise<void>
+}
+
+export class ShardCommands {
+  /** The sorted ids, taken no earlier than the first page of any scan. They save a sort for each later page. */
+  #index: { readonly ids: readonly string[]; readonly untilMs: number } | undefined
+
+  constructor(private readonly ports: CommandPorts) {}
+
+  /** Borrows `query`. Returns undefined if it is not a command. */
+  answer(query: Uint8Array, refuseLate: RefuseLate): Promise<Uint8Array> | undefined {
+    const command = json.decode(COMMAND, query)
+    return command && this.#execute(command, refuseLate).then((reply) => json.encode(REPLY, reply))
+  }
+
+  async #execute(command: ShardCommand, refuseLate: RefuseLate): Promise<ShardReply> {
+    const { ports } = this
+    refuseLate()
+    if (command.type === 'scan' && !command.withRecords) return this.#page(command.after, false)
+    if (!ports.isPersisted)
+      throw new Error('these entities have no saved state; declare them with state or remember')
+    if (command.type === 'show') return { rows: [await this.#read(command.id)] }
+    if (command.type === 'scan') {
+      const { rows, hasMore } = this.#page(command.after, true)
+      return { rows: await Promise.all(rows.map(({ id }) => this.#read(id))), hasMore }
+    }
+    if (!command.rows.every(({ id }) => ports.isHere(id)))
+      throw new Error('an entity is in another shard here; use the same number of shards on all members')
+    const rows = command.rows.flatMap(({ id }) => (ports.peek(id) === undefined ? [] : { id }))
+    const replace = ({ id, record }: Row) =>
+      ports.replace(id, record === undefined ? undefined : Buffer.from(record, 'base64'), refuseLate)
+    await Promise.all(command.rows.map(replace))
+    return { rows }
+  }
+
+  async #read(id: string): Promise<Row> {
+    const record = await this.ports.read(id)
+    return { id, record: record && base64Of(record) }
+  }
+
+  #page(after: string | undefined, withRecords: boolean): ShardReply {
+    const { ports } = this
+    const nowMs = ports.clock.nowMs()
+    if (after === undefined || this.#index === undefined || nowMs > this.#index.untilMs)
+      this.#index = {
+        ids: [...new Set(Array.from(ports.all(), ({ id }) => id))].sort(),
+        untilMs: nowMs + LIMITS.indexMs,
+      }
+    const { ids } = this.#index
+    const rows: Row[] = []
+    let bytes = 0
+    for (let at = indexAfter(ids, after ?? ''); at < ids.length; at += 1) {
+      const id = ids[at]!
+      bytes += rowBytes(id, withRecords ? (ports.peek(id)?.length ?? 0) : 0)
+      if (bytes > LIMITS.messageBytes && rows.length > 0) return { rows, hasMore: true }
+      rows.push({ id, isRunning: ports.isRunning(id) })
+    }
+    this.#index = undefined
+    return { rows }
+  }
+}
+
+function indexAfter(sorted: readonly string[], id: string): number {
+  let [low, high] = [0, sorted.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (sorted[middle]! <= id) low = middle + 1
+    else high = middle
+  }
+  return low
+}

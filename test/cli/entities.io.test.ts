@@ -1,0 +1,107 @@
+/** `skein entities` against an embedded node, over its control socket and its management server. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { readPages } from '../../src/cli/operate/entity-file.js'
+import { type Cluster, joinCluster, manual, serveControl } from '../../src/index.js'
+import { serveManagement } from '../../src/operate/management/index.js'
+import { silent } from '../../src/options/network.js'
+import { folderForFile } from '../support/folders.js'
+import { environment, SkeinProcess } from './process.js'
+import { SAVED_FORMS } from './saved-forms.js'
+
+const [TOKEN, READ_TOKEN] = ['w'.repeat(32), 'r'.repeat(32)]
+const ENTITIES = [
+  { id: 'añña', state: { note: 'confidential\n\x1b[2J\x9b\u2028\ufeff' }, version: 3, alarmAtMs: 4e12 },
+  ...[...'bcd'].map((id) => ({ id, state: { note: id.repeat(300_000) } })),
+]
+const logged: unknown[] = []
+let node: Cluster
+let file: string
+let bySocket: string[]
+let byUrl: string[]
+
+beforeAll(async () => {
+  const folder = folderForFile()
+  file = join(folder, 'export.jsonl')
+  node = await joinCluster({
+    name: 'shop',
+    listen: '127.0.0.1:0',
+    downing: manual(),
+    dataDir: join(folder, 'data'),
+  })
+  for (const shards of [1, 2, 3]) node.sharded(`carts${shards}`, { shards, state: {}, handle() {} })
+  await node.operator.entities('carts1').import(ENTITIES)
+  const logger = { ...silent, info: (fields: object) => void logged.push(fields) }
+  const server = await serveManagement(node, {
+    listen: '127.0.0.1:0',
+    token: TOKEN,
+    readToken: READ_TOKEN,
+    logger,
+  })
+  byUrl = ['--url', server.url]
+  bySocket = ['--agent', (await serveControl(node, { path: join(folder, 'control') })).path]
+})
+afterAll(() => node.close())
+
+async function skein(words: readonly string[], token = TOKEN) {
+  const child = new SkeinProcess(['entities', ...words], { env: { ...environment(), SKEIN_TOKEN: token } })
+  return { exit: await child.ended, lines: child.lines, error: child.stderr.join('\n') }
+}
+
+test.each([
+  ['the control socket', 'carts2'],
+  ['HTTP', 'carts3'],
+])('an export and import over %s keeps every character', async (way, name) => {
+  const via = way === 'HTTP' ? byUrl : bySocket
+  const { lines } = await skein(['export', 'carts1', ...via])
+  expect(lines.join('')).not.toMatch(/\p{Cc}/u)
+  writeFileSync(file, lines.join('\n'))
+  expect(await skein(['import', name, file, '--json', ...via])).toEqual({
+    exit: 0,
+    lines: ['{"imported":4}'],
+    error: '',
+  })
+  for (const entity of ENTITIES) expect(await node.operator.entities(name).show(entity.id)).toEqual(entity)
+  expect(JSON.stringify(logged)).not.toContain('confidential')
+})
+
+test('list, show and delete', async () => {
+  await node.operator.entities('carts1').import([{ id: 'e', state: { n: 1 }, version: 2, alarmAtMs: 4e12 }])
+  expect((await skein(['show', 'carts1', 'e', ...byUrl])).lines).toEqual([
+    'entity "e" of "carts1", version 2, alarm at 2096-10-02T07:06:40.000Z',
+    '{',
+    '  "n": 1',
+    '}',
+  ])
+  expect((await skein(['delete', 'carts1', 'e', ...byUrl])).lines).toEqual([
+    'entity "e" of "carts1" is deleted',
+  ])
+  expect((await skein(['list', 'carts1', ...byUrl])).lines).toEqual(ENTITIES.map(({ id }) => id))
+})
+
+test('the read token does not show a state', async () => {
+  expect(await skein(['export', 'carts1', ...byUrl], READ_TOKEN)).toEqual({
+    exit: 1,
+    lines: [],
+    error: expect.stringContaining('rejected the token'),
+  })
+})
+
+test('a truncated file changes nothing', async () => {
+  writeFileSync(file, `${JSON.stringify({ ...ENTITIES[1], id: 'new' })}\n{"id":"f","sta`)
+  expect(await skein(['import', 'carts1', file, ...bySocket])).toMatchObject({
+    exit: 2,
+    error: expect.stringMatching(/line 2 of .* not JSON.* Nothing changed/),
+  })
+  expect(await node.operator.entities('carts1').show('new')).toBeUndefined()
+})
+
+test.each(Object.entries(SAVED_FORMS))('a file with %s reads like a clean one', async (_, save) => {
+  const entities = [
+    { id: 'é', state: {} },
+    { id: 'b', base64: 'AA==' },
+  ]
+  writeFileSync(file, save(entities.map((entity) => `${JSON.stringify(entity)}\n`).join('')))
+  expect((await readPages(file).next()).value).toEqual(entities)
+})

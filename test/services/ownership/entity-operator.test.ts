@@ -1,0 +1,136 @@
+/** `cluster.operator.entities(name)` on whole nodes in virtual time. */
+import { expect, onTestFinished, test } from 'vitest'
+import { z } from 'zod'
+import { type Cluster, dispatch, message, on } from '../../../src/index.js'
+import { testCluster } from '../../support/test-cluster.js'
+
+const add = message<number, number>('add')
+const expire = message<number, void>('expire')
+
+async function threeNodes() {
+  const run = await testCluster({ nodes: 3, snapshots: 'replicated' })
+  onTestFinished(() => run.close())
+  const done = <T>(call: Promise<T>) => run.advanceUntil(call)
+  const collect = async <T>(items: AsyncIterable<T>) => {
+    const list: T[] = []
+    for await (const item of items) list.push(item)
+    return list
+  }
+  return { run, node: run.nodes[0], done, all: <T>(items: AsyncIterable<T>) => done(collect(items)) }
+}
+
+function ordersOn(node: Cluster, name = 'orders', shards = 2, fired: string[] = []) {
+  return node.sharded(name, {
+    shards,
+    state: { cents: 0, coupon: 'new' } as { cents: number; coupon?: string | undefined },
+    schema: z.object({ cents: z.number(), coupon: z.string().optional() }),
+    version: 2,
+    migrate: (old) => old as never,
+    alarm: (_order, { id }) => void fired.push(`${name}/${id}`),
+    handle: dispatch(
+      on(add, (cents, order) => (order.cents += cents)),
+      on(expire, (afterMs, order, context) => {
+        delete order.coupon
+        context.setAlarm({ afterMs })
+      }),
+    ),
+  })
+}
+
+test('an import under another shard count keeps the version, alarm and deleted fields through a crash', async () => {
+  const { run, node, done, all } = await threeNodes()
+  const [host, fired] = [run.nodes[1], [] as string[]]
+  const orders = ordersOn(host, 'orders', 2, fired)
+  ordersOn(host, 'copies', 5, fired)
+  for (const id of 'ab') await done(orders.entity(id).request(expire, 60_000))
+  await run.advance(1000)
+  const [source, copy] = [node.operator.entities('orders'), node.operator.entities('copies')]
+  expect(await done(copy.import(source.export()))).toBe(2)
+  expect([await done(copy.delete('b')), await done(copy.delete('b'))]).toEqual([true, false])
+  const original = await done(source.show('a'))
+  expect(original).toEqual({
+    id: 'a',
+    state: { cents: 0 },
+    version: 2,
+    alarmAtMs: expect.any(Number),
+    deletedFields: ['coupon'],
+  })
+  ordersOn(await run.restart(host), 'copies', 5, fired)
+  expect(await all(copy.export())).toEqual([original])
+  expect(await all(copy.list())).toEqual([{ id: 'a', isRunning: false }])
+  await run.advance(60_000)
+  expect(fired).toEqual(['copies/a'])
+})
+
+test('a state that fails its schema can be shown and repaired, and replaces a running instance', async () => {
+  const { node, done } = await threeNodes()
+  const order = ordersOn(node).entity('a')
+  const stored = node.operator.entities('orders')
+  await done(order.request(add, 1))
+  const invalid = { id: 'a', state: { cents: '5' }, version: 2 }
+  await done(stored.import([invalid]))
+  await expect(done(order.request(add, 1))).rejects.toMatchObject({ maybeHandled: false })
+  expect(node.operator.faults()).toHaveLength(1)
+  expect(await done(stored.show('a'))).toEqual(invalid)
+  await done(stored.import([invalid, { ...invalid, state: { cents: 5 } }]))
+  expect(node.operator.faults()).toEqual([])
+  expect(await done(order.request(add, 1))).toBe(6)
+  await done(stored.delete('a'))
+  expect(await done(stored.show('a'))).toBeUndefined()
+  expect(await done(order.request(add, 1))).toBe(1)
+})
+
+test('an export has each entity once, although its shard moves between pages', async () => {
+  const { run, node, done, all } = await threeNodes()
+  const first = ordersOn(node)
+  const stored = node.operator.entities('orders')
+  const ids = Array.from({ length: 300 }, (_, n) => `o${n}`)
+  await done(stored.import(ids.map((id) => ({ id, state: { coupon: 'x'.repeat(1000) } }))))
+  const rest = stored.export() as AsyncGenerator<{ id: string }>
+  const { value: head } = await done(rest.next())
+  ordersOn(run.nodes[1])
+  await done(first.close())
+  const exported = [head, ...(await all(rest))].map(({ id }) => id)
+  expect([...exported].sort()).toEqual(ids.sort())
+  expect((await all(stored.list({ after: exported[199] }))).map(({ id }) => id)).toEqual(exported.slice(200))
+})
+
+test('hand-written snapshots keep their bytes', async () => {
+  const { node, done } = await threeNodes()
+  const raw = node.sharded('raw', {
+    shards: 1,
+    remember: true,
+    factory: (_id, _context, kept) => ({ handle: () => kept, snapshot: () => kept ?? null }),
+  })
+  const stored = node.operator.entities('raw')
+  for (const text of ['{"n":9007199254740993}', '{ "n": 1 }', '"\xff"', 'null', '{"__proto__":1}']) {
+    const bytes = Buffer.from(text, 'latin1')
+    await done(stored.import([{ id: 'a', base64: bytes.toString('base64') }]))
+    await done(stored.import([{ ...JSON.parse(JSON.stringify(await done(stored.show('a')))), id: 'b' }]))
+    expect(Buffer.from(await done(raw.entity('b').request('')))).toEqual(bytes)
+  }
+})
+
+test('a deletion that has timed out behind a hung handler does not happen later', async () => {
+  const { run, node, done } = await threeNodes()
+  const slow = node.sharded('slow', { shards: 1, state: {}, handle: () => run.sleep(70_000) })
+  const stored = node.operator.entities('slow')
+  await done(stored.import([{ id: 'a', state: { n: 1 } }]))
+  slow.entity('a').send('')
+  await expect(done(stored.delete('a'))).rejects.toMatchObject({ code: 'ERR_SKEIN_TIMEOUT' })
+  await run.advance(20_000)
+  expect(await done(stored.show('a'))).toMatchObject({ state: { n: 1 } })
+})
+
+test('what cannot be stored is refused', async () => {
+  const { node, done } = await threeNodes()
+  expect(() => node.operator.entities('rooms')).toThrow(/a sharded type that a member has started/)
+  node.sharded('rooms', { shards: 1, factory: () => ({ handle() {} }) })
+  const importing = (entity: object) => done(node.operator.entities('rooms').import([{ id: 'a', ...entity }]))
+  await expect(importing({ state: {} })).rejects.toThrow(/have no saved state/)
+  await expect(importing({})).rejects.toThrow(/either state or base64/)
+  await expect(importing({ base64: '?' })).rejects.toThrow(/Base64/)
+  await expect(importing({ state: {}, alarm: 1 })).rejects.toThrow(/entity.alarm/)
+  await expect(importing({ state: { at: new Map() } })).rejects.toThrow(/state.at/)
+  await expect(importing({ state: 'x'.repeat(11 * 2 ** 20) })).rejects.toThrow(/at most/)
+})
