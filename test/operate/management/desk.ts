@@ -60,7 +60,9 @@ export function desk(changed: Partial<ManagementLimits> = {}, extras: Management
   const get = (...request: Parameters<typeof take>) => (take(...request) as { reply: Reply }).reply
   const post = (path: string, value: unknown, headers: Request['headers'] = {}) => {
     const outcome = take(path, { method: 'POST', headers: { ...ALLOWED, ...headers } })
-    return 'body' in outcome ? (outcome.body.take(JSON.stringify(value)) as Reply) : (outcome as { reply: Reply }).reply
+    return 'body' in outcome
+      ? (outcome.body.take(JSON.stringify(value)) as Reply)
+      : (outcome as { reply: Reply }).reply
   }
   return { node, outsider, controlled, metrics, feed, lines, limits, router, take, get, post }
 }

@@ -146,3 +146,24 @@ it('a failure to start or to save is a delivery failure, unlike the error of a h
     { topic: 'skein:unit/meters#0/unsaved', reason: 'refused', maybeDelivered: true },
   ])
 })
+
+it.each([
+  ['never ends', 600_000],
+  ['ends after the move', 3000],
+])('a call follows its shard if its abandoned handler %s', async (_, handlerMs) => {
+  const test = await testCluster({ nodes: 2 })
+  onTestFinished(() => test.close())
+  const declare = (node: Cluster, ms: number) =>
+    node.sharded('rooms', {
+      shards: 1,
+      abandonAfterMs: 1000,
+      factory: () => ({ handle: () => test.sleep(ms) }),
+    })
+  const former = declare(test.nodes[0], handlerMs)
+  const call = outcome(former.entity('a').request('', { idempotent: true }))
+  await test.advanceUntil(() => former.shardsHere === 1)
+  declare(test.nodes[1], 1)
+  await test.advance(100)
+  void former.close()
+  expect(await test.advanceUntil(call, { timeoutMs: 10_000 })).toBe('answered')
+})

@@ -208,10 +208,10 @@ export class Entities {
   ): NowOrLater<Payload | undefined> {
     const { id, message: borrowed } = readEntityMessage(bytes)
     if (id === undefined) return this.#query(borrowed, refuseLate)
-    if (!this.#ports.isHere(id))
-      throw new Error(
-        `${id} is in another shard here; offer this name with the same number of shards on all members`,
-      )
+    if (!this.#ports.isHere(id)) {
+      const why = `${id} is in another shard here; offer this name with the same number of shards on all members`
+      throw new DeliveryFailure(this.#topicOf(id), new Error(why), 'start')
+    }
     const resident = this.#residentOf(id)
     const { mailbox, entity } = resident
     const inPlace = mayUseInPlace && mailbox.isIdle ? inPlaceOf(entity?.handle) : undefined
@@ -368,7 +368,7 @@ export class Entities {
     }
     const fail = (error: unknown): never => {
       if (error instanceof RequestDeclined) throw error
-      const topic = topicOf({ unit: this.#context.name, entity: resident.id })
+      const topic = this.#topicOf(resident.id)
       if (resident.entity === undefined) throw new DeliveryFailure(topic, error, 'start')
       throw new HandlerFailure(topic, error)
     }
@@ -377,14 +377,15 @@ export class Entities {
       (answer) => {
         if (!this.#isPastFinalSave || (this.#ports.saveState === undefined && !this.#hasStopped))
           return answer ?? undefined
-        return fail(
-          new Error(
-            `${resident.id} has moved to another node meanwhile, and what this message did is not saved`,
-          ),
-        )
+        const why = `${resident.id} has moved to another node meanwhile, and what this message did is not saved`
+        throw new DeliveryFailure(this.#topicOf(resident.id), new Error(why), 'ownership')
       },
       fail,
     )
+  }
+
+  #topicOf(entity: string): string {
+    return topicOf({ unit: this.#context.name, entity })
   }
 
   #watch<T>(id: string, activity: Activity, result: T): T {
