@@ -47,11 +47,25 @@ describe('skein accuracy', () => {
     expect(lines[0]).toBe('trace  your recording (replayed, one observer)')
     expect(lines[2]).toMatch(/^ +fixed /)
     expect(lines.join('\n')).toMatch(/exclude the link's minimum delay.*--one-clock/)
-    expect(lines.slice(-4, -1)).toEqual([
+    expect(lines.slice(-5, -1)).toEqual([
       expect.stringContaining("keep skein's defaults"),
+      expect.stringContaining('a threshold of 2.9 s'),
       expect.stringMatching(/detection time.*mean 3\.0\d s/),
       expect.stringMatching(/false positives.*0 observed, 95% upper bound 1,440/),
     ])
+  })
+
+  it('prints the threshold of each row, and a row for the advice', async () => {
+    const trace = join(folder, 'probes.csv')
+    const probes = Array.from({ length: 2000 }, (_, i) => `${i / 10},${i % 200 > 190 ? '' : 5}`)
+    writeFileSync(trace, ['time,rtt', ...probes].join('\n'))
+    const { lines } = await accuracy('replay', '--trace', trace, '--detectors', 'skein')
+    const cells = (heading: string) =>
+      lines.slice(2, 4).map((line) => line.slice(lines[1]!.indexOf(heading)).split('  ')[0])
+    expect(cells('DETECTOR')).toEqual(['skein', 'skein, advised'])
+    expect(cells('THRESHOLD')).toEqual(['300 ms', '2.9 s'])
+    expect(cells('FP/DAY')).toEqual([expect.stringMatching(/^\d,\d00$/), expect.stringMatching(/^< /)])
+    expect(lines).toContainEqual(expect.stringContaining('rtt as milliseconds'))
   })
 
   it('prints a conclusion, and the tables only with --details', async () => {
@@ -147,9 +161,9 @@ describe('the table of results', () => {
     const lines = linesOf(RESULTS.filter(({ scenario }) => scenario === 'S0'))
     expect(lines.slice(0, 4)).toEqual([
       'S0  quiet network (replayed, one observer)',
-      '  DETECTOR  AT 1/DAY  WITHIN     P50    P99    FP/DAY  UP TO  ACCURACY',
-      '  fixed     4 s       2–8 s      4 s    8 s    1       1.3    99.9990 %',
-      '  phi-akka  4.8 s     2.4–9.6 s  4.8 s  9.6 s  1       1.3    99.9990 %',
+      '  DETECTOR  AT 1/DAY  WITHIN     THRESHOLD  P50    P99    FP/DAY  UP TO  ACCURACY',
+      '  fixed     4 s       2–8 s      4 s        4 s    8 s    1       1.3    99.9990 %',
+      '  phi-akka  4.8 s     2.4–9.6 s  4.8 s      4.8 s  9.6 s  1       1.3    99.9990 %',
     ])
   })
 

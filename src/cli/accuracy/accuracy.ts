@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { accuracyReport } from '../../lab/accuracy/report/accuracy-report.js'
-import type { AccuracyResult } from '../../lab/accuracy/result.js'
+import type { AccuracyResult, Recommendation } from '../../lab/accuracy/result.js'
 import { resultsCsv } from '../../lab/accuracy/result-csv.js'
 import { resultJson } from '../../lab/accuracy/result-json.js'
 import { SHIPPED } from '../../lab/accuracy/scenarios.js'
@@ -55,7 +55,7 @@ export async function accuracy(
       !details && shipped.length > 0 && results.every(({ scenario }) => scenario === SHIPPED.id)
     const findings = isTableEnough
       ? []
-      : [...resultText(results, details), ...notes.flatMap((note) => wrapText(note))]
+      : [...resultText(results, details, recommendations), ...notes.flatMap((note) => wrapText(note))]
     for (const line of paragraphs(findings, ...advice, shipped)) print(line)
   }
   if (json) for (const note of [...timingNotes(results), ...advice.flat()]) console.error(note)
@@ -90,13 +90,22 @@ function paragraphs(...groups: readonly (readonly string[])[]): string[] {
 }
 
 /** Falls back to the tables if there is nothing to compare, for example with a single detector. */
-function resultText(results: readonly AccuracyResult[], details: boolean): string[] {
+function resultText(
+  results: readonly AccuracyResult[],
+  details: boolean,
+  recommendations: readonly Recommendation[],
+): string[] {
   const paint = painter(wantsColours(process.stdout))
   const conclusion = conclusionLines(results, paint)
   if (!details && conclusion.length > 0)
     return [...conclusion, 'For all figures, add --details or --report <file.html>.']
   return [
-    ...resultLines(results, paint, process.stdout.columns ?? Number.POSITIVE_INFINITY),
+    ...resultLines(
+      results,
+      paint,
+      process.stdout.columns ?? Number.POSITIVE_INFINITY,
+      recommendations.map(({ result }) => result),
+    ),
     '',
     ...conclusion,
   ]

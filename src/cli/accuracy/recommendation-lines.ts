@@ -20,6 +20,7 @@ export function recommendationLines({
   beats,
   lost,
   skippedLinks = 0,
+  assumptions = [],
   keepsDefaults,
   target,
   result,
@@ -35,6 +36,7 @@ export function recommendationLines({
   const input = [
     `Read ${beats} heartbeats (${lost} lost), ${timeText(intervalMs)} apart; evaluated ${timeText(nodeDays * DAY_MS)} of link time.`,
     ...(skippedLinks > 0 ? [`Skipped ${skippedLinks} link(s) with too few heartbeats.`] : []),
+    ...assumptions,
   ]
   if (keepsDefaults && intervalMs > HEARTBEAT_DEFAULTS.intervalMs)
     return [
@@ -50,7 +52,12 @@ export function recommendationLines({
     ]
   return [
     ...input,
-    ...(keepsDefaults ? [KEEP_DEFAULTS] : optionLines(intervalMs, threshold)),
+    ...(keepsDefaults
+      ? [
+          KEEP_DEFAULTS,
+          `They tolerate ${timeText(intervalMs + threshold)} of silence, which is a threshold of ${timeText(threshold)} at this trace's interval.`,
+        ]
+      : optionLines(intervalMs, threshold)),
     `Expected detection time of a silent crash: mean ${timeText(tdMeanMs)}, p99 ${timeText(tdP99Ms)}.`,
     `Expected false positives per link and day: ${countText(mistakesPerNodeDay)} observed, 95% upper bound ${countText(mistakesUpper95)}.`,
     CAVEATS[target],

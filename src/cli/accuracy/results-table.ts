@@ -1,4 +1,5 @@
 /** Formats the detailed result tables. A star marks a detector that is significantly the best. */
+import { detectorNamed } from '../../detectors/catalogue.js'
 import type { AccuracyResult } from '../../lab/accuracy/result.js'
 import {
   atRateText,
@@ -28,7 +29,7 @@ import { overviewLines } from './overview-table.js'
 const FULL_MAX = 3
 
 const EXPLANATION = [
-  'AT n/DAY: mean detection time when tuned to n false positives (FP) per day. WITHIN: its confidence interval. Other columns use the default threshold.',
+  "AT n/DAY: mean detection time when tuned to n false positives (FP) per day. WITHIN: its confidence interval. Later columns use THRESHOLD, which is the detector's usual one for this heartbeat interval, or the advised one.",
   'P50, P99: detection time. UP TO: 95% upper bound of FP/DAY. ACCURACY: share of time in which a live peer is trusted.',
   '<: no FP was observed. <= or >: limit of the tested thresholds or of the trace length.',
   '*: significantly better than all others.',
@@ -36,8 +37,16 @@ const EXPLANATION = [
 
 const FIGURES = ['P50', 'P99', 'FP/DAY', 'UP TO', 'ACCURACY']
 
-/** `columns` is the terminal width, or Infinity without a terminal. */
-export function resultLines(results: readonly AccuracyResult[], paint: Paint, columns: number): string[] {
+/**
+ * `columns` is the terminal width, or Infinity without a terminal.
+ * `advised` are the results behind a replay's advice.
+ */
+export function resultLines(
+  results: readonly AccuracyResult[],
+  paint: Paint,
+  columns: number,
+  advised: readonly AccuracyResult[] = [],
+): string[] {
   const panels = panelsOf(results)
   const replayed = panels.filter(({ engine }) => engine === 'A')
   const hasOverview = panels.length > FULL_MAX && replayed.length > 0
@@ -45,7 +54,7 @@ export function resultLines(results: readonly AccuracyResult[], paint: Paint, co
     panels.length <= FULL_MAX ? panels : widestViews(panels).filter(({ engine }) => engine !== 'A')
   return [
     ...(hasOverview ? overviewLines(replayed, paint, columns) : []),
-    ...inFull.flatMap((panel) => panelLines(panel, paint)),
+    ...inFull.flatMap((panel) => panelLines(panel, paint, advised)),
     ...wrapText(EXPLANATION.join(' ')),
   ]
 }
@@ -59,9 +68,9 @@ interface Table {
   }[]
 }
 
-function panelLines(panel: Panel, paint: Paint): string[] {
+function panelLines(panel: Panel, paint: Paint, advised: readonly AccuracyResult[]): string[] {
   const { scenario, engine, series } = panel
-  const { headings, rows } = engine === 'A' ? sweptTable(panel) : protocolTable(panel)
+  const { headings, rows } = engine === 'A' ? sweptTable(panel, advised) : protocolTable(panel)
   const lines = tableLines(
     ['', 'DETECTOR', ...headings],
     rows.map(({ isWinner, cells }) => [isWinner ? '*' : '', ...cells]),
@@ -79,21 +88,44 @@ function machineLines(series: readonly Series[], paint: Paint): string[] {
   return [...faults].filter((fault) => fault !== undefined).map((fault) => paint('yellow', `! ${fault}`))
 }
 
-/** One row per detector, plus a row for its best other settings if they are faster. */
-function sweptTable(panel: Panel): Table {
+/** One row per detector, plus a row for its best other settings if they are faster, and one for the advice. */
+function sweptTable(panel: Panel, advised: readonly AccuracyResult[]): Table {
   const rows = standingsOf(panel).flatMap(({ series, usual, best, bestCurve, isWinner }) => {
-    const cells = [series.detector, atRateText(usual), withinText(usual), ...figureCells(series.standard)]
+    const cells = [
+      series.detector,
+      atRateText(usual),
+      withinText(usual),
+      thresholdText(series.standard),
+      ...figureCells(series.standard),
+    ]
     if (bestCurve === series.settings) return [{ isWinner, cells }]
     return [
       { isWinner: false, cells },
       {
         isWinner,
         settings: settingsText(bestCurve[0]!),
-        cells: ['- tuned', atRateText(best), withinText(best), ...FIGURES.map(() => '')],
+        cells: ['- tuned', atRateText(best), withinText(best), '', ...FIGURES.map(() => '')],
       },
     ]
   })
-  return { headings: [`AT ${countText(rateOf(panel))}/DAY`, 'WITHIN', ...FIGURES], rows }
+  const intervalOf = ({ parameters }: AccuracyResult) => parameters?.['intervalMs']
+  const advice = advised
+    .filter((result) => intervalOf(result) === intervalOf(panel.series[0]!.standard))
+    .map((result) => ({
+      isWinner: false,
+      cells: ['skein, advised', '', '', thresholdText(result), ...figureCells(result)],
+    }))
+  return {
+    headings: [`AT ${countText(rateOf(panel))}/DAY`, 'WITHIN', 'THRESHOLD', ...FIGURES],
+    rows: [...rows, ...advice],
+  }
+}
+
+/** The threshold of a custom detector has no known unit. */
+function thresholdText({ detector, threshold }: AccuracyResult): string {
+  const { unit = '', knob } = detectorNamed(detector) ?? {}
+  if (unit === 'ms') return timeText(threshold)
+  return [knob === 'phi' ? knob : '', Number(threshold.toPrecision(4)), unit].join(' ').trim()
 }
 
 /** One row for each protocol's defaults, other intervals, tunings and ablations. */

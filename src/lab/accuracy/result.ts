@@ -58,6 +58,8 @@ export interface AccuracyResult {
   /** False positives by healthy observers about healthy subjects. */
   readonly mistakesAtHealthy?: number
   readonly messagesPerNodeSecond?: number
+  /** Includes TCP's acknowledgements and retransmissions. For skein, only scenario S19 counts them. */
+  readonly packetsPerNodeSecond?: number
   /** Mean view changes per healthy node and run. */
   readonly viewChanges?: number
   /** Percentiles 0 to 100 of the detection time. */
@@ -114,6 +116,8 @@ export interface Recommendation {
   readonly lost: number
   /** Links of the whole trace that had too few arrivals to evaluate. */
   readonly skippedLinks?: number
+  /** What the reader had to assume about the file, one sentence each. */
+  readonly assumptions?: readonly string[] | undefined
   /** False only if the trace shows that other options are better than skein's defaults. */
   readonly keepsDefaults: boolean
   /**

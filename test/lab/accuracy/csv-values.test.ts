@@ -137,6 +137,24 @@ describe('round-trip CSV', () => {
     ])
   })
 
+  it.each([
+    ['time,rtt', '1,12.5', '2,timeout', '3,20'],
+    ['\ufeffRTT;Time\r', '12,5;1\r', ';2\r', '20;3\r'],
+    ['RTT over time', 'time rtt', '1 12.5', '2 -1', '3 20'],
+    ['Time (ms),RTT (µs)', '1000,12500', '2000,', '3000,20000'],
+    ['ts,rtt_s', '1,0.0125', '2,', '3,0.02'],
+    ['time,timestamp,rtt,rtt_ms', '9,1,9,12.5', '9,2,9,', '9,3,9,20'],
+  ])('reads other names and units: %j', (...lines) => {
+    expect([...decode(...lines).links[0]!.arrivedMs]).toEqual([1012.5, LOST, 3020])
+  })
+
+  it('states the unit that it assumes for rtt, and rejects an implausible one', () => {
+    expect(decode('time,rtt', '1,5', '2,5').assumptions).toEqual([expect.stringContaining('as milliseconds')])
+    expect(decode('time,rtt_ms', '1,5000', '2,5000').assumptions).toBeUndefined()
+    expect(() => decode('time,rtt', '1,12500', '2,20000')).toThrow('Name the column rtt_ms or rtt_us')
+    expect(() => decode('time,rtt', '0,5', '200,5')).toThrow('Name the column time_s, time_ms')
+  })
+
   it('separates targets and reads decimal commas', () => {
     const { links } = decode(
       'host;timestamp_ms;rtt_ms',

@@ -90,7 +90,7 @@ export async function replayTrace(
   let done = 0
   const skippedLinks = groups.reduce((rest, { prepared }) => rest - prepared.links.length, trace.links.length)
   for (const { links, prepared } of groups) {
-    reporter.recommendation?.({ ...recommend(prepared, links), skippedLinks })
+    reporter.recommendation?.({ ...recommend(prepared, links), skippedLinks, assumptions: trace.assumptions })
     const { intervalMs } = prepared
     const timing = trace.timing ?? (links.every(({ oneClock }) => oneClock) ? 'one clock' : 'two clocks')
     const name = {

@@ -25,7 +25,8 @@ export function recommend(prepared: PreparedTrace, links: readonly LinkTrace[]):
     counts.beats += arrivedMs.length
     for (const ms of arrivedMs) if (!Number.isFinite(ms)) counts.lost += 1
   }
-  const replay = (pausesMs: readonly number[]) => sweep({ scenario: 'trace' }, prepared, detector, pausesMs)
+  const labels = { scenario: 'trace', parameters: { intervalMs: prepared.intervalMs } }
+  const replay = (pausesMs: readonly number[]) => sweep(labels, prepared, detector, pausesMs)
   // This pause tolerates the same silence as the defaults. In a sparser trace, it tolerates as many losses.
   const defaultPauseMs = Math.max(DEFAULT_SILENCE_MS - intervalMs, detector.defaultThreshold(intervalMs))
   const recommendationOf = (result: AccuracyResult): Recommendation => ({

@@ -11,6 +11,9 @@ export interface CsvLayout {
   /** The required columns. The last one is empty for a lost heartbeat. */
   readonly columns: readonly string[]
   readonly isRoundTrip: boolean
+  /** Whether the name of the time column, or of the round-trip column, states no unit. */
+  readonly lacksTimeUnit?: boolean
+  readonly lacksRttUnit?: boolean
   /** Converts the cells of `columns` to sequence number, send time and arrival time (NaN if lost). */
   read(
     cells: readonly string[],
@@ -29,33 +32,49 @@ export const ONE_WAY: CsvLayout = {
   ],
 }
 
+export const RTT_ASSUMPTION =
+  'Read the column rtt as milliseconds. For another unit, name it rtt_s or rtt_us.'
+
+type Column = readonly [name: string, unitUs?: number]
+
+const withUnits = (name: string): Column[] => [
+  [`${name}_s`, 1e6],
+  [`${name}_ms`, 1e3],
+  [`${name}_us`, 1],
+]
+const TIME_COLUMNS = ['timestamp', 'datetime', 'ts', 'epoch', 'time', 'date'].flatMap((name): Column[] => [
+  [name],
+  ...withUnits(name),
+])
+const RTT_COLUMNS: readonly Column[] = [['rtt_ms', 1e3], ['rtt_us', 1], ['rtt_s', 1e6], ['rtt']]
+
+/** If a header matches several layouts, the first applies. */
 export const CSV_LAYOUTS = [
   ONE_WAY,
-  roundTrips('timestamp'),
-  roundTrips('timestamp_s', 1e6),
-  roundTrips('timestamp_ms', 1e3),
-  roundTrips('timestamp_us', 1),
+  ...RTT_COLUMNS.flatMap((rtt) => TIME_COLUMNS.map((time) => roundTrips(time, rtt))),
 ]
 
 /** Numbers the probes by row. `numberProbes` later renumbers them by time, to account for missing rows. */
-function roundTrips(column: string, unitUs?: number): CsvLayout {
+function roundTrips([column, unitUs]: Column, [rttColumn, rttUnitUs]: Column): CsvLayout {
   return {
-    columns: [column, 'rtt_ms'],
+    columns: [column, rttColumn],
     isRoundTrip: true,
+    lacksTimeUnit: unitUs === undefined,
+    lacksRttUnit: rttUnitUs === undefined,
     read([time = '', rtt = ''], numbers, rowIndex) {
       const sentUs = /\d[-/:]\d/.test(time)
         ? isoTimeUs(time, column)
         : numericTimeUs(numbers.decimal(time, column), unitUs)
-      const rttMs = roundTripMs(rtt, numbers)
-      return [rowIndex, sentUs, rttMs > 0 ? sentUs + Math.round(1000 * rttMs) : Number.NaN]
+      const rttUs = (rttUnitUs ?? 1e3) * roundTrip(rtt, rttColumn, numbers)
+      return [rowIndex, sentUs, rttUs > 0 ? sentUs + Math.round(rttUs) : Number.NaN]
     },
   }
 }
 
 /** Returns 0 for a missing value. Unlike a timestamp, a duration is precise enough with an exponent. */
-function roundTripMs(cell: string, numbers: CsvNumbers): number {
+function roundTrip(cell: string, column: string, numbers: CsvNumbers): number {
   if (NO_VALUE.test(cell)) return 0
-  return SCIENTIFIC.test(cell) ? Number(cell.replace(',', '.')) : numbers.decimal(cell, 'rtt_ms')
+  return SCIENTIFIC.test(cell) ? Number(cell.replace(',', '.')) : numbers.decimal(cell, column)
 }
 
 /** Without a unit, the magnitude tells Unix time in seconds, milliseconds, microseconds and nanoseconds apart. */

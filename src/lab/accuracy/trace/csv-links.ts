@@ -1,5 +1,6 @@
 /** Interprets what a single CSV row cannot show: loss markers, missing probes and implausible intervals. */
 import { BadText } from '../../../options/text-file.js'
+import type { CsvLayout } from './csv-layouts.js'
 import { TRACE_LIMITS } from './limits.js'
 import { LinkBuilder, type LinkTrace } from './trace.js'
 
@@ -10,6 +11,8 @@ const INTERVAL_FACTOR_MAX = 10
 const UNIX_TIME_MIN_MS = 1e11
 /** Such timestamps are read as seconds only if that gives an interval in this range. */
 const RELATIVE_INTERVAL_MS = { min: 0.9, max: 10_000 }
+/** If most values of a column `rtt` are larger, they are probably not milliseconds. */
+const PLAUSIBLE_RTT_MAX_MS = 1000
 
 /**
  * Treats a `recv_us` of 0 or -1 as a loss, and likewise a lone negative value such as -999. Such a value
@@ -52,18 +55,20 @@ export function checkInterval({ intervalMs, sentMs }: LinkTrace): void {
 }
 
 /** Orders probes by time and numbers them, so that a gap of several intervals counts as lost probes. */
-export function numberProbes(links: readonly LinkTrace[], hasTimeUnit: boolean): LinkTrace[] {
+export function numberProbes(links: readonly LinkTrace[], layout: CsvLayout): LinkTrace[] {
+  const column = layout.columns[0]!
   let total = 0
   return links.map((link) => {
+    if (layout.lacksRttUnit === true) refuseImplausibleRtt(link)
     const order = Uint32Array.from(link.sentMs.keys()).sort((a, b) => link.sentMs[a]! - link.sentMs[b]!)
     const sentMs = Float64Array.from(order, (row) => link.sentMs[row]!)
     const intervalMs = medianGap(sentMs)
-    if (link.arrivedMs[order[0]!] === LOST) refuseUnknownStart(sentMs, 'timestamp')
+    if (link.arrivedMs[order[0]!] === LOST) refuseUnknownStart(sentMs, column)
     const isImplausibleAsSeconds =
       intervalMs < RELATIVE_INTERVAL_MS.min || intervalMs > RELATIVE_INTERVAL_MS.max
-    if (!hasTimeUnit && sentMs[0]! < UNIX_TIME_MIN_MS && isImplausibleAsSeconds)
+    if (layout.lacksTimeUnit === true && sentMs[0]! < UNIX_TIME_MIN_MS && isImplausibleAsSeconds)
       throw new BadText(
-        'the unit of timestamp is unclear. Name the column timestamp_s, timestamp_ms or timestamp_us, or use ISO 8601',
+        `the unit of ${column} is unclear. Name the column ${column}_s, ${column}_ms or ${column}_us, or use ISO 8601`,
       )
     const builder = new LinkBuilder({ ...link, intervalMs: 0 })
     let sequence = 0
@@ -81,6 +86,14 @@ export function numberProbes(links: readonly LinkTrace[], hasTimeUnit: boolean):
       throw new BadText(`the timestamps span more than ${TRACE_LIMITS.beatsMax} probes. Check for an outlier`)
     return builder.finish()
   })
+}
+
+function refuseImplausibleRtt({ sentMs, arrivedMs }: LinkTrace): void {
+  const rttsMs = arrivedMs.map((ms, i) => ms - sentMs[i]!).filter(Number.isFinite)
+  if (2 * rttsMs.filter((ms) => ms > PLAUSIBLE_RTT_MAX_MS).length > rttsMs.length)
+    throw new BadText(
+      `the unit of rtt is unclear, because most values exceed ${PLAUSIBLE_RTT_MAX_MS}. Name the column rtt_ms or rtt_us`,
+    )
 }
 
 /** A first send time of 0 or less is a loss marker, not the clock's origin, if the next one is far away. */

@@ -16,8 +16,8 @@ const FORMS = {
 }
 /** In a column with this many positive integers, "1.200" is not presumed to be a fraction. */
 const INTEGER_COLUMN_MIN = 10
-/** Nor is it in these columns, which usually hold whole numbers. */
-const WHOLE_COLUMNS = ['timestamp_ms', 'timestamp_us']
+/** Nor is it in times in milliseconds or in any microseconds, which are usually whole numbers. */
+const WHOLE_COLUMNS = /(?<!^rtt|^interval)_ms$|_us$/
 const UNAMBIGUOUS = 'an unambiguous number: use a decimal point and no thousands separator'
 
 export class CsvNumbers {
@@ -47,7 +47,7 @@ export class CsvNumbers {
     // A measurement with three decimals is a whole number only once in a thousand.
     const hasIntegers =
       (this.integerCountByColumn.get(column) ?? 0) >= Math.max(INTEGER_COLUMN_MIN, fractions / 100)
-    if (hasIntegers || WHOLE_COLUMNS.includes(column)) throw badNumber(cell, column, UNAMBIGUOUS)
+    if (hasIntegers || WHOLE_COLUMNS.test(column)) throw badNumber(cell, column, UNAMBIGUOUS)
   }
 
   /** Throws `BadText` unless the cell is a safe integer. */

@@ -11,6 +11,7 @@ import type { LinkTrace } from './trace.js'
 export const CSV_HEADING = ONE_WAY.columns.join()
 /** Optional columns that identify and describe a link. */
 const LINK_NAMES = ['link', 'observer', 'subject', 'interval_ms'] as const
+const TARGET_NAMES = ['host', 'target', 'peer']
 /** A space matches any run of whitespace. */
 const SEPARATORS = [',', ';', '\t', '|', ' ']
 /**
@@ -51,7 +52,7 @@ export class CsvRows {
     separator: string,
     names: readonly string[],
   ) {
-    const subject = ['subject', ...(layout.isRoundTrip ? ['host', 'target', 'peer'] : [])].find((name) =>
+    const subject = ['subject', ...(layout.isRoundTrip ? TARGET_NAMES : [])].find((name) =>
       names.includes(name),
     )
     this.#linkColumnIndexes = LINK_NAMES.map((name) =>
@@ -71,7 +72,7 @@ export class CsvRows {
       const layout = CSV_LAYOUTS.find(({ columns }) =>
         columns.every((name) => names.includes(normalizeName(name))),
       )
-      if (layout === undefined) continue
+      if (layout === undefined || (separator === ' ' && isTitle(names, layout))) continue
       const duplicate = [...layout.columns, ...LINK_NAMES].find(
         (name) => names.lastIndexOf(normalizeName(name)) !== names.indexOf(normalizeName(name)),
       )
@@ -118,7 +119,7 @@ export class CsvRows {
   /** Applies the rules that need all rows. `links` are in order of their first row. Throws `BadText`. */
   finish(links: readonly LinkTrace[]): LinkTrace[] {
     this.#numbers.finish()
-    if (this.layout.isRoundTrip) return numberProbes(links, this.layout.columns[0] !== 'timestamp')
+    if (this.layout.isRoundTrip) return numberProbes(links, this.layout)
     for (const [i, { intervalMs }] of [...this.#links.values()].entries())
       if (intervalMs > 0) checkInterval(links[i]!)
     return links.map(withLossMarkers)
@@ -182,6 +183,13 @@ export class CsvRows {
     if (cells.length >= cellsMin && cells.slice(width).every((cell) => cell === '')) return
     throw new BadText(`the row has ${cells.length} cell(s), but the header has ${width}`)
   }
+}
+
+/** A title such as "RTT over time" contains the column names too, among other words. */
+function isTitle(words: readonly string[], { columns, lacksRttUnit }: CsvLayout): boolean {
+  const known = [...columns, ...LINK_NAMES, ...TARGET_NAMES, 'seq'].map(normalizeName)
+  const hasPlainWords = lacksRttUnit === true || ['time', 'date'].includes(columns[0]!)
+  return hasPlainWords && words.some((word) => !known.includes(word))
 }
 
 /** Normalises a column name, so that `Send (µs)` matches `send_us`. */

@@ -31,6 +31,8 @@ export interface Trace {
   readonly links: readonly LinkTrace[]
   /** Set if the source did not record one-way send and arrival times. */
   readonly timing?: 'arrivals' | 'round trips'
+  /** What the reader had to assume about the file, one sentence each. */
+  readonly assumptions?: readonly string[]
 }
 
 /** Small, because a file may declare many empty links. */

@@ -113,7 +113,7 @@ function rowsOf({ series, usual, best, bestCurve, isWinner }: Standing): Row[] {
     title: [
       [detector, settingsText(curve[0]!)].filter(Boolean).join(', '),
       `${atRateText(time)}; confidence interval: ${withinText(time)}`,
-      `default: ${timeText(detectionMs(standard))}, ${falsePositivesText(standard)} false positives per day`,
+      `threshold ${standard.threshold}: ${timeText(detectionMs(standard))}, ${falsePositivesText(standard)} false positives per day`,
     ].join('\n'),
   })
   if (bestCurve === settings) return [row(detector, usual, settings, isWinner)]
