@@ -17,6 +17,7 @@ type Inner =
   | 'isHeld'
   | 'isLost'
   | 'hold'
+  | 'retransmitter'
 
 /** Injects and removes faults between addresses at any time. */
 export type TestNetwork = Omit<MemoryNetwork, Inner> & {

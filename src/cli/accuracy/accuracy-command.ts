@@ -46,7 +46,7 @@ export function accuracyCommand(): Command {
     .enablePositionalOptions()
     .option(
       '--quick',
-      'compare five systems with their defaults, in about a minute; with a selection or an output flag, sample each scenario',
+      'compare five systems with their defaults and at equal detection time, in about a minute; with a selection or an output flag, sample each scenario',
       false,
     )
     .option(
@@ -95,7 +95,7 @@ export function accuracyCommand(): Command {
     })
 }
 
-/** A plain quick run prints one table, so it skips the scenarios that the table does not show. */
+/** A plain quick run prints only the comparison of systems, so it skips the other scenarios. */
 function showsOnlyShipped({ quick, details, json, csv, report, engines, detectors }: AccuracyFlags): boolean {
   return quick && !details && !json && [csv, report, engines, detectors].every((flag) => flag === undefined)
 }

@@ -1,4 +1,7 @@
-/** Formats the comparison of systems with their default settings: where skein loses and what to choose. */
+/**
+ * Formats the comparison of systems, with their defaults and at equal detection time. Only the latter gives
+ * advice, because the defaults differ mainly in their timeouts.
+ */
 import type { AccuracyResult } from '../../lab/accuracy/result.js'
 import { SHIPPED, type ShippedCondition } from '../../lab/accuracy/scenarios.js'
 import { detectionMs } from '../../lab/accuracy/summary/curve.js'
@@ -8,26 +11,29 @@ import type { Paint } from '../style.js'
 import { tableLines } from '../table.js'
 import { wrapText } from '../wrap-text.js'
 
-const NAMES: Readonly<Record<string, string>> = { akka: 'Akka', rapid: 'Rapid', fixed: '5 s timeout' }
+const NAMES: Readonly<Record<string, string>> = { akka: 'Akka', rapid: 'Rapid', fixed: 'timeout' }
 
-/** The heading of each row, and the end of a sentence about it. */
-const CONDITIONS: Readonly<Record<ShippedCondition, readonly [heading: string, clause: string]>> = {
-  'killed process': ['Quiet; a process is killed', 'a process is killed'],
-  'power loss': ['Quiet; power loss', 'a machine loses power'],
-  'packet loss': ['10% packet loss; power loss', 'packets are lost'],
-  'broken link': ['One broken link; power loss', 'a link is broken'],
-  'process pauses': ['Processes freeze*; power loss', 'whole processes freeze for seconds'],
-  'blocked application': ['App code blocks*; an app hangs', 'app code blocks or hangs'],
+/** The heading of each row, and its name in a sentence. */
+const CONDITIONS: Readonly<Record<ShippedCondition, readonly [heading: string, phrase: string]>> = {
+  'killed process': ['Quiet; process killed', 'killed processes'],
+  'power loss': ['Quiet; power loss', 'power loss'],
+  'packet loss': ['10% loss; power loss', 'packet loss'],
+  'broken link': ['Broken link; power loss', 'a broken link'],
+  'process pauses': ['Freezes*; power loss', 'freezes'],
+  'blocked application': ['App blocks*; app hangs', 'hung apps'],
 }
 
-/** A system has less traffic if skein sends this many times its messages. */
+/** A system has less traffic if another sends this many times its packets. */
 const TRAFFIC_RATIO_MIN = 1.5
+/** The tuned times are only roughly equal, so a smaller ratio says nothing about the systems. */
+const TIME_RATIO_MIN = 1.25
+const ALTERNATIVES = new Intl.ListFormat('en-GB', { type: 'disjunction' })
 const LIST = new Intl.ListFormat('en-GB')
 
 interface Row {
   readonly heading: string
-  readonly clause: string
-  /** skein comes first. */
+  readonly phrase: string
+  /** skein with its defaults comes first. */
   readonly systems: readonly [AccuracyResult, ...AccuracyResult[]]
 }
 
@@ -36,96 +42,130 @@ export function shippedLines(results: readonly AccuracyResult[], paint: Paint): 
   const own = results.filter(({ scenario }) => scenario === SHIPPED.id)
   const count = new Set(own.map(({ detector }) => detector)).size
   const rows = [...groupBy(own, ({ parameters }) => CONDITIONS[parameters!['condition'] as ShippedCondition])]
-    .map(([[heading, clause], systems]): Row => ({ heading, clause, systems }))
-    .filter(({ systems }) => systems.length === count && systems[0].detector === 'skein')
+    .map(([[heading, phrase], systems]): Row => ({ heading, phrase, systems }))
+    .filter(({ systems }) => systems.length === 2 * count && systems[0].detector === 'skein')
   if (count < 2 || rows.length === 0) return []
-  const { systems } = rows[0]!
-  const losses = lossesOf(rows)
+  const skeinBeside = (isShown: (other: AccuracyResult) => boolean) =>
+    rows.map(
+      ({ systems: [skein, ...others], ...row }): Row => ({
+        ...row,
+        systems: [skein, ...others.filter(isShown)],
+      }),
+    )
+  const defaults = skeinBeside(({ isDefault }) => isDefault === true)
+  const tuned = skeinBeside(({ isDefault, detector }) => isDefault !== true && detector !== 'skein')
+  const withVariant = tuned.map(
+    (row, i): Row => ({ ...row, systems: [...row.systems, ...rows[i]!.systems.filter(isSkeinVariant)] }),
+  )
+  const cells = [
+    ...cellsOf('WITH DEFAULT SETTINGS', defaults),
+    [],
+    ...cellsOf('AT EQUAL DETECTION TIME', withVariant),
+  ]
+  const padded = cells.map((line) => cells.at(-1)!.map((_, column) => line[column] ?? ''))
+  const losses = lossesOf(tuned)
   return [
     paint(
       'bold',
-      `Failure detection with default settings, in a simulated cluster of ${SHIPPED.nodes} nodes`,
+      `Failure detection in ${SHIPPED.nodes} simulated nodes. skein runs its real code; the others are models.`,
     ),
-    'skein runs its real code. The others are models, written from their documentation and source.',
-    'Each cell: mean time until all nodes detect the failure / false positives. Lower is better.',
-    `False positives: how often in ${systems[0].replicates} runs the majority reported a live node as failed.`,
+    'Rows: a condition; then a failure. Cells: mean seconds until all nodes detect it / false positives.',
+    `False positives: how often in ${own[0]!.replicates} runs the majority reported a live node as failed.`,
     '',
-    ...tableLines(
-      ['Condition; then the failure', ...systems.map(nameOf)],
-      [
-        ...rows.map((row) => [row.heading, ...row.systems.map(cellOf)]),
-        ['Messages per node and second', ...systems.map((system) => trafficOf(system).toFixed(0))],
-      ],
-    ),
-    '* Three live nodes per run, for 1 to 8 s each. A freeze stops all threads, as when a VM is paused.',
-    'missed: not detected within 40 s.',
+    ...tableLines(padded[0]!, padded.slice(1)),
+    '* Three nodes per run, for 1 to 8 s; each counts at most once. A freeze stops all threads.',
+    'Packets include TCP acknowledgements. missed: not within 40 s. skein-3: with observersMax: 3.',
     '',
-    ...(losses.length === 0
-      ? []
-      : ['Where skein loses:', ...losses.flatMap((text) => wrapText(`- ${text}.`, '  ')), '']),
-    ...wrapText(choiceOf(rows)).map((line) => paint('bold', line)),
+    ...wrapText(choiceOf(tuned)).map((line) => paint('bold', line)),
+    ...(losses.length === 0 ? [] : wrapText(`Where skein loses: ${losses.join('; ')}.`)),
   ]
+}
+
+function cellsOf(title: string, rows: readonly Row[]): string[][] {
+  const { systems } = quietOf(rows)
+  return [
+    [title, ...systems.map(nameOf)],
+    ...rows.map((row) => [row.heading, ...row.systems.map(cellOf)]),
+    ['Packets/s per node', ...systems.map((system) => trafficOf(system).toFixed(1).padStart(4))],
+  ]
+}
+
+/** The row whose traffic is shown. */
+function quietOf(rows: readonly Row[]): Row {
+  return rows.find(({ heading }) => heading === CONDITIONS['power loss'][0]) ?? rows[0]!
 }
 
 function cellOf(result: AccuracyResult): string {
   const { faults, undetected = 0, mistakes } = result
   const missed = undetected === faults ? 'missed' : `${undetected} missed`
-  const time = undetected > 0 ? missed : `${(detectionMs(result) / 1000).toFixed(1)} s`
-  return `${time.padStart(6)} / ${mistakes}`
+  const time = undetected > 0 ? missed : (detectionMs(result) / 1000).toFixed(1)
+  return `${time.padStart(4)} / ${mistakes}`
 }
 
 function lossesOf(rows: readonly Row[]): string[] {
-  const loss = (what: string, better: readonly AccuracyResult[]) =>
-    better.length === 0 ? [] : [`${what} than ${LIST.format(better.map(proseNameOf))}`]
-  const { systems } = rows[0]!
+  const loss = (what: string, { systems: [skein, ...others] }: Row, isBetter: typeof errsLessByRun) => {
+    const better = others.filter((other) => isBetter(other, skein))
+    return better.length === 0 ? [] : [`${what} than ${LIST.format(better.map(proseNameOf))}`]
+  }
   return [
-    ...rows.flatMap(({ clause, systems: [skein, ...others] }) => [
-      ...loss(
-        `When ${clause}, it is slower`,
-        others.filter((other) => isFasterByRun(other, skein)),
-      ),
-      ...loss(
-        `When ${clause}, it has more false positives`,
-        others.filter((other) => errsLessByRun(other, skein)),
-      ),
+    ...rows.flatMap((row) => [
+      ...loss(`with ${row.phrase}, it is slower`, row, isFaster),
+      ...loss(`with ${row.phrase}, it has more false positives`, row, errsLessByRun),
     ]),
-    ...loss(
-      'It sends more messages',
-      systems.filter((other) => TRAFFIC_RATIO_MIN * trafficOf(other) < trafficOf(systems[0])),
-    ),
+    ...loss('it sends more packets', quietOf(rows), sendsLess),
   ]
 }
 
-/** Recommends the system that is best in the most conditions, and another one for each exception. */
+/** Recommends a system only for a condition in which it alone is best. */
 function choiceOf(rows: readonly Row[]): string {
-  const best = rows.map((row) => ({ ...row, names: bestOf(row).map(proseNameOf) }))
-  const wins = (name: string) => best.filter(({ names }) => names.includes(name)).length
-  const all = rows[0]!.systems.map(proseNameOf)
-  const most = Math.max(...all.map(wins))
-  const chosen = all.filter((name) => wins(name) === most)
-  const exceptions = best.filter(({ names }) => !chosen.every((name) => names.includes(name)))
-  const otherwise = [...groupBy(exceptions, ({ names }) => names.join(' or '))].map(
-    ([names, own]) => `; choose ${names} if ${own.map(({ clause }) => clause).join(' or ')}`,
+  const { systems } = quietOf(rows)
+  const outcomes = [
+    ...rows.map((row) => ({ phrase: row.phrase, best: bestOf(row) })),
+    { phrase: 'low traffic', best: systems.filter((own) => !systems.some((other) => sendsLess(other, own))) },
+  ]
+  const [won, tied] = [
+    outcomes.filter(({ best }) => best.length === 1),
+    outcomes.filter(({ best }) => best.length !== 1),
+  ]
+  const choices = [...groupBy(won, ({ best }) => proseNameOf(best[0]!))].map(
+    ([name, own]) => `${name} for ${LIST.format(own.map(({ phrase }) => phrase))}`,
   )
-  return `Choose ${chosen.join(' or ')}, which in ${most} of ${rows.length} conditions is the fastest of the systems with the fewest false positives${otherwise.join('')}.`
+  if (choices.length === 0) return 'At equal detection time, no system is clearly best.'
+  const ties =
+    tied.length === 0
+      ? ''
+      : ` No system is clearly best for ${ALTERNATIVES.format(tied.map(({ phrase }) => phrase))}.`
+  return `At equal detection time, choose ${choices.join(', or ')}.${ties}`
 }
 
 /** Narrows the systems to those that detect the failure, then to the most accurate, then to the fastest. */
 function bestOf({ systems }: Row): readonly AccuracyResult[] {
   const detects = ({ faults, undetected }: AccuracyResult) => undetected !== faults
   const detectsMore = (own: AccuracyResult, other: AccuracyResult) => detects(own) && !detects(other)
-  return [detectsMore, errsLessByRun, isFasterByRun].reduce<readonly AccuracyResult[]>(
+  return [detectsMore, errsLessByRun, isFaster].reduce<readonly AccuracyResult[]>(
     (remaining, isBetter) => remaining.filter((own) => !remaining.some((other) => isBetter(other, own))),
     systems,
   )
 }
 
-function trafficOf({ messagesPerNodeSecond = Number.NaN }: AccuracyResult): number {
-  return messagesPerNodeSecond
+function isFaster(own: AccuracyResult, other: AccuracyResult): boolean {
+  return isFasterByRun(own, other, TIME_RATIO_MIN)
 }
 
-function nameOf({ detector }: AccuracyResult): string {
-  return NAMES[detector] ?? detector
+function sendsLess(own: AccuracyResult, other: AccuracyResult): boolean {
+  return TRAFFIC_RATIO_MIN * trafficOf(own) < trafficOf(other)
+}
+
+function trafficOf({ packetsPerNodeSecond = Number.NaN }: AccuracyResult): number {
+  return packetsPerNodeSecond
+}
+
+function isSkeinVariant({ detector, isDefault }: AccuracyResult): boolean {
+  return detector === 'skein' && isDefault !== true
+}
+
+function nameOf(result: AccuracyResult): string {
+  return isSkeinVariant(result) ? 'skein-3' : (NAMES[result.detector] ?? result.detector)
 }
 
 function proseNameOf(result: AccuracyResult): string {

@@ -37,6 +37,7 @@ const COLUMNS = [
   'bytesPerNodeSecond',
   'messagesPerNodeSecond',
   'viewChanges',
+  'packetsPerNodeSecond',
 ] as const satisfies readonly (keyof AccuracyResult)[]
 
 /** Rounds as `resultJson` does. Values that were not measured are empty. */

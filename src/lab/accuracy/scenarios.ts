@@ -157,7 +157,7 @@ export const SCENARIOS = [
   {
     id: 'S19',
     title: 'systems as shipped',
-    happens: 'five systems run with their defaults under six conditions; one node fails in each run',
+    happens: 'five systems run with their defaults and at equal detection time; one node fails in each run',
     truth: 'only that node has failed',
     engines: ['B'],
   },

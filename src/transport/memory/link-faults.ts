@@ -10,7 +10,7 @@ import type { Random } from '../../time/random.js'
 import type { Clock, Timer } from '../../time/virtual-clock.js'
 import { ANY, LinkTable } from './link-table.js'
 import type { MemoryHost } from './memory-host.js'
-import type { Fabric, Pipe } from './memory-stream.js'
+import type { Fabric, Pipe, Retransmitter } from './memory-stream.js'
 
 export interface LatencyRange {
   /** One way, in milliseconds. */
@@ -50,6 +50,7 @@ interface Flap {
 }
 
 export abstract class LinkFaults implements Fabric {
+  retransmitter: Retransmitter | undefined
   private readonly cuts = new LinkTable<true>()
   private readonly flapped = new LinkTable<true>()
   /** The end time of each clog. */

@@ -23,9 +23,14 @@ export interface StreamHandler {
   onRoom?(): void
 }
 
+/** Calls `enqueue` when a segment gets through. It must keep the order of a pipe's segments. */
+export type Retransmitter = (pipe: Pipe, enqueue: () => void) => void
+
 /** The network, as streams see it. */
 export interface Fabric {
   readonly clock: Clock
+  /** Replaces the pipes' own model of loss, which has no acknowledgements. */
+  readonly retransmitter: Retransmitter | undefined
   travelMs(from: MemoryHost, to: MemoryHost, bytes: number): number
   /** Whether this direction is blocked. If so, the caller must call `hold`. */
   isHeld(from: MemoryHost, to: MemoryHost): boolean
@@ -68,13 +73,18 @@ export class Pipe {
   }
 
   push(kind: Segment['kind'], bytes: Uint8Array = NO_BYTES): void {
+    this.bufferedBytes += bytes.length
+    if (this.fabric.retransmitter === undefined) this.enqueue(kind, bytes)
+    else this.fabric.retransmitter(this, () => this.enqueue(kind, bytes))
+  }
+
+  private enqueue(kind: Segment['kind'], bytes: Uint8Array): void {
     const sentMs = this.fabric.clock.nowMs()
     const arrivesMs = Math.max(
       this.lastArrivalMs,
       sentMs + this.fabric.travelMs(this.from.host, this.to.host, bytes.length),
     )
     this.lastArrivalMs = arrivesMs
-    this.bufferedBytes += bytes.length
     this.segments.push({ kind, bytes, arrivesMs })
     if (!this.running) this.runAt(arrivesMs)
   }
@@ -97,7 +107,7 @@ export class Pipe {
   private run(): void {
     const nowMs = this.fabric.clock.nowMs()
     if (this.fabric.isHeld(this.from.host, this.to.host)) return this.fabric.hold(this)
-    if (this.fabric.isLost(this.from.host, this.to.host)) {
+    if (this.fabric.retransmitter === undefined && this.fabric.isLost(this.from.host, this.to.host)) {
       // Head-of-line blocking: later segments wait for the retransmission.
       this.resentAfterMs = Math.min(Math.max(RESEND_MIN_MS, 2 * this.resentAfterMs), RESEND_MAX_MS)
       return this.runAt(nowMs + this.resentAfterMs)

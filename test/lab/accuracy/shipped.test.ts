@@ -2,17 +2,22 @@
 import { describe, expect, it } from 'vitest'
 import { shippedLines } from '../../../src/cli/accuracy/shipped-table.js'
 import { detectionFigures } from '../../../src/lab/accuracy/figures.js'
-import { runExperiment } from '../../../src/lab/accuracy/protocols/experiment.js'
+import { runExperiment, type Setting } from '../../../src/lab/accuracy/protocols/experiment.js'
 import { shipped } from '../../../src/lab/accuracy/protocols/experiments/shipped.js'
-import { SHIPPED_SYSTEMS } from '../../../src/lab/accuracy/protocols/protocols.js'
-import type { ShippedCondition } from '../../../src/lab/accuracy/scenarios.js'
+import { AT_EQUAL_TIME, SHIPPED_SYSTEMS } from '../../../src/lab/accuracy/protocols/protocols.js'
+import { SHIPPED, type ShippedCondition } from '../../../src/lab/accuracy/scenarios.js'
 import { result } from './fixed-results.js'
 
 describe('the models', () => {
-  function simulated(name: string, condition: ShippedCondition) {
+  function simulated(name: string, condition: ShippedCondition, setting: Partial<Setting> = {}) {
     const protocol = SHIPPED_SYSTEMS.find((one) => one.name === name)!
     const experiment = shipped(true).find(({ parameters }) => parameters!['condition'] === condition)!
-    return runExperiment(experiment, { protocol, intervalMs: protocol.intervalMs, runs: 1 }, 1, () => {})[0]!
+    return runExperiment(
+      experiment,
+      { protocol, intervalMs: protocol.intervalMs, runs: 1, ...setting },
+      1,
+      () => {},
+    )[0]!
   }
 
   it.each([
@@ -29,6 +34,32 @@ describe('the models', () => {
     expect(mistakes).toBe(0)
   })
 
+  it('detect a power loss within 10% of the time of skein once they are tuned', () => {
+    const skeinMs = simulated('skein', 'power loss', { runs: 3 }).tdMeanMs!
+    for (const { name } of SHIPPED_SYSTEMS.slice(1)) {
+      const { tdMeanMs } = simulated(name, 'power loss', { ...AT_EQUAL_TIME[name], runs: 15 })
+      expect(Math.abs(tdMeanMs! / skeinMs - 1), name).toBeLessThan(0.1)
+    }
+  })
+
+  it('count acknowledgements as packets only over TCP', () => {
+    const skein = simulated('skein', 'power loss', AT_EQUAL_TIME['skein'])
+    expect(skein.messagesPerNodeSecond).toBeLessThan(5)
+    expect(skein.packetsPerNodeSecond).toBeGreaterThan(1.5 * skein.messagesPerNodeSecond!)
+    const memberlist = simulated('memberlist', 'power loss')
+    expect(memberlist.packetsPerNodeSecond).toBe(memberlist.messagesPerNodeSecond)
+  })
+
+  it('count a freeze once, although an Akka node then accuses nine others', () => {
+    expect(Math.max(...simulated('akka', 'process pauses', { runs: 5 }).mistakesByRun!)).toBe(3)
+  })
+
+  it('do not wait for a node that Rapid has removed', () => {
+    const { mistakes, undetected } = simulated('rapid', 'process pauses', AT_EQUAL_TIME['rapid'])
+    expect(mistakes).toBeGreaterThan(0)
+    expect(undetected).toBe(0)
+  })
+
   it('do not notice the application if they have their own threads', () => {
     expect(simulated('akka', 'blocked application')).toMatchObject({ mistakes: 0, undetected: 1 })
     expect(simulated('fixed', 'blocked application')).toMatchObject({ undetected: 0 })
@@ -39,42 +70,65 @@ describe('the models', () => {
   })
 })
 
-describe('the table', () => {
-  const row = (condition: ShippedCondition, systems: Record<string, [ms: number, perRun: number]>) =>
-    Object.entries(systems).map(([detector, [ms, perRun]]) =>
-      result({
-        scenario: 'S19',
-        parameters: { condition },
-        detector,
-        mistakes: 10 * perRun,
-        mistakesByRun: new Array(10).fill(perRun),
-        messagesPerNodeSecond: detector === 'skein' ? 12 : 2,
-        ...detectionFigures(new Array(10).fill([ms])),
-      }),
+describe('the tables', () => {
+  type Systems = Record<string, [ms: number, perRun: number]>
+  const row = (condition: ShippedCondition, defaults: Systems, tuned = defaults) =>
+    [defaults, tuned].flatMap((systems, i) =>
+      Object.entries(systems).map(([detector, [ms, perRun]]) =>
+        result({
+          scenario: 'S19',
+          parameters: { condition },
+          detector,
+          isDefault: i === 0,
+          replicates: 10,
+          mistakes: 10 * perRun,
+          mistakesByRun: new Array(10).fill(perRun),
+          packetsPerNodeSecond: detector === 'memberlist' ? 2 : 12,
+          ...detectionFigures(new Array(10).fill([ms])),
+        }),
+      ),
     )
+  const linesOf = (...rows: ReturnType<typeof row>[]) => shippedLines(rows.flat(), (_, text) => text)
   const textOf = (...rows: ReturnType<typeof row>[]) =>
-    shippedLines(rows.flat(), (_, text) => text)
+    linesOf(...rows)
       .join(' ')
       .replace(/ +/g, ' ')
 
-  it('says where skein loses, and recommends another system if that is better', () => {
+  it('say where skein loses, and recommend another system if that is better', () => {
     const text = textOf(
-      row('power loss', { skein: [3000, 0], akka: [2000, 0] }),
-      row('packet loss', { skein: [3000, 2], akka: [9000, 0] }),
-      row('blocked application', { skein: [30_000, 1], akka: [Infinity, 0] }),
+      row('power loss', { skein: [3000, 0], memberlist: [2000, 0] }),
+      row('packet loss', { skein: [3000, 2], memberlist: [9000, 0] }),
+      row('blocked application', { skein: [30_000, 1], memberlist: [Infinity, 0] }),
     )
-    expect(text).toContain('30.0 s / 10 missed / 0')
-    expect(text).toContain('When a machine loses power, it is slower than Akka.')
-    expect(text).toContain('When packets are lost, it has more false positives than Akka.')
-    expect(text).toContain('It sends more messages than Akka.')
-    expect(text).toMatch(/Choose Akka, which in 2 of 3 .*; choose skein if app code blocks or hangs\.$/)
+    expect(text).toContain('30.0 / 10 missed / 0')
+    expect(text).toContain('with power loss, it is slower than memberlist')
+    expect(text).toContain('with packet loss, it has more false positives than memberlist')
+    expect(text).toContain('it sends more packets than memberlist.')
+    expect(text).toContain(
+      'choose memberlist for power loss, packet loss and low traffic, or skein for hung apps.',
+    )
   })
 
-  it('omits a condition that not all systems have finished', () => {
-    const unfinished = row('packet loss', { skein: [3000, 0] })
-    expect(textOf(unfinished)).toBe('')
-    expect(textOf(row('power loss', { skein: [1, 0], akka: [1, 0] }), unfinished)).toContain(
-      'Choose skein or Akka, which in 1 of 1',
+  it('do not reward a shorter default timeout, or the remainder after tuning', () => {
+    const text = textOf(
+      row('power loss', { skein: [2700, 0], akka: [5600, 0] }, { skein: [2800, 0], akka: [3000, 0] }),
     )
+    expect(text).toContain('SETTINGS skein Akka Quiet; power loss 2.7 / 0 5.6 / 0')
+    expect(text).toContain('TIME skein Akka skein-3 Quiet; power loss 2.7 / 0 3.0 / 0 2.8 / 0')
+    expect(text).toMatch(/no system is clearly best\.$/)
+  })
+
+  it('fit a screen of 30 lines and 100 columns', () => {
+    const systems: Systems = Object.fromEntries(SHIPPED_SYSTEMS.map(({ name }) => [name, [30_000, 18]]))
+    const lines = linesOf(...SHIPPED.conditions.map((condition) => row(condition, systems)))
+    expect(lines.length).toBeLessThan(30)
+    expect(lines.filter(({ length }) => length > 100)).toEqual([])
+  })
+
+  it('omit a condition that not all systems have finished', () => {
+    const systems: Systems = { skein: [1, 0], akka: [1, 0] }
+    const unfinished = row('packet loss', systems).slice(0, -1)
+    expect(textOf(unfinished)).toBe('')
+    expect(textOf(row('power loss', systems), unfinished)).toBe(textOf(row('power loss', systems)))
   })
 })

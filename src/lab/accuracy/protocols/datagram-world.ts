@@ -3,8 +3,7 @@
  *
  * A frozen process runs nothing. On resuming, it fires overdue timers and then reads queued messages, like
  * the event loops of libuv and Go. A blocked process runs its timers but cannot send or receive. A lost
- * message is dropped, unless `runtime.usesTcp` is set: then it is retransmitted with backoff, and holds up
- * the later messages of its link.
+ * message is dropped, unless `runtime.usesTcp` is set.
  */
 
 import { createRandom, forkRandom, type Random } from '../../../time/random.js'
@@ -12,6 +11,7 @@ import { type Timer, VirtualClock } from '../../../time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/link-faults.js'
 import { NodeClock } from '../../sim/node-clock.js'
 import { Meter } from './meter.js'
+import { TcpEnd, type TcpNetwork } from './tcp.js'
 import { ALL, type Runtime, type Testbed, type TestbedOptions, type Traffic, ZONE_DELAY } from './testbed.js'
 
 /** A protocol node: a state machine driven by messages and timers. */
@@ -39,8 +39,6 @@ export interface Port<M> {
   misses(subject: number, on: boolean): void
 }
 
-const RETRANSMIT_MS = { min: 200, max: 120_000 }
-
 export class DatagramWorld<M> implements Testbed {
   readonly size: number
   readonly clock = new VirtualClock()
@@ -49,8 +47,9 @@ export class DatagramWorld<M> implements Testbed {
   private readonly random: Random
   /** Loss probability from `i` to `j` at index `i * size + j`. Undefined while no link is lossy. */
   private losses: Float64Array | undefined
-  /** The messages that wait for a TCP retransmission, indexed like `losses`. */
-  private readonly awaitingRetransmit = new Map<number, M[]>()
+  /** The sending end of each TCP connection, indexed like `losses`. */
+  private readonly ends = new Map<number, TcpEnd>()
+  private readonly tcp: TcpNetwork = { clock: this.clock, packets: 0 }
   private readonly runtime: Runtime
   private latency = ZONE_DELAY
   private messages = 0
@@ -72,7 +71,8 @@ export class DatagramWorld<M> implements Testbed {
   }
 
   traffic(): Traffic {
-    return { messages: this.messages, bytes: this.bytes }
+    const { messages, bytes } = this
+    return { messages, packets: this.runtime.usesTcp === true ? this.tcp.packets : messages, bytes }
   }
 
   subjectsOf(observer: number): readonly number[] {
@@ -138,27 +138,29 @@ export class DatagramWorld<M> implements Testbed {
   send(from: number, to: number, message: M, bytes: number): void {
     this.messages += 1
     this.bytes += bytes
-    const waiting = this.awaitingRetransmit.get(from * this.size + to)
-    if (waiting === undefined) this.transmit(from, to, [message], RETRANSMIT_MS.min)
-    else waiting.push(message)
+    if (this.runtime.usesTcp === true) this.endOf(from, to).send(() => this.deliver(from, to, message, 0.5))
+    else if (!this.isLost(from, to)) this.deliver(from, to, message, this.random())
   }
 
-  private transmit(from: number, to: number, messages: M[], retryMs: number): void {
-    const link = from * this.size + to
-    const loss = this.losses?.[link] ?? 0
-    if (loss === 0 || this.random() >= loss) {
-      const { minMs, maxMs } = this.latency
-      this.clock.schedule(minMs + this.random() * (maxMs - minMs), () => {
-        for (const message of messages) this.hosts[to]!.deliver(from, message)
-      })
-    } else if (this.runtime.usesTcp === true) {
-      const sender = this.hosts[from]!
-      this.awaitingRetransmit.set(link, messages)
-      this.clock.schedule(retryMs, () => {
-        this.awaitingRetransmit.delete(link)
-        if (!sender.crashed) this.transmit(from, to, messages, Math.min(2 * retryMs, RETRANSMIT_MS.max))
-      })
-    }
+  /** `quantile` selects the delay from its range. A constant one keeps messages in order. */
+  private deliver(from: number, to: number, message: M, quantile: number): void {
+    const { minMs, maxMs } = this.latency
+    this.clock.schedule(minMs + quantile * (maxMs - minMs), () => this.hosts[to]!.deliver(from, message))
+  }
+
+  private isLost(from: number, to: number): boolean {
+    const loss = this.losses?.[from * this.size + to] ?? 0
+    return loss > 0 && this.random() < loss
+  }
+
+  private endOf(from: number, to: number): TcpEnd {
+    const known = this.ends.get(from * this.size + to)
+    if (known !== undefined) return known
+    const lossOf = (a: number, b: number) => () =>
+      this.hosts[a]!.crashed || this.hosts[b]!.crashed || this.isLost(a, b)
+    const [near, far] = TcpEnd.pair(this.tcp, lossOf(from, to), lossOf(to, from))
+    this.ends.set(from * this.size + to, near).set(to * this.size + from, far)
+    return near
   }
 }
 

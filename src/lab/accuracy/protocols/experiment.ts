@@ -61,6 +61,8 @@ class Sums {
   readonly mistakesByRun: number[] = []
   atHealthy = 0
   mistakenMs = 0
+  /** False positives that do not count, because their stall had already caused one. */
+  repeats = 0
 }
 
 /** Returns one result per level, and reports progress from 0 to 1. */
@@ -74,7 +76,7 @@ export function runExperiment(
   const { runs = experiment.runs } = setting
   const sums = new Map(levels.map((level) => [level, new Sums()]))
   const random = createRandom(seed)
-  let [watchedMs, messages, bytes, viewChanges] = [0, 0, 0, 0]
+  let [watchedMs, messages, packets, bytes, viewChanges] = [0, 0, 0, 0, 0]
   for (let run = 0; run < runs; run++) {
     onProgress(run / runs)
     const options = { size, seed: Math.floor(random() * 2 ** 32), removes }
@@ -88,20 +90,23 @@ export function runExperiment(
     const after = testbed.traffic()
     watchedMs += clock.nowMs() - startMs
     messages += after.messages - before.messages
+    packets += (after.packets ?? 0) - (before.packets ?? 0)
     bytes += after.bytes - before.bytes
     viewChanges += meter.viewChanges() / runs
     for (const [level, sum] of sums) addRun(sum, testbed, level, startMs)
   }
-  const sent = { messages, bytes }
+  const sent = { messages, packets: packets > 0 ? packets : undefined, bytes }
   return [...sums].map(([level, sum]) =>
     resultOf(experiment, setting, level, sum, { watchedMs, viewChanges, sent }),
   )
 }
 
 function addRun(sum: Sums, { meter, clock }: Testbed, level: Level, startMs: number): void {
-  const { atMs, atHealthy, totalMs } = meter.mistakes(level)
+  const { atMs: allMs, atHealthy, totalMs } = meter.mistakes(level)
+  const atMs = meter.oncePerStall(allMs)
+  sum.repeats += allMs.length - atMs.length
   sum.mistakesByRun.push(atMs.length)
-  sum.atHealthy += atHealthy
+  sum.atHealthy += Math.min(atHealthy, atMs.length)
   sum.mistakenMs += totalMs
   sum.blocks.push(...blocksOf(atMs, startMs, clock.nowMs() - startMs))
   sum.detectedMs.push(meter.detectedAfterMs(level))
@@ -129,10 +134,11 @@ function resultOf(
     level,
     ...figures,
     ...detectionFigures(sum.detectedMs),
-    tmMeanMs: sum.mistakenMs / figures.mistakes,
+    tmMeanMs: sum.mistakenMs / (figures.mistakes + sum.repeats),
     pA: 1 - sum.mistakenMs / (judgedPairs * acceleration * run.watchedMs),
     bytesPerNodeSecond: run.sent.bytes / nodeSeconds,
     messagesPerNodeSecond: run.sent.messages / nodeSeconds,
+    ...(run.sent.packets === undefined ? {} : { packetsPerNodeSecond: run.sent.packets / nodeSeconds }),
     mistakesAtHealthy: sum.atHealthy,
     mistakesByRun: sum.mistakesByRun,
     viewChanges: run.viewChanges,

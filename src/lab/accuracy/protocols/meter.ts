@@ -25,6 +25,8 @@ interface Fault {
   readonly sinceMs: number
 }
 
+/** No cluster reports a stall this soon, so an earlier report belongs to the previous stall. */
+const REACTION_MIN_MS = 1000
 const TRUSTS = -1
 const NEVER = Number.POSITIVE_INFINITY
 
@@ -70,6 +72,7 @@ export class Meter {
   private readonly dead: Uint8Array
   private readonly impaired: Uint8Array
   private faults: Fault[] = []
+  private stallsMs: number[] = []
   /** When each node's view last changed. */
   private readonly changedMs: Float64Array
   private readonly changes: Int32Array
@@ -112,11 +115,17 @@ export class Meter {
   reset(): void {
     for (const suspicions of Object.values(this.suspicions)) suspicions.reset(this.nowMs())
     this.faults = []
+    this.stallsMs = []
     this.changes.fill(0)
   }
 
   impair(node: number): void {
     this.impaired[node] = 1
+  }
+
+  /** Marks the start of a stall, which is taken as the cause of all false positives until the next one. */
+  markStall(): void {
+    this.stallsMs.push(this.nowMs())
   }
 
   /** Marks a node as failed. An existing suspicion counts as immediate detection. */
@@ -161,9 +170,20 @@ export class Meter {
 
   // --- results
 
+  /** Whether the majority currently reports the node as failed. */
+  isReported(node: number): boolean {
+    return this.suspicions.cluster.sinceMs[node] !== TRUSTS
+  }
+
   mistakes(level: Level): FalsePositives {
     const { mistakesMs: atMs, atHealthy, mistakenMs: totalMs } = this.suspicions[level]
     return { atMs, atHealthy, totalMs }
+  }
+
+  /** Filters the start times of false positives, so that each marked stall keeps only its first. */
+  oncePerStall(atMs: readonly number[]): number[] {
+    const stalls = atMs.map((ms) => this.stallsMs.findLastIndex((startMs) => startMs + REACTION_MIN_MS <= ms))
+    return atMs.filter((_, i) => stalls[i] === -1 || stalls[i] !== stalls[i - 1])
   }
 
   /**

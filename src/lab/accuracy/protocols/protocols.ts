@@ -42,7 +42,8 @@ export const SKEIN: Protocol = {
   intervalMs: 1000,
   budgetIntervalMs: 1000,
   tunings: { fast: { acceptablePauseMs: ACCEPTABLE_PAUSE_MIN_MS } },
-  create: (options, intervalMs, tuning) => new SkeinTestbed(options, heartbeatOf({ ...tuning, intervalMs })),
+  create: (options, intervalMs, { observersMax, ...heartbeat } = {}) =>
+    new SkeinTestbed(options, heartbeatOf({ ...heartbeat, intervalMs }), observersMax),
 }
 
 export const PROTOCOLS: readonly Protocol[] = [
@@ -62,10 +63,10 @@ export const PROTOCOLS: readonly Protocol[] = [
       fast: { acceptablePauseMs: ACCEPTABLE_PAUSE_MIN_MS, minStdDeviationMs: 20 },
       accurate: { phiThreshold: 12 },
     },
-    create: (options, intervalMs, phi = {}) =>
+    create: (options, intervalMs, { tickMs, ...phi } = {}) =>
       new DatagramWorld<AkkaMessage>(
         options,
-        (port) => new AkkaNode(port, { intervalMs, removes: options.removes, phi }),
+        (port) => new AkkaNode(port, { intervalMs, removes: options.removes, tickMs, phi }),
       ),
   },
   {
@@ -89,7 +90,7 @@ export const PROTOCOLS: readonly Protocol[] = [
 
 /** The systems with the defaults, transport and threads of their implementations. They share no budget. */
 export const SHIPPED_SYSTEMS: readonly Protocol[] = [
-  asShipped('skein', {}),
+  asShipped('skein', { usesTcp: true }),
   asShipped('akka', { usesTcp: true, hasOwnThreads: true }),
   asShipped('memberlist', { hasOwnThreads: true }),
   // Rapid's `PingPongFailureDetector` counts to ten failures and never forgets one. `Cluster` sets L.
@@ -99,20 +100,35 @@ export const SHIPPED_SYSTEMS: readonly Protocol[] = [
     intervalMs: 1000,
     budgetIntervalMs: Number.NaN,
     tunings: {},
-    create: (options, intervalMs) =>
+    create: (options, intervalMs, { timeoutMs } = {}) =>
       new DatagramWorld<'heartbeat'>(
         { ...options, runtime: { usesTcp: true } },
-        (port) => new TimeoutNode(port, intervalMs),
+        (port) => new TimeoutNode(port, intervalMs, timeoutMs),
       ),
   },
 ]
+
+/**
+ * The settings with which each shipped system detects a power loss as fast as skein's defaults do. Where several
+ * settings reach that time, these had the fewest false positives. skein's own entry has fewer observers instead.
+ */
+export const AT_EQUAL_TIME: Readonly<
+  Record<string, { readonly intervalMs: number; readonly tuning?: Tuning }>
+> = {
+  skein: { intervalMs: 1000, tuning: { observersMax: 3 } },
+  akka: { intervalMs: 1000, tuning: { acceptablePauseMs: 1500, tickMs: 200 } },
+  memberlist: { intervalMs: 360 },
+  rapid: { intervalMs: 920, tuning: { failedMax: 2 } },
+  fixed: { intervalMs: 1000, tuning: { timeoutMs: 3200 } },
+}
 
 function asShipped(name: string, runtime: Runtime, constants?: Tuning): Protocol {
   const protocol = PROTOCOLS.find((one) => one.name === name)!
   return {
     ...protocol,
     budgetIntervalMs: Number.NaN,
-    create: (options, intervalMs) => protocol.create({ ...options, runtime }, intervalMs, constants),
+    create: (options, intervalMs, tuning) =>
+      protocol.create({ ...options, runtime }, intervalMs, { ...constants, ...tuning }),
   }
 }
 

@@ -12,10 +12,12 @@ import { MACHINE_DEFAULTS } from '../../../core/model/settings.js'
 import { RingTopology } from '../../../core/overlay/rings.js'
 import type { VirtualClock } from '../../../time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/link-faults.js'
+import type { Fabric, MemoryStream, Retransmitter } from '../../../transport/memory/memory-stream.js'
 import type { HeartbeatOptions } from '../../../transport/transport.js'
 import type { Step } from '../../sim/rules/rule.js'
 import { type SimEnd, type SimNode, Simulation } from '../../sim/simulation.js'
 import { Meter } from './meter.js'
+import { TcpEnd, type TcpNetwork } from './tcp.js'
 import { ALL, type Testbed, type TestbedOptions, type Traffic, ZONE_DELAY } from './testbed.js'
 
 /** How long the unreachable set must be stable before the majority removes it. */
@@ -29,10 +31,14 @@ export class SkeinTestbed implements Testbed {
   /** The latest incarnation of each node. */
   private readonly nodes: SimNode[]
   private readonly numbers = new Map<Uid, number>()
-
   private readonly removes: boolean
+  private readonly tcp: TcpNetwork | undefined
 
-  constructor({ size, seed, removes }: TestbedOptions, heartbeat: HeartbeatOptions) {
+  constructor(
+    { size, seed, removes, runtime }: TestbedOptions,
+    heartbeat: HeartbeatOptions,
+    private readonly observersMax: number = MACHINE_DEFAULTS.observersMax,
+  ) {
     this.size = size
     this.removes = removes
     this.sim = new Simulation({
@@ -41,6 +47,7 @@ export class SkeinTestbed implements Testbed {
       downing: removes ? keepMajority({ stableAfterMs: STABLE_AFTER_MS }) : manual(),
       heartbeat,
       settings: {
+        observersMax,
         assertInvariants: false,
         dampsFlapping: heartbeat.without?.includes('flapDamping') !== true,
       },
@@ -51,6 +58,10 @@ export class SkeinTestbed implements Testbed {
     // Skip the simulator's invariant checks for speed. Its own tests run them.
     sim.rules.length = 0
     sim.rules.push({ name: 'meter', step: (step) => this.note(step) })
+    if (runtime?.usesTcp === true) {
+      this.tcp = { clock: sim.clock, packets: 0 }
+      sim.network.retransmitter = retransmitterOn(this.tcp, sim.network)
+    }
     this.nodes = sim.startFormed(size)
     for (const [number, { uid }] of this.nodes.entries()) this.numbers.set(uid, number)
   }
@@ -62,12 +73,12 @@ export class SkeinTestbed implements Testbed {
       messages += framesOut ?? 0
       bytes += bytesOut ?? 0
     }
-    return { messages, bytes }
+    return { messages, packets: this.tcp?.packets, bytes }
   }
 
   subjectsOf(observer: number): readonly number[] {
     const members = this.nodeOf(observer).state.members.map(({ uid }) => uid)
-    const topology = new RingTopology(uidIndexOf(members.sort()), MACHINE_DEFAULTS.observersMax)
+    const topology = new RingTopology(uidIndexOf(members.sort()), this.observersMax)
     const place = topology.slotOf(this.nodeOf(observer).uid)
     if (place === undefined) return []
     return Array.from(topology.subjectsOf(place), (at) => this.numbers.get(topology.uids[at]!)!)
@@ -152,5 +163,18 @@ export class SkeinTestbed implements Testbed {
 
   private endOf(number: number): SimEnd {
     return number === ALL ? 'any' : this.nodeOf(number)
+  }
+}
+
+function retransmitterOn(tcp: TcpNetwork, fabric: Fabric): Retransmitter {
+  const ends = new Map<MemoryStream, TcpEnd>()
+  const lossOf = (from: MemoryStream, to: MemoryStream) => () =>
+    fabric.isHeld(from.host, to.host) || fabric.isLost(from.host, to.host)
+  return ({ from, to }, enqueue) => {
+    if (!ends.has(from)) {
+      const [near, far] = TcpEnd.pair(tcp, lossOf(from, to), lossOf(to, from))
+      ends.set(from, near).set(to, far)
+    }
+    ends.get(from)!.send(enqueue)
   }
 }

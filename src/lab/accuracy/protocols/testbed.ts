@@ -14,13 +14,15 @@ export const ALL = -1
 
 export interface Traffic {
   readonly messages: number
+  /** Includes TCP's acknowledgements and retransmissions. Undefined for skein without `usesTcp`. */
+  readonly packets: number | undefined
   /** Payload bytes, without IP, UDP and TCP headers. */
   readonly bytes: number
 }
 
 /** How an implementation runs its protocol. By default it sends datagrams from the application's event loop. */
 export interface Runtime {
-  /** Retransmits lost messages and delivers them in order, like the simulated TCP that skein runs on. */
+  /** Runs on the model in `tcp.ts`. Without it, skein runs on the simulator's simpler TCP. */
   readonly usesTcp?: boolean
   /** The protocol keeps running while the application is blocked. */
   readonly hasOwnThreads?: boolean
@@ -34,7 +36,6 @@ export interface TestbedOptions {
    * difference for protocols that remove members immediately.
    */
   readonly removes: boolean
-  /** Applies to the models of other protocols. */
   readonly runtime?: Runtime
 }
 

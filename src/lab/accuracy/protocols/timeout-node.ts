@@ -1,10 +1,10 @@
 /**
  * Models the detector that an application would write for itself. Every node sends heartbeats to every other,
- * and considers a peer failed after five silent intervals. Nodes do not exchange their opinions.
+ * and considers a peer failed after a fixed silence. Nodes do not exchange their opinions.
  */
 import type { Port, Process } from './datagram-world.js'
 
-const TIMEOUT_INTERVALS = 5
+const TIMEOUT_MS = 5000
 const HEARTBEAT_BYTES = 20
 
 export class TimeoutNode implements Process<'heartbeat'> {
@@ -15,6 +15,7 @@ export class TimeoutNode implements Process<'heartbeat'> {
   constructor(
     private readonly port: Port<'heartbeat'>,
     private readonly intervalMs: number,
+    private readonly timeoutMs = TIMEOUT_MS,
   ) {
     this.peers = Array.from({ length: port.size }, (_, node) => node).filter((node) => node !== port.self)
   }
@@ -26,7 +27,7 @@ export class TimeoutNode implements Process<'heartbeat'> {
 
   receive(from: number): void {
     const wasAlive = this.deadlinesMs.has(from)
-    this.deadlinesMs.set(from, this.port.nowMs() + TIMEOUT_INTERVALS * this.intervalMs)
+    this.deadlinesMs.set(from, this.port.nowMs() + this.timeoutMs)
     if (!wasAlive) this.check(from)
   }
 

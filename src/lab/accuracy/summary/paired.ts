@@ -40,8 +40,9 @@ export function errsLessByRun(own: AccuracyResult, other: AccuracyResult): boole
 export function isFasterByRun(
   { tdMeanMsByRun: own = [] }: AccuracyResult,
   { tdMeanMsByRun: other = [] }: AccuracyResult,
+  ratioMin = TIME_RATIO_MIN,
 ): boolean {
-  if ([...own, ...other].every(Number.isFinite)) return isSignificantlyLower(own, other, TIME_RATIO_MIN)
+  if ([...own, ...other].every(Number.isFinite)) return isSignificantlyLower(own, other, ratioMin)
   const misses = (timesMs: readonly number[]) => timesMs.map((ms) => Number(!Number.isFinite(ms)))
   return isSignificantlyLower(misses(own), misses(other), COUNT_RATIO_MIN)
 }

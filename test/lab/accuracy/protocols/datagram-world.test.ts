@@ -34,7 +34,7 @@ describe('processes that send datagrams', () => {
     const { world, lines } = talk(2)
     world.clock.runFor(1500)
     expect(of(lines, 0)).toEqual(['tick', 'from 1'])
-    expect(world.traffic()).toEqual({ messages: 2, bytes: 20 })
+    expect(world.traffic()).toEqual({ messages: 2, packets: 2, bytes: 20 })
   })
 
   test('are deterministic for a seed', () => {

@@ -17,6 +17,8 @@ export interface AkkaSettings {
   readonly intervalMs: number
   /** Whether unreachable members are removed in the end. */
   readonly removes: boolean
+  /** `gossip-interval` and `unreachable-nodes-reaper-interval`. Default: 1000. */
+  readonly tickMs?: number | undefined
   /** Overrides of Akka's defaults. */
   readonly phi?: Partial<PhiAkkaOptions>
 }
@@ -44,8 +46,7 @@ export type AkkaMessage = { readonly kind: 'beat' | 'answer' } | Gossip
 
 const MONITORED = 9
 const PHI = { phiThreshold: 8, acceptablePauseMs: 3000, minStdDeviationMs: 100, windowSize: 1000 }
-const REAP_MS = 1000
-const GOSSIP_MS = 1000
+const TICK_MS = 1000
 /** `gossip-different-view-probability`. */
 const UNSEEN_PROBABILITY = 0.8
 const STABLE_AFTER_MS = 20_000
@@ -58,6 +59,7 @@ const MEMBER_BYTES = 40
 export class AkkaNode implements Process<AkkaMessage> {
   private readonly detectors = new Map<number, PhiAkkaDetector>()
   private readonly reportedMissing: Uint8Array
+  private readonly tickMs: number
   private view: View
   /** The members that are known to have this view. */
   private seen: ReadonlySet<number>
@@ -67,6 +69,7 @@ export class AkkaNode implements Process<AkkaMessage> {
     private readonly port: Port<AkkaMessage>,
     private readonly settings: AkkaSettings,
   ) {
+    this.tickMs = settings.tickMs ?? TICK_MS
     const allNodes = Array.from({ length: port.size }, (_, node) => node)
     for (const subject of subjectsOf(port.size, port.self))
       this.detectors.set(
@@ -82,8 +85,8 @@ export class AkkaNode implements Process<AkkaMessage> {
     const { port, settings } = this
     for (const detector of this.detectors.values()) detector.heartbeat(port.nowMs())
     this.repeat(settings.intervalMs, () => this.beat())
-    this.repeat(REAP_MS, () => this.reap())
-    this.repeat(GOSSIP_MS, () => this.gossipRound())
+    this.repeat(this.tickMs, () => this.reap())
+    this.repeat(this.tickMs, () => this.gossipRound())
   }
 
   receive(from: number, message: AkkaMessage): void {
@@ -147,7 +150,7 @@ export class AkkaNode implements Process<AkkaMessage> {
     this.gossip()
     if (!isSeenByMinority()) return
     for (const third of [1, 2])
-      this.port.after((third * GOSSIP_MS) / 3, () => {
+      this.port.after((third * this.tickMs) / 3, () => {
         if (isSeenByMinority()) this.gossip()
       })
   }

@@ -32,7 +32,15 @@ const CONDITIONS: Readonly<Record<ShippedCondition, Condition>> = {
       testbed.cut(subject, 0)
     },
   },
-  'process pauses': { disturb: stalls('freeze') },
+  'process pauses': {
+    disturb: stalls('freeze'),
+    fail: (testbed) => {
+      // Rapid removes a node that it reports, so that node cannot be expected to detect the failure.
+      for (let node = 0; node < STALLS.count; node++)
+        if (testbed.meter.isReported(node)) testbed.meter.impair(node)
+      losePower(testbed)
+    },
+  },
   'blocked application': {
     disturb: stalls('blockLoop'),
     fail: (testbed) => {
@@ -47,7 +55,7 @@ export function shipped(quick: boolean): Experiment[] {
     scenario: SHIPPED.id,
     parameters: { condition },
     size: SHIPPED.nodes,
-    runs: quick ? 15 : 60,
+    runs: quick ? 10 : 60,
     levels: ['cluster'],
     happen: (testbed, random) => {
       const { disturb, fail = losePower } = CONDITIONS[condition]
@@ -70,7 +78,10 @@ function stalls(how: 'freeze' | 'blockLoop'): NonNullable<Condition['disturb']> 
   return (testbed, random) => {
     for (let node = 0; node < count; node++) {
       const forMs = minMs + (maxMs - minMs) * random()
-      testbed.clock.schedule(node * everyMs + 1000 * random(), () => testbed[how](node, forMs))
+      testbed.clock.schedule(node * everyMs + 1000 * random(), () => {
+        testbed.meter.markStall()
+        testbed[how](node, forMs)
+      })
     }
   }
 }
