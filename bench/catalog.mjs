@@ -32,6 +32,10 @@ export const GROUPS = {
   },
   'failure detection': {
     accuracy: ['dist/cli/main.js accuracy', 'detectors and protocols on the same faults'],
+    'real-agents': [
+      `${ACCURACY}/real-agents/main.mjs`,
+      'real skein and Serf agents against their simulation',
+    ],
     'detector-speed': [`${ACCURACY}/speed.mjs`, 'heartbeats replayed per second'],
     'beat-cost': [`${ACCURACY}/beat-cost.mjs`, 'native cost of one heartbeat'],
     coverage: [`${ACCURACY}/coverage.mjs`, 'how often the confidence bounds hold'],
