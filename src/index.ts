@@ -137,6 +137,7 @@ export type { Shape, StandardSchema } from './messaging/codecs/shape.js'
 export type { MessageStreamHandler, StreamSource } from './messaging/codecs/typed-stream.js'
 export type { Call, Interceptor } from './messaging/dispatch/interceptors.js'
 export type { MessagingEvent } from './messaging/endpoint.js'
+export type { HandleOptions, RetryOptions } from './messaging/flow/handle-options.js'
 export type { MessageHeaders } from './messaging/headers.js'
 export type {
   BorrowedBytes,

@@ -427,6 +427,7 @@ export class MemberNode extends NodeEvents implements Membership {
       reach: this.#messaging,
       meter: this.#messaging.meter,
       pools: this.#messaging.pools,
+      flow: this.topics.flow,
       clock,
       random,
       logger,

@@ -5,6 +5,7 @@ import type { Uid } from '../core/model/address.js'
 import type { Affiliation, ClusterState, Member, ReportedDate } from '../core/model/model.js'
 import type { Payload } from '../messaging/bytes.js'
 import type { CallMeter } from '../messaging/call-meter.js'
+import type { FlowControl } from '../messaging/flow/flow-control.js'
 import type {
   Handler,
   MessageStream,
@@ -63,6 +64,7 @@ export interface ServiceRuntime {
   /** What the node's routers have learned. */
   readonly pools?: Pools
   readonly meter?: CallMeter
+  readonly flow: FlowControl
   readonly clock: ShellClock
   /** From 0 to 1. */
   readonly random: () => number

@@ -4,9 +4,11 @@
  * size and time limits therefore neither fails at the outbox limit nor takes the outbox away from other
  * traffic.
  */
+
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Uid } from '../core/model/address.js'
 import { isSkeinError, SkeinError } from '../errors.js'
+import { outboxesOf } from '../messaging/messenger.js'
 import type { Cluster } from '../node/skein-node.js'
 import { bindContext } from '../platform/async-context.js'
 import { FRAMEWORK_LIMITS as LIMITS } from './limits.js'
@@ -54,7 +56,7 @@ function openQueue(cluster: Cluster, to: Uid): PeerQueue {
 /** True if the peer's outbox is above its high-water mark. If the peer is gone, the next send reports that. */
 export function isCongested(cluster: Cluster, to: Uid): boolean {
   try {
-    return cluster.peer(to).writableNeedDrain
+    return outboxesOf(cluster.peer(to)).writableNeedDrain
   } catch (error) {
     if (isSkeinError(error)) return false
     throw error
@@ -63,7 +65,7 @@ export function isCongested(cluster: Cluster, to: Uid): boolean {
 
 /** Resolves when the peer is no longer congested. */
 export async function drained(cluster: Cluster, to: Uid): Promise<void> {
-  if (isCongested(cluster, to)) await cluster.peer(to).drain()
+  if (isCongested(cluster, to)) await outboxesOf(cluster.peer(to)).drain()
 }
 
 export function isOutboxFull(error: unknown): boolean {

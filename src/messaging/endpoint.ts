@@ -104,6 +104,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
       ports.onRead?.(socket)
     }
     this.backlog = backlog
+    if (!isSystem) topics.flow.onOpen(this)
     this.plane = new DataPlane(options, { ...ports, onRead }, transport, this)
     this.expired = new ExpiredRequests({
       nowMs: () => this.plane.nowMs(),
@@ -324,6 +325,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     timeoutMs: number,
   ): Promise<void> {
     this.expired.flush()
+    this.topics.flow.onClose(this)
     for (const inbox of this.departed) inbox.end('closed')
     return new Promise((resolve) => {
       const timer = schedule(timeoutMs, () => this.plane.stop())

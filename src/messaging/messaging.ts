@@ -7,10 +7,12 @@
  * later message can overtake them. A message that cannot be confirmed as delivered is reported as a dead
  * letter.
  */
+
 import type { Payload } from './bytes.js'
 import type { TypedStream } from './codecs/codec-messaging.js'
 import type { Fixed, Handleable, MessageHandler, Sendable } from './codecs/message-type.js'
 import type { MessageStreamHandler, StreamSource } from './codecs/typed-stream.js'
+import type { HandleOptions } from './flow/handle-options.js'
 import type { MessageHeaders } from './headers.js'
 import type { ListenOptions, Registration } from './registration.js'
 import type {
@@ -57,11 +59,11 @@ export interface Peer {
    * `_CLOSED`.
    */
   stream(topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream
-  /** True while the outbox is above its high-water mark. */
+  /** True while the outbox is above its high-water mark, or the queue that got the latest message is behind. */
   readonly writableNeedDrain: boolean
   /**
    * Resolves at once unless `writableNeedDrain` is true. Otherwise resolves when the outbox has fallen to its
-   * low-water mark, or its messages have become dead letters.
+   * low-water mark and that queue has room, or the messages have become dead letters.
    */
   drain(): Promise<void>
 }
@@ -117,13 +119,13 @@ export interface Messaging<To> {
     type: Handleable<In, Answered>,
     // `NoInfer` wraps the whole function type. On the return type alone, it would widen returned literals.
     handler: NoInfer<MessageHandler<In, Answered>>,
-    options?: ListenOptions,
+    options?: HandleOptions,
   ): Registration
   /**
    * Registers the handler of a topic and returns a function that removes it. A synchronous `handler` only
    * borrows its bytes; see `copyBytes`. Throws `ERR_SKEIN_INVALID_OPTION` if the topic already has a handler.
    */
-  handle(topic: string, handler: Handler, options?: ListenOptions): Registration
+  handle(topic: string, handler: Handler, options?: HandleOptions): Registration
   /** Registers the stream handler of a `message()` type. An invalid input throws in its read loop. */
   handleStream<In, Answered>(
     type: Handleable<In, Answered>,
@@ -175,7 +177,7 @@ export interface ByteMessaging<To> {
   /** Returns a handle to one peer, for repeated sends and for back-pressure. */
   peer(to: To): BytePeer
   /** Registers the handler of a topic, which receives borrowed bytes. Returns a function that removes it. */
-  handle(topic: string, handler: ByteHandler): () => void
+  handle(topic: string, handler: ByteHandler, options?: HandleOptions): () => void
   /** Registers the stream handler of a topic. Returns a function that removes it. */
   handleStream(topic: string, handler: ByteStreamHandler): () => void
 }

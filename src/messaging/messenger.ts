@@ -3,6 +3,7 @@
  * `PeerLink`.
  */
 
+import { Reader } from '../options/reader.js'
 import type { Payload } from './bytes.js'
 import { checkRequest, checkSend, checkStream } from './call-options.js'
 import { type AnyMessageType, handlerOf, type MessageHandler, typeOf } from './codecs/message-type.js'
@@ -11,6 +12,7 @@ import { type MessageStreamHandler, openStream, streamHandlerOf } from './codecs
 import type { Interceptor } from './dispatch/interceptors.js'
 import { isSystemTopic, type TopicTable } from './dispatch/topics.js'
 import { about } from './failures.js'
+import { HANDLE_NAMES, type HandleOptions, readHandleOptions } from './flow/handle-options.js'
 import type {
   Handler,
   Messaging,
@@ -89,13 +91,17 @@ export abstract class Messenger<To> implements Messaging<To> {
     return link.association.ended === undefined
   }
 
-  handle(topic: AnyTopic, handler: MessageHandler<never, unknown>, options?: ListenOptions): Registration {
-    const signal = signalOf(options)
+  handle(
+    topic: AnyTopic,
+    handler: MessageHandler<never, unknown>,
+    options: HandleOptions = {},
+  ): Registration {
+    const { signal, ...settings } = readHandleOptions(new Reader(options, '', HANDLE_NAMES))
     if (typeof topic === 'string')
-      return registered(() => this.#topics.handle(topic, handler as Handler), signal)
+      return registered(() => this.#topics.handle(topic, handler as Handler, settings), signal)
     const type = typeOf(topic)
     const typed = handlerOf(type, handler as MessageHandler<unknown, unknown>)
-    return registered(() => this.#topics.handle(type.topic, typed), signal)
+    return registered(() => this.#topics.handle(type.topic, typed, settings), signal)
   }
 
   handleStream(
@@ -177,6 +183,10 @@ class NamedPeer<To> implements Peer {
     return this.#link.association.ended === undefined ? this.#link.drain() : Promise.resolve()
   }
 
+  static outboxesOf(peer: Peer): Pick<Peer, 'writableNeedDrain' | 'drain'> {
+    return #link in peer ? peer.#link.outboxes : peer
+  }
+
   #current(topic: string): PeerLink {
     try {
       if (!this.#isCurrent(this.#link)) this.#link = this.#resolve(this.#to)
@@ -186,3 +196,6 @@ class NamedPeer<To> implements Peer {
     }
   }
 }
+
+/** The back-pressure of a new `Peer` handle, without that of the handler that last got a message. */
+export const { outboxesOf } = NamedPeer

@@ -81,6 +81,7 @@ export interface Link extends AssociationClient<Topic> {
     | 'arrivals'
     | 'linked'
     | 'hasSocket'
+    | 'hasFlag'
     | 'gatedUntilMs'
     | 'lacksDescriptors'
     | 'lookupFailure'

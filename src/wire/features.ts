@@ -36,6 +36,8 @@ export const FEATURES = {
   savedChanges: { since: '0.4.0', sign: 'handler', topic: FEATURES_TOPIC },
   entityCommands: { since: '0.5.0', sign: 'field', field: '`rows` in the response to a shard query' },
   unitTenures: { since: '0.5.0', sign: 'field', field: '`tenure` in the owner record of a unit' },
+  flowControl: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.flowControl },
+  sessionFailures: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.sessionFailures },
 } as const satisfies Record<string, Sign & { readonly since: Release }>
 
 export type Feature = keyof typeof FEATURES

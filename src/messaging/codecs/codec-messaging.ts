@@ -1,6 +1,7 @@
 /** `withCodec`: wraps a byte messaging API so that it sends and receives values. */
 
 import { readsAtOnce } from '../dispatch/lending.js'
+import type { HandleOptions } from '../flow/handle-options.js'
 import { NO_HEADERS } from '../headers.js'
 import type {
   ByteContext,
@@ -60,7 +61,7 @@ export interface TypedMessaging<To, In, Out> {
    * Registers a handler and returns a function that removes it. A result of `undefined` is sent as zero
    * bytes.
    */
-  handle(topic: string, handler: TypedHandler<In, Out>): () => void
+  handle(topic: string, handler: TypedHandler<In, Out>, options?: HandleOptions): () => void
   /** Registers a stream handler that reads and yields values. Returns a function that removes it. */
   handleStream(topic: string, handler: TypedStreamHandler<In, Out>): () => void
 }
@@ -106,7 +107,7 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
     return new DecodedStream(this.#messaging.stream(to, topic, chunks, options), this.#responseCodec, topic)
   }
 
-  handle(topic: string, handler: TypedHandler<In, Out>): () => void {
+  handle(topic: string, handler: TypedHandler<In, Out>, options?: HandleOptions): () => void {
     const encode = (answer: Out | undefined | void): Uint8Array | undefined =>
       answer === undefined ? undefined : encodeValue(this.#responseCodec, topic, answer as Out)
     const byteHandler = (bytes: Uint8Array, context: ByteContext) => {
@@ -116,6 +117,7 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
     return this.#messaging.handle(
       topic,
       this.#requestCodec.borrows === false ? readsAtOnce(byteHandler) : byteHandler,
+      options,
     )
   }
 

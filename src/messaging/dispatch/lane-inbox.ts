@@ -41,6 +41,7 @@ export interface DispatchingLink extends Link {
   readonly messages: InboundMessages
   readonly inbound: InboundRequests
   readonly streams: StreamTable
+  readonly flows: { onQuery(body: Uint8Array): void }
   readonly isDrainAwaited: boolean
 }
 
@@ -247,6 +248,7 @@ export class LaneInbox implements Work {
    */
   private skipsQueue(kind: number, flags: number, topic: Topic | undefined, correlation: number): boolean {
     const { link } = this
+    if (kind === DataKind.flowQuery) return false
     const hasTopic = kind === MESSAGE || kind === REQUEST || kind === DataKind.streamOpen
     if (!hasTopic) return link.streams.topicOf(flags, correlation)?.startsWith(RESERVED_TOPICS) === true
     if (topic === undefined || !waitsInBacklog(topic.name)) return true
@@ -284,6 +286,7 @@ export class LaneInbox implements Work {
         hasWaited,
       )
     else if (kind === MESSAGE) isAsync = link.messages.onMessage(name, topic, bytes, from, to, headers)
+    else if (kind === DataKind.flowQuery) return link.flows.onQuery(bytes.subarray(from, to))
     else link.streams.onFrame(kind, flags, topic, correlation, bytes, from, to, headers)
     if (isAsync) this.pace.onStarted(topic ?? (kind === DataKind.streamData ? STREAM_DATA : STREAM_END))
   }

@@ -4,6 +4,10 @@ import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import { CallMeter } from '../call-meter.js'
+import { FlowControl } from '../flow/flow-control.js'
+import type { HandlerSettings } from '../flow/handle-options.js'
+import { HandlerQueue } from '../flow/handler-queue.js'
+import { withRetry } from '../flow/session-retry.js'
 import type { Handler, StreamHandler, Topic } from '../types.js'
 import { EarlyArrivals } from './early-arrivals.js'
 import { Interceptors } from './interceptors.js'
@@ -61,6 +65,9 @@ export class TopicTable {
   readonly meter = new CallMeter(() => this.wrapAll())
   /** The async handlers that no open request or stream accounts for. */
   readonly running = new RunningWork()
+  readonly flow = new FlowControl(this.running, this.interceptors)
+  /** Applies the options of each handler that has some, around its interceptors. */
+  private readonly outermost = new Map<string, (inner: Handler) => Handler>()
   private readonly handled = new Map<string, Topic>()
   /** The handlers as registered, without interceptors. */
   private readonly handlers = new Map<string, Handler>()
@@ -133,11 +140,25 @@ export class TopicTable {
     this.early = undefined
   }
 
-  handle(name: string, handler: Handler): () => void {
+  handle(name: string, handler: Handler, { concurrency, retry }: HandlerSettings = {}): () => void {
     const topic = this.claim(name, 'handler', handler)
     this.handlers.set(name, handler)
+    const queue =
+      concurrency === undefined
+        ? undefined
+        : new HandlerQueue(this.flow, { topic: name, concurrency }, handler)
+    const outermost = (inner: Handler) => {
+      if (queue !== undefined) queue.handler = inner
+      const queued = queue?.push ?? inner
+      return retry === undefined ? queued : withRetry(queued, retry)
+    }
+    if (queue !== undefined || retry !== undefined) this.outermost.set(name, outermost)
     this.wrap(topic)
-    return () => this.release(topic, this.handlers, handler)
+    return () => {
+      if (this.outermost.get(name) === outermost) this.outermost.delete(name)
+      this.release(topic, this.handlers, handler)
+      queue?.close()
+    }
   }
 
   handleStream(name: string, handler: StreamHandler): () => void {
@@ -167,7 +188,8 @@ export class TopicTable {
     const handler = this.handlers.get(name)
     const streamHandler = this.streamHandlers.get(name)
     const isIntercepted = this.interceptors.isOn && isApplicationTopic(name)
-    topic.handler = handler && this.wrapped(name, handler)
+    const inner = handler && this.wrapped(name, handler)
+    topic.handler = inner && (this.outermost.get(name)?.(inner) ?? inner)
     topic.streamHandler =
       isIntercepted && streamHandler ? this.interceptors.aroundStream(streamHandler) : streamHandler
   }

@@ -4,7 +4,6 @@
  */
 
 import { SkeinError } from '../../errors.js'
-import { utf8BytesMax } from '../../platform/utf8.js'
 import type { Association, AssociationEnd } from '../../transport/data/association.js'
 import type { Lane, LaneFault, RunReceiver } from '../../transport/data/lane.js'
 import type { UnackedFrame } from '../../transport/data/unacked-frames.js'
@@ -27,8 +26,8 @@ import {
   unreachableError,
   unsentAtEnd,
 } from '../failures.js'
+import { PeerFlows } from '../flow/peer-flows.js'
 import { decodeHeaders, encodeHeaders, type MessageHeaders, stringifyHeaders } from '../headers.js'
-import { MESSAGING_LIMITS } from '../limits.js'
 import type { LinkEndpoint, Refusal } from '../ports.js'
 import { encodeErrorDetails } from '../remote-error.js'
 import { InboundRequests } from '../requests/inbound-requests.js'
@@ -37,6 +36,8 @@ import { requestChannel } from '../requests/request-tracing.js'
 import { StreamTable } from '../streams/streams.js'
 import type { MessageStream, RequestOptions, Sender, SendOptions, StreamOptions } from '../types.js'
 import { DeadLetterBox, reportedTopic } from './dead-letters.js'
+import { inPlaceBytesMax } from './in-place.js'
+import { OutboxDrain } from './outbox-drain.js'
 import { Transfers } from './transfers.js'
 
 const {
@@ -49,15 +50,6 @@ const {
 } = DataKind
 const NO_BYTES = new Uint8Array(0)
 
-/** Above any frame size, and a small integer, which keeps the fast path free of floating point. */
-const NEEDS_GENERAL_PATH = 2 ** 29
-
-/** An upper bound on the size of a payload, if the fast path can write it. */
-function inPlaceBytesMax(payload: Payload): number {
-  if (typeof payload !== 'string') return payload instanceof Uint8Array ? payload.length : NEEDS_GENERAL_PATH
-  return payload.length <= MESSAGING_LIMITS.inPlaceTextLengthMax ? utf8BytesMax(payload) : NEEDS_GENERAL_PATH
-}
-
 export class PeerLink implements DispatchingLink {
   readonly requests: OutboundRequests
   /** True if the peer responds to other members but not to this node, and no relay is available. */
@@ -68,7 +60,8 @@ export class PeerLink implements DispatchingLink {
   private lazyInbound: InboundRequests | undefined
   private lazyTransfers: Transfers | undefined
   private lazyStreams: StreamTable | undefined
-  private drainWaiters: (() => void)[] = []
+  private lazyFlows: PeerFlows | undefined
+  readonly outboxes: OutboxDrain = new OutboxDrain(this)
   private letters: DeadLetterBox | undefined
   /** The cached value of `sender`. */
   private cachedSender: Sender | undefined
@@ -105,6 +98,11 @@ export class PeerLink implements DispatchingLink {
     return this.lazyStreams
   }
 
+  get flows(): PeerFlows {
+    this.lazyFlows ??= new PeerFlows(this)
+    return this.lazyFlows
+  }
+
   lane(name: DataLane): Lane<Topic> {
     return this.association.laneOf(name) ?? this.endpoint.plane.lane(this.association, name)
   }
@@ -119,10 +117,10 @@ export class PeerLink implements DispatchingLink {
   send(topic: string, bytes: Payload, options?: SendOptions): boolean {
     const { endpoint } = this
     const isPlain = options === undefined && !endpoint.topics.interceptors.isOn && !endpoint.plane.isClosing
-    if (!isPlain || !this.postFast(MESSAGE, topic, 0, bytes, 0))
+    if (!isPlain || this.lazyFlows !== undefined || !this.postFast(MESSAGE, topic, 0, bytes, 0))
       return this.sendGeneral(topic, bytes, options)
     endpoint.counters.messagesOut += 1
-    return !this.writableNeedDrain
+    return !this.outboxes.writableNeedDrain
   }
 
   private sendGeneral(topic: string, bytes: Payload, options: SendOptions | undefined): boolean {
@@ -134,7 +132,8 @@ export class PeerLink implements DispatchingLink {
   sendNow(topic: string, bytes: Payload, options: SendOptions | undefined): boolean {
     try {
       this.refuseIfClosing('send')
-      this.post(MESSAGE, topic, 0, bytes, options)
+      if (this.lazyFlows === undefined) this.post(MESSAGE, topic, 0, bytes, options)
+      else this.lazyFlows.post(topic, bytes, options)
     } catch (error) {
       throw about(error, this.sender, topic, false)
     }
@@ -177,10 +176,7 @@ export class PeerLink implements DispatchingLink {
   }
 
   get writableNeedDrain(): boolean {
-    const { highWaterBytes } = this.endpoint.options
-    const { ordinary } = this.association
-    if (ordinary !== undefined && ordinary.outbox.unsentBytes > highWaterBytes) return true
-    return this.waitingBytes > highWaterBytes
+    return this.outboxes.writableNeedDrain || this.lazyFlows?.latest?.needsDrain === true
   }
 
   /** True if a request or stream depends on the peer. */
@@ -193,7 +189,7 @@ export class PeerLink implements DispatchingLink {
   }
 
   get isDrainAwaited(): boolean {
-    return this.drainWaiters.length > 0
+    return this.outboxes.isAwaited
   }
 
   get isBusy(): boolean {
@@ -219,8 +215,8 @@ export class PeerLink implements DispatchingLink {
   }
 
   drain(): Promise<void> {
-    if (!this.writableNeedDrain) return Promise.resolve()
-    return new Promise((resolve) => this.drainWaiters.push(resolve))
+    const flow = this.lazyFlows?.latest
+    return flow?.needsDrain === true ? this.outboxes.drain().then(() => flow.drain()) : this.outboxes.drain()
   }
 
   /** Queues a message, request or response and returns the lane used. If it throws, nothing was queued. */
@@ -372,6 +368,10 @@ export class PeerLink implements DispatchingLink {
         return this.streams.onFrame(kind, flags, topic, correlation, bytes, from, to, headers)
       case DataKind.chunk:
         return this.onChunk(lane, flags, topic, correlation, bytes, from, to, headers)
+      case DataKind.flowReport:
+        return this.flows.onReport(bytes.subarray(from, to))
+      case DataKind.flowNotice:
+        return this.flows.onNotice(bytes.subarray(from, to))
       case HEADERS:
         return this.onHeaders(lane.name, decodeHeaders(bytes, from, to))
       default:
@@ -495,13 +495,8 @@ export class PeerLink implements DispatchingLink {
     this.wakeInboxes()
   }
 
-  /** Resolves the pending `drain` calls if both lanes are at or below the low-water mark. */
   releaseIfLow(): void {
-    if (this.drainWaiters.length === 0) return
-    const { lowWaterBytes } = this.endpoint.options
-    if ((this.association.ordinary?.outbox.unsentBytes ?? 0) > lowWaterBytes) return
-    if (this.waitingBytes > lowWaterBytes) return
-    this.releaseDrain()
+    this.outboxes.releaseIfLow()
   }
 
   onPeerReset(lane: Lane<Topic>): void {
@@ -577,17 +572,12 @@ export class PeerLink implements DispatchingLink {
     this.lazyInbound?.abortAll()
     for (const inbox of this.inboxes()) inbox.end(reason)
     this.requests.end((what) => endError(this.sender, reason, what))
-    this.releaseDrain()
+    this.lazyFlows?.end(reason)
+    this.outboxes.release()
     this.closeLetters()
   }
 
   onFault(lane: Lane<Topic>, reason: LaneFault): void {
     this.endpoint.laneRejected(this.sender, lane.name, reason)
-  }
-
-  private releaseDrain(): void {
-    const waiters = this.drainWaiters
-    this.drainWaiters = []
-    for (const resolve of waiters) resolve()
   }
 }

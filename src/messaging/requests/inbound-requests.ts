@@ -58,7 +58,8 @@ export class InboundRequests {
     const topic = named!.name
     if (!hasWaited && endpoint.refusesWhileLeaving(link) && !topic.startsWith(RESERVED_TOPICS))
       return this.refuse(correlation, FailureCode.noHandler, 'it is leaving the cluster')
-    if (this.runningHandlers >= MESSAGING_LIMITS.inboundRequestsMax)
+    const excess = this.runningHandlers - MESSAGING_LIMITS.inboundRequestsMax
+    if (excess >= 0 && excess >= endpoint.topics.flow.waitingRequests)
       return this.refuse(correlation, FailureCode.busy, 'too many requests of one peer are being handled')
     const context = new InboundContext(link.sender, topic, lane, true, headers, deadlineMs)
     return this.begin(handler, correlation, context, endpoint.views.view(bytes, from, to) as BorrowedBytes)

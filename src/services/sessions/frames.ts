@@ -7,6 +7,7 @@
  * - batch: `epoch 4 | base 6 | first 6 | count 4 | transmission 4 | ack 28 | entries`. The `ack` slot can
  *   carry an ack for a session in the opposite direction.
  * - ack: `epoch 4 | handled 6 | arrived 6 | transmission 4 | refused 6 + 6 | (from 6 | to 6)*`.
+ * - failed: `count 4 | (from 6 | to 6)* | ack frame`. An ack with the messages whose handler threw.
  * - unknown: `epoch 4`. The receiver does not know the session. Epoch 0 means that another node owns it.
  * - end: `epoch 4`. The sender has closed the session.
  *
@@ -16,7 +17,7 @@
  */
 import { SESSION_LIMITS } from './limits.js'
 
-export const FrameKind = { hello: 1, welcome: 2, batch: 3, ack: 4, unknown: 5, end: 6 } as const
+export const FrameKind = { hello: 1, welcome: 2, batch: 3, ack: 4, unknown: 5, end: 6, failed: 7 } as const
 
 /** Flag of a hello: a later incarnation of the sender may resume the session. */
 const DURABLE = 1
@@ -48,6 +49,8 @@ export interface Ack {
   readonly transmission: number
   /** Messages that no handler accepted, or [0, 0]. Repeated until the sender's `base` has passed them. */
   readonly refused: Range
+  /** Handled messages whose handler threw, in ascending order. Repeated like `refused`. */
+  readonly failed?: readonly Range[]
   /** Selective acks: the ranges that arrived after a gap, in ascending order. */
   readonly ranges: readonly Range[]
 }
@@ -108,7 +111,16 @@ export function ackFrame(ack: Ack): Buffer {
   at = frame.writeUInt32LE(ack.transmission, at)
   for (const sequence of [...ack.refused, ...ack.ranges.flat()])
     at = frame.writeUIntLE(sequence, at, SEQUENCE_BYTES)
-  return frame
+  if (ack.failed === undefined) return frame
+  const head = newFrame(
+    FrameKind.failed,
+    ack.session,
+    BODY_AT + ack.failed.length * RANGE_BYTES,
+    ack.failed.length,
+  )
+  at = BODY_AT
+  for (const sequence of ack.failed.flat()) at = head.writeUIntLE(sequence, at, SEQUENCE_BYTES)
+  return Buffer.concat([head, frame])
 }
 
 /** Writes the header in front of the entries, with an empty ack slot. */
@@ -162,6 +174,8 @@ export function readFrame(borrowed: Uint8Array): Frame | undefined {
       return readBatch(bytes, session, epoch)
     case FrameKind.ack:
       return readAck(bytes, session, epoch)
+    case FrameKind.failed:
+      return readFailed(bytes, epoch)
     case FrameKind.unknown:
       return length === BODY_AT ? { kind: 'unknown', session, epoch } : undefined
     case FrameKind.end:
@@ -225,6 +239,17 @@ function readAck(bytes: Buffer, session: string, epoch: number): Frame | undefin
   }
   if (handled > arrived || refused[0] > refused[1] || refused[1] > handled) return undefined
   return { kind: 'ack', session, epoch, handled, arrived, transmission, refused, ranges }
+}
+
+function readFailed(bytes: Buffer, count: number): Frame | undefined {
+  const ackAt = BODY_AT + count * RANGE_BYTES
+  if (count > SESSION_LIMITS.failedRangesMax || bytes[ackAt] !== FrameKind.ack) return undefined
+  const ack = readFrame(bytes.subarray(ackAt))
+  if (ack?.kind !== 'ack') return undefined
+  const failed = Array.from({ length: count }, (_, index) => rangeAt(bytes, BODY_AT + index * RANGE_BYTES))
+  return failed.every(([from, to]) => from > 0 && from <= to && to <= ack.handled)
+    ? { ...ack, failed }
+    : undefined
 }
 
 function sequenceAt(bytes: Buffer, at: number): number {

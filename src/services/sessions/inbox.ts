@@ -71,8 +71,11 @@ export class Inbox implements ReceiverPorts {
       receiver.isEnding = false
       receiver.incoming.onHello(from.uid, this.lastEpoch, isDurable)
     } else this.open(from, session, base, isDurable)
-    const { epoch, handled } = this.entries.get(session)!.receiver.incoming
-    this.ports.send(from.uid, welcomeFrame(session, epoch, handled))
+    const { receiver } = this.entries.get(session)!
+    const { incoming } = receiver
+    receiver.reportsFailures = this.ports.readsFailures?.(from.uid) ?? true
+    if (!receiver.reportsFailures) incoming.forgetFailures()
+    this.ports.send(from.uid, welcomeFrame(session, incoming.epoch, incoming.resumesAfter))
   }
 
   onBatch(from: Sender, batch: FrameOf<'batch'>): void {
@@ -85,7 +88,7 @@ export class Inbox implements ReceiverPorts {
     const { incoming } = entry.receiver
     if (incoming.from !== from.uid) return
     if (incoming.epoch !== epoch) {
-      this.ports.send(from.uid, welcomeFrame(session, incoming.epoch, incoming.handled))
+      this.ports.send(from.uid, welcomeFrame(session, incoming.epoch, incoming.resumesAfter))
       return
     }
     if (!areEntries(bytes, at, bytes.length, count)) {
@@ -94,6 +97,7 @@ export class Inbox implements ReceiverPorts {
     }
     const delivery = incoming.take(batch, this.ports.clock.nowMs())
     if (delivery !== undefined) entry.receiver.run(delivery, delivery.bytes === bytes)
+    else if (entry.receiver.awaitsSender) entry.receiver.resume()
     this.ackAndCleanUp(entry)
   }
 

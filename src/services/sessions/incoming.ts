@@ -41,6 +41,8 @@ export class Incoming {
   private readonly outOfOrder: Held[] = []
   private isDelivering = false
   private refused = NO_RANGE
+  /** Messages whose handler threw, until the sender's `base` has passed them. */
+  private failed: [number, number][] = []
   private unackedBytes = 0
   /** The last message before the sender asked for an ack. It is acknowledged as soon as it is handled. */
   private ackRequestedFor: number | undefined
@@ -52,7 +54,7 @@ export class Incoming {
     public from: Uid,
     public epoch: number,
     public isDurable: boolean,
-    base: number,
+    private base: number,
     /** The buffered bytes of all inbound sessions of this node. */
     private readonly all: { bytes: number },
   ) {
@@ -67,7 +69,26 @@ export class Incoming {
 
   /** True if the ack has no ranges or refusals, so that it fits the slot of a batch. */
   get canPiggyback(): boolean {
-    return this.refused === NO_RANGE && this.outOfOrder.length === 0
+    return this.refused === NO_RANGE && this.failed.length === 0 && this.outOfOrder.length === 0
+  }
+
+  get hasUnconfirmedRefusal(): boolean {
+    return this.refused !== NO_RANGE
+  }
+
+  get hasRoomForFailure(): boolean {
+    return this.failed.length < SESSION_LIMITS.failedRangesMax
+  }
+
+  /** The position for a welcome. It stops before the messages whose fate only an ack can tell. */
+  get resumesAfter(): number {
+    const firsts = [this.refused[0], this.failed[0]?.[0] ?? 0].filter((first) => first > 0)
+    return Math.min(this.handled + 1, ...firsts) - 1
+  }
+
+  /** Whether the sender has dropped this message, for example because it has expired. */
+  isDropped(sequence: number): boolean {
+    return sequence < this.base
   }
 
   /** Handles a repeated hello, which may come from a new incarnation. */
@@ -86,8 +107,10 @@ export class Incoming {
    */
   take(batch: ArrivedBatch, nowMs: number): Delivery | undefined {
     if (batch.transmission > this.lastTransmission) this.lastTransmission = batch.transmission
+    this.base = Math.max(this.base, batch.base)
     const [, refusedTo] = this.refused
     if (refusedTo > 0 && batch.base > refusedTo) this.refused = NO_RANGE
+    if (this.failed.length > 0) this.failed = this.failed.filter(([, to]) => to >= batch.base)
     if (batch.base > this.arrived + 1) this.skipTo(batch.base - 1)
     if (batch.count === 0) {
       this.ackRequestedFor = this.arrived
@@ -148,12 +171,26 @@ export class Incoming {
     return true
   }
 
+  /** Marks a message as handled, and tells the sender that its handler threw. */
+  fail(sequence: number, nowMs: number): void {
+    const last = this.failed.at(-1)
+    if (last?.[1] === sequence - 1) last[1] = sequence
+    else this.failed.push([sequence, sequence])
+    this.progress(sequence, nowMs)
+  }
+
+  /** For a sender that cannot read them, or is gone. */
+  forgetFailures(): void {
+    this.failed = []
+  }
+
   /** Builds an ack, and clears the ack deadline. */
   takeAck(): Ack {
     this.ackAtMs = Number.POSITIVE_INFINITY
     this.unackedBytes = 0
     const { session, epoch, handled, arrived, lastTransmission: transmission, refused } = this
-    return { session, epoch, handled, arrived, transmission, refused, ranges: this.ranges() }
+    const ack = { session, epoch, handled, arrived, transmission, refused, ranges: this.ranges() }
+    return this.failed.length === 0 ? ack : { ...ack, failed: this.failed }
   }
 
   private scheduleAck(atMs: number): void {

@@ -31,6 +31,8 @@ export const SESSION_LIMITS = {
   heldBytesTotalMax: 512 * 1024 * 1024,
   /** Selective ranges per ack. */
   rangesMax: 16,
+  /** Ranges of failed messages that the sender has not confirmed. At this many, delivery pauses. */
+  failedRangesMax: 1024,
   /** The receiver acknowledges after this many bytes, or else after `ackDelayMs`. */
   ackEveryBytes: 256 * 1024,
   ackDelayMs: 5,

@@ -202,15 +202,17 @@ export class Outgoing {
 
   private onAck(ack: Ack, nowMs: number): void {
     const { base } = this.outbox
-    const [from, to] = ack.refused
-    if (to >= base) {
-      this.release(from - 1)
-      this.reportLoss('unhandled', this.outbox.dropUpTo(to))
+    const ranges = [ack.refused, ...(ack.failed ?? [])].filter(([, to]) => to >= base)
+    for (const range of ranges.sort(([a], [b]) => a - b)) {
+      this.release(range[0] - 1)
+      const messages = this.outbox.dropUpTo(range[1])
+      if (range === ack.refused) this.reportLoss('unhandled', messages)
+      else this.effects.push({ type: 'failed', messages }, { type: 'progress' })
     }
     this.release(ack.handled)
     this.recountWindow()
-    // The receiver repeats the refusal until it sees the new `base`.
-    if (to >= base) this.sendBatch(undefined)
+    // The receiver repeats these ranges until it sees the new `base`.
+    if (ranges.length > 0) this.sendBatch(undefined)
     const isProgress = this.markArrived(ack) || this.outbox.base > base
     if (isProgress) this.timeouts = 0
     if (isProgress || this.sent === 0) this.armRetry(nowMs)

@@ -1,19 +1,22 @@
 /**
  * Delivers the messages of one inbound session to their handlers, one at a time. `Incoming` supplies them in
- * order. Delivery pauses while an async handler runs, this node is fenced, a topic has no handler yet, or
- * `resumeAfter` has not said where to start.
+ * order. Delivery pauses while an async handler runs, this node is fenced, a topic has no handler yet, a failed
+ * message waits for its retry, or `resumeAfter` has not said where to start.
  */
 
 import { isThenable } from '../../messaging/bytes.js'
 import { refusedIssues } from '../../messaging/codecs/invalid-message.js'
 import { type Turns, turnsOf } from '../../messaging/dispatch/backlog.js'
 import { RequestDeclined } from '../../messaging/failures.js'
+import { takeRetry, WorkUnfinished } from '../../messaging/flow/session-retry.js'
 import { type MessageHeaders, NO_HEADERS } from '../../messaging/headers.js'
-import type { BorrowedBytes, MessageContext, Sender } from '../../messaging/messaging.js'
+import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import type { BorrowedBytes, MessageContext, Sender, SessionPlace } from '../../messaging/messaging.js'
 import { ViewMaker } from '../../messaging/view-maker.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { sharedController } from '../../options/signals.js'
 import { share } from '../../platform/shared-buffers.js'
+import { backoffMs } from '../../time/delays.js'
 import { EntryReader } from './entries.js'
 import type { Delivery, Incoming } from './incoming.js'
 import { SESSION_LIMITS } from './limits.js'
@@ -44,6 +47,8 @@ const POSITION_UNKNOWN = -1
 const UNHANDLED: HandledTopic = { handler: undefined }
 
 class SessionContext implements MessageContext {
+  #place: SessionPlace | undefined
+
   constructor(
     readonly from: Sender,
     readonly topic: string,
@@ -63,14 +68,22 @@ class SessionContext implements MessageContext {
     return NEVER_ABORTED
   }
 
-  get session(): { readonly id: string; readonly sequence: number } {
-    return { id: this.id, sequence: this.sequence }
+  get session(): SessionPlace {
+    this.#place ??= { id: this.id, sequence: this.sequence }
+    return this.#place
   }
 }
 
 export class SessionReceiver {
   /** The sender has closed the session, or was removed. */
   isEnding = false
+  reportsFailures = true
+  /** Delivery pauses until the sender has confirmed the messages that have failed. */
+  awaitsSender = false
+  /** Set while the current message is being retried. */
+  private retry:
+    | { readonly context: SessionContext; readonly attempts: number; readonly atMs: number }
+    | undefined
   private delivery: Delivery | undefined
   private readonly reader = new EntryReader(Buffer.alloc(0), 0)
   private views = new ViewMaker()
@@ -78,7 +91,7 @@ export class SessionReceiver {
   private sequence = 0
   /** The current message has been read but not yet handled. */
   private isPending = false
-  /** The current message is to be rejected, because it is invalid or its subscriber has gone. */
+  /** The current message is to be rejected, because it is invalid, or has no subscriber or retry left. */
   private isDeclined = false
   private isBorrowed = false
   /** The promise of a handler or of `resumeAfter` is pending, or the session waits for its turn. */
@@ -154,6 +167,13 @@ export class SessionReceiver {
   private step(delivery: Delivery): boolean {
     const { reader } = this
     if (this.isDeclined) return this.rejectCurrent()
+    if (this.awaitsSender && !this.isConfirmed()) return this.pause(SESSION_LIMITS.retryMs)
+    if (this.retry !== undefined) {
+      // The sender has given the message up, or has moved it to another receiver.
+      if (this.isEnding || this.incoming.isDropped(this.sequence)) return this.abandonRetry()
+      const waitMs = this.retry.atMs - this.ports.clock.nowMs()
+      if (waitMs > 0) return this.pause(waitMs)
+    }
     if (!this.isPending) {
       reader.next()
       this.sequence += 1
@@ -176,14 +196,18 @@ export class SessionReceiver {
     this.isPending = false
     this.ports.counters.sessionMessagesIn += 1
     const view = this.views.view(reader.bytes, reader.from, reader.to) as BorrowedBytes
-    const context = new SessionContext(this.from, name, this.incoming.session, this.sequence)
+    const { retry } = this
+    this.retry = undefined
+    const attempts = (retry?.attempts ?? 0) + 1
+    const context =
+      retry?.context ?? new SessionContext(this.from, name, this.incoming.session, this.sequence)
     try {
       const result = handler(view, context)
       if (result === undefined || !isThenable(result)) return true
-      this.awaitHandler(result, context)
+      this.awaitHandler(result, context, attempts)
       return false
     } catch (error) {
-      this.failed(error, context)
+      this.failed(error, context, attempts)
       return true
     }
   }
@@ -201,12 +225,50 @@ export class SessionReceiver {
     return false
   }
 
-  private failed(error: unknown, { topic, from }: SessionContext): void {
+  private failed(error: unknown, context: SessionContext, attempts: number): void {
+    const { incoming, ports } = this
+    const { topic, from } = context
+    const nowMs = ports.clock.nowMs()
+    const policy = takeRetry(context.session)
     const isNotTaken = error instanceof RequestDeclined
-    this.isDeclined = isNotTaken || refusedIssues(error) !== undefined
-    this.isPending = this.isDeclined
-    if (isNotTaken) this.ports.notHandled(from, topic, this.reader.to - this.reader.from)
-    else this.ports.handlerFailed(topic, from, error)
+    this.isPending = true
+    if (isNotTaken || refusedIssues(error) !== undefined) this.isDeclined = true
+    else if (policy === undefined) {
+      this.isPending = false
+      if (this.reportsFailures) incoming.fail(this.sequence, nowMs)
+      this.awaitsSender = !incoming.hasRoomForFailure
+    } else if (attempts < policy.attempts) {
+      const atMs = nowMs + backoffMs(policy.backoffMinMs, policy.backoffMaxMs, attempts - 1)
+      this.retry = { context, attempts, atMs }
+      incoming.progress(this.sequence - 1, nowMs)
+    } else {
+      this.isDeclined = true
+      // Safety: after a crash, `resumeAfter` would skip this message if a later one had been committed.
+      this.awaitsSender = true
+    }
+    if (isNotTaken) ports.notHandled(from, topic, this.reader.to - this.reader.from)
+    else if (!(error instanceof WorkUnfinished)) ports.handlerFailed(topic, from, error)
+  }
+
+  private isConfirmed(): boolean {
+    const { incoming } = this
+    if (this.isEnding) incoming.forgetFailures()
+    this.awaitsSender = !this.isEnding && (incoming.hasUnconfirmedRefusal || !incoming.hasRoomForFailure)
+    return !this.awaitsSender
+  }
+
+  /** Returns false if the whole session is over. */
+  private abandonRetry(): boolean {
+    this.retry = undefined
+    this.isPending = false
+    // Safety: if this node committed a later message, the session's next receiver would skip this one.
+    if (this.isEnding) this.delivery = undefined
+    return !this.isEnding
+  }
+
+  private pause(delayMs: number): false {
+    this.ports.retry(this, delayMs)
+    return false
   }
 
   /** Rejects the current message as `unhandled`. Returns false while an earlier rejection is unconfirmed. */
@@ -220,17 +282,17 @@ export class SessionReceiver {
     return true
   }
 
-  private awaitHandler(result: PromiseLike<unknown>, context: SessionContext): void {
+  private awaitHandler(result: PromiseLike<unknown>, context: SessionContext, attempts: number): void {
     this.isBusy = true
     const finish = this.ports.handlerStarted?.(context.topic)
     const proceed = () => {
       finish?.()
       this.isBusy = false
-      if (!this.isDeclined) this.incoming.progress(this.sequence, this.ports.clock.nowMs())
+      if (!this.isPending) this.incoming.progress(this.sequence, this.ports.clock.nowMs())
       this.resume()
     }
     result.then(proceed, (error) => {
-      this.failed(error, context)
+      this.failed(error, context, attempts)
       proceed()
     })
   }
@@ -247,6 +309,7 @@ export class SessionReceiver {
     }
     this.waitsSinceMs = undefined
     this.isPending = false
+    this.retry = undefined
     if (this.unhandled.size >= SESSION_LIMITS.unhandledTopicsMax) this.unhandled.clear()
     this.unhandled.add(topic)
     this.ports.notHandled(this.from, topic, to - from)
@@ -303,11 +366,13 @@ export class SessionReceiver {
     this.ports.retry(this, SESSION_LIMITS.resendMaxMs)
   }
 
-  /** Copies the unhandled rest of a borrowed batch. */
+  /** Copies the unhandled rest of a borrowed batch, including a running message, which may need a retry. */
   private copyRest(): void {
     this.isBorrowed = false
     const { reader } = this
-    const from = this.isPending ? reader.from : reader.to
+    // A batch from the large lane owns its memory.
+    if (reader.bytes.length > MESSAGING_LIMITS.largeMessageBytes) return
+    const from = this.isPending || this.isBusy ? reader.from : reader.to
     reader.bytes = Buffer.from(reader.bytes.subarray(from))
     share(reader.bytes.buffer)
     reader.from -= from

@@ -317,6 +317,7 @@ export class ReliableSession implements Session, StoreOwner {
     for (const effect of effects) if (effect.type === 'send') this.owner.send(effect.to, effect.frame)
     for (const effect of effects) {
       if (effect.type === 'undelivered') this.reportDropped(effect.loss, effect.messages)
+      else if (effect.type === 'failed') this.emitDeadLetters('unhandled', effect.messages)
       else if (effect.type === 'store') this.store?.write()
       else if (effect.type === 'progress') this.progress()
       else if (effect.type === 'ended') this.end(effect.loss, effect.isKept)
@@ -341,10 +342,15 @@ export class ReliableSession implements Session, StoreOwner {
     for (const resolve of this.drainWaiters.splice(0)) resolve()
   }
 
-  private reportDropped(reason: SessionLoss, dropped: readonly DroppedMessage[]): void {
-    if (this.machine.isOver) this.lastLoss = reason
+  private emitDeadLetters(reason: SessionLoss, dropped: readonly DroppedMessage[]): Undelivered[] {
     const messages = dropped.map((message): Undelivered => ({ ...message, reason }))
     this.owner.undelivered(this.peer, reason, messages)
+    return messages
+  }
+
+  private reportDropped(reason: SessionLoss, dropped: readonly DroppedMessage[]): void {
+    if (this.machine.isOver) this.lastLoss = reason
+    const messages = this.emitDeadLetters(reason, dropped)
     const { onUndelivered } = this.options
     if (onUndelivered === undefined) return
     for (const message of messages) {

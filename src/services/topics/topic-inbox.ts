@@ -1,29 +1,44 @@
 /** Registers this node's subscriptions, and delivers incoming messages to them. */
+
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isThenable } from '../../messaging/bytes.js'
 import { refusedIssues } from '../../messaging/codecs/invalid-message.js'
-import { readsAtOnce } from '../../messaging/dispatch/lending.js'
+import { lendTo, readsAtOnce } from '../../messaging/dispatch/lending.js'
 import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
 import { RequestDeclined } from '../../messaging/failures.js'
+import type { HandlerSettings } from '../../messaging/flow/handle-options.js'
+import { HandlerQueue } from '../../messaging/flow/handler-queue.js'
+import { askForRetry, WorkUnfinished } from '../../messaging/flow/session-retry.js'
 import type {
   BorrowedBytes,
   DeadLetter,
   DeadLetterReason,
   MessageContext,
   Sender,
+  SessionPlace,
 } from '../../messaging/messaging.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { share } from '../../platform/shared-buffers.js'
 import { SERVICE_LIMITS } from './limits.js'
 import type { MemberEntries } from './member-entries.js'
-import { Subscribers, type TopicContext, type TopicHandler } from './subscribers.js'
+import { type Subscriber, Subscribers, type TopicContext, type TopicHandler } from './subscribers.js'
 import { readTopicFrame } from './topic-frame.js'
 import { NO_GROUP } from './topic-plan.js'
+
+interface Failure {
+  readonly error: unknown
+  readonly subscriber: Subscriber
+}
 
 export class TopicInbox {
   readonly #runtime: ServiceRuntime
   readonly #entries: MemberEntries<readonly string[]>
   readonly #subscribers = new Map<string, Subscribers>()
+  /** For a session message that is being retried: who is done with it, and whether one of those has failed. */
+  readonly #retried = new WeakMap<
+    SessionPlace,
+    { readonly done: Set<Subscriber | string>; readonly hasFailed: boolean }
+  >()
   #isListening = false
 
   constructor(runtime: ServiceRuntime, entries: MemberEntries<readonly string[]>) {
@@ -31,7 +46,39 @@ export class TopicInbox {
     this.#entries = entries
   }
 
-  subscribe(topic: string, handler: TopicHandler, group = NO_GROUP): () => void {
+  subscribe(
+    topic: string,
+    handler: TopicHandler,
+    { group, concurrency, retry }: HandlerSettings & { readonly group: string },
+  ): () => void {
+    if (concurrency === undefined)
+      return this.add(topic, { handler: lendTo(handler), group, retry, load: undefined })
+    const subscription = { group, reportedTopic: `${PUBLISHED_TOPIC}/${topic}` }
+    const queue = new HandlerQueue(this.#runtime.flow, { topic, concurrency, subscription }, handler)
+    try {
+      const remove = this.add(topic, { handler: queue.push as TopicHandler, group, retry, load: queue.load })
+      return () => {
+        remove()
+        queue.close()
+      }
+    } catch (error) {
+      queue.close()
+      throw error
+    }
+  }
+
+  /** Publishes a topic's groups. The marks of back-pressure (see `planOf`) are left out if they do not fit. */
+  announce(topic: string, subscribers = this.#subscribers.get(topic)!): void {
+    const groups = subscribers.groups()
+    try {
+      this.#entries.set(topic, [...groups, ...subscribers.pacedGroups()].slice(0, SERVICE_LIMITS.groupsMax))
+    } catch {
+      this.#entries.set(topic, groups)
+    }
+  }
+
+  add(topic: string, subscriber: Subscriber): () => void {
+    const { group } = subscriber
     const subscribers = this.#subscribers.get(topic) ?? new Subscribers()
     const { groupsMax } = SERVICE_LIMITS
     const groups = subscribers.groups()
@@ -41,9 +88,9 @@ export class TopicInbox {
         group,
         `one of the ${groupsMax} groups that this node already has in this topic, which is the limit`,
       )
-    const remove = subscribers.add(group, handler)
+    const remove = subscribers.add(subscriber)
     try {
-      this.#entries.set(topic, subscribers.groups())
+      this.announce(topic, subscribers)
     } catch (error) {
       remove()
       throw error
@@ -56,9 +103,7 @@ export class TopicInbox {
       if (isUnsubscribed) return
       isUnsubscribed = true
       remove()
-      const remainingGroups = subscribers.groups()
-      if (remainingGroups.length > 0 && !this.#entries.isOver)
-        return this.#entries.set(topic, remainingGroups)
+      if (subscribers.groups().length > 0 && !this.#entries.isOver) return this.announce(topic)
       this.#entries.delete(topic)
       this.#subscribers.delete(topic)
       this.#runtime.setSubscribers(topic, undefined)
@@ -69,7 +114,7 @@ export class TopicInbox {
   #listen(): void {
     if (this.#isListening) return
     this.#isListening = true
-    // `Subscribers` decides for each subscriber whether it needs a copy.
+    // `lendTo` decides for each subscriber whether it needs a copy.
     this.#runtime.cluster.handle(PUBLISHED_TOPIC, readsAtOnce(this.#receivePublished.bind(this)))
   }
 
@@ -92,17 +137,41 @@ export class TopicInbox {
     // The subscribers have unsubscribed while an asynchronous interceptor was running.
     if (handlers.length === 0) return Promise.reject(new RequestDeclined())
     if (context.session === undefined) return callEach(handlers, bytes, context, this.#reportFailure)
-    const errors: unknown[] = []
-    const conclude = () => {
-      // If no subscriber accepted the message, throw, so that the session reports it to the sender.
-      const refusal =
-        errors.length === handlers.length && errors.every(isUnhandled) ? errors.pop() : undefined
-      for (const error of errors) if (!(error instanceof RequestDeclined)) this.#reportFailure(error, context)
-      if (refusal !== undefined) throw refusal
-    }
-    return (
-      callEach(handlers, bytes, context, (error) => errors.push(error))?.then(conclude) ?? void conclude()
+    const done = this.#retried.get(context.session)?.done
+    const due = done === undefined ? handlers : handlers.filter((one) => !done.has(recipientOf(one)))
+    const failures: Failure[] = []
+    const conclude = () => this.#conclude(context, due, failures)
+    const result = callEach(due, bytes, context, (error, _, subscriber) =>
+      failures.push({ error, subscriber }),
     )
+    return result?.then(conclude) ?? void conclude()
+  }
+
+  /** Throws the one error that decides the fate of a session message, and reports the others. */
+  #conclude(context: MessageContext, called: readonly Subscriber[], failures: readonly Failure[]): void {
+    const place = context.session!
+    const earlier = this.#retried.get(place)
+    if (called.length === 0) throw new RequestDeclined()
+    if (failures.length === 0 && earlier === undefined) return
+    const thrown = failures.filter(({ error }) => !isUnhandled(error))
+    const retried = thrown.filter(({ subscriber }) => subscriber.retry !== undefined)
+    const isRefused = failures.length === called.length
+    const decisive = retried[0] ?? thrown[0] ?? (isRefused ? failures.at(-1) : undefined)
+    for (const { error } of failures.filter((failure) => failure !== decisive))
+      if (!(error instanceof RequestDeclined || error instanceof WorkUnfinished))
+        this.#reportFailure(error, context)
+    if (retried.length > 0) {
+      const done = earlier?.done ?? new Set()
+      for (const one of called)
+        if (!retried.some(({ subscriber }) => subscriber === one)) done.add(recipientOf(one))
+      this.#retried.set(place, {
+        done,
+        hasFailed: earlier?.hasFailed === true || thrown.length > retried.length,
+      })
+      askForRetry(place, retried[0]!.subscriber.retry!)
+    }
+    if (decisive !== undefined) throw decisive.error
+    if (earlier?.hasFailed === true) throw new WorkUnfinished('a subscriber without retry has failed')
   }
 
   readonly #reportFailure = (error: unknown, { topic, from }: TopicContext): void =>
@@ -114,24 +183,29 @@ export class TopicInbox {
  * which sessions and tracing spans wait for.
  */
 function callEach(
-  handlers: readonly TopicHandler[],
+  handlers: readonly Subscriber[],
   bytes: BorrowedBytes,
   context: TopicContext,
-  failed: (error: unknown, context: TopicContext) => void,
+  failed: (error: unknown, context: TopicContext, subscriber: Subscriber) => void,
 ): Promise<void> | undefined {
   let all: Promise<unknown> | undefined
   if (handlers.length > 1) share(bytes.buffer)
-  for (const handler of handlers) {
+  for (const subscriber of handlers) {
     try {
-      const result = handler(bytes, context)
+      const result = subscriber.handler(bytes, context)
       if (result === undefined || !isThenable(result)) continue
-      const ended = Promise.resolve(result).catch((error) => failed(error, context))
+      const ended = Promise.resolve(result).catch((error) => failed(error, context, subscriber))
       all = all?.then(() => ended) ?? ended
     } catch (error) {
-      failed(error, context)
+      failed(error, context, subscriber)
     }
   }
   return all as Promise<void> | undefined
+}
+
+/** A group counts as one recipient. */
+function recipientOf(subscriber: Subscriber): Subscriber | string {
+  return subscriber.group === NO_GROUP ? subscriber : subscriber.group
 }
 
 function isUnhandled(error: unknown): boolean {

@@ -1,21 +1,31 @@
 /**
  * An async iterator over a subscription. On overflow it yields the buffered messages, and then throws. Under
- * `for await`, each message counts as running work until the loop is done with it, so that a graceful
- * shutdown waits for it.
+ * `for await`, each message counts as running work until the loop is done with it, so that back-pressure,
+ * sessions and a graceful shutdown wait for it.
  */
+
 import { SkeinError } from '../../errors.js'
 import type { LoopPace } from '../../messaging/dispatch/loop-pace.js'
+import { FLOW_LIMITS } from '../../messaging/flow/limits.js'
+import type { QueueLoad, SenderLoad } from '../../messaging/flow/queue-load.js'
+import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import type { Sender } from '../../messaging/messaging.js'
 import type { TopicMessages } from './topic.js'
+
+/** `interrupted`: the loop ended during the message. An iterator cannot tell a `break` from an exception. */
+export type Outcome = 'finished' | 'interrupted' | 'unread'
 
 export interface Unread<Value> {
   readonly value: Value
   readonly bytes: number
   readonly from: Sender
+  /** It was sent to this node, not published. */
+  readonly isDirect: boolean
   /** Acknowledges or rejects a session message. The session waits for this call. */
-  readonly release: ((isRead: boolean) => void) | undefined
+  readonly release: ((outcome: Outcome) => void) | undefined
   /** Stops counting this message as running work. Set only if a `for await` loop reads it. */
-  finish?: (() => void) | undefined
+  finish: (() => void) | undefined
+  sender: SenderLoad | undefined
 }
 
 export interface ReaderOwner<Value> {
@@ -24,6 +34,8 @@ export interface ReaderOwner<Value> {
   readonly bufferBytesMax: number
   /** Makes a busy reading loop yield to the event loop. Undefined in virtual time. */
   readonly pace: LoopPace | undefined
+  /** Starts back-pressure. Called once, when a loop begins. */
+  paced(): QueueLoad
   /** Counts a message as running work, until the returned function is called. */
   started(): () => void
   /** Called once, when the reader accepts no more messages. */
@@ -52,8 +64,9 @@ export class TopicReader<Value> implements TopicMessages<Value> {
   #failure: SkeinError | undefined
   /** Set by `for await`, which calls `next` or `return` after each message. Other callers may not. */
   #isLoop = false
-  /** Ends the work of the message that the loop has now. */
-  #finishCurrent: (() => void) | undefined
+  #load: QueueLoad | undefined
+  /** The message that the loop has now. */
+  #current: Unread<Value> | undefined
 
   constructor(owner: ReaderOwner<Value>) {
     this.#owner = owner
@@ -65,7 +78,11 @@ export class TopicReader<Value> implements TopicMessages<Value> {
     if (waiter !== undefined) return waiter(this.#yield(this.#countAsWork(message)))
     const { topic, bufferMax, bufferBytesMax } = this.#owner
     const count = this.#incoming.length + this.#outgoing.length
-    if (count === 0 || (count < bufferMax && this.#bytes + message.bytes <= bufferBytesMax)) {
+    if (
+      count === 0 ||
+      (count < bufferMax && this.#bytes + message.bytes <= bufferBytesMax) ||
+      this.#isWithinShare(message, count)
+    ) {
       this.#incoming.push(this.#countAsWork(message))
       this.#bytes += message.bytes
       return
@@ -78,6 +95,18 @@ export class TopicReader<Value> implements TopicMessages<Value> {
     )
     this.end()
     this.#owner.lost([message])
+  }
+
+  /**
+   * A loop must not overflow because of senders that respect back-pressure. Its limits therefore apply to each
+   * publisher, and not to direct messages, whose sender learns of the loop only when they pile up.
+   */
+  #isWithinShare({ from, isDirect }: Unread<Value>, count: number): boolean {
+    const memory = this.#bytes + count * MESSAGING_LIMITS.waitingFrameBytes
+    if (this.#load === undefined || memory > FLOW_LIMITS.queueBytesCeiling) return false
+    const { messages = 0, bytes = 0 } = this.#load.of(from.uid) ?? {}
+    const { bufferMax, bufferBytesMax } = this.#owner
+    return isDirect || messages < FLOW_LIMITS.windowMin || (messages < bufferMax && bytes < bufferBytesMax)
   }
 
   /** Stops accepting messages. Buffered ones can still be read. */
@@ -110,9 +139,9 @@ export class TopicReader<Value> implements TopicMessages<Value> {
     return failure === undefined ? Promise.resolve(DONE) : Promise.reject(failure)
   }
 
-  /** `for await` calls it on `break`. */
+  /** `for await` calls it on `break`, and if its body throws. */
   return(): Promise<Result<Value>> {
-    this.#finishCurrentWork()
+    this.#finishCurrentWork('interrupted')
     this[Symbol.dispose]()
     return Promise.resolve(DONE)
   }
@@ -125,30 +154,44 @@ export class TopicReader<Value> implements TopicMessages<Value> {
     for (const waiter of this.#waiters.splice(0)) waiter(DONE)
     this.#owner.finished()
     const unread = [...this.#outgoing.splice(0).reverse(), ...this.#incoming.splice(0)]
-    for (const { finish } of unread) finish?.()
+    for (const message of unread) this.#stopCounting(message)
     this.#owner.lost(unread)
   }
 
   [Symbol.asyncIterator](): this {
+    if (this.#isLoop) return this
     this.#isLoop = true
+    if (!this.#isEnded) this.#load = this.#owner.paced()
     for (const message of [...this.#outgoing, ...this.#incoming]) this.#countAsWork(message)
     return this
   }
 
   #countAsWork(message: Unread<Value>): Unread<Value> {
-    if (this.#isLoop) message.finish ??= this.#owner.started()
+    if (!this.#isLoop) return message
+    message.finish = this.#owner.started()
+    if (message.release === undefined)
+      message.sender = this.#load?.add(message.from.uid, message.bytes, message.isDirect)
     return message
   }
 
-  #yield({ value, release, finish }: Unread<Value>): Result<Value> {
-    this.#finishCurrentWork()
-    this.#finishCurrent = finish
-    release?.(true)
-    return { done: false, value }
+  #stopCounting({ finish, sender, bytes }: Unread<Value>): void {
+    finish?.()
+    if (sender !== undefined) this.#load!.remove(sender, bytes)
   }
 
-  #finishCurrentWork(): void {
-    this.#finishCurrent?.()
-    this.#finishCurrent = undefined
+  #yield(message: Unread<Value>): Result<Value> {
+    this.#finishCurrentWork()
+    this.#current = message
+    // A caller that has already asked for the next message will not signal the end of this one.
+    if (!this.#isLoop || this.#waiters.length > 0) this.#finishCurrentWork()
+    return { done: false, value: message.value }
+  }
+
+  #finishCurrentWork(outcome: Outcome = 'finished'): void {
+    const message = this.#current
+    if (message === undefined) return
+    this.#current = undefined
+    this.#stopCounting(message)
+    message.release?.(outcome)
   }
 }

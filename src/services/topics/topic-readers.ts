@@ -4,18 +4,21 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { SkeinError } from '../../errors.js'
 import type { Coding } from '../../messaging/codecs/shape.js'
 import { turnsOf } from '../../messaging/dispatch/backlog.js'
-import { readsAtOnce } from '../../messaging/dispatch/lending.js'
 import { LoopPace } from '../../messaging/dispatch/loop-pace.js'
 import { RequestDeclined } from '../../messaging/failures.js'
+import { FLOW_LIMITS } from '../../messaging/flow/limits.js'
+import { type RetryPolicy, WorkUnfinished } from '../../messaging/flow/session-retry.js'
 import { copyBytes } from '../../messaging/messaging.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { OrderedDecoder } from './ordered-decoder.js'
-import type { TopicContext, TopicHandler } from './subscribers.js'
+import type { Subscriber, TopicContext, TopicHandler } from './subscribers.js'
 import { lostMessage, type TopicInbox } from './topic-inbox.js'
-import { TopicReader, type Unread } from './topic-reader.js'
+import { NO_GROUP } from './topic-plan.js'
+import { type Outcome, TopicReader, type Unread } from './topic-reader.js'
 
 export interface ReaderSettings {
-  readonly group: string | undefined
+  readonly group: string
+  readonly retry?: RetryPolicy | undefined
   readonly signal: AbortSignal | undefined
   readonly bufferMax: number
   readonly bufferBytesMax: number
@@ -50,8 +53,9 @@ export class TopicReaders {
         'ERR_SKEIN_CLOSED',
         `topic ${JSON.stringify(topic)} cannot be read: this node is closed`,
       )
-    const { group, signal, bufferMax, bufferBytesMax } = settings
+    const { group, retry, signal, bufferMax, bufferBytesMax } = settings
     let unsubscribe: (() => void) | undefined
+    let stopPacing: (() => void) | undefined
     const dispose = () => reader[Symbol.dispose]()
     const turns = turnsOf(this.#runtime.clock)
     const reader: TopicReader<unknown> = new TopicReader({
@@ -59,21 +63,31 @@ export class TopicReaders {
       bufferMax,
       bufferBytesMax,
       pace: turns && new LoopPace(turns),
+      paced: () => {
+        const { messages, bytes } = FLOW_LIMITS.windowMax
+        const { load, release } = this.#runtime.flow.track(topic, group, 1, {
+          messages: Math.min(messages, Math.ceil(bufferMax / 2)),
+          bytes: Math.min(bytes, Math.ceil(bufferBytesMax / 2)),
+        })
+        stopPacing = release
+        subscriber.load = load
+        this.#inbox.announce(topic)
+        return load
+      },
       started: () => this.#runtime.shutdown.work.start(topic).finish,
       ended: () => {
         this.#open.delete(reader)
         unsubscribe?.()
+        stopPacing?.()
       },
       finished: () => forgetAbort(signal, dispose),
-      lost: (messages) => this.#reportUnread(topic, messages, group !== undefined),
+      lost: (messages) => this.#reportUnread(topic, messages, group !== NO_GROUP),
     })
+    const handler = feeder(reader, coding && new OrderedDecoder(topic, coding))
+    const subscriber: Subscriber = { handler, group, retry, load: undefined }
     if (signal?.aborted === true) dispose()
     else {
-      unsubscribe = this.#inbox.subscribe(
-        topic,
-        feeder(reader, coding && new OrderedDecoder(topic, coding)),
-        group,
-      )
+      unsubscribe = this.#inbox.add(topic, subscriber)
       whenAborted(signal, dispose)
       this.#open.add(reader)
     }
@@ -84,7 +98,7 @@ export class TopicReaders {
   #reportUnread(topic: string, messages: readonly Unread<unknown>[], isOfGroup: boolean): void {
     const bySender = new Map<string, Unread<unknown>[]>()
     for (const message of messages) {
-      if (message.release !== undefined) message.release(false)
+      if (message.release !== undefined) message.release('unread')
       else if (isOfGroup && bySender.get(message.from.uid)?.push(message) === undefined)
         bySender.set(message.from.uid, [message])
     }
@@ -96,20 +110,25 @@ export class TopicReaders {
 }
 
 function feeder(reader: TopicReader<unknown>, decoder: OrderedDecoder | undefined): TopicHandler {
-  const enqueue = (value: unknown, bytes: number, { from, session }: TopicContext) => {
+  const enqueue = (value: unknown, bytes: number, context: TopicContext) => {
+    const { from, session } = context
+    const isDirect = 'lane' in context
     if (session === undefined) {
-      reader.push({ value, bytes, from, release: undefined })
+      reader.push({ value, bytes, from, isDirect, release: undefined, finish: undefined, sender: undefined })
       return CONTINUES_LATER
     }
     return new Promise<void>((resolve, reject) => {
-      const release = (isRead: boolean) => (isRead ? resolve() : reject(new RequestDeclined()))
-      reader.push({ value, bytes, from, release })
+      const release = (outcome: Outcome) => {
+        if (outcome === 'finished') resolve()
+        else reject(outcome === 'unread' ? new RequestDeclined() : new WorkUnfinished('the loop has ended'))
+      }
+      reader.push({ value, bytes, from, isDirect, release, finish: undefined, sender: undefined })
     })
   }
-  return readsAtOnce((borrowed, context) => {
+  return (borrowed, context) => {
     // Copy before decoding, because some codecs return views of their input.
     const bytes = copyBytes(borrowed)
     if (decoder === undefined) return enqueue(bytes, bytes.length, context)
     return decoder.read(bytes, (value) => enqueue(value, bytes.length, context))
-  })
+  }
 }

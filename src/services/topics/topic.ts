@@ -1,10 +1,12 @@
 /** The public types of topics. */
+
 import type { Member } from '../../core/model/model.js'
 import type { Payload } from '../../messaging/bytes.js'
 import type { MessageType } from '../../messaging/codecs/message-type.js'
 import type { Shape } from '../../messaging/codecs/shape.js'
+import type { HandleOptions } from '../../messaging/flow/handle-options.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
-import type { ListenOptions, Registration } from '../../messaging/registration.js'
+import type { Registration } from '../../messaging/registration.js'
 import type { TopicHandler } from './subscribers.js'
 
 /** The options of `publish`. */
@@ -16,14 +18,14 @@ export interface PublishOptions {
 }
 
 /** The options of `subscribe`. */
-export interface SubscribeOptions extends ListenOptions {
+export interface SubscribeOptions extends HandleOptions {
   /** Joins a cluster-wide queue group. Each message goes to one subscriber of the group. */
   readonly group?: string | undefined
 }
 
 /** The options of `messages`. */
-export interface TopicMessagesOptions extends SubscribeOptions {
-  /** The maximum number of unread messages. Default: 10,000. */
+export interface TopicMessagesOptions extends Omit<SubscribeOptions, 'concurrency'> {
+  /** The maximum number of unread messages; in a `for await` loop, from each publisher. Default: 10,000. */
   readonly bufferMax?: number | undefined
   /** The maximum size of the unread messages. A single message may exceed it. Default: 16 MiB. */
   readonly bufferBytesMax?: number | undefined

@@ -9,11 +9,12 @@ import type { Coding } from '../../messaging/codecs/shape.js'
 import { codingOf, type Shape } from '../../messaging/codecs/shape.js'
 import { readsAtOnce } from '../../messaging/dispatch/lending.js'
 import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
+import { HANDLE_NAMES, readHandleOptions } from '../../messaging/flow/handle-options.js'
 import { checkHeaders } from '../../messaging/headers.js'
 import type { SendOptions } from '../../messaging/messaging.js'
 import { nearestOf } from '../../messaging/peers/local-reachability.js'
 import { registered } from '../../messaging/registration.js'
-import { abortSignal, flag, integer, text } from '../../options/checks.js'
+import { flag, integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import type { Directory, JsonValue } from '../directory/directory.js'
@@ -26,7 +27,7 @@ import type { TopicHandler } from './subscribers.js'
 import type { PublishOptions, TopicMessagesOptions, TypedTopic } from './topic.js'
 import { topicFrame } from './topic-frame.js'
 import { lostMessage, TopicInbox } from './topic-inbox.js'
-import { planOf, type TopicPlan, type TopicRoute } from './topic-plan.js'
+import { NO_GROUP, planOf, type TopicPlan, type TopicRoute } from './topic-plan.js'
 import { type ReaderSettings, TopicReaders } from './topic-readers.js'
 
 const checkName = text(SERVICE_LIMITS.nameBytesMax)
@@ -70,7 +71,7 @@ export class Topics {
     this.#entries = new MemberEntries(runtime, directory, TOPICS, readGroups)
     this.#inbox = new TopicInbox(runtime, this.#entries)
     this.#readers = new TopicReaders(runtime, this.#inbox)
-    this.#congestion = new Congestion(runtime.cluster)
+    this.#congestion = new Congestion(runtime)
     this.#initialTurn = Math.floor(runtime.random() * 2 ** 16)
   }
 
@@ -79,14 +80,15 @@ export class Topics {
     const encode = coding?.encode ?? ((value: unknown) => bytesToPublish(topic, value))
     const messages = (options: TopicMessagesOptions = {}) =>
       this.#readers.open(topic, coding, readMessagesOptions(options))
-    const needsDrain = () => !this.#congestion.isClear && this.#congestion.blocks(this.#routesOf(topic))
+    const needsDrain = () =>
+      !this.#congestion.isClear && this.#routesOf(topic).some((route) => this.#congestion.blocks(route))
     return {
       name: topic,
       get writableNeedDrain() {
         return needsDrain()
       },
       drain: async () => {
-        if (needsDrain()) await Promise.all(this.#congestion.waitsOf(this.#routesOf(topic)))
+        if (needsDrain()) await this.#drain(topic)
       },
       publish: (value, options) =>
         this.#publish(
@@ -96,9 +98,9 @@ export class Topics {
         ),
       subscribe: (handler, options = {}) => {
         if (typeof handler !== 'function') throw new InvalidOptionError('handler', handler, 'a function')
-        const { group, signal } = readSubscription(new Reader(options, '', ['group', 'signal'], new Map()))
+        const settings = readSubscription(new Reader(options, '', ['group', ...HANDLE_NAMES]))
         const ofBytes = coding === undefined ? handler : decodingHandler(handler, topic, coding)
-        return registered(() => this.#inbox.subscribe(topic, ofBytes, group), signal)
+        return registered(() => this.#inbox.subscribe(topic, ofBytes, settings), settings.signal)
       },
       messages,
       [Symbol.asyncIterator]: () => messages()[Symbol.asyncIterator](),
@@ -115,17 +117,29 @@ export class Topics {
     const plan = this.#planOf(topic)
     this.#initialTurn += 1
     let sent = 0
-    for (const { to, members, head } of onePerGroup ? plan.onePerGroup : plan.toAll) {
-      const frame = topicFrame(head, bytes)
+    for (const route of onePerGroup ? plan.onePerGroup : plan.toAll) {
+      const frame = topicFrame(route.head, bytes)
       sent +=
-        to === 'one'
-          ? this.#sendToOne(members, topic, frame, sending)
-          : this.#sendToEach(members, topic, frame, sending)
+        route.to === 'one'
+          ? this.#sendToOne(route, topic, frame, sending)
+          : this.#sendToEach(route, topic, frame, sending)
     }
     if (this.#congestion.isClear) return sent
     if (onePerGroup) this.#plansSentToAll.delete(plan)
     else this.#plansSentToAll.add(plan)
     return sent
+  }
+
+  /** Looks the routes up after each wait, because a group may have gained a member with room. */
+  async #drain(topic: string): Promise<void> {
+    const congestion = this.#congestion
+    let routes = this.#routesOf(topic).filter((route) => congestion.blocks(route))
+    while (routes.length > 0) {
+      await Promise.all(routes.map((route) => congestion.wait(route)))
+      routes = this.#routesOf(topic).filter(
+        (route) => route.to === 'one' && route.paced !== undefined && congestion.blocks(route),
+      )
+    }
   }
 
   #routesOf(topic: string): readonly TopicRoute[] {
@@ -141,10 +155,10 @@ export class Topics {
     return plan
   }
 
-  #sendToEach(members: readonly Member[], topic: string, frame: Uint8Array, options?: SendOptions): number {
+  #sendToEach(route: TopicRoute, topic: string, frame: Uint8Array, options?: SendOptions): number {
     let sent = 0
-    for (const member of members) {
-      const fault = this.#send(member, frame, options)
+    for (const member of route.members) {
+      const fault = this.#send(route, member, frame, options)
       if (fault === undefined) sent += 1
       else this.#reportLoss(fault, member, topic, frame.length)
     }
@@ -152,15 +166,18 @@ export class Topics {
   }
 
   /** Tries the next member if a send is refused. A refused send queues nothing, so there is no duplicate. */
-  #sendToOne(all: readonly Member[], topic: string, frame: Uint8Array, options?: SendOptions): number {
+  #sendToOne(route: TopicRoute, topic: string, frame: Uint8Array, options?: SendOptions): number {
+    const all = route.members
     const first = this.#turns.get(all) ?? this.#initialTurn
     this.#turns.set(all, first + 1)
     const { reach } = this.#runtime
     const near = reach.isClear ? all : nearestOf(all, ({ uid }) => reach.distanceOf(uid))
-    const members = this.#congestion.isClear ? near : this.#congestion.preferred(near)
+    const members = this.#congestion.isClear
+      ? near
+      : this.#congestion.preferred(route, near, near[first % near.length]!)
     for (let step = 0; ; step++) {
       const member = members[(first + step) % members.length]!
-      const fault = this.#send(member, frame, options)
+      const fault = this.#send(route, member, frame, options)
       if (fault === undefined) return 1
       if (step + 1 < members.length) continue
       this.#reportLoss(fault, member, topic, frame.length)
@@ -169,10 +186,18 @@ export class Topics {
   }
 
   /** Returns the code of an error that concerns only this member, and throws any other. */
-  #send(member: Member, frame: Uint8Array, options?: SendOptions): SkeinErrorCode | undefined {
+  #send(
+    route: TopicRoute,
+    member: Member,
+    frame: Uint8Array,
+    options?: SendOptions,
+  ): SkeinErrorCode | undefined {
+    const flow = this.#congestion.flowOf(route, member)
+    if (flow?.isFull === true) return 'ERR_SKEIN_OUTBOX_FULL'
     try {
       if (this.#runtime.cluster.send(member, PUBLISHED_TOPIC, frame, options) === false)
         this.#congestion.add(member)
+      flow?.onSent(frame.length)
       return undefined
     } catch (error) {
       if (!isSkeinError(error) || SAME_FOR_ALL.has(error.code)) throw error
@@ -218,15 +243,20 @@ function readPublishOptions(options: PublishOptions): Publishing {
   return { onePerGroup: reader.optional('onePerGroup', flag, true), sending: headers && { headers } }
 }
 
-function readSubscription(reader: Reader): Pick<ReaderSettings, 'group' | 'signal'> {
+function readSubscription(reader: Reader) {
   return {
-    group: reader.optional('group', checkName, undefined),
-    signal: reader.optional('signal', abortSignal, undefined),
+    group: reader.optional('group', checkName, NO_GROUP),
+    ...readHandleOptions(reader),
   }
 }
 
 function readMessagesOptions(options: TopicMessagesOptions): ReaderSettings {
-  const reader = new Reader(options, '', ['group', 'signal', 'bufferMax', 'bufferBytesMax'], new Map())
+  const reader = new Reader(
+    options,
+    '',
+    ['group', 'signal', 'retry', 'bufferMax', 'bufferBytesMax'],
+    new Map(),
+  )
   const { unreadMax, unreadCeiling, unreadBytesMax, unreadBytesCeiling } = SERVICE_LIMITS
   return {
     ...readSubscription(reader),

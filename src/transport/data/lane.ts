@@ -40,6 +40,7 @@ export type * from './lane-ports.js'
 
 const { resume: RESUME, ack: ACK, topic: TOPIC, message: MESSAGE } = DataKind
 const NO_BYTES = new Uint8Array(0)
+const RESUME_FLAGS = DataFlag.reassignsTopics | DataFlag.flowControl | DataFlag.sessionFailures
 const FRAME_LENGTH_MAX = DATA_HEADER_BYTES + DATA_LIMITS.frameBodyBytesMax
 
 export class Lane<T> implements LaneSocketHandler {
@@ -79,6 +80,8 @@ export class Lane<T> implements LaneSocketHandler {
   topicsOut: OutgoingTopics | undefined
   /** Whether the peer accepts a reassigned topic number. Assumed until its first `resume`. */
   private reassignsTopics = true
+  /** The flags of the peer's latest `resume`. */
+  peerFlags = 0
   private lastTopic = ''
   private lastTopicNumber: number | undefined
 
@@ -260,7 +263,7 @@ export class Lane<T> implements LaneSocketHandler {
     this.streamAllowed = this.outbox.isFresh
     const { received, frames } = this.ackUpToLimit(this.received, this.receivedFrames)
     const resume = { epoch: this.outbox.epoch, seenEpoch: this.inEpoch, received, frames }
-    this.outbox.queueResume(encodeResume(this.number, resume, DataFlag.reassignsTopics))
+    this.outbox.queueResume(encodeResume(this.number, resume, RESUME_FLAGS))
     this.acknowledged = received
     this.acknowledgedFrames = frames
     this.repeatedBytes = this.received - received
@@ -525,7 +528,8 @@ export class Lane<T> implements LaneSocketHandler {
     const hasPeerRestarted = inEpoch !== 0 && resume.epoch !== inEpoch
     if (resume.epoch !== inEpoch) this.beginPeerEpoch(resume.epoch)
     this.progress.onResumed()
-    this.reassignsTopics = (view.getUint8(at - BODY_AT + FLAGS_AT) & DataFlag.reassignsTopics) !== 0
+    this.peerFlags = view.getUint8(at - BODY_AT + FLAGS_AT)
+    this.reassignsTopics = (this.peerFlags & DataFlag.reassignsTopics) !== 0
     const hasUnreadableTopics = !this.reassignsTopics && this.topicsOut?.hasReassigned === true
     if (resume.seenEpoch === outbox.epoch && !hasUnreadableTopics) {
       // A fresh stream has already started on this socket and needs no rewind.

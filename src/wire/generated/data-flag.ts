@@ -5,5 +5,7 @@ export enum DataFlag {
   first = 1,
   last = 2,
   fromOpener = 4,
-  reassignsTopics = 8
+  reassignsTopics = 8,
+  flowControl = 16,
+  sessionFailures = 32
 }

@@ -17,5 +17,8 @@ export enum DataKind {
   streamEnd = 13,
   streamReset = 14,
   streamCredit = 15,
-  headers = 16
+  headers = 16,
+  flowQuery = 17,
+  flowReport = 18,
+  flowNotice = 19
 }

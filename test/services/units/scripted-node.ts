@@ -200,6 +200,7 @@ export class ScriptedNode implements ServiceCluster {
     publish: (event) => void this.events.push(event),
     affiliationOf: (uid) => this.affiliationOf(uid),
     reportedDate: () => undefined,
+    flow: this.topics.flow,
     setSubscribers: (topic, handler) => this.topics.setSubscribers(topic, handler),
   }
 

@@ -9,6 +9,7 @@ import { ShutdownSequence } from '../../../cluster/lifecycle/shutdown-sequence.j
 import { RUNTIME_LIMITS } from '../../../cluster/limits.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { formationFacts } from '../../../core/founding/formation-facts.js'
+import { TopicTable } from '../../../messaging/dispatch/topics.js'
 import { DISTANCE, type Reach } from '../../../messaging/peers/local-reachability.js'
 import { createServices, type Services } from '../../../services/assembly/services.js'
 import type { Authority } from '../../../services/authority/authority.js'
@@ -162,6 +163,7 @@ export class SimProcess {
       affiliationOf: (uid) => member.node.machine.affiliationOf(uid),
       reportedDate: () => member.node.machine.reportedDate(),
       dateMs: () => this.all.fleet.dateOf(member.node),
+      flow: new TopicTable().flow,
       setSubscribers: ignore,
       publish: (event) => {
         this.reportToRules(event)
