@@ -28,7 +28,7 @@ import { SendQueue } from './send-queue.js'
 type Settings = ReturnType<typeof readClientOptions>
 
 /**
- * NestJS calls have no timeout, and streams can be long-lived. Calls still fail if their instance is gone.
+ * By default NestJS calls have no timeout: streams can be long-lived. Calls still fail if their instance is gone.
  */
 const NO_TIMEOUT = { timeoutMs: LIMITS.timeoutMsMax }
 
@@ -56,6 +56,7 @@ function readEnd(response: Uint8Array): EndFrame {
 export class ServiceConnection {
   readonly #cluster: Cluster
   readonly #toAll: boolean
+  readonly #timeoutMs: number
   readonly #callsTopic: string
   readonly #eventsTopic: string
   readonly #failuresTopic: string
@@ -76,6 +77,7 @@ export class ServiceConnection {
     const { service, strategy, emitTo, waitMs } = settings
     const { registry } = cluster
     this.#cluster = cluster
+    this.#timeoutMs = settings.timeoutMs
     this.#toAll = emitTo === 'all'
     this.#callsTopic = callsTopic(service)
     this.#eventsTopic = eventsTopic(service)
@@ -102,7 +104,7 @@ export class ServiceConnection {
     let retriesLeft = LIMITS.queuedMsMax / LIMITS.callRetryMs
     const attempt = () => {
       if (!call.isOpen) return
-      const options = { timeoutMs: NO_TIMEOUT.timeoutMs, signal: call.signal }
+      const options = { timeoutMs: this.#timeoutMs, signal: call.signal }
       requestForFramework(this.#router, this.#callsTopic, bytes, options, { type: pattern, read: readEnd })
         .then((end) => call.takeEnd(end))
         .catch((error) => {

@@ -1,6 +1,7 @@
 /** The options of the NestJS server and client, and their validation. */
 
 import type { Deserializer, Serializer } from '@nestjs/microservices'
+import { concurrencyCheck } from '../../messaging/flow/handle-options.js'
 import { type Check, integer, oneOf, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
@@ -23,6 +24,11 @@ export interface NestServerOptions extends NestOptions {
   /** How long `close` waits for running calls and events before it fails the calls. Default 10_000. */
   readonly gracePeriodMs?: number | undefined
   /**
+   * The most calls, and the most events, that this instance runs at once. Others wait in its own queues, and `emit`
+   * completes only when its event is handled. Default: no limit.
+   */
+  readonly concurrency?: number | undefined
+  /**
    * The wildcard syntax of string patterns. A call goes to the exact match, or else to the first matching
    * pattern. An event goes to all matching patterns. Default `nats`.
    *
@@ -40,15 +46,26 @@ export interface NestClientOptions extends NestOptions {
   readonly emitTo?: 'one' | 'all' | undefined
   /** How long calls and events wait for an available instance. Default 10_000. */
   readonly waitMs?: number | undefined
+  /**
+   * The time from sending a call to its last value. An overloaded instance refuses the calls that it cannot finish
+   * in this time. Default: no timeout.
+   */
+  readonly timeoutMs?: number | undefined
 }
 
 const SHARED = { cluster: true, service: true, serializer: true, deserializer: true } as const
-const SERVER_OPTION_NAMES = namesOf<NestServerOptions>({ ...SHARED, gracePeriodMs: true, wildcards: true })
+const SERVER_OPTION_NAMES = namesOf<NestServerOptions>({
+  ...SHARED,
+  gracePeriodMs: true,
+  concurrency: true,
+  wildcards: true,
+})
 const CLIENT_OPTION_NAMES = namesOf<NestClientOptions>({
   ...SHARED,
   strategy: true,
   emitTo: true,
   waitMs: true,
+  timeoutMs: true,
 })
 const duration = integer(0, LIMITS.timeoutMsMax)
 
@@ -58,6 +75,7 @@ export function readServerOptions(options: NestServerOptions) {
   return {
     ...readShared(reader),
     wildcards: reader.optional('wildcards', oneOf(WILDCARD_SYNTAXES), 'nats'),
+    concurrency: reader.optional('concurrency', concurrencyCheck, undefined),
     gracePeriodMs: reader.optional('gracePeriodMs', duration, LIMITS.gracePeriodMs),
   }
 }
@@ -70,6 +88,7 @@ export function readClientOptions(options: NestClientOptions) {
     ...readShared(reader),
     strategy: reader.optional('strategy', oneOf(strategies), strategies[0]),
     emitTo: reader.optional('emitTo', oneOf(['one', 'all']), 'one'),
+    timeoutMs: reader.optional('timeoutMs', integer(1, LIMITS.timeoutMsMax), LIMITS.timeoutMsMax),
     waitMs: reader.optional('waitMs', duration, LIMITS.instanceWaitMs),
   }
 }

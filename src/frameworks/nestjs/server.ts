@@ -44,6 +44,7 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
   override transportId = SKEIN_TRANSPORT
   readonly #service: string
   readonly #gracePeriodMs: number
+  readonly #concurrency: number | undefined
   readonly #binding: NodeBinding
   readonly #wildcards: WildcardPatterns
   readonly #replies = new Set<CallReply>()
@@ -52,8 +53,9 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
   constructor(options: NestServerOptions) {
     super()
     checkFramework('@nestjs/microservices', typeof this.onProcessingStartHook === 'function')
-    const { cluster, service, gracePeriodMs, coding, wildcards } = readServerOptions(options)
+    const { cluster, service, gracePeriodMs, concurrency, coding, wildcards } = readServerOptions(options)
     this.#service = service
+    this.#concurrency = concurrency
     this.#wildcards = new WildcardPatterns(wildcards)
     this.#gracePeriodMs = gracePeriodMs
     this.#binding = new NodeBinding(cluster, (status) => this._status$.next(status))
@@ -97,15 +99,23 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
     const key = callsTopic(this.#service)
     if (cluster.registry.find(key).some(({ member }) => member.uid === cluster.self.uid))
       throw new InvalidOptionError('service', this.#service, 'a service that this node does not serve yet')
+    const concurrency = this.#concurrency
     return [
       cluster.registry.register(key),
-      cluster.handle(key, (bytes, message) => this.#takeCall(cluster, decodeFrame(bytes), message)),
-      cluster.handle(eventsTopic(this.#service), (bytes, message) => {
-        const handling: Promise<unknown> = this.#runEvent(decodeFrame(bytes), message)
-          .catch((error) => this.logger.error(error))
-          .then(() => this.#events.delete(handling))
-        this.#events.add(handling)
+      cluster.handle(key, (bytes, message) => this.#takeCall(cluster, decodeFrame(bytes), message), {
+        concurrency,
       }),
+      cluster.handle(
+        eventsTopic(this.#service),
+        (bytes, message) => {
+          const handling: Promise<unknown> = this.#runEvent(decodeFrame(bytes), message)
+            .catch((error) => this.logger.error(error))
+            .then(() => this.#events.delete(handling))
+          this.#events.add(handling)
+          return concurrency === undefined ? undefined : handling.then(() => {})
+        },
+        { concurrency },
+      ),
       cluster.handle(failuresTopic(this.#service), (bytes, { from }) => {
         this.#giveUp(from.uid, new Set(decodeFrame<number[]>(bytes)))
       }),
