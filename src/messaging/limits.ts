@@ -26,8 +26,12 @@ export const MESSAGING_LIMITS = {
   transfersMax: 1024,
   /** Large messages to one peer whose chunks are interleaved. */
   transfersBegunMax: 16,
-  /** Streams per peer, opened by either end. */
-  streamsMax: 1024,
+  /** Default and maximum of the streams per peer, opened by either end. */
+  streamsMax: 16_384,
+  streamsCeiling: 1_048_576,
+  /** Further streams with one peer start with a small window, which bounds the memory if nobody reads them. */
+  fullWindowStreamsMax: 1024,
+  streamSmallWindowBytes: 16 * 1024,
   /** The initial and the largest flow-control window of each direction of a stream. */
   streamWindowBytes: 256 * 1024,
   streamWindowBytesMax: 16 * 1024 * 1024,

@@ -30,6 +30,8 @@ export interface MessagingOptions {
   readonly laneIdleMs?: number | undefined
   /** Limit on open data lanes. At the limit, the lane that has been idle longest is closed. Default 8192. */
   readonly lanesMax?: number | undefined
+  /** Limit on open streams with one peer, opened by either end. 1 to 1_048_576. Default 16_384. */
+  readonly streamsMax?: number | undefined
   /**
    * Whether this node routes around a failed link through another member, and relays for others. Default
    * true.

@@ -24,6 +24,7 @@ export const OPTIONS: ResolvedMessagingOptions = {
   unreachableTimeoutMs: MESSAGING_LIMITS.unreachableTimeoutMs,
   laneIdleMs: MESSAGING_LIMITS.laneIdleMs,
   lanesMax: MESSAGING_LIMITS.lanesMax,
+  streamsMax: 1024,
   relay: true,
   lendBytes: true,
   debugPoison: true,

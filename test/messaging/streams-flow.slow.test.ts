@@ -7,7 +7,15 @@ import { DATA_LIMITS } from '../../src/transport/limits.js'
 import { DataFlag, DataKind, FailureCode } from '../../src/wire/data-frame.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addPlane, type PlaneNode } from '../transport/data/plane-world.js'
-import { addEndpoint, bytesOf, type EndpointNode, eventsOf, pattern, textOf } from './endpoint-world.js'
+import {
+  addEndpoint,
+  bytesOf,
+  type EndpointNode,
+  eventsOf,
+  OPTIONS,
+  pattern,
+  textOf,
+} from './endpoint-world.js'
 
 const WINDOW = MESSAGING_LIMITS.streamWindowBytes
 const FRAME = DATA_LIMITS.frameBodyBytesMax
@@ -451,7 +459,7 @@ describe('a peer that violates the protocol', () => {
 })
 
 describe('the number of streams with one peer', () => {
-  const { streamsMax } = MESSAGING_LIMITS
+  const { streamsMax } = OPTIONS
 
   it('is limited by the opener', async () => {
     const { world, a, b } = pair()

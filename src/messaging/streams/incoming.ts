@@ -9,10 +9,6 @@ import type { LoopPace } from '../dispatch/loop-pace.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { ChunkQueue } from './chunk-queue.js'
 
-const WINDOW_BYTES = MESSAGING_LIMITS.streamWindowBytes
-/** Credit is batched up to this amount, to save frames. */
-const GRANT_BYTES_MIN = WINDOW_BYTES / 4
-
 type Result = IteratorResult<Uint8Array, undefined>
 
 interface PendingRead {
@@ -35,7 +31,9 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   private readonly buffered = new ChunkQueue()
   private pendingReads: PendingRead[] = []
   /** Bytes that the peer may still send. */
-  private creditBytes: number = WINDOW_BYTES
+  private creditBytes: number
+  /** Credit is batched up to this amount, to save frames. */
+  private readonly grantBytesMin: number
   /** Bytes consumed but not yet returned as credit. */
   private ungrantedBytes = 0
   private failure: { readonly error: unknown } | undefined
@@ -46,7 +44,11 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   constructor(
     private readonly owner: IncomingOwner,
     readonly pace?: LoopPace,
-  ) {}
+    windowBytes: number = MESSAGING_LIMITS.streamWindowBytes,
+  ) {
+    this.creditBytes = windowBytes
+    this.grantBytesMin = windowBytes >> 2
+  }
 
   [Symbol.asyncIterator](): this {
     this.isClaimed = true
@@ -140,7 +142,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   private onConsumed(bytes: number): void {
     this.ungrantedBytes += bytes
     // After the end, one final credit tells the sender that everything has been read.
-    if (this.isEnded ? this.buffered.isEmpty : this.ungrantedBytes >= GRANT_BYTES_MIN) this.grantCredit()
+    if (this.isEnded ? this.buffered.isEmpty : this.ungrantedBytes >= this.grantBytesMin) this.grantCredit()
   }
 
   private grantCredit(): void {

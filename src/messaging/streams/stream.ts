@@ -19,6 +19,8 @@ import { ReceiveWindow } from './windows.js'
 export interface StreamHost {
   readonly peer: Sender
   readonly isFree: boolean
+  /** The receive window of a stream that opens now. */
+  readonly initialWindowBytes: number
   /** Undefined if streams of this topic never pause for the event loop. */
   paceFor(topic: string): LoopPace | undefined
   schedule(stream: Stream): void
@@ -49,7 +51,7 @@ interface StreamFailure {
 export abstract class Stream implements IncomingOwner, OutgoingOwner {
   readonly incoming: IncomingHalf
   readonly outgoing: OutgoingHalf
-  readonly window = new ReceiveWindow()
+  readonly window: ReceiveWindow
   /** The sum of the peer's changes to the window of the outgoing direction. */
   peerGrowthBytes = 0
   isOver = false
@@ -60,7 +62,8 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
     readonly topic: string,
     readonly isOpener: boolean,
   ) {
-    this.incoming = new IncomingHalf(this, table.paceFor(topic))
+    this.window = new ReceiveWindow(table.initialWindowBytes)
+    this.incoming = new IncomingHalf(this, table.paceFor(topic), this.window.bytes)
     this.outgoing = new OutgoingHalf(this, table.paceFor(topic))
   }
 

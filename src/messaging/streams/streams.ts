@@ -76,7 +76,7 @@ export class StreamTable implements StreamHost {
     if (source !== undefined && !isAsyncIterable(source)) throw noSource(topic)
     const signal = options?.signal
     if (signal?.aborted === true) throw abortedError(topic, 'by its signal before it was opened')
-    if (this.size >= MESSAGING_LIMITS.streamsMax) throw this.tooMany()
+    if (this.size >= this.link.endpoint.options.streamsMax) throw this.tooMany()
     const { lane } = this
     if (this.isFull(lane)) throw this.link.outboxFull(lane)
     const headers = encodeHeaders(options?.headers)
@@ -87,7 +87,7 @@ export class StreamTable implements StreamHost {
     // Ping first, so that the answer does not wait behind the handler's data.
     this.ping(this.link.endpoint.plane.nowMs())
     if (headers !== undefined) this.link.writeHeaders(lane, headers)
-    this.writeCredit(stream, DataKind.streamOpen, MESSAGING_LIMITS.streamWindowBytes, number)
+    this.writeCredit(stream, DataKind.streamOpen, stream.window.initialBytes, number)
     stream.start(source, signal)
     return stream
   }
@@ -179,6 +179,11 @@ export class StreamTable implements StreamHost {
     return this.ready.length === 0 && this.hasRoom(this.lane)
   }
 
+  get initialWindowBytes(): number {
+    const { fullWindowStreamsMax, streamWindowBytes, streamSmallWindowBytes } = MESSAGING_LIMITS
+    return this.size < fullWindowStreamsMax ? streamWindowBytes : streamSmallWindowBytes
+  }
+
   paceFor(topic: string): LoopPace | undefined {
     const { backlog } = this.link.endpoint
     return backlog.isTimed && !topic.startsWith(RESERVED_TOPICS) ? new LoopPace(backlog) : undefined
@@ -190,7 +195,7 @@ export class StreamTable implements StreamHost {
   }
 
   accept(stream: Stream): void {
-    this.writeCredit(stream, DataKind.streamAccept, MESSAGING_LIMITS.streamWindowBytes)
+    this.writeCredit(stream, DataKind.streamAccept, stream.window.initialBytes)
     this.ping(this.link.endpoint.plane.nowMs())
   }
 
@@ -330,8 +335,12 @@ export class StreamTable implements StreamHost {
       return this.refuse(id, FailureCode.noHandler, 'it is leaving the cluster')
     // With a full outbox the peer is not reading, so even an accept frame would grow memory without bound.
     if (this.isFull(this.lane)) return this.noteReset()
-    if (this.size >= MESSAGING_LIMITS.streamsMax)
-      return this.refuse(id, FailureCode.busy, `there are ${this.size} streams with one peer`)
+    if (this.size >= this.link.endpoint.options.streamsMax)
+      return this.refuse(
+        id,
+        FailureCode.busy,
+        `there are ${this.size} streams with one peer, which is its messaging.streamsMax`,
+      )
     const stream = new AcceptedStream(this, id, topic!.name, headers)
     this.accepted.set(id, stream)
     this.noteOpened()
@@ -382,7 +391,7 @@ export class StreamTable implements StreamHost {
   private tooMany(): SkeinError {
     return new SkeinError(
       'ERR_SKEIN_OUTBOX_FULL',
-      `there are ${this.size} streams with ${peerText(this.peer)}, which is the limit; this one was not opened. Wait for one to end`,
+      `there are ${this.size} streams with ${peerText(this.peer)}, which is the limit; this one was not opened. Wait for one to end, or raise messaging.streamsMax on both nodes`,
       { retryable: true },
     )
   }

@@ -14,13 +14,18 @@ const {
 } = MESSAGING_LIMITS
 /** TCP's slow start doubles the rate in the round trip that new credit needs to take effect. */
 const HEADROOM = 4
+const STEADY_MS = 20
 
 /** The receive window of one stream, and the bytes read in the current and the previous round trip. */
 export class ReceiveWindow {
-  bytes: number = WINDOW_MIN
+  bytes: number
   roundAtMs = Number.NEGATIVE_INFINITY
   readBytes = 0
   readBeforeBytes = 0
+
+  constructor(readonly initialBytes: number = WINDOW_MIN) {
+    this.bytes = initialBytes
+  }
 }
 
 export class Windows {
@@ -77,7 +82,9 @@ export class Windows {
     window.readBytes += bytes
     const productBytes =
       roundTripMs < ROUND_TRIP_MIN_MS ? 0 : Math.max(window.readBytes, window.readBeforeBytes)
-    const wanted = Math.min(Math.max(HEADROOM * productBytes, WINDOW_MIN), WINDOW_MAX)
+    // A small window grows to the usual size only in steady use, so that idle streams leave the growth to others.
+    const leastBytes = ageMs < STEADY_MS ? WINDOW_MIN : window.initialBytes
+    const wanted = Math.min(Math.max(HEADROOM * productBytes, leastBytes), WINDOW_MAX)
     let change = 0
     if (hasWaited && wanted > window.bytes)
       change = Math.min(wanted - window.bytes, GROWTH_MAX - this.grownBytes)
@@ -89,7 +96,7 @@ export class Windows {
 
   /** Releases the window of a stream that is over. */
   release(window: ReceiveWindow): void {
-    this.grownBytes -= window.bytes - WINDOW_MIN
-    window.bytes = WINDOW_MIN
+    this.grownBytes -= window.bytes - window.initialBytes
+    window.bytes = window.initialBytes
   }
 }
