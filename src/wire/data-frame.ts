@@ -69,9 +69,10 @@ export interface Ack {
   readonly frames: number
 }
 
-export function encodeAck(lane: Lane, ack: Ack): Uint8Array {
+export function encodeAck(lane: Lane, ack: Ack, isClosing = false): Uint8Array {
   const bytes = new Uint8Array(DATA_OVERHEAD_BYTES + ACK_BYTES)
   const view = writeHeader(bytes, DataKind.ack, lane)
+  if (isClosing) bytes[FLAGS_AT] = DataFlag.last
   setU64(view, BODY_AT, ack.received)
   setU64(view, BODY_AT + 8, ack.frames)
   return bytes

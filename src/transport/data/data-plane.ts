@@ -256,7 +256,10 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     for (const association of this.table.values()) {
       // The loopback lane must keep reading, or it would never drain.
       if (association.uid === this.selfUid) continue
-      for (const lane of association.lanes()) lane.isMuted = true
+      for (const lane of association.lanes()) {
+        lane.isMuted = true
+        if (lane.isOpen) this.maintenance.owe(lane, this.turnMs)
+      }
     }
     // Without the delayed acks, peers would wait for delivered frames, and then report them as lost.
     if (!this.inBatch) this.maintenance.sendAcks()
@@ -330,6 +333,14 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     association.hasLinkFailed = reason !== 'goodbye' && reason !== 'disconnected'
     for (const lane of association.lanes()) lane.mayBeHalfOpen = true
     if (association.hasWork) this.dials.startUnreachableDeadline(association)
+    this.endIfDeparted(association)
+  }
+
+  /** Frees the state of a peer that has closed. Any other peer may return, and then needs its positions. */
+  private endIfDeparted(association: Association<T, C>): void {
+    const { linked, hasLinkFailed, hasSocket, hasWork, client } = association
+    if (linked || hasLinkFailed || hasSocket || hasWork || client.isBusy === true) return
+    if (association.lanes().some(({ isPeerClosing }) => isPeerClosing)) this.end(association, 'left')
   }
 
   private onGated({ address, reason, retryInMs, lookupFailure }: EventOf<'gated'>): void {
@@ -429,6 +440,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       if (how === 'badPosition') this.abandon(association, lane, 'peerReset')
     }
     this.dials.planReopen(association)
+    this.endIfDeparted(association)
     if (this.closing) this.stopIfDrained()
   }
 

@@ -82,6 +82,8 @@ export class Lane<T> implements LaneSocketHandler {
   private reassignsTopics = true
   /** The flags of the peer's latest `resume`. */
   peerFlags = 0
+  /** The peer's latest ack says that its incarnation is ending. */
+  isPeerClosing = false
   private lastTopic = ''
   private lastTopicNumber: number | undefined
 
@@ -305,7 +307,7 @@ export class Lane<T> implements LaneSocketHandler {
    * even without progress, which tells the peer that the lane works.
    */
   acknowledge(): void {
-    if (!this.owesAck && !this.isPaused) return
+    if (!this.owesAck && !this.isPaused && !this.isMuted) return
     // The peer rejects an ack beyond what it has sent on this socket.
     const ack = this.ackUpToLimit(
       this.received - this.repeatedBytes,
@@ -313,7 +315,7 @@ export class Lane<T> implements LaneSocketHandler {
     )
     // A partly written ack cannot be replaced, so try again later.
     const isRepeat = ack.received === this.acknowledged
-    if (!(isRepeat && this.isHeld) && this.outbox.queueAck(encodeAck(this.number, ack))) {
+    if (!(isRepeat && this.isHeld) && this.outbox.queueAck(encodeAck(this.number, ack, this.isMuted))) {
       this.acknowledged = ack.received
       this.acknowledgedFrames = ack.frames
     }
@@ -514,6 +516,7 @@ export class Lane<T> implements LaneSocketHandler {
       return 'badPosition'
     this.ackedAtLastCheck = undefined
     this.progress.quietTicks = 0
+    this.isPeerClosing = (view.getUint8(at - BODY_AT + FLAGS_AT) & DataFlag.last) !== 0
     this.owner.onAcknowledged(this)
     if (this.blocked) this.owner.onWork(this)
     this.owner.onRoom(this)
