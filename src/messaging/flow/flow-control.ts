@@ -75,11 +75,16 @@ export class FlowControl {
         limit[unit] = Math.min(limit[unit], load.limit[unit])
       }
       const own = load.window(nowMs, pooled)
-      window = Math.min(limit.messages, pooled ? window + own : Math.min(window, own))
+      // A queue that is beyond its window takes no room from the others of its group.
+      const part = loads.length > 1 ? Math.max(own, load.of(uid)?.messages ?? 0) : own
+      window = Math.min(limit.messages, pooled ? window + part : Math.min(window, own))
     }
     const parts = pooled ? 2 * loads.length : 2
-    const level = { messages: window / parts, bytes: limit.bytes / parts }
-    for (const sender of loads.flatMap((load) => load.of(uid) ?? [])) {
+    for (const load of loads) {
+      const sender = load.of(uid)
+      if (sender === undefined) continue
+      const messages = Math.min(window / parts, load.window(nowMs, pooled) / 2)
+      const level = { messages, bytes: limit.bytes / parts }
       sender.unreported = 0
       if (sender.messages > level.messages || sender.bytes > level.bytes)
         sender.wakeAt = (sender.wakeAt ?? new Map()).set(key, level)

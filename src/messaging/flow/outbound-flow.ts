@@ -72,7 +72,7 @@ export class OutboundFlow {
     this.sent.messages += 1
     this.sent.bytes += bytes
     this.lastBytes = bytes
-    if (!this.isAsking) this.askIfHalfUsed()
+    if (!this.isAsking) this.askIfDue()
   }
 
   ask(): void {
@@ -89,7 +89,7 @@ export class OutboundFlow {
     this.isAsking = asked.messages < this.asked.messages
     if (this.messages < before) this.hasProgressed = true
     if (!this.isBehind) this.isStuck = false
-    if (!this.isAsking) this.askIfHalfUsed()
+    if (!this.isAsking) this.askIfDue()
     this.wake()
   }
 
@@ -117,14 +117,13 @@ export class OutboundFlow {
     return this.messages >= messages || this.bytes >= bytes
   }
 
-  private askIfHalfUsed(): void {
+  private askIfDue(): void {
     const { sent, asked, report } = this
-    if (sent.messages === asked.messages) return
-    if (
-      2 * (sent.messages - asked.messages) >= report.window ||
-      2 * (sent.bytes - asked.bytes) >= report.limit.bytes
-    )
-      this.ask()
+    const messages = sent.messages - asked.messages
+    if (messages === 0) return
+    const room = report.window - report.queued.messages
+    const isRoomUsed = 2 * messages >= report.window || (room > 0 && messages >= room)
+    if (isRoomUsed || 2 * (sent.bytes - asked.bytes) >= report.limit.bytes) this.ask()
   }
 
   private wake(): void {

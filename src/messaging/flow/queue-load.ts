@@ -31,6 +31,11 @@ export class QueueLoad {
     private readonly notify: (uid: Uid, key: string) => void,
   ) {}
 
+  /** Ranks the consumers of a group by how long a new message would wait. Zero if it would start at once. */
+  get wait(): number {
+    return this.messages < this.concurrency ? 0 : this.messages / (1 + this.finished + this.finishedBefore)
+  }
+
   of(uid: Uid): SenderLoad | undefined {
     return this.senders.get(uid)
   }

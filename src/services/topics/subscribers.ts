@@ -21,7 +21,7 @@ export interface Subscriber {
 
 /** Zero while the subscriber can start another message. */
 function waitOf({ load }: Subscriber): number {
-  return load === undefined ? 0 : Math.floor(load.messages / load.concurrency)
+  return load?.wait ?? 0
 }
 
 export class Subscribers {
