@@ -400,3 +400,24 @@ test('calls avoid an instance that lacks the pattern, or keeps failing it', asyn
   expect(await prices()).not.toContain('no database')
   expect((await askMany(20)).size).toBe(2)
 })
+
+test('an instance with concurrency queues further work, and timeoutMs limits a call', async () => {
+  const nodes = await nodesOf(2)
+  const { feed, seen } = await serve(nodes.nodes[1]!, { concurrency: 1 })
+  await nodes.advance(1000)
+  const { client } = clientOf(nodes.nodes[0]!, { timeoutMs: 500 })
+  const [endless, event] = [watch(client.send('feed', 0)), watch(client.emit('work', 0))]
+  await nodes.advance(200)
+  const queued = watch(client.send({ cmd: 'sum', v: 1 }, [1, 2]))
+  client.emit('news', 'later')
+  await nodes.advance(200)
+  expect([queued.heard, event.heard, seen.events]).toEqual([[], [], []])
+  await nodes.advance(200)
+  feed.next(0)
+  await nodes.advance(100)
+  expect([endless.heard, queued.heard, seen.events]).toEqual([
+    ['ERR_SKEIN_TIMEOUT'],
+    [3, 'complete'],
+    ['later'],
+  ])
+})

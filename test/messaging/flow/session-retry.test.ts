@@ -1,0 +1,95 @@
+/** A session acknowledges only finished work. */
+import { expect, it } from 'vitest'
+import { message } from '../../../src/index.js'
+import { never, range, trio } from './support.js'
+
+const job = message<number, void>('job')
+
+async function sending(count: number) {
+  const world = await trio()
+  const returned: number[] = []
+  const session = await world.a.session(world.b.self, {
+    onUndelivered: ({ sequence }) => returned.push(sequence - 1),
+  })
+  for (const id of range(count)) session.send(job, id)
+  return {
+    ...world,
+    session,
+    returned,
+    calls: [] as number[],
+    flushed: () => world.test.advanceUntil(session.flushed()),
+  }
+}
+
+it.each(['sync', 'async', 'queued', 'subscriber'])(
+  'retries in order, and then gives back (%s)',
+  async (kind) => {
+    const { b, calls, returned, flushed } = await sending(4)
+    const others: number[] = []
+    const work = (id: number) => {
+      if (calls.push(id) === 1 || id === 2) throw new Error('no database')
+    }
+    const options = { retry: { attempts: 3 }, concurrency: kind === 'queued' ? 2 : undefined }
+    b.use((_, next) => next())
+    b.topic(job).subscribe((id) => others.push(id))
+    if (kind === 'subscriber') b.topic(job).subscribe(work, options)
+    else b.handle(job, kind === 'sync' ? work : async (id) => work(id), options)
+    await flushed()
+    expect([calls, returned, others]).toEqual([
+      [0, 0, 1, 2, 2, 2, 3],
+      [2],
+      kind === 'subscriber' ? range(4) : [],
+    ])
+  },
+)
+
+it('backs off, and stops when the session moves', async () => {
+  const { test, b, c, session, calls, flushed } = await sending(2)
+  const moved: number[] = []
+  b.handle(job, (id) => Promise.reject(calls.push(id)), { retry: true })
+  c.handle(job, (id) => void moved.push(id))
+  await test.advance(1000)
+  await session.moveTo(c.self)
+  await flushed()
+  await test.advance(5000)
+  expect([calls, moved]).toEqual([
+    [0, 0, 0, 0],
+    [0, 1],
+  ])
+})
+
+it.each(['handler', 'subscriber'])(
+  'without retry, the sender hears of each failure of a %s',
+  async (kind) => {
+    const { b, letters, returned, flushed } = await sending(2100)
+    const error = new Error('odd')
+    const work = (id: number) => {
+      if (id % 2 === 1) throw error
+    }
+    if (kind === 'handler') b.handle(job, work)
+    else b.topic(job).subscribe(work)
+    await flushed()
+    expect([letters.a.length, returned]).toEqual([1050, []])
+    expect(letters.a[0]).toMatchObject({ reason: 'unhandled', topic: 'job', maybeDelivered: true })
+  },
+)
+
+it('keeps the message that a loop is working on', async () => {
+  const { test, b, session } = await sending(3)
+  void (async () => {
+    for await (const id of b.topic(job)) if (id === 1) await never()
+  })()
+  await test.advance(1000)
+  expect(session.waiting.messages).toBe(2)
+})
+
+it.each([true, false])('a loop that throws has not finished its message (retry: %s)', async (retry) => {
+  const { b, calls, letters, flushed } = await sending(2)
+  const loop = async () => {
+    for await (const id of b.topic(job).messages({ retry }))
+      if (calls.push(id) === 1) throw new Error('failed')
+  }
+  void loop().catch(loop)
+  await flushed()
+  expect([calls, letters.a.length]).toEqual(retry ? [[0, 0, 1], 0] : [[0, 1], 1])
+})
