@@ -12,6 +12,7 @@ export const GROUPS = {
     rpc: ['bench/messaging/rpc/main.mjs', 'typed requests against node:net, NATS, gRPC and HTTP'],
     transport: ['bench/messaging/transport/main.mjs', 'latency and throughput against other transports'],
     typed: ['bench/messaging/typed.mjs', 'overhead of types, headers and interceptors'],
+    overload: ['bench/messaging/overload/main.mjs', 'timely responses at up to 10 times the capacity'],
     'request-all': ['bench/messaging/request-all/main.mjs', 'requestAll to 1,000 members'],
     sessions: ['bench/messaging/sessions/main.mjs', 'reliable sessions under faults'],
     frameworks: ['bench/messaging/frameworks/main.mjs', 'Socket.IO, NestJS and moleculer on skein'],

@@ -1,4 +1,5 @@
 // The sections on messaging.
+import { install } from '../../lib/install.mjs'
 import { medians, range, table } from '../../lib/markdown.mjs'
 import { spread } from '../../lib/statistics.mjs'
 
@@ -18,6 +19,24 @@ export const workloads = {
       text: '![The message rate of skein relative to node:net and NATS, by message size and kind of call](../images/workloads.svg)',
       method: medians(result.rounds),
       files: [{ path: 'docs/images/workloads.svg', text: plot(result) }],
+    }
+  },
+}
+
+export const overload = {
+  page,
+  command: 'bench overload --seconds 5',
+  smoke: '--only entity --loads 0.5,2 --seconds 2',
+  seconds: 120,
+  output: 'file',
+  async format([result]) {
+    install()
+    const { plot } = await import('../../messaging/overload/plot.mjs')
+    const recoveryMs = Math.max(...result.rows.map(({ recoveryMs = 0 }) => recoveryMs))
+    return {
+      text: `![Timely responses of handlers and an entity, by offered load](../images/overload.svg)\n\nWhen the load fell to half the capacity, responses took under 100 ms again within ${(recoveryMs / 1000).toFixed(1)} s.`,
+      method: medians(1),
+      files: [{ path: 'docs/images/overload.svg', text: plot(result) }],
     }
   },
 }

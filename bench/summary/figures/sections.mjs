@@ -10,7 +10,7 @@
 //   format(outputs) -> {text, method?, headline?, files?}; `headline` is a cell of the README's table
 import { load, loadPartition, loadShop } from './load.mjs'
 import { accuracy, detection, serf, simulator } from './membership.mjs'
-import { frameworks, rpc, tlsFormation, transport, workloads } from './messaging.mjs'
+import { frameworks, overload, rpc, tlsFormation, transport, workloads } from './messaging.mjs'
 import { locks, saves, savesMillion } from './services.mjs'
 
 export const SECTIONS = {
@@ -22,6 +22,7 @@ export const SECTIONS = {
   simulator,
   accuracy,
   workloads,
+  overload,
   rpc,
   transport,
   'tls-formation': tlsFormation,
