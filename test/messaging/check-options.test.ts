@@ -11,7 +11,7 @@ const read = (messaging: object) =>
 
 describe('messaging options', () => {
   it('have their defaults', () => {
-    expect(read({})).toEqual({ ...OPTIONS, debugPoison: false })
+    expect(read({})).toEqual({ ...OPTIONS, debugPoison: false, streamsMax: 16_384 })
   })
 
   it.each([
