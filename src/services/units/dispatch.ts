@@ -48,7 +48,7 @@ export function on<In, Answered, Given extends unknown[] = []>(
   type: Handleable<In, Answered>,
   handler: (value: In, ...given: Fixed<Given>) => Fixed<Answered> | Promise<Fixed<Answered>>,
 ): MessageCase<Given>
-/** With `readOnly: true`, the handler must not modify the state, and skein does not serialize it afterwards. */
+/** With `readOnly: true`, the handler gets a frozen copy of the saved state, and nothing is serialized. */
 export function on<In, Answered, Given extends unknown[] = [], ReadOnly extends boolean = false>(
   type: Handleable<In, Answered>,
   handler: (

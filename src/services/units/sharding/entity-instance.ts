@@ -154,7 +154,7 @@ export class EntityInstance implements StateSlot {
     if (this.isStarting && state === undefined) return this.#ignoreSave('starting')
     const hasStopped = this.#phase === 'stopped'
     // A stopped instance can only confirm the record that it has left. Recording another one throws.
-    if (hasStopped && (this.#entity === undefined || states.of(id) !== this.#finalRecord))
+    if (hasStopped && (this.#entity === undefined || state?.isDeleted || states.of(id) !== this.#finalRecord))
       throw stoppedError(id)
     // The next message could modify the snapshot before it is copied.
     this.#mailbox.deferNext()

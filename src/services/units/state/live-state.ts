@@ -8,7 +8,7 @@ import type { UnitAnswer } from '../unit.js'
 import { HeldResponse, type TurnResult } from './held-response.js'
 import type { LoadedState, StateType } from './state-type.js'
 import { readRecord, type StoredRecord, writeRecord } from './stored-record.js'
-import { restoreInto } from './values.js'
+import { freeze, restoreInto } from './values.js'
 
 /** The place of one record in the snapshot of a unit. */
 export interface StateSlot {
@@ -40,6 +40,8 @@ export class LiveState {
   #omitted: LoadedState['omitted']
   /** A handler has run since the last capture, or that capture has failed. */
   #mayDiffer = false
+  /** A frozen copy of the last capture, once a read-only handler has needed it. */
+  #view: object | undefined
   /** A capture that waits for an asynchronous schema. */
   #capturing: Promise<void> | undefined
 
@@ -85,27 +87,39 @@ export class LiveState {
     return this.isDeleted ? !this.#isDeletionCaptured : this.alarmAtMs !== this.#record?.alarmAtMs
   }
 
-  /**
-   * True if `respond` captures before the handler, which may delay it. An undo must not discard what background
-   * work has done before the message.
-   */
-  get capturesFirst(): boolean {
-    return this.#type.undoOnError && (this.hasRun || this.changesByItself)
-  }
-
   /** A snapshot for a unit that must write (P1), although its initial state is untouched. */
   placeholder(): Uint8Array {
     const { version, format } = this.#type
     return writeRecord({ body: this.#body, version, isInitial: format.allowsTrailer || version > 0 })
   }
 
+  /**
+   * The state for the next handler. A read-only one gets a copy of the last capture: nothing is serialized after
+   * it, so it must neither see nor make an unsaved change.
+   */
+  prepare(isReadOnly: boolean): NowOrLater<object> {
+    const { autoSave, undoOnError, format } = this.#type
+    if (isReadOnly && autoSave) {
+      const body = this.#body
+      return (
+        this.#view ??
+        andThen(format.restore(body, this.#isPlain, this.#owner), (view) => {
+          if (body === this.#body) this.#view = view
+          return freeze(view)
+        })
+      )
+    }
+    // An undo must not discard what background work has done before this message.
+    const capturesFirst = undoOnError && (this.hasRun || this.changesByItself)
+    return capturesFirst ? andThen(this.#captureOrUndo(), () => this.value) : this.value
+  }
+
   /** Runs a handler within a turn of the mailbox. Its answer or error is held until the state is saved. */
   respond(handler: () => NowOrLater<UnitAnswer>, isReadOnly: boolean): NowOrLater<TurnResult> {
     const { autoSave, undoOnError } = this.#type
-    const captured = this.capturesFirst ? this.#captureOrUndo() : undefined
     const finish = (respond: () => UnitAnswer, hasFailed: boolean) => {
-      this.#mayDiffer ||= !isReadOnly || this.hasRun || this.changesByItself
-      const needsCapture = ((autoSave || undoOnError) && this.#mayDiffer) || this.hasNewMetadata
+      this.#mayDiffer ||= !isReadOnly
+      const needsCapture = ((autoSave || undoOnError) && !isReadOnly) || this.hasNewMetadata
       if (!needsCapture) return this.#hold(respond)
       return whenDone(
         () => (hasFailed && undoOnError ? this.#undo() : this.#captureOrUndo()),
@@ -119,7 +133,7 @@ export class LiveState {
       const kept = isBytes(answer) && !this.#isPlain ? new Uint8Array(answer) : answer
       return finish(() => kept, false)
     }
-    return andThen(captured, () => whenDone(handler, answered, (error) => finish(throwing(error), true)))
+    return whenDone(handler, answered, (error) => finish(throwing(error), true))
   }
 
   /** Captures the state between messages. */
@@ -152,6 +166,7 @@ export class LiveState {
       if (isChanged || (hasNewAlarm && record === undefined)) {
         if (this.#omitted !== undefined) type.warn(this.#owner, 'dropped', this.#omitted)
         this.#omitted = undefined
+        this.#view = undefined
         this.#body = this.#put({ body, version: type.version, alarmAtMs, deleted }).body
       } else if (hasNewAlarm) this.#put({ ...record!, alarmAtMs })
       this.#isPlain = isPlain

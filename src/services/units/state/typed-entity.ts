@@ -1,7 +1,6 @@
 /** An entity with a `state`: its context, its hooks and its alarm. */
 import { types } from 'node:util'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
-import type { NowOrLater } from '../../../platform/now-or-later.js'
 import type { EntityInstance, RunningEntity } from '../sharding/entity-instance.js'
 import type { TurnResult } from './held-response.js'
 import { LiveState } from './live-state.js'
@@ -69,15 +68,16 @@ class TypedEntity implements RunningEntity, HandlerScope<StatefulEntityContext> 
   }
 
   /** The alarm stays stored until its handler has succeeded, even if that saves meanwhile. */
-  alarm(): NowOrLater<TurnResult> {
+  async alarm(): Promise<TurnResult> {
     const { state, context } = this
     const { alarm, dateMs } = this.declaration
+    const value = await state.prepare(false)
     return state.respond(async () => {
       // `start` or a timer may have changed it.
       if (state.isDeleted || state.alarmAtMs === undefined || state.alarmAtMs > dateMs()) return
       this.#isFiring = true
       try {
-        await alarm?.(state.value, context)
+        await alarm?.(value, context)
         if (this.#isFiring) state.alarmAtMs = undefined
       } finally {
         this.#isFiring = false

@@ -1,6 +1,6 @@
 /** Adapts the `handle` of a declaration with a `state`. All instances share the result, as a method. */
 import { InvalidOptionError } from '../../../options/invalid-option.js'
-import type { NowOrLater } from '../../../platform/now-or-later.js'
+import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
 import { wrapHandler } from '../delivery/in-place.js'
 import type { UnitAnswer } from '../unit.js'
 import type { TurnResult } from './held-response.js'
@@ -17,14 +17,16 @@ export function typedHandler<Context>(
 ): (bytes: Uint8Array) => NowOrLater<TurnResult> {
   if (typeof handle !== 'function')
     throw new InvalidOptionError('handle', handle, 'dispatch(on(type, (value, state) => response), ...)')
-  const isReadOnly = readOnlyTest(handle)
+  const readsOnly = readOnlyTest(handle)
   return wrapHandler(
     handle,
     (inner) =>
       function (this: HandlerScope<Context>, borrowed: Uint8Array) {
         const { state, context } = this
-        const bytes = state.capturesFirst ? new Uint8Array(borrowed) : borrowed
-        return state.respond(() => inner(state.value, bytes, context), isReadOnly(bytes))
+        const isReadOnly = readsOnly(borrowed)
+        const prepared = state.prepare(isReadOnly)
+        const bytes = prepared instanceof Promise ? new Uint8Array(borrowed) : borrowed
+        return andThen(prepared, (value) => state.respond(() => inner(value, bytes, context), isReadOnly))
       },
   )
 }

@@ -44,6 +44,17 @@ function shallowCopyOf(value: object): object | undefined {
   return name === 'Set' && types.isSet(value) ? new Set() : undefined
 }
 
+/** Freezes plain objects and arrays at any depth. JavaScript cannot freeze the entries of a map or set. */
+export function freeze<T>(value: T): T {
+  if (!isObject(value) || Object.isFrozen(value)) return value
+  const isCollection = types.isMap(value) || types.isSet(value)
+  if (!isCollection && !Array.isArray(value) && !isPlainObject(value)) return value
+  Object.freeze(value)
+  for (const child of isCollection ? (value as unknown as Set<unknown>).values() : Object.values(value))
+    freeze(child)
+  return value
+}
+
 /**
  * Gives `target` the content of `source`, because background work may refer to it. Unchanged fields keep their
  * objects too. Returns `source` if `target` cannot be modified from outside.
