@@ -73,6 +73,8 @@ it.each<[ShellEvent, RegExp]>([
   [{ ...missing, found: undefined }, /with empty state/],
   [{ ...missing, isAccepted: false }, /waits/],
   [{ type: 'saveIgnored', unit: 'u', reason: 'notRemembered' }, /^warn save\(\) of u .*remember: true/],
+  [{ type: 'stateMismatch', unit: 'u', reason: 'missing', fields: ['a'] }, /^warn .*u lacks a.*migrate/],
+  [{ type: 'stateMismatch', unit: 'u', reason: 'dropped', fields: ['a'] }, /^warn .*drops the stored a/],
   [{ type: 'unitFailed', unit: 'u', error: 'e' }, /^warn u failed.*: e/],
   [{ ...other, outcome: 'stays' }, /^error .*older/],
   [{ ...other, outcome: 'yields' }, /^warn/],

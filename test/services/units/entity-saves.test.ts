@@ -51,6 +51,17 @@ describe('a save between messages', () => {
     expect(await countIn(written(), 'one')).toBe(1)
   })
 
+  test('of a passivated entity is refused if it has changed since, or its successor has', async () => {
+    const { context, change, add, keep } = await one()
+    context.passivate()
+    await settled()
+    change()
+    await expect(context.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+    expect(await add('one')).toBe(2)
+    await keep()
+    await expect(context.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+  })
+
   test('is refused when the shard has stopped here', async () => {
     const { context, change, entities } = await one()
     await entities.stop()
