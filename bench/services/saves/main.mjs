@@ -60,7 +60,7 @@ const service = new Service(folder, {
   entitiesMax,
   redisPort,
   isTyped: flags.typed,
-  snapshotIdle: !flags['skip-idle'],
+  snapshotIdle: flags['skip-idle'] ? false : undefined,
 })
 /** A failed save promises nothing. */
 const trySave = () => service.save().catch(() => sleep(100))
