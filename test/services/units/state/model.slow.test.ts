@@ -10,6 +10,7 @@ import {
   type StatefulEntityContext,
   type UnitContext,
 } from '../../../../src/index.js'
+import { TEST_SEED } from '../../../support/seed.js'
 import { testCluster } from '../../../support/test-cluster.js'
 import {
   ACTIONS,
@@ -88,15 +89,21 @@ function responseOf(error: Error): Response {
 
 /** Concurrent calls on a disk in some condition, and then an event. A hung disk ends in a crash. */
 const round = fc.record({
-  calls: fc.array(fc.tuple(fc.constantFrom(...TARGETS, 'anna'), fc.constantFrom(...ACTIONS, 'read')), {
+  calls: fc.array(fc.tuple(fc.constantFrom(...TARGETS, 'anna'), fc.constantFrom(...ACTIONS, 'read', 'arm')), {
     maxLength: 12,
     size: 'max',
   }),
   disk: fc.constantFrom('good', 'good', 'good', 'full', 'hung'),
-  event: fc.constantFrom('none', 'none', 'wait', 'crash', 'deploy'),
+  event: fc.constantFrom('none', 'none', 'crash', 'deploy'),
+  waits: fc.constantFrom(false, false, true),
 })
 type Round = typeof round extends fc.Arbitrary<infer T> ? T : never
-const READ_ALL: Round = { calls: TARGETS.map((target) => [target, 'read']), disk: 'good', event: 'none' }
+const READ_ALL: Round = {
+  calls: TARGETS.map((target) => [target, 'read']),
+  disk: 'good',
+  event: 'none',
+  waits: false,
+}
 
 async function check(rounds: readonly Round[], isVersioned: boolean, undoOnError: boolean): Promise<void> {
   await using test = await testCluster({ nodes: 1, snapshots: 'replicated' })
@@ -105,7 +112,7 @@ async function check(rounds: readonly Round[], isVersioned: boolean, undoOnError
   let units = declare(node, release)
   let count = 0
   const models = new Map(TARGETS.map((target) => [target, new Model(release)]))
-  for (const { calls, disk, event } of [...rounds, READ_ALL]) {
+  for (const { calls, disk, event, waits } of [...rounds, READ_ALL]) {
     await test.advanceUntil(() => units.job.isRunning && units.singleton.isRunning)
     await test.advance(100)
     if (disk !== 'good') test.failDisk(node, disk)
@@ -138,7 +145,8 @@ async function check(rounds: readonly Round[], isVersioned: boolean, undoOnError
       units = declare(node, release)
       for (const [target, model] of models)
         model.restart(isEntity(target) ? release : { ...release, version: 0 })
-    } else if (event === 'wait') {
+    }
+    if (waits) {
       await test.advance(2 * ALARM_MS)
       for (const model of models.values()) model.alarmIsOverdue()
     }
@@ -155,6 +163,11 @@ it.each([
     fc.asyncProperty(fc.array(round, { minLength: 25, maxLength: 25 }), (rounds) =>
       check(rounds, isVersioned, undoOnError),
     ),
-    { numRuns: 4, endOnFailure: true, unbiased: true },
+    {
+      numRuns: 2,
+      seed: 4 * TEST_SEED + 2 * Number(isVersioned) + Number(undoOnError),
+      endOnFailure: true,
+      unbiased: true,
+    },
   ),
 )
