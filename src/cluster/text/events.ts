@@ -91,9 +91,7 @@ function laneText(event: EventOf<'laneStalled' | 'laneRecovered' | 'laneRejected
 export function eventText(event: ShellEvent): EventText {
   switch (event.type) {
     case 'listening':
-      return info(
-        `listening as ${nodeText(event.self)}, uid ${event.self.uid}, over the ${event.transport} transport`,
-      )
+      return info(`listening as ${selfText(event)}, over the ${event.transport} transport`)
     case 'managementListening':
       return info(`the management server is listening at ${event.url}`)
     case 'bootstrapWaiting':
@@ -152,12 +150,16 @@ export function eventText(event: ShellEvent): EventText {
     case 'rejoining':
       return rejoiningText(event)
     case 'rejoined':
-      return info(`this node is a member again, as ${nodeText(event.self)}, uid ${event.self.uid}`)
+      return info(`this node is a member again, as ${selfText(event)}`)
     case 'closed':
       return info(`closed: ${event.reason}${event.detail === '' ? '' : `, ${event.detail}`}`)
     default:
       return machineEventText(event)
   }
+}
+
+function selfText({ self }: Extract<ShellEvent, { type: 'listening' | 'rejoined' }>): string {
+  return `${nodeText(self)}, uid ${self.uid}`
 }
 
 function redialText({ address, reason, attempts, retryInMs, lookupFailure }: EventOf<'gated'>): EventText {
