@@ -15,7 +15,7 @@ import { statesIn } from '../shard.js'
 // biome-ignore lint/suspicious/noExplicitAny: the state changes its shape between deployments
 export type State = any
 export type Handler = (state: State, context: StatefulEntityContext) => unknown
-export type Options = Partial<StatefulShardedOptions<State> & StatefulSingletonOptions<State>>
+export type Options = Partial<StatefulShardedOptions<State> & Pick<StatefulSingletonOptions<State>, 'run'>>
 export const KINDS = ['sharded', 'singleton', 'host'] as const
 
 const [write, read] = [
