@@ -32,6 +32,7 @@ export class Avoidances {
   /** No probe is due before this time. */
   #nextProbeMs = 0
   #callsSinceProbe = 0
+  #isHastened = false
 
   get isEmpty(): boolean {
     return this.#all.size === 0
@@ -71,6 +72,7 @@ export class Avoidances {
 
   /** Restarts the back-offs, because the members in use fail too. */
   hasten(): void {
+    this.#isHastened = true
     for (const one of this.#inEffect) one.backoffMs = Math.min(one.backoffMs, LIMITS.backoffMinMs)
     this.#nextProbeMs = 0
   }
@@ -101,11 +103,15 @@ export class Avoidances {
 
   /** Returns the member that this call is to probe, if any. Call `narrow` first. */
   takeProbe(nowMs: number): Routee | undefined {
-    if (++this.#callsSinceProbe < LIMITS.callsPerProbe || nowMs < this.#nextProbeMs) return undefined
+    if (++this.#callsSinceProbe % LIMITS.callsPerProbe !== 0 || nowMs < this.#nextProbeMs) return undefined
     let next: Avoidance | undefined
     for (const one of this.#inEffect) if (next === undefined || dueMs(one) < dueMs(next)) next = one
     this.#nextProbeMs = next === undefined ? Number.POSITIVE_INFINITY : dueMs(next)
     if (next === undefined || nowMs < this.#nextProbeMs) return undefined
+    const isRisky = (next.reason === 'errors' || next.reason === 'timeouts') && !this.#isHastened
+    const canWait = nowMs - next.probedMs < LIMITS.backoffMaxMs
+    if (isRisky && canWait && this.#callsSinceProbe < LIMITS.callsPerRiskyProbe) return undefined
+    this.#isHastened = false
     this.#callsSinceProbe = 0
     next.probedMs = nowMs
     // An overloaded cluster needs the capacity of a busy member as soon as its queue is gone.

@@ -48,8 +48,9 @@ export const OUTLIER_LIMITS = {
   backoffMinMs: 1000,
   backoffMaxMs: 16_000,
   busyMs: 100,
-  /** At most one call in this many is a probe. */
+  /** At most one call in this many is a probe. A probe that its caller may see fail is rarer, up to `backoffMaxMs`. */
   callsPerProbe: 10,
+  callsPerRiskyProbe: 150,
   /** How long the outcomes of an unused type, and the back-off of a recovered member, are kept. */
   forgetMs: 60_000,
   /** Message types per pool, pools per node, and avoided members in one report. */

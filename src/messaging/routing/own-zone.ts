@@ -4,14 +4,14 @@
  */
 import type { Routee, RoutingStrategy, ZoneAdvice } from './routee.js'
 
-/** Caches the local and the other members of each list. */
-const splits = new WeakMap<
-  readonly Routee[],
-  { readonly near: readonly Routee[]; readonly far: readonly Routee[] }
->()
+type Split = Readonly<Record<'all' | 'near' | 'far', readonly Routee[]>>
+
+/** Shared, so that a new router need not scan the members. */
+const splits = new WeakMap<readonly Routee[], Split>()
 
 function split(routees: readonly Routee[]) {
   const parts = {
+    all: routees,
     near: routees.filter(({ isLocal }) => isLocal),
     far: routees.filter(({ isLocal }) => !isLocal),
   }
@@ -24,6 +24,7 @@ export class OwnZoneFirst implements RoutingStrategy {
   readonly #local: RoutingStrategy
   readonly #remote: RoutingStrategy
   readonly #hasRoom: (routee: Routee) => boolean
+  #split: Split | undefined
 
   /** A member has spare capacity while it has fewer than `inFlightMax` pending requests. */
   constructor(make: () => RoutingStrategy, inFlightMax: number) {
@@ -33,7 +34,8 @@ export class OwnZoneFirst implements RoutingStrategy {
   }
 
   choose(routees: readonly Routee[], key: string, zone?: ZoneAdvice): Routee {
-    const { near, far } = splits.get(routees) ?? split(routees)
+    if (this.#split?.all !== routees) this.#split = splits.get(routees) ?? split(routees)
+    const { near, far } = this.#split
     if (near.length === 0) return this.#remote.choose(routees, key)
     if (zone !== undefined && far.length > 0) {
       if (zone.isSlow) return this.#remote.choose(routees, key)

@@ -157,6 +157,8 @@ export function requestForFramework<Out>(
   return (router as RoleRouter).route(topic, bytes, options, call) as Promise<Out>
 }
 
+const NO_OPTIONS = {}
+
 class RoleRouter implements Router {
   readonly role: string
   readonly #options: ResolvedRouterOptions
@@ -176,13 +178,13 @@ class RoleRouter implements Router {
     this.#budget = new RetryBudget(options)
   }
 
-  send(topic: AnyTopic, value: unknown, options: RouterSendOptions = {}): boolean {
+  send(topic: AnyTopic, value: unknown, options: RouterSendOptions = NO_OPTIONS): boolean {
     if (typeof topic === 'string') return this.#send(topic, bytesFor(topic, value), options)
     const type = typeOf(topic)
     return this.#send(type.topic, type.input.encode(value), options)
   }
 
-  request<Out>(topic: AnyTopic, value?: unknown, options: RouterRequestOptions = {}): Promise<Out> {
+  request<Out>(topic: AnyTopic, value?: unknown, options: RouterRequestOptions = NO_OPTIONS): Promise<Out> {
     return this.route(topic, value, options) as Promise<Out>
   }
 
@@ -195,7 +197,7 @@ class RoleRouter implements Router {
       const health = this.#pool.streams.use(topic, startedMs)
       return this.#withOneMember(this.#keyOf(options), topic, health, startedMs, (routee) => {
         const stream = this.#ports.messaging.stream(routee.member, topic, chunks, { headers, signal })
-        const note = (outcome: Outcome) => health.noteHandler(routee, outcome, startedMs, this.#ports.nowMs())
+        const note = (outcome: Outcome) => health.note(routee, outcome, startedMs, this.#ports.nowMs())
         stream.sent.then(
           () => note('success'),
           (error) => note(outcomeOf(error)),
@@ -207,10 +209,13 @@ class RoleRouter implements Router {
 
   #send(topic: string, bytes: Uint8Array, options: RouterSendOptions): boolean {
     this.#refuseIfClosed(topic)
-    checkRouterSend(options, topic)
+    if (options !== NO_OPTIONS) checkRouterSend(options, topic)
     this.#counters.sends += 1
     const { lane, headers } = options
-    const sendOptions: SendOptions = { ...(lane && { lane }), ...(headers !== undefined && { headers }) }
+    const sendOptions: SendOptions | undefined =
+      options === NO_OPTIONS
+        ? undefined
+        : { ...(lane && { lane }), ...(headers !== undefined && { headers }) }
     const health = this.#pool.requests.peek(topic, this.#ports)
     return this.#withOneMember(this.#keyOf(options), topic, health, undefined, ({ member }) =>
       this.#ports.messaging.send(member, topic, bytes, sendOptions),
@@ -225,7 +230,7 @@ class RoleRouter implements Router {
     nowMs: number | undefined,
     send: (to: Routee) => T,
   ): T {
-    const failed: Attempt[] = []
+    let failed: Attempt[] | undefined
     let routee = this.#chooser.first(key, health, nowMs) ?? this.#failWithoutMember(topic)
     for (;;) {
       const { member } = routee
@@ -233,6 +238,7 @@ class RoleRouter implements Router {
         return send(routee)
       } catch (error) {
         const attempt = { routee, member, error }
+        failed ??= []
         failed.push(attempt)
         this.#recordFailure(attempt)
         const next = key === undefined ? this.#nextForSend(failed, health) : undefined
@@ -251,10 +257,10 @@ class RoleRouter implements Router {
     const type = typeof given === 'string' ? undefined : typeOf(given)
     const topic = type?.topic ?? (given as string)
     this.#refuseIfClosed(topic)
-    checkRouterRequest(options, topic)
+    if (options !== NO_OPTIONS) checkRouterRequest(options, topic)
     const payload = type === undefined ? bytesFor(topic, value) : payloadOf(type.input, value)
     const { timeoutMs = this.#ports.requestTimeoutMs, attemptTimeoutMs } = options
-    timeoutCheck(timeoutMs, 'timeoutMs')
+    if (options.timeoutMs !== undefined) timeoutCheck(timeoutMs, 'timeoutMs')
     if (attemptTimeoutMs !== undefined) timeoutCheck(attemptTimeoutMs, 'attemptTimeoutMs')
     const startedMs = this.#ports.nowMs()
     this.#counters.requests += 1
@@ -263,7 +269,7 @@ class RoleRouter implements Router {
     health.advance(startedMs)
     let routee = this.#chooser.first(key, health, startedMs) ?? this.#failWithoutMember(topic)
     this.#budget.deposit(startedMs)
-    const failed: Attempt[] = []
+    let failed: Attempt[] | undefined
     let remainingMs = timeoutMs
     let nowMs = startedMs
     for (;;) {
@@ -285,13 +291,14 @@ class RoleRouter implements Router {
       } catch (error) {
         outcome = outcomeOf(error)
         const attempt = { routee, member, error }
+        failed ??= []
         failed.push(attempt)
         this.#recordFailure(attempt)
       } finally {
         routee.inFlight -= 1
-        nowMs = this.#ports.nowMs()
+        if (tally !== undefined || outcome !== 'success') nowMs = this.#ports.nowMs()
         if (tally !== undefined) health.end(tally, outcome, sentMs, attemptMs, nowMs)
-        health.noteHandler(routee, outcome, sentMs, nowMs)
+        health.note(routee, outcome, sentMs, nowMs)
       }
       remainingMs = Math.floor(startedMs + timeoutMs - nowMs)
       const next = remainingMs < 1 ? undefined : this.#nextForRequest(failed, options, health)

@@ -31,6 +31,9 @@ export class TypeHealth {
   #open: Round
   /** The moving average of successful calls. */
   #latencyMs = 0
+  /** Speed: after a full round without a failure, calls go unrecorded for `roundMs` or until one fails. */
+  #restUntilMs = Number.NEGATIVE_INFINITY
+  #hasFailed = false
 
   constructor(public usedMs: number) {
     this.#open = new Round(usedMs)
@@ -38,18 +41,23 @@ export class TypeHealth {
 
   /** Judges the rounds that are complete or overdue. */
   advance(nowMs: number): void {
+    if (nowMs < this.#restUntilMs) return
     const closed = this.#closed
     const { calls, firstCallMs } = this.#open
     const isFull = calls >= LIMITS.roundCalls || nowMs - firstCallMs >= LIMITS.roundMs
     if (isFull && closed.length < LIMITS.roundsMax) {
       closed.push(this.#open)
       this.#open = new Round(nowMs)
+      if (calls >= LIMITS.roundCalls && !this.#hasFailed) this.#restUntilMs = nowMs + LIMITS.roundMs
+      this.#hasFailed = false
     }
     while (closed.length > 0 && (closed[0]!.pending === 0 || this.#isOverdue(nowMs - closed[0]!.lastCallMs)))
       this.#judge(closed.shift()!, nowMs)
   }
 
-  begin(routee: Routee, nowMs: number): Tally {
+  /** Returns undefined if the call need not be recorded. */
+  begin(routee: Routee, nowMs: number): Tally | undefined {
+    if (nowMs < this.#restUntilMs && this.avoidances.isEmpty) return undefined
     return this.#open.begin(routee, nowMs)
   }
 
@@ -76,9 +84,13 @@ export class TypeHealth {
     this.zone.onLatency(routee.isLocal, latencyMs, timeoutMs, nowMs)
   }
 
-  /** Records whether a member has the handler. Keyed calls and streams report only this. */
-  noteHandler(routee: Routee, outcome: Outcome, startedMs: number, nowMs: number): void {
+  /** Notes the outcome of any call, also a keyed one or a stream. It shows whether the member has the handler. */
+  note(routee: Routee, outcome: Outcome, startedMs: number, nowMs: number): void {
     const { avoidances } = this
+    if (outcome !== 'success') {
+      this.#hasFailed = true
+      this.#restUntilMs = Number.NEGATIVE_INFINITY
+    }
     if (outcome === 'noHandler') avoidances.add(routee, outcome, nowMs)
     else if (!avoidances.isEmpty && outcome !== 'unrelated' && avoidances.reasonOf(routee) === 'noHandler')
       avoidances.end(routee, startedMs, nowMs)
