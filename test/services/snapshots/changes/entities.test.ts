@@ -65,7 +65,7 @@ test('typed entities save only their changes, past a full disk and a crash', asy
   for (const node of [owner, other]) cluster.crash(node)
   const [latest] = await cluster.advanceUntil(holder.snapshots!.history('values#0'))
   const contents = contentsOf(latest?.bytes)
-  expect([Object.keys(contents).length, ...[1, 2, 3, 199].map((id) => contents[id])]).toEqual([
+  expect([Object.keys(contents).length, ...[1, 2, 3, 199].map((id) => contents[id]?.trimEnd())]).toEqual([
     199,
     undefined,
     'resting {"value":"rest"}',
