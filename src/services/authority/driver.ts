@@ -13,7 +13,7 @@ import type { ArbiterClient } from './arbiter-client.js'
 import { compress, decodeStatus, encode } from './codec.js'
 import type { AuthorityMachine } from './protocol/machine.js'
 import type { ArbiterResult, AuthorityEffect, AuthorityInput, VoterState } from './protocol/machine-io.js'
-import type { Message } from './protocol/messages.js'
+import type { Grant, Message } from './protocol/messages.js'
 import type { QuorumIndex } from './quorum-index.js'
 
 /** Each can change the coordinator or the voters. */
@@ -154,6 +154,7 @@ export class AuthorityDriver {
     const submitResult = (result: ArbiterResult) => this.submit({ type: 'arbiter', result })
     switch (effect.type) {
       case 'send':
+        if (effect.message.type === 'grant') return this.#sendGrant(effect.to, effect.message)
         return this.#send(effect.to, effect.message)
       case 'reply':
         this.#replies.get(effect.ticket)?.(effect.status && encode(effect.status))
@@ -175,6 +176,16 @@ export class AuthorityDriver {
         return void arbiter?.write(effect.revision, effect.value, timeoutMs).then(submitResult)
       default:
         return this.parts.notify(effect)
+    }
+  }
+
+  /** A grant needs no response. If it is lost, the next renewal replaces it. */
+  #sendGrant(to: Uid, grant: Grant): void {
+    const { runtime, topic } = this.parts
+    try {
+      runtime.cluster.send({ uid: to }, topic, JSON.stringify(grant))
+    } catch (err) {
+      runtime.logger.debug({ err, to }, 'a lease grant was not sent')
     }
   }
 

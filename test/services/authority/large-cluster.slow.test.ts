@@ -50,3 +50,15 @@ test('a member that works off several calls at once does not return the record t
   expect(returnsRecord(older)).toEqual([true])
   expect(returnsRecord(older, call)).toEqual([false, false])
 })
+
+test('a lease round costs the coordinator one request and one message per member', async () => {
+  await using run = await deploy(5)
+  await run.test.advance(10_000)
+  const rounds = 10
+  const [coordinator] = run.test.nodes
+  const before = coordinator.counters()
+  await run.test.advance(coordinator.explain().authority!.leaseMs!)
+  const perMember = (name: string) => (coordinator.counters()[name]! - before[name]!) / rounds / 4
+  expect([perMember('requestsOut'), perMember('messagesOut')].map(Math.round)).toEqual([1, 1])
+  expect(run.expired).toEqual([])
+})

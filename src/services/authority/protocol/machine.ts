@@ -263,6 +263,8 @@ export class AuthorityMachine {
     if (follower.mayRetire && context.isQuorumAtRisk) follower.retire()
     this.#acceptor.flush()
     follower.answer(nowMs, renewalMs(this.#leaseMs))
+    // Speed: this node has answered its own call, so another step follows at once.
+    if (this.#inputs.length > 0) return
     if (follower.wait !== undefined) this.#waitsSinceMs ??= context.nowMs
     if (follower.follows === context.self.uid) this.#coordinate(context)
     else this.#role = undefined

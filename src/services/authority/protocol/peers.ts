@@ -79,7 +79,8 @@ export class Peers {
     if (last !== undefined && (status.round - last.round || status.sentAtMs - last.sentAtMs) < 0) return
     const record = status.record && applyPatch(status.record)
     if (record !== undefined) this.learn(record)
-    peer.status = { ...status, record: undefined }
+    // Speed: a copy that adds a field would get a hidden class of its own, and slow every later visit.
+    peer.status = status.record === undefined ? status : { ...status, record: undefined }
     // The call may have lacked the record, because the member's release was not known.
     if (last === undefined) peer.isDue = true
   }

@@ -147,6 +147,9 @@ export class AllocationMachine {
 
   handle(inputs: readonly AllocationInput[], nowMs: number): readonly AllocationEffect[] {
     this.#discountLocalPause(nowMs)
+    // Speed: dials to a crashed member fail many times per second, and an evaluation visits all members.
+    if (inputs.length === 1 && inputs[0]?.type === 'dialFailed' && !this.#noteDial(inputs[0], nowMs))
+      return []
     for (const input of inputs) this.#applyInput(input, nowMs)
     this.#evaluate(nowMs)
     for (let round = 0; this.#messagesToSelf.length > 0 && round < ROUNDS_MAX; round++) {
@@ -156,6 +159,16 @@ export class AllocationMachine {
     const effects = this.#effects
     this.#effects = []
     return effects
+  }
+
+  /** Returns true if the failure is news. */
+  #noteDial(
+    { address, isRefused }: Extract<AllocationInput, { type: 'dialFailed' }>,
+    nowMs: number,
+  ): boolean {
+    const isNews = this.#refusals.note(address, isRefused, this.#state, nowMs)
+    if (isNews) this.#runner.changed()
+    return isNews
   }
 
   /** Returns infinity if nothing is due. */
@@ -199,8 +212,7 @@ export class AllocationMachine {
       case 'message':
         return this.#receive(input.from, input.message, nowMs)
       case 'dialFailed':
-        if (this.#refusals.note(input.address, input.isRefused, this.#state, nowMs)) this.#runner.changed()
-        return
+        return void this.#noteDial(input, nowMs)
       case 'termSeen':
         this.#highestRecordedTerm = Math.max(this.#highestRecordedTerm, input.number)
         // Records of the current term must not end it.
