@@ -1,12 +1,13 @@
 // Time dilation for `skein load --dilate`, which preloads this library into its node processes on Linux. It slows
-// the C library's clocks by a whole factor and stretches its waits to match. libuv, V8 and the addon all take
+// the C library's clocks and stretches its waits to match. libuv, V8 and the addon all take
 // their time from there. CPU clocks keep their rate. No other process loads it.
 //
-// SKEIN_DILATION is "FACTOR,ORIGIN". A monotonic clock reads real time / FACTOR, so processes can compare it.
-// The wall clock agrees with real time at ORIGIN, in seconds since 1970.
+// SKEIN_DILATION names a file with the clock rate, which the test may change at any time.
 #undef _FORTIFY_SOURCE  // It would define `poll` inline.
 
 #include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -16,6 +17,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <time.h>
@@ -23,24 +25,29 @@
 
 namespace {
 
-constexpr int64_t kSecondNs = 1'000'000'000;
-// A longer wait is as good as infinite, and stretching it could overflow.
-constexpr int64_t kWaitMaxNs = 100 * 365 * 86'400LL * kSecondNs;
+constexpr int64_t kMillisecondNs = 1'000'000;
+constexpr int64_t kSecondNs = 1000 * kMillisecondNs;
+// A later time is as good as never, and adding to it could overflow.
+constexpr int64_t kSecondsMax = INT64_MAX / kSecondNs / 2;
+// A wait can end this much too late in real time, if the factor falls meanwhile.
+constexpr int64_t kSliceNs = 20 * kMillisecondNs;
 // Linux refuses longer keepalive times.
 constexpr int kKeepAliveMaxSeconds = 32'767;
 
-int64_t g_factor = 1;
-int64_t g_origin_ns = 0;
+// Written by src/lab/load/dilation/preload.ts. It fills the next rate before it moves `current` there.
+struct ClockFile {
+  uint8_t current;
+  double factor_max;
+  struct Rate {
+    double since_ms, behind_ms, factor;
+  } rates[256];
+};
 
-__attribute__((constructor)) void ReadSettings() {
-  const char* text = getenv("SKEIN_DILATION");
-  if (text == nullptr) return;
-  char* rest = nullptr;
-  const int64_t factor = strtoll(text, &rest, 10);
-  if (factor < 1 || *rest != ',') return;
-  g_factor = factor;
-  g_origin_ns = strtoll(rest + 1, nullptr, 10) * kSecondNs;
-}
+constexpr ClockFile kRealTime{0, 1, {{0, 0, 1}}};
+const ClockFile* g_file = &kRealTime;
+// How far the wall clock is ahead of the monotonic clock.
+int64_t g_wall_ahead_ns = 0;
+int64_t g_latest_ns = 0;
 
 // Finds the C library's function. Lookup is lazy, because other libraries call before this one is initialized.
 void* Find(void** cache, const char* name, [[maybe_unused]] const char* version) {
@@ -61,9 +68,9 @@ void* Find(void** cache, const char* name, [[maybe_unused]] const char* version)
   }())
 #define REAL(name) REAL_VERSION(name, nullptr)
 
-int64_t ToNs(const timespec& time) {
-  return time.tv_sec >= INT64_MAX / kSecondNs ? INT64_MAX : time.tv_sec * kSecondNs + time.tv_nsec;
-}
+int64_t Min(int64_t a, int64_t b) { return a < b ? a : b; }
+
+int64_t ToNs(const timespec& time) { return Min(time.tv_sec, kSecondsMax) * kSecondNs + time.tv_nsec; }
 
 timespec FromNs(int64_t ns) { return {ns / kSecondNs, ns % kSecondNs}; }
 
@@ -74,18 +81,67 @@ bool IsMonotonic(clockid_t clock) {
          clock == CLOCK_BOOTTIME;
 }
 
-int64_t Stretched(int64_t duration, int64_t max) {
-  if (duration <= 0) return duration;
-  return duration > max / g_factor ? max : duration * g_factor;
+int64_t RealNs(clockid_t clock) {
+  timespec now;
+  REAL(clock_gettime)(clock, &now);
+  return ToNs(now);
 }
 
-int StretchedInt(int duration, int max = INT_MAX) { return static_cast<int>(Stretched(duration, max)); }
+__attribute__((constructor)) void MapClockFile() {
+  g_wall_ahead_ns = RealNs(CLOCK_REALTIME) - RealNs(CLOCK_MONOTONIC);
+  const char* path = getenv("SKEIN_DILATION");
+  const int fd = path == nullptr ? -1 : open(path, O_RDONLY);
+  if (fd < 0) return;
+  const void* mapped = mmap(nullptr, sizeof(ClockFile), PROT_READ, MAP_SHARED, fd, 0);
+  if (mapped != MAP_FAILED) g_file = static_cast<const ClockFile*>(mapped);
+  close(fd);
+}
 
-// Converts a deadline to real time. A condition variable does not reveal its clock, but the magnitude does.
-timespec RealDeadline(const timespec& deadline) {
-  const int64_t ns = ToNs(deadline);
-  const int64_t origin_ns = ns > g_origin_ns / 2 ? g_origin_ns : 0;
-  return FromNs(origin_ns + Stretched(ns - origin_ns, kWaitMaxNs));
+ClockFile::Rate CurrentRate() { return g_file->rates[__atomic_load_n(&g_file->current, __ATOMIC_ACQUIRE)]; }
+
+int64_t ClusterNs(clockid_t clock) {
+  if (g_file == &kRealTime) return RealNs(clock);
+  // Read the clock first: a process that is paused in between must not apply an old rate to the pause.
+  const double real_ms = static_cast<double>(RealNs(CLOCK_MONOTONIC)) / 1e6;
+  const auto [since_ms, behind_ms, factor] = CurrentRate();
+  const auto now = static_cast<int64_t>((since_ms - behind_ms + (real_ms - since_ms) / factor) * 1e6);
+  // A slower rate arrives after its start. The clock then stands still for a moment instead of going back.
+  int64_t latest = __atomic_load_n(&g_latest_ns, __ATOMIC_RELAXED);
+  while (latest < now &&
+         !__atomic_compare_exchange_n(&g_latest_ns, &latest, now, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
+  }
+  return (latest < now ? now : latest) + (IsWall(clock) ? g_wall_ahead_ns : 0);
+}
+
+// A deadline in cluster time. The rate can change during a wait, so callers wait in slices.
+struct Deadline {
+  clockid_t clock;
+  int64_t at_ns;
+
+  static Deadline After(int64_t ns) { return {CLOCK_MONOTONIC, ClusterNs(CLOCK_MONOTONIC) + ns}; }
+
+  int64_t LeftNs() const { return at_ns - Min(at_ns, ClusterNs(clock)); }
+
+  int64_t SliceNs() const {
+    const int64_t left = LeftNs();
+    if (left >= kSliceNs) return left;
+    return Min(static_cast<int64_t>(static_cast<double>(left) * CurrentRate().factor), kSliceNs);
+  }
+
+  timespec SliceEnd() const { return FromNs(RealNs(clock) + SliceNs()); }
+
+  // The end of a slice becomes a spurious wakeup, after which the caller checks its condition again.
+  int ConditionResult(int result) const { return result == ETIMEDOUT && LeftNs() > 0 ? 0 : result; }
+};
+
+template <typename Poll>
+int PollInSlices(int timeout_ms, Poll poll_for) {
+  if (timeout_ms <= 0) return poll_for(timeout_ms);
+  const Deadline deadline = Deadline::After(timeout_ms * kMillisecondNs);
+  for (;;) {
+    const int result = poll_for(static_cast<int>((deadline.SliceNs() + kMillisecondNs - 1) / kMillisecondNs));
+    if (result != 0 || deadline.LeftNs() == 0) return result;
+  }
 }
 
 }  // namespace
@@ -93,10 +149,8 @@ timespec RealDeadline(const timespec& deadline) {
 extern "C" {
 
 int clock_gettime(clockid_t clock, timespec* now) {
-  const int result = REAL(clock_gettime)(clock, now);
-  if (result != 0 || !(IsWall(clock) || IsMonotonic(clock))) return result;
-  const int64_t origin_ns = IsWall(clock) ? g_origin_ns : 0;
-  *now = FromNs(origin_ns + (ToNs(*now) - origin_ns) / g_factor);
+  if (!IsWall(clock) && !IsMonotonic(clock)) return REAL(clock_gettime)(clock, now);
+  *now = FromNs(ClusterNs(clock));
   return 0;
 }
 
@@ -117,21 +171,26 @@ int GetTimeOfDay(timeval* out, void*) {
 }
 
 int epoll_pwait(int fd, epoll_event* events, int count, int timeout_ms, const sigset_t* mask) {
-  return REAL(epoll_pwait)(fd, events, count, StretchedInt(timeout_ms), mask);
+  return PollInSlices(timeout_ms, [=](int ms) { return REAL(epoll_pwait)(fd, events, count, ms, mask); });
 }
 
 int epoll_wait(int fd, epoll_event* events, int count, int timeout_ms) {
   return epoll_pwait(fd, events, count, timeout_ms, nullptr);
 }
 
-int poll(pollfd* fds, nfds_t count, int timeout_ms) { return REAL(poll)(fds, count, StretchedInt(timeout_ms)); }
+int poll(pollfd* fds, nfds_t count, int timeout_ms) {
+  return PollInSlices(timeout_ms, [=](int ms) { return REAL(poll)(fds, count, ms); });
+}
 
 int nanosleep(const timespec* duration, timespec* remaining) {
-  const timespec stretched = FromNs(Stretched(ToNs(*duration), kWaitMaxNs));
-  timespec left{};
-  const int result = REAL(nanosleep)(&stretched, &left);
-  if (result != 0 && remaining != nullptr) *remaining = FromNs(ToNs(left) / g_factor);
-  return result;
+  const Deadline deadline = Deadline::After(ToNs(*duration));
+  do {
+    const timespec slice = FromNs(deadline.SliceNs());
+    if (REAL(nanosleep)(&slice, nullptr) == 0) continue;
+    if (remaining != nullptr) *remaining = FromNs(deadline.LeftNs());
+    return -1;
+  } while (deadline.LeftNs() > 0);
+  return 0;
 }
 
 int usleep(useconds_t micros) {
@@ -139,21 +198,28 @@ int usleep(useconds_t micros) {
   return nanosleep(&duration, nullptr);
 }
 
-int sem_timedwait(sem_t* semaphore, const timespec* deadline) {
-  const timespec real = RealDeadline(*deadline);
-  return REAL(sem_timedwait)(semaphore, &real);
+int sem_timedwait(sem_t* semaphore, const timespec* until) {
+  const Deadline deadline{CLOCK_REALTIME, ToNs(*until)};
+  for (;;) {
+    const timespec end = deadline.SliceEnd();
+    const int result = REAL(sem_timedwait)(semaphore, &end);
+    if (result == 0 || errno != ETIMEDOUT || deadline.LeftNs() == 0) return result;
+  }
 }
 
-int pthread_cond_timedwait(pthread_cond_t* condition, pthread_mutex_t* mutex, const timespec* deadline) {
-  const timespec real = RealDeadline(*deadline);
+int pthread_cond_timedwait(pthread_cond_t* condition, pthread_mutex_t* mutex, const timespec* until) {
+  // A condition variable does not reveal its clock, but the magnitude of the deadline does.
+  const Deadline deadline{ToNs(*until) > g_wall_ahead_ns / 2 ? CLOCK_REALTIME : CLOCK_MONOTONIC, ToNs(*until)};
+  const timespec end = deadline.SliceEnd();
   // On x64, `dlsym` may return an older version with another layout.
-  return REAL_VERSION(pthread_cond_timedwait, "GLIBC_2.3.2")(condition, mutex, &real);
+  return deadline.ConditionResult(REAL_VERSION(pthread_cond_timedwait, "GLIBC_2.3.2")(condition, mutex, &end));
 }
 
 int pthread_cond_clockwait(pthread_cond_t* condition, pthread_mutex_t* mutex, clockid_t clock,
-                           const timespec* deadline) {
-  const timespec real = RealDeadline(*deadline);
-  return REAL(pthread_cond_clockwait)(condition, mutex, clock, &real);
+                           const timespec* until) {
+  const Deadline deadline{clock, ToNs(*until)};
+  const timespec end = deadline.SliceEnd();
+  return deadline.ConditionResult(REAL(pthread_cond_clockwait)(condition, mutex, clock, &end));
 }
 
 // Stretches the TCP timeouts that a process sets. Otherwise a short partition would close connections.
@@ -161,7 +227,8 @@ int setsockopt(int fd, int level, int name, const void* value, socklen_t length)
   const bool is_keep_alive = name == TCP_KEEPIDLE || name == TCP_KEEPINTVL;
   int stretched = 0;
   if (level == IPPROTO_TCP && length == sizeof(int) && (is_keep_alive || name == TCP_USER_TIMEOUT)) {
-    stretched = StretchedInt(*static_cast<const int*>(value), is_keep_alive ? kKeepAliveMaxSeconds : INT_MAX);
+    const auto wanted = static_cast<int64_t>(*static_cast<const int*>(value) * g_file->factor_max);
+    stretched = static_cast<int>(Min(wanted, is_keep_alive ? kKeepAliveMaxSeconds : INT_MAX));
     value = &stretched;
   }
   return REAL(setsockopt)(fd, level, name, value, length);

@@ -15,7 +15,7 @@ export interface ProgramNode<Given = unknown> {
   /** The zero-based index of the node's machine. */
   readonly host: number
   readonly seeds: readonly string[]
-  /** The factor of `--dilate`, or 1. The program's clocks and timers are slowed already. */
+  /** The highest factor of `--dilate`, or 1. The program's clocks and timers are slowed already. */
   readonly dilation: number
   /** The value of `--program-options`, or `{}`. It is not validated against `Given`. */
   readonly options: Given

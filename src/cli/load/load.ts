@@ -105,7 +105,11 @@ class LoadRunner {
 
   private async runPlan(plan: LoadPlan, run: LoadRun): Promise<void> {
     const { dilation } = this.config
-    if (dilation !== 'auto') return runLoad(plan, { ...run, dilation })
+    if (dilation !== 'auto')
+      return runLoad(plan, {
+        ...run,
+        dilation: dilation === undefined ? undefined : { min: dilation, max: dilation },
+      })
     const first = this.results.length
     await runAtFittingFactor(plan, run, ({ line, advice }) => {
       this.results.length = first
@@ -120,10 +124,10 @@ class LoadRunner {
   private listener(): LoadListener {
     const { progress, config, output } = this
     return {
-      starting: (factor) => {
-        if (factor > 1) this.announce(dilationNote(factor))
+      starting: ({ min, max }) => {
+        if (max > 1) this.announce(dilationNote(max, min < max))
       },
-      doing: (scenario, expectedMs) => progress.doing(scenario, expectedMs),
+      doing: (scenario, remainingMs) => progress.doing(scenario, remainingMs),
       pulse: isLive(process.stderr) ? (pulses) => progress.pulse(pulses) : undefined,
       result: (result) => {
         this.results.push(result)

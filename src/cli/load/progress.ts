@@ -9,7 +9,7 @@ const LOG_EVERY_MS = 30_000
 export class LoadProgress extends StatusLine {
   private readonly startedMs = performance.now()
   private readonly logging: NodeJS.Timeout | undefined
-  private scenario = { name: 'starting', sinceMs: 0, expectedMs: [] as readonly number[] }
+  private scenario = { name: 'starting', remainingMs: () => 0 }
   private figures = ''
   private last: { readonly atMs: number; readonly cpuMs: number; readonly messages: number } | undefined
 
@@ -20,8 +20,8 @@ export class LoadProgress extends StatusLine {
       this.logging = setInterval(() => console.error(this.status()), LOG_EVERY_MS)
   }
 
-  doing(name: string, expectedMs: readonly number[]): void {
-    this.scenario = { name, sinceMs: performance.now(), expectedMs }
+  doing(name: string, remainingMs: () => number): void {
+    this.scenario = { name, remainingMs }
   }
 
   override close(): void {
@@ -30,10 +30,9 @@ export class LoadProgress extends StatusLine {
   }
 
   private status(): string {
-    const { name, sinceMs, expectedMs } = this.scenario
-    const nowMs = performance.now()
-    const times = [durationText(nowMs - this.startedMs), ...remainingText(expectedMs, nowMs - sinceMs)]
-    return `[${times.join(', ')}] ${name}${this.figures}`
+    const { name, remainingMs } = this.scenario
+    const left = remainingMs() < 1000 ? '' : `, about ${durationText(remainingMs())} left`
+    return `[${durationText(performance.now() - this.startedMs)}${left}] ${name}${this.figures}`
   }
 
   pulse(pulses: readonly Pulse[]): void {
@@ -60,11 +59,4 @@ export class LoadProgress extends StatusLine {
       `event loop lag ${Math.round(lagMs)} ms`,
     ].join(', ')}`
   }
-}
-
-function remainingText([currentMs, ...later]: readonly number[], spentMs: number): string[] {
-  if (currentMs === undefined) return []
-  const laterMs = later.reduce((sum, ms) => sum + ms, 0)
-  if (spentMs < currentMs) return [`about ${durationText(currentMs - spentMs + laterMs)} left`]
-  return [laterMs === 0 ? 'longer than expected' : `over ${durationText(laterMs)} left`]
 }

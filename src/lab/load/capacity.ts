@@ -102,13 +102,12 @@ export function unsupportedScenario(why: string): SkeinError {
  * with the square of the node count and falls with the core count.
  */
 export function adviceFor(
-  { line: { nodes, loopLagP99Ms, dilation: factor = 1 }, ...result }: ViewResult,
+  { line: { nodes, loopLagP99Ms, dilation: factor = 1 }, coresUsed }: ViewResult,
   lagMaxMs: number,
   machines: readonly Capacity[],
 ): Advice | undefined {
   if (loopLagP99Ms <= lagMaxMs) return undefined
   const cores = coresOf(machines)
-  const coresUsed = Math.round((100 * result.coresUsed) / factor) / 100
   const excess = loopLagP99Ms / lagMaxMs
   const nodesMax = Math.max(1, roundedDown(nodes / Math.sqrt(excess)))
   // Lag at low CPU use means that the nodes could not get the cores.
@@ -119,8 +118,8 @@ export function adviceFor(
     `Event loop lag was ${loopLagP99Ms} ms (p99); timings are reliable up to ${lagMaxMs} ms.`,
     `The nodes used ${coresUsed} of ${cores} cores.`,
     isStarved
-      ? `Use --dilate ${dilation}, stop other programs, raise --processes, or look for code that blocks the event loop.`
-      : `Use --dilate ${dilation}, fewer --nodes, or more machines (--hosts).`,
+      ? `Use --dilate ${dilation} (or auto), stop other programs, raise --processes, or look for code that blocks the event loop.`
+      : `Use --dilate ${dilation} (or auto), fewer --nodes, or more machines (--hosts).`,
   ].join(' ')
   return { nodesMax, coresNeeded, isCpuBound: !isStarved, dilation, text }
 }

@@ -22,7 +22,7 @@ export interface DeadlineListener {
 
 export class Deadline {
   atMs = Number.POSITIVE_INFINITY
-  private timers: NodeJS.Timeout[] = []
+  private timers: { cancel(): void }[] = []
 
   constructor(
     readonly timeoutMs: number,
@@ -38,16 +38,13 @@ export class Deadline {
     this.cancel()
     this.atMs = time.nowMs() + allowedMs
     this.timers = [
-      setTimeout(() => listener.checkpoint(), time.realMs(allowedMs - timeoutMs / 2)),
-      setTimeout(() => listener.checkpoint(), time.realMs(allowedMs)),
-      setTimeout(
-        () => listener.expired(new LoadTimeout(message)),
-        time.realMs(allowedMs + DEADLINE_GRACE_MS),
-      ),
+      time.schedule(allowedMs - timeoutMs / 2, () => listener.checkpoint()),
+      time.schedule(allowedMs, () => listener.checkpoint()),
+      time.schedule(allowedMs + DEADLINE_GRACE_MS, () => listener.expired(new LoadTimeout(message))),
     ]
   }
 
   cancel(): void {
-    for (const timer of this.timers.splice(0)) clearTimeout(timer)
+    for (const timer of this.timers.splice(0)) timer.cancel()
   }
 }

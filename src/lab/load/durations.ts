@@ -1,4 +1,5 @@
 /** How long the steps of a load test take, in cluster time. */
+import type { Elapsed } from './dilation/cluster-time.js'
 import { FLAP } from './faults.js'
 import { NEED_MS } from './pressure.js'
 import type { Scenario } from './scenarios.js'
@@ -17,6 +18,16 @@ export function plannedMs(scenario: Scenario): number {
 export function expectedMs(scenario: Scenario, restMs: number): number {
   const rests = scenario.kind === 'form' ? 2 : 1
   return plannedMs(scenario) + convergences(scenario) * CONVERGENCE_MS + rests * restMs
+}
+
+/** The real time that the current and later scenarios still need, at the mean factor of the test so far. */
+export function remainingMs(
+  [currentMs = 0, ...later]: readonly number[],
+  current: Elapsed,
+  test: Elapsed,
+): number {
+  const clusterMs = later.reduce((sum, ms) => sum + ms, Math.max(0, currentMs - current.clusterMs))
+  return (clusterMs * test.realMs) / test.clusterMs
 }
 
 function convergences(scenario: Scenario): number {

@@ -19,7 +19,7 @@ export interface ProcessConfig {
   readonly nodes: number
   /** The size after all `add` scenarios. */
   readonly nodesMax: number
-  /** The factor of `--dilate`. If it is set, the process measures the CPU time of each node. */
+  /** The highest factor of `--dilate`. If it is set, the process measures the CPU time of each node. */
   readonly dilation?: number | undefined
   readonly setup: NodeSetup
   /** The index of this process's machine. */
@@ -63,6 +63,8 @@ export type HostCommand =
   | { readonly cmd: 'agree' }
   /** Returns the measurements since `begin`. */
   | { readonly cmd: 'collect' }
+  /** Replies at once, which shows the event loop lag. */
+  | { readonly cmd: 'ping' }
   /** Returns a sample for the progress line. */
   | { readonly cmd: 'pulse' }
 

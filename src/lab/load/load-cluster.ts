@@ -3,12 +3,11 @@
  * A `LoadHost` is one such process, whereas its field `host` is the index of its machine. Durations are
  * in cluster time.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Uid } from '../../core/model/address.js'
 import { Deferred } from '../../time/deferred.js'
 import { LiveFailure } from '../live/live-failure.js'
 import { DEADLINE_GRACE_MS, Deadline } from './deadline.js'
-import type { ClusterTime } from './dilation/cluster-time.js'
+import type { ClusterTime, Elapsed } from './dilation/cluster-time.js'
 import type { Collected, HostAnswer, HostCommand, NodePlace, ProcessConfig, Pulse } from './host-protocol.js'
 import type { Placement } from './layout.js'
 import type { Environment, NodeProcess } from './machines/environment.js'
@@ -50,6 +49,8 @@ export class LoadCluster {
   readonly ledger: Ledger
   /** The expected cluster size. */
   members = 0
+  /** The time since `begin`. */
+  elapsed: () => Elapsed
   readonly #processConfig: Omit<ProcessConfig, 'host' | 'process'>
   readonly #digest: string
   readonly #environment: Environment
@@ -79,6 +80,7 @@ export class LoadCluster {
       checkpoint: () => this.#checkpoint(),
       expired: this.#aborted.reject,
     })
+    this.elapsed = time.stopwatch()
     this.#processConfig = terms
     this.members = terms.nodes
     this.#digest = facts.digest
@@ -105,7 +107,7 @@ export class LoadCluster {
 
   /** Starts a process without nodes. Resolves when it has loaded the user's modules. */
   async addHost(spec: HostSpec): Promise<LoadHost> {
-    const process = this.#environment.start(spec.name, spec, this.time)
+    const process = this.#environment.start(spec.name, spec)
     const host: LoadHost = { ...spec, process, uids: [], isStopped: false }
     const terms = { ...this.#processConfig, host: spec.host, process: ++this.#processes }
     const { prepared } = await this.ask(host, { cmd: 'prepare', nodes: spec.places, terms })
@@ -131,7 +133,8 @@ export class LoadCluster {
   /** Resets the measurements in all processes that are not stopped. */
   async begin(): Promise<void> {
     this.#checkpoints = new Map()
-    await this.#askAll(({ host }) => ({ cmd: 'begin', offsetMs: this.#offsetMs(host) }))
+    this.elapsed = this.time.stopwatch()
+    await this.#askAll(({ host }) => ({ cmd: 'begin', offsetMs: this.#environment.offsetMs(host) }))
   }
 
   /**
@@ -156,9 +159,7 @@ export class LoadCluster {
     let agreed: Promise<boolean> | undefined
     for (let leftMs = untilMs - this.time.nowMs(); leftMs > 0; leftMs = untilMs - this.time.nowMs()) {
       agreed ??= this.#askAll(() => ({ cmd: 'agree' }), Math.ceil(leftMs) + ROSTER_EVERY_MS).then(() => true)
-      const over = new AbortController()
-      const later = sleep(this.time.realMs(Math.min(leftMs, ROSTER_EVERY_MS)), false, { signal: over.signal })
-      const hasAgreed = await Promise.race([agreed, later]).finally(() => over.abort())
+      const hasAgreed = await this.#isWithin(Math.min(leftMs, ROSTER_EVERY_MS), agreed)
       const { isWhole, isChanged } = await this.#refreshIncarnations()
       if (hasAgreed && isWhole && !isChanged) return true
       if (hasAgreed || isChanged) agreed = undefined
@@ -205,13 +206,11 @@ export class LoadCluster {
     command: HostCommand,
     timeoutMs = Math.max(ANSWER_TIMEOUT_MS, this.deadline.timeoutMs + 2 * DEADLINE_GRACE_MS),
   ): Promise<HostAnswer> {
-    return Promise.race([this.#aborted.promise, process.ask(command, this.time.realMs(timeoutMs))])
+    return Promise.race([this.#aborted.promise, process.ask(command, this.time.longestRealMs(timeoutMs))])
   }
 
   async sleep(ms: number): Promise<void> {
-    const over = new AbortController()
-    const slept = sleep(this.time.realMs(ms), undefined, { signal: over.signal })
-    await Promise.race([slept, this.#aborted.promise]).finally(() => over.abort())
+    await this.#isWithin(ms, this.#aborted.promise)
   }
 
   /** Pauses a process, including its native threads. Its sockets stay open. */
@@ -250,8 +249,11 @@ export class LoadCluster {
     return Promise.all(this.#runningHosts.map((host) => this.ask(host, command(host), timeoutMs)))
   }
 
-  #offsetMs(machine: number): number {
-    return this.#environment.offsetMs(machine) / this.time.factor
+  /** Resolves with false if `event` has not settled in time. */
+  #isWithin(ms: number, event: Promise<boolean>): Promise<boolean> {
+    const expired = new Deferred<boolean>()
+    const timer = this.time.schedule(ms, () => expired.resolve(false))
+    return Promise.race([event, expired.promise]).finally(() => timer.cancel())
   }
 
   #checkpoint(): void {
@@ -288,7 +290,7 @@ export class LoadCluster {
   async #drainJournal(host: LoadHost, isLast: boolean): Promise<void> {
     const { notes } = await this.ask(host, {
       cmd: 'notes',
-      offsetMs: this.#offsetMs(host.host),
+      offsetMs: this.#environment.offsetMs(host.host),
       isLast,
     })
     this.ledger.add(notes!)

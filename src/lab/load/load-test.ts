@@ -129,6 +129,7 @@ export class LoadTest {
   ): ViewResult {
     const { cluster, beatIntervalMs } = this.parts
     const { atMs, remark = '', hasFailed = false } = outcome
+    const { clusterMs, realMs } = cluster.elapsed()
     const unmeasured = cluster.hosts.filter(
       (own) => !own.isStopped && !collected.some(({ host }) => host === own),
     )
@@ -142,6 +143,7 @@ export class LoadTest {
         ok: !hasFailed,
         timeWait: Math.max(0, timeWait() - this.timeWaitBefore),
         beatIntervalMs,
+        meanFactor: realMs / clusterMs,
         targeted: new Set(targeted.flatMap(({ places }) => places.map(({ nodeId }) => nodeId))),
         downedMs: cluster.ledger.downedMs(),
       },

@@ -5,8 +5,9 @@ import { LiveFailure } from '../live/live-failure.js'
 import { adviceFor } from './capacity.js'
 import { add, churn, leave, quiet, rollingRestart, start, traffic } from './changes.js'
 import { DEADLINE_GRACE_MS, LoadTimeout } from './deadline.js'
-import { ClusterTime } from './dilation/cluster-time.js'
-import { expectedMs, plannedMs } from './durations.js'
+import { ClusterTime, type Dilation, type Elapsed } from './dilation/cluster-time.js'
+import { startPacing } from './dilation/pacer.js'
+import { expectedMs, plannedMs, remainingMs } from './durations.js'
 import { crash, flap, loss, partition, pause } from './faults.js'
 import type { Pulse } from './host-protocol.js'
 import { addedProcesses, type Layout, largestSize, layOut, SEEDS, seedsIn } from './layout.js'
@@ -37,10 +38,10 @@ export interface LoadPlan {
 }
 
 export interface LoadListener {
-  /** A new cluster starts, with this dilation factor. */
-  starting(factor: number): void
-  /** `expectedMs` estimates the real duration of this scenario and of each later one. */
-  doing(scenario: string, expectedMs: readonly number[]): void
+  /** A new cluster starts. */
+  starting(dilation: Dilation): void
+  /** `remainingMs` estimates the real time until the last scenario has ended. */
+  doing(scenario: string, remainingMs: () => number): void
   result(result: LoadResult): void
   /** Receives a sample from each process every second. If omitted, no samples are taken. */
   readonly pulse?: ((pulses: readonly Pulse[]) => void) | undefined
@@ -78,8 +79,7 @@ export interface LoadRun {
   readonly machines: Machines
   readonly listener: LoadListener
   readonly signal: AbortSignal
-  /** The factor of `--dilate`. */
-  readonly dilation?: number | undefined
+  readonly dilation?: Dilation | undefined
 }
 
 /**
@@ -92,23 +92,22 @@ export async function runLoad(plan: LoadPlan, run: LoadRun): Promise<void> {
   const { cluster } = test
   const restMs = hasWork(plan.setup) ? plan.restMs : undefined
   const phases = new Phases(test, restMs)
-  const expected = plan.scenarios.map(({ scenario }) =>
-    cluster.time.realMs(expectedMs(scenario, restMs ?? 0)),
-  )
+  const expected = plan.scenarios.map(({ scenario }) => expectedMs(scenario, restMs ?? 0))
+  const sinceStart = cluster.time.stopwatch()
+  const pacing = startPacing(cluster, test.parts.environment)
   const pulse = watchPulse(cluster, listener)
   try {
-    listener.starting(cluster.time.factor)
+    listener.starting(cluster.time.dilation)
     cluster.deadline.start('starting the node processes')
     const hosts = await Promise.all(specs.map((spec) => cluster.addHost(spec)))
     for (const [i, { name, scenario }] of plan.scenarios.entries()) {
       test.scenario = name
-      listener.doing(name, expected.slice(i))
+      const elapsed = cluster.time.stopwatch()
+      listener.doing(name, () => remainingMs(expected.slice(i), elapsed(), sinceStart()))
       const isFirst = scenario.kind === 'form'
       const fromMs = cluster.time.nowMs()
       const report = (result: ViewResult & Consequences) =>
-        listener.result(
-          completed({ ...result, size: plan.nodes }, scenario, cluster.time.nowMs() - fromMs, run),
-        )
+        listener.result(completed({ ...result, size: plan.nodes }, scenario, elapsed(), run))
       cluster.deadline.start(name, plannedMs(scenario))
       const result = await phases
         .around(() => (isFirst ? start(test, hosts) : runScenario(test, scenario)), isFirst)
@@ -128,6 +127,7 @@ export async function runLoad(plan: LoadPlan, run: LoadRun): Promise<void> {
         )
     }
   } finally {
+    clearInterval(pacing)
     clearInterval(pulse)
     await cluster.close()
   }
@@ -146,7 +146,7 @@ async function openTest(plan: LoadPlan, { facts, machines, signal, dilation }: L
   const specs = specsOf(layout, environment)
   const seeds = specs.flatMap((spec) => spec.places.slice(0, spec.seeds).map(({ listen }) => listen))
   const name = `load-${randomBytes(3).toString('hex')}`
-  const terms = { cluster: name, seeds, nodes, nodesMax: largestSize(plan), dilation, setup }
+  const terms = { cluster: name, seeds, nodes, nodesMax: largestSize(plan), dilation: dilation?.max, setup }
   const cluster = new LoadCluster(terms, facts, environment, signal, timeoutMs, new ClusterTime(dilation))
   const placement = { side: 0, host: 0 }
   const moreHosts = (count: number): readonly HostSpec[] =>
@@ -166,15 +166,15 @@ async function openTest(plan: LoadPlan, { facts, machines, signal, dilation }: L
 function completed(
   measured: LoadResult,
   { kind }: Scenario,
-  clusterMs: number,
+  { clusterMs, realMs }: Elapsed,
   { facts, machines, dilation }: LoadRun,
 ): LoadResult {
   const times = dilation && {
-    dilation,
+    dilation: dilation.max,
     clusterMs: Math.round(clusterMs),
-    realMs: Math.round(clusterMs * dilation),
+    realMs: Math.round(realMs),
   }
-  const result = { ...measured, line: { ...measured.line, ...(times || {}) } }
+  const result = { ...measured, line: { ...measured.line, ...times } }
   // These scenarios cause event loop lag on purpose.
   if (kind === 'hogs' || kind === 'quota') return result
   // Timings are unreliable once event loop lag exceeds half a heartbeat interval, or any flow's `lateMs`.

@@ -24,6 +24,8 @@ export interface Outcome {
   readonly remark: string
   readonly timeWait: number
   readonly beatIntervalMs: number
+  /** Real time per cluster time. Default: 1. */
+  readonly meanFactor?: number
   /** The fault targets, by node id because they may have restarted. */
   readonly targeted: ReadonlySet<string>
   /** When incarnations were downed. */
@@ -96,7 +98,7 @@ export function resultOf(
     bytes,
     messages: spreadOf(costs, (node) => node.messages),
     messageKinds: messageKindsOf(costs),
-    coresUsed: rounded(cpuMsPerSecond / 1000),
+    coresUsed: rounded(cpuMsPerSecond / 1000 / (outcome.meanFactor ?? 1)),
   }
 }
 

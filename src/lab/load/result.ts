@@ -36,7 +36,7 @@ export interface LoadLine {
   readonly overloaded: boolean
   /** The mean membership work of the nodes that are members at the end. Absent if there are none. */
   readonly work?: LiveWorkPerNode | undefined
-  /** The factor of `--dilate`. This and the following fields are absent without that flag. */
+  /** The factor of `--dilate`, or its upper bound for `auto`. This and the following fields are absent without that flag. */
   readonly dilation?: number
   /** The duration of the whole scenario in cluster time, in which all other times and rates are given too. */
   readonly clusterMs?: number
@@ -98,7 +98,7 @@ export interface ViewResult {
   readonly messages: Spread
   /** Messages per node and second by kind. `sent` and `received` count application messages. */
   readonly messageKinds: Readonly<Record<'beats' | 'gossip' | 'sent' | 'received', number>>
-  /** The CPU use of all nodes, in cores of cluster time. */
+  /** The CPU use of all nodes, in cores of this machine. */
   readonly coresUsed: number
 }
 

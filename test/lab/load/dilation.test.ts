@@ -3,28 +3,45 @@ import { expect, it } from 'vitest'
 import { adviceFor } from '../../../src/lab/load/capacity.js'
 import { isWorthRestarting } from '../../../src/lab/load/dilation/auto.js'
 import { CpuAccounts } from '../../../src/lab/load/dilation/cpu-accounts.js'
-import { estimatedFactor } from '../../../src/lab/load/dilation/factor.js'
+import { estimatedDilation, pacedFactor } from '../../../src/lab/load/dilation/factor.js'
+import { remainingMs } from '../../../src/lab/load/durations.js'
 import type { LoadLine } from '../../../src/lab/load/result.js'
 import { summaryOf } from '../../../src/lab/load/verdicts/summary.js'
 import { measured, result } from './results.js'
 
-function advised(line: Partial<LoadLine>, coresUsed = 2) {
-  const own = result(line, { coresUsed })
+function advised(line: Partial<LoadLine>) {
+  const own = result(line)
   return { ...own, advice: adviceFor(own, 500, [{ descriptors: 1, memoryMiB: 1, cores: 2 }]) }
 }
 
-it('estimates a factor from the nodes per core', () => {
-  const factor = (nodes: number, cores: number) => estimatedFactor({ nodes, cores, hasServices: false })
-  expect(factor(20, 2)).toBe(1)
-  expect(factor(1000, 2)).toBeGreaterThan(factor(1000, 8))
-  expect(factor(100_000, 1)).toBe(1000)
+it('estimates the bounds of the factor from the nodes per core', () => {
+  expect(estimatedDilation(10, 2)).toEqual({ min: 1, max: 1 })
+  expect(estimatedDilation(1000, 2).max).toBe(4 * estimatedDilation(1000, 8).max)
+  expect(estimatedDilation(100_000, 1).max).toBe(1000)
 })
 
-it('names the factor that would fit, and counts real cores', () => {
-  expect(advised({ loopLagP99Ms: 2000 }).advice?.text).toContain('Use --dilate 6,')
-  expect(advised({ loopLagP99Ms: 1000, dilation: 4 }, 7.2).advice?.text).toContain(
-    'used 1.8 of 2 cores. Use --dilate 12,',
-  )
+it('keeps a burst of 15 real seconds below the lag limit, and speeds up afterwards', () => {
+  const bounds = estimatedDilation(1000, 2)
+  let [factor, lagMs] = [bounds.min, 0]
+  for (let waitMs = 0; waitMs < 15_000; waitMs += 50) {
+    factor = pacedFactor(factor, waitMs, bounds)
+    lagMs += 50 / factor
+  }
+  expect(factor).toBe(bounds.max)
+  expect(lagMs).toBeLessThan(500)
+  for (let step = 0; step < 40; step++) factor = pacedFactor(factor, 0, bounds)
+  expect(factor).toBe(bounds.min)
+})
+
+it('names the factor that would fit', () => {
+  expect(advised({ loopLagP99Ms: 2000 }).advice?.text).toContain('Use --dilate 6 ')
+  expect(advised({ loopLagP99Ms: 1000, dilation: 4 }).advice?.text).toContain('Use --dilate 12 ')
+})
+
+it('estimates the remaining real time', () => {
+  const test = { clusterMs: 10_000, realMs: 80_000 }
+  expect(remainingMs([3000, 5000], { clusterMs: 1000, realMs: 0 }, test)).toBe(56_000)
+  expect(remainingMs([3000, 5000], { clusterMs: 9000, realMs: 0 }, test)).toBe(40_000)
 })
 
 it('starts again only while that reduces the lag, and at most twice', () => {

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import { ClusterTime } from '../../../src/lab/load/dilation/cluster-time.js'
-import { dilated, noDilation } from '../../../src/lab/load/dilation/preload.js'
+import { ClockFile, noDilation } from '../../../src/lab/load/dilation/preload.js'
 import { THIS_MACHINE } from '../../../src/lab/load/machines/this-machine.js'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
 
@@ -17,19 +17,29 @@ new worker_threads.Worker('setTimeout(() => {}, 20)', { eval: true }).on('exit',
 })`
 
 it.runIf(process.platform === 'linux' && nativeAvailable())(
-  'slows both clocks, timers and waits',
+  'slows both clocks, timers and waits, at a changing rate',
   async () => {
     expect(noDilation()).toBeUndefined()
-    const time = new ClusterTime(10)
-    const originSeconds = time.originSeconds - 1000
-    const wallMs = () => 1000 * originSeconds + (Date.now() - 1000 * originSeconds) / 10
-    const [command, ...args] = dilated({ factor: 10, originSeconds }, [process.execPath, '--eval', PROGRAM])
-    const [startMs, startDateMs] = [time.nowMs(), wallMs()]
+    const time = new ClusterTime({ min: 4, max: 20 })
+    const startMs = time.nowMs()
+    const file = new ClockFile(20)
+    const behindMs = 5000
+    const publish = () => file.set({ ...time.rate, behindMs: time.rate.behindMs + behindMs })
+    publish()
+    // While the factor only falls, a rate that arrives late cannot put the process ahead of `time`.
+    const speedUp = setInterval(() => {
+      time.setFactor(Math.max(4, time.rate.factor - 1))
+      publish()
+    }, 50)
+    onTestFinished(() => {
+      clearInterval(speedUp)
+      file.close()
+    })
+    const [command, ...args] = file.command([process.execPath, '--eval', PROGRAM])
     const { times, dateMs } = JSON.parse((await promisify(execFile)(command!, args)).stdout)
-    const ordered = [startMs, times[0], times[1] - 19, times[2] - 38, time.nowMs() - 38]
+    const ordered = [startMs - behindMs, times[0], times[1] - 19, times[2] - 38, time.nowMs() - behindMs - 38]
     expect(ordered).toEqual(ordered.toSorted((a, b) => a - b))
-    expect(dateMs).toBeGreaterThan(startDateMs + 37)
-    expect(dateMs).toBeLessThanOrEqual(wallMs() + 1)
+    expect(dateMs).toBeLessThan(Date.now() - behindMs)
   },
 )
 

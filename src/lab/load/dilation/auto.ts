@@ -1,10 +1,9 @@
-/** Implements `--dilate auto`: starts at an estimated factor, and starts again if a scenario is overloaded. */
+/** Implements `--dilate auto`: estimates the bounds of the factor, and starts again if they prove too low. */
 import { coresOf } from '../capacity.js'
 import { largestSize } from '../layout.js'
 import { type LoadPlan, type LoadRun, runLoad } from '../load.js'
 import type { LoadResult } from '../result.js'
-import { needsServices } from '../setup/node-setup.js'
-import { estimatedFactor } from './factor.js'
+import { estimatedDilation } from './factor.js'
 
 const RESTARTS_MAX = 2
 /** A restart must reduce the lag to this share. Code that blocks until a given time never improves. */
@@ -22,11 +21,7 @@ export async function runAtFittingFactor(
   run: LoadRun,
   restarting: (overloaded: LoadResult) => void,
 ): Promise<void> {
-  let dilation = estimatedFactor({
-    nodes: largestSize(plan),
-    hasServices: needsServices(plan.setup),
-    cores: coresOf(run.machines.distinct()),
-  })
+  let dilation = estimatedDilation(largestSize(plan), coresOf(run.machines.distinct()))
   const overloads: LoadResult[] = []
   const result = (result: LoadResult): void => {
     if (isWorthRestarting(result, overloads)) throw new Overloaded(result)
@@ -38,7 +33,7 @@ export async function runAtFittingFactor(
     } catch (error) {
       if (!(error instanceof Overloaded)) throw error
       overloads.push(error.result)
-      dilation = error.result.advice!.dilation
+      dilation = { ...dilation, max: error.result.advice!.dilation }
       restarting(error.result)
     }
   }

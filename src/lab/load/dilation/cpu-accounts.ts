@@ -57,7 +57,8 @@ export class CpuAccounts {
       [...this.byNode].map(([nodeId, { totalMs, peakMs }]) => ({
         nodeId,
         cpuMsPerSecond: Math.round(totalMs / seconds),
-        peakCpuMsPerSecond: Math.round(peakMs),
+        // The last second is incomplete, so the mean can exceed every sum.
+        peakCpuMsPerSecond: Math.round(Math.max(peakMs, totalMs / seconds)),
       })),
     )
   }

@@ -122,7 +122,10 @@ export class HostCoordinator implements Machines {
           nodeId: `node-${number++}`,
           listen: formatAddress({ host: hosts[host]!.address, port }),
         })),
-      start: (name, { host }, dilation) => hosts[host]!.start(name, dilation),
+      start: (name, { host }) => hosts[host]!.start(name),
+      setClock: (rate, factorMax) => {
+        for (const host of hosts) host.setClock(rate, factorMax)
+      },
       offsetMs: (host) => hosts[host]!.clock.offsetMs,
       cut: () => filter(1),
       lose: filter,

@@ -1,6 +1,6 @@
 /** The interfaces that let a load test run on this machine or on remote hosts. */
 import type { Capacity } from '../capacity.js'
-import type { Dilation } from '../dilation/cluster-time.js'
+import type { ClockRate } from '../dilation/cluster-time.js'
 import type { HostAnswer, HostCommand, NodePlace } from '../host-protocol.js'
 import type { Layout, Placement } from '../layout.js'
 import type { Scenario } from '../scenarios.js'
@@ -31,8 +31,10 @@ export interface Machines {
 export interface Environment {
   /** Allocates unused node ids and addresses. */
   places(placement: Placement, count: number): readonly NodePlace[]
-  start(name: string, placement: Placement, dilation: Dilation): NodeProcess
-  /** How far this process's clock is ahead of that machine's, in real time. */
+  start(name: string, placement: Placement): NodeProcess
+  /** Sets the rate of the nodes' clocks. Only processes that start after the first call are dilated. */
+  setClock(rate: ClockRate, factorMax: number): void
+  /** How far this process's clock is ahead of that machine's. */
   offsetMs(host: number): number
   /** Drops every packet between the nodes of the two sides. */
   cut(): Promise<void>

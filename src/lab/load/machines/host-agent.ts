@@ -14,8 +14,7 @@ import { noPortFilter, PortFilter } from '../../live/port-filter.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { describeMachine, machineText } from '../../report/machine.js'
 import { capacityOfMachine } from '../capacity.js'
-import type { Dilation } from '../dilation/cluster-time.js'
-import { dilated, noDilation } from '../dilation/preload.js'
+import { noDilation } from '../dilation/preload.js'
 import type { NodeProcess } from './environment.js'
 import { LocalProcesses } from './local-processes.js'
 import {
@@ -157,10 +156,13 @@ class HostAgent {
         return sharedClockMs()
       case 'tryDilation':
         return noDilation() ?? true
+      case 'setClock':
+        this.own ??= new LocalProcesses()
+        return this.own.setClock(request.rate, request.factorMax)
       case 'ports':
         return freePorts(request.count, this.transport.address.host, new Set(request.except))
       case 'start':
-        return this.start(request.process, request.name, request.dilation)
+        return this.start(request.process, request.name)
       case 'ask':
         return this.processOf(request.process).ask(request.command, request.timeoutMs)
       case 'signal':
@@ -178,9 +180,9 @@ class HostAgent {
     }
   }
 
-  private start(number: number, name: string, dilation: Dilation): void {
+  private start(number: number, name: string): void {
     this.own ??= new LocalProcesses()
-    const started = this.own.start(name, (argv) => dilated(dilation, argv))
+    const started = this.own.start(name)
     this.processes.set(number, started)
     void started.ended
       .then(() => {

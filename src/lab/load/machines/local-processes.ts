@@ -3,6 +3,8 @@ import { rmSync } from 'node:fs'
 import { HostProcess } from '../../live/host-process.js'
 import { RepeatedWarnings } from '../../live/repeated-warnings.js'
 import { ResumeWatchdog } from '../../live/resume-watchdog.js'
+import type { ClockRate } from '../dilation/cluster-time.js'
+import { ClockFile } from '../dilation/preload.js'
 import type { HostAnswer, HostCommand } from '../host-protocol.js'
 import type { NodeProcess } from './environment.js'
 
@@ -18,19 +20,27 @@ export class LocalProcesses {
   readonly #folders = new Set<string>()
   readonly #watchdog = new ResumeWatchdog()
   readonly #warnings = new RepeatedWarnings(console.error)
+  #clock: ClockFile | undefined
   /** Cleans up if the process exits without `close`. Exit handlers must be synchronous. */
   readonly #onExit = () => {
     for (const process of this.#running) process.signal('SIGKILL')
     this.#watchdog.dismiss()
+    this.#clock?.close()
   }
 
   constructor() {
     process.on('exit', this.#onExit)
   }
 
+  setClock(rate: ClockRate, factorMax: number): void {
+    this.#clock ??= new ClockFile(factorMax)
+    this.#clock.set(rate)
+  }
+
   /** `wrap` can prefix the command, for example to enter a network namespace. */
   start(name: string, wrap = (argv: readonly string[]) => argv): NodeProcess {
-    const command = (argv: readonly string[]) => wrap(argv.toSpliced(1, 0, HEAP_FLAG))
+    const dilated = (argv: readonly string[]) => this.#clock?.command(argv) ?? argv
+    const command = (argv: readonly string[]) => wrap(dilated(argv.toSpliced(1, 0, HEAP_FLAG)))
     const child = new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, command, (warning) =>
       this.#warnings.add(warning),
     )
@@ -56,6 +66,8 @@ export class LocalProcesses {
     for (const process of running) process.signal('SIGKILL')
     await Promise.all(running.map(({ ended }) => ended))
     this.#watchdog.dismiss()
+    this.#clock?.close()
+    this.#clock = undefined
     this.#warnings.summarise()
     process.off('exit', this.#onExit)
     for (const folder of this.#folders) rmSync(folder, { recursive: true, force: true })

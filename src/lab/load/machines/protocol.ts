@@ -3,7 +3,7 @@ import { createRequire } from 'node:module'
 import type { FailureKind } from '../../live/live-failure.js'
 import type { PacketRule } from '../../live/port-filter.js'
 import type { Capacity } from '../capacity.js'
-import type { Dilation } from '../dilation/cluster-time.js'
+import type { ClockRate } from '../dilation/cluster-time.js'
 import type { HostCommand } from '../host-protocol.js'
 import type { Hardware } from './shared-cores.js'
 
@@ -38,7 +38,9 @@ export type MachineCommand =
   | { readonly do: 'tryDilation' }
   /** Returns free ports. */
   | { readonly do: 'ports'; readonly count: number; readonly except: readonly number[] }
-  | { readonly do: 'start'; readonly process: number; readonly name: string; readonly dilation: Dilation }
+  | { readonly do: 'start'; readonly process: number; readonly name: string }
+  /** `rate.sinceMs` is on the host's clock. */
+  | { readonly do: 'setClock'; readonly rate: ClockRate; readonly factorMax: number }
   /** Forwards a command to a node process and returns its reply. */
   | {
       readonly do: 'ask'

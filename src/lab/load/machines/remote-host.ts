@@ -6,7 +6,7 @@ import type { MessageTransport } from '../../../messaging/standalone.js'
 import { Deferred } from '../../../time/deferred.js'
 import { LiveFailure } from '../../live/live-failure.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
-import type { Dilation } from '../dilation/cluster-time.js'
+import type { ClockRate } from '../dilation/cluster-time.js'
 import type { HostAnswer } from '../host-protocol.js'
 import type { HostFacts } from '../result.js'
 import { ClockComparison } from './clock-comparison.js'
@@ -70,11 +70,16 @@ export class RemoteHost {
     return answer
   }
 
-  start(name: string, dilation: Dilation): NodeProcess {
+  setClock(rate: ClockRate, factorMax: number): void {
+    const local = { ...rate, sinceMs: rate.sinceMs - this.clock.offsetMs }
+    this.execute({ do: 'setClock', rate: local, factorMax }).catch(this.lose)
+  }
+
+  start(name: string): NodeProcess {
     const process = ++this.lastProcessNumber
     const ended = new Deferred<void>()
     this.running.set(process, ended)
-    this.execute({ do: 'start', process, name, dilation }).catch(this.lose)
+    this.execute({ do: 'start', process, name }).catch(this.lose)
     return {
       name: `${name} on ${this.address}`,
       ended: ended.promise,

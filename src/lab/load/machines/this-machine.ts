@@ -2,7 +2,7 @@
 import { noCpuQuota } from '../../live/cpu-quota.js'
 import { HostNetwork, noHostNetwork } from '../../live/host-network.js'
 import { capacityOfMachine, unsupportedScenario } from '../capacity.js'
-import { dilated, dilationRefused, noDilation } from '../dilation/preload.js'
+import { dilationRefused, noDilation } from '../dilation/preload.js'
 import { added } from '../layout.js'
 import { Places } from '../places.js'
 import { dropsPackets } from '../scenarios.js'
@@ -29,11 +29,9 @@ export const THIS_MACHINE: Machines = {
     const localProcesses = new LocalProcesses()
     return {
       places: ({ side }, count) => places.take(side, count),
-      start: (name, { side }, dilation) =>
-        localProcesses.start(name, (argv) => {
-          const command = dilated(dilation, argv)
-          return network?.command(side, command) ?? command
-        }),
+      start: (name, { side }) =>
+        localProcesses.start(name, network && ((argv) => network.command(side, argv))),
+      setClock: (rate, factorMax) => localProcesses.setClock(rate, factorMax),
       offsetMs: () => 0,
       cut: async () => network!.cut([0], [1]),
       lose: async (share) => network!.lose(share),

@@ -7,9 +7,9 @@ import { namesText } from './format.js'
 /** A limit on the latency of calls, or on a figure that is derived from it. */
 const LATENCY_LIMIT = /\.((before|during|after)\.(p\d+Ms|maxMs|late)|noticedMs|stoodStillMs)\b/
 
-export function dilationNote(factor: number): string {
+export function dilationNote(factor: number, varies: boolean): string {
   return [
-    `Time is dilated ${factor}x. Times and rates are in cluster time, of which one second takes ${factor} real seconds.`,
+    `Time is dilated ${varies ? 'up to ' : ''}${factor}x. Times and rates are in cluster time, as the nodes' clocks show it.`,
     'Outcomes, counts and the times that timers decide are valid.',
     `Call latencies are not, and convergence times are optimistic: the CPU, disks, the network and outside services look up to ${factor} times faster.`,
   ].join(' ')
@@ -20,8 +20,15 @@ export function factorsOf(results: readonly LoadResult[]): readonly number[] {
   return [...new Set(results.map(({ line }) => line.dilation ?? 1))].filter((factor) => factor > 1)
 }
 
-export function bothTimesText({ dilation, clusterMs = 0, realMs = 0 }: LoadLine): string {
-  return `${timeText(clusterMs)} of cluster time took ${timeText(realMs)} at ${dilation}x`
+/** True if the factor was below its upper bound for part of the scenario. */
+export function hasVaried({ dilation = 1, clusterMs = 0, realMs = 0 }: LoadLine): boolean {
+  return realMs < 0.99 * dilation * clusterMs
+}
+
+export function bothTimesText(line: LoadLine): string {
+  const { dilation, clusterMs = 0, realMs = 0 } = line
+  const factor = hasVaried(line) ? `${(realMs / clusterMs).toFixed(1)}x on average` : `${dilation}x`
+  return `${timeText(clusterMs)} of cluster time took ${timeText(realMs)}, at ${factor}`
 }
 
 export function nodeCpuText({ nodeId, cpuMsPerSecond, peakCpuMsPerSecond }: NodeCpu): string {

@@ -1,7 +1,7 @@
 /** Decides whether a load test passed, and states every kind of failure in one headline. */
 import type { Measured, Summary } from '../report/report-data.js'
 import type { CallFigures, LoadResult, Phases } from '../result.js'
-import { dilationWarnings, factorsOf } from './dilation.js'
+import { dilationWarnings, factorsOf, hasVaried } from './dilation.js'
 import { counted, namesText, wholeText } from './format.js'
 
 export type NameOf = (result: LoadResult) => string
@@ -37,7 +37,8 @@ export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'a
     ...dilationWarnings(measured, nameOf),
   ]
   const factors = factorsOf(results).map((factor) => `${factor}x`)
-  const time = factors.length === 0 ? '' : ` (dilated ${factors.join(', ')})`
+  const bound = results.some(({ line }) => hasVaried(line)) ? 'up to ' : ''
+  const time = factors.length === 0 ? '' : ` (dilated ${bound}${factors.join(', ')})`
   const hasWarnings = warnings.length > 0
   if (failures.length > 0)
     return {

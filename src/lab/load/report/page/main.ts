@@ -5,7 +5,7 @@ import { embeddedData } from '../../../report/page/embedded-data.js'
 import { fillPage } from '../../../report/page/fill-page.js'
 import { COSTS, type CostName, comparableRuns } from '../../growth.js'
 import type { LoadResult } from '../../result.js'
-import { dilationNote, factorsOf } from '../../verdicts/dilation.js'
+import { dilationNote, factorsOf, hasVaried } from '../../verdicts/dilation.js'
 import type { LoadReport } from '../report-data.js'
 import { COST_LABELS, drawAgreement, drawCost, drawSizes } from './plots.js'
 import { costsTable, dilationTable, resultsTable, setupTables } from './results.js'
@@ -60,7 +60,16 @@ export function main(): void {
     '#verdict': [verdictText(summary)],
     '#answers': answerCards(summary),
     '#dilation': [
-      ...factorsOf(results).map((factor) => element('p', {}, dilationNote(factor))),
+      ...factorsOf(results).map((factor) =>
+        element(
+          'p',
+          {},
+          dilationNote(
+            factor,
+            results.some(({ line }) => hasVaried(line)),
+          ),
+        ),
+      ),
       ...dilationTable(results),
     ],
     '#limits': limitsTable(report.verdicts),

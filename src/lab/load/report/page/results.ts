@@ -62,7 +62,7 @@ export function dilationTable(results: readonly LoadResult[]): HTMLElement[] {
     results.filter(({ line }) => line.dilation !== undefined),
     [
       ...LABEL_COLUMNS,
-      metricColumn('Factor', 'dilation', String),
+      metricColumn('Highest factor', 'dilation', String),
       metricColumn('Cluster time', 'clusterMs', timeText),
       metricColumn('Real time', 'realMs', timeText),
       { heading: 'Busiest node', text: ({ line }) => line.busiestNode?.nodeId ?? '' },
