@@ -40,7 +40,7 @@ if (flags.plot) install()
 const server = await startRemote(new URL('./server.mjs', import.meta.url), { transport })
 const client = await connectCluster({ name: 'overload', contacts: [await server.ready], transport })
 const router = client.router()
-const entity = client.sharded('entity').entity('hot')
+const entity = (await client.shardedProxy('entity')).entity('hot')
 const rows = []
 for (const name of names) {
   const call = (timeoutMs) =>
