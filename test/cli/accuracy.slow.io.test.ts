@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { InOrder } from '../../src/cli/accuracy/in-order.js'
 import { resultLines } from '../../src/cli/accuracy/results-table.js'
+import { SHIPPED } from '../../src/lab/accuracy/scenarios.js'
 import { RESULTS, result } from '../lab/accuracy/fixed-results.js'
 import { folderForFile } from '../support/folders.js'
 import { SkeinProcess } from './process.js'
@@ -36,6 +37,23 @@ describe('skein accuracy', () => {
     expect(readFileSync(report, 'utf8')).toContain('"scenario":"S5a"')
     const again = await accuracy(...flags)
     expect(again.lines).toEqual(first.lines)
+  })
+
+  it('runs each condition of the shipped systems once with defaults and once tuned', async () => {
+    const { code, json } = await accuracy(
+      '--quick',
+      '--scenarios',
+      'S19',
+      '--detectors',
+      'memberlist',
+      '--json',
+    )
+    expect(code).toBe(0)
+    expect(json()).toMatchObject(
+      SHIPPED.conditions.flatMap((condition) =>
+        [true, false].map((isDefault) => ({ parameters: { condition }, isDefault })),
+      ),
+    )
   })
 
   it('replays a trace and ends with a recommendation', async () => {

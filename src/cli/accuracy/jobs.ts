@@ -50,3 +50,8 @@ export function jobsOf({ scenarios, engines, ...options }: JobSelection): Scenar
 export function needsIdleMachine(job: Job): boolean {
   return 'engine' in job && job.engine === 'C'
 }
+
+/** True for one condition of the systems as shipped, the only scenario with several jobs on one engine. */
+export function isPart(job: Job): boolean {
+  return 'engine' in job && job.options.condition !== undefined
+}

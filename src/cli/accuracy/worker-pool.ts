@@ -1,7 +1,7 @@
 /** Runs benchmark jobs in parallel worker threads, then the jobs that need an idle machine one at a time. */
 import { Worker } from 'node:worker_threads'
 import type { AccuracyResult, Recommendation } from '../../lab/accuracy/result.js'
-import { type Job, needsIdleMachine } from './jobs.js'
+import { isPart, type Job, needsIdleMachine } from './jobs.js'
 import type { WorkerMessage } from './worker.js'
 
 export interface PoolListener {
@@ -27,9 +27,9 @@ export class WorkerPool {
 
   /** Resolves with the unfinished jobs once all jobs have ended or the pool was stopped. */
   async run(jobs: readonly Job[], workers: number): Promise<readonly Job[]> {
-    const together = jobs.filter((job) => !needsIdleMachine(job)).values()
+    const together = jobs.filter((job) => !needsIdleMachine(job))
     await Promise.all(Array.from({ length: workers }, () => this.work(together)))
-    await this.work(jobs.filter(needsIdleMachine).values())
+    await this.work(jobs.filter(needsIdleMachine))
     return jobs.filter((job) => !this.finished.has(job))
   }
 
@@ -42,21 +42,28 @@ export class WorkerPool {
     }
   }
 
-  /** Runs jobs from an iterator that concurrent calls share. */
-  private async work(jobs: Iterator<Job>): Promise<void> {
-    while (!this.isStopped) {
-      const next = jobs.next()
-      if (next.done === true) return
-      await this.runOne(next.value)
-    }
+  /** Takes jobs from a queue that concurrent calls share. */
+  private async work(queue: Job[]): Promise<void> {
+    while (!this.isStopped && queue.length > 0) await this.runWorker(queue)
   }
 
-  private runOne(job: Job): Promise<void> {
+  /** A worker also takes further parts of its scenario, because it has already optimised their code. */
+  private runWorker(queue: Job[]): Promise<void> {
+    let job = queue.shift()!
+    const takeNextPart = (): Job | null => {
+      const [next] = queue
+      if (this.isStopped || next === undefined || !isPart(job) || !isPart(next)) return null
+      this.finished.add(job)
+      this.listener.ended(job)
+      job = queue.shift()!
+      return job
+    }
     const worker = new Worker(new URL('./worker.js', import.meta.url), { workerData: job })
     this.workers.add(worker)
     worker.on('message', (message: WorkerMessage) => {
       if (message.type === 'result') this.listener.result(job, message.result)
       else if (message.type === 'recommendation') this.listener.recommendation(message.recommendation)
+      else if (message.type === 'done') worker.postMessage(takeNextPart())
       else this.listener.progress(job, message.share, message.doing)
     })
     worker.on('error', (error) => this.listener.failed(job, error))
