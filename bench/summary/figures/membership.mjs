@@ -1,6 +1,7 @@
 // The sections on failure detection and membership.
 import { figure, medians, range, table } from '../../lib/markdown.mjs'
 import { spread } from '../../lib/statistics.mjs'
+import { comparisonTable } from '../../membership/accuracy/real-agents/table.mjs'
 
 const page = 'docs/reference/performance.md'
 
@@ -35,9 +36,21 @@ export const detection = {
 export const accuracy = {
   page: 'README.md',
   command: 'skein accuracy --quick',
-  seconds: 55,
+  seconds: 60,
   output: 'text',
   format: ([text]) => ({ text: `\`\`\`text\n${text}\n\`\`\`` }),
+}
+
+export const realAgents = {
+  page: 'docs/reference/accuracy.md',
+  command: 'bench real-agents --runs 3',
+  smoke: '--runs 1 --conditions power-loss',
+  seconds: 1400,
+  needs: ['serf'],
+  format: ([rows]) => ({
+    text: comparisonTable(rows),
+    method: `Means of ${rows[0].runs} runs, and their total of false positives.`,
+  }),
 }
 
 const SERF_ROWS = {

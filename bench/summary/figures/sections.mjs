@@ -9,7 +9,7 @@
 //   showsFailures?  exit code 1 is a result, which `format` must show or reject
 //   format(outputs) -> {text, method?, headline?, files?}; `headline` is a cell of the README's table
 import { load, loadPartition, loadShop } from './load.mjs'
-import { accuracy, detection, serf, simulator } from './membership.mjs'
+import { accuracy, detection, realAgents, serf, simulator } from './membership.mjs'
 import { frameworks, overload, rpc, tlsFormation, transport, workloads } from './messaging.mjs'
 import { locks, saves, savesMillion } from './services.mjs'
 
@@ -30,6 +30,7 @@ export const SECTIONS = {
   'saves-million': savesMillion,
   'load-shop': loadShop,
   'load-partition': loadPartition,
+  'real-agents': realAgents,
 }
 
 /** Formats a measurement as the arguments of `writeFigures`. */

@@ -19,7 +19,7 @@ const SYSTEMS = [
 const LOGS = new URL('../../../results/real-agents.jsonl', import.meta.url)
 const CONDITIONS = Object.keys(EXPERIMENTS).map((name) => name.replace(' ', '-'))
 const HELP = `npm run bench -- real-agents [options]
-  --runs N          runs per condition, of about a minute each, default 5
+  --runs N          runs per condition, of about a minute each, default 3
   --conditions a,b  default ${CONDITIONS}
   --nice=N          the niceness of the agents, for a busy machine; below 0 it needs root
   --reuse           compare the simulation with the last real runs, in bench/results
@@ -29,7 +29,7 @@ const HELP = `npm run bench -- real-agents [options]
 const flags = readFlags(
   process.argv.slice(2),
   {
-    runs: { type: 'string', default: '5' },
+    runs: { type: 'string', default: '3' },
     conditions: { type: 'string', default: CONDITIONS.join() },
     nice: { type: 'string', default: `${getPriority()}` },
     reuse: { type: 'boolean' },

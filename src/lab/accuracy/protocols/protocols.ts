@@ -109,8 +109,8 @@ export const SHIPPED_SYSTEMS: readonly Protocol[] = [
 ]
 
 /**
- * The settings with which each shipped system detects a power loss as fast as skein's defaults do. Where several
- * settings reach that time, these had the fewest false positives. skein's own entry has fewer observers instead.
+ * The settings with which each shipped system detects a power loss as fast as skein's defaults do.
+ * skein's own entry has fewer observers instead.
  */
 export const AT_EQUAL_TIME: Readonly<
   Record<string, { readonly intervalMs: number; readonly tuning?: Tuning }>
