@@ -342,6 +342,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     for (const { plane } of this.#endpoints.both)
       for (const { client: link } of [...plane.associations()])
         if (!isInUse(link, this.#polls.get(link) ?? 0, pauseMs)) plane.end(link.association, 'unreachable')
+    for (const { plane } of this.#endpoints.both) plane.dormant.clear()
     this.#follower.refresh()
   }
 

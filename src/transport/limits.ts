@@ -163,6 +163,8 @@ export const DATA_LIMITS = {
   lateMs: 100,
   /** At this many associations, a new one evicts the longest idle, or is refused if all are busy. */
   associationsMax: 16_384,
+  /** How often disconnected peers are made dormant. At most `associationsMax` stay dormant. */
+  dormantSweepMs: 5000,
 } as const
 
 /** The supported protocol versions. */

@@ -40,6 +40,10 @@ export class InboundMessages {
 
   constructor(private readonly link: Link) {}
 
+  get isIdle(): boolean {
+    return (this.running?.count ?? 0) === 0
+  }
+
   /**
    * Whether another handler may start. If the handlers are at a limit and none finishes for
    * `runningForgottenMs`, they are no longer counted, so that they cannot block the peer forever.

@@ -192,6 +192,11 @@ export class PeerLink implements DispatchingLink {
     return this.outboxes.isAwaited
   }
 
+  get isStateless(): boolean {
+    const hasInput = this.inboxes().length > 0 || this.nextHeaders?.ordinary !== undefined
+    return !hasInput && this.messages.isIdle && this.lazyFlows === undefined
+  }
+
   get isBusy(): boolean {
     return this.isWaiting || this.waitingBytes > 0 || this.owed().next().done !== true
   }

@@ -104,6 +104,10 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     return this.routes.get(link)?.isHopeless === true
   }
 
+  isMember({ association }: PeerLink): boolean {
+    return this.member(association.uid) !== undefined
+  }
+
   isReachable({ association }: PeerLink): boolean {
     return this.member(association.uid)?.reachability === 'reachable'
   }

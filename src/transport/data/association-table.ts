@@ -22,6 +22,11 @@ export class AssociationTable<T, C> {
   private readonly links = new Map<Uid, LinkRecord>()
   private readonly linkedAt = new Map<string, Uid>()
 
+  /** A lookup wakes a dormant peer. */
+  constructor(
+    private readonly dormant: Record<'wake' | 'wakeAt', (key: string) => Association<T, C> | undefined>,
+  ) {}
+
   get size(): number {
     return this.all.size
   }
@@ -31,12 +36,12 @@ export class AssociationTable<T, C> {
   }
 
   get(uid: Uid): Association<T, C> | undefined {
-    return this.byUid.get(uid)
+    return this.byUid.get(uid) ?? this.dormant.wake(uid)
   }
 
   /** Looks up an association by its `addressKey`. */
   at(name: string): Association<T, C> | undefined {
-    return this.byAddress.get(name)
+    return this.byAddress.get(name) ?? this.dormant.wakeAt(name)
   }
 
   add(association: Association<T, C>): void {

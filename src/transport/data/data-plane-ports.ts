@@ -35,6 +35,8 @@ export interface AssociationClient<T> extends FrameReceiver<T> {
   readonly association: unknown
   /** True while a request or stream is unfinished, in either direction. */
   readonly isBusy?: boolean
+  /** True if a new client could take the place of this one, provided that it is not busy. */
+  readonly isStateless?: boolean
   /** A lane may have room again. */
   onRoom(lane: Lane<T>): void
   /** The peer's stream restarted, so partly received messages will never complete. */
@@ -68,6 +70,7 @@ export interface RelayMonitor<C> {
   mayFindRelay(client: C): boolean
   /** Whether a relay search has failed and the peer has been silent since. */
   isHopeless(client: C): boolean
+  isMember(client: C): boolean
   /** Whether the peer is a member that the cluster considers reachable. */
   isReachable(client: C): boolean
 }

@@ -11,6 +11,7 @@
  *
  * A lane is a data connection (`lane.ts`), and an association holds one peer's lanes (`association.ts`).
  */
+
 import { type Address, addressKey, type Uid } from '../../core/model/address.js'
 import type { Deadline } from '../../time/deadlines.js'
 import type { LaneEnd } from '../lane-socket.js'
@@ -26,6 +27,7 @@ import type {
   LaneDialler,
   RelayMonitor,
 } from './data-plane-ports.js'
+import { DormantPeers } from './dormant-peers.js'
 import { Lane, type LaneFault, type LaneOwner } from './lane.js'
 import { LaneDials } from './lane-dials.js'
 import { LaneHealth } from './lane-health.js'
@@ -50,7 +52,8 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   relayMonitor: RelayMonitor<C> | undefined
   readonly health: LaneHealth<T, C>
   readonly dials: LaneDials<T, C>
-  private readonly table = new AssociationTable<T, C>()
+  readonly dormant: DormantPeers<T, C> = new DormantPeers(this, (uid, address) => this.create(uid, address))
+  private readonly table = new AssociationTable<T, C>(this.dormant)
   private readonly timer = new PlaneTimer((atMs) => this.ports.arm(atMs))
   private readonly owner: LaneOwner<T>
   private dirty: Lane<T>[] = []
@@ -269,6 +272,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
 
   /** Ends all associations without waiting for acks. */
   stop(): void {
+    this.dormant.clear()
     for (const association of [...this.table.values()]) this.end(association, 'closed')
     this.ports.arm(undefined)
     const drained = this.onDrained
@@ -332,6 +336,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     association.linked = false
     association.hasLinkFailed = reason !== 'goodbye' && reason !== 'disconnected'
     for (const lane of association.lanes()) lane.mayBeHalfOpen = true
+    this.dormant.consider(association)
     if (association.hasWork) this.dials.startUnreachableDeadline(association)
     this.endIfDeparted(association)
   }

@@ -66,3 +66,14 @@ export interface LaneOwner<T> {
   onForgotten(lane: Lane<T>): void
   onSocketEnd(lane: Lane<T>, how: LaneEnd | LaneFault): void
 }
+
+/** What a lane without a socket or unacknowledged data needs to continue both streams. */
+export interface LaneRecord<T> {
+  readonly sent: readonly [epoch: number, position: number, frames: number]
+  readonly inEpoch: number
+  readonly received: number
+  readonly receivedFrames: number
+  readonly topicsIn: T[]
+  readonly dialHighest: number
+  readonly peerFlags: number
+}

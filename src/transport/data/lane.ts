@@ -29,7 +29,7 @@ import {
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { DataLane } from '../transport.js'
-import type { FrameReceiver, LaneFault, LaneOwner } from './lane-ports.js'
+import type { FrameReceiver, LaneFault, LaneOwner, LaneRecord } from './lane-ports.js'
 import { LaneProgress } from './lane-progress.js'
 import { OutgoingTopics, readTopicName } from './lane-topics.js'
 import { continuesRun, readRun } from './message-run.js'
@@ -238,6 +238,21 @@ export class Lane<T> implements LaneSocketHandler {
   get lacksTopics(): boolean {
     const used = Math.max(this.topicsIn.length, this.topicsOut?.numbers.size ?? 0)
     return !this.reassignsTopics && used >= DATA_LIMITS.topicsMax - DATA_LIMITS.reservedTopics
+  }
+
+  /** A record omits the outgoing topic numbers, so there is none if the peer cannot reassign them. */
+  toRecord(): LaneRecord<T> | undefined {
+    if (!this.reassignsTopics) return undefined
+    const { outbox, inEpoch, received, receivedFrames, dialHighest, peerFlags } = this
+    const sent = [outbox.epoch, outbox.endPosition, outbox.frames] as const
+    return { sent, inEpoch, received, receivedFrames, topicsIn: [...this.topicsIn], dialHighest, peerFlags }
+  }
+
+  /** Makes a new lane continue from a record. */
+  restore({ sent, ...fields }: LaneRecord<T>): void {
+    Object.assign(this, fields, { acknowledged: fields.received, acknowledgedFrames: fields.receivedFrames })
+    this.expected = (fields.receivedFrames + 1) >>> 0
+    this.outbox.startAt(...sent)
   }
 
   /** Forgets the incoming stream, which makes the peer restart it. The lane must have no socket. */

@@ -316,15 +316,20 @@ export class Outbox {
   abandon(epoch: number, each: (frame: UnackedFrame) => void): void {
     this.eachFrom(this.acked, each)
     this.release(false)
+    this.startAt(epoch, 0, 0)
+  }
+
+  /** Sets the position of an empty outbox. The peer must have acknowledged everything before it. */
+  startAt(epoch: number, position: number, frames: number): void {
     this.epoch = epoch
-    this.end = 0
-    this.sent = 0
-    this.highestSent = 0
-    this.boundary = 0
-    this.acked = 0
-    this.frames = 0
-    this.lastAt = 0
-    this.ackedFrames = 0
+    this.end = position
+    this.sent = position
+    this.highestSent = position
+    this.boundary = position
+    this.acked = position
+    this.frames = frames
+    this.lastAt = position
+    this.ackedFrames = frames
     this.controlFrame = undefined
     this.controlFrameSent = 0
   }
