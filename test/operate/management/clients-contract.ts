@@ -48,8 +48,8 @@ async function statusOf(...asked: Parameters<typeof ask>): Promise<number | unde
 
 /** The node with another state. */
 function withState(state: () => object): Membership {
-  const { self, closed } = node
-  return Object.defineProperty({ self, closed }, 'state', { get: state }) as Membership
+  const { self, closed, operator } = node
+  return Object.defineProperty({ self, closed, operator }, 'state', { get: state }) as Membership
 }
 
 export function describeClients(host: HostChoice): void {
