@@ -65,7 +65,7 @@ export async function startMember<Node extends MemberNode>(
   const { options } = resolveOptions(given, () => canLoadAddon(load))
   const appVersion = await awaitVersion(options)
   const choice = chooseTransport(options.transport, load)
-  const { random, dateMs, nextUid } = environment.sources ?? systemSources
+  const { random, dateMs, alarmDateMs, nextUid } = environment.sources ?? systemSources
   const uid = nextUid(options.name)
   const nodeId = options.nodeId ?? `${options.advertise.host}/${uid}`
   const createTransport = (
@@ -96,6 +96,7 @@ export async function startMember<Node extends MemberNode>(
     defer: (run) => process.nextTick(run),
     random,
     dateMs,
+    alarmDateMs,
     findSeeds: environment.findSeeds,
     lastMembers: environment.lastMembers,
     isCopy: (stored) => requiredContactPoints === undefined && isCopy(stored, options),

@@ -419,7 +419,7 @@ export class MemberNode extends NodeEvents implements Membership {
 
   /** Returns the interface through which services use this node. */
   protected runtime(): ServiceRuntime {
-    const { clock, random, dateMs = Date.now } = this.#parts
+    const { clock, random, dateMs = Date.now, alarmDateMs } = this.#parts
     const { logger } = this.#options
     return {
       cluster: new SharedStateCluster(this, this.#supervisor),
@@ -432,6 +432,7 @@ export class MemberNode extends NodeEvents implements Membership {
       random,
       logger,
       dateMs,
+      alarmDateMs,
       taskFailed: (source, error) => this.#exceptions?.warn(source, error),
       publish: (event) => this.#hub.publish(event),
       formation: formationFacts({

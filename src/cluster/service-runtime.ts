@@ -73,6 +73,8 @@ export interface ServiceRuntime {
   readonly formation: FormationFacts
   /** The host's wall clock, in milliseconds since 1970. */
   dateMs(): number
+  /** See `NodeSources`. */
+  readonly alarmDateMs?: (() => number) | undefined
   publish(event: ShellEvent): void
   /** Shows an exception of application code that has no event, if the node has no logger. */
   taskFailed?(source: string, error: unknown): void

@@ -32,9 +32,10 @@ export class VirtualCluster implements TestCluster {
     this.#plan = plan
     this.network = testNetwork({ ...plan.network, clock: this.#time })
     const { startDateMs } = plan
+    const createdAtMs = systemSources.dateMs()
     const sources =
       startDateMs === undefined
-        ? systemSources
+        ? { ...systemSources, alarmDateMs: () => createdAtMs + this.nowMs }
         : seededSources(forkRandom(createRandom(plan.network.seed)), () => startDateMs + this.nowMs)
     this.#world = {
       test: this,

@@ -6,6 +6,8 @@ export interface NodeSources {
   readonly random: Random
   /** The wall clock, in whole Unix milliseconds. */
   readonly dateMs: () => number
+  /** Replaces `dateMs` for stored alarms, which follow virtual time even if fencing tokens do not. */
+  readonly alarmDateMs?: (() => number) | undefined
   readonly nextUid: UidGenerator
 }
 

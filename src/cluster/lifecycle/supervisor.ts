@@ -32,6 +32,7 @@ import type { Rejoin } from './rejoin-policy.js'
 export interface NodeParts extends IncarnationParts {
   /** The wall clock. Default: the system's. */
   readonly dateMs?: (() => number) | undefined
+  readonly alarmDateMs?: (() => number) | undefined
   readonly findSeeds?: FindSeeds | undefined
   /** Called once, between binding and joining. */
   readonly setup?: ((node: Membership) => unknown) | undefined

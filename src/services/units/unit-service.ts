@@ -171,6 +171,10 @@ export class UnitService {
     return this.#parts.runtime
   }
 
+  get alarmDateMs(): () => number {
+    return this.runtime.alarmDateMs ?? this.runtime.dateMs
+  }
+
   get clock(): ShellClock {
     return this.#parts.runtime.clock
   }

@@ -117,7 +117,7 @@ export function sharded(
       const entities = new Entities(factory, context, states, {
         clock: units.clock,
         faults: units.faults,
-        dateMs: units.runtime.dateMs,
+        dateMs: units.alarmDateMs,
         saveState,
         copies: () => units.supervisor(context.name)?.copies(),
         intervalMs,

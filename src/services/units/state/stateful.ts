@@ -59,7 +59,7 @@ export function entitiesWithState(
   options: StatefulShardedOptions<object>,
 ): { readonly reader: Reader; readonly factory: TypedEntities } {
   const { reader, type } = readStateOptions(units, name, options, KEYS.sharded)
-  return { reader, factory: typedEntities(name, type, options, units.runtime.dateMs) }
+  return { reader, factory: typedEntities(name, type, options, units.alarmDateMs) }
 }
 
 export function unitWithState(

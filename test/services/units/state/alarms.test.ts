@@ -40,6 +40,20 @@ it('wakes passivated entities after a rolling restart and a crash', async () => 
   expect([expired.sort(), await test.advanceUntil(handles.at(-1)!.entities().count())]).toEqual([ids, 0])
 })
 
+it('follows virtual time in a test cluster that has the real date', async () => {
+  await using test = await testCluster({ nodes: 1, startDateMs: undefined })
+  const alarm = vi.fn()
+  const orders = test.nodes[0].sharded('orders', {
+    shards: 1,
+    state: {},
+    alarm,
+    handle: (_state, _bytes, context) => context.setAlarm({ afterMs: 30_000 }),
+  })
+  await test.advanceUntil(orders.entity('one').request(''))
+  await test.advance(31_000)
+  expect(alarm).toHaveBeenCalledOnce()
+})
+
 it('can be replaced, removed, or deleted with its entity', async () => {
   const fired: string[] = []
   const { call, test } = await app({ state: {}, alarm: (_, { id }) => fired.push(id) })
