@@ -1,5 +1,5 @@
 // The sections that run the load test at 1,000 nodes.
-import { figure, medians, range, table } from '../../lib/markdown.mjs'
+import { medians, range, table } from '../../lib/markdown.mjs'
 import { median, spread } from '../../lib/statistics.mjs'
 
 const LOAD_TEST = { page: 'docs/reference/load-test.md', showsFailures: true }
@@ -7,7 +7,6 @@ const LOAD_TEST = { page: 'docs/reference/load-test.md', showsFailures: true }
 /** The line of a scenario in each run. It is undefined for a run that was aborted earlier. */
 const linesOf = (runs, kind) => runs.map((lines) => lines.find(({ scenario }) => scenario?.startsWith(kind)))
 const secondsOf = (line) => (line?.lastMs ?? Number.POSITIVE_INFINITY) / 1000
-const failedCalls = ({ failed, lost, calls }) => `${failed + lost} of ${calls}`
 
 /** A row that summarizes one field over the runs that have it. */
 const measured = (of) => (lines) => {
@@ -36,6 +35,8 @@ function timeText(lines) {
     : `fails in ${lines.filter((line) => !line?.ok).length} of ${lines.length} runs`
 }
 
+const formAndCrashText = (runs) => ['form', 'crash'].map((kind) => timeText(linesOf(runs, kind))).join('; ')
+
 export const load = {
   ...LOAD_TEST,
   command: 'skein load --nodes 1000 --scenario form,add:20,quiet:5s,crash:10',
@@ -57,49 +58,106 @@ export const load = {
     return {
       text: `${changes}\n\n${idle}`,
       method: medians(runs.length, 'runs'),
-      headline: ['form', 'crash'].map((kind) => timeText(linesOf(runs, kind))).join('; '),
+      headline: formAndCrashText(runs),
     }
   },
 }
 
-export const loadShop = {
-  ...LOAD_TEST,
-  command: `skein load --nodes 1000 --program bench/membership/load/shop.mjs --program-options '{"shards":256}' --scenario crash:10`,
+const SHOP = `--program bench/membership/load/shop.mjs --program-options '{"shards":256}'`
+const PARTITION = "--nodes 1000 --scenario 'partition:500|500:20s'"
+
+/** Sums one phase over all runs. */
+const failedCalls = (phase) => (lines) => {
+  if (!lines.every((line) => line?.[phase])) return 'no result'
+  const sum = (name) => lines.reduce((total, line) => total + line[phase][name], 0)
+  return `${sum('failed') + sum('lost')} of ${sum('calls')}`
+}
+
+const CALLS = {
+  'Calls that failed or were skipped, in all runs': failedCalls('during'),
+  'The same afterwards': failedCalls('after'),
+  'Members downed': measured((line) => line.downed),
+  'Most owners of one shard': measured((line) => line.units?.ownersMax),
+}
+
+const DILATION = {
+  'Highest factor': measured((line) => line.dilation),
+  'Cluster time, s': measured((line) => line.clusterMs / 1000),
+  'Real time, s': measured((line) => line.realMs / 1000),
+  'Busiest node in its busiest second, cores': measured(
+    (line) => line.busiestNode?.peakCpuMsPerSecond / 1000,
+  ),
+}
+
+const AT_REST = {
+  'Busiest node afterwards, cores': measured((line) => line.atRest?.busiestNode?.cpuMsPerSecond / 1000),
+}
+
+/** A section with one table, which has a column for each of `kinds`. */
+function section({ kinds, rows, headline, ...others }) {
+  const format = (runs) => ({
+    text: scenarioTable(runs, kinds, { ...CONVERGENCE, ...rows }),
+    method: medians(runs.length, 'runs'),
+    headline: headline?.(runs),
+  })
+  return { ...LOAD_TEST, ...others, format }
+}
+
+export const loadShop = section({
+  command: `skein load --nodes 1000 ${SHOP} --scenario crash:10`,
   smoke: '--nodes 8 --scenario crash:1 --rest 1',
   seconds: 170,
-  format(runs) {
-    const calls =
-      (phase) =>
-      ([line]) =>
-        line?.[phase] ? failedCalls(line[phase]) : 'no result'
-    const text = scenarioTable(runs, ['form', 'crash'], {
-      ...CONVERGENCE,
-      'Calls were affected for, s': measured(({ noticedMs }) => noticedMs && noticedMs / 1000),
-      'Calls that failed or were skipped': calls('during'),
-      'The same afterwards': calls('after'),
-      'Shard starts': measured((line) => line.units?.starts),
-      'Most owners of one shard': measured((line) => line.units?.ownersMax),
-      'Descriptors per node': measured((line) => line.fdsPerNode),
-    })
-    const [crash] = linesOf(runs, 'crash')
-    const during = crash?.ok && crash.during
-    const percent = during && (100 * (during.failed + during.lost)) / during.calls
-    return {
-      text,
-      method: medians(runs.length, 'runs'),
-      headline: during ? `${figure(percent)}% of the calls fail` : 'does not recover in time',
-    }
-  },
-}
+  kinds: ['form', 'crash'],
+  rows: CALLS,
+})
 
-export const loadPartition = {
-  ...LOAD_TEST,
-  command: "skein load --nodes 1000 --scenario 'partition:500|500:20s'",
+export const loadPartition = section({
+  command: `skein load ${PARTITION}`,
   smoke: "--nodes 8 --scenario 'partition:4|4:6s'",
   seconds: 170,
-  format: (runs) => ({
-    text: scenarioTable(runs, ['partition'], CONVERGENCE),
-    method: medians(runs.length, 'runs'),
-    headline: timeText(linesOf(runs, 'partition')),
+  kinds: ['partition'],
+})
+
+export const DILATED = {
+  dilated: section({
+    command: 'skein load --nodes 1000 --scenario form,add:20,crash:10 --dilate auto',
+    smoke: load.smoke,
+    runs: 3,
+    seconds: 450,
+    kinds: ['form', 'add', 'crash'],
+    rows: DILATION,
+    headline: formAndCrashText,
+  }),
+  'dilated-shop': section({
+    command: `${loadShop.command} --dilate auto`,
+    smoke: loadShop.smoke,
+    runs: 3,
+    seconds: 900,
+    kinds: ['form', 'crash'],
+    rows: { ...CALLS, ...DILATION, ...AT_REST },
+    headline: (runs) => `${failedCalls('during')(linesOf(runs, 'crash'))} calls fail`,
+  }),
+  'dilated-split': section({
+    command: `${loadPartition.command} --dilate auto`,
+    smoke: loadPartition.smoke,
+    runs: 3,
+    seconds: 900,
+    kinds: ['partition'],
+    rows: DILATION,
+    headline: (runs) => timeText(linesOf(runs, 'partition')),
+  }),
+  'dilated-growth': section({
+    command: `skein load --nodes 11 ${SHOP} --scenario add:989 --dilate auto`,
+    smoke: '--scenario add:5 --rest 1',
+    seconds: 240,
+    kinds: ['add'],
+    rows: { ...CALLS, ...DILATION },
+  }),
+  'dilated-largest': section({
+    command: 'skein load --nodes 3000 --dilate auto',
+    smoke: load.smoke,
+    seconds: 400,
+    kinds: ['form'],
+    rows: { ...DILATION, 'Memory per node, MiB': measured((line) => line.rssKiBPerNode / 1024) },
   }),
 }

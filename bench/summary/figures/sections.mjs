@@ -8,7 +8,8 @@
 //   output?         `lines` of JSON (the default), a JSON `file` or `text`
 //   showsFailures?  exit code 1 is a result, which `format` must show or reject
 //   format(outputs) -> {text, method?, headline?, files?}; `headline` is a cell of the README's table
-import { load, loadPartition, loadShop } from './load.mjs'
+
+import { DILATED, load, loadPartition, loadShop } from './load.mjs'
 import { accuracy, detection, realAgents, serf, simulator } from './membership.mjs'
 import { frameworks, overload, rpc, tlsFormation, transport, workloads } from './messaging.mjs'
 import { locks, saves, savesMillion } from './services.mjs'
@@ -31,6 +32,7 @@ export const SECTIONS = {
   'load-shop': loadShop,
   'load-partition': loadPartition,
   'real-agents': realAgents,
+  ...DILATED,
 }
 
 /** Formats a measurement as the arguments of `writeFigures`. */
