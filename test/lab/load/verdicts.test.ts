@@ -101,6 +101,11 @@ describe('the summary', () => {
       expect(summaryOf(measured([troubled])).answers.at(-1)!.answer).toBe('Not determined')
   })
 
+  it('names the size that a scale-out reached', () => {
+    const { answers } = summaryOf(measured([result({ nodes: 1000 }, { size: 11 })]))
+    expect(answers.at(-1)!.answer).toBe('Not reached at 1,000 nodes')
+  })
+
   it('counts cores that hosts share once', () => {
     const host = (id: string, own: number, cores: number) => ({
       capacity: { descriptors: 1, memoryMiB: 1, cores: own },

@@ -152,7 +152,7 @@ function scalingLimitCard({ results, verdicts, growth }: Measured): Answer {
     if (problems.length === 0)
       return {
         question,
-        answer: `Not reached at ${wholeText(sizes.at(-1) ?? 0)} nodes`,
+        answer: `Not reached at ${wholeText(Math.max(...sizes, ...results.map(({ line }) => line.nodes)))} nodes`,
         details: [trend],
         isBad: false,
       }
