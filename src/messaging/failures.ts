@@ -20,7 +20,11 @@ export class RequestExpired extends RequestDeclined {
     readonly topic: string,
     readonly bytes: number,
   ) {
+    // Speed: an overloaded node creates many of these, and nobody reads their stack.
+    const { stackTraceLimit } = Error
+    Reflect.set(Error, 'stackTraceLimit', 0)
     super('the caller no longer waits for the response')
+    Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)
   }
 }
 

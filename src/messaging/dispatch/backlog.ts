@@ -49,7 +49,7 @@ export class Backlog {
   /** Changes with each turn of the event loop in which handlers have run. */
   turn = 0
   private readonly listed: Work[] = []
-  private readonly shedder = new LoadShedder()
+  readonly shedder = new LoadShedder()
   /** The source whose share is running. The share includes the promise continuations of its handlers. */
   private current: Work | undefined
   /** When the measurement of this turn began. It ends when the event loop has polled for I/O. */

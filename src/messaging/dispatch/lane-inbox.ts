@@ -89,7 +89,10 @@ export class LaneInbox implements Work {
       endpoint.counters.requestsRepeated += 1
       return
     }
-    if (kind === REQUEST) this.costs ??= new TopicCosts(this.backlog.clock)
+    if (kind === REQUEST) {
+      this.costs ??= new TopicCosts(this.backlog.clock)
+      this.backlog.shedder.onRequest(decodeTimeout(flags))
+    }
     // A reassembled message owns its memory.
     const ownsMemory = this.lane.name === 'large' && (kind === MESSAGE || kind === REQUEST)
     const kept = ownsMemory ? bytes : endpoint.waitingSlab.copy(bytes, from, to)

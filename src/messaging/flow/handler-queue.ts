@@ -86,6 +86,9 @@ export class HandlerQueue implements Work {
     const nowMs = this.nowMs()
     const isRequest = expectsResponse(context)
     const isOneWay = !isRequest && context.session === undefined
+    // The scan also removes canceled requests, so it must run even if they have no timeout.
+    if (isRequest)
+      this.shedder.onRequest(Math.min(deadlineOf(context) - nowMs, MESSAGING_LIMITS.requestTimeoutMs))
     if (this.first === undefined) this.shedder.onQueueFormed(nowMs)
     else this.shedIfDue(nowMs)
     const isFull = this.waitingBytes > FLOW_LIMITS.queueBytesMax

@@ -32,6 +32,7 @@ export interface QueuedWork {
 export class LoadShedder {
   private queuedSinceMs = 0
   private dueAtMs = 0
+  private shortestTimeoutMs = Number.POSITIVE_INFINITY
   private overloadedSinceMs = 0
   private refusedAtMs = 0
   /** The longest timeout refused in this overload, or 0 without an overload. */
@@ -49,8 +50,13 @@ export class LoadShedder {
     this.dueAtMs = nowMs + shedIntervalMs
   }
 
+  onRequest(timeoutMs: number): void {
+    if (timeoutMs < this.shortestTimeoutMs) this.shortestTimeoutMs = timeoutMs
+  }
+
+  /** Speed: a queue that is too young to refuse any request is not scanned. */
   isDue(nowMs: number): boolean {
-    return nowMs >= this.dueAtMs
+    return nowMs >= this.dueAtMs && nowMs - this.queuedSinceMs >= PERSISTENCE * this.shortestTimeoutMs
   }
 
   /** Predicts when each entry starts, if `queues` take turns and `slots` entries run at once. */

@@ -130,7 +130,7 @@ export class Mailbox {
   /** Resolves when the entry reaches the front of the queue. */
   #waitForTurn(bytes: number | undefined, refuseLate: RefuseLate, isNext: boolean): Promise<void> {
     return new Promise((begin, refuse) => {
-      const arrivedAtMs = bytes === undefined ? 0 : this.#onArrival()
+      const arrivedAtMs = bytes === undefined ? 0 : this.#onArrival(deadlineOf(refuseLate.context))
       this.#waiting ??= []
       const waiting = { bytes, refuseLate, arrivedAtMs, begin, refuse }
       if (isNext) this.#waiting.unshift(waiting)
@@ -139,9 +139,10 @@ export class Mailbox {
   }
 
   /** Returns the time. */
-  #onArrival(): number {
+  #onArrival(deadlineMs: number): number {
     const nowMs = this.#clock?.nowMs() ?? 0
     this.#load ??= new Load()
+    this.#load.shedder.onRequest(deadlineMs - nowMs)
     if (this.#messages === 1) this.#load.shedder.onQueueFormed(nowMs)
     else this.#shedIfDue(this.#load, nowMs)
     return nowMs
