@@ -25,7 +25,13 @@ export function plot({ rows }) {
       ticks: [...new Set(rows.map(({ load }) => load))],
       tickFormat: times,
     },
-    y: { domain: [0, 1.2], label: null, ticks: [0, 0.25, 0.5, 0.75, 1], tickFormat: times, grid: true },
+    y: {
+      domain: [0, Math.max(1.2, ...rows.map(({ timely }) => timely))],
+      label: null,
+      ticks: [0, 0.25, 0.5, 0.75, 1],
+      tickFormat: times,
+      grid: true,
+    },
     marks: [
       Plot.axisFx({ fontWeight: 600, anchor: 'top' }),
       Plot.line(rows, {
