@@ -1,14 +1,12 @@
 /** The entry point of the load report. Fills the sections of `body.html`. */
-import { element } from '../../../../page/element.js'
 import { type Drawing, show } from '../../../report/page/drawing.js'
 import { embeddedData } from '../../../report/page/embedded-data.js'
 import { fillPage } from '../../../report/page/fill-page.js'
 import { COSTS, type CostName, comparableRuns } from '../../growth.js'
 import type { LoadResult } from '../../result.js'
-import { dilationNote, factorsOf, hasVaried } from '../../verdicts/dilation.js'
 import type { LoadReport } from '../report-data.js'
 import { COST_LABELS, drawAgreement, drawCost, drawSizes } from './plots.js'
-import { costsTable, dilationTable, resultsTable, setupTables } from './results.js'
+import { costsTable, dilationSection, resultsTable, setupTables } from './results.js'
 import { answerCards, limitsTable, verdictText } from './summary.js'
 import { callsTables, downedTables, unitsTable, usersDrawings } from './users.js'
 import { workTables } from './work.js'
@@ -59,19 +57,7 @@ export function main(): void {
   fillPage(run, {
     '#verdict': [verdictText(summary)],
     '#answers': answerCards(summary),
-    '#dilation': [
-      ...factorsOf(results).map((factor) =>
-        element(
-          'p',
-          {},
-          dilationNote(
-            factor,
-            results.some(({ line }) => hasVaried(line)),
-          ),
-        ),
-      ),
-      ...dilationTable(results),
-    ],
+    '#dilation': dilationSection(results),
     '#limits': limitsTable(report.verdicts),
     '#users .panels': usersDrawings(results).map(show),
     '#users': callsTables(results),

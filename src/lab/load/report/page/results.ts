@@ -1,8 +1,10 @@
 /** Builds the tables of convergence times, costs and test setup. */
 
+import { element } from '../../../../page/element.js'
 import { countText, timeText } from '../../../../page/format.js'
 import type { Column } from '../../../report/page/sortable-table.js'
 import type { HostFacts, LoadLine, LoadResult } from '../../result.js'
+import { dilationNote, factorsOf, hasVaried } from '../../verdicts/dilation.js'
 import { outcomeText, settingText } from '../../verdicts/format.js'
 import type { LoadReport } from '../report-data.js'
 import { numbers, table } from './table.js'
@@ -52,7 +54,13 @@ export function costsTable(results: readonly LoadResult[]): HTMLElement[] {
   ])
 }
 
-export function dilationTable(results: readonly LoadResult[]): HTMLElement[] {
+export function dilationSection(results: readonly LoadResult[]): HTMLElement[] {
+  const varies = results.some(({ line }) => hasVaried(line))
+  const notes = factorsOf(results).map((factor) => element('p', {}, dilationNote(factor, varies)))
+  return [...notes, ...dilationTable(results)]
+}
+
+function dilationTable(results: readonly LoadResult[]): HTMLElement[] {
   const cpu =
     (name: 'cpuMsPerSecond' | 'peakCpuMsPerSecond') =>
     ({ line }: LoadResult) =>
