@@ -7,7 +7,6 @@
 import type { Uid } from '../../core/model/address.js'
 import type { RemovedMember } from '../../core/model/data-centers.js'
 import type { ClusterEvent, ClusterState, Member } from '../../core/model/model.js'
-import { canServe } from '../../core/model/serving.js'
 import { isSkeinError, type SkeinError } from '../../errors.js'
 import { AllMembers } from '../../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../../messaging/broadcast/answers.js'
@@ -150,7 +149,8 @@ export class MemberMessaging implements Reach {
     let count = 0
     for (const member of this.#state().members) {
       const { role } = options
-      if (!canServe(member) || (role !== undefined && !member.roles.includes(role))) continue
+      const isAvailable = member.status === 'up' && member.reachability === 'reachable'
+      if (!isAvailable || (role !== undefined && !member.roles.includes(role))) continue
       if (member.uid === this.#self && options.includeSelf !== true) continue
       count += this.#sendOne(member, topic, bytes, sendOptions)
     }

@@ -1,4 +1,4 @@
-/** Defines which members can serve calls, for routers, subscriber groups, broadcasts and readiness. */
+/** Defines which members can serve calls, for routers, subscriber groups, `requestAll` and readiness. */
 import type { Member } from './model.js'
 
 /** True if the member has joined and is not leaving. */
