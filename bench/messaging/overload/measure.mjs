@@ -25,6 +25,8 @@ async function offer(call, perSecond, durationMs) {
   const requests = []
   for (let dueMs = 0; dueMs < durationMs; dueMs += (-1000 * Math.log(1 - Math.random())) / perSecond) {
     if (dueMs > nowMs()) await sleep(dueMs - nowMs())
+    // A client that has fallen behind must still read its responses.
+    else if (requests.length % 16 === 0) await new Promise(setImmediate)
     const sentMs = nowMs()
     const ended = (code) => ({ code, sentMs, endedMs: nowMs(), tookMs: nowMs() - sentMs })
     requests.push(
