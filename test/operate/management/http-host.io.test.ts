@@ -77,6 +77,17 @@ it('an oversized or malformed request is refused once, and not executed', async 
   expect([router.counters(), lines]).toMatchObject([{ 'refused.tooLong': 1, 'refused.badRequest': 1 }, []])
 })
 
+it('a connection does not time out while its entity command waits for a shard', async () => {
+  const { send, node, accepted } = await rig()
+  const timeoutsMs: unknown[] = []
+  const show = async () => void timeoutsMs.push(accepted[0]!.timeout)
+  Object.assign(node.operator, { entities: () => ({ show }) })
+  const body = '{"action":"show","name":"carts","id":"a"}'
+  const head = `${POST.replace('found', 'entities')}\r\nConnection: close\r\nContent-Length: ${body.length}`
+  expect(await send(head, body).heard).toContain(' 200 ')
+  expect([...timeoutsMs, accepted[0]!.timeout]).toEqual([0, 15_000])
+})
+
 it('the length of an answer is in bytes', async () => {
   const { send } = await rig()
   const [head, body] = (await send('GET /cluster/members/%C3%A9 HTTP/1.1\r\nConnection: close').heard).split(

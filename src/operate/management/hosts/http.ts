@@ -201,8 +201,15 @@ export class HttpHost implements Host {
       }
     })
     message.on('end', () => {
-      if (!response.headersSent)
-        void this.#answer(message, response, wanted.take(Buffer.concat(chunks).toString()))
+      if (response.headersSent) return
+      const { socket } = message
+      // The client is not idle while it waits for a command, which has its own timeout.
+      socket.setTimeout(0)
+      const reply = wanted.take(Buffer.concat(chunks).toString())
+      const restoreTimeout = () => socket.setTimeout(this.#limits.requestTimeoutMs)
+      if (reply instanceof Promise) reply.then(restoreTimeout, restoreTimeout)
+      else restoreTimeout()
+      void this.#answer(message, response, reply)
     })
     // An aborted request changes nothing.
     message.on('error', () => {})
