@@ -16,7 +16,9 @@ export function reportedTopic(topic: string, bytes: Uint8Array, from = 0, to = b
   const [first = 0, second = 0] = [bytes[from], bytes[from + 1]]
   const [start, length] = topic === UNIT_TOPIC ? [from + 2, first | (second << 8)] : [from + 3, second]
   if (length === 0 || start + length > to) return topic
-  return `${topic}/${Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString()}`
+  const name = Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString()
+  // The owner's tenure follows the name of a unit, after a NUL.
+  return `${topic}/${topic === UNIT_TOPIC ? name.split('\0')[0] : name}`
 }
 
 export class DeadLetterBox {

@@ -1,6 +1,9 @@
 /** Calls follow the owner of their unit, and the owner's own failures are delivery failures. */
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { type Cluster, type DeadLetter, dispatch, message, on } from '../../../src/index.js'
+import { reportedTopic } from '../../../src/messaging/peers/dead-letters.js'
+import { encodeName, UNIT_TOPIC } from '../../../src/services/units/delivery/protocol.js'
+import { addressOf } from '../../../src/services/units/unit-names.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const set = message<number, void>('set')
@@ -166,4 +169,9 @@ it.each([
   await test.advance(100)
   void former.close()
   expect(await test.advanceUntil(call, { timeoutMs: 10_000 })).toBe('answered')
+})
+
+it.each([undefined, 12])('the dead letter of an expired call names only its unit (tenure: %s)', (tenure) => {
+  const frame = Buffer.from(encodeName(addressOf('carts#3', tenure)))
+  expect(reportedTopic(UNIT_TOPIC, frame)).toBe('skein:unit/carts#3')
 })
