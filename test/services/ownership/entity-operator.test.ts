@@ -122,6 +122,18 @@ test('a deletion that has timed out behind a hung handler does not happen later'
   expect(await done(stored.show('a'))).toMatchObject({ state: { n: 1 } })
 })
 
+test('a deletion reports the state that the messages ahead of it have saved', async () => {
+  const { run, node, done } = await threeNodes()
+  const slow = node.sharded('slow', {
+    shards: 1,
+    state: { n: 0 },
+    handle: dispatch(on(add, (n, state) => run.sleep(1000).then(() => (state.n += n)))),
+  })
+  await done(slow.entity('a').request(add, 0))
+  slow.entity('a').send(add, 1)
+  expect(await done(node.operator.entities('slow').delete('a'))).toBe(true)
+})
+
 test('what cannot be stored is refused', async () => {
   const { node, done } = await threeNodes()
   expect(() => node.operator.entities('rooms')).toThrow(/a sharded type that a member has started/)

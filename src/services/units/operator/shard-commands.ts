@@ -23,7 +23,8 @@ export interface CommandPorts {
   /** The latest record, which may not be saved yet. */
   peek(id: string): Uint8Array | undefined
   read(id: string): Promise<Uint8Array | undefined>
-  replace(id: string, record: Uint8Array | undefined, refuseLate: RefuseLate): Promise<void>
+  /** Resolves with true if the entity had a record. */
+  replace(id: string, record: Uint8Array | undefined, refuseLate: RefuseLate): Promise<boolean>
 }
 
 export class ShardCommands {
@@ -51,11 +52,10 @@ export class ShardCommands {
     }
     if (!command.rows.every(({ id }) => ports.isHere(id)))
       throw new Error('an entity is in another shard here; use the same number of shards on all members')
-    const rows = command.rows.flatMap(({ id }) => (ports.peek(id) === undefined ? [] : { id }))
     const replace = ({ id, record }: Row) =>
       ports.replace(id, record === undefined ? undefined : Buffer.from(record, 'base64'), refuseLate)
-    await Promise.all(command.rows.map(replace))
-    return { rows }
+    const hadRecord = await Promise.all(command.rows.map(replace))
+    return { rows: command.rows.flatMap(({ id }, at) => (hadRecord[at] ? { id } : [])) }
   }
 
   async #read(id: string): Promise<Row> {

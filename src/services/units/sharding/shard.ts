@@ -179,17 +179,20 @@ export class Entities {
     return record
   }
 
-  /** Stops the entity after its queued messages, and saves another record. Undefined deletes it. */
-  async replaceStored(id: string, record: Uint8Array | undefined, refuseLate?: RefuseLate): Promise<void> {
+  /** Stops the entity after its queued messages, and saves another record or none. True if it had one. */
+  async replaceStored(id: string, record: Uint8Array | undefined, refuseLate?: RefuseLate): Promise<boolean> {
     const [resident, copy] = [this.#residentOf(id), copyOf(record)]
-    await resident.mailbox.turn(async () => {
+    const replaced = await resident.mailbox.turn(async () => {
       if (this.#context.signal.aborted) throw new RequestDeclined()
       refuseLate?.()
       await resident.instance?.stop('passivating').catch((error) => this.#ports.failed(id, error))
+      const last = this.#states.of(id)
       if (this.#gate !== undefined) this.#states.put(id, copy, true)
       this.#ports.faults?.recovered(this.#context.name, id)
+      return last
     })
     await this.#gate?.whenSaved(id)
+    return replaced !== undefined
   }
 
   /** Called for each message that is declined because this shard is stopping. */
