@@ -11,7 +11,7 @@ import { exitHelp } from '../exit.js'
 import type { AgentClient } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
-import { jsonText, readPages } from './entity-file.js'
+import { jsonText, oversizeText, readPages } from './entity-file.js'
 import { OPERATE_MEANINGS, type OperatorFlags, operatorCommand } from './operator-command.js'
 import { OperatorError, UNSUPPORTED } from './operator-error.js'
 
@@ -63,6 +63,8 @@ async function scan({ client, name, flags, print }: Call, action: 'list' | 'expo
       throw after === undefined ? error : withNote(error, 'The output is incomplete')
     })
     if (entities.length > 0) print(entities.map(lineOf).join('\n'))
+    const warnings = action === 'export' ? entities.flatMap((one) => oversizeText(one) ?? []) : []
+    for (const text of warnings) process.stderr.write(`warning: ${text}\n`)
     if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
     after = next
   } while (after !== undefined)

@@ -5,6 +5,7 @@ import { errorText } from '../../errors.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import { LineReader } from '../../operate/control-socket/line-reader.js'
 import { decodeText, PlainBytes } from '../../options/text-file.js'
+import { OPERATOR_LIMITS } from '../../services/units/operator/limits.js'
 import { wrongUsage } from './operator-error.js'
 
 /** Also escapes the control characters and line separators that JSON allows, for terminals and editors. */
@@ -18,7 +19,7 @@ export async function* readPages(path: string): AsyncGenerator<StoredEntity[]> {
   let [page, length, lineNumber] = [[] as StoredEntity[], 0, 1]
   try {
     for await (const line of linesOf(path === '-' ? process.stdin : createReadStream(path))) {
-      if (line.trim() !== '') page.push(checkStoredEntity(parse(line)))
+      if (line.trim() !== '') page.push(entityIn(line))
       lineNumber += 1
       length += line.length
       if (length < CONTROL_LIMITS.entityPageLength) continue
@@ -31,6 +32,22 @@ export async function* readPages(path: string): AsyncGenerator<StoredEntity[]> {
     throw wrongUsage(`${where}${path === '-' ? 'standard input' : path} cannot be read: ${errorText(error)}`)
   }
   yield page
+}
+
+/** Describes a state that is too large to import. */
+export function oversizeText({ id, state, base64 }: StoredEntity): string | undefined {
+  const { stateBytesMax } = OPERATOR_LIMITS
+  const bytes =
+    base64 === undefined ? Buffer.byteLength(JSON.stringify(state)) : Buffer.byteLength(base64, 'base64')
+  if (bytes <= stateBytesMax) return undefined
+  return `the state of ${jsonText(id)} has ${bytes} bytes, but an import takes at most ${stateBytesMax}; reduce it, or remove its line`
+}
+
+function entityIn(line: string): StoredEntity {
+  const entity = checkStoredEntity(parse(line))
+  const oversize = oversizeText(entity)
+  if (oversize !== undefined) throw new Error(oversize)
+  return entity
 }
 
 function parse(line: string): unknown {
