@@ -66,6 +66,9 @@ export const UNIT_LIMITS = {
   sliceEntities: 128,
   /** Idle entities with a typed state that the shards of one name together serialize per interval, by default. */
   idlePolls: 256,
+  /** A smaller state counts as a fraction of one such entity, as if it had at least `idlePollBytesMin`. */
+  idlePollBytes: 4096,
+  idlePollBytesMin: 256,
   /** How often a waiting alarm reads the wall clock again, which may have been set meanwhile. */
   alarmCheckMs: 600_000,
   /** Fields that the `stateMismatch` events of one declaration name. */

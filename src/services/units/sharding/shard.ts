@@ -256,12 +256,14 @@ export class Entities {
   }
 
   *#nextInRotation(count: number): Generator<Resident> {
-    for (let left = Math.min(count, this.#residents.size); left > 0; ) {
+    const { idlePollBytes, idlePollBytesMin } = UNIT_LIMITS
+    for (let left = this.#residents.size, budget = count * idlePollBytes; left > 0 && budget > 0; ) {
       this.#rotation ??= this.#residents.values()
       const next = this.#rotation.next()
       if (next.done) this.#rotation = undefined
       else {
         left -= 1
+        budget -= Math.min(idlePollBytes, Math.max(idlePollBytesMin, next.value.instance?.state?.size ?? 0))
         yield next.value
       }
     }

@@ -38,6 +38,9 @@ export class LiveState {
   #isPlain: boolean
   #isDeletionCaptured = false
   #omitted: LoadedState['omitted']
+  /** See `LoadedState`. Both end with the first write. */
+  #isSubset: boolean
+  #isVolatile: boolean
   /** A handler has run since the last capture, or that capture has failed. */
   #mayDiffer = false
   /** A frozen copy of the last capture, once a read-only handler has needed it. */
@@ -67,7 +70,7 @@ export class LiveState {
     type: StateType,
     owner: string,
     slot: StateSlot,
-    { value, omitted }: LoadedState,
+    { value, omitted, isSubset = false, isVolatile = false }: LoadedState,
     record: StoredRecord | undefined,
   ) {
     this.#type = type
@@ -77,9 +80,16 @@ export class LiveState {
     this.alarmAtMs = record?.alarmAtMs
     this.#record = record
     this.#omitted = omitted
+    this.#isSubset = isSubset
+    this.#isVolatile = isVolatile
     const body = type.format.encode(value, owner)
     this.#body = record !== undefined && isSame(body, record.body) ? record.body : new Uint8Array(body)
     this.#isPlain = type.format.isPlain(value)
+  }
+
+  /** The bytes of the last capture. */
+  get size(): number {
+    return this.#body.length
   }
 
   /** True if a deletion or a change of the alarm is not captured yet. */
@@ -99,6 +109,10 @@ export class LiveState {
    */
   prepare(isReadOnly: boolean): NowOrLater<object> {
     const { autoSave, undoOnError, format } = this.#type
+    if (this.#isVolatile) {
+      this.#isVolatile = false
+      return andThen(this.capture(true), () => this.prepare(isReadOnly))
+    }
     if (isReadOnly && autoSave) {
       const body = this.#body
       return (
@@ -129,8 +143,8 @@ export class LiveState {
       )
     }
     const answered = (answer: UnitAnswer) => {
-      // The next message can modify bytes that belong to the state.
-      const kept = isBytes(answer) && !this.#isPlain ? new Uint8Array(answer) : answer
+      // The next message can modify these bytes while the response waits.
+      const kept = isBytes(answer) ? new Uint8Array(answer) : answer
       return finish(() => kept, false)
     }
     return whenDone(handler, answered, (error) => finish(throwing(error), true))
@@ -159,13 +173,15 @@ export class LiveState {
     const body = type.format.encode(value, this.#owner)
     const isChanged =
       !isSame(body, this.#body) ||
-      (isExplicit && !this.#omitted && (record?.version !== type.version || !isSame(body, record.body)))
+      (isExplicit && !this.#isSubset && (record?.version !== type.version || !isSame(body, record.body)))
     const deleted = type.deletedIn(value, record?.deleted)
     const captured = andThen(type.format.check(value, body, isChanged, this.#owner), (isPlain) => {
       const hasNewAlarm = alarmAtMs !== record?.alarmAtMs
       if (isChanged || (hasNewAlarm && record === undefined)) {
         if (this.#omitted !== undefined) type.warn(this.#owner, 'dropped', this.#omitted)
         this.#omitted = undefined
+        this.#isSubset = false
+        this.#isVolatile = false
         this.#view = undefined
         this.#body = this.#put({ body, version: type.version, alarmAtMs, deleted }).body
       } else if (hasNewAlarm) this.#put({ ...record!, alarmAtMs })

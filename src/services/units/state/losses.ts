@@ -1,6 +1,6 @@
 /** Finds the parts of a state that would not load back. */
-import { types } from 'node:util'
-import { type Fields, isObject, isPlainObject } from './values.js'
+import { isDeepStrictEqual, types } from 'node:util'
+import { type Fields, isCollection, isObject, isPlainObject, partsOf } from './values.js'
 
 export interface Loss {
   readonly path: string[]
@@ -9,6 +9,8 @@ export interface Loss {
 }
 
 const LOSSES_MAX = 16
+/** Ends the matching of items with cycles. */
+const MATCH_DEPTH_MAX = 4
 
 /** The first value that JSON changes. An undefined property counts as absent. */
 export function lostInJson(value: unknown): Loss | undefined {
@@ -77,21 +79,34 @@ class Comparison {
   #compareFields(written: Fields, loaded: Fields): void {
     for (const key of Object.keys(written)) {
       if (written[key] === undefined) continue
-      if (key in Object.prototype ? Object.hasOwn(loaded, key) : key in loaded)
+      const isPresent = key in Object.prototype ? Object.hasOwn(loaded, key) : key in loaded
+      if (isPresent && (loaded[key] !== undefined || isBlank(written[key])))
         this.#compareAt(key, written[key], loaded[key])
       else if (this.losses.length < LOSSES_MAX) this.losses.push({ path: [...this.#path, key] })
     }
   }
 
   #compareItems(written: readonly unknown[], loaded: readonly unknown[]): void {
-    if (written.length !== loaded.length) return
+    if (written.length !== loaded.length) return this.#compareEnds(written, loaded)
     const known = this.losses.length
     for (let i = 0; i < written.length; i += 1) this.#compareAt(`${i}`, written[i], loaded[i])
-    // A transform may have sorted the items, so a field counts as dropped only if it has become rarer.
-    for (const loss of this.losses.splice(known)) {
-      const key = loss.path.at(-1)!
-      if (loss.value !== undefined || countKey(loaded, key) < countKey(written, key)) this.losses.push(loss)
-    }
+    // A transform may have sorted the items, so a field or a kind of value is lost only if it has become rarer.
+    for (const loss of this.losses.splice(known))
+      if (countOf(loss, loaded) < Math.max(1, countOf(loss, written))) this.losses.push(loss)
+  }
+
+  /** The positions in a resized array do not correspond. New items are usually at an end. */
+  #compareEnds(written: readonly unknown[], loaded: readonly unknown[]): void {
+    for (const [at, item] of [
+      [0, loaded[0]],
+      [written.length - 1, loaded.at(-1)],
+    ] as const)
+      if (
+        isObject(item) &&
+        isPartOf(item, written[at]) &&
+        !written.some((one) => isPartOf(item, one) && isPartOf(one, item))
+      )
+        this.#compareAt(`${at}`, written[at], item)
   }
 
   #compareAt(key: string, written: unknown, loaded: unknown): void {
@@ -105,13 +120,27 @@ class Comparison {
   }
 }
 
-function countKey(value: unknown, key: string, seen = new Set<object>()): number {
-  if (!isObject(value) || ArrayBuffer.isView(value) || seen.has(value)) return 0
-  seen.add(value)
-  const children = types.isMap(value) || types.isSet(value) ? value.values() : Object.values(value)
-  let count = Object.hasOwn(value, key) && value[key] !== undefined ? 1 : 0
-  for (const child of children) count += countKey(child, key, seen)
-  return count
+/** Counts the fields or values like the lost one. */
+function countOf({ path, value }: Loss, items: readonly unknown[]): number {
+  const key = path.at(-1)!
+  const parts = partsOf(items).filter(isObject)
+  const fields = parts.filter((part) => Object.hasOwn(part, key)).map((part) => part[key])
+  if (value === undefined) return fields.filter((field) => field !== undefined).length
+  const candidates = /^\d+$/.test(key) ? parts : fields.filter(isObject)
+  return candidates.filter((one) => describe(one) === value && !(isCollection(one) && one.size === 0)).length
+}
+
+/** True if `part` equals `whole`, except for fields that it lacks. */
+function isPartOf(part: unknown, whole: unknown, depth = 0): boolean {
+  if (depth > MATCH_DEPTH_MAX || !isObject(whole) || !(Array.isArray(part) || isPlainObject(part)))
+    return isDeepStrictEqual(part, whole)
+  return Object.entries(part).every(([key, child]) => isPartOf(child, whole[key], depth + 1))
+}
+
+/** Transforms commonly turn these values into `undefined`. */
+function isBlank(value: unknown): boolean {
+  if (Array.isArray(value) || isPlainObject(value)) return Object.keys(value).length === 0
+  return !(typeof value === 'string' ? value.trim() : value)
 }
 
 function isJsonPrimitive(value: unknown): boolean {

@@ -65,7 +65,7 @@ export interface StatefulShardedOptions<State extends object>
     Omit<ShardedOptions, 'factory' | 'remember' | 'snapshotIdle'> {
   /**
    * Whether periodic snapshots serialize idle entities, to find changes that a timer has not saved. By default
-   * about 256 of them take turns, and one that was found changed is always included.
+   * they take turns beyond 4,096 small or 256 large states. One that was found changed is always included.
    */
   readonly snapshotIdle?: boolean | undefined
   /** Called each time the entity starts on a node, before its first message. If it throws, the start fails. */

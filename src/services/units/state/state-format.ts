@@ -43,6 +43,10 @@ export class StateFormat {
     return this.#schema !== undefined || typeof this.#encoding !== 'string'
   }
 
+  get hasSchema(): boolean {
+    return this.#schema !== undefined
+  }
+
   /** The result may be a view of a pooled buffer. `owner` names the unit or entity. */
   encode(state: object, owner: string): Uint8Array {
     const encoding = this.#encoding

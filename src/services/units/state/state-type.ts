@@ -10,7 +10,7 @@ import { lossesBetween } from './losses.js'
 import type { StateOptions } from './options.js'
 import { invalidState, refusal, StateFormat } from './state-format.js'
 import type { StoredRecord } from './stored-record.js'
-import { copyOf, type Fields, isObject, isPlainObject } from './values.js'
+import { copyOf, type Fields, isObject, isPlainObject, shareObjects } from './values.js'
 
 type Mismatch = EventOf<'stateMismatch'>
 
@@ -18,6 +18,10 @@ export interface LoadedState {
   readonly value: object
   /** Stored fields that the schema has omitted. The next write drops them. */
   readonly omitted?: readonly string[] | undefined
+  /** The schema has omitted fields and added none, so a save has nothing to store. */
+  readonly isSubset?: boolean
+  /** The next load would differ, as with a random default. It must be stored before a handler sees it. */
+  readonly isVolatile?: boolean
 }
 
 const UNCHANGED = 'The snapshot is unchanged, and messages fail until'
@@ -86,13 +90,36 @@ export class StateType {
     const decoded = format.decode(record.body, refuse)
     const isOlder = record.version < this.version
     const stored = isOlder ? await this.#migrated(decoded, record.version, owner) : decoded
-    const value = format.hasShape ? copyOf(await this.#validated(stored, record, refuse, owner)) : stored
-    if (!isObject(value)) throw refuse([{ message: 'it is not an object', path: [] }])
+    const validated = () => this.#validated(stored, record, refuse, owner)
+    const first = format.hasShape ? copyOf(await validated()) : stored
+    if (!isObject(first)) throw refuse([{ message: 'it is not an object', path: [] }])
+    let [value, isVolatile] = [first, false]
+    const body = format.hasSchema ? format.encode(first, owner) : record.body
+    if (Buffer.compare(body, record.body) !== 0) {
+      // Defaults may have applied. A second result shows whether they vary, or are shared instances of a class.
+      const second = (await validated()) as object
+      isVolatile = Buffer.compare(body, format.encode(second, owner)) !== 0
+      if (shareObjects(first, second)) value = await this.#recreated(first, body, owner)
+    }
     const missing = this.#missingIn(value, record)
     if (record.deleted === undefined) this.warn(owner, 'missing', missing)
     else for (const key of missing) value[key] = structuredClone((this.#initial as Fields)[key])
-    const dropped = isOlder ? [] : lossesBetween(stored, value).filter((loss) => loss.value === undefined)
-    return { value, omitted: dropped.length === 0 ? undefined : dropped.map(({ path }) => path.join('.')) }
+    // A read must neither raise the version nor drop a field.
+    if (isOlder) return { value }
+    const omitted = droppedBetween(stored, value)
+    if (omitted.length === 0) return { value, isVolatile }
+    const added = droppedBetween(value, stored).filter((field) => !missing.includes(field))
+    return { value, omitted, isSubset: added.length === 0 }
+  }
+
+  /** Only the schema can copy an instance of a class. If it cannot, the next write is refused. */
+  async #recreated(value: Fields, body: Uint8Array, owner: string): Promise<Fields> {
+    try {
+      const copy = await this.format.restore(body, false, owner)
+      return lossesBetween(value, copy).length === 0 ? (copy as Fields) : value
+    } catch {
+      return value
+    }
   }
 
   /** The `deleted` of a new record. `earlier` may name fields that only another release declares. */
@@ -153,6 +180,12 @@ export class StateType {
     if (this.#fields === undefined || !isPlainObject(value)) return []
     return this.#fields.filter((key) => !Object.hasOwn(value, key) && !deleted?.includes(key))
   }
+}
+
+function droppedBetween(before: unknown, after: unknown): string[] {
+  return lossesBetween(before, after).flatMap(({ path, value }) =>
+    value === undefined ? path.join('.') : [],
+  )
 }
 
 function has(value: object, key: string): boolean {

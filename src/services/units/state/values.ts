@@ -44,14 +44,41 @@ function shallowCopyOf(value: object): object | undefined {
   return name === 'Set' && types.isSet(value) ? new Set() : undefined
 }
 
-/** Freezes plain objects and arrays at any depth. JavaScript cannot freeze the entries of a map or set. */
+/** Lists a value, and the keys and values below it. It enters each object once. */
+export function partsOf(value: unknown): unknown[] {
+  const [parts, seen] = [[value], new Set<object>()]
+  for (const part of parts) {
+    if (!isObject(part) || ArrayBuffer.isView(part) || seen.has(part)) continue
+    seen.add(part)
+    for (const entry of types.isMap(part) || types.isSet(part) ? part.entries() : Object.entries(part))
+      parts.push(...entry)
+  }
+  return parts
+}
+
+export function shareObjects(a: unknown, b: unknown): boolean {
+  const objects = new Set<unknown>(partsOf(a).filter(isObject))
+  return partsOf(b).some((part) => objects.has(part))
+}
+
+export function isCollection(value: unknown): value is Map<unknown, unknown> | Set<unknown> {
+  return types.isMap(value) || types.isSet(value)
+}
+
+function refuseChange(): never {
+  throw new TypeError('a handler with readOnly: true cannot modify the state. Remove that option')
+}
+
+/** Freezes plain objects, arrays, maps and sets at any depth. */
 export function freeze<T>(value: T): T {
   if (!isObject(value) || Object.isFrozen(value)) return value
-  const isCollection = types.isMap(value) || types.isSet(value)
-  if (!isCollection && !Array.isArray(value) && !isPlainObject(value)) return value
+  if (isCollection(value)) {
+    // `Object.freeze` does not protect the entries.
+    for (const method of [types.isMap(value) ? 'set' : 'add', 'delete', 'clear'])
+      Object.defineProperty(value, method, { value: refuseChange })
+  } else if (!Array.isArray(value) && !isPlainObject(value)) return value
   Object.freeze(value)
-  for (const child of isCollection ? (value as unknown as Set<unknown>).values() : Object.values(value))
-    freeze(child)
+  for (const child of isCollection(value) ? value.values() : Object.values(value)) freeze(child)
   return value
 }
 

@@ -9,36 +9,41 @@ const after =
   (_, context) =>
     context.setAlarm({ afterMs })
 
-it('wakes passivated entities after a rolling restart and a crash', async () => {
-  const [expired, handles]: [string[], Sharded[]] = [[], []]
-  await using test = await testCluster({
-    nodes: 3,
-    snapshots: 'replicated',
-    setup: (node) =>
-      handles.push(
-        node.sharded('orders', {
-          shards: 3,
-          state: {},
-          passivateAfterMs: 100,
-          handle: (_state, _bytes, context) => context.setAlarm({ afterMs: 20_000 }),
-          alarm(_, context) {
-            expired.push(context.id)
-            context.delete()
-          },
-        }),
-      ),
-  })
-  const ids = Array.from({ length: 30 }, (_, i) => `${i + 10}`)
-  await test.advanceUntil(Promise.all(ids.map((id) => handles[0]!.entity(id).request(''))))
-  for (const node of [...test.running]) {
-    await test.advanceUntil(node.shutdown())
-    await test.restart(node)
-  }
-  test.crash(test.running[0]!)
-  expect(expired).toEqual([])
-  await test.advanceUntil(() => expired.length >= ids.length)
-  expect([expired.sort(), await test.advanceUntil(handles.at(-1)!.entities().count())]).toEqual([ids, 0])
-})
+it.each(['one node', 'all nodes'])(
+  'wakes passivated entities after a rollout and a crash of %s',
+  async (who) => {
+    const [expired, handles]: [string[], Sharded[]] = [[], []]
+    await using test = await testCluster({
+      nodes: 3,
+      snapshots: 'replicated',
+      setup: (node) =>
+        handles.push(
+          node.sharded('orders', {
+            shards: 3,
+            state: {},
+            passivateAfterMs: 100,
+            handle: (_state, _bytes, context) => context.setAlarm({ afterMs: 20_000 }),
+            alarm(_, context) {
+              expired.push(context.id)
+              context.delete()
+            },
+          }),
+        ),
+    })
+    const ids = Array.from({ length: 30 }, (_, i) => `${i + 10}`)
+    await test.advanceUntil(Promise.all(ids.map((id) => handles[0]!.entity(id).request(''))))
+    for (const node of [...test.running]) {
+      await test.advanceUntil(node.shutdown())
+      await test.restart(node)
+    }
+    const crashed = test.running.slice(0, who === 'one node' ? 1 : undefined)
+    for (const node of crashed) test.crash(node)
+    if (who === 'all nodes') await Promise.all(crashed.map((node) => test.restart(node)))
+    expect(expired).toEqual([])
+    await test.advanceUntil(() => expired.length >= ids.length)
+    expect([expired.sort(), await test.advanceUntil(handles.at(-1)!.entities().count())]).toEqual([ids, 0])
+  },
+)
 
 it('follows virtual time in a test cluster that has the real date', async () => {
   await using test = await testCluster({ nodes: 1, startDateMs: undefined })

@@ -35,6 +35,19 @@ describe.each(KINDS)('only user code changes stored state (%s)', (kind) => {
     expect([await read(), (await snapshot())?.version]).toEqual([{ n: 7 }, 2])
   })
 
+  it('a default that differs at each load is stored before a response shows it', async () => {
+    let ids = 0
+    const next = { state: {}, schema: z.object({ n: z.number(), id: z.number().default(() => ++ids) }) }
+    const { call, read, deploy, stored, test } = await app({ state: { n: 0 } }, kind)
+    await call(increment)
+    await deploy({ ...next, intervalMs: 100 })
+    await test.advance(3000)
+    expect(json((await stored())!)).toEqual({ n: 1 })
+    const shown = await read()
+    await deploy(next)
+    expect(await read()).toEqual(shown)
+  })
+
   it('the result of a function is kept', async () => {
     let calls = 0
     const { read, deploy } = await app({ state: () => ({ n: ++calls }) }, kind)
@@ -58,8 +71,16 @@ describe('an acknowledged write loads back', () => {
     ['undefined in v.0', [null], [undefined], {}],
     ['v: ', 0, 1n, {}],
     ['Date in v', 0, new Date(), shaped(z.any())],
+    [
+      'Date in v.0.a',
+      [],
+      [{ a: new Date(), b: 7 }],
+      shaped(z.array(z.object({ a: z.any(), b: z.coerce.date() }))),
+    ],
     ['Money in v', {}, new Money(), { encoding: 'structured' }],
     ['field v.0.b', [], [{ a: 1, b: 2 }], shaped(z.array(onlyA))],
+    ['field v.1.b', [], [{ a: 0 }, { a: 1, b: 2 }], shaped(z.array(onlyA).transform((all) => all.slice(-1)))],
+    ['field v,', { a: 1 }, { a: 'one' }, shaped(onlyA.optional().catch(undefined))],
     ['field v.b', { a: 1 }, { a: 1, b: 2 }, shaped(onlyA.refine(async () => true))],
     [
       'field v.0.b',
@@ -94,9 +115,37 @@ describe('an acknowledged write loads back', () => {
     expect(await read()).toEqual({ name: 'a', at: new Date(7), sorted: [{ n: 1 }, { n: 2, x: 1 }] })
   })
 
+  const tasks = z.array(z.object({ due: z.coerce.date().nullable(), done: z.boolean().optional() }))
+  const [open, dated] = [{ due: null }, { due: new Date(7) }]
+  it.each<[string, z.ZodType, unknown, unknown]>([
+    [
+      'sorts dates',
+      tasks.transform((all) => all.sort((a, b) => +a.due! - +b.due!)),
+      [dated, open],
+      [open, dated],
+    ],
+    [
+      'filters',
+      tasks.transform((all) => all.filter(({ done }) => !done)),
+      [open, { ...open, done: true }],
+      [open],
+    ],
+    ['removes blanks', z.string().transform((text) => text.trim() || undefined), ' ', undefined],
+  ])('through a transform that %s', async (_, schema, v, loaded) => {
+    const { call, read, deploy } = await app({ state: {}, ...shaped(schema.optional()) })
+    await call(set({ v }))
+    await deploy()
+    expect(await read()).toEqual({ v: loaded })
+  })
+
+  class Bag {
+    constructor(readonly list: string[]) {}
+  }
+  const bag = z.object({ list: z.array(z.string()) }).transform(({ list }) => new Bag(list))
   const shared = { list: [] }
   it.each<[string, Options]>([
     ['a default', { state: {}, schema: z.object({ v: z.any().default(shared) }) }],
+    ['a class in a default', { state: {}, ...shaped(bag.default(new Bag([]))) }],
     ['an added field', { state: { v: shared } }],
     ['migrate', { state: {}, version: 1, migrate: () => ({ v: shared }) }],
     ['a function', { state: () => ({ v: shared }) }],
@@ -132,6 +181,14 @@ describe('state can evolve', () => {
     for (const id of ['anna', 'ben']) await call(increment, id)
     await deploy({ state: { n: 0, log: [] } })
     expect([await read(), events]).toEqual([{ n: 1 }, ['missing log']])
+  })
+
+  it('save() stores a field that the schema has renamed', async () => {
+    const { call, deploy, stored } = await app({ state: { n: 0 } })
+    await call(increment)
+    await deploy({ state: {}, schema: z.any().transform(({ n, count }) => ({ count: count ?? n })) })
+    await call((_, context) => context.save())
+    expect(json((await stored())!)).toEqual({ count: 1 })
   })
 
   it('a migration is stored by the next save, and older code then refuses the state', async () => {
@@ -251,9 +308,43 @@ describe('responses wait for the save, and the next message does not', () => {
     },
   )
 
+  it('a read-only handler cannot modify a map or a set', async () => {
+    const state = { map: new Map([[1, 2]]), set: new Set([1]) }
+    const { callReadOnly, read } = await app({ state, encoding: 'structured' })
+    await expect(callReadOnly(({ map }) => map.set(3, 4))).rejects.toThrow('readOnly')
+    await expect(callReadOnly((given) => given.set.clear())).rejects.toThrow('readOnly')
+    expect(await read()).toEqual(state)
+  })
+
+  it('a handler may reuse the buffer of its response', async () => {
+    const buffer = new Uint8Array(1)
+    const { test } = await app({ state: { n: 0 }, handle: (state) => buffer.fill(++state.n) }, 'singleton')
+    const next = async () => (await test.nodes[0].unit('app').request(''))[0]
+    await test.advanceUntil(next())
+    expect(await test.advanceUntil(Promise.all([next(), next(), next()]))).toEqual([2, 3, 4])
+  })
+
+  it('each periodic snapshot includes a thousand small idle entities', async () => {
+    const states: State[] = []
+    const start = (state: State) => states.push(state)
+    const { begin, deploy, test } = await app({ state: { n: 0 }, intervalMs: 1000, start })
+    const callAll = (handler?: Handler) =>
+      test.advanceUntil(Promise.all(Array.from({ length: 1000 }, (_, i) => begin(handler, `${i}`))))
+    await callAll(increment)
+    await test.advance(1500)
+    for (const state of states) state.n = 7
+    await test.advance(1100)
+    await deploy()
+    expect((await callAll()).filter((state: State) => state.n !== 7).length).toBe(0)
+  })
+
   it('neither reads nor most idle entities are serialized, and a timer still loses nothing', async () => {
     const [encode, states] = [vi.fn(bareJson.encode), [] as State[]]
-    const options: Options = { state: { n: 0 }, schema: { ...bareJson, encode }, intervalMs: 1000 }
+    const options: Options = {
+      state: { n: 0, text: 'x'.repeat(4096) },
+      schema: { ...bareJson, encode },
+      intervalMs: 1000,
+    }
     const { begin, read, stored, test } = await app({ ...options, start: (state) => states.push(state) })
     await test.advanceUntil(Promise.all(Array.from({ length: 700 }, (_, i) => begin(increment, `${i}`))))
     await test.advance(1500)
@@ -265,7 +356,7 @@ describe('responses wait for the save, and the next message does not', () => {
     for (const waitMs of [3000, 1000, 1001]) {
       states[0].n = waitMs
       await test.advance(waitMs)
-      expect(json((await stored('0'))!)).toEqual({ n: waitMs })
+      expect(json((await stored('0'))!)).toMatchObject({ n: waitMs })
     }
   })
 })
