@@ -15,6 +15,7 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/mman.h>
@@ -90,10 +91,15 @@ int64_t RealNs(clockid_t clock) {
 __attribute__((constructor)) void MapClockFile() {
   g_wall_ahead_ns = RealNs(CLOCK_REALTIME) - RealNs(CLOCK_MONOTONIC);
   const char* path = getenv("SKEIN_DILATION");
-  const int fd = path == nullptr ? -1 : open(path, O_RDONLY);
-  if (fd < 0) return;
+  if (path == nullptr) return;
+  const int fd = open(path, O_RDONLY);
   const void* mapped = mmap(nullptr, sizeof(ClockFile), PROT_READ, MAP_SHARED, fd, 0);
-  if (mapped != MAP_FAILED) g_file = static_cast<const ClockFile*>(mapped);
+  if (mapped == MAP_FAILED) {
+    // A node in real time would falsify the test.
+    fprintf(stderr, "skein load: cannot map the clock file %s. Set TMPDIR to a local folder\n", path);
+    _exit(1);
+  }
+  g_file = static_cast<const ClockFile*>(mapped);
   close(fd);
 }
 

@@ -118,8 +118,8 @@ export function adviceFor(
     `Event loop lag was ${loopLagP99Ms} ms (p99); timings are reliable up to ${lagMaxMs} ms.`,
     `The nodes used ${coresUsed} of ${cores} cores.`,
     isStarved
-      ? `Use --dilate ${dilation} (or auto), stop other programs, raise --processes, or look for code that blocks the event loop.`
-      : `Use --dilate ${dilation} (or auto), fewer --nodes, or more machines (--hosts).`,
+      ? `Use --dilate ${dilation} (or auto; both need Linux), stop other programs, raise --processes, or look for code that blocks the event loop.`
+      : `Use --dilate ${dilation} (or auto; both need Linux), fewer --nodes, or more machines (--hosts).`,
   ].join(' ')
   return { nodesMax, coresNeeded, isCpuBound: !isStarved, dilation, text }
 }

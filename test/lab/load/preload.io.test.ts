@@ -49,3 +49,10 @@ it('is refused on other systems', async () => {
   Object.defineProperty(process, 'platform', { value: 'darwin' })
   await expect(THIS_MACHINE.requireDilation()).rejects.toThrow(/requires Linux.*omit --dilate/)
 })
+
+it.runIf(process.platform === 'linux' && nativeAvailable())('never falls back to real time', async () => {
+  const file = new ClockFile(2)
+  file.close()
+  const [command, ...args] = file.command([process.execPath, '--version'])
+  await expect(promisify(execFile)(command!, args)).rejects.toThrow('cannot map the clock file')
+})

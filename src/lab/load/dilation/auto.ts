@@ -33,7 +33,8 @@ export async function runAtFittingFactor(
     } catch (error) {
       if (!(error instanceof Overloaded)) throw error
       overloads.push(error.result)
-      dilation = { ...dilation, max: error.result.advice!.dilation }
+      const max = error.result.advice!.dilation
+      dilation = { min: Math.min(2 * dilation.min, max), max }
       restarting(error.result)
     }
   }
