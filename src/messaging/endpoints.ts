@@ -115,7 +115,9 @@ export class Endpoints {
     for (const { counters, plane } of this.both)
       for (const part of [counters, plane.counters])
         for (const [name, count] of Object.entries(part)) sums[name] = (sums[name] ?? 0) + count
-    return sums
+    // These two are the application's. Lease grants would make an idle node look busy.
+    const { messagesIn, messagesOut } = this.user.counters
+    return Object.assign(sums, { messagesIn, messagesOut })
   }
 
   /** Returns the unsent and unacknowledged bytes, summed over all peers. */

@@ -51,7 +51,7 @@ test('a member that works off several calls at once does not return the record t
   expect(returnsRecord(older, call)).toEqual([false, false])
 })
 
-test('a lease round costs the coordinator one request and one message per member', async () => {
+test('a lease round costs the coordinator one request per member, and counts as no message of the application', async () => {
   await using run = await deploy(5)
   await run.test.advance(10_000)
   const rounds = 10
@@ -59,6 +59,6 @@ test('a lease round costs the coordinator one request and one message per member
   const before = coordinator.counters()
   await run.test.advance(coordinator.explain().authority!.leaseMs!)
   const perMember = (name: string) => (coordinator.counters()[name]! - before[name]!) / rounds / 4
-  expect([perMember('requestsOut'), perMember('messagesOut')].map(Math.round)).toEqual([1, 1])
+  expect([perMember('requestsOut'), perMember('messagesOut')].map(Math.round)).toEqual([1, 0])
   expect(run.expired).toEqual([])
 })
