@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { message } from '../../src/index.js'
+import { jsonCodec, message } from '../../src/index.js'
 
 function warningsOf(topic: string, values: readonly unknown[], encoding: 'json' | 'structured' = 'json') {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
@@ -27,4 +27,10 @@ test('values that arrive as intended cause no warning', () => {
   const id = { bytes: Buffer.from('a'), toJSON: () => '61' }
   expect(warningsOf('plain', [null, { 0: 1 }, { type: 'Buffer', data: [1] }, { id }])).toEqual([])
   expect(warningsOf('structured', [Buffer.from('a')], 'structured')).toEqual([])
+})
+
+test('a message that names jsonCodec() warns too', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  message('named', { input: jsonCodec() }).input.encode(Buffer.from('a'))
+  expect(warn).toHaveBeenCalledOnce()
 })

@@ -25,7 +25,7 @@ export function jsonCodec<T = any>(options: JsonCodecOptions<T> = {}): Codec<T> 
   return {
     name: 'json',
     borrows: false,
-    encode: (value) => ENCODER.encode(stringifyJson(value)),
+    encode: encodeJson,
     decode(bytes) {
       const value = parseJson(bytes, 0, bytes.length)
       return validate === undefined ? (value as T) : validate(value)
@@ -44,4 +44,8 @@ export function stringifyJson(value: unknown): string {
 /** Parses `bytes[from..to)`. Zero bytes mean `undefined`. */
 export function parseJson(bytes: Uint8Array, from: number, to: number): unknown {
   return from === to ? undefined : JSON.parse(readUtf8(bytes, from, to))
+}
+
+function encodeJson(value: unknown): Uint8Array {
+  return ENCODER.encode(stringifyJson(value))
 }

@@ -70,7 +70,8 @@ export function codingOf<Value, Given>(
     schema === undefined || (schema.version === 1 && typeof schema.validate === 'function')
   if (!isSchemaValidOrAbsent || typeof codec?.encode !== 'function' || typeof codec.decode !== 'function')
     throw new InvalidOptionError(path, shape, 'a codec such as jsonCodec(), or a Standard Schema (version 1)')
-  const stringify = codec === JSON_CODEC ? stringifierFor(topic) : undefined
+  // Every `jsonCodec()` has the same encoder.
+  const stringify = codec.encode === JSON_CODEC.encode ? stringifierFor(topic) : undefined
   return {
     stringify,
     borrows: codec.borrows,
