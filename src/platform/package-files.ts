@@ -21,6 +21,16 @@ export function importPackage(name: string): Promise<unknown> {
   return import(/* webpackIgnore: true */ /* @vite-ignore */ name)
 }
 
+/** Looks for an optional package without loading it. */
+export function isInstalled(name: string): boolean {
+  try {
+    requireHere.resolve(name)
+    return true
+  } catch {
+    return false
+  }
+}
+
 let cachedFolder: string | undefined
 
 /** Returns the package's `src` or `dist` folder, or undefined in a bundle that cannot resolve the package. */

@@ -1,8 +1,10 @@
 /** Assembles a node's management server, which serves operators, health probes and bootstrap. */
+
 import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../core/model/address.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { spellingOf } from '../../options/spelling.js'
+import { isInstalled } from '../../platform/package-files.js'
 import type { CertificateOptions } from '../../transport/transport.js'
 import type { Controlled } from '../control-socket/commands.js'
 import { Outsider } from '../control-socket/outsider.js'
@@ -115,7 +117,7 @@ export async function openManagement(
   })
   const host = await openHost({ ...options, tls }, router, limits)
   // The first scrape then includes the calls before it.
-  metrics.measureCalls(extras.node ?? controlled.cluster())
+  if (isInstalled('prom-client')) metrics.measureCalls(extras.node ?? controlled.cluster())
   let closing: Promise<void> | undefined
   const { port, name } = host
   return {

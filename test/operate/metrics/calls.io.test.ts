@@ -1,10 +1,12 @@
 /** The metrics of the application's calls. */
+
 import { Registry } from 'prom-client'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { dispatch, joinCluster, message, on } from '../../../src/index.js'
 import { callRates } from '../../../src/operate/management/dashboard/view/call-rates.js'
 import { serveManagement } from '../../../src/operate/management/server.js'
 import { collectCluster } from '../../../src/operate/metrics/prometheus.js'
+import { requireHere } from '../../../src/platform/package-files.js'
 import { nodesOf } from '../../frameworks/support.js'
 import { figure, scrape } from './scrape.js'
 
@@ -88,4 +90,17 @@ test('the management server shows calls from its start, and whom routers avoid',
   expect(figure(samples, COUNT, { direction: 'in' })).toBe(2)
   expect(figure(samples, 'skein_router_avoided', { type: 'price', member: 'a', reason: 'noHandler' })).toBe(1)
   expect(await (await fetch(`${url}/cluster/calls`)).json()).toMatchObject({ avoided: [{ nodeId: 'a' }] })
+})
+
+test('without prom-client, the management server measures nothing until it is asked for calls', async () => {
+  await using node = await joinCluster({ name: 'shop', listen: '127.0.0.1:0' })
+  using _ = vi.spyOn(requireHere, 'resolve').mockImplementation(() => {
+    throw new Error('not installed')
+  })
+  const { url } = await serveManagement(node, { listen: '127.0.0.1:0' })
+  node.handle(price, () => 7)
+  await node.router().request(price, false)
+  expect(await (await fetch(`${url}/cluster/calls`)).json()).toMatchObject({ types: [] })
+  await node.router().request(price, false)
+  expect(node.operator.calls().types).toHaveLength(2)
 })
