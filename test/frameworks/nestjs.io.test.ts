@@ -421,3 +421,17 @@ test('an instance with concurrency queues further work, and timeoutMs limits a c
     ['later'],
   ])
 })
+
+test('each event reaches the one instance that has its pattern, and an unknown one does not fail', async () => {
+  const nodes = await nodesOf(3)
+  const [{ strategy }] = [await serve(nodes.nodes[1]!), await serve(nodes.nodes[2]!)]
+  const got: unknown[] = []
+  strategy.addHandler('new', async (value) => void got.push(value), true)
+  await nodes.advance(1000)
+  const { client } = clientOf(nodes.nodes[0]!)
+  const values = [...Array(20).keys()]
+  for (const value of values)
+    for (const pattern of ['new', 'unknown'])
+      await nodes.advanceUntil(lastValueFrom(client.emit(pattern, value), { defaultValue: 0 }))
+  expect(got).toEqual(values)
+})

@@ -111,7 +111,10 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     const pattern = this.normalizePattern(packet.pattern)
     let arrived: Promise<void> | undefined
     try {
-      arrived = this.#requireConnection().emit(encodeFrame(this.serializer.serialize({ ...packet, pattern })))
+      arrived = this.#requireConnection().emit(
+        pattern,
+        encodeFrame(this.serializer.serialize({ ...packet, pattern })),
+      )
       this.#eventsInFlight.add(arrived)
       return (await arrived) as T
     } catch (error) {

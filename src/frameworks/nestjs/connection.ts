@@ -53,6 +53,13 @@ function readEnd(response: Uint8Array): EndFrame {
   return end
 }
 
+class UnhandledEvent extends SkeinError {}
+
+function readArrival(response: Uint8Array): void {
+  if (response.length > 0)
+    throw new UnhandledEvent('ERR_SKEIN_NO_HANDLER', 'the instance has no handler for the event')
+}
+
 export class ServiceConnection {
   readonly #cluster: Cluster
   readonly #toAll: boolean
@@ -121,8 +128,8 @@ export class ServiceConnection {
   }
 
   /** Sends an event and resolves when it has arrived. */
-  emit(bytes: Uint8Array): Promise<void> {
-    return new Promise((resolve) => this.#events.add(() => resolve(this.#emitNow(bytes))))
+  emit(pattern: string, bytes: Uint8Array): Promise<void> {
+    return new Promise((resolve) => this.#events.add(() => resolve(this.#emitNow(pattern, bytes))))
   }
 
   close(): void {
@@ -180,19 +187,25 @@ export class ServiceConnection {
     })
   }
 
-  async #emitNow(bytes: Uint8Array): Promise<void> {
+  async #emitNow(pattern: string, bytes: Uint8Array): Promise<void> {
     this.#eventsInFlight += 1
     this.#bytesInFlight += bytes.length
     try {
-      await (this.#toAll
-        ? this.#emitToAll(bytes)
-        : this.#router.request(this.#eventsTopic, bytes, NO_TIMEOUT))
+      await (this.#toAll ? this.#emitToAll(bytes) : this.#emitToOne(pattern, bytes))
     } finally {
       this.#eventsInFlight -= 1
       this.#bytesInFlight -= bytes.length
       // Defer this, or a series of immediate failures would recurse.
       queueMicrotask(() => this.#events.advance())
     }
+  }
+
+  #emitToOne(pattern: string, bytes: Uint8Array): Promise<void> {
+    const call = { type: `event ${pattern}`, read: readArrival }
+    return requestForFramework(this.#router, this.#eventsTopic, bytes, NO_TIMEOUT, call).catch((error) => {
+      // As with other transports, an event that nobody handles is logged by the service, and does not fail.
+      if (![error, error?.cause].some((one) => one instanceof UnhandledEvent)) throw error
+    })
   }
 
   async #emitToAll(bytes: Uint8Array): Promise<unknown> {

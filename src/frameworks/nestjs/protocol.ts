@@ -16,6 +16,9 @@ export type EndFrame = readonly [count: number, packet: unknown]
 /** Must match the text of NestJS's own transports, because clients compare it. */
 export const NO_HANDLER = 'There is no matching message handler defined in the remote service.'
 
+/** The response to an event that no handler takes. Other events get an empty one. */
+export const EVENT_UNHANDLED = 'unhandled'
+
 export const VALUES_TOPIC = 'nestjs-values'
 
 /** The topic for calls. It is also the registry key of the service's instances. */

@@ -20,6 +20,7 @@ import {
   type CallFrame,
   callsTopic,
   decodeFrame,
+  EVENT_UNHANDLED,
   eventsTopic,
   failuresTopic,
   NO_HANDLER,
@@ -107,13 +108,7 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
       }),
       cluster.handle(
         eventsTopic(this.#service),
-        (bytes, message) => {
-          const handling: Promise<unknown> = this.#runEvent(decodeFrame(bytes), message)
-            .catch((error) => this.logger.error(error))
-            .then(() => this.#events.delete(handling))
-          this.#events.add(handling)
-          return concurrency === undefined ? undefined : handling.then(() => {})
-        },
+        (bytes, message) => this.#takeEvent(decodeFrame(bytes), message),
         { concurrency },
       ),
       cluster.handle(failuresTopic(this.#service), (bytes, { from }) => {
@@ -140,15 +135,39 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
     for (const reply of this.#replies) if (reply.isFor(client, calls)) reply.giveUp()
   }
 
-  async #runEvent(given: unknown, message: MessageContext): Promise<void> {
+  /** Responds once the event's handlers are known. With `concurrency`, it responds when they have finished. */
+  #takeEvent(given: unknown, message: MessageContext): Promise<string> {
+    return new Promise((respond) => {
+      const onMatched = (isHandled: boolean) => {
+        if (!isHandled) respond(EVENT_UNHANDLED)
+        else if (this.#concurrency === undefined) respond('')
+      }
+      const handling: Promise<unknown> = this.#runEvent(given, message, onMatched)
+        .catch((error) => this.logger.error(error))
+        .then(() => {
+          this.#events.delete(handling)
+          respond('')
+        })
+      this.#events.add(handling)
+    })
+  }
+
+  async #runEvent(
+    given: unknown,
+    message: MessageContext,
+    onMatched: (isHandled: boolean) => void,
+  ): Promise<void> {
     const packet = await this.deserializer.deserialize(given)
     const context = contextOf(packet, message)
     const subject = context.getPattern()
     const patterns = this.#wildcards
       .matching(subject)
       .filter((pattern) => this.getHandlerByPattern(pattern)?.isEventHandler)
+    const hasExact = Boolean(this.getHandlerByPattern(subject))
+    // A subclass may take any event, which must then not go to a second instance.
+    onMatched(hasExact || patterns.length > 0 || this.handleEvent !== Server.prototype.handleEvent)
     // With no match at all, NestJS logs the missing handler.
-    if (patterns.length === 0 || this.getHandlerByPattern(subject)) patterns.unshift(subject)
+    if (patterns.length === 0 || hasExact) patterns.unshift(subject)
     await Promise.all(
       patterns.map((pattern) =>
         this.handleEvent(pattern, packet, context).catch((error) => this.logger.error(error)),
