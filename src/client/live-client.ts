@@ -10,6 +10,7 @@ import { SkeinError } from '../errors.js'
 import { AllMembers } from '../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.js'
 import { timeoutCheck } from '../messaging/check-options.js'
+import { queryHandler } from '../messaging/dispatch/handler-reports.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { Endpoints } from '../messaging/endpoints.js'
 import { ExceptionWarnings } from '../messaging/exception-warnings.js'
@@ -71,7 +72,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #callees: OnDemandDialer
   readonly #systemCallees: OnDemandDialer
   readonly #allMembers: AllMembers
-  readonly #pools = new Pools()
+  readonly #pools = new Pools((uid, topic) => queryHandler(this.#endpoint.plane.get(uid)?.client, topic))
   readonly #links: ContactLinks
   readonly #follower: Follower
   readonly #recovery: PauseRecovery
@@ -113,6 +114,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     for (const one of this.#endpoints.both) one.certificateNote = (peer) => this.#certificate?.noteFor(peer)
     const endpoint = this.#endpoints.user
     this.#endpoint = endpoint
+    endpoint.topics.reports.listener = this.#pools.onHandlerReport
     this.#callees = new OnDemandDialer(endpoint, transport, dial)
     this.#systemCallees = new OnDemandDialer(this.#endpoints.system, transport, dial)
     const linkTo = (member: Sender) => this.#linkTo(member)

@@ -38,6 +38,7 @@ export const FEATURES = {
   unitTenures: { since: '0.5.0', sign: 'field', field: '`tenure` in the owner record of a unit' },
   flowControl: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.flowControl },
   sessionFailures: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.sessionFailures },
+  handlerReports: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.handlerReports },
 } as const satisfies Record<string, Sign & { readonly since: Release }>
 
 export type Feature = keyof typeof FEATURES

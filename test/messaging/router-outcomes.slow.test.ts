@@ -102,12 +102,55 @@ test('a message that one of six workers handles always succeeds, without a retry
   expect((await run(3)).failed).toBe(0)
 })
 
-test('streams skip a worker that has refused one', async () => {
-  const { cluster, router, workers } = await service('aa', { strategy: 'roundRobin' })
-  workers[0]!.handleStream('feed', async () => {})
-  let refused = 0
-  for (let i = 0; i < 8; i++) await cluster.advanceUntil(router.stream('feed').sent.catch(() => refused++))
-  expect(refused).toBe(1)
+test('a stream moves past workers without the handler, with its whole source', async () => {
+  const { cluster, router, workers } = await service('aaaaa', { strategy: 'roundRobin' })
+  const echo = message<number, number>('echo')
+  const read = async () => {
+    const stream = router.stream(echo, [1, 2, 3])
+    const got: number[] = []
+    for await (const value of stream) got.push(value)
+    await stream.sent
+    return got
+  }
+  const stop = workers[0]!.handleStream(echo, (values) => values)
+  const all = await cluster.advanceUntil(Promise.all(workers.map(read)))
+  expect(all).toEqual(workers.map(() => [1, 2, 3]))
+  expect(router.avoided()).toHaveLength(4)
+  stop()
+  await expect(cluster.advanceUntil(read())).rejects.toMatchObject({ code: 'ERR_SKEIN_NO_HANDLER' })
+})
+
+test.each(['NO_HANDLER', 'ABORTED'])(
+  'a stream that ends with %s closes its unread source once',
+  async (code) => {
+    const { cluster, router } = await service('aa')
+    let closed = 0
+    const chunks = { next: hangs, return: async () => ({ done: true as const, value: closed++ }) }
+    const stream = router.stream('absent', { [Symbol.asyncIterator]: () => chunks })
+    if (code === 'ABORTED') stream.cancel()
+    await cluster.advance(500)
+    await expect(stream.sent).rejects.toMatchObject({ code: `ERR_SKEIN_${code}` })
+    expect(closed).toBe(1)
+  },
+)
+
+test('one-way messages skip workers until they have a handler or a subscriber', async () => {
+  const { cluster, router, workers } = await service('aaa', { strategy: 'roundRobin' })
+  const got = [0, 0, 0]
+  const settled = async () => {
+    for (let i = 0; i < 120; i++) {
+      if (i === 60) got.fill(0)
+      router.send('note', '')
+      await cluster.advance(50)
+    }
+    return got
+  }
+  await settled()
+  workers[0]!.handle('note', () => void got[0]!++)
+  expect(await settled()).toEqual([60, 0, 0])
+  workers[1]!.topic('note').subscribe(() => void got[1]!++)
+  expect(await settled()).toEqual([30, 30, 0])
+  expect(router.avoided()).toMatchObject([{ nodeId: workers[2]!.self.nodeId, reason: 'noHandler' }])
 })
 
 test('a key stays with its worker, even one that is avoided', async () => {

@@ -12,6 +12,7 @@ import { AllMembers } from '../../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../../messaging/broadcast/answers.js'
 import type { Payload } from '../../messaging/bytes.js'
 import { type CallMeter, LATENCY_BOUNDS_MS } from '../../messaging/call-meter.js'
+import { queryHandler } from '../../messaging/dispatch/handler-reports.js'
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import type { Endpoints } from '../../messaging/endpoints.js'
 import { encodeHeaders } from '../../messaging/headers.js'
@@ -39,7 +40,7 @@ import { membersFor, stateIn } from './data-center-view.js'
 import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 
 export class MemberMessaging implements Reach {
-  readonly pools = new Pools()
+  readonly pools = new Pools((uid, topic) => queryHandler(this.#endpoint.plane.get(uid)?.client, topic))
   #changes = 0
   #stalls: Reach
   #relayedPeers: readonly [user: RelayedPeers, system: RelayedPeers]
@@ -65,6 +66,7 @@ export class MemberMessaging implements Reach {
     this.#state = state
     this.#random = random
     this.#logger = logger
+    endpoints.user.topics.reports.listener = this.pools.onHandlerReport
     this.#stalls = new StallReach(endpoints.user.plane.health)
     this.#relayedPeers = this.#createRelayedPeers()
     this.#allMembers = new AllMembers({ endpoint: endpoints.user, state }, true)

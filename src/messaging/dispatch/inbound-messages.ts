@@ -82,6 +82,8 @@ export class InboundMessages {
     const handler =
       named?.handler ?? (named === undefined ? undefined : endpoint.topics.messageHandlerOf(named, to - from))
     if (handler === undefined) {
+      if (named?.name.startsWith(RESERVED_TOPICS) === false)
+        endpoint.topics.reports.onUnhandled(link, named.name)
       endpoint.notTaken(
         'noHandler',
         link.sender,

@@ -10,6 +10,7 @@ import { HandlerQueue } from '../flow/handler-queue.js'
 import { withRetry } from '../flow/session-retry.js'
 import type { Handler, StreamHandler, Topic } from '../types.js'
 import { EarlyArrivals } from './early-arrivals.js'
+import { HandlerReports } from './handler-reports.js'
 import { Interceptors } from './interceptors.js'
 import { lendTo, withOwnBytes, withPoison } from './lending.js'
 import { RunningWork } from './running-work.js'
@@ -66,6 +67,7 @@ export class TopicTable {
   /** The async handlers that no open request or stream accounts for. */
   readonly running = new RunningWork()
   readonly flow = new FlowControl(this.running, this.interceptors)
+  readonly reports = new HandlerReports((name) => this.handlers.has(name) || this.subscribed.has(name))
   /** Applies the options of each handler that has some, around its interceptors. */
   private readonly outermost = new Map<string, (inner: Handler) => Handler>()
   private readonly handled = new Map<string, Topic>()

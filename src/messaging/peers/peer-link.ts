@@ -377,6 +377,9 @@ export class PeerLink implements DispatchingLink {
         return this.flows.onReport(bytes.subarray(from, to))
       case DataKind.flowNotice:
         return this.flows.onNotice(bytes.subarray(from, to))
+      case DataKind.handlerQuery:
+      case DataKind.handlerReport:
+        return this.endpoint.topics.reports.onFrame(this, kind, bytes.subarray(from, to))
       case HEADERS:
         return this.onHeaders(lane.name, decodeHeaders(bytes, from, to))
       default:

@@ -101,6 +101,16 @@ export class Avoidances {
     return this.#narrowed
   }
 
+  /** Returns the member whose turn it is to be asked for its handler, if one is due. */
+  takeQuery(nowMs: number): Routee | undefined {
+    const next = this.#all.values().next().value
+    if (next === undefined || nowMs - next.probedMs < LIMITS.backoffMinMs) return undefined
+    next.probedMs = nowMs
+    this.#all.delete(next.routee)
+    this.#all.set(next.routee, next)
+    return next.routee
+  }
+
   /** Returns the member that this call is to probe, if any. Call `narrow` first. */
   takeProbe(nowMs: number): Routee | undefined {
     if (++this.#callsSinceProbe % LIMITS.callsPerProbe !== 0 || nowMs < this.#nextProbeMs) return undefined

@@ -2,6 +2,8 @@
  * A *pool* is a set of members with what a node has learned about them. The node's routers over the same
  * members share one, so that a router that is created for a single call learns too, and is cheap.
  */
+import type { Uid } from '../../core/model/address.js'
+import { canServe } from '../../core/model/serving.js'
 import type { Reach } from '../peers/local-reachability.js'
 import type { AvoidReason } from './avoidances.js'
 import { OUTLIER_LIMITS as LIMITS } from './limits.js'
@@ -28,16 +30,28 @@ export interface PoolPorts {
   readonly reach?: Reach | undefined
 }
 
+/** Asks a member whether it handles a topic's one-way messages. Returns false if it cannot be asked. */
+type HandlerQuery = (uid: Uid, topic: string) => boolean
+
 export class Pool {
   readonly routees: Routees
   /** A topic has separate handlers for requests and streams. */
   readonly requests = new HealthTable()
   readonly streams = new HealthTable()
+  /** One-way messages also reach subscribers. A type enters this table when a member reports no handler. */
+  readonly #sends = new HealthTable()
+  readonly #sentTopics = new Set<string>()
+  readonly #query: HandlerQuery | undefined
   readonly #role: string
   readonly #ports: PoolPorts
   readonly #nowMs = (): number => this.#ports.nowMs()
 
-  constructor({ role, includeSelf, dataCenter }: ResolvedRouterOptions, ports: PoolPorts) {
+  constructor(
+    { role, includeSelf, dataCenter }: ResolvedRouterOptions,
+    ports: PoolPorts,
+    query?: HandlerQuery,
+  ) {
+    this.#query = query
     this.routees = new Routees(role, includeSelf, ports.reach, dataCenter)
     this.#role = role
     this.#ports = ports
@@ -59,8 +73,29 @@ export class Pool {
     return health.avoidances.narrow(preferred, this.inReach())
   }
 
+  /** Returns what a one-way message should avoid, and queries a member that has had no handler for it. */
+  healthForSend(topic: string): TypeHealth | undefined {
+    if (this.#sentTopics.size > LIMITS.typesMax) this.#sentTopics.clear()
+    this.#sentTopics.add(topic)
+    const health = this.#sends.peek(topic, this.#ports)
+    if (health === undefined) return this.requests.peek(topic, this.#ports)
+    const nowMs = this.#nowMs()
+    health.usedMs = nowMs
+    const due = health.avoidances.takeQuery(nowMs)
+    if (due !== undefined && canServe(due.member) && this.#query?.(due.member.uid, topic) !== true)
+      health.avoidances.end(due, nowMs, nowMs)
+    return health
+  }
+
+  onHandlerReport(uid: Uid, topic: string, hasHandler: boolean): void {
+    const routee = this.routees.get(uid)
+    if (routee === undefined || !this.#sentTopics.has(topic)) return
+    const nowMs = this.#nowMs()
+    this.#sends.use(topic, nowMs).note(routee, hasHandler ? 'success' : 'noHandler', nowMs, nowMs)
+  }
+
   *avoided(): Generator<AvoidedMember> {
-    for (const table of [this.requests, this.streams])
+    for (const table of [this.requests, this.streams, this.#sends])
       for (const [type, health] of table.current(this.#nowMs())) {
         if (health.avoidances.isEmpty) continue
         this.preferred(health)
@@ -109,6 +144,12 @@ function isCurrent({ usedMs }: TypeHealth, nowMs: number): boolean {
 export class Pools {
   readonly #all = new Map<string, Pool>()
 
+  constructor(private readonly query: HandlerQuery) {}
+
+  readonly onHandlerReport = (uid: Uid, topic: string, hasHandler: boolean): void => {
+    for (const pool of this.#all.values()) pool.onHandlerReport(uid, topic, hasHandler)
+  }
+
   of(kind: 'role' | 'service', options: ResolvedRouterOptions, ports: PoolPorts): Pool {
     const key = JSON.stringify([
       kind,
@@ -117,7 +158,7 @@ export class Pools {
       options.includeSelf,
       options.setAsideMs,
     ])
-    const pool = this.#all.get(key) ?? new Pool(options, ports)
+    const pool = this.#all.get(key) ?? new Pool(options, ports, this.query)
     this.#all.set(key, pool)
     if (this.#all.size > LIMITS.poolsMax) this.#all.delete(this.#all.keys().next().value!)
     return pool

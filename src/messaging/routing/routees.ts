@@ -69,6 +69,10 @@ export class Routees {
     return at < this.#preferredUntilMs ? this.#preferred : this.#prefer(eligible, at)
   }
 
+  get(uid: Uid): Routee | undefined {
+    return this.#known.get(uid)
+  }
+
   /** Avoids a member until `untilMs`, or until its entry in the cluster state changes. */
   setAside(routee: Routee, untilMs: number): void {
     routee.setAsideUntilMs = untilMs

@@ -28,6 +28,7 @@ import { ROUTING_LIMITS } from './limits.js'
 import { type AvoidedMember, Pool, type PoolPorts, type Pools } from './pools.js'
 import { RetryBudget } from './retry-budget.js'
 import { retryRule } from './retry-rules.js'
+import { RoutedStream } from './routed-stream.js'
 import type { Routee } from './routee.js'
 import {
   ANY_ROLE,
@@ -90,8 +91,8 @@ export interface Router {
     options?: RouterStreamOptions,
   ): TypedStream<Out>
   /**
-   * Opens a stream to a member with the role; see `Messaging.stream`. The router chooses as for `send`. It
-   * does not retry a stream that fails once it is open, because `source` cannot be read again.
+   * Opens a stream to a member with the role; see `Messaging.stream`. The router chooses as for `send`. If
+   * the member has no handler, it tries another. Other failures are final: `source` cannot be read again.
    */
   stream(topic: string, source?: AsyncIterable<Payload>, options?: RouterStreamOptions): MessageStream
   /** Returns the members that the router currently chooses from, ordered by address. */
@@ -192,19 +193,37 @@ class RoleRouter implements Router {
     return openStream(given, source, (topic, chunks) => {
       this.#refuseIfClosed(topic)
       checkRouterStream(options, topic)
-      const { headers, signal } = options
-      const startedMs = this.#ports.nowMs()
-      const health = this.#pool.streams.use(topic, startedMs)
-      return this.#withOneMember(this.#keyOf(options), topic, health, startedMs, (routee) => {
-        const stream = this.#ports.messaging.stream(routee.member, topic, chunks, { headers, signal })
-        const note = (outcome: Outcome) => health.note(routee, outcome, startedMs, this.#ports.nowMs())
-        stream.sent.then(
-          () => note('success'),
-          (error) => note(outcomeOf(error)),
-        )
-        return stream
-      })
+      return this.#stream(topic, chunks, options)
     })
+  }
+
+  #stream(topic: string, source: AsyncIterable<Payload> | undefined, options: RouterStreamOptions) {
+    const { headers, signal } = options
+    const startedMs = this.#ports.nowMs()
+    const health = this.#pool.streams.use(topic, startedMs)
+    const failed: Attempt[] = []
+    let current: Routee
+    const open = (routee: Routee, chunks: typeof source) => {
+      const stream = this.#ports.messaging.stream(routee.member, topic, chunks, { headers, signal })
+      const note = (outcome: Outcome) => health.note(routee, outcome, startedMs, this.#ports.nowMs())
+      current = routee
+      stream.sent.then(
+        () => note('success'),
+        (error) => note(outcomeOf(error)),
+      )
+      return stream
+    }
+    return new RoutedStream(
+      source,
+      (chunks) =>
+        this.#withOneMember(this.#keyOf(options), topic, health, startedMs, (to) => open(to, chunks)),
+      (error, chunks) => {
+        if (!isSkeinError(error, 'ERR_SKEIN_NO_HANDLER') || error.maybeHandled !== false) return undefined
+        failed.push({ routee: current, member: current.member, error })
+        const next = this.#nextForRequest(failed, options, health)
+        return next && open(next, chunks)
+      },
+    )
   }
 
   #send(topic: string, bytes: Uint8Array, options: RouterSendOptions): boolean {
@@ -216,7 +235,7 @@ class RoleRouter implements Router {
       options === NO_OPTIONS
         ? undefined
         : { ...(lane && { lane }), ...(headers !== undefined && { headers }) }
-    const health = this.#pool.requests.peek(topic, this.#ports)
+    const health = this.#pool.healthForSend(topic)
     return this.#withOneMember(this.#keyOf(options), topic, health, undefined, ({ member }) =>
       this.#ports.messaging.send(member, topic, bytes, sendOptions),
     )
@@ -303,6 +322,7 @@ class RoleRouter implements Router {
       remainingMs = Math.floor(startedMs + timeoutMs - nowMs)
       const next = remainingMs < 1 ? undefined : this.#nextForRequest(failed, options, health)
       if (next === undefined) throw requestFailed(topic, this.role, failed)
+      this.#counters.retries += 1
       routee = next
     }
   }
@@ -406,7 +426,6 @@ class RoleRouter implements Router {
       this.#counters.retriesOverBudget += 1
       return undefined
     }
-    this.#counters.retries += 1
     return next
   }
 

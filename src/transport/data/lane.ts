@@ -40,7 +40,8 @@ export type * from './lane-ports.js'
 
 const { resume: RESUME, ack: ACK, topic: TOPIC, message: MESSAGE } = DataKind
 const NO_BYTES = new Uint8Array(0)
-const RESUME_FLAGS = DataFlag.reassignsTopics | DataFlag.flowControl | DataFlag.sessionFailures
+const RESUME_FLAGS =
+  DataFlag.reassignsTopics | DataFlag.flowControl | DataFlag.sessionFailures | DataFlag.handlerReports
 const FRAME_LENGTH_MAX = DATA_HEADER_BYTES + DATA_LIMITS.frameBodyBytesMax
 
 export class Lane<T> implements LaneSocketHandler {

@@ -7,5 +7,6 @@ export enum DataFlag {
   fromOpener = 4,
   reassignsTopics = 8,
   flowControl = 16,
-  sessionFailures = 32
+  sessionFailures = 32,
+  handlerReports = 64
 }

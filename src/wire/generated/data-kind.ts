@@ -20,5 +20,7 @@ export enum DataKind {
   headers = 16,
   flowQuery = 17,
   flowReport = 18,
-  flowNotice = 19
+  flowNotice = 19,
+  handlerQuery = 20,
+  handlerReport = 21
 }
