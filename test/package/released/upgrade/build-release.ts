@@ -22,6 +22,9 @@ export function buildRelease(commit: string): string {
     try {
       compile(commit, draft)
       renameSync(draft, folder)
+    } catch (error) {
+      // Another test file may have finished the same release meanwhile.
+      if (!existsSync(folder)) throw error
     } finally {
       rmSync(draft, { recursive: true, force: true })
     }
