@@ -145,6 +145,8 @@ function isType(first: unknown): first is AnyMessageType {
 /** The frame does not refer to the caller's memory, so it can be sent later. */
 function frameOf(to: Recipient, type: MessageType | undefined, payload: unknown): Payload {
   if (type !== undefined) return join(join(to.head, encodeName(type.topic)), payload as Payload)
+  // Speed: a valid payload does not build the text for the error below.
+  if (typeof payload === 'string') return join(to.head, Buffer.from(payload))
   return join(
     to.head,
     isBytes(payload) ? payload : bytesOfText(payload, `the message to ${textOfAddressee(to)}`),
