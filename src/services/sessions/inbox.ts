@@ -68,7 +68,7 @@ export class Inbox implements ReceiverPorts {
       if (from.uid < receiver.from.uid) return
       if (from.uid !== receiver.from.uid) this.lastEpoch += 1
       receiver.from = from
-      receiver.isEnding = false
+      receiver.isEnding = receiver.isWithdrawn = false
       receiver.incoming.onHello(from.uid, this.lastEpoch, isDurable)
     } else this.open(from, session, base, isDurable)
     const { receiver } = this.entries.get(session)!
@@ -104,7 +104,7 @@ export class Inbox implements ReceiverPorts {
   onEnd(from: Sender, { session, epoch }: FrameOf<'end'>): void {
     const entry = this.entries.get(session)
     if (entry?.receiver.incoming.from !== from.uid || entry.receiver.incoming.epoch !== epoch) return
-    entry.receiver.isEnding = true
+    entry.receiver.isEnding = entry.receiver.isWithdrawn = true
     this.ackAndCleanUp(entry)
   }
 

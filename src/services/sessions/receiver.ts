@@ -77,6 +77,8 @@ class SessionContext implements MessageContext {
 export class SessionReceiver {
   /** The sender has closed the session, or was removed. */
   isEnding = false
+  /** The sender has closed or moved the session, and so takes care of the unacknowledged messages. */
+  isWithdrawn = false
   reportsFailures = true
   /** Delivery pauses until the sender has confirmed the messages that have failed. */
   awaitsSender = false
@@ -167,10 +169,11 @@ export class SessionReceiver {
   private step(delivery: Delivery): boolean {
     const { reader } = this
     if (this.isDeclined) return this.rejectCurrent()
+    if (this.awaitsSender && this.isWithdrawn) return this.abandonRetry()
     if (this.awaitsSender && !this.isConfirmed()) return this.pause(SESSION_LIMITS.retryMs)
     if (this.retry !== undefined) {
       // The sender has given the message up, or has moved it to another receiver.
-      if (this.isEnding || this.incoming.isDropped(this.sequence)) return this.abandonRetry()
+      if (this.isWithdrawn || this.incoming.isDropped(this.sequence)) return this.abandonRetry()
       const waitMs = this.retry.atMs - this.ports.clock.nowMs()
       if (waitMs > 0) return this.pause(waitMs)
     }
@@ -232,7 +235,7 @@ export class SessionReceiver {
     const policy = takeRetry(context.session)
     const isNotTaken = error instanceof RequestDeclined
     this.isPending = true
-    if (isNotTaken || refusedIssues(error) !== undefined) this.isDeclined = true
+    if ((isNotTaken && policy === undefined) || refusedIssues(error) !== undefined) this.isDeclined = true
     else if (policy === undefined) {
       this.isPending = false
       if (this.reportsFailures) incoming.fail(this.sequence, nowMs)
@@ -246,6 +249,7 @@ export class SessionReceiver {
       // Safety: after a crash, `resumeAfter` would skip this message if a later one had been committed.
       this.awaitsSender = true
     }
+    if (isNotTaken && !this.isDeclined) return
     if (isNotTaken) ports.notHandled(from, topic, this.reader.to - this.reader.from)
     else if (!(error instanceof WorkUnfinished)) ports.handlerFailed(topic, from, error)
   }
@@ -262,8 +266,8 @@ export class SessionReceiver {
     this.retry = undefined
     this.isPending = false
     // Safety: if this node committed a later message, the session's next receiver would skip this one.
-    if (this.isEnding) this.delivery = undefined
-    return !this.isEnding
+    if (this.isWithdrawn) this.delivery = undefined
+    return !this.isWithdrawn
   }
 
   private pause(delayMs: number): false {
@@ -273,7 +277,7 @@ export class SessionReceiver {
 
   /** Rejects the current message as `unhandled`. Returns false while an earlier rejection is unconfirmed. */
   private rejectCurrent(): boolean {
-    if (!this.incoming.refuse(this.sequence, this.ports.clock.nowMs())) {
+    if (!this.incoming.refuse(this.sequence, this.ports.clock.nowMs()) && !this.isEnding) {
       this.ports.retry(this, SESSION_LIMITS.retryMs)
       return false
     }

@@ -153,7 +153,10 @@ export class TopicInbox {
     const earlier = this.#retried.get(place)
     if (called.length === 0) throw new RequestDeclined()
     if (failures.length === 0 && earlier === undefined) return
-    const thrown = failures.filter(({ error }) => !isUnhandled(error))
+    // With `retry`, a message that was still queued when its subscriber ended goes to the next subscriber.
+    const thrown = failures.filter(({ error, subscriber }) =>
+      error instanceof RequestDeclined ? subscriber.retry !== undefined : refusedIssues(error) === undefined,
+    )
     const retried = thrown.filter(({ subscriber }) => subscriber.retry !== undefined)
     const isRefused = failures.length === called.length
     const decisive = retried[0] ?? thrown[0] ?? (isRefused ? failures.at(-1) : undefined)
@@ -206,10 +209,6 @@ function callEach(
 /** A group counts as one recipient. */
 function recipientOf(subscriber: Subscriber): Subscriber | string {
   return subscriber.group === NO_GROUP ? subscriber : subscriber.group
-}
-
-function isUnhandled(error: unknown): boolean {
-  return error instanceof RequestDeclined || refusedIssues(error) !== undefined
 }
 
 /** Builds a dead letter that names the topic. */

@@ -93,3 +93,45 @@ it.each([true, false])('a loop that throws has not finished its message (retry: 
   await flushed()
   expect([calls, letters.a.length]).toEqual(retry ? [[0, 0, 1], 0] : [[0, 1], 1])
 })
+
+it.each(['loop', 'handler'])('a %s with retry passes its queued messages to its successor', async (kind) => {
+  const { test, b, c, calls, letters } = await sending(1)
+  const other = await c.session(b.self)
+  other.send(job, 1)
+  const start = async (work: (id: number) => Promise<void> | void, signal?: AbortSignal) => {
+    if (kind === 'handler') b.handle(job, work, { retry: true, concurrency: 1, signal })
+    else for await (const id of b.topic(job).messages({ retry: true, signal })) await work(id)
+  }
+  const first = new AbortController()
+  void start((id) => test.sleep(1000).then(() => void calls.push(id)), first.signal)
+  await test.advance(500)
+  first.abort()
+  void start((id) => void calls.push(id))
+  await test.advance(2000)
+  expect([calls.sort(), letters.b]).toEqual([[0, 1], []])
+})
+
+it('keeps retrying what it has received after the sender was removed', async () => {
+  const { test, a, b, calls } = await sending(5)
+  const work = (id: number) => {
+    if (b.state.members.length === 3 || id % 2 === 1) throw new Error('failed')
+    calls.push(id)
+  }
+  b.handle(job, work, { retry: true })
+  await test.advance(500)
+  test.crash(a)
+  await test.advanceUntil(() => calls.length === 3, { timeoutMs: 200_000 })
+  expect(calls).toEqual([0, 2, 4])
+})
+
+it('handles no later message if the session moves during the last attempt', async () => {
+  const { test, b, c, session, calls } = await sending(2)
+  b.handle(job, (id) => test.sleep(1000).then(() => Promise.reject(calls.push(id))), {
+    retry: { attempts: 1 },
+  })
+  c.handle(job, () => {})
+  await test.advance(500)
+  await session.moveTo(c.self)
+  await test.advance(5000)
+  expect(calls).toEqual([0])
+})
