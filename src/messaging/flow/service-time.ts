@@ -9,6 +9,7 @@ const RECENT_WEIGHT = 15 / 16
 
 export class ServiceTime {
   private samples = 0
+  private firstAtMs = 0
   private sampledAtMs = 0
   private totalMs = 0
   private calls = 0
@@ -20,6 +21,9 @@ export class ServiceTime {
 
   add(nowMs: number, tookMs: number, calls = 1): void {
     if (this.hasLapsed(nowMs - tookMs)) this.clear()
+    if (this.samples === 0) this.firstAtMs = nowMs
+    // Calls that mostly ran beside the first one have shared its cold start, so they are no further evidence.
+    else if (nowMs - tookMs / 2 < this.firstAtMs) return
     this.samples += 1
     this.sampledAtMs = nowMs
     if (tookMs <= this.longestMs) return this.include(tookMs, calls)

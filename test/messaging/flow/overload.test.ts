@@ -1,5 +1,6 @@
 /** Each kind of queue refuses what it cannot finish in time, and nothing else. */
 import { describe, expect, it } from 'vitest'
+import { dispatch, message, on } from '../../../src/index.js'
 import { LoadShedder } from '../../../src/messaging/flow/load-shedder.js'
 import { LaneWorld } from '../../transport/data/lane-world.js'
 import { addEndpoint } from '../endpoint-world.js'
@@ -95,4 +96,29 @@ it('queues that take turns lose only what exceeds their share', () => {
   )
   new LoadShedder().shed(250, queues)
   expect(kept).toEqual([26, 25, 5])
+})
+
+it('a cold start of all concurrent calls does not cause refusals', async () => {
+  const { test, a, b } = await trio()
+  let calls = 0
+  b.handle('work', () => test.sleep(calls++ < 10 ? 400 : 5), { concurrency: 10 })
+  const requests = range(200).map(() => outcomeOf(a.request(b.self, 'work', 'x', { timeoutMs: 1000 })))
+  expect(new Set(await test.advanceUntil(Promise.all(requests)))).toEqual(new Set(['ok']))
+})
+
+it('a slow message type of an entity does not cause refusals of a quick one behind it', async () => {
+  const { test, a } = await trio()
+  const [slow, quick] = [message<number, void>('slow'), message<number, void>('quick')]
+  const factory = () => ({
+    handle: dispatch(
+      on(slow, () => test.sleep(30)),
+      on(quick, () => {}),
+    ),
+  })
+  const entity = a.sharded('things', { shards: 1, factory }).entity('hot')
+  await test.advanceUntil(entity.request(quick, 0))
+  const requests = range(200).map((id) =>
+    outcomeOf(entity.request(id < 10 ? slow : quick, id, { timeoutMs: 1000 })),
+  )
+  expect(new Set(await test.advanceUntil(Promise.all(requests)))).toEqual(new Set(['ok']))
 })

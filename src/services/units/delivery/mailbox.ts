@@ -10,12 +10,14 @@ import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import type { ShellClock } from '../../../time/clock.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { RefuseLate } from '../unit.js'
+import { dispatchedTypeOf } from './call-labels.js'
 
 interface QueueEntry {
   /** The size of a message. Undefined for a task. */
   readonly bytes: number | undefined
   readonly refuseLate: RefuseLate
   readonly arrivedAtMs: number
+  readonly type: string | undefined
   readonly begin: () => void
   readonly refuse: (error: unknown) => void
 }
@@ -25,9 +27,16 @@ const neverLate: RefuseLate = () => {}
 /** The measurements of a mailbox in which messages wait. */
 class Load {
   readonly shedder = new LoadShedder()
-  readonly serviceTime = new ServiceTime()
+  readonly #serviceTimes = new Map<string | undefined, ServiceTime>()
   /** When the current message left the queue. Undefined during a task, or if the message did not wait. */
   startedAtMs: number | undefined
+  currentType: string | undefined
+
+  /** Each message type has its own estimate, so that slow messages do not cause refusals of quick ones. */
+  serviceTimeOf(type: string | undefined): ServiceTime {
+    if (!this.#serviceTimes.has(type)) this.#serviceTimes.set(type, new ServiceTime())
+    return this.#serviceTimes.get(type)!
+  }
 }
 
 export class Mailbox {
@@ -56,10 +65,15 @@ export class Mailbox {
 
   /**
    * Handles a message at once if the mailbox is idle, and otherwise queues it. Rejects with `RequestDeclined` if the
-   * mailbox is full; the sender then retries.
+   * mailbox is full; the sender then retries. `payload` gives the message's type.
    */
-  message<T>(bytes: number, refuseLate: RefuseLate, handle: () => NowOrLater<T>): NowOrLater<T> {
-    if (this.#isBusy) return this.#queue(bytes, refuseLate, handle)
+  message<T>(
+    bytes: number,
+    refuseLate: RefuseLate,
+    handle: () => NowOrLater<T>,
+    payload?: Uint8Array,
+  ): NowOrLater<T> {
+    if (this.#isBusy) return this.#queue(bytes, refuseLate, handle, payload && dispatchedTypeOf(payload))
     this.#isBusy = true
     return whenDone(
       () => {
@@ -77,12 +91,17 @@ export class Mailbox {
     )
   }
 
-  async #queue<T>(bytes: number, refuseLate: RefuseLate, handle: () => NowOrLater<T>): Promise<T> {
+  async #queue<T>(
+    bytes: number,
+    refuseLate: RefuseLate,
+    handle: () => NowOrLater<T>,
+    type?: string,
+  ): Promise<T> {
     if (this.#isFull(bytes)) this.#dropLate()
     if (this.#isFull(bytes)) throw new RequestDeclined('its mailbox is full')
     this.#messages += 1
     this.#bytes += bytes
-    await this.#waitForTurn(bytes, refuseLate, false)
+    await this.#waitForTurn(bytes, refuseLate, false, type)
     const turns = this.#clock && turnsOf(this.#clock)
     if (turns?.mayContinue() === false) await new Promise<void>((resolve) => turns.continueLater(resolve))
     try {
@@ -128,11 +147,16 @@ export class Mailbox {
   }
 
   /** Resolves when the entry reaches the front of the queue. */
-  #waitForTurn(bytes: number | undefined, refuseLate: RefuseLate, isNext: boolean): Promise<void> {
+  #waitForTurn(
+    bytes: number | undefined,
+    refuseLate: RefuseLate,
+    isNext: boolean,
+    type?: string,
+  ): Promise<void> {
     return new Promise((begin, refuse) => {
       const arrivedAtMs = bytes === undefined ? 0 : this.#onArrival(deadlineOf(refuseLate.context))
       this.#waiting ??= []
-      const waiting = { bytes, refuseLate, arrivedAtMs, begin, refuse }
+      const waiting = { bytes, refuseLate, arrivedAtMs, type, begin, refuse }
       if (isNext) this.#waiting.unshift(waiting)
       else this.#waiting.push(waiting)
     })
@@ -150,20 +174,23 @@ export class Mailbox {
 
   #onTurnEnd(load: Load): void {
     const nowMs = this.#clock?.nowMs() ?? 0
-    if (load.startedAtMs !== undefined) load.serviceTime.add(nowMs, nowMs - load.startedAtMs)
+    if (load.startedAtMs !== undefined)
+      load.serviceTimeOf(load.currentType).add(nowMs, nowMs - load.startedAtMs)
     this.#shedIfDue(load, nowMs)
     load.startedAtMs = this.#waiting?.[0]?.bytes === undefined ? undefined : nowMs
+    load.currentType = this.#waiting?.[0]?.type
   }
 
-  #shedIfDue({ shedder, serviceTime }: Load, nowMs: number): void {
+  #shedIfDue(load: Load, nowMs: number): void {
+    const { shedder } = load
     if (this.#waiting === undefined || !shedder.isDue(nowMs)) return
-    const costMs = serviceTime.estimateMs(nowMs)
     const refused = new Set<QueueEntry>()
     const queued: QueuedWork[] = []
     for (const entry of this.#waiting) {
       const { context } = entry.refuseLate
       if (context === undefined || isGivenUp(context, nowMs)) continue
-      const { arrivedAtMs } = entry
+      const { arrivedAtMs, type } = entry
+      const costMs = load.serviceTimeOf(type).estimateMs(nowMs)
       queued.push({ arrivedAtMs, deadlineMs: deadlineOf(context), costMs, refuse: () => refused.add(entry) })
     }
     shedder.shed(nowMs, [queued.values()])

@@ -176,7 +176,7 @@ export class UnitSupervisor {
     const inTurn =
       unit.isConcurrent === true
         ? (answer as () => NowOrLater<UnitAnswer>)
-        : () => released(this.#mailbox.message(bytes.length, refuseLate, answer), this.name)
+        : () => released(this.#mailbox.message(bytes.length, refuseLate, answer, bytes), this.name)
     return whenDone(inTurn, this.#onAnswer, this.#onFailure)
   }
 

@@ -219,8 +219,11 @@ export class Entities {
     const { mailbox, entity } = resident
     const inPlace = mayUseInPlace && mailbox.isIdle ? inPlaceOf(entity?.handle) : undefined
     const message = inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
-    const result = mailbox.message(message.length, refuseLate, () =>
-      this.#answer(resident, message, refuseLate, headers, inPlace),
+    const result = mailbox.message(
+      message.length,
+      refuseLate,
+      () => this.#answer(resident, message, refuseLate, headers, inPlace),
+      message,
     )
     const answer = typeof this.#factory === 'function' ? result : released(result, this.#context.name, id)
     return answer as NowOrLater<Payload | undefined>
