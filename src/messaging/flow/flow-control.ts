@@ -89,7 +89,7 @@ export class FlowControl {
       if (sender.messages > level.messages || sender.bytes > level.bytes)
         sender.wakeAt = (sender.wakeAt ?? new Map()).set(key, level)
     }
-    return { queued, window, limit }
+    return { queued, window, limit, hasLoop: loads.some(({ isLoop }) => isLoop) }
   }
 
   /** Returns undefined if the peer is gone, or this node is closing. */

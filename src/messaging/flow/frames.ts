@@ -15,6 +15,8 @@ export interface FlowReport {
   readonly window: number
   /** It may continue up to here if the receiver makes no progress. */
   readonly limit: Amount
+  /** A loop's own buffer limits decide when it overflows, so the sender must not refuse messages for it. */
+  readonly hasLoop?: boolean
 }
 
 const SEPARATOR = '\0'

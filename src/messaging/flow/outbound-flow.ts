@@ -51,9 +51,9 @@ export class OutboundFlow {
     return this.isStuck ? this.isAt(this.report.limit) : this.isBehind
   }
 
-  /** The sender has ignored back-pressure for as much as an outbox holds. */
+  /** The sender has ignored the back-pressure of a handler queue for as much as an outbox holds. */
   get isFull(): boolean {
-    return this.isAt(this.capacity) && this.needsDrain
+    return this.isAt(this.capacity) && this.needsDrain && this.report.hasLoop === false
   }
 
   /** Resolves when the properties above may have changed. */

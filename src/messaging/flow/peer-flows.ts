@@ -57,19 +57,24 @@ export class PeerFlows {
     const frame = decodeFlowFrame(body, 2)
     if (frame === undefined) return
     const { endpoint, sender } = this.link
-    const { queued, window, limit } = endpoint.topics.flow.report(frame.key, sender.uid)
+    const { queued, window, limit, hasLoop } = endpoint.topics.flow.report(frame.key, sender.uid)
     const numbers = [...frame.numbers, queued.messages, queued.bytes, limit.messages, limit.bytes, window]
-    this.write(DataKind.flowReport, frame.key, numbers)
+    this.write(DataKind.flowReport, frame.key, [...numbers, hasLoop ? 1 : 0])
   }
 
   onReport(body: Uint8Array): void {
-    const frame = decodeFlowFrame(body, 7)
+    const frame = decodeFlowFrame(body, 8)
     if (frame === undefined) return
     const { key, numbers } = frame
     const amountAt = (index: number) => ({ messages: numbers[index]!, bytes: numbers[index + 1]! })
     this.flows
       .get(key)
-      ?.onReport(amountAt(0), { queued: amountAt(2), limit: amountAt(4), window: numbers[6]! })
+      ?.onReport(amountAt(0), {
+        queued: amountAt(2),
+        limit: amountAt(4),
+        window: numbers[6]!,
+        hasLoop: numbers[7] === 1,
+      })
   }
 
   /** Reports what a lost peer had last queued. A peer that leaves reports its own queues. */

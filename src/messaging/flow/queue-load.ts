@@ -15,6 +15,7 @@ export class SenderLoad {
 }
 
 export class QueueLoad {
+  isLoop = false
   messages = 0
   private readonly senders = new Map<Uid, SenderLoad>()
   /** Speed: the sender that was last idle keeps its entry, so a consumer that keeps up allocates none. */

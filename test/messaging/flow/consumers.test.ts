@@ -80,6 +80,21 @@ it('a loop still overflows if its publisher ignores back-pressure', async () => 
   await expect(test.advanceUntil(loop)).rejects.toMatchObject({ code: 'ERR_SKEIN_EVENTS_OVERFLOW' })
 })
 
+it('a loop buffers up to its own limit, even if that exceeds an outbox', async () => {
+  const { test, a, b, letters } = await trio({ messaging: { outboxMessagesMax: 1200 } })
+  const heard: number[] = []
+  void (async () => {
+    for await (const id of b.topic(job)) if (heard.push(id) === 1) await test.sleep(900)
+  })()
+  await test.advance(2000)
+  for (const id of range(2000)) {
+    a.topic(job).publish(id)
+    if (id % 500 === 0) await test.advance(150)
+  }
+  await test.advance(1000)
+  expect([heard, letters.a]).toEqual([range(2000), []])
+})
+
 describe('a handler with concurrency', () => {
   it('starts that many calls in order, survives errors, and finishes before its node leaves', async () => {
     const { test, a, b } = await trio()
