@@ -314,8 +314,8 @@ export class LaneInbox implements Work {
       headers,
       deadlineMs,
       isOwed: link.endpoint.refuses === 'none',
-      position: lane.bytesBeforeFrame,
-      frames: lane.framesBeforeFrame,
+      position: lane.incoming.bytesBeforeFrame,
+      frames: lane.incoming.frames - 1,
       next: undefined,
     })
     this.regulate()

@@ -304,8 +304,8 @@ export class PeerLink implements DispatchingLink {
    * Returns or assigns a topic's number on a lane. Throws if the topic is invalid or the lane has too many.
    */
   numberOf(lane: Lane<Topic>, topic: string, kind?: number): number {
-    const cachedSender = lane.knownTopic(topic)
-    if (cachedSender !== undefined) return cachedSender
+    const known = lane.knownTopic(topic)
+    if (known !== undefined) return known
     checkTopic(topic)
     const number = lane.topicNumber(topic, topic.startsWith(RESERVED_TOPICS) ? 0 : DATA_LIMITS.reservedTopics)
     // The receiver of a response needs only its correlation id.

@@ -35,6 +35,7 @@ import { LaneMaintenance } from './lane-maintenance.js'
 import { incarnationGone, tooManyPeers } from './peer-errors.js'
 import { PlaneTimer } from './plane-timer.js'
 import { UidHistory } from './uid-history.js'
+import { WriteBatcher } from './write-batcher.js'
 
 export type * from './data-plane-ports.js'
 
@@ -56,13 +57,10 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private readonly table = new AssociationTable<T, C>(this.dormant)
   private readonly timer = new PlaneTimer((atMs) => this.ports.arm(atMs))
   private readonly owner: LaneOwner<T>
-  private dirty: Lane<T>[] = []
-  private flushPosted = false
-  private inBatch = false
+  readonly writes: WriteBatcher<T>
   private readonly maintenance: LaneMaintenance<T, C>
   private openLanes = 0
   private nextEpoch = 1
-  private turnMs = 0
   private closing = false
   private held = false
   /** This node's own uid. Its loopback association never times out. */
@@ -77,9 +75,10 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     transport: LaneDialler,
     private readonly user: DataPlaneUser<T, C>,
   ) {
+    this.writes = new WriteBatcher(ports, (lane) => this.watch(lane))
     this.owner = this.makeOwner()
     this.dials = new LaneDials<T, C>(options.unreachableTimeoutMs, transport, this.timer, {
-      turnMs: () => this.turnMs,
+      turnMs: () => this.writes.turnMs,
       random: () => ports.random(),
       associations: () => this.table.values(),
       isSelf: ({ uid }) => uid === this.selfUid,
@@ -95,8 +94,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
 
   /** Returns the time, cached during a read batch or until a pending flush. */
   nowMs(): number {
-    if (!this.inBatch && !this.flushPosted) this.turnMs = this.ports.nowMs()
-    return this.turnMs
+    return this.writes.nowMs()
   }
 
   associations(): IterableIterator<Association<T, C>> {
@@ -173,7 +171,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (lane.outbox.unsentBytes >= DATA_LIMITS.flushBytes && !lane.isBlocked) {
       this.watch(lane)
       lane.flush()
-    } else if (!lane.isDirty) this.markDirty(lane)
+    } else if (!lane.isDirty) this.writes.markDirty(lane)
   }
 
   /**
@@ -241,8 +239,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   onDeadline(): void {
-    this.turnMs = this.ports.nowMs()
-    this.timer.fire(this.turnMs)
+    this.timer.fire(this.writes.readClock())
   }
 
   /** Cancels a deadline. */
@@ -261,12 +258,12 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       if (association.uid === this.selfUid) continue
       for (const lane of association.lanes()) {
         lane.isMuted = true
-        if (lane.isOpen) this.maintenance.owe(lane, this.turnMs)
+        if (lane.isOpen) this.maintenance.owe(lane, this.writes.turnMs)
       }
     }
     // Without the delayed acks, peers would wait for delivered frames, and then report them as lost.
-    if (!this.inBatch) this.maintenance.sendAcks()
-    this.flushDirty()
+    if (!this.writes.inBatch) this.maintenance.sendAcks()
+    this.writes.flushDirty()
     this.stopIfDrained()
   }
 
@@ -351,7 +348,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private onGated({ address, reason, retryInMs, lookupFailure }: EventOf<'gated'>): void {
     const association = this.table.at(addressKey(address))
     if (association === undefined || association.linked) return
-    association.gatedUntilMs = this.turnMs + retryInMs
+    association.gatedUntilMs = this.writes.turnMs + retryInMs
     association.lacksDescriptors = reason === 'noDescriptors'
     association.lookupFailure = lookupFailure
     const { client, hasSocket } = association
@@ -387,9 +384,9 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (!lane.adopt(event.socket, event.dial, event.dialler)) return event.socket.destroy()
     if (this.held) lane.setHeld(true)
     if (!hadSocket) this.openLanes += 1
-    lane.usedAtMs = this.turnMs
+    lane.usedAtMs = this.writes.turnMs
     if (association.isRetrying) this.timer.clear(association.retry)
-    this.maintenance.onOpened(this.turnMs)
+    this.maintenance.onOpened(this.writes.turnMs)
     for (const each of association.lanes()) this.watch(each)
     if (this.openLanes > this.options.lanesMax) {
       const oldest = table.laneUsedLeastRecently()
@@ -407,10 +404,10 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private makeOwner(): LaneOwner<T> {
     return {
       topicOf: (name) => this.user.topicOf(name),
-      onBatchBegin: (lane) => this.beginBatch(lane),
-      onBatch: (lane) => this.endBatch(lane),
-      onWork: (lane) => this.markDirty(lane),
-      onOwesAck: (lane) => this.maintenance.owe(lane, this.turnMs),
+      onBatchBegin: (lane) => this.writes.beginBatch(lane),
+      onBatch: (lane) => this.writes.endBatch(lane),
+      onWork: (lane) => this.writes.markDirty(lane),
+      onOwesAck: (lane) => this.maintenance.owe(lane, this.writes.turnMs),
       onRoom: (lane) => {
         this.associationOf(lane).client.onRoom(lane)
         if (this.onDrained !== undefined) this.stopIfDrained()
@@ -435,7 +432,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   private onSocketEnd(association: Association<T, C>, lane: Lane<T>, how: LaneEnd | LaneFault): void {
-    this.turnMs = this.ports.nowMs()
+    this.writes.readClock()
     this.openLanes -= 1
     const fault = how !== 'ended' && how !== 'reset' && how !== 'error'
     if (fault) {
@@ -461,52 +458,6 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (lane.socket === undefined) return
     this.openLanes -= 1
     lane.drop()
-  }
-
-  // ---- Write batching
-
-  private beginBatch({ socket }: Lane<T>): void {
-    this.ports.onRead?.(socket)
-    this.inBatch = true
-    this.turnMs = this.ports.nowMs()
-  }
-
-  private endBatch(lane: Lane<T>): void {
-    if (this.inBatch) lane.usedAtMs = this.turnMs
-    this.flushDirty()
-    this.inBatch = false
-    // The `onRoom` callbacks of the flush may have queued more.
-    if (this.dirty.length > 0) this.postFlush()
-  }
-
-  private markDirty(lane: Lane<T>): void {
-    if (lane.isDirty) return
-    lane.isDirty = true
-    this.watch(lane)
-    this.dirty.push(lane)
-    if (!this.inBatch) this.postFlush()
-  }
-
-  private postFlush(): void {
-    if (this.flushPosted) return
-    this.turnMs = this.ports.nowMs()
-    this.flushPosted = true
-    this.ports.onWrite?.()
-    this.ports.defer(() => {
-      this.flushPosted = false
-      this.flushDirty()
-    })
-  }
-
-  private flushDirty(): void {
-    if (this.dirty.length === 0) return
-    const lanes = this.dirty
-    this.dirty = []
-    for (const lane of lanes) {
-      lane.isDirty = false
-      lane.flush()
-      if (!lane.isBlocked) lane.roomAfterFlush()
-    }
   }
 
   private watch(lane: Lane<T>): void {

@@ -9,7 +9,6 @@
 import { inCleanContext } from '../../platform/async-context.js'
 import { share } from '../../platform/shared-buffers.js'
 import {
-  type Ack,
   BODY_AT,
   CORRELATION_AT,
   DATA_HEADER_BYTES,
@@ -29,6 +28,7 @@ import {
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { DataLane } from '../transport.js'
+import { IncomingStream } from './incoming-stream.js'
 import type { FrameReceiver, LaneFault, LaneOwner, LaneRecord } from './lane-ports.js'
 import { LaneProgress } from './lane-progress.js'
 import { OutgoingTopics, readTopicName } from './lane-topics.js'
@@ -59,21 +59,7 @@ export class Lane<T> implements LaneSocketHandler {
   private hasPeerResumed = false
   private blocked = false
 
-  private inEpoch = 0
-  private received = 0
-  private receivedFrames = 0
-  /** The sequence number of the next incoming frame. */
-  expected = 1
-  private acknowledged = 0
-  private acknowledgedFrames = 0
-  /** The value of `received` before the latest frame. */
-  bytesBeforeFrame = 0
-  /** Acks stop at this position, while the frames after it wait for their handlers. */
-  private ackLimit = Number.POSITIVE_INFINITY
-  private ackLimitFrames = 0
-  /** A `resume` omits the waiting frames too. This is how much of them the peer has yet to resend. */
-  private repeatedBytes = 0
-  private repeatedFrames = 0
+  readonly incoming = new IncomingStream()
   /** Reasons not to read: the receiver has no room, or the data plane is on hold. */
   private isPaused = false
   private isHeld = false
@@ -175,21 +161,16 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   get hasReceived(): boolean {
-    return this.received > 0
+    return this.incoming.received > 0
   }
 
   get owesAck(): boolean {
-    return this.received > this.acknowledged
-  }
-
-  get framesBeforeFrame(): number {
-    return this.receivedFrames - 1
+    return this.incoming.received > this.incoming.acknowledged
   }
 
   /** Withholds the ack of the frames after this position. The peer stops once its send window is full. */
   acknowledgeUpTo(position: number, frames: number): void {
-    this.ackLimit = position
-    this.ackLimitFrames = frames
+    this.incoming.limitAcks(position, frames)
     this.noteReceived()
   }
 
@@ -244,15 +225,16 @@ export class Lane<T> implements LaneSocketHandler {
   /** A record omits the outgoing topic numbers, so there is none if the peer cannot reassign them. */
   toRecord(): LaneRecord<T> | undefined {
     if (!this.reassignsTopics) return undefined
-    const { outbox, inEpoch, received, receivedFrames, dialHighest, peerFlags } = this
+    const { outbox, dialHighest, peerFlags } = this
+    const { epoch: inEpoch, received, frames: receivedFrames } = this.incoming
     const sent = [outbox.epoch, outbox.endPosition, outbox.frames] as const
     return { sent, inEpoch, received, receivedFrames, topicsIn: [...this.topicsIn], dialHighest, peerFlags }
   }
 
   /** Makes a new lane continue from a record. */
-  restore({ sent, ...fields }: LaneRecord<T>): void {
-    Object.assign(this, fields, { acknowledged: fields.received, acknowledgedFrames: fields.receivedFrames })
-    this.expected = (fields.receivedFrames + 1) >>> 0
+  restore({ sent, inEpoch, received, receivedFrames, ...fields }: LaneRecord<T>): void {
+    Object.assign(this, fields)
+    this.incoming.startAt(inEpoch, received, receivedFrames)
     this.outbox.startAt(...sent)
   }
 
@@ -279,13 +261,8 @@ export class Lane<T> implements LaneSocketHandler {
     this.needsRedial = false
     this.blocked = false
     this.streamAllowed = this.outbox.isFresh
-    const { received, frames } = this.ackUpToLimit(this.received, this.receivedFrames)
-    const resume = { epoch: this.outbox.epoch, seenEpoch: this.inEpoch, received, frames }
+    const resume = { epoch: this.outbox.epoch, seenEpoch: this.incoming.epoch, ...this.incoming.resume() }
     this.outbox.queueResume(encodeResume(this.number, resume, RESUME_FLAGS))
-    this.acknowledged = received
-    this.acknowledgedFrames = frames
-    this.repeatedBytes = this.received - received
-    this.repeatedFrames = this.receivedFrames - frames
     // The new socket must be read, for the peer's `resume`.
     this.isPaused = false
     socket.attach(this)
@@ -324,29 +301,14 @@ export class Lane<T> implements LaneSocketHandler {
    */
   acknowledge(): void {
     if (!this.owesAck && !this.isPaused && !this.isMuted) return
-    // The peer rejects an ack beyond what it has sent on this socket.
-    const ack = this.ackUpToLimit(
-      this.received - this.repeatedBytes,
-      this.receivedFrames - this.repeatedFrames,
-    )
+    const ack = this.incoming.nextAck()
     // A partly written ack cannot be replaced, so try again later.
-    const isRepeat = ack.received === this.acknowledged
-    if (!(isRepeat && this.isHeld) && this.outbox.queueAck(encodeAck(this.number, ack, this.isMuted))) {
-      this.acknowledged = ack.received
-      this.acknowledgedFrames = ack.frames
-    }
+    const isRepeat = ack.received === this.incoming.acknowledged
+    if (!(isRepeat && this.isHeld) && this.outbox.queueAck(encodeAck(this.number, ack, this.isMuted)))
+      this.incoming.onAcknowledged(ack)
     if (this.isPaused) this.discountSilence()
     if (this.owesAck || this.isPaused) this.owner.onOwesAck(this)
     this.owner.onWork(this)
-  }
-
-  /** Returns how much to acknowledge of the stream up to this position. */
-  private ackUpToLimit(received: number, frames: number): Ack {
-    if (Math.min(received, this.ackLimit) <= this.acknowledged)
-      return { received: this.acknowledged, frames: this.acknowledgedFrames }
-    return this.ackLimit < received
-      ? { received: this.ackLimit, frames: this.ackLimitFrames }
-      : { received, frames }
   }
 
   /** The peer's acks lie unread while reading is paused, so their absence must not count against it. */
@@ -416,14 +378,13 @@ export class Lane<T> implements LaneSocketHandler {
 
   private noteReceived(): void {
     if (!this.owesAck) return
-    const owed = Math.min(this.received - this.repeatedBytes, this.ackLimit) - this.acknowledged
-    if (owed >= DATA_LIMITS.ackEveryBytes) this.acknowledge()
+    if (this.incoming.owedBytes >= DATA_LIMITS.ackEveryBytes) this.acknowledge()
     else this.owner.onOwesAck(this)
   }
 
   /** Handles the complete frames in `bytes[from..to)`. Returns the bytes consumed, or a fault. */
   private handleFrames(bytes: Uint8Array, from: number, to: number): number | LaneFault | 'error' {
-    const { socket, receiver } = this
+    const { socket, receiver, incoming } = this
     const offset = bytes.byteOffset
     const view = this.viewOf(bytes.buffer)
     let at = from
@@ -436,19 +397,20 @@ export class Lane<T> implements LaneSocketHandler {
       const head = view.getUint32(offset + at + KIND_AT, true)
       if (((head >>> 16) & 0xff) !== this.number) return 'unexpectedFrame'
       const kind = head & 0xff
-      if (this.repeatedFrames > 0 && kind > ACK) {
-        const fault = this.skipRepeated(view.getUint32(offset + at + SEQUENCE_AT, true), end - at)
-        if (fault !== undefined) return fault
+      if (incoming.repeatedFrames > 0 && kind > ACK) {
+        if (!this.hasPeerResumed) return 'unexpectedFrame'
+        if (!incoming.skipRepeated(view.getUint32(offset + at + SEQUENCE_AT, true), end - at))
+          return 'sequenceGap'
       } else if (this.isMuted && kind > ACK) {
         this.passMutedFrame(view, bytes, at, end)
         if (this.socket !== socket) return to - from
       } else if (kind > TOPIC) {
-        if (view.getUint32(offset + at + SEQUENCE_AT, true) !== this.expected || !this.hasPeerResumed)
+        if (view.getUint32(offset + at + SEQUENCE_AT, true) !== incoming.expected || !this.hasPeerResumed)
           return this.hasPeerResumed ? 'sequenceGap' : 'unexpectedFrame'
         const topicNumber = view.getUint32(offset + at + TOPIC_AT, true)
         const topic = topicNumber === 0 ? undefined : this.topicsIn[topicNumber - 1]
         if (topicNumber !== 0 && topic === undefined) return 'badTopic'
-        this.countReceived(end - at)
+        incoming.count(end - at)
         const correlation = view.getUint32(offset + at + CORRELATION_AT, true)
         receiver.onFrame(this, kind, (head >>> 8) & 0xff, topic, correlation, bytes, at + BODY_AT, end)
         if (kind === MESSAGE && topic !== undefined && to - end >= BODY_AT && this.socket === socket)
@@ -467,20 +429,13 @@ export class Lane<T> implements LaneSocketHandler {
     return at - from
   }
 
-  private skipRepeated(sequence: number, bytes: number): LaneFault | undefined {
-    if (!this.hasPeerResumed) return 'unexpectedFrame'
-    if (sequence !== (this.expected - this.repeatedFrames) >>> 0) return 'sequenceGap'
-    this.repeatedFrames -= 1
-    this.repeatedBytes = this.repeatedFrames === 0 ? 0 : Math.max(0, this.repeatedBytes - bytes)
-    return undefined
-  }
-
   private passMutedFrame(view: DataView, bytes: Uint8Array, at: number, end: number): void {
     const start = bytes.byteOffset + at
     const sequence = view.getUint32(start + SEQUENCE_AT, true)
     if (
       !this.hasPeerResumed ||
-      sequence !== (this.lastMutedSequence === undefined ? this.expected : (this.lastMutedSequence + 1) >>> 0)
+      sequence !==
+        (this.lastMutedSequence === undefined ? this.incoming.expected : (this.lastMutedSequence + 1) >>> 0)
     )
       return
     this.lastMutedSequence = sequence
@@ -495,13 +450,6 @@ export class Lane<T> implements LaneSocketHandler {
     )
   }
 
-  countReceived(bytes: number): void {
-    this.bytesBeforeFrame = this.received
-    this.receivedFrames += 1
-    this.received += bytes
-    this.expected = (this.expected + 1) >>> 0
-  }
-
   /** Handles a `resume`, `ack` or `topic` frame. */
   private handleLaneFrame(
     kind: number,
@@ -513,8 +461,8 @@ export class Lane<T> implements LaneSocketHandler {
     const offset = bytes.byteOffset
     if (kind <= ACK) return this.handleResumeOrAck(kind, view, offset + at + BODY_AT, offset + end)
     if (!this.hasPeerResumed) return 'unexpectedFrame'
-    if (view.getUint32(offset + at + SEQUENCE_AT, true) !== this.expected) return 'sequenceGap'
-    this.countReceived(end - at)
+    if (view.getUint32(offset + at + SEQUENCE_AT, true) !== this.incoming.expected) return 'sequenceGap'
+    this.incoming.count(end - at)
     const number = view.getUint32(offset + at + TOPIC_AT, true)
     return this.learnTopic(number, bytes, at + BODY_AT, end) ? undefined : 'badTopic'
   }
@@ -543,7 +491,8 @@ export class Lane<T> implements LaneSocketHandler {
     const resume = decodeResume(view, at, end)
     if (resume === undefined) return 'frameTooShort'
     if (resume.epoch === 0) return 'badPosition'
-    const { outbox, inEpoch } = this
+    const { outbox } = this
+    const inEpoch = this.incoming.epoch
     const hasPeerRestarted = inEpoch !== 0 && resume.epoch !== inEpoch
     if (resume.epoch !== inEpoch) this.beginPeerEpoch(resume.epoch)
     this.progress.onResumed()
@@ -566,15 +515,8 @@ export class Lane<T> implements LaneSocketHandler {
 
   private beginPeerEpoch(epoch: number): void {
     // If nothing of the old epoch arrived, there is no partial message to discard.
-    const hadReceived = this.received > 0
-    this.inEpoch = epoch
-    this.received = 0
-    this.receivedFrames = 0
-    this.expected = 1
-    this.acknowledged = 0
-    this.acknowledgedFrames = 0
-    this.repeatedBytes = 0
-    this.repeatedFrames = 0
+    const hadReceived = this.hasReceived
+    this.incoming.startAt(epoch, 0, 0)
     this.topicsIn = []
     if (hadReceived) this.owner.onPeerReset(this)
   }

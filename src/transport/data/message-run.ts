@@ -31,7 +31,7 @@ export function readRun<T>(
 ): number {
   const receiver = lane.receiver.receiverOfRun?.(lane, topic)
   if (receiver === undefined) return 0
-  const { socket } = lane
+  const { socket, incoming } = lane
   const { buffer } = view
   const topicNumber = view.getInt32(from + TOPIC_AT, true)
   const head = view.getInt32(from + KIND_AT, true)
@@ -42,8 +42,8 @@ export function readRun<T>(
     if (size < 0 || size > frameBodyBytesMax || at + BODY_AT + size > to) break
     if (view.getInt32(at + TOPIC_AT, true) !== topicNumber || view.getInt32(at + KIND_AT, true) !== head)
       break
-    if (view.getUint32(at + SEQUENCE_AT, true) !== lane.expected || !receiver.mayContinue()) break
-    lane.countReceived(BODY_AT + size)
+    if (view.getUint32(at + SEQUENCE_AT, true) !== incoming.expected || !receiver.mayContinue()) break
+    incoming.count(BODY_AT + size)
     receiver.onMessage(new Uint8Array(buffer, at + BODY_AT, size), size)
     at += BODY_AT + size
   }

@@ -1,0 +1,83 @@
+/** The position of a lane in its peer's stream, and how much of that stream it has acknowledged. */
+import type { Ack } from '../../wire/data-frame.js'
+
+export class IncomingStream {
+  epoch = 0
+  received = 0
+  frames = 0
+  /** The sequence number of the next frame. */
+  expected = 1
+  /** The value of `received` before the latest frame. */
+  bytesBeforeFrame = 0
+  acknowledged = 0
+  private acknowledgedFrames = 0
+  /** Acks stop at this position, while the frames after it wait for their handlers. */
+  private ackLimit = Number.POSITIVE_INFINITY
+  private ackLimitFrames = 0
+  /** A `resume` omits the waiting frames too. This is how much of them the peer has yet to resend. */
+  private repeatedBytes = 0
+  repeatedFrames = 0
+
+  /** The bytes that an ack would newly cover. */
+  get owedBytes(): number {
+    return Math.min(this.received - this.repeatedBytes, this.ackLimit) - this.acknowledged
+  }
+
+  /** Continues at a position up to which everything is acknowledged. */
+  startAt(epoch: number, received: number, frames: number): void {
+    this.epoch = epoch
+    this.received = received
+    this.frames = frames
+    this.expected = (frames + 1) >>> 0
+    this.repeatedBytes = 0
+    this.repeatedFrames = 0
+    this.onAcknowledged(this)
+  }
+
+  count(bytes: number): void {
+    this.bytesBeforeFrame = this.received
+    this.frames += 1
+    this.received += bytes
+    this.expected = (this.expected + 1) >>> 0
+  }
+
+  /** Skips a frame that the peer has resent. Returns false if it is out of sequence. */
+  skipRepeated(sequence: number, bytes: number): boolean {
+    if (sequence !== (this.expected - this.repeatedFrames) >>> 0) return false
+    this.repeatedFrames -= 1
+    this.repeatedBytes = this.repeatedFrames === 0 ? 0 : Math.max(0, this.repeatedBytes - bytes)
+    return true
+  }
+
+  limitAcks(position: number, frames: number): void {
+    this.ackLimit = position
+    this.ackLimitFrames = frames
+  }
+
+  /** Returns the position for the `resume` on a new socket. */
+  resume(): Ack {
+    const ack = this.upToLimit(this.received, this.frames)
+    this.onAcknowledged(ack)
+    this.repeatedBytes = this.received - ack.received
+    this.repeatedFrames = this.frames - ack.frames
+    return ack
+  }
+
+  /** The peer rejects an ack beyond what it has sent on this socket. */
+  nextAck(): Ack {
+    return this.upToLimit(this.received - this.repeatedBytes, this.frames - this.repeatedFrames)
+  }
+
+  onAcknowledged({ received, frames }: Ack): void {
+    this.acknowledged = received
+    this.acknowledgedFrames = frames
+  }
+
+  private upToLimit(received: number, frames: number): Ack {
+    if (Math.min(received, this.ackLimit) <= this.acknowledged)
+      return { received: this.acknowledged, frames: this.acknowledgedFrames }
+    return this.ackLimit < received
+      ? { received: this.ackLimit, frames: this.ackLimitFrames }
+      : { received, frames }
+  }
+}
