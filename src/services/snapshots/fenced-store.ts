@@ -10,7 +10,7 @@ import { integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { evictOldest } from './cache-limit.js'
 import { ChangeBacklog } from './changes/backlog.js'
-import type { Checkpoint, UnitClaim } from './changes/checkpoint.js'
+import type { Checkpoint } from './changes/checkpoint.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type {
   ClaimMeta,
@@ -172,10 +172,11 @@ export class FencedStore implements SnapshotStore {
   }
 }
 
-export class FencedClaim implements UnitClaim {
+export class FencedClaim implements SnapshotClaim {
   readonly snapshot: Snapshot | undefined
   readonly damaged: number | undefined
-  readonly barsEarlierReleases: UnitClaim['barsEarlierReleases']
+  /** Only for a shared store with changes: whether earlier releases would refuse the unit's latest version. */
+  readonly barsEarlierReleases: (() => boolean) | undefined
   readonly #backend: SnapshotBackend
   readonly #unit: string
   readonly #origins: readonly Origin[] | undefined
@@ -205,7 +206,7 @@ export class FencedClaim implements UnitClaim {
   }
 
   /** False for a claim that user code has wrapped or patched, for example to encrypt what `save` stores. */
-  static isUnmodified(claim: SnapshotClaim): boolean {
+  static isUnmodified(claim: SnapshotClaim): claim is FencedClaim {
     return #claim in claim && claim.save === FencedClaim.prototype.save
   }
 
@@ -221,6 +222,10 @@ export class FencedClaim implements UnitClaim {
     })
   }
 
+  /**
+   * Like `save`. Safety: the store takes the checkpoint, so a call that fails before it reaches the store
+   * leaves no gap between changes.
+   */
   saveChange(takeCheckpoint: () => Checkpoint): Promise<number> {
     return this.#exclusively(async () => {
       const [backend, unit, checkpoint] = [this.#backend, this.#unit, takeCheckpoint()]

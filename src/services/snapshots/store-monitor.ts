@@ -6,16 +6,15 @@
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import { isSkeinError } from '../../errors.js'
 import { type OnFault, reasonOf } from '../storage/faults.js'
-import { type UnitClaim, wrapWrites } from './changes/checkpoint.js'
-import { FencedClaim } from './fenced-store.js'
 import type { SnapshotClaim, SnapshotStore } from './snapshot-store.js'
+import { UnitClaim, type UnitStore } from './unit-claim.js'
 
 /** Faults name the option instead of a file. */
 const PATH = 'snapshots'
 
 export class StoreMonitor {
   /** The wrapped store, for use by units. */
-  readonly watched: SnapshotStore
+  readonly watched: UnitStore
   readonly #onFault: OnFault
   #failed = 0
   /** Units whose last write has failed, and why. */
@@ -29,9 +28,7 @@ export class StoreMonitor {
     this.#onFault = onFault
     this.watched = {
       claim: async (unit, owner, fence) => this.#monitored(unit, await store.claim(unit, owner, fence)),
-      history: (unit) => store.history(unit),
       holders: (unit) => store.holders?.(unit),
-      close: () => store.close(),
     }
   }
 
@@ -60,13 +57,7 @@ export class StoreMonitor {
         snapshot === undefined ? 'starts without state' : `resumes from snapshot ${snapshot.version}`
       this.#report(`snapshot ${damaged} of unit ${unit} is damaged; the unit ${from}`)
     }
-    return {
-      ...wrapWrites(claim, (save) => this.#monitor(unit, save())),
-      // `saveChange` would bypass a `save` that user code has wrapped, so such a claim gets full snapshots.
-      ...(!FencedClaim.isUnmodified(claim) && { saveChange: undefined }),
-      hasEarlierReaders: this.hasEarlierReaders,
-      discard: () => claim.discard(),
-    }
+    return new UnitClaim(claim, this.hasEarlierReaders).addGuard((write) => this.#monitor(unit, write()))
   }
 
   /** Reports the first failure, and no other until all failing units have saved again. */

@@ -16,8 +16,8 @@ import { waitAtMost } from '../../time/delays.js'
 import type { Authority } from '../authority/authority.js'
 import { WorkPermit } from '../authority/permit.js'
 import type { DirectoryRecord, RankedDirectory } from '../directory/directory.js'
-import { wrapWrites } from '../snapshots/changes/checkpoint.js'
-import type { Snapshot, SnapshotClaim, SnapshotStore } from '../snapshots/snapshot-store.js'
+import type { Snapshot } from '../snapshots/snapshot-store.js'
+import type { UnitClaim, UnitStore } from '../snapshots/unit-claim.js'
 import { termOf } from './allocation/fencing-token.js'
 import { AllocationMachine } from './allocation/machine.js'
 import type { AllocationEffect, AllocationInput, AllocationMessage } from './allocation/machine-io.js'
@@ -69,7 +69,7 @@ export interface UnitServiceParts {
   /** Stores the promised term. Undefined without a `dataDir`. */
   readonly disk?: TermDisk | undefined
   /** Undefined if no snapshot storage is configured. */
-  readonly snapshots: SnapshotStore | undefined
+  readonly snapshots: UnitStore | undefined
   /** Whether the member's disk has a snapshot of the unit, newer than `after` if that is given. */
   readonly hasSnapshotAt?: ((unit: string, member: Member, after?: Snapshot) => Promise<boolean>) | undefined
   /** The removal margin of the downing strategy. */
@@ -558,11 +558,11 @@ export class UnitService {
   }
 
   /** Claims the unit's snapshots. The claim and each write through it need the permit. */
-  async #claim(unit: string, fence: number, isOver: () => boolean): Promise<SnapshotClaim | undefined> {
+  async #claim(unit: string, fence: number, isOver: () => boolean): Promise<UnitClaim | undefined> {
     const { nodeId, uid } = this.#self
     await this.#permit.require(unit, isOver)
     const claim = await this.#parts.snapshots?.claim(unit, { nodeId, uid }, fence)
-    return claim && wrapWrites(claim, (write) => this.#permit.guard(unit, write, isOver))
+    return claim?.addGuard((write) => this.#permit.guard(unit, write, isOver))
   }
 
   /** Completes the withdrawal of groups whose units have all stopped. */

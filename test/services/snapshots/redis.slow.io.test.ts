@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { redisSnapshots } from '../../../src/services/snapshots/object/redis-snapshots.js'
 import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
+import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import { ownerOf } from './backends.js'
 import { contentsOf, Workload } from './changes/workload.js'
@@ -156,11 +157,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     const [key] = (await client.keys('mixed/*')) as [string]
     const [work, stop] = [new Workload(), new AbortController()]
     let isMixed = false
-    const writer = new StateWriter(
-      Object.assign(claim, { hasEarlierReaders: () => isMixed }),
-      undefined,
-      stop.signal,
-    )
+    const writer = new StateWriter(new UnitClaim(claim, () => isMixed), undefined, stop.signal)
     /** Resolves with the version that those releases find. */
     const save = async (isChanged: boolean) => {
       if (isChanged) work.states.record('one', Uint8Array.of(work.states.revision))

@@ -1,6 +1,7 @@
 /** Saves during another write, and around the final snapshot. */
 import { describe, expect, test, vi } from 'vitest'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
+import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { host } from '../../../src/services/units/host.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
@@ -140,7 +141,9 @@ describe('a hosted unit', () => {
 
 test('a shared write stores the last bytes, and only saves with changes get its version', async () => {
   const save = vi.fn(async (_bytes: Uint8Array) => 7)
-  const writer = new StateWriter({ fence: 1, snapshot: undefined, save, discard: async () => {} })
+  const writer = new StateWriter(
+    new UnitClaim({ fence: 1, snapshot: undefined, save, discard: async () => {} }),
+  )
   const saves = [1, 1, 2, 2].map((byte) => writer.saveBytes(Uint8Array.of(byte)))
   expect([await Promise.all(saves), save.mock.calls]).toEqual([
     [7, undefined, 7, undefined],

@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import { type Cluster, manual } from '../../../src/index.js'
 import type { Snapshot } from '../../../src/services/snapshots/snapshot-store.js'
+import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { onMemberArrival } from '../../../src/services/units/lifecycle/late-snapshots.js'
 import { UnitSupervisor } from '../../../src/services/units/lifecycle/supervisor.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
@@ -32,12 +33,13 @@ function live(first?: Snapshot, isFull = () => false) {
     },
     {
       runtime: node.runtime,
-      claim: async (fence) => ({
-        fence,
-        snapshot: contexts.length === 0 ? first : KEPT,
-        save: async () => (isFull() ? Promise.reject(failure('ERR_SKEIN_STORAGE')) : log.push('saved')),
-        discard: async () => {},
-      }),
+      claim: async (fence) =>
+        new UnitClaim({
+          fence,
+          snapshot: contexts.length === 0 ? first : KEPT,
+          save: async () => (isFull() ? Promise.reject(failure('ERR_SKEIN_STORAGE')) : log.push('saved')),
+          discard: async () => {},
+        }),
       hasSnapshotAt: ({ nodeId }, after) => {
         log.push(`asked ${nodeId}${after ? ` after ${after.version}` : ''}`)
         return answer.passed

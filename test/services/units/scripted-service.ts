@@ -1,5 +1,5 @@
 /** The unit service of one node, with a store that accepts every write. */
-import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
+import { UnitClaim, type UnitStore } from '../../../src/services/snapshots/unit-claim.js'
 import { UnitService, type UnitServiceParts } from '../../../src/services/units/unit-service.js'
 import { unitHead } from './heads.js'
 import { member, ScriptedNode, uidOf } from './scripted-node.js'
@@ -12,21 +12,19 @@ export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServicePar
     beforeClaim: async () => {},
     beforeSave: async () => {},
   }
-  const snapshots: SnapshotStore = {
+  const snapshots: UnitStore = {
     claim: async (unit, owner, fence = 0) => {
       store.claims.push(owner.uid)
       await store.beforeClaim()
       const bytes = store.kept.at(-1)
-      return {
+      return new UnitClaim({
         fence,
         snapshot: bytes && { unit, fence, owner, version: store.kept.length, savedAtMs: 0, bytes },
         save: (state) => store.beforeSave().then(() => store.kept.push(state)),
         discard: async () => {},
-      }
+      })
     },
     holders: () => ['a', 'b', 'f'],
-    history: async () => [],
-    close: async () => {},
   }
   const { runtime, directory } = node
   const work = new UnitService(

@@ -1,6 +1,7 @@
 /** One shard with a manual clock and a store that accepts every write. */
 
 import { atOnce } from '../../../src/services/snapshots/changes/slices.js'
+import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { shardQuery } from '../../../src/services/units/delivery/protocol.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import type { Entity, EntityFactory } from '../../../src/services/units/sharding/entity.js'
@@ -29,7 +30,9 @@ export function shard(
     version += 1
     return version
   }
-  const writer = new StateWriter({ fence: 1, snapshot: undefined, save, discard: async () => {} })
+  const writer = new StateWriter(
+    new UnitClaim({ fence: 1, snapshot: undefined, save, discard: async () => {} }),
+  )
   const entities = new Entities(factory, context, statesIn(kept), {
     clock,
     dateMs: () => clock.nowMs(),

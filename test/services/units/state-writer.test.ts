@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { wholeCheckpoint } from '../../../src/services/snapshots/changes/checkpoint.js'
 import type { SnapshotClaim } from '../../../src/services/snapshots/snapshot-store.js'
+import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 
 /** A store that writes when the test says so. */
@@ -17,7 +18,7 @@ function storeOf() {
     while (waiting.length === 0) await new Promise(setImmediate)
     waiting.shift()!(error)
   }
-  return { written, writer: new StateWriter(claim), next }
+  return { written, writer: new StateWriter(new UnitClaim(claim)), next }
 }
 
 /** One state that changes, as that of a shard does. */

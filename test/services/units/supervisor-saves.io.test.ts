@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { SkeinError } from '../../../src/errors.js'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
 import type { Snapshot } from '../../../src/services/snapshots/snapshot-store.js'
+import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { UnitSupervisor } from '../../../src/services/units/lifecycle/supervisor.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { RunningUnit, UnitContext } from '../../../src/services/units/unit.js'
@@ -25,19 +26,20 @@ function live(
     { isPersisted: true, intervalMs: 1000, start },
     {
       runtime,
-      claim: async (fence) => ({
-        fence,
-        snapshot: snapshotOf(kept),
-        save: async (bytes) => {
-          fault?.()
-          expect(isWriting).toBe(false)
-          isWriting = true
-          await new Promise(setImmediate)
-          isWriting = false
-          return kept.push(Buffer.from(bytes).toString())
-        },
-        discard: async () => {},
-      }),
+      claim: async (fence) =>
+        new UnitClaim({
+          fence,
+          snapshot: snapshotOf(kept),
+          save: async (bytes) => {
+            fault?.()
+            expect(isWriting).toBe(false)
+            isWriting = true
+            await new Promise(setImmediate)
+            isWriting = false
+            return kept.push(Buffer.from(bytes).toString())
+          },
+          discard: async () => {},
+        }),
       fence: 1,
       started: (fence) => void owned.push(fence),
       stopped: () => {},

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
 import { wholeCheckpoint } from '../../../src/services/snapshots/changes/checkpoint.js'
+import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { type UnitPorts, UnitSupervisor } from '../../../src/services/units/lifecycle/supervisor.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { RunningUnit, UnitContext, UnitProgram } from '../../../src/services/units/unit.js'
@@ -22,12 +23,13 @@ async function live(start: UnitProgram['start'], given: Partial<UnitPorts> = {})
     { isPersisted: true, intervalMs: 1000, start },
     {
       runtime: node.runtime,
-      claim: async (fence) => ({
-        fence: Math.max(fence, 5),
-        snapshot: undefined,
-        save: (bytes) => disk.save(bytes),
-        discard: fail,
-      }),
+      claim: async (fence) =>
+        new UnitClaim({
+          fence: Math.max(fence, 5),
+          snapshot: undefined,
+          save: (bytes) => disk.save(bytes),
+          discard: fail,
+        }),
       fence: 1,
       started: (fence) => void log.push(`started ${fence}`),
       stopped: (reason) => void log.push(reason),

@@ -124,7 +124,7 @@ export interface SnapshotBackend {
   readonly update?:
     | ((unit: string, meta: SnapshotMeta, update: Update) => Promise<ClaimMeta | undefined>)
     | undefined
-  /** See `UnitClaim`. */
+  /** See `FencedClaim`. */
   readonly barsEarlierReleases?: ((unit: string) => boolean) | undefined
   /** Returns undefined if it is missing or damaged. With `isToClaim`, may reject to prevent a fallback. */
   read(unit: string, meta: SnapshotMeta, isToClaim?: boolean): Promise<Uint8Array | undefined>

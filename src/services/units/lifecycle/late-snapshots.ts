@@ -6,8 +6,8 @@
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
-import { wrapWrites } from '../../snapshots/changes/checkpoint.js'
-import type { Snapshot, SnapshotClaim } from '../../snapshots/snapshot-store.js'
+import type { Snapshot } from '../../snapshots/snapshot-store.js'
+import type { UnitClaim } from '../../snapshots/unit-claim.js'
 
 export interface LateSnapshotPorts {
   /** Whether the member has a snapshot of the unit, newer than `after` if that is given. Never rejects. */
@@ -69,8 +69,8 @@ export class LateSnapshotCheck {
     this.#queries.add(query)
   }
 
-  /** Wraps the claim so that its first write waits for the pending queries. */
-  guard(claim: SnapshotClaim | undefined): SnapshotClaim | undefined {
+  /** Makes the claim's first write wait for the pending queries. */
+  guard(claim: UnitClaim | undefined): UnitClaim | undefined {
     const arrived = this.#duringClaim.splice(0)
     this.#phase = 'over'
     if (claim === undefined) return claim
@@ -78,19 +78,18 @@ export class LateSnapshotCheck {
     this.#phase = 'unsaved'
     for (const member of arrived) this.came(member)
     let isSaved = false
-    const write = async <T>(task: () => Promise<T>): Promise<T> => {
+    return claim.addGuard(async (write) => {
       while (this.isPending) await this.answers()
       this.throwIfFound()
       this.#phase = 'over'
       try {
-        const result = await task()
+        const result = await write()
         isSaved = true
         return result
       } finally {
         if (!isSaved) this.#phase = 'unsaved'
       }
-    }
-    return wrapWrites(claim, write)
+    })
   }
 
   async answers(): Promise<void> {

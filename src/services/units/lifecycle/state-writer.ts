@@ -8,8 +8,9 @@
  */
 import { inCleanContext } from '../../../platform/async-context.js'
 import type { EventLoop } from '../../../time/clock.js'
-import { type Checkpoint, type UnitClaim, wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
+import { type Checkpoint, wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
 import { turnEnds } from '../../snapshots/changes/slices.js'
+import type { UnitClaim } from '../../snapshots/unit-claim.js'
 
 /** A state that is read when its write begins. */
 export interface UnitState {
@@ -104,17 +105,11 @@ export class StateWriter {
   async #saveIfNeeded({ state, isExplicit }: Write): Promise<number | undefined> {
     const { revision } = state
     const isChanged = revision !== this.#savedRevision
-    const claim = this.#claim
-    // In a shared store, the next owner may run a release that reads only full snapshots (P5 in
-    // docs/internals/rules.md).
-    const barsEarlierReleases = claim.barsEarlierReleases?.()
-    const needsFull =
-      barsEarlierReleases !== undefined && (this.stopping?.aborted || claim.hasEarlierReaders?.())
-    if (!isChanged && (this.#hasWritten || !isExplicit) && !(needsFull && barsEarlierReleases))
-      return undefined
-    const takeCheckpoint = () =>
-      needsFull ? { ...state.checkpoint(), change: undefined } : state.checkpoint()
-    const version = await (claim.saveChange?.(takeCheckpoint) ?? claim.save(await takeCheckpoint().bytes()))
+    const requirement = this.#claim.requirement(this.stopping?.aborted === true)
+    if (!isChanged && (this.#hasWritten || !isExplicit) && requirement !== 'rewrite') return undefined
+    const version = await this.#claim.save(() =>
+      requirement === 'none' ? state.checkpoint() : { ...state.checkpoint(), change: undefined },
+    )
     this.#savedRevision = revision
     this.#hasWritten = true
     return isChanged ? version : undefined

@@ -18,7 +18,8 @@ import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import { backoffMs } from '../../../time/delays.js'
 import { withTimeout } from '../../../time/with-timeout.js'
 import { turnEnds } from '../../snapshots/changes/slices.js'
-import type { Snapshot, SnapshotClaim } from '../../snapshots/snapshot-store.js'
+import type { Snapshot } from '../../snapshots/snapshot-store.js'
+import type { UnitClaim } from '../../snapshots/unit-claim.js'
 import { restartFence } from '../allocation/fencing-token.js'
 import { withHeaders } from '../delivery/current-message.js'
 import { inPlaceOf } from '../delivery/in-place.js'
@@ -38,7 +39,7 @@ export interface UnitPorts {
   readonly runtime: ServiceRuntime
   readonly faults?: FaultTracker
   /** Claims the unit's snapshots. Resolves with undefined if the unit is not persisted. */
-  claim(fence: number): Promise<SnapshotClaim | undefined>
+  claim(fence: number): Promise<UnitClaim | undefined>
   /** Other members that have its last snapshot. */
   copies?(): readonly string[] | undefined
   /** Whether the member's disk has a snapshot of the unit, newer than `after` if that is given. */
@@ -410,7 +411,7 @@ export class UnitSupervisor {
   }
 
   /** A failed claim is not announced: its token could fence an owner that has the state. */
-  async #claim(fence: number): Promise<SnapshotClaim | undefined> {
+  async #claim(fence: number): Promise<UnitClaim | undefined> {
     const control = this.#abortController
     const lateSnapshots = new LateSnapshotCheck(this.name, {
       hasSnapshotAt: async (member, after) => (await this.#ports.hasSnapshotAt?.(member, after)) ?? false,

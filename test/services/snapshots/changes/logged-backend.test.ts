@@ -7,6 +7,7 @@ import {
 import { FencedStore } from '../../../../src/services/snapshots/fenced-store.js'
 import type { SnapshotStore } from '../../../../src/services/snapshots/snapshot-store.js'
 import { StoreMonitor } from '../../../../src/services/snapshots/store-monitor.js'
+import { UnitClaim } from '../../../../src/services/snapshots/unit-claim.js'
 import type { Storage } from '../../../../src/services/storage/storage.js'
 import { StateWriter } from '../../../../src/services/units/lifecycle/state-writer.js'
 import { Deferred } from '../../../../src/time/deferred.js'
@@ -200,7 +201,7 @@ test('saves continue while a compaction writes, and a lookup waits for it', asyn
 
 test('a unit without entities survives the loss of its snapshot file', async () => {
   const { platter, store } = await begin()
-  const writer = new StateWriter(await store.claim('job', ownerOf('a')))
+  const writer = new StateWriter(new UnitClaim(await store.claim('job', ownerOf('a'))))
   for (const value of [1, 2, 3]) await writer.saveBytes(Uint8Array.of(value))
   platter.files.set('job', { ...platter.files.get('job')!, stored: [] })
   expect((await store.claim('job', ownerOf('b'))).snapshot?.bytes).toEqual(Uint8Array.of(3))
@@ -208,7 +209,7 @@ test('a unit without entities survives the loss of its snapshot file', async () 
 
 test('it stays readable if the disk is also full', async () => {
   const { platter, store, disk } = await begin()
-  const writer = new StateWriter(await store.claim('job', ownerOf('a')))
+  const writer = new StateWriter(new UnitClaim(await store.claim('job', ownerOf('a'))))
   for (const value of [1, 2, 3]) await writer.saveBytes(Uint8Array.of(value))
   platter.files.set('job', { ...platter.files.get('job')!, stored: [] })
   platter.fails = (kind) => kind === 'file'

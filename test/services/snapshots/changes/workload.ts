@@ -1,7 +1,9 @@
 /** Random changes to a shard, with a plain model of the state that they must produce. */
-import type { UnitClaim } from '../../../../src/services/snapshots/changes/checkpoint.js'
+
 import { atOnce } from '../../../../src/services/snapshots/changes/slices.js'
 import { readTable } from '../../../../src/services/snapshots/format/entity-table.js'
+import type { SnapshotClaim } from '../../../../src/services/snapshots/snapshot-store.js'
+import { UnitClaim } from '../../../../src/services/snapshots/unit-claim.js'
 import { EntityStates } from '../../../../src/services/units/sharding/entity-states.js'
 import { createRandom } from '../../../../src/time/random.js'
 
@@ -42,9 +44,9 @@ export class Workload {
   }
 
   /** Saves each of `count` steps, and resolves with the last version. */
-  async save(claim: UnitClaim, count = 1): Promise<number> {
+  async save(claim: SnapshotClaim, count = 1): Promise<number> {
     this.step()
-    const version = await claim.saveChange!(() => this.states.checkpoint())
+    const version = await new UnitClaim(claim).save(() => this.states.checkpoint())
     return count > 1 ? this.save(claim, count - 1) : version
   }
 

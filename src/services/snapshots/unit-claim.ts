@@ -1,0 +1,63 @@
+/** The one way in which units save. It adapts the claim of any `SnapshotStore`, with or without changes. */
+import type { Checkpoint } from './changes/checkpoint.js'
+import { FencedClaim } from './fenced-store.js'
+import type { Snapshot, SnapshotClaim, SnapshotOwner, SnapshotStore } from './snapshot-store.js'
+
+/** What units need of a `SnapshotStore`. */
+export interface UnitStore extends Pick<SnapshotStore, 'holders'> {
+  claim(unit: string, owner: SnapshotOwner, fence?: number): Promise<UnitClaim>
+}
+
+/** Runs a write to the store. It may delay, refuse or observe that write. */
+export type WriteGuard = (write: () => Promise<number>) => Promise<number>
+
+/** `full`: the next save must be a full snapshot. `rewrite`: it is due even if the state is unchanged. */
+export type SaveRequirement = 'none' | 'full' | 'rewrite'
+
+export class UnitClaim {
+  readonly fence: number
+  readonly snapshot: Snapshot | undefined
+  readonly #claim: SnapshotClaim & Partial<Pick<FencedClaim, 'barsEarlierReleases'>>
+  /** `saveChange` would bypass a `save` that user code has wrapped, so such a claim gets full snapshots. */
+  readonly #changes: FencedClaim | undefined
+  readonly #hasEarlierReaders: () => boolean
+  #guard: WriteGuard = (write) => write()
+
+  /** `hasEarlierReaders` tells whether a member may run a release that reads only full snapshots. */
+  constructor(claim: SnapshotClaim, hasEarlierReaders = () => false) {
+    this.fence = claim.fence
+    this.snapshot = claim.snapshot
+    this.#claim = claim
+    this.#changes = FencedClaim.isUnmodified(claim) ? claim : undefined
+    this.#hasEarlierReaders = hasEarlierReaders
+  }
+
+  /** Runs each later write through `guard`, and then through the guards that were added before. */
+  addGuard(guard: WriteGuard): this {
+    const inner = this.#guard
+    this.#guard = (write) => guard(() => inner(write))
+    return this
+  }
+
+  /**
+   * In a shared store, the next owner may run a release that reads only full snapshots (P5 in
+   * docs/internals/rules.md).
+   */
+  requirement(isStopping: boolean): SaveRequirement {
+    const areBarred = this.#claim.barsEarlierReleases?.()
+    if (areBarred === undefined || !(isStopping || this.#hasEarlierReaders())) return 'none'
+    return areBarred ? 'rewrite' : 'full'
+  }
+
+  /** Resolves and rejects like `SnapshotClaim.save`. */
+  save(take: () => Checkpoint): Promise<number> {
+    const changes = this.#changes
+    return changes ? this.#guard(() => changes.saveChange(take)) : this.#saveInFull(take)
+  }
+
+  /** Safety: encoding takes time, so it precedes the guards, which check the lease. */
+  async #saveInFull(take: () => Checkpoint): Promise<number> {
+    const bytes = await take().bytes()
+    return this.#guard(() => this.#claim.save(bytes))
+  }
+}
