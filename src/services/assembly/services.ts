@@ -23,7 +23,7 @@ import { closingCompaction } from '../snapshots/changes/closing-compaction.js'
 import { LoggedBackend } from '../snapshots/changes/logged-backend.js'
 import { MemberSupport } from '../snapshots/changes/member-support.js'
 import { watchedBackend } from '../snapshots/disk/watched-backend.js'
-import type { LocalBackend } from '../snapshots/model/backend.js'
+import type { FileStore } from '../snapshots/model/backend.js'
 import {
   type ReplicatedStore,
   replicatedSnapshots,
@@ -46,7 +46,7 @@ export interface ServiceDisk {
   /** The caller closes it, after the services. */
   readonly storage: Storage
   /** Called only if the node keeps snapshots on its disk. */
-  openSnapshots(onFault: OnFault): LocalBackend
+  openSnapshots(onFault: OnFault): FileStore
 }
 
 export interface ServiceResources {

@@ -6,7 +6,7 @@ import { SkeinError } from '../../../src/errors.js'
 import { bytesFor, type Payload, text } from '../../../src/messaging/bytes.js'
 import type {
   ClaimMeta,
-  LocalBackend,
+  LoggedDisk,
   SnapshotMeta,
   UnitRecord,
 } from '../../../src/services/snapshots/model/backend.js'
@@ -31,7 +31,8 @@ export const markOf = (nodeId: string, fence = 1, version = 1): SnapshotMeta => 
   savedAtMs: 5,
 })
 
-export class MemoryBackend implements LocalBackend {
+export class MemoryBackend implements LoggedDisk {
+  readonly isHung = false
   fault: string | undefined
   readonly records = new Map<string, UnitRecord>()
 
@@ -67,6 +68,19 @@ export class MemoryBackend implements LocalBackend {
 
   async units() {
     return [...this.records.keys()]
+  }
+
+  async knownAmong(units: readonly string[]): Promise<readonly string[]> {
+    return units
+  }
+
+  /** Asks for the full state. */
+  async append() {
+    return { has: 0 }
+  }
+
+  async recordSince() {
+    return undefined
   }
 
   async prepare() {}
@@ -158,7 +172,7 @@ export class LinkedNode extends ScriptedNode {
 interface LinkOptions extends Partial<Pick<ReplicatedOptions, 'copies' | 'acceptOlder' | 'authority'>> {
   readonly downing?: Partial<DowningStrategy>
   /** Replaces the disks of these members. */
-  readonly disks?: Readonly<Record<string, LocalBackend>>
+  readonly disks?: Readonly<Record<string, LoggedDisk>>
 }
 
 /** Unless `downing` says otherwise there is no quorum. */

@@ -12,7 +12,7 @@ import { applyChanges } from '../../../services/snapshots/format/change.js'
 import { RecordReader } from '../../../services/snapshots/format/change-record.js'
 import type {
   ClaimMeta,
-  LocalBackend,
+  FileStore,
   SnapshotMeta,
   UnitRecord,
 } from '../../../services/snapshots/model/backend.js'
@@ -67,7 +67,8 @@ export class SimulatedDisk {
 }
 
 /** One process's handle to a disk. It orders snapshots with the production code. */
-export class OpenDisk implements LocalBackend, Storage {
+export class OpenDisk implements FileStore, Storage {
+  readonly isHung = false
   readonly dataDir = 'simulated'
   /** Why the last write failed, if it did. */
   fault: string | undefined
@@ -111,6 +112,15 @@ export class OpenDisk implements LocalBackend, Storage {
   async units(): Promise<readonly string[]> {
     return [...this.disk.snapshots.keys()]
   }
+
+  async knownAmong(units: readonly string[]): Promise<readonly string[]> {
+    return units
+  }
+
+  async prepare(): Promise<void> {}
+
+  /** A write is visible only once it is durable. */
+  async syncFiles(): Promise<void> {}
 
   look(unit: string): Promise<UnitRecord> {
     return this.unitQueue.take(unit, async () =>

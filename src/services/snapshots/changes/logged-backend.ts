@@ -11,7 +11,14 @@ import type { Storage } from '../../storage/storage.js'
 import { applyChanges, isReplacement } from '../format/change.js'
 import { type ChangeRecord, encodeRecord } from '../format/change-record.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { Appended, ClaimMeta, LocalBackend, SnapshotMeta, UnitRecord } from '../model/backend.js'
+import type {
+  Appended,
+  ClaimMeta,
+  FileStore,
+  LoggedDisk,
+  SnapshotMeta,
+  UnitRecord,
+} from '../model/backend.js'
 import { compareClaims, forbids, isDiscarded, latestAfter, newestFirst } from '../model/order.js'
 import { UnitQueue } from '../unit-queue.js'
 import {
@@ -30,7 +37,7 @@ import { SuspectUnits } from './suspect-units.js'
 
 export interface LoggedParts {
   /** Holds the claims and the full snapshots. */
-  readonly files: LocalBackend
+  readonly files: FileStore
   readonly storage: Storage
   readonly clock: ShellClock
   readonly onFault: OnFault
@@ -52,9 +59,9 @@ interface Tail {
   bytes: number
 }
 
-export class LoggedBackend implements LocalBackend {
+export class LoggedBackend implements LoggedDisk {
   readonly #parts: LoggedParts
-  readonly #files: LocalBackend
+  readonly #files: FileStore
   readonly #log: ChangeLog
   readonly #suspects: SuspectUnits
   /** Safety: it orders a unit's appends and claims. Reads and compactions do their long work outside it. */
@@ -89,7 +96,7 @@ export class LoggedBackend implements LocalBackend {
   }
 
   get isHung(): boolean {
-    return this.#files.isHung === true
+    return this.#files.isHung
   }
 
   /** Safety: await it before any other call. */
@@ -100,7 +107,7 @@ export class LoggedBackend implements LocalBackend {
   }
 
   async prepare(): Promise<void> {
-    await this.#files.prepare?.()
+    await this.#files.prepare()
   }
 
   units(): Promise<readonly string[]> {
@@ -108,7 +115,7 @@ export class LoggedBackend implements LocalBackend {
   }
 
   async knownAmong(units: readonly string[]): Promise<readonly string[]> {
-    return this.#files.knownAmong?.(units) ?? units
+    return this.#files.knownAmong(units)
   }
 
   async look(unit: string): Promise<UnitRecord> {
@@ -238,7 +245,7 @@ export class LoggedBackend implements LocalBackend {
     const { claim, chains } = await this.#deriveLayout(unit)
     const [chain] = chains
     if (chain === undefined) return undefined
-    await this.#files.syncFiles?.(unit)
+    await this.#files.syncFiles(unit)
     const bytes = chain.links.reduce((sum, link) => sum + link.bytes, 0)
     const tail = { claim, root: chain.root, version: headOf(chain), bytes }
     this.#tails.set(unit, tail)
@@ -384,7 +391,7 @@ export class LoggedBackend implements LocalBackend {
       this.#garbage.delete(unit)
       try {
         // Safety: the file that replaces these records must survive a power loss.
-        await this.#files.syncFiles?.(unit)
+        await this.#files.syncFiles(unit)
         await this.#log.delete(links)
       } catch (error) {
         this.#garbage.set(unit, links.concat(this.#garbage.get(unit) ?? []))

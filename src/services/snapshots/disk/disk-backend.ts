@@ -20,7 +20,7 @@ import {
 import { bareMeta } from '../format/metadata.js'
 import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { ClaimMeta, LocalBackend, SnapshotMeta, SnapshotPosition, UnitRecord } from '../model/backend.js'
+import type { ClaimMeta, FileStore, SnapshotMeta, SnapshotPosition, UnitRecord } from '../model/backend.js'
 import {
   forbids,
   isDiscarded,
@@ -32,11 +32,12 @@ import {
 import { UnitQueue } from '../unit-queue.js'
 
 /** The backend in a node's `dataDir`. */
-export function diskBackendIn(dataDir: string, onFault: OnFault): LocalBackend {
+export function diskBackendIn(dataDir: string, onFault: OnFault): FileStore {
   return new DiskBackend(join(dataDir, 'snapshots'), onFault)
 }
 
-export class DiskBackend implements LocalBackend {
+export class DiskBackend implements FileStore {
+  readonly isHung = false
   readonly #folder: string
   readonly #onFault: OnFault
   readonly #writes: WriteMonitor

@@ -1,5 +1,5 @@
 /** A member's snapshot disk in memory, for nodes in virtual time. It follows the rules of `DiskBackend`. */
-import type { ClaimMeta, LocalBackend, SnapshotMeta, UnitRecord } from '../model/backend.js'
+import type { ClaimMeta, FileStore, SnapshotMeta, UnitRecord } from '../model/backend.js'
 import {
   forbids,
   isDiscarded,
@@ -26,7 +26,8 @@ export interface DiskAccess {
   write(): Promise<void>
 }
 
-export class MemoryBackend implements LocalBackend {
+export class MemoryBackend implements FileStore {
+  readonly isHung = false
   readonly #contents: MemorySnapshots
   readonly #access: DiskAccess
   readonly #queue = new UnitQueue()
@@ -44,6 +45,15 @@ export class MemoryBackend implements LocalBackend {
     await this.#access.read()
     return [...this.#contents].flatMap(([unit, { stored }]) => (stored.length > 0 ? unit : []))
   }
+
+  async knownAmong(units: readonly string[]): Promise<readonly string[]> {
+    return units
+  }
+
+  async prepare(): Promise<void> {}
+
+  /** A write is visible only once it is durable. */
+  async syncFiles(): Promise<void> {}
 
   look(unit: string): Promise<UnitRecord> {
     return this.#queue.take(unit, async () => {

@@ -3,13 +3,13 @@
  * `prepare` is not watched.
  */
 import type { DiskWatchdog } from '../../storage/disk-watchdog.js'
-import type { LocalBackend } from '../model/backend.js'
+import type { FileStore } from '../model/backend.js'
 
 const READ = { isWrite: false }
 const LONG_READ = { isWrite: false, isLong: true }
 const WRITE = { isWrite: true }
 
-export function watchedBackend(disk: LocalBackend, watchdog: DiskWatchdog): LocalBackend {
+export function watchedBackend(disk: FileStore, watchdog: DiskWatchdog): FileStore {
   return {
     get fault() {
       return watchdog.fault ?? disk.fault
@@ -17,10 +17,9 @@ export function watchedBackend(disk: LocalBackend, watchdog: DiskWatchdog): Loca
     get isHung() {
       return watchdog.fault !== undefined
     },
-    prepare: async () => disk.prepare?.(),
+    prepare: () => disk.prepare(),
     units: () => watchdog.run(LONG_READ, () => disk.units()),
-    knownAmong: (units) =>
-      watchdog.run(READ, async () => disk.knownAmong?.(units) ?? units).catch(() => units),
+    knownAmong: (units) => watchdog.run(READ, () => disk.knownAmong(units)).catch(() => units),
     look: (unit) => watchdog.run(READ, () => disk.look(unit)),
     read: (unit, mark) => watchdog.run(LONG_READ, () => disk.read(unit, mark)),
     claim: (unit, claim) => watchdog.run(WRITE, () => disk.claim(unit, claim)),
@@ -29,7 +28,7 @@ export function watchedBackend(disk: LocalBackend, watchdog: DiskWatchdog): Loca
       watchdog.run({ ...WRITE, bytes: bytes.length }, () => disk.write(unit, mark, bytes, header)),
     add: (unit, mark, bytes) =>
       watchdog.run({ ...WRITE, bytes: bytes.length }, () => disk.add(unit, mark, bytes)),
-    syncFiles: (unit) => watchdog.run(READ, async () => disk.syncFiles?.(unit)),
+    syncFiles: (unit) => watchdog.run(READ, () => disk.syncFiles(unit)),
     close: () => watchdog.close(disk.close()),
   }
 }

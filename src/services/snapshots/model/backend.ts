@@ -135,12 +135,12 @@ export interface SnapshotBackend {
 
 export type Takeover = Pick<SnapshotBackend, 'look' | 'claim'>
 
-/** A member's own disk, which also holds replicas for other members. */
-export interface LocalBackend extends SnapshotBackend {
+/** What the layers of a member's own disk have in common. That disk also holds replicas for other members. */
+interface LocalDisk extends Pick<SnapshotBackend, 'look' | 'claim' | 'read' | 'discard' | 'close'> {
   /** Why the last write failed, if it did. */
   readonly fault: string | undefined
-  /** True while the disk does not answer. All calls then fail at once. */
-  readonly isHung?: boolean
+  /** True while a watchdog finds that the disk does not answer. All calls then fail at once. */
+  readonly isHung: boolean
   /**
    * With `header`, the caller may change `bytes` before the write has ended. The header has the checksum of
    * the original, so the file is then damaged instead of wrong.
@@ -151,18 +151,26 @@ export interface LocalBackend extends SnapshotBackend {
     bytes: Uint8Array,
     header?: Uint8Array,
   ): Promise<ClaimMeta | undefined>
-  /** Stores a change record. A disk without it accepts only full snapshots. */
-  append?(record: Uint8Array): Promise<Appended>
-  /** A change record from the version `base` of the same claim to `meta`, if the log has all of it. */
-  recordSince?(unit: string, meta: SnapshotMeta, base: number): Promise<Uint8Array | undefined>
-  /** Makes all that `look` has found durable. An interrupted write can leave a file whose name is not. */
-  syncFiles?(unit: string): Promise<void>
   /** Initialises early, to speed up the first claim. Never rejects. */
-  prepare?(): Promise<void>
+  prepare(): Promise<void>
   /** The units that have a snapshot here. */
   units(): Promise<readonly string[]>
   /** Omits units that surely have no claim or snapshot here. Cheaper than `look`, and never rejects. */
-  knownAmong?(units: readonly string[]): Promise<readonly string[]>
+  knownAmong(units: readonly string[]): Promise<readonly string[]>
   /** Stores a replica of an existing snapshot, even if the unit has a later claim. */
   add(unit: string, meta: SnapshotMeta, bytes: Uint8Array): Promise<void>
+}
+
+/** The claims and full snapshots on a member's disk. */
+export interface FileStore extends LocalDisk {
+  /** Makes all that `look` has found durable. An interrupted write can leave a file whose name is not. */
+  syncFiles(unit: string): Promise<void>
+}
+
+/** A `FileStore` and its change log, as replication sees them. */
+export interface LoggedDisk extends LocalDisk {
+  /** Stores a change record. */
+  append(record: Uint8Array): Promise<Appended>
+  /** A change record from the version `base` of the same claim to `meta`, if the log has all of it. */
+  recordSince(unit: string, meta: SnapshotMeta, base: number): Promise<Uint8Array | undefined>
 }

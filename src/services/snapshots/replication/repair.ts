@@ -11,7 +11,7 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { backoffMs, sleep } from '../../../time/delays.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { LocalBackend, SnapshotMeta } from '../model/backend.js'
+import type { LoggedDisk, SnapshotMeta } from '../model/backend.js'
 import { compareClaims, newestFirst } from '../model/order.js'
 import { type HolderIndex, isLastFound } from './holder-index.js'
 import { copiesMissing, inOrder } from './placement.js'
@@ -47,7 +47,7 @@ interface Compared extends MemberSnapshots {
 }
 
 export interface RepairParts {
-  readonly disk: LocalBackend
+  readonly disk: LoggedDisk
   readonly replicated: ReplicatedBackend
   readonly peers: ReplicaClient
   readonly holders: HolderIndex
@@ -107,8 +107,8 @@ export class ReplicaRepair {
     this.unreplicated = new Set(await disk.units().catch(() => this.#heldAlone()))
     while (!(await this.#runRound(true))) {
       // Liveness: a hung disk cannot be read. The other holders restore the copies after this node has left.
-      if (disk.isHung === true) this.unreplicated = new Set(this.#heldAlone())
-      if (this.#isClosed || signal?.aborted || disk.isHung === true) return
+      if (disk.isHung) this.unreplicated = new Set(this.#heldAlone())
+      if (this.#isClosed || signal?.aborted || disk.isHung) return
       await sleep(runtime.clock, SNAPSHOT_LIMITS.handOverAgainMs)
     }
     this.unreplicated.clear()
@@ -353,7 +353,7 @@ export class ReplicaRepair {
   async #catchUp(unit: string, meta: SnapshotMeta, { member, theirs }: Compared): Promise<boolean> {
     const { disk, peers } = this.#parts
     if (theirs === undefined || compareClaims(theirs, meta) !== 0) return false
-    const record = await disk.recordSince?.(unit, meta, theirs.version)
+    const record = await disk.recordSince(unit, meta, theirs.version)
     const answer = record && (await peers.append(member, record))
     return answer !== undefined && answer.has === undefined && answer.later === undefined
   }

@@ -13,7 +13,7 @@ import { decodeBatch } from '../format/change-record.js'
 import { bareMeta, isClaim, isSnapshotMeta } from '../format/metadata.js'
 import { readHeader, readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { Appended, ClaimMeta, LocalBackend, SnapshotBackend, SnapshotMeta } from '../model/backend.js'
+import type { Appended, ClaimMeta, LoggedDisk, SnapshotBackend, SnapshotMeta } from '../model/backend.js'
 import { type AffiliationOf, foreignOwnersIn } from '../model/foreign-snapshots.js'
 import { isDiscarded } from '../model/order.js'
 import type { HolderIndex } from './holder-index.js'
@@ -118,7 +118,7 @@ export const decodeReply = parse
 export const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 
 interface ServerParts {
-  readonly backend: LocalBackend
+  readonly backend: LoggedDisk
   readonly holders: HolderIndex
   readonly authority: Authority
   readonly affiliationOf: AffiliationOf
@@ -182,10 +182,10 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
   })
 }
 
-function appendAll(disk: LocalBackend, batch: Uint8Array): Promise<readonly (Appended | undefined)[]> {
+function appendAll(disk: LoggedDisk, batch: Uint8Array): Promise<readonly (Appended | undefined)[]> {
   const records = decodeBatch(batch)
   if (records === undefined) throw new Error('the changes arrived damaged')
-  return Promise.all(records.map((record) => disk.append?.(record).catch(ignoreStorageError) ?? { has: 0 }))
+  return Promise.all(records.map((record) => disk.append(record).catch(ignoreStorageError)))
 }
 
 /** Serves the index on a member that stores no snapshots, but still counts towards the quorum. */
@@ -239,10 +239,10 @@ async function answer(
 
 /** What this disk has of each unit. */
 export async function summarizeDisk(
-  disk: LocalBackend,
+  disk: LoggedDisk,
   units: readonly string[],
 ): Promise<readonly UnitSummary[]> {
-  const known = new Set((await disk.knownAmong?.(units)) ?? units)
+  const known = new Set(await disk.knownAmong(units))
   const summarize = async (unit: string): Promise<UnitSummary> => {
     const record = await disk.look(unit).catch(() => undefined)
     return { claim: record?.claim, mayHold: record?.snapshots.length !== 0 }

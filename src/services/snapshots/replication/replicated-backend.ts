@@ -16,7 +16,7 @@ import { isClaim, readRecord } from '../format/metadata.js'
 import type {
   Branch,
   ClaimMeta,
-  LocalBackend,
+  LoggedDisk,
   Origin,
   SnapshotBackend,
   SnapshotMeta,
@@ -43,7 +43,7 @@ import { type Disks, type Transfers, UpdateSender } from './update-sender.js'
 import { namesOf, type Scope, type Witnesses, witnessReportOf } from './witnesses.js'
 
 export interface ReplicatedParts {
-  readonly local: LocalBackend
+  readonly local: LoggedDisk
   readonly peers: ReplicaClient
   readonly holders: HolderIndex
   readonly witnesses: Witnesses
@@ -322,9 +322,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     }
     const disks: Disks = {
       append: (member, record) =>
-        member === self
-          ? (local.append?.(record).catch(ownFailed) ?? Promise.resolve({ has: 0 }))
-          : peers.append(member, record),
+        member === self ? local.append(record).catch(ownFailed) : peers.append(member, record),
       write: (member, [header, bytes]) =>
         member === self
           ? local.write(unit, meta, bytes, header).then((later) => ({ later }), ownFailed)

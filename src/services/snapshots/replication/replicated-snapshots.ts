@@ -9,7 +9,7 @@ import type { SyncedDirectory } from '../../directory/directory.js'
 import type { Storage } from '../../storage/storage.js'
 import { FencedStore, type OnMissing } from '../fenced-store.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { LocalBackend, SnapshotMeta, SnapshotPosition } from '../model/backend.js'
+import type { LoggedDisk, SnapshotMeta, SnapshotPosition } from '../model/backend.js'
 import type { AffiliationOf } from '../model/foreign-snapshots.js'
 import type { SnapshotStore } from '../snapshot-store.js'
 import { AvoidedDisks } from './avoided-disks.js'
@@ -38,7 +38,7 @@ export interface ReplicatedStore extends SnapshotStore {
 }
 
 export interface ReplicatedOptions {
-  readonly disk: LocalBackend
+  readonly disk: LoggedDisk
   /** The key-value store in the same `dataDir`. */
   readonly storage: Storage
   /** Defines the quorum. */
@@ -56,7 +56,7 @@ export function replicatedSnapshots(
   { disk, storage, downing, acceptOlder, authority, copies = SNAPSHOT_LIMITS.copies }: ReplicatedOptions,
 ): ReplicatedStore {
   const { cluster, publish } = runtime
-  cluster.once('listening', () => void disk.prepare?.())
+  cluster.once('listening', () => void disk.prepare())
   const peers = new ReplicaClient(runtime)
   const holders = holdersIn(runtime, directory, authority)
   const summarize = async (units: readonly string[]) => {
