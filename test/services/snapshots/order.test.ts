@@ -1,8 +1,8 @@
 /** The pure rules for retention, holders and replica counts. */
 import { expect, test } from 'vitest'
-import type { SnapshotMeta } from '../../../src/services/snapshots/model/backend.js'
+import type { Holding, SnapshotMeta } from '../../../src/services/snapshots/model/backend.js'
 import { obsoleteSnapshots } from '../../../src/services/snapshots/model/order.js'
-import { type Holding, isLastFound } from '../../../src/services/snapshots/replication/holder-index.js'
+import { isLastFound } from '../../../src/services/snapshots/model/restore-choice.js'
 import { copiesMissing, inOrder } from '../../../src/services/snapshots/replication/placement.js'
 import { owner } from './store-contract.js'
 

@@ -31,6 +31,12 @@ export interface HistoryPosition extends SnapshotPosition {
   readonly history?: string | undefined
 }
 
+/** An entry in the index of holders. */
+export interface Holding extends HistoryPosition {
+  /** The nodeIds of the holders. */
+  readonly at: readonly string[]
+}
+
 /** A snapshot from which an owner in another cluster has continued. */
 export interface Origin {
   readonly fence: number

@@ -16,7 +16,7 @@ import type { Directory, DirectoryRecord, SyncedDirectory } from '../../director
 import { UNIT } from '../../directory/known-node.js'
 import { isPosition } from '../format/metadata.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { HistoryPosition, SnapshotMeta, SnapshotPosition } from '../model/backend.js'
+import type { HistoryPosition, Holding, SnapshotMeta, SnapshotPosition } from '../model/backend.js'
 import { isOfOtherHistory } from '../model/branches.js'
 import type { AffiliationOf } from '../model/foreign-snapshots.js'
 import { compareClaims, isDiscarded, newestFirst } from '../model/order.js'
@@ -32,11 +32,6 @@ const VERSION_LEAD = 64
 
 /** A snapshot or a tombstone. */
 export type Indexed = HistoryPosition & Pick<SnapshotMeta, 'discarded' | 'branch'>
-
-export interface Holding extends HistoryPosition {
-  /** The nodeIds of the holders. */
-  readonly at: readonly string[]
-}
 
 export class HolderIndex {
   readonly #directory: SyncedDirectory
@@ -306,19 +301,4 @@ function isHolding(value: unknown): value is Holding {
   if (!isPosition(value)) return false
   const { at } = value as Partial<Holding>
   return Array.isArray(at) && at.every((one) => typeof one === 'string')
-}
-
-/** Whether the latest snapshot was found. `found` has the newest snapshot of each member that answered. */
-export function isLastFound(
-  holding: Holding | undefined,
-  found: Iterable<readonly [nodeId: string, newest: SnapshotPosition | undefined]>,
-): boolean {
-  if (holding === undefined) return true
-  for (const [nodeId, newest] of found) {
-    if (newest === undefined) continue
-    // A later owner has saved, so the entry is outdated.
-    if (compareClaims(newest, holding) > 0) return true
-    if (holding.at.includes(nodeId) && newestFirst(newest, holding) <= 0) return true
-  }
-  return false
 }

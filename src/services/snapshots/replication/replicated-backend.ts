@@ -25,17 +25,17 @@ import type {
   UnitRecord,
   Update,
 } from '../model/backend.js'
-import { branchAfter, forksAfter, losingSnapshots, mergeInHistory } from '../model/branches.js'
+import { branchAfter } from '../model/branches.js'
+import { type AffiliationOf, foreignOwnersIn, originsAfter } from '../model/foreign-snapshots.js'
+import { compareClaims, mergeRecords, newestFirst } from '../model/order.js'
 import {
-  type AffiliationOf,
-  beganWithout,
-  foreignOwnersIn,
-  originsAfter,
-  ownFirst,
-} from '../model/foreign-snapshots.js'
-import { compareClaims, isDiscarded, mergeRecords, newestFirst } from '../model/order.js'
+  chooseRestore,
+  type DiskFinding,
+  type IndexFinding,
+  type RestoreChoice,
+} from '../model/restore-choice.js'
 import type { AvoidedDisks } from './avoided-disks.js'
-import { type HolderIndex, type Holding, type Indexed, isLastFound } from './holder-index.js'
+import type { HolderIndex, Indexed } from './holder-index.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { Verdict } from './replica-server.js'
 import { writeReplicas } from './replica-writes.js'
@@ -67,9 +67,8 @@ export interface CopyCounts {
   readonly uncopied: number
 }
 
-interface MergedRecord extends UnitRecord {
-  /** The members whose `incomplete` version may build on the first snapshot. */
-  readonly needingBase: readonly Member[]
+interface MemberDisk extends DiskFinding {
+  readonly member: Member
 }
 
 export class ReplicatedBackend implements SnapshotBackend {
@@ -127,7 +126,7 @@ export class ReplicatedBackend implements SnapshotBackend {
     const { peers, witnesses } = this.#parts
     if (isToClaim) return this.#lookToClaim(unit)
     const relayed = witnesses.usesRelay ? await this.lookAsOwner(unit) : undefined
-    return relayed ?? this.#mergeAnswers(unit, await peers.askAll({ type: 'look', unit }))
+    return relayed ?? (await this.#choose(unit, await peers.askAll({ type: 'look', unit }))).record
   }
 
   /**
@@ -135,23 +134,24 @@ export class ReplicatedBackend implements SnapshotBackend {
    */
   async #lookToClaim(unit: string, scope?: Scope): Promise<UnitRecord> {
     const { local, peers, witnesses, self } = this.#parts
-    const record = await this.#mergeAnswers(unit, await witnesses.readQuorum(unit, scope))
-    const [base] = record.snapshots
-    const bytes = base && record.needingBase.length > 0 && (await this.read(unit, base))
-    if (!base || !bytes) return record
-    const copyTo = (member: Member) =>
+    const choice = await this.#choose(unit, await witnesses.readQuorum(unit, scope))
+    if (choice.action !== 'repair') return choice.record
+    const { base, disks, record } = choice
+    const bytes = await this.read(unit, base)
+    if (bytes === undefined) return record
+    const copyTo = ({ member }: MemberDisk) =>
       member.uid === self().uid
         ? orStorageError(local.add(unit, base, bytes))
         : peers.copyTo({ member, canRepair: true }, unit, base, bytes)
-    await Promise.all(record.needingBase.map(copyTo))
-    return this.#mergeAnswers(unit, await witnesses.readQuorum(unit, scope))
+    await Promise.all(disks.map(copyTo))
+    return (await this.#choose(unit, await witnesses.readQuorum(unit, scope))).record
   }
 
   /** The record that a new owner would find, or undefined if too few members answer. */
   async lookAsOwner(unit: string): Promise<UnitRecord | undefined> {
     const read = async (scope?: Scope) => {
       const answers = await this.#parts.witnesses.tryReadQuorum(unit, scope)
-      return answers && this.#mergeAnswers(unit, answers)
+      return answers && (await this.#choose(unit, answers)).record
     }
     const scope: Scope = { including: [] }
     const record = await read(scope)
@@ -194,91 +194,41 @@ export class ReplicatedBackend implements SnapshotBackend {
     return wasHolder && affiliationOf(owner.uid) === 'stranger'
   }
 
-  /** `holding` names the holders that a new owner needs. The other `entries` add claims and tombstones. */
-  #indexEntriesOf(unit: string, answers: readonly Answer[]) {
+  #indexFinding(unit: string, answers: readonly Answer[]): IndexFinding {
     const { holders } = this.#parts
     const reports = answers.map(witnessReportOf)
     const ownClusterEntries = [holders.own(unit), ...reports.map(({ ownHolders }) => ownHolders)]
-    const [foreign, tombstone] = [holders.foreign(unit), holders.tombstoneOf(unit)]
-    const replaced = holders.replaced(
-      unit,
-      reports.map(({ preferred }) => preferred),
-    )
-    // If this history has saved the unit, the new owner needs its holders, and not those of the loser (A8).
-    const winning = replaced?.at.length ? replaced : undefined
-    const holding = replaced ?? holders.awaited(unit, ownClusterEntries)
-    const entries = [tombstone && { ...tombstone, at: [] }, foreign, replaced].flatMap((entry) => entry ?? [])
-    return { ownClusterEntries, foreign, winning, holding, entries }
+    const preferred = reports.map((report) => report.preferred)
+    const [awaited, replaced] = [holders.awaited(unit, ownClusterEntries), holders.replaced(unit, preferred)]
+    return {
+      awaited,
+      replaced,
+      isOfOwnCluster: ownClusterEntries.some((entry) => entry && entry === (replaced ?? awaited)),
+      foreign: holders.foreign(unit),
+      tombstone: holders.tombstoneOf(unit),
+    }
   }
 
-  /**
-   * Merges the answers with the local disk, ranks the snapshots, and sets `missing` if the indexed one is not
-   * among them.
-   */
-  async #mergeAnswers(unit: string, answers: readonly Answer[]): Promise<MergedRecord> {
+  /** Gathers the evidence for `chooseRestore`: the members' answers, the local disk and the index. */
+  async #choose(unit: string, answers: readonly Answer[]): Promise<RestoreChoice<MemberDisk>> {
     const { local, witnesses, self, affiliationOf } = this.#parts
     const own = await orStorageError(local.look(unit))
-    const records = answers.flatMap((one) => {
-      const record = readRecord(one.answer)
-      return record === undefined
-        ? []
-        : [{ member: one.member, names: namesOf(one), record, strangers: witnessReportOf(one).strangers }]
-    })
+    const disks = answers.flatMap(diskIn)
     const names = namesOf({ member: self(), answer: await witnesses.witnessReport(unit) })
     if (!(own instanceof SkeinError))
-      records.push({ member: self(), names, record: own, strangers: foreignOwnersIn(own, affiliationOf) })
-    const history = this.#parts.history?.()
-    const { ownClusterEntries, foreign, winning, holding, entries } = this.#indexEntriesOf(unit, answers)
-    const all = [...records.map(({ record }) => record), ...entries.map(recordOfEntry)]
-    const { claim, snapshots, overruled } = mergeInHistory(all, history, holding)
-    const losers = losingSnapshots(snapshots, history)
-    const ranked = losers
-      ? [...snapshots.filter((meta) => !losers.includes(meta)), ...losers]
-      : ownFirst(snapshots, records, affiliationOf)
-    const [first] = ranked
-    const isEntryOverruled = winning && foreign && first && compareClaims(foreign, first) > 0
-    const damaged = records.filter(
-      ({ record: { incomplete } }) => incomplete && first && newestFirst(incomplete, first) < 0,
-    )
-    const needingBase = damaged.flatMap(({ member, record }) => (mayBuildOn(record, first!) ? member : []))
-    const merged = {
-      claim,
-      snapshots: ranked,
-      needingBase,
-      overruled: isEntryOverruled ? foreign : overruled,
-    }
+      disks.push({ member: self(), names, record: own, strangers: foreignOwnersIn(own, affiliationOf) })
     const members = answers.map(({ member }) => member)
-    for (const meta of ranked) this.#foundAmong.set(meta, members)
-    // Safety: without an index entry, the latest snapshot may be on the unreadable local disk. A quorum of
-    // other voters may skip that disk, as it would for any other owner.
-    const hasQuorumWithoutSelf = () => witnesses.usesRelay || witnesses.areVoterQuorum(members) === true
-    if (own instanceof SkeinError && holding === undefined && !hasQuorumWithoutSelf()) throw own
-    // The entry belongs to a losing history, so the new owner does not wait for its holders (A8).
-    if (holding !== undefined && losers?.some((meta) => compareClaims(meta, holding) === 0)) return merged
-    // A demoted snapshot of another cluster is no evidence of a later owner.
-    const isOwnHolding =
-      holding !== undefined &&
-      (ownClusterEntries.includes(holding) || affiliationOf(holding.owner.uid) === 'member')
-    const withMergedMeta = (meta: SnapshotMeta) =>
-      snapshots.find((one) => newestFirst(one, meta) === 0) ?? meta
-    // Safety: an entry does not follow each save, so only a holder knows whether a fork has missed some.
-    const countsAsFound = (meta: SnapshotMeta, name: string) =>
-      winning
-        ? meta.branch?.history === history ||
-          (winning.at.includes(name) && first && forksAfter(first, winning, history))
-        : !isOwnHolding ||
-          (compareClaims(meta, first ?? meta) <= 0 &&
-            !beganWithout(withMergedMeta(meta), holding, affiliationOf))
-    // Safety: a holder that is away may have the version that is damaged on another.
-    const haveAllAnswered = holding?.at.every((nodeId) => records.some(({ names }) => names.includes(nodeId)))
-    const trusted = haveAllAnswered
-      ? records
-      : records.filter((one) => !damaged.includes(one) && !one.record.isSuspect)
-    const found = trusted.flatMap(({ names, record }) =>
-      names.map((name) => [name, record.snapshots.find((meta) => countsAsFound(meta, name))] as const),
-    )
-    const isHoldingDiscarded = holding !== undefined && isDiscarded(holding, merged.claim?.discarded)
-    return isHoldingDiscarded || isLastFound(holding, found) ? merged : { ...merged, missing: holding }
+    const choice = chooseRestore({
+      disks,
+      index: this.#indexFinding(unit, answers),
+      // A quorum of other voters may skip the local disk, as it would for any other owner.
+      lacksOwnDisk: own instanceof SkeinError && !witnesses.usesRelay && !witnesses.areVoterQuorum(members),
+      history: this.#parts.history?.(),
+      affiliationOf,
+    })
+    for (const meta of choice.record.snapshots) this.#foundAmong.set(meta, members)
+    if (choice.reason === 'ownDiskUnreadable') throw own
+    return choice
   }
 
   async claim(unit: string, claim: ClaimMeta, isCounted = false, scope?: Scope): Promise<ClaimMeta> {
@@ -423,16 +373,10 @@ function continuesFrom(meta: SnapshotMeta, earlier: SnapshotPosition): boolean {
   return order === 0 ? meta.version > earlier.version : order > 0 && meta.from >= earlier.version
 }
 
-/** Whether a copy of `base` may make this disk's incomplete version readable. */
-function mayBuildOn({ incomplete, snapshots: [newest] }: UnitRecord, base: SnapshotMeta): boolean {
-  const lacksBase = newest === undefined || newestFirst(base, newest) < 0
-  return lacksBase && incomplete !== undefined && compareClaims(incomplete, base) === 0
-}
-
-/** The claim that an index entry implies, so that the next claim gets a higher token. */
-function recordOfEntry({ at, ...place }: Holding): UnitRecord {
-  const discarded = at.length === 0 ? place : undefined
-  return { claim: { fence: place.fence, owner: place.owner, from: 0, discarded }, snapshots: [] }
+function diskIn(one: Answer): MemberDisk | readonly [] {
+  const record = readRecord(one.answer)
+  if (record === undefined) return []
+  return { member: one.member, names: namesOf(one), record, strangers: witnessReportOf(one).strangers }
 }
 
 function later(a: ClaimMeta, b: ClaimMeta): ClaimMeta {
