@@ -98,7 +98,7 @@ function judge(
     return { action: 'restore', reason: 'entryLost' }
   if (isDiscarded(holding, claim?.discarded)) return { action: 'restore', reason: 'discarded' }
   const counts = countsAsFound(evidence, holding, snapshots)
-  const found = trustedDisks(evidence.disks, holding, snapshots[0]).flatMap(({ names, record }) =>
+  const found = trustedDisks(evidence, holding, snapshots[0]).flatMap(({ names, record }) =>
     names.map((name) => [name, record.snapshots.find((meta) => counts(meta, name))] as const),
   )
   return isLastFound(holding, found)
@@ -108,12 +108,18 @@ function judge(
 
 /** Safety: a holder that is away may have the version that is damaged on another. */
 function trustedDisks(
-  disks: readonly DiskFinding[],
-  { at }: Holding,
+  { disks, history }: Evidence,
+  holding: Holding,
   first: SnapshotMeta | undefined,
 ): readonly DiskFinding[] {
-  if (at.every((nodeId) => disks.some(({ names }) => names.includes(nodeId)))) return disks
-  return disks.filter(({ record }) => !record.isSuspect && !(first && hasLostLater(record, first)))
+  if (holding.at.every((nodeId) => disks.some(({ names }) => names.includes(nodeId)))) return disks
+  const isMissed = (lost: SnapshotPosition | undefined) => {
+    if (lost === undefined || first === undefined) return false
+    // A fork has the higher token, but lacks the versions after its start.
+    const isAfterFork = forksAfter(first, holding, history) && !forksAfter(first, lost, history)
+    return newestFirst(lost, first) < 0 || isAfterFork
+  }
+  return disks.filter(({ record }) => !record.isSuspect && !isMissed(record.incomplete))
 }
 
 /** Tells which snapshots on the disk of a node can satisfy the entry. */
@@ -140,10 +146,6 @@ function countsAsFound(
 /** If this history has saved the unit, the new owner needs its holders, and not those of the loser (A8). */
 function winningEntry({ replaced }: IndexFinding): Holding | undefined {
   return replaced?.at.length ? replaced : undefined
-}
-
-function hasLostLater({ incomplete }: UnitRecord, meta: SnapshotMeta): boolean {
-  return incomplete !== undefined && newestFirst(incomplete, meta) < 0
 }
 
 /** Whether a copy of `base` may make this disk's incomplete version readable. */
