@@ -1,4 +1,4 @@
-/** The old voters vanish between the two commits of a change of voters (A4). The test ends each index copy. */
+/** Voters fail between the two commits of a change of voters (A4). The test ends each index copy. */
 import { expect, test } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
@@ -7,7 +7,7 @@ import type {
   AuthoritySettings,
 } from '../../../src/services/authority/protocol/machine-io.js'
 import { MAJORITY } from '../../../src/services/authority/protocol/quorum.js'
-import type { AuthorityRecord } from '../../../src/services/authority/protocol/record.js'
+import { type AuthorityRecord, holdersOf } from '../../../src/services/authority/protocol/record.js'
 import { aMember } from '../../support/members.js'
 
 const LEASE_MS = 1000
@@ -28,20 +28,36 @@ const SETTINGS: AuthoritySettings = {
   isOwnCluster: () => true,
 }
 
-/** Three machines, whose network and disks take no time. */
+/** Machines whose network and disks take no time. */
 class Voters {
-  readonly members = [1, 2, 3].map((number) => aMember(number))
+  readonly members = [1, 2, 3, 4, 5].map((number) => aMember(number))
+  /** The nodeIds of the members that announce no rules, like release 0.3.0. */
+  readonly earlier = new Set<string>()
+  /** The nodeIds of the members whose disks refuse the index. */
+  readonly failing = new Set<string>()
   readonly machines = this.members.map(
     ({ nodeId }) =>
-      new AuthorityMachine(SETTINGS, { id: nodeId, promisedTerm: 0, promisedTo: '', discarded: [] }),
+      new AuthorityMachine(
+        { ...SETTINGS, isIndexBehind: () => this.failing.has(nodeId) },
+        { id: nodeId, promisedTerm: 0, promisedTo: '', discarded: [] },
+      ),
   )
   /** The record of the latest index copy. */
   copying: AuthorityRecord | undefined
   nowMs = 0
 
   show(members: readonly Member[]): void {
-    for (const [at, self] of members.entries())
-      if (self.reachability === 'reachable') this.submit(at, { type: 'view', view: { self, members } })
+    for (const self of members)
+      if (self.reachability === 'reachable')
+        this.submit(self.upNumber - 1, { type: 'view', view: { self, members } })
+  }
+
+  /** The coordinator hears all members before it begins a change, because a leaver begins none. */
+  joinTogether(members: readonly Member[]): void {
+    this.show(members.map((member) => ({ ...member, status: 'leaving' })))
+    this.advance(2 * LEASE_MS)
+    this.show(members)
+    this.advance(LEASE_MS)
   }
 
   advance(ms: number): void {
@@ -56,13 +72,14 @@ class Voters {
   submit(...first: [at: number, ...AuthorityInput[]]): void {
     const queue = [first]
     for (const [at, ...inputs] of queue) {
-      const from = this.members[at]!.uid
+      const { uid: from, nodeId } = this.members[at]!
+      const hidden = this.earlier.has(nodeId) && { rules: undefined }
       for (const effect of this.machines[at]?.handle(inputs, this.nowMs) ?? []) {
         if (effect.type === 'send') {
           const to = this.members.findIndex(({ uid }) => uid === effect.to)
           queue.push([to, { type: 'message', from, message: effect.message, ticket: at }])
         } else if (effect.type === 'reply' && effect.status !== undefined)
-          queue.push([effect.ticket, { type: 'status', from, status: effect.status }])
+          queue.push([effect.ticket, { type: 'status', from, status: { ...effect.status, ...hidden } }])
         else if (effect.type === 'store') queue.push([at, { type: 'stored', isWritten: true }])
         else if (effect.type === 'copyIndex') this.copying = effect.record
       }
@@ -75,7 +92,7 @@ function loseOldVoters(seenAs: string, status: Member['status'] = 'leaving') {
   const voters = new Voters()
   const coordinator = voters.machines[0]!
   const leavers = (change?: Partial<Member>) => [2, 3].map((n) => aMember(n, { status, ...change }))
-  voters.show(voters.members)
+  voters.show(voters.members.slice(0, 3))
   voters.advance(LEASE_MS)
   voters.show([aMember(1), ...leavers()])
   voters.submit(1, { type: 'retire' })
@@ -120,4 +137,28 @@ test('while the index copy hangs, the new voters renew no lease, and the wait is
   expect(coordinator.follower.lease.untilMs).toBeLessThan(voters.nowMs)
   voters.advance(LEASE_MS)
   expect(coordinator.follower.wait).toMatchObject(MISSING)
+})
+
+test.each([
+  ['under the rules of 0.3.0', [1, 2], [1, 2, 3, 4, 5], [undefined, undefined]],
+  ['in a switch to those rules', [1], [1, 2, 3, 4, 5], [2, undefined]],
+  ['in a switch from those rules', [1, 2], [1, 3, 4, 5], [undefined, 2]],
+])('a change %s waits for failed disks, and drops no lease holder', (_, before, after, rules) => {
+  const voters = new Voters()
+  const coordinator = voters.machines[0]!
+  voters.earlier.add('n2')
+  voters.show(before.map((number) => aMember(number)))
+  voters.advance(LEASE_MS)
+  voters.joinTogether(after.map((number) => aMember(number)))
+  const joint = coordinator.committed!
+  expect([joint.previous?.length, joint.previousRules, joint.rules]).toEqual([before.length, ...rules])
+
+  for (const nodeId of ['n3', 'n4', 'n5']) voters.failing.add(nodeId)
+  voters.advance(LEASE_MS)
+  voters.endCopy(true)
+  voters.advance(10)
+  const leased = voters.members.filter((_, at) => voters.machines[at]!.follower.lease.untilMs > voters.nowMs)
+  const holders = holdersOf(coordinator.committed!).map(({ uid }) => uid)
+  expect(leased.filter(({ uid }) => !holders.includes(uid))).toEqual([])
+  expect(coordinator.committed?.voters).toEqual(joint.voters)
 })

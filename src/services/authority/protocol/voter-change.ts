@@ -39,7 +39,8 @@ export class VoterChange {
   mustTurnBack(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): boolean {
     const { settings, nowMs, leaseMs } = context
     const { voters, rules, previous, previousRules } = joint
-    // Safety: under the rules of release 0.3.0, the old voters would become holders again.
+    // Safety: under the rules of release 0.3.0, the new voters would be dropped while they hold leases.
+    // During a switch of rules, each set would also be counted under the rules of the other.
     if (previous === undefined || rules === undefined || previousRules === undefined) return false
     if (nowMs < (this.#waitingSinceMs ?? nowMs) + renewalMs(leaseMs)) return false
     const able = ableIds(context, joint, followers)
