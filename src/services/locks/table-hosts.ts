@@ -20,6 +20,9 @@ export class TableHosts {
   readonly #parts: LockRuntime
   readonly #units: UnitService
   #unitServer: LockTableServer | undefined
+  #reportsToCoordinator = false
+  /** The unit that ran here at the last switch to a coordinator's table. */
+  #outdatedUnit: ReturnType<UnitService['supervisor']>
   #coordinatorTable: { readonly shared: ReplicatedTable; readonly server: LockTableServer } | undefined
 
   constructor(parts: LockRuntime, units: UnitService) {
@@ -55,6 +58,7 @@ export class TableHosts {
 
   /** To be called when the record or the coordinator's table may have changed. */
   refresh(): void {
+    this.#stopUnitOnSwitch()
     const shared = this.#parts.exclusive.coordinatorTable
     if (shared === this.#coordinatorTable?.shared) return this.#coordinatorTable?.server.reviewHolders()
     this.#coordinatorTable?.server.stop()
@@ -64,13 +68,26 @@ export class TableHosts {
     }
   }
 
+  /**
+   * Safety: the unit misses the grants of a coordinator's table, so it never serves again, even if its order to
+   * stop is lost. A unit that starts after the switch grants nothing until this node reports to it.
+   */
+  #stopUnitOnSwitch(): void {
+    const reportsToCoordinator = this.#parts.exclusive.isIsolating
+    if (reportsToCoordinator === this.#reportsToCoordinator) return
+    this.#reportsToCoordinator = reportsToCoordinator
+    if (!reportsToCoordinator) return this.#outdatedUnit?.stop('handedOver')
+    this.#unitServer?.stop()
+    this.#outdatedUnit = this.#units.supervisor(TABLE_UNIT)
+  }
+
   #unitHost(fence: number): TableHost {
     const { exclusive } = this.#parts
     return {
       id: fence,
       topic: TABLE_TOPIC,
       shared: undefined,
-      mayGrant: () => exclusive.isPermitted && !exclusive.isIsolating,
+      mayGrant: () => exclusive.isPermitted,
       mayRun: () => exclusive.mayRun(),
       // Liveness: a coordinator's table has come and gone meanwhile, so the unit needs a higher fencing
       // token.

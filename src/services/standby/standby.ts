@@ -59,9 +59,7 @@ export class Standby {
     if (record === undefined || record.term === this.#endedTerm) return
     const { members } = runtime.cluster.state
     const seen = this.#seen
-    // An earlier release knows neither the lock table nor the fencing tokens of this term.
-    const isSwitchedBack = seen !== undefined && isIsolating(seen.record) && !isIsolating(record)
-    if (isSwitchedBack || this.table?.isSealed === true) {
+    if (this.table?.isSealed === true) {
       this.closeTable()
       this.#endedTerm = record.term
       return authority.endTerm(record.term)
