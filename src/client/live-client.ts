@@ -30,6 +30,7 @@ import {
   type RouterOptions,
   resolveRouterOptions,
 } from '../messaging/routing/router-options.js'
+import { WarmMembers } from '../messaging/routing/warm-members.js'
 import type { PreparedTransport } from '../messaging/standalone.js'
 import { abortSignal, callable } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
@@ -72,7 +73,10 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #callees: OnDemandDialer
   readonly #systemCallees: OnDemandDialer
   readonly #allMembers: AllMembers
-  readonly #pools = new Pools((uid, topic) => queryHandler(this.#endpoint.plane.get(uid)?.client, topic))
+  readonly #pools = new Pools(
+    (uid, topic) => queryHandler(this.#endpoint.plane.get(uid)?.client, topic),
+    new WarmMembers(() => this.#endpoint.plane),
+  )
   readonly #links: ContactLinks
   readonly #follower: Follower
   readonly #recovery: PauseRecovery
@@ -396,6 +400,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     const before = this.members
     if (members !== before) {
       this.#state = { ...this.#state, members }
+      this.#pools.warm?.onMembersChanged()
       const uids = new Set(members.map(({ uid }) => uid))
       const gone = before.filter(({ uid }) => !uids.has(uid))
       this.#allMembers.onUnreachable(members.filter(({ reachability }) => reachability === 'unreachable'))

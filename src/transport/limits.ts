@@ -159,6 +159,9 @@ export const DATA_LIMITS = {
   /** The range of the jittered backoff for reopening a lane. */
   reopenMinMs: 20,
   reopenMaxMs: 1000,
+  /** The same for a lane that is kept open without pending work. */
+  keptRetryMinMs: 250,
+  keptRetryMaxMs: 30_000,
   /** Timer lag from which this process counts as overloaded or paused. */
   lateMs: 100,
   /** At this many associations, a new one evicts the longest idle, or is refused if all are busy. */

@@ -31,6 +31,7 @@ import {
   type RouterOptions,
   resolveRouterOptions,
 } from '../../messaging/routing/router-options.js'
+import { WarmMembers } from '../../messaging/routing/warm-members.js'
 import { silent } from '../../options/network.js'
 import type { Logger } from '../../options/types.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -39,8 +40,26 @@ import type { SendToAllOptions } from '../options/method-options.js'
 import { membersFor, stateIn } from './data-center-view.js'
 import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 
+/** The events that can change which members a router may choose. */
+const ROUTING_EVENTS: ReadonlySet<ClusterEvent['type']> = new Set([
+  'memberWeaklyUp',
+  'memberUp',
+  'memberLeft',
+  'memberExited',
+  'memberDowned',
+  'memberRemoved',
+  'unreachable',
+  'reachable',
+  'stalled',
+  'recovered',
+  'dataCenterChanged',
+])
+
 export class MemberMessaging implements Reach {
-  readonly pools = new Pools((uid, topic) => queryHandler(this.#endpoint.plane.get(uid)?.client, topic))
+  readonly pools = new Pools(
+    (uid, topic) => queryHandler(this.#endpoint.plane.get(uid)?.client, topic),
+    new WarmMembers(() => this.#endpoint.plane),
+  )
   #changes = 0
   #stalls: Reach
   #relayedPeers: readonly [user: RelayedPeers, system: RelayedPeers]
@@ -184,6 +203,7 @@ export class MemberMessaging implements Reach {
 
   /** Fails pending traffic for removed or quarantined members. Only `requestAll` reacts to `unreachable`. */
   onClusterEvent(event: ClusterEvent): void {
+    if (ROUTING_EVENTS.has(event.type)) this.pools.warm?.onMembersChanged()
     if (event.type === 'unreachable') this.#allMembers.onUnreachable(event.members)
     else if (event.type === 'quarantined') this.#endAssociations(event.node.uid, 'quarantined')
     else if (event.type === 'dataCenterChanged')

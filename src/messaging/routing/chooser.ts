@@ -8,6 +8,7 @@ import type { Routee, RoutingStrategy } from './routee.js'
 import type { ResolvedRouterOptions } from './router-options.js'
 import { routingStrategy } from './strategy.js'
 import type { TypeHealth } from './type-health.js'
+import type { WarmMembers } from './warm-members.js'
 
 const BY_KEY = new Rendezvous()
 
@@ -40,6 +41,13 @@ export class Chooser {
     const own = this.#ownStrategies.get(health) ?? this.#makeStrategy()
     this.#ownStrategies.set(health, own)
     return own.choose(routees, '', zone)
+  }
+
+  /** Spares a request the handshake with `chosen`. A named strategy and a probe keep their choice. */
+  connectedOr(chosen: Routee, health: TypeHealth, warm: WarmMembers): Routee {
+    if (this.#options.strategy !== undefined || health.avoidances.reasonOf(chosen) !== undefined)
+      return chosen
+    return warm.connectedOr(chosen, this.#pool, this.#pool.preferred(health), this.#random)
   }
 
   /**

@@ -24,6 +24,14 @@ export const ROUTING_LIMITS = {
   namedMembersMax: 10,
 } as const
 
+/** The connections that a node opens in advance for its routers. */
+export const WARM_LIMITS = {
+  perPool: 8,
+  perNode: 64,
+  /** The shortest time between two choices of the members. */
+  updateMs: 250,
+} as const
+
 /** How routers learn from outcomes. */
 export const OUTLIER_LIMITS = {
   /** A round takes calls for this long, or this many. While `roundsMax` await their verdict, it takes more. */

@@ -11,6 +11,7 @@ import type { Routee } from './routee.js'
 import { type RoutedState, Routees } from './routees.js'
 import type { ResolvedRouterOptions } from './router-options.js'
 import { TypeHealth } from './type-health.js'
+import type { WarmMembers } from './warm-members.js'
 
 /** A member that routers skip for one message type. */
 export interface AvoidedMember {
@@ -144,7 +145,10 @@ function isCurrent({ usedMs }: TypeHealth, nowMs: number): boolean {
 export class Pools {
   readonly #all = new Map<string, Pool>()
 
-  constructor(private readonly query: HandlerQuery) {}
+  constructor(
+    private readonly query: HandlerQuery,
+    readonly warm?: WarmMembers,
+  ) {}
 
   readonly onHandlerReport = (uid: Uid, topic: string, hasHandler: boolean): void => {
     for (const pool of this.#all.values()) pool.onHandlerReport(uid, topic, hasHandler)

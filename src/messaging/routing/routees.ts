@@ -41,6 +41,11 @@ export class Routees {
     this.#includeSelf = includeSelf
   }
 
+  /** The number of eligible members at the last choice. */
+  get size(): number {
+    return this.#eligible.length
+  }
+
   eligible(state: RoutedState): readonly Routee[] {
     if (state !== this.#builtFor) this.#build(state)
     if (this.#reach?.version !== this.#reachVersion) this.#updateDistances(this.#reach!)

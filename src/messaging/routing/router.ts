@@ -24,7 +24,7 @@ import type {
 import type { AnyTopic } from '../messenger.js'
 import { type Attempt, requestFailed } from './attempts.js'
 import { Chooser } from './chooser.js'
-import { ROUTING_LIMITS } from './limits.js'
+import { ROUTING_LIMITS, WARM_LIMITS } from './limits.js'
 import { type AvoidedMember, Pool, type PoolPorts, type Pools } from './pools.js'
 import { RetryBudget } from './retry-budget.js'
 import { retryRule } from './retry-rules.js'
@@ -42,6 +42,7 @@ import {
   timeoutCheck,
 } from './router-options.js'
 import { type Outcome, outcomeOf, type TypeHealth } from './type-health.js'
+import type { WarmMembers } from './warm-members.js'
 
 /** Monotonic counters of one router. */
 export interface RouterCounters {
@@ -101,7 +102,8 @@ export interface Router {
   avoided(): readonly AvoidedMember[]
   counters(): RouterCounters
   /**
-   * Refuses further calls with `ERR_SKEIN_CLOSED`. Pending requests finish their current attempt. Idempotent.
+   * Refuses further calls with `ERR_SKEIN_CLOSED`. Pending requests finish their current attempt, and the
+   * connections that were kept for this router close when idle. Idempotent.
    */
   close(): void
 }
@@ -168,6 +170,8 @@ class RoleRouter implements Router {
   readonly #chooser: Chooser
   readonly #budget: RetryBudget
   readonly #counters = { requests: 0, sends: 0, retries: 0, retriesOverBudget: 0, withoutMember: 0 }
+  /** Set if the node connects in advance for this router. */
+  readonly #warm: WarmMembers | undefined
   #closed = false
 
   constructor(options: ResolvedRouterOptions, ports: RouterPorts, pool: Pool) {
@@ -177,6 +181,7 @@ class RoleRouter implements Router {
     this.#pool = pool
     this.#chooser = new Chooser(options, pool, () => ports.random())
     this.#budget = new RetryBudget(options)
+    this.#warm = ports.pools?.warm?.retain(pool) === true ? ports.pools.warm : undefined
   }
 
   send(topic: AnyTopic, value: unknown, options: RouterSendOptions = NO_OPTIONS): boolean {
@@ -287,6 +292,8 @@ class RoleRouter implements Router {
     const health = this.#pool.requests.use(call?.type ?? topic, startedMs)
     health.advance(startedMs)
     let routee = this.#chooser.first(key, health, startedMs) ?? this.#failWithoutMember(topic)
+    if (this.#pool.routees.size > WARM_LIMITS.perPool && key === undefined && this.#warm !== undefined)
+      routee = this.#chooser.connectedOr(routee, health, this.#warm)
     this.#budget.deposit(startedMs)
     let failed: Attempt[] | undefined
     let remainingMs = timeoutMs
@@ -356,6 +363,7 @@ class RoleRouter implements Router {
   }
 
   close(): void {
+    if (!this.#closed) this.#warm?.release(this.#pool)
     this.#closed = true
   }
 

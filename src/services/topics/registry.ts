@@ -143,6 +143,10 @@ export class Services implements ServiceRegistry {
 
   router(key: string, options: RouterOptions = {}): Router {
     const { cluster, clock, random, reach, pools } = this.#runtime
+    if (pools?.warm !== undefined) {
+      this.#subscribeToChanges()
+      this.#watchers.add(pools.warm.onMembersChanged)
+    }
     let cachedFor: readonly [ClusterState, readonly Offer[]] | undefined
     let cachedState: ClusterState
     // The router detects changes by identity, so return the same object for an unchanged member.

@@ -28,6 +28,7 @@ import type {
   RelayMonitor,
 } from './data-plane-ports.js'
 import { DormantPeers } from './dormant-peers.js'
+import { KeptLanes } from './kept-lanes.js'
 import { Lane, type LaneFault, type LaneOwner } from './lane.js'
 import { LaneDials } from './lane-dials.js'
 import { LaneHealth } from './lane-health.js'
@@ -53,6 +54,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   relayMonitor: RelayMonitor<C> | undefined
   readonly health: LaneHealth<T, C>
   readonly dials: LaneDials<T, C>
+  readonly kept: KeptLanes<T, C>
   readonly dormant: DormantPeers<T, C> = new DormantPeers(this, (uid, address) => this.create(uid, address))
   private readonly table = new AssociationTable<T, C>(this.dormant)
   private readonly timer = new PlaneTimer((atMs) => this.ports.arm(atMs))
@@ -88,6 +90,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       },
       onTimedOut: (association) => this.end(association, 'unreachable'),
     })
+    this.kept = new KeptLanes(this, options.laneIdleMs, () => ports.random())
     this.health = this.makeHealth()
     this.maintenance = this.makeMaintenance()
   }
@@ -117,6 +120,10 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   /** The total timer lag of this process. */
   get lateMs(): number {
     return this.timer.totalLagMs
+  }
+
+  get hasRoomForLane(): boolean {
+    return this.openLanes < this.options.lanesMax
   }
 
   get isHeld(): boolean {
@@ -324,6 +331,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     association.gatedUntilMs = undefined
     association.nodeId = peer.nodeId
     this.dials.redial(association, isReplacement ? association.lanes() : [])
+    this.kept.onChange(association)
   }
 
   private onLinkDown({ uid, reason }: EventOf<'linkDown'>): void {
@@ -442,6 +450,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       if (how === 'badPosition') this.abandon(association, lane, 'peerReset')
     }
     this.dials.planReopen(association)
+    this.kept.onChange(association)
     this.endIfDeparted(association)
     if (this.closing) this.stopIfDrained()
   }
@@ -458,6 +467,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (lane.socket === undefined) return
     this.openLanes -= 1
     lane.drop()
+    this.kept.onChange(this.associationOf(lane))
   }
 
   private watch(lane: Lane<T>): void {

@@ -68,15 +68,19 @@ export class LaneDials<T, C> {
   /** Gets a socket for the lane: requests the control link, and dials the lane once the link is up. */
   requestSocket(association: Association<T, C>, lane: Lane<T>): void {
     if (association.ended !== undefined) return
+    this.startUnreachableDeadline(association)
+    this.dial(association, lane)
+  }
+
+  /** Like `requestSocket`, but the association does not time out. */
+  dial(association: Association<T, C>, lane: Lane<T>): void {
     if (!association.wanted) {
       association.wanted = true
       this.connect(association)
     }
-    if (!association.linked) return this.startUnreachableDeadline(association)
-    if (association.opening !== undefined || association.isRetrying) return
+    if (!association.linked || association.opening !== undefined || association.isRetrying) return
     association.opening = lane
     lane.needsRedial = false
-    this.startUnreachableDeadline(association)
     this.transport.openLane(association.uid, lane.name, this.takeDial(lane))
   }
 

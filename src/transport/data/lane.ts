@@ -311,6 +311,12 @@ export class Lane<T> implements LaneSocketHandler {
     this.owner.onWork(this)
   }
 
+  /** Sends the last ack again, as a keep-alive. If a new one is owed, that serves instead. */
+  repeatAck(): void {
+    if (this.owesAck) return
+    if (this.outbox.queueAck(encodeAck(this.number, this.incoming.nextAck(), this.isMuted))) this.flush()
+  }
+
   /** The peer's acks lie unread while reading is paused, so their absence must not count against it. */
   private discountSilence(): void {
     this.arrivals = (this.arrivals + 1) & 0xfff_ffff
