@@ -9,6 +9,10 @@ export const GROUPS = {
   },
   messaging: {
     workloads: ['bench/messaging/workloads/main.mjs', 'sizes and kinds of call against node:net and NATS'],
+    service: [
+      'bench/messaging/service/main.mjs',
+      'latency by offered rate against node:net, NATS, gRPC and HTTP',
+    ],
     rpc: ['bench/messaging/rpc/main.mjs', 'typed requests against node:net, NATS, gRPC and HTTP'],
     transport: ['bench/messaging/transport/main.mjs', 'latency and throughput against other transports'],
     typed: ['bench/messaging/typed.mjs', 'overhead of types, headers and interceptors'],

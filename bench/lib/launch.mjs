@@ -36,9 +36,13 @@ export function launch([command, ...args], options) {
  * Starts the module at the URL `program` with an IPC channel, and with `settings` as JSON in its first argument.
  * `wrap` may change the command line, for example to enter a network namespace.
  */
-export function launchNode(program, settings = {}, { wrap = (words) => words, execArgv = [] } = {}) {
+export function launchNode(
+  program,
+  settings = {},
+  { wrap = (words) => words, execArgv = [], stdin = 'ignore' } = {},
+) {
   const words = [process.execPath, ...execArgv, fileURLToPath(program), JSON.stringify(settings)]
-  return launch(wrap(words), { stdio: ['ignore', 2, 2, 'ipc'] })
+  return launch(wrap(words), { stdio: [stdin, 2, 2, 'ipc'] })
 }
 
 /** Sends the signal, and resolves with the exit code. */

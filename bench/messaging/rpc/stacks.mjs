@@ -12,7 +12,12 @@ export const orderOf = (n) => ({
   lines: [{ sku: 'P-204', quantity: 3 }],
   gift: true,
 })
-const quoteOf = ({ id, lines }) => ({ id, total: 450 * lines[0].quantity, currency: 'USD', depot: 'harbor' })
+export const quoteOf = ({ id, lines }) => ({
+  id,
+  total: 450 * lines[0].quantity,
+  currency: 'USD',
+  depot: 'harbor',
+})
 
 export const encode = (value) => Buffer.from(JSON.stringify(value))
 export const decode = (bytes) =>
@@ -20,7 +25,7 @@ export const decode = (bytes) =>
 const loadPeer = (name) => import(`../transport/peers/${name}.mjs`)
 export const traceOf = (n) => ({ traceparent: `00-${'5e'.repeat(16)}-${10_000_000 + n}c0ffee00-01` })
 
-async function join({ checkout, unixSockets = false, messaging }, more) {
+export async function join({ checkout, unixSockets = false, messaging }, more) {
   const skein = createRequire(`${checkout}/package.json`)('skein')
   const cluster = await skein.joinCluster({
     name: 'rpc',

@@ -2,8 +2,32 @@
 import { install } from '../../lib/install.mjs'
 import { medians, range, table } from '../../lib/markdown.mjs'
 import { spread } from '../../lib/statistics.mjs'
+import { closedTable, openTable } from '../../messaging/service/tables.mjs'
 
 const page = 'docs/reference/performance.md'
+
+export const service = {
+  page,
+  command: 'bench service --rounds 3 --turn-ms 800',
+  smoke: '--rounds 1 --turn-ms 100',
+  seconds: 300,
+  needs: ['nats-server', 'openssl'],
+  output: 'file',
+  async format([result]) {
+    const { plot } = await import('../../messaging/service/plot.mjs')
+    const summary = openTable(result, ['skein', 'node:net', 'nats.js', 'grpc-js'], [50, 1000, 10_000])
+    const caption =
+      'A gateway calls three workers, all on one machine ([method and plot](docs/reference/performance.md#service-latency)):'
+    return {
+      text: `![The p50 and p99 latency of skein, node:net, NATS, gRPC and HTTP, by offered rate](../images/service.svg)\n\n${closedTable(result)}`,
+      method: `The plot pools ${result.rounds} interleaved rounds, and the table shows their medians.`,
+      files: [
+        { path: 'docs/images/service.svg', text: plot(result) },
+        { path: 'README.md', block: 'service', text: `\n\n${caption}\n\n${summary}\n\n` },
+      ],
+    }
+  },
+}
 
 export const workloads = {
   page,

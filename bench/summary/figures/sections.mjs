@@ -11,7 +11,7 @@
 
 import { DILATED, load, loadPartition, loadShop } from './load.mjs'
 import { accuracy, detection, realAgents, serf, simulator } from './membership.mjs'
-import { frameworks, overload, rpc, tlsFormation, transport, workloads } from './messaging.mjs'
+import { frameworks, overload, rpc, service, tlsFormation, transport, workloads } from './messaging.mjs'
 import { locks, saves, savesMillion } from './services.mjs'
 
 export const SECTIONS = {
@@ -22,6 +22,7 @@ export const SECTIONS = {
   serf,
   simulator,
   accuracy,
+  service,
   workloads,
   overload,
   rpc,

@@ -15,12 +15,20 @@ export function missing() {
     : 'no nats-server on the PATH'
 }
 
-export async function serve({ onMessage, onRequest, receivers = 1 }) {
+/** Resolves when the broker accepts connections. */
+export async function startBroker() {
   const port = await freePort()
   const broker = spawn('nats-server', ['-a', '127.0.0.1', '-p', String(port)], { stdio: 'ignore' })
   process.once('exit', () => broker.kill('SIGKILL'))
   const address = `127.0.0.1:${port}`
-  const connection = await whenUp(() => natsConnect({ servers: address }))
+  await (await whenUp(() => natsConnect({ servers: address }))).close()
+  return { address, children: [broker.pid], close: () => broker.kill('SIGKILL') }
+}
+
+export async function serve({ onMessage, onRequest, receivers = 1 }) {
+  const broker = await startBroker()
+  const { address } = broker
+  const connection = await natsConnect({ servers: address })
   const others = Array.from({ length: receivers - 1 }, () => natsConnect({ servers: address }))
   for (const receiver of [connection, ...(await Promise.all(others))])
     receiver.subscribe('sink', { callback: (_, message) => onMessage(message.data) })
@@ -31,7 +39,7 @@ export async function serve({ onMessage, onRequest, receivers = 1 }) {
   }
   connection.subscribe('echo', { callback: respond })
   await connection.flush()
-  return { address, children: [broker.pid], close: () => broker.kill('SIGKILL') }
+  return broker
 }
 
 export async function connect(address) {
