@@ -33,7 +33,7 @@ describe('a router', () => {
   it('keeps its connections until the last router over those members closes', async () => {
     const [a, b, c] = await start(3)
     await test.advance(2 * IDLE_MS)
-    const closed = () => test.nodes.map((node) => node.counters().lanesClosedIdle)
+    const closed = () => test.nodes.map((node) => node.counters()['lanesClosedIdle'])
     const before = closed()
     const [router, other] = [a.router(), a.router()]
     other.close()
@@ -83,9 +83,9 @@ describe('a router', () => {
     const [a] = await start(4, { lanesMax: 2 })
     a.router()
     await test.advance(3 * IDLE_MS)
-    const before = a.counters().lanesClosedIdle
+    const before = a.counters()['lanesClosedIdle']
     await test.advance(3 * IDLE_MS)
-    expect([connected(a).length, a.counters().lanesClosedIdle]).toEqual([2, before])
+    expect([connected(a).length, a.counters()['lanesClosedIdle']]).toEqual([2, before])
   })
 
   it('sends sparse requests only to connected members, and comes to use all', async () => {

@@ -21,6 +21,6 @@ test.each(['native', 'net'] as const)(
     const connected = () => client.peers().filter(({ lanes }) => lanes?.some(({ isSystem }) => !isSystem))
     for (const count of [1, 0, 1]) await waitFor(() => connected().length === count)
     expect(connected().map(({ uid }) => uid)).toEqual([worker.self.uid])
-    expect(client.counters().messagesOut).toBe(0)
+    expect(client.counters()['messagesOut']).toBe(0)
   },
 )
