@@ -53,7 +53,7 @@ const PACES = {
   everyMs: { durationMs: turnMs, pauseMs: 1 },
   every20Ms: { durationMs: 2 * turnMs, pauseMs: 20 },
 }
-const RATES = [50, 200, 1000, 2000, 5000, 10_000, 20_000, 50_000, 100_000, 200_000, 500_000]
+const RATES = [50, 200, 500, 1000, 2000, 5000, 10_000, 20_000, 50_000, 100_000, 200_000, 500_000]
 /** Low rates need longer turns for their p99. */
 const TURNS_AT = { 50: 4, 200: 2 }
 /** A stack is saturated once its median exceeds this, or more than 1% of its calls fail. */
