@@ -14,7 +14,7 @@ import { isGivenUp, RequestDeclined, RequestExpired } from '../../messaging/fail
 import type { MessageContext } from '../../messaging/messaging.js'
 import { type NowOrLater, whenDone } from '../../platform/now-or-later.js'
 import type { Authority } from '../authority/authority.js'
-import type { WorkPermit } from '../authority/permit.js'
+import type { WorkPermit } from '../coordination/permit.js'
 import { typeLabel, unitLabel } from './delivery/call-labels.js'
 import { stopsToo } from './delivery/locate.js'
 import { splitName, UNIT_TOPIC } from './delivery/protocol.js'

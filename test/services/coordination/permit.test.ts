@@ -3,7 +3,7 @@
 import { getEventListeners } from 'node:events'
 import { expect, test, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
-import { WorkPermit } from '../../../src/services/authority/permit.js'
+import { WorkPermit } from '../../../src/services/coordination/permit.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { failure, gate, outcome, ScriptedNode, settled, uidOf } from '../units/scripted-node.js'
 

@@ -9,7 +9,7 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
-import type { Authority } from './authority.js'
+import type { Authority } from '../authority/authority.js'
 import { askMembership, serveMembership } from './membership-question.js'
 import { PauseCheck } from './pause-check.js'
 

@@ -4,7 +4,7 @@
  * limit, work is suspended until another member confirms this node, and stopped if none does.
  */
 import { OneTimer, type ShellClock } from '../../time/clock.js'
-import { RENEWAL_TIMEOUT_MS } from './protocol/timing.js'
+import { RENEWAL_TIMEOUT_MS } from '../authority/protocol/timing.js'
 
 const TICK_MS = 500
 /** The node asks for a confirmation from this sum on, well before the limit. */

@@ -1,7 +1,7 @@
 /** After a pause, an owner withholds its output, and stops unless a member confirms its membership. */
 import { describe, expect, test } from 'vitest'
 import { SkeinError } from '../../../src/errors.js'
-import { PAUSE_ALLOWANCE_MS, WorkPermit } from '../../../src/services/authority/permit.js'
+import { PAUSE_ALLOWANCE_MS, WorkPermit } from '../../../src/services/coordination/permit.js'
 import type { ShellClock } from '../../../src/time/clock.js'
 import { member, ScriptedNode } from '../units/scripted-node.js'
 
