@@ -265,8 +265,11 @@ export class SkeinNode extends MemberNode implements Cluster {
     })
     this.directory = this.#services.directory
     this.snapshots = this.#services.snapshots
-    const { directory, units, locks } = this.#services
-    this.#waits = new Waits({ runtime, directory, units, locks }, () => this.#services.diskFault)
+    const { directory, coordination, units, locks } = this.#services
+    this.#waits = new Waits(
+      { runtime, directory, coordination, units, locks },
+      () => this.#services.diskFault,
+    )
     this.directory.onChange(contextNeutral(() => this.changed()))
     const isDurable = storage !== undefined
     this.#registry = new NodeRegistry(runtime, this.directory, { cluster, nodeSecret, isDurable })

@@ -12,6 +12,8 @@ import { MemberFeatures } from '../../messaging/peers/member-features.js'
 import { encodeFeatureList, FEATURES_TOPIC } from '../../wire/features.js'
 import { Authority } from '../authority/authority.js'
 import type { AuthorityRecord } from '../authority/protocol/record.js'
+import { Coordination } from '../coordination/coordination.js'
+import { marginsOf } from '../coordination/mode.js'
 import { LiveDirectory } from '../directory/live-directory.js'
 import { LiveElection } from '../locks/election.js'
 import type { Election } from '../locks/lock.js'
@@ -36,7 +38,6 @@ import type { OnFault } from '../storage/faults.js'
 import type { Storage } from '../storage/storage.js'
 import { recordFailures } from '../units/delivery/failures.js'
 import { UNIT_PREFIX } from '../units/delivery/locate.js'
-import { marginsOf } from '../units/lease-view.js'
 import { SHARD_COUNT_PREFIX } from '../units/sharding/shard-count.js'
 import { serveShardLocations } from '../units/sharding/shard-locations.js'
 import { UnitService } from '../units/unit-service.js'
@@ -80,6 +81,7 @@ export class Services {
   readonly features: MemberFeatures
   /** Undefined without an external store, if the node has no `dataDir` or uses an arbiter. */
   readonly snapshots: SnapshotStore | undefined
+  readonly coordination: Coordination
   readonly units: UnitService
   readonly locks: Locks
   readonly ownership: OwnershipService
@@ -128,6 +130,7 @@ export class Services {
     runtime.cluster.handle(FEATURES_TOPIC, encodeFeatureList)
     const support = new MemberSupport(this.features, authority)
     this.#monitor = this.snapshots && this.#monitorStore(this.snapshots, support)
+    this.coordination = new Coordination(runtime, authority, marginsOf(downing), identity.uid)
     this.units = new UnitService(
       {
         runtime,
@@ -135,8 +138,7 @@ export class Services {
         disk: storage?.part('units'),
         snapshots: this.#monitor?.watched,
         hasSnapshotAt: this.#replicated?.hasSnapshotAt,
-        authority,
-        ...marginsOf(downing),
+        coordination: this.coordination,
       },
       identity,
     )
@@ -173,12 +175,13 @@ export class Services {
 
   /** Safety: call it when an incarnation ends, because another node may then take over its work. */
   stop(): void {
-    void this.units.stop()
+    void this.coordination.stop()
     this.authority.stop()
   }
 
   /** Call it after the node has closed. Resolves when all pending writes have finished. */
   async close(): Promise<void> {
+    await this.coordination.stop()
     await this.units.close()
     await this.authority.close()
     await this.directory.close()
@@ -238,7 +241,7 @@ export class Services {
   }
 
   #lockRuntime(): LockRuntime {
-    return { runtime: this.#runtime, directory: this.directory, exclusive: this.units.exclusive }
+    return { runtime: this.#runtime, directory: this.directory, coordination: this.coordination }
   }
 }
 

@@ -8,9 +8,9 @@ import { lastFence } from '../units/allocation/fencing-token.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/delivery/locate.js'
 import { UNIT_LIMITS } from '../units/limits.js'
 import type { RunningUnit, UnitContext } from '../units/unit.js'
-import type { UnitService } from '../units/unit-service.js'
 import { LOCK_LIMITS } from './limits.js'
 import type { Election, Tenure } from './lock.js'
+import type { LockUnits } from './table-hosts.js'
 import type { LockRuntime } from './table-server.js'
 
 /** Records the fencing token of the last leader that stepped down, because a unit's record outlives it. */
@@ -22,7 +22,7 @@ export class LiveElection implements Election {
   readonly name: string
   readonly #unit: string
   readonly #parts: LockRuntime
-  readonly #units: UnitService
+  readonly #units: LockUnits
   #tenure: Tenure | undefined
   #loop: AsyncGenerator<Tenure, void> | undefined
   /** Resolves when the current iteration of the user's loop has ended. */
@@ -32,7 +32,7 @@ export class LiveElection implements Election {
   #closing: Promise<void> | undefined
   readonly #unlisten: () => void
 
-  constructor(name: string, parts: LockRuntime, units: UnitService) {
+  constructor(name: string, parts: LockRuntime, units: LockUnits) {
     this.name = checkElectionName(name, 'name')
     this.#unit = `skein:election/${name}`
     this.#parts = parts
@@ -49,7 +49,7 @@ export class LiveElection implements Election {
   }
 
   get isLeader(): boolean {
-    return this.#tenure?.signal.aborted === false && this.#parts.exclusive.isPermitted
+    return this.#tenure?.signal.aborted === false && this.#parts.coordination.permit.isValid
   }
 
   get leader(): Member | undefined {

@@ -1,11 +1,11 @@
 /** A granted lock. Its abort signal is created lazily, because most holders never read it. */
 import { SkeinError } from '../../errors.js'
 import { sharedController } from '../../options/signals.js'
-import type { ExclusiveTasks } from '../units/exclusive-task.js'
+import type { WorkPermit } from '../coordination/permit.js'
 import type { Lock } from './lock.js'
 
 export class HeldLock implements Lock {
-  readonly #exclusive: ExclusiveTasks
+  readonly #permit: WorkPermit
   readonly #end: () => Promise<void>
   #controller: AbortController | undefined
   #released: Promise<void> | undefined
@@ -13,10 +13,10 @@ export class HeldLock implements Lock {
   constructor(
     readonly name: string,
     readonly fence: number,
-    exclusive: ExclusiveTasks,
+    permit: WorkPermit,
     end: () => Promise<void>,
   ) {
-    this.#exclusive = exclusive
+    this.#permit = permit
     this.#end = end
   }
 
@@ -27,7 +27,7 @@ export class HeldLock implements Lock {
   }
 
   /** Bound, so that it can be destructured like `UnitContext.ready`. */
-  readonly ready = (): Promise<void> => this.#exclusive.ready(this.signal)
+  readonly ready = (): Promise<void> => this.#permit.ready(this.signal)
 
   readonly release = (): Promise<void> => {
     this.#released ??= this.#end()

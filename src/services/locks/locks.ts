@@ -13,7 +13,6 @@ import { spellingOf } from '../../options/spelling.js'
 import { contextNeutral } from '../../platform/async-context.js'
 import { termOf } from '../units/allocation/fencing-token.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/delivery/locate.js'
-import type { UnitService } from '../units/unit-service.js'
 import { HeldLock } from './held-lock.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
 import type { Lock, LockOptions } from './lock.js'
@@ -28,7 +27,7 @@ import {
   TABLE_UNIT,
 } from './protocol.js'
 import type { ClaimStatus } from './table.js'
-import { isCoordinatorTable, TableHosts } from './table-hosts.js'
+import { isCoordinatorTable, type LockUnits, TableHosts } from './table-hosts.js'
 import type { LockRuntime } from './table-server.js'
 
 interface Claim {
@@ -76,13 +75,13 @@ export class Locks {
   #isClosed = false
   #onEmpty: (() => void) | undefined
 
-  constructor(parts: LockRuntime, units: UnitService) {
+  constructor(parts: LockRuntime, units: LockUnits) {
     const { cluster } = parts.runtime
     this.#parts = parts
     this.#hosts = new TableHosts(parts, units)
-    parts.exclusive.attach({
-      lost: (isMember) => this.#onLeaseLost(isMember),
-      leaseChanged: () => this.#onLeaseChange(),
+    parts.coordination.attachLocks({
+      abort: (isMember) => this.#onLeaseLost(isMember),
+      changed: () => this.#onLeaseChange(),
       leave: () => this.#leave(),
     })
     parts.directory.onChange(
@@ -170,16 +169,16 @@ export class Locks {
   #startOnFirstUse(): void {
     if (this.#isUsed) return
     this.#hosts.offer()
-    this.#parts.exclusive.begin()
+    this.#parts.coordination.useLocks()
     this.#isUsed = true
   }
 
   /** A new coordinator does not know the waiting claims, and its predecessor may never answer. */
   #onLeaseChange(): void {
-    const { isIsolating, coordinator, leaseTerm } = this.#parts.exclusive
+    const { mode, authority } = this.#parts.coordination
     this.#hosts.refresh()
     this.#endRetryDelay?.()
-    const host = isIsolating ? `${coordinator} ${leaseTerm}` : ''
+    const host = mode.accepted === 'withStandby' ? `${authority.coordinator} ${authority.leaseTerm}` : ''
     if (host === this.#host) return
     this.#host = host
     this.#needsFullReport = true
@@ -188,7 +187,7 @@ export class Locks {
   }
 
   #timeoutReason({ holder }: Claim): string {
-    const { waitText } = this.#parts.exclusive
+    const { waitText } = this.#parts.coordination.authority
     if (waitText !== undefined) return waitText
     if (holder !== undefined) return `it is still taken (held by ${holder} when the wait began)`
     const { self, unreachable } = this.#parts.runtime.cluster.state
@@ -218,9 +217,10 @@ export class Locks {
   /** Returns false if the notice comes from an outdated table. */
   #receive(from: Uid, { table, ceiling, verdicts, update }: Notice): boolean {
     // Safety: a lease covers only the verdicts of its own term or a later one.
-    const isUncovered = isCoordinatorTable(table) && termOf(table) < (this.#parts.exclusive.leaseTerm ?? 0)
+    const isUncovered =
+      isCoordinatorTable(table) && termOf(table) < (this.#parts.coordination.authority.leaseTerm ?? 0)
     if (isUncovered || table < (this.#table?.fence ?? 0)) return false
-    if (update !== undefined && !this.#parts.exclusive.storeUpdate(update)) {
+    if (update !== undefined && !this.#parts.coordination.table.standby.storeUpdate(update)) {
       // The table repeats its grants in answer to a full report.
       this.#needsFullReport = true
       void this.#report()
@@ -246,10 +246,10 @@ export class Locks {
   }
 
   #grant(claim: Claim, fence: number): void {
-    const { exclusive } = this.#parts
-    const lock = new HeldLock(claim.name, fence, exclusive, () => this.#end(claim))
+    const { coordination } = this.#parts
+    const lock = new HeldLock(claim.name, fence, coordination.permit, () => this.#end(claim))
     claim.lock = lock
-    if (exclusive.isPermitted) return claim.settle(lock)
+    if (coordination.permit.isValid) return claim.settle(lock)
     // Safety: after a process pause the grant may be stale, so wait for a valid permit.
     lock.ready().then(
       () => this.#claims.has(claim.id) && claim.settle(lock),
@@ -281,13 +281,13 @@ export class Locks {
   }
 
   async #reportOnce(): Promise<boolean> {
-    const { runtime, exclusive } = this.#parts
+    const { runtime, coordination } = this.#parts
     const table = this.#table?.fence ?? 0
-    // `isIsolating`: the coordinator hosts the table. Otherwise it runs as a unit.
-    const [uid, topic] = exclusive.isIsolating
-      ? [exclusive.coordinator, COORDINATOR_TOPIC]
-      : [this.#unitOwner(), TABLE_TOPIC]
-    if (uid === undefined || (this.#claims.size > 0 && !exclusive.mayClaim)) return false
+    const [uid, topic] =
+      coordination.mode.accepted === 'withStandby'
+        ? [coordination.authority.coordinator, COORDINATOR_TOPIC]
+        : [this.#unitOwner(), TABLE_TOPIC]
+    if (uid === undefined || (this.#claims.size > 0 && !coordination.mayClaim)) return false
     const isWhole = this.#needsFullReport
     const claims = [...(isWhole ? this.#claims.values() : this.#unreported)].map(entryOf)
     const report = {

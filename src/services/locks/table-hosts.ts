@@ -16,16 +16,19 @@ const coordinatorTableId = (term: number): number => lastFence(fencingToken(term
 
 export const isCoordinatorTable = (id: number): boolean => id === coordinatorTableId(termOf(id))
 
+/** All that locks need of units: to host their table and elections, and to say who may still work. */
+export type LockUnits = Pick<UnitService, 'offer' | 'withdraw' | 'supervisor' | 'mayRun'>
+
 export class TableHosts {
   readonly #parts: LockRuntime
-  readonly #units: UnitService
+  readonly #units: LockUnits
   #unitServer: LockTableServer | undefined
   #reportsToCoordinator = false
   /** The unit that ran here at the last switch to a coordinator's table. */
   #outdatedUnit: ReturnType<UnitService['supervisor']>
   #coordinatorTable: { readonly shared: ReplicatedTable; readonly server: LockTableServer } | undefined
 
-  constructor(parts: LockRuntime, units: UnitService) {
+  constructor(parts: LockRuntime, units: LockUnits) {
     this.#parts = parts
     this.#units = units
   }
@@ -59,7 +62,7 @@ export class TableHosts {
   /** To be called when the record or the coordinator's table may have changed. */
   refresh(): void {
     this.#stopUnitOnSwitch()
-    const shared = this.#parts.exclusive.coordinatorTable
+    const shared = this.#parts.coordination.table.withAllUnits
     if (shared === this.#coordinatorTable?.shared) return this.#coordinatorTable?.server.reviewHolders()
     this.#coordinatorTable?.server.stop()
     this.#coordinatorTable = shared && {
@@ -73,7 +76,7 @@ export class TableHosts {
    * stop is lost. A unit that starts after the switch grants nothing until this node reports to it.
    */
   #stopUnitOnSwitch(): void {
-    const reportsToCoordinator = this.#parts.exclusive.isIsolating
+    const reportsToCoordinator = this.#parts.coordination.mode.accepted === 'withStandby'
     if (reportsToCoordinator === this.#reportsToCoordinator) return
     this.#reportsToCoordinator = reportsToCoordinator
     if (!reportsToCoordinator) return this.#outdatedUnit?.stop('handedOver')
@@ -82,13 +85,13 @@ export class TableHosts {
   }
 
   #unitHost(fence: number): TableHost {
-    const { exclusive } = this.#parts
+    const { coordination } = this.#parts
     return {
       id: fence,
       topic: TABLE_TOPIC,
       shared: undefined,
-      mayGrant: () => exclusive.isPermitted,
-      mayRun: () => exclusive.mayRun(),
+      mayGrant: () => coordination.permit.isValid,
+      mayRun: () => this.#units.mayRun.ask(),
       // Liveness: a coordinator's table has come and gone meanwhile, so the unit needs a higher fencing
       // token.
       outrankedBy: (id) => {
@@ -102,13 +105,12 @@ export class TableHosts {
    * lease promises to ignore this term (B4).
    */
   #coordinatorHost(shared: ReplicatedTable): TableHost {
-    const { exclusive } = this.#parts
     return {
       id: coordinatorTableId(shared.id.term),
       topic: COORDINATOR_TOPIC,
       shared,
       mayGrant: () => true,
-      mayRun: async () => exclusive.mayRunAsCoordinator(),
+      mayRun: async () => this.#units.mayRun.asCoordinator(),
       outrankedBy: () => {},
     }
   }

@@ -13,9 +13,9 @@ import { isSkeinError } from '../../errors.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { backoffMs, sleep } from '../../time/delays.js'
 import { LOCK_CEILING_KEY } from '../authority/quorum-index.js'
+import type { Coordination } from '../coordination/coordination.js'
 import type { RankedDirectory } from '../directory/directory.js'
 import type { ReplicatedTable } from '../standby/replicated-table.js'
-import type { ExclusiveTasks } from '../units/exclusive-task.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
 import { encode, HOLDER_TOPIC, type Notice, readReport, type Verdict } from './protocol.js'
 import { type ClaimStatus, LockTable } from './table.js'
@@ -25,7 +25,7 @@ import { ceilingAbove, floorAfter, floorAt } from './token-ceiling.js'
 export interface LockRuntime {
   readonly runtime: ServiceRuntime
   readonly directory: RankedDirectory
-  readonly exclusive: ExclusiveTasks
+  readonly coordination: Coordination
 }
 
 /** What differs between the table of a coordinator and the table as a unit. */
@@ -97,7 +97,7 @@ export class LockTableServer {
     if (this.#host.shared === undefined) return
     for (const uid of this.#table.claimants()) {
       if ((this.#memberOf(uid)?.status ?? 'down') === 'down') this.#onClaimantDown(uid)
-      else if (!this.#parts.exclusive.mayHold(uid)) this.#lostClaimants.add(uid)
+      else if (!this.#parts.coordination.mayHold(uid)) this.#lostClaimants.add(uid)
     }
     if (this.#lostClaimants.size > 0) void this.#poll()
   }
@@ -148,7 +148,7 @@ export class LockTableServer {
     // An empty notice tells the member this table's id. A member of an older table then reports in full.
     if (report.table !== id) return this.#notice([])
     const isUp =
-      member.status !== 'joining' && member.status !== 'weaklyUp' && this.#parts.exclusive.mayHold(uid)
+      member.status !== 'joining' && member.status !== 'weaklyUp' && this.#parts.coordination.mayHold(uid)
     if ((!isUp && report.claims.length > 0) || !this.#table.receive(uid, member.nodeId, report))
       throw new RequestDeclined()
     if (report.above > this.#table.lastFence) {
@@ -234,7 +234,7 @@ export class LockTableServer {
 
   /** Resolves with false if the table has stopped meanwhile. */
   async #syncCeilingWithQuorum(): Promise<boolean> {
-    while (!this.#isStopped && !(await this.#parts.exclusive.synchronizeCeiling()))
+    while (!this.#isStopped && !(await this.#parts.coordination.authority.synchronizeIndex()))
       await this.#pause(LIMITS.retryMs)
     return !this.#isStopped
   }
@@ -277,7 +277,7 @@ export class LockTableServer {
   }
 
   #releaseIfEnded(uid: Uid, mayRun: ReadonlySet<Uid> | undefined): void {
-    const isBack = (this.#memberOf(uid)?.status ?? 'down') !== 'down' && this.#parts.exclusive.mayHold(uid)
+    const isBack = (this.#memberOf(uid)?.status ?? 'down') !== 'down' && this.#parts.coordination.mayHold(uid)
     if (mayRun?.has(uid) === false) this.#table.forget(uid)
     else if (!isBack) return
     this.#lostClaimants.delete(uid)

@@ -7,6 +7,7 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import { memberByUid } from '../../core/model/member-index.js'
 import type { Member } from '../../core/model/model.js'
+import type { Coordination } from '../coordination/coordination.js'
 import type { Directory } from '../directory/directory.js'
 import type { Locks } from '../locks/locks.js'
 import { TABLE_UNIT } from '../locks/protocol.js'
@@ -19,6 +20,7 @@ import type { Wait } from './shared-waits.js'
 export interface WaitSources {
   readonly runtime: ServiceRuntime
   readonly directory: Directory
+  readonly coordination: Coordination
   readonly units: UnitService
   readonly locks: Locks
 }
@@ -69,8 +71,8 @@ export class WaitList {
   }
 
   #assignedWaits(): Wait[] {
-    const { runtime, units } = this.#sources
-    if (!units.exclusive.mayClaim) return []
+    const { runtime, units, coordination } = this.#sources
+    if (!coordination.mayClaim) return []
     const nodes = [runtime.cluster.self.nodeId]
     return units.inspect().units.flatMap(({ name, why, wait }) => {
       if (wait === undefined || name === TABLE_UNIT) return []
@@ -113,15 +115,15 @@ export class WaitList {
   }
 
   #mayWork(uid: Uid, isMember: boolean): boolean {
-    const { exclusive } = this.#sources.units
-    return exclusive.leaseTerm === undefined ? isMember : exclusive.mayHold(uid)
+    const { coordination } = this.#sources
+    return coordination.authority.leaseTerm === undefined ? isMember : coordination.mayHold(uid)
   }
 
   #lockWaits(): Wait[] {
-    const { locks, units } = this.#sources
+    const { locks, units, coordination } = this.#sources
     // A coordinator starts its lock table only when it knows all units.
     const blocker = this.#blocker(
-      units.exclusive.isIsolating && !locks.isCoordinator ? units.awaited : locks.awaited,
+      coordination.mode.accepted === 'withStandby' && !locks.isCoordinator ? units.awaited : locks.awaited,
     )
     return locks.waiting().map(({ name, holder, sinceMs }) => {
       const isHeld = holder !== undefined && blocker.reason !== 'lease'
@@ -132,7 +134,7 @@ export class WaitList {
 
   /** The locks whose holder is away. Only the lock table has the claims of other nodes. */
   #locksOfAwayHolders(): Wait[] {
-    if (this.#away.size === 0 || !this.#sources.units.exclusive.mayClaim) return []
+    if (this.#away.size === 0 || !this.#sources.coordination.mayClaim) return []
     const claims = this.#sources.locks.inspect()
     const callers = new Map<string, number>()
     for (const { name, uid, fence } of claims)
@@ -147,14 +149,14 @@ export class WaitList {
 
   /** Why free work is not granted. `awaited`: the members whose reports this node waits for. */
   #blocker(awaited: readonly Uid[]): Cause {
-    const { runtime, units } = this.#sources
-    const { exclusive } = units
-    if (!exclusive.mayClaim) return { reason: 'lease', nodes: [runtime.cluster.self.nodeId] }
+    const { runtime, coordination } = this.#sources
+    const { coordinator } = coordination.authority
+    if (!coordination.mayClaim) return { reason: 'lease', nodes: [runtime.cluster.self.nodeId] }
     if (awaited.length > 0) return { reason: 'reports', nodes: this.#nodeIdsOf(awaited) }
-    if (exclusive.waitsForStandby) return { reason: 'standby', nodes: [] }
+    if (coordination.table.standby.table?.isStored === false) return { reason: 'standby', nodes: [] }
     return {
       reason: 'coordinator',
-      nodes: this.#nodeIdsOf(exclusive.coordinator ? [exclusive.coordinator] : []),
+      nodes: this.#nodeIdsOf(coordinator ? [coordinator] : []),
     }
   }
 

@@ -34,12 +34,12 @@ export class Waits {
   #diskSinceMs: number | undefined
 
   constructor(sources: WaitSources, diskFault: () => string | undefined) {
-    const { runtime, directory, units, locks } = sources
+    const { runtime, directory, coordination, units, locks } = sources
     this.#sources = sources
     this.#diskFault = diskFault
     this.#own = new WaitList(sources)
     this.#shared = new SharedWaits(runtime, directory, () => this.#report())
-    const isInUse = () => locks.isCoordinator || units.exclusive.isBegun || [...units.declared].length > 0
+    const isInUse = () => locks.isCoordinator || coordination.usesLocks || [...units.declared].length > 0
     for (const type of WAIT_EVENTS)
       runtime.cluster.on(
         type,

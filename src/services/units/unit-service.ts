@@ -1,8 +1,7 @@
-/** Runs a node's units. It connects the allocation machine to membership, leases, I/O and the supervisors. */
+/** Runs a node's units. It connects the allocation machine to membership, coordination, I/O and supervisors. */
 
-import type { ShellEventType, UnitStopReason } from '../../cluster/events/events.js'
+import type { ShellEventType } from '../../cluster/events/events.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
-import type { ShutdownHooks } from '../../cluster/lifecycle/shutdown-sequence.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import { memberByUid } from '../../core/model/member-index.js'
@@ -13,8 +12,8 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { contextNeutral } from '../../platform/async-context.js'
 import { OneTimer, type ShellClock } from '../../time/clock.js'
 import { waitAtMost } from '../../time/delays.js'
-import type { Authority } from '../authority/authority.js'
-import { WorkPermit } from '../coordination/permit.js'
+import type { CoordinatedUnits, Coordination } from '../coordination/coordination.js'
+import type { WorkPermit } from '../coordination/permit.js'
 import type { DirectoryRecord, RankedDirectory } from '../directory/directory.js'
 import type { Snapshot } from '../snapshots/snapshot-store.js'
 import type { UnitClaim, UnitStore } from '../snapshots/unit-claim.js'
@@ -22,21 +21,20 @@ import { termOf } from './allocation/fencing-token.js'
 import { AllocationMachine } from './allocation/machine.js'
 import type { AllocationEffect, AllocationInput, AllocationMessage } from './allocation/machine-io.js'
 import { groupOf, LOCK_TABLE_UNIT, type Offer, SHARD_SIGN } from './allocation/offer.js'
-import { CoordinatorTable } from './coordinator-table.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from './delivery/locate.js'
-import { ExclusiveTasks } from './exclusive-task.js'
 import { ALLOCATION_TOPIC, AllocationChannel } from './io/channel.js'
 import { decodeAllocation } from './io/codec.js'
 import { AllocationInbox } from './io/inbox.js'
 import { type TermDisk, TermStore } from './io/term-store.js'
-import { LeaseViews } from './lease-view.js'
 import { onMemberArrival } from './lifecycle/late-snapshots.js'
 import { UnitSupervisor } from './lifecycle/supervisor.js'
 import { UNIT_LIMITS } from './limits.js'
+import { MayRun } from './may-run.js'
 import { FaultTracker } from './operator/fault-tracker.js'
 import { OwnerRecords } from './owner-records.js'
 import { receiveUnitMessages } from './receiver.js'
 import { mismatchError } from './sharding/shard-count.js'
+import { electionOf, writeUnits } from './table-entries.js'
 import type { UnitProgram } from './unit.js'
 
 /** Events that can change the allocation. */
@@ -72,15 +70,11 @@ export interface UnitServiceParts {
   readonly snapshots: UnitStore | undefined
   /** Whether the member's disk has a snapshot of the unit, newer than `after` if that is given. */
   readonly hasSnapshotAt?: ((unit: string, member: Member, after?: Snapshot) => Promise<boolean>) | undefined
-  /** The removal margin of the downing strategy. */
-  readonly removalMarginMs?: number | undefined
-  readonly authority: Authority
-  /** How long others wait after a removal where leases apply. */
-  readonly takeoverDelayMs?: number | undefined
+  readonly coordination: Coordination
 }
 
 export class UnitService {
-  readonly exclusive: ExclusiveTasks
+  readonly mayRun: MayRun
   readonly faults: FaultTracker
   readonly #parts: UnitServiceParts
   /** The present incarnation of this node. */
@@ -91,8 +85,6 @@ export class UnitService {
   readonly #inbox: AllocationInbox
   readonly #terms: TermStore | undefined
   readonly #permit: WorkPermit
-  readonly #table: CoordinatorTable
-  readonly #leases: LeaseViews
   readonly #groups = new Map<string, Group>()
   readonly #supervisors = new Map<string, UnitSupervisor>()
   readonly #records: OwnerRecords
@@ -103,12 +95,7 @@ export class UnitService {
   /** Units that have stopped without their last snapshot while this node was leaving. */
   readonly #unsaved = new Set<string>()
   #termSeen = 0
-  #leasesLost = 0
-  /** All work was aborted, and the permit's pause accounting is not reset yet. */
-  #hasLostAll = false
   #isActivated = false
-  /** True while this node is not a member. No unit starts then. */
-  #isOutOfCluster = false
   #isClosed = false
 
   constructor(given: UnitServiceParts, self: NodeIdentity) {
@@ -117,7 +104,7 @@ export class UnitService {
     this.#self = self
     this.faults = new FaultTracker(clock)
     this.#records = new OwnerRecords(given.runtime, given.directory)
-    const { disk, authority } = given
+    const { disk, coordination } = given
     this.#terms =
       disk && new TermStore(disk, given.runtime, (term) => this.#submit([{ type: 'termStored', term }]))
     this.#machine = new AllocationMachine(self.uid, clock.nowMs(), this.#terms !== undefined)
@@ -126,35 +113,13 @@ export class UnitService {
       this.#submit([{ type: 'message', from, message }]),
     )
     this.#inbox = new AllocationInbox(given.runtime, (inputs) => this.#submit(inputs))
-    this.#permit = new WorkPermit(
-      given.runtime,
-      given.removalMarginMs ?? 0,
-      () => this.#stopAll('fenced'),
-      authority,
-    )
-    this.#table = new CoordinatorTable(given.runtime, authority, () => this.#onLeaseChange())
-    this.#leases = new LeaseViews(authority, this.#table, given.takeoverDelayMs ?? 0)
-    authority.attach({
-      termMin: () => Math.max(this.#machine.termMin(clock.nowMs()), this.#table.standby.termMin),
-      changed: () => this.#onLeaseChange(),
-      lost: () => this.#onLeaseLost(),
-    })
-    this.exclusive = new ExclusiveTasks({
-      runtime: given.runtime,
-      permit: this.#permit,
-      authority,
-      marginMs: given.removalMarginMs ?? 0,
-      fromCoordinator: () => this.#machine.mayRun(clock.nowMs()),
-      fromLocalView: (upForMs) => this.#machine.mayRunAsSeen(clock.nowMs(), upForMs),
-      table: this.#table,
-    })
-    this.#machine.handle(this.#leaseView(), clock.nowMs())
+    this.#permit = coordination.permit
+    this.mayRun = new MayRun(given.runtime, coordination, () => this.#machine)
+    coordination.attachUnits(this.#coordinated())
+    this.#machine.handle(this.#coordinationInputs(), clock.nowMs())
     cluster.on('rejoining', ({ uid }) => this.#switchIncarnation(uid))
-    cluster.on('memberDowned', ({ member }) => {
-      if (member.uid === this.#self.uid) void this.#onSelfDowned()
-    })
     cluster.on('closed', () => this.#end())
-    this.#addShutdownTasks(given.runtime.shutdown)
+    given.runtime.shutdown.reportRisks(() => [...this.#unsaved, ...this.#persistedUnits()])
     // Even a node without units answers and tracks removals, because it may become the coordinator.
     for (const type of ['memberRemoved', 'clusterFounded'] as const)
       cluster.on(type, (event) => this.#submitAfterStep({ type: 'event', event }))
@@ -262,78 +227,59 @@ export class UnitService {
     this.#parts.runtime.publish({ type: 'unitFailed', unit, error })
   }
 
-  /** Aborts all units, because this node is no longer a member. Waits at most `turnMs` for them to stop. */
-  async stop(): Promise<void> {
-    this.#isOutOfCluster = true
+  /** Call it after the coordination has stopped, and before the node's storage closes. */
+  async close(): Promise<void> {
+    await this.#terms?.close()
+  }
+
+  get #isOutOfCluster(): boolean {
+    return this.#parts.coordination.isOutOfCluster
+  }
+
+  #coordinated(): CoordinatedUnits {
+    return {
+      areRunning: () => this.#supervisors.size > 0,
+      termMin: () => this.#machine.termMin(this.clock.nowMs()),
+      changed: () => {
+        if (this.#parts.coordination.mode.committed === 'withStandby') this.#activate()
+        this.#submit(this.#coordinationInputs())
+      },
+      abort: (reason) => {
+        for (const supervisor of this.#supervisors.values()) supervisor.stop(reason)
+      },
+      leaseLost: () => {
+        this.#submit([{ type: 'leaseLost' }, ...this.#coordinationInputs()])
+        return this.#groups.size > 0
+      },
+      stop: () => this.#stop(),
+      handOver: () => {
+        const groups = [...this.#groups.keys()].filter((group) => group !== LOCK_TABLE_UNIT)
+        return Promise.all(groups.map((group) => this.withdraw(group)))
+      },
+      handOverLockTable: () => this.withdraw(LOCK_TABLE_UNIT),
+      abandon: () => this.#abandon(),
+      pendingReport: () =>
+        this.#isOutOfCluster || this.#machine.isReleased
+          ? undefined
+          : new Promise((resolve) => void this.#releaseWaiters.push(resolve)),
+    }
+  }
+
+  async #stop(): Promise<void> {
     this.#timer.arm(undefined)
     this.#inbox.clear()
-    this.#table.stop()
-    this.exclusive.leaseChanged()
-    this.#stopAll('closed')
     const supervisors = [...this.#supervisors.values()]
     if (supervisors.length === 0) return
     const stopped = Promise.all(supervisors.map(({ ended }) => ended))
     await waitAtMost(stopped, this.#parts.runtime.clock, UNIT_LIMITS.turnMs)
   }
 
-  /** Call it after the node has closed, and before its storage closes. */
-  async close(): Promise<void> {
-    await this.stop()
-    await this.#terms?.close()
-  }
-
-  async #onSelfDowned(): Promise<void> {
-    const machine = this.#machine
-    await this.stop()
-    if (machine === this.#machine && this.#supervisors.size === 0) await this.#parts.authority.release()
-  }
-
-  #onLeaseChange(): void {
-    this.#permit.refresh()
-    if (!this.#isOutOfCluster) this.#table.refresh()
-    if (!this.#leases.hasChanged()) return
-    if (this.#table.election?.isIsolating === true) this.#activate()
-    this.#submit(this.#leaseView())
-    this.exclusive.leaseChanged()
-  }
-
-  /** Returns false if this node offers no units. */
-  #onLeaseLost(): boolean {
-    this.#leasesLost += 1
-    this.#permit.revoke()
-    this.#submit([{ type: 'leaseLost' }, ...this.#leaseView()])
-    return this.#groups.size > 0
-  }
-
-  #leaseView(): AllocationInput[] {
-    return [{ type: 'leases', leases: this.#leases.current }]
-  }
-
-  #stopAll(reason: UnitStopReason): void {
-    for (const supervisor of this.#supervisors.values()) supervisor.stop(reason)
-    this.exclusive.lose(reason !== 'closed')
-    this.#hasLostAll = true
-    this.#updatePauseDetection()
-  }
-
-  /** Keeps pause detection on while units or locks need it, and resets it once aborted work has stopped. */
-  #updatePauseDetection(): void {
-    if (this.#supervisors.size > 0) return
-    const isNeeded = this.exclusive.isBegun && !this.#isOutOfCluster
-    if (this.#hasLostAll || !isNeeded) this.#permit.setInUse(false)
-    this.#hasLostAll = false
-    if (isNeeded) this.#permit.setInUse(true)
-  }
-
-  #addShutdownTasks(shutdown: ShutdownHooks): void {
-    shutdown.add('handOverUnits', () => {
-      // Units may take locks until they have stopped, so the lock table goes later.
-      const groups = [...this.#groups.keys()].filter((group) => group !== LOCK_TABLE_UNIT)
-      return Promise.all(groups.map((group) => this.withdraw(group)))
-    })
-    shutdown.add('releaseLocks', () => this.exclusive.ended().then(() => this.withdraw(LOCK_TABLE_UNIT)))
-    shutdown.add('releaseLease', () => this.#release())
-    shutdown.reportRisks(() => [...this.#unsaved, ...this.#persistedUnits()])
+  #coordinationInputs(): AllocationInput[] {
+    const { mode, table, authority, margins } = this.#parts.coordination
+    const { coordinator, leaseTerm } = authority
+    const elected = mode.committed && electionOf(table)
+    const { takeoverDelayMs } = margins
+    return [{ type: 'coordination', view: { mode, coordinator, leaseTerm, elected, takeoverDelayMs } }]
   }
 
   #persistedUnits(): readonly string[] {
@@ -344,20 +290,13 @@ export class UnitService {
     )
   }
 
-  /** Tells the coordinator that nothing runs here, so that it need not wait for a lease or a margin. */
-  async #release(): Promise<void> {
-    const machine = this.#machine
+  #abandon(): void {
     for (const group of this.#groups.keys()) void this.withdraw(group)
     for (const supervisor of [...this.#supervisors.values()])
       if (supervisor.name !== LOCK_TABLE_UNIT) supervisor.abandon('stop before the shutdown deadline')
-    if (this.#permit.usesLease) this.#onLeaseLost()
-    else if (!this.#isOutOfCluster && !this.#machine.isReleased)
-      await new Promise<void>((resolve) => void this.#releaseWaiters.push(resolve))
-    if (machine === this.#machine) await this.#parts.authority.release()
   }
 
   #end(): void {
-    this.#isOutOfCluster = true
     this.#isClosed = true
     this.faults.close()
     for (const { onWithdrawn } of this.#groups.values()) for (const resolve of onWithdrawn) resolve()
@@ -371,8 +310,6 @@ export class UnitService {
     this.#machine = new AllocationMachine(uid, this.clock.nowMs(), this.#terms !== undefined)
     this.#pendingInputs.length = 0
     this.#inbox.clear()
-    this.#isOutOfCluster = false
-    this.#updatePauseDetection()
     const machine = this.#machine
     const held = [...this.#supervisors.values()].map(({ name: unit, ended }) => {
       void ended.then(() => machine === this.#machine && this.#submit([{ type: 'stopped', unit }]))
@@ -381,14 +318,14 @@ export class UnitService {
     const offered = [...this.#groups.values()].filter(({ onWithdrawn }) => onWithdrawn.length === 0)
     const offers = offered.map(({ offer }) => ({ type: 'offer', offer }) as const)
     const seen = { type: 'termSeen', number: this.#termSeen } as const
-    this.#submit([...this.#leaseView(), seen, restored, ...held, ...this.#stateInputs(), ...offers])
+    this.#submit([...this.#coordinationInputs(), seen, restored, ...held, ...this.#stateInputs(), ...offers])
   }
 
   /** Starts leases and the remaining listeners when this node first takes part in allocation. */
   #activate(): void {
     if (this.#isActivated) return
     this.#isActivated = true
-    this.#parts.authority.start()
+    this.#parts.coordination.authority.start()
     const { cluster } = this.#parts.runtime
     for (const type of ALLOCATION_EVENTS) cluster.on(type, () => this.#submitAfterStep())
     for (const type of [
@@ -409,9 +346,10 @@ export class UnitService {
       if (reason !== 'handshake')
         this.#submit([{ type: 'dialFailed', address, isRefused: reason === 'refused' }])
     })
-    this.exclusive.serve()
+    this.mayRun.serve()
     receiveUnitMessages({
-      ...this.#parts,
+      runtime: this.runtime,
+      authority: this.#parts.coordination.authority,
       permit: this.#permit,
       supervisorAt: (address) => this.#supervisors.get(this.#records.unitAt(address)),
       incarnation: () => (this.#isOutOfCluster ? undefined : this.#machine),
@@ -468,7 +406,7 @@ export class UnitService {
     if (this.#isOutOfCluster) return
     const effects = this.#machine.handle(inputs, this.#parts.runtime.clock.nowMs())
     // The table comes first, because other effects can cause further steps.
-    this.#table.write(effects)
+    writeUnits(this.#parts.coordination.table, effects)
     for (const effect of effects) this.#apply(effect)
     if (this.#machine.isReleased) for (const resolve of this.#releaseWaiters.splice(0)) resolve()
     const deadlineMs = this.#machine.nextDeadline()
@@ -478,9 +416,9 @@ export class UnitService {
   #apply(effect: AllocationEffect): void {
     if (effect.type === 'send') return this.#send(effect.to, effect.message)
     if (effect.type === 'claimChanged' || effect.type === 'highestToken') return
-    if (effect.type === 'complete') return this.exclusive.leaseChanged()
+    if (effect.type === 'complete') return this.#parts.coordination.openTableToLocks()
     if (effect.type === 'storeTerm') return this.#terms?.store(effect.term)
-    if (effect.type === 'endTerm') return this.#parts.authority.endTerm(effect.term)
+    if (effect.type === 'endTerm') return this.#parts.coordination.authority.endTerm(effect.term)
     if (effect.type === 'differs') return this.reportFailure(effect.group, this.#mismatchOf(effect.group))
     const { unit } = effect
     if (effect.type === 'stop') return this.#supervisors.get(unit)?.stop(effect.reason)
@@ -491,7 +429,7 @@ export class UnitService {
 
   #send(to: Uid, message: AllocationMessage): void {
     if (message.type !== 'orders') return this.#channel.send(to, message)
-    this.#table.whenStored(() => {
+    this.#parts.coordination.table.whenStored(() => {
       if (to === this.#self.uid) queueMicrotask(() => this.#submit([{ type: 'message', from: to, message }]))
       else this.#channel.send(to, message)
     })
@@ -502,12 +440,13 @@ export class UnitService {
   }
 
   #supervise(unit: string, program: UnitProgram, given: number): UnitSupervisor {
-    const { runtime, directory, snapshots } = this.#parts
+    const { runtime, directory, snapshots, coordination } = this.#parts
     const { nodeId, uid } = this.#self
     const machine = this.#machine
     const key = UNIT_PREFIX + unit
-    const leasesLost = this.#leasesLost
-    const isOver = () => this.#isOutOfCluster || machine !== this.#machine || leasesLost !== this.#leasesLost
+    const { leasesLost } = coordination
+    const isOver = () =>
+      this.#isOutOfCluster || machine !== this.#machine || leasesLost !== coordination.leasesLost
     return new UnitSupervisor(unit, program, {
       runtime,
       faults: this.faults,
@@ -543,12 +482,12 @@ export class UnitService {
         this.#supervisors.delete(unit)
         this.#records.stopped(unit)
         this.faults.forget(unit)
-        this.#updatePauseDetection()
+        coordination.updatePauseDetection()
         const reportStopped = () => {
           if (machine === this.#machine) this.#submit([{ type: 'stopped', unit }])
         }
         // Delay the report: if the unit were reassigned here at once, it would be fenced again.
-        if (reason === 'fenced' && leasesLost === this.#leasesLost)
+        if (reason === 'fenced' && leasesLost === coordination.leasesLost)
           runtime.clock.schedule(UNIT_LIMITS.fencedMs, reportStopped)
         else reportStopped()
         this.#completeWithdrawals()

@@ -1,12 +1,13 @@
 /** The coordinator's report requests and assignments. */
 import { describe, expect, test } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
-import { Coordinator, type DownedMember } from '../../../src/services/units/allocation/coordinator.js'
+import { Coordinator } from '../../../src/services/units/allocation/coordinator.js'
 import type {
   AllocationEffect,
   AllocationMessage,
 } from '../../../src/services/units/allocation/machine-io.js'
 import { type Offer, unitsOf } from '../../../src/services/units/allocation/offer.js'
+import { type DownedMember, RemovalMargins } from '../../../src/services/units/allocation/removal-margins.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { member, ScriptedNode, uidOf } from './scripted-node.js'
 
@@ -27,7 +28,7 @@ function coordinating(nodeIds = 'ab') {
     sent.push(`${effect.message.type} ${effect.to.at(-1)}`)
     if (effect.message.type === 'orders') assignment[effect.to.slice(-1)] = effect.message
   }
-  const coordinator = new Coordinator(uidOf('a'), emit, removal)
+  const coordinator = new Coordinator(uidOf('a'), emit, new RemovalMargins(removal))
   const pass = (ms = 0) => {
     node.clock.runFor(ms)
     coordinator.settle(node.state, node.clock.nowMs())

@@ -29,6 +29,7 @@ import { DISTANCE } from '../../../src/messaging/peers/local-reachability.js'
 import { type ListenOptions, registered } from '../../../src/messaging/registration.js'
 import { silent } from '../../../src/options/network.js'
 import { Authority } from '../../../src/services/authority/authority.js'
+import { Coordination } from '../../../src/services/coordination/coordination.js'
 import type {
   DirectoryRecord,
   JsonValue,
@@ -248,6 +249,11 @@ export class ScriptedNode implements ServiceCluster {
     const { runtime, directory } = this
     const given = { clusterName: 'test', downing: manual(), storage: undefined, detectionMs: () => 0 }
     return new Authority({ runtime, directory, ...given })
+  }
+
+  coordinationWithoutLeases(removalMarginMs = 0): Coordination {
+    const margins = { removalMarginMs, takeoverDelayMs: 0 }
+    return new Coordination(this.runtime, this.authorityWithoutLeases(), margins, this.self.uid)
   }
 
   on<T extends ShellEventType>(type: T, listener: Listener<T>, options?: ListenOptions): () => void {

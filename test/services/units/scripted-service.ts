@@ -4,7 +4,7 @@ import { UnitService, type UnitServiceParts } from '../../../src/services/units/
 import { unitHead } from './heads.js'
 import { member, ScriptedNode, uidOf } from './scripted-node.js'
 
-export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServiceParts> = {}) {
+export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServiceParts> = {}, marginMs = 0) {
   const node = new ScriptedNode(nodeIds, self)
   const store = {
     claims: [] as string[],
@@ -27,8 +27,9 @@ export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServicePar
     holders: () => ['a', 'b', 'f'],
   }
   const { runtime, directory } = node
+  const coordination = node.coordinationWithoutLeases(marginMs)
   const work = new UnitService(
-    { runtime, directory, snapshots, authority: node.authorityWithoutLeases(), ...given },
+    { runtime, directory, snapshots, coordination, ...given },
     { nodeId: self, uid: uidOf(self) },
   )
   const ask = async (unit: string, ...parts: Uint8Array[]) =>
@@ -36,5 +37,5 @@ export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServicePar
   const fences = () => node.events.flatMap((event) => (event.type === 'unitStarted' ? [event.fence] : []))
   const stops = () => node.events.flatMap((event) => (event.type === 'unitStopped' ? [event.reason] : []))
   const failures = () => node.events.filter((event) => event.type === 'unitFailed')
-  return { node, work, store, ask, fences, stops, failures }
+  return { node, coordination, work, store, ask, fences, stops, failures }
 }

@@ -22,6 +22,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 /** The unit service of node `a`, with allocation machines for two other members. */
 class Trio extends ScriptedNode {
   readonly others = new Map(members.slice(1).map(({ uid }) => [uid, new AllocationMachine(uid, 0)]))
+  readonly coordination = this.coordinationWithoutLeases()
   readonly work: UnitService
   readonly differing: string[] = []
   /** The units in the last report of node `a`. */
@@ -29,9 +30,8 @@ class Trio extends ScriptedNode {
 
   constructor(stop: () => Promise<void> = async () => {}) {
     super(members)
-    const { runtime, directory } = this
-    const authority = this.authorityWithoutLeases()
-    this.work = new UnitService({ runtime, directory, authority, snapshots: undefined }, this.self)
+    const { runtime, directory, coordination } = this
+    this.work = new UnitService({ runtime, directory, coordination, snapshots: undefined }, this.self)
     this.work.offer(OFFER, { isPersisted: false, intervalMs: 1000, start: () => ({ stop }) })
     for (const uid of this.others.keys())
       this.submit(uid, [
@@ -116,7 +116,7 @@ test('the next incarnation reports units that are still stopping', async () => {
   await trio.pass(10_000)
   const held = trio.work.countOf('shards')
   expect(held).toBeGreaterThan(0)
-  const stop = trio.work.stop()
+  const stop = trio.coordination.stop()
   await turn()
   trio.emit('rejoining', { uid: '00000000000000b0' })
   await trio.pass(1000)

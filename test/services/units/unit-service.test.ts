@@ -8,7 +8,6 @@ import { host } from '../../../src/services/units/host.js'
 import { decodeAllocation, encodeAllocation } from '../../../src/services/units/io/codec.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { type Singleton, singleton } from '../../../src/services/units/singleton.js'
-import type { UnitServiceParts } from '../../../src/services/units/unit-service.js'
 import { failure, gate, lower, member, outcome, type ScriptedNode, settled, uidOf } from './scripted-node.js'
 import { working } from './scripted-service.js'
 
@@ -35,8 +34,8 @@ function rejoin(node: ScriptedNode): void {
 }
 
 /** Node `b`, to which coordinator `a` has assigned `job`. */
-async function assigned(unit: Singleton = {}, given: Partial<UnitServiceParts> = {}) {
-  const made = working('abc', 'b', given)
+async function assigned(unit: Singleton = {}, marginMs = 0) {
+  const made = working('abc', 'b', {}, marginMs)
   const job = singleton(made.work, 'job', () => unit)
   await say(made.node, { type: 'ask', term })
   await say(made.node, assignment(1, ['job']))
@@ -137,7 +136,7 @@ describe('the fencing token of a unit', () => {
   })
 
   test('has a term above all terms in which units have run, also after a rejoin', async () => {
-    const { node, work, fences } = working()
+    const { node, coordination, work, fences } = working()
     node.directory.put('unit/x', other(fencingToken(70, 1)))
     node.directory.put('unit/y', other('none'))
     singleton(work, 'job', nothing)
@@ -145,7 +144,7 @@ describe('the fencing token of a unit', () => {
     node.directory.put('unit/y', other(fencingToken(90, 1)))
     node.directory.put('unit/x', other(fencingToken(80, 1)))
     node.directory.put('kept/x', other(fencingToken(200, 1)))
-    await work.stop()
+    await coordination.stop()
     rejoin(node)
     await settled()
     expect(fences().map(termOf)).toEqual([71, 91])
@@ -275,7 +274,7 @@ describe('other members', () => {
 
 describe('a node with unconfirmed membership', () => {
   test('withholds responses after a pause longer than the margin, and stops its units', async () => {
-    const { node, ask, stops } = await assigned({ handle: (bytes) => bytes }, { removalMarginMs: 1000 })
+    const { node, ask, stops } = await assigned({ handle: (bytes) => bytes }, 1000)
     await expect(ask('other')).rejects.toBeInstanceOf(RequestDeclined)
     node.stalledMs = 6499
     expect(await outcome(ask('job', Buffer.of(7)))).toEqual(Uint8Array.of(7))
@@ -304,7 +303,7 @@ describe('a node with unconfirmed membership', () => {
   test.each([false, true])(
     'acknowledges no save or request during which it was downed (has rejoined: %s)',
     async (hasRejoined) => {
-      const { node, work, store, ask } = working()
+      const { node, coordination, work, store, ask } = working()
       const write = gate()
       store.beforeSave = () => write.passed
       const job = host(work, 'job', { ...KEPT, handle: nothing })
@@ -314,7 +313,7 @@ describe('a node with unconfirmed membership', () => {
       node.fenced = true
       const answer = ask('job')
       await settled()
-      void work.stop()
+      void coordination.stop()
       node.fenced = false
       if (hasRejoined) rejoin(node)
       write.open()
@@ -337,8 +336,8 @@ describe('a closing node', () => {
   })
 
   test('waits a bounded time for a hung unit', async () => {
-    const { node, work } = await assigned({ stop: () => gate().passed })
-    const stopped = work.stop()
+    const { node, coordination } = await assigned({ stop: () => gate().passed })
+    const stopped = coordination.stop()
     await node.pass(UNIT_LIMITS.turnMs - 1)
     expect(await outcome(stopped)).toBe('pending')
     await node.pass(1)
@@ -387,11 +386,11 @@ describe('the next incarnation', () => {
   test.each([false, true])(
     'runs a unit when it has stopped, unless it was withdrawn: %s',
     async (isWithdrawn) => {
-      const { node, work, store } = working()
+      const { node, coordination, work, store } = working()
       const stop = gate()
       const job = host(work, 'job', { ...KEPT, stop: () => stop.passed })
       await settled()
-      void work.stop()
+      void coordination.stop()
       if (isWithdrawn) void job.close()
       rejoin(node)
       await settled()

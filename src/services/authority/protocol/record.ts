@@ -2,7 +2,9 @@
  * The replicated record that says who votes and who may hold a lease. The rule numbers in this folder refer
  * to docs/internals/rules.md.
  */
+
 import type { Uid, UniqueAddress } from '../../../core/model/address.js'
+import { memoized } from '../../../core/model/memoized.js'
 
 /**
  * A voter or a holder. The vote belongs to `id` and survives restarts. The lease belongs to the incarnation
@@ -125,3 +127,8 @@ export function nextVoterId(id: string): string {
   const [base, generation = '0'] = id.split('.')
   return `${base}.${Number(generation) + 1}`
 }
+
+/** The incarnations that may hold a lease under this record. */
+export const holderUidsOf = memoized(
+  (record: AuthorityRecord): ReadonlySet<Uid> => new Set(holdersOf(record).map(({ uid }) => uid)),
+)

@@ -13,7 +13,8 @@
 import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
-import { type Site, siteOf } from '../../../core/model/site.js'
+import { siteOf } from '../../../core/model/site.js'
+import { type Mode, onlyHoldersWork } from '../../coordination/mode.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { ASSIGNMENT_MAX, type TermStart } from './fencing-token.js'
 import {
@@ -27,48 +28,23 @@ import {
 import { MemberRecord } from './member-record.js'
 import { LOCK_TABLE_UNIT, type Offer, unitsOf } from './offer.js'
 import { type Candidate, chooseOwner, type Sited, successorOf } from './placement.js'
+import type { RemovalMargins } from './removal-margins.js'
 import { ShardAllocation } from './shard-allocation.js'
 import { UnitTokens } from './unit-tokens.js'
 
 /** Members with these statuses may hold units. */
 const HOLDING_STATUSES: ReadonlySet<MemberStatus> = new Set(['up', 'leaving', 'exiting', 'down'])
 
-/** A removed member that may still run units, because it may not know of its removal. */
-export interface DownedMember {
-  readonly nodeId: string
-  /** Undefined if the removal was reported by a 0.1.0 member. */
-  readonly host: string | undefined
-  /** Undefined if it named no site, or if another member reported the removal. */
-  readonly site?: Site | undefined
-  readonly untilMs: number
-  /** The part of that wait which leases make unnecessary. */
-  readonly waivedMs?: number | undefined
-  /** The units that it may run. Undefined if they are unknown. */
-  readonly units: ReadonlySet<string> | undefined
-}
-
-/** Until when the removal margin keeps that member's units from moving. */
-export function marginEndMs({ untilMs, waivedMs = 0 }: DownedMember): number {
-  return untilMs - waivedMs
-}
-
-/** A downed member that may run a given unit until `endMs`. */
-interface Margin {
-  readonly removal: DownedMember
-  readonly endMs: number
-}
-
 /** What the coordinator needs where leases apply. */
 export interface Leases extends Election {
-  /** Some members may still run units under removal margins, without a lease. */
-  readonly hasMargins: boolean
+  readonly mode: Mode
   readonly dateMs: number
 }
 
 export class Coordinator {
   readonly #self: Uid
   readonly #emit: (effect: AllocationEffect) => void
-  readonly #downed: ReadonlyMap<Uid, DownedMember>
+  readonly #margins: RemovalMargins
   #term: Term | undefined
   #peers = new Map<Uid, MemberRecord>()
   /** When each silent member was last asked. It is per member, so that a join does not re-ask them all. */
@@ -91,10 +67,10 @@ export class Coordinator {
   #isExhausted = false
   #deadlineMs = Number.POSITIVE_INFINITY
 
-  constructor(self: Uid, emit: (effect: AllocationEffect) => void, removal: ReadonlyMap<Uid, DownedMember>) {
+  constructor(self: Uid, emit: (effect: AllocationEffect) => void, margins: RemovalMargins) {
     this.#self = self
     this.#emit = emit
-    this.#downed = removal
+    this.#margins = margins
   }
 
   get term(): Term | undefined {
@@ -104,6 +80,10 @@ export class Coordinator {
   /** True if a unit has used up its assignment numbers, so that a new term is needed. */
   get isExhausted(): boolean {
     return this.#isExhausted
+  }
+
+  get #hasStandby(): boolean {
+    return this.#leases?.mode.committed === 'withStandby'
   }
 
   get #leaseHolders(): ReadonlySet<Uid> | undefined {
@@ -125,10 +105,7 @@ export class Coordinator {
   /** Lease holders and removed members that may still run. Undefined while a report is awaited. */
   mayRunOn(nowMs: number): readonly Uid[] | undefined {
     if (this.#term === undefined || this.awaited.length > 0) return undefined
-    const withinMargin = [...this.#downed]
-      .filter(([uid, removal]) => Math.min(marginEndMs(removal), this.#endedMs(uid, removal)) > nowMs)
-      .map(([uid]) => uid)
-    return [...withinMargin, ...(this.#leaseHolders ?? [])]
+    return [...this.#margins.mayRun(this.#peers, nowMs), ...(this.#leaseHolders ?? [])]
   }
 
   begin(start: TermStart): void {
@@ -164,7 +141,7 @@ export class Coordinator {
       members.filter(({ status }) => HOLDING_STATUSES.has(status)).map((m) => [m.uid, m]),
     )
     this.#syncMembers(current, nowMs)
-    if (leases?.isIsolating === true) this.#applyIsolationRules(leases, current)
+    if (leases?.mode.committed === 'withStandby') this.#applyIsolationRules(leases, current)
     const silent = [...this.#peers.values()].filter(({ hasAnswered }) => !hasAnswered)
     this.#ask(term, silent, nowMs)
     const mayAssign = this.#isComplete ? !this.#awaitsOffers(silent, current, nowMs) : silent.length === 0
@@ -213,7 +190,7 @@ export class Coordinator {
   /** False if that member is known to have no lease, and to need one. */
   #mayWork(uid: Uid): boolean {
     const leases = this.#leases
-    return leases === undefined || !leases.isIsolating || leases.hasMargins || leases.holders.has(uid)
+    return leases === undefined || !onlyHoldersWork(leases.mode) || leases.holders.has(uid)
   }
 
   /** The rules that keep one member's failure from delaying the units of others (G4). */
@@ -302,9 +279,7 @@ export class Coordinator {
    */
   #possibleLastLocations(unit: string): readonly Sited[] {
     const seen = this.#lastLocations.get(unit)
-    if (seen !== undefined) return [seen]
-    const downed = [...this.#downed.values()].filter(({ units }) => units?.has(unit) !== false)
-    return downed.map(({ host = '', site }) => ({ host, site }))
+    return seen === undefined ? this.#margins.locationsOf(unit) : [seen]
   }
 
   /** Rebalances a group. During a rolling upgrade it waits, so that each shard moves only once. */
@@ -358,7 +333,7 @@ export class Coordinator {
       for (const [group, offer] of this.#peers.get(uid)?.offers ?? []) {
         const candidate = { uid, nodeId, host: address.host, site, appVersion, upNumber, offer }
         const known = groups.get(group)
-        if (group === LOCK_TABLE_UNIT && this.#leases?.isIsolating === true) continue
+        if (group === LOCK_TABLE_UNIT && this.#hasStandby) continue
         // Liveness: handlers on a leaving member need locks, even if no member that stays offers the table.
         if (member.status !== 'up' && (group !== LOCK_TABLE_UNIT || known !== undefined)) continue
         if (known === undefined) groups.set(group, [candidate])
@@ -378,19 +353,17 @@ export class Coordinator {
   ): void {
     const sinceMs = this.#freeSince.get(unit) ?? nowMs
     this.#freeSince.set(unit, sinceMs)
-    const { isIsolating = false, dateMs = 0 } = this.#leases ?? {}
+    const dateMs = this.#leases?.dateMs ?? 0
     const token = this.#tokens.next(unit, dateMs)
-    const waitMs = isIsolating ? this.#tokens.waitMs(token, dateMs) : 0
+    const waitMs = this.#hasStandby ? this.#tokens.waitMs(token, dateMs) : 0
     if (waitMs > 0) return this.#wakeAt(nowMs + waitMs)
-    const margins = [...this.#downed]
-      .filter(([, removal]) => marginEndMs(removal) > nowMs && removal.units?.has(unit) !== false)
-      .map(([uid, removal]) => ({
-        removal,
-        endMs: Math.min(marginEndMs(removal), this.#endedMs(uid, removal)),
-      }))
-    const free = candidates.filter(
-      (candidate) => this.#hasRoom(candidate) && !this.#mayRunOnDowned(margins, candidate, nowMs),
-    )
+    const startMsOn = this.#margins.earliestStart(unit, this.#peers, nowMs)
+    const free = candidates.filter((candidate) => {
+      if (!this.#hasRoom(candidate)) return false
+      const startMs = startMsOn(candidate)
+      if (startMs > nowMs) this.#wakeAt(startMs)
+      return startMs <= nowMs
+    })
     const owner =
       shares === undefined
         ? chooseOwner(free, nowMs - sinceMs, this.#possibleLastLocations(unit))
@@ -414,44 +387,11 @@ export class Coordinator {
 
   /** Excludes members in a crash loop, unless no other candidate remains. */
   #withoutCrashLoops(candidates: readonly Candidate[], nowMs: number): readonly Candidate[] {
-    const crashCounts = new Map<string, number>()
-    for (const { nodeId, untilMs } of this.#downed.values())
-      if (untilMs > nowMs) crashCounts.set(nodeId, (crashCounts.get(nodeId) ?? 0) + 1)
+    const { crashCounts, untilMs } = this.#margins.recentCrashes(nowMs)
     const steady = candidates.filter(({ nodeId }) => (crashCounts.get(nodeId) ?? 0) < UNIT_LIMITS.crashesMax)
     if (steady.length === 0 || steady.length === candidates.length) return candidates
-    for (const { untilMs } of this.#downed.values()) if (untilMs > nowMs) this.#wakeAt(untilMs)
+    this.#wakeAt(untilMs)
     return steady
-  }
-
-  /**
-   * True if a downed member may still run the unit. A node that restarts with the same nodeId on the same
-   * host gets its `home` units at once, because no partition separates the two processes. On another host it
-   * could be a duplicate.
-   */
-  #mayRunOnDowned(margins: readonly Margin[], { nodeId, host, offer }: Candidate, nowMs: number): boolean {
-    let untilMs = nowMs
-    for (const { removal, endMs } of margins) {
-      const isBack = removal.nodeId === nodeId && (removal.host === undefined || removal.host === host)
-      if (offer.placement === 'home' && isBack) continue
-      untilMs = Math.max(untilMs, endMs)
-    }
-    if (untilMs > nowMs) this.#wakeAt(untilMs)
-    return untilMs > nowMs
-  }
-
-  /**
-   * The time from which the process counts as ended: its successor on the same host has reported, or its
-   * address has refused connections for `refusedMs`.
-   */
-  #endedMs(uid: Uid, { nodeId, host }: DownedMember): number {
-    let endedMs = Number.POSITIVE_INFINITY
-    for (const peer of this.#peers.values()) {
-      const isNext = peer.nodeId === nodeId && peer.host === host && peer.uid > uid
-      if (isNext && peer.hasAnswered) return Number.NEGATIVE_INFINITY
-      const refusedMs = peer.refusals.get(uid)
-      if (refusedMs !== undefined) endedMs = Math.min(endedMs, refusedMs + UNIT_LIMITS.refusedMs)
-    }
-    return endedMs
   }
 
   /** Revokes duplicates. Also revokes the unit, and returns true, if another member should have it. */

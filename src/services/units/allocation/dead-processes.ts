@@ -24,7 +24,7 @@ export class RefusedMembers {
   }
 
   /** Forgets members that are reachable again, or are gone and not in `downed`. Returns true on a change. */
-  see({ members }: ClusterState, downed: ReadonlyMap<Uid, unknown>): boolean {
+  see({ members }: ClusterState, downed: { has(uid: Uid): boolean }): boolean {
     if (this.#refusedSinceMs.size === 0) return false
     const unavailable = new Set(members.filter(isUnreachableOrDown).map(({ uid }) => uid))
     const obsolete = [...this.#refusedSinceMs.keys()].filter(

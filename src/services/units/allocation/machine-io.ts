@@ -4,6 +4,7 @@
  */
 import type { Address, Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, ClusterState, ReportedDate } from '../../../core/model/model.js'
+import type { Mode } from '../../coordination/mode.js'
 import type { Offer } from './offer.js'
 
 /** A coordinator's period of office. Term numbers only rise. */
@@ -80,11 +81,6 @@ export interface Election {
   readonly term: number
   /** All incarnations that may hold a lease. */
   readonly holders: ReadonlySet<Uid>
-  /**
-   * True if the table is replicated to a standby (B1 to B4), so that a new coordinator need not wait for the
-   * report of every holder. False while a member runs a release without that.
-   */
-  readonly isIsolating: boolean
   readonly recovered: RecoveredUnits | undefined
 }
 
@@ -93,8 +89,9 @@ export interface Election {
  */
 export type Claim = 'granted' | 'running' | 'stopping' | 'ended'
 
-/** What the allocation knows of leases. Where they apply, they supply its coordinator and its term. */
-export interface LeaseView {
+/** Where leases apply, they supply the coordinator and the term. Under margins, only `mode` counts. */
+export interface CoordinationView {
+  readonly mode: Mode
   readonly coordinator: Uid | undefined
   /** Set on the elected coordinator. */
   readonly elected: Election | undefined
@@ -105,8 +102,7 @@ export interface LeaseView {
 }
 
 export type AllocationInput =
-  /** Undefined: leases do not apply, and removal margins protect the units. */
-  | { readonly type: 'leases'; readonly leases: LeaseView | undefined }
+  | { readonly type: 'coordination'; readonly view: CoordinationView }
   /** Assignments from before the loss are void. */
   | { readonly type: 'leaseLost' }
   | { readonly type: 'state'; readonly state: ClusterState; readonly reported?: ReportedDate | undefined }

@@ -4,17 +4,16 @@
  * on the downing strategy and its removal margin (see docs/guarantees.md). Rules such as A3 and B1 are in
  * docs/internals/rules.md.
  *
- * `UnitService` feeds it inputs and performs its effects. The removal margin is the time for which a downed
- * member may still be running its units.
+ * `UnitService` feeds it inputs and performs its effects.
  */
 
 import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import { memoized } from '../../../core/model/memoized.js'
 import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
-import { siteOf } from '../../../core/model/site.js'
+import { MARGINS_MODE, onlyHoldersWork } from '../../coordination/mode.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { Coordinator, type DownedMember, type Leases, marginEndMs } from './coordinator.js'
+import { Coordinator, type Leases } from './coordinator.js'
 import { RefusedMembers } from './dead-processes.js'
 import { termAt, termStart } from './fencing-token.js'
 import { LatestDate } from './latest-date.js'
@@ -22,17 +21,14 @@ import type {
   AllocationEffect,
   AllocationInput,
   AllocationMessage,
-  DownedEntry,
-  LeaseView,
+  CoordinationView,
   Term,
 } from './machine-io.js'
+import { RemovalMargins } from './removal-margins.js'
 import { type FailureReport, Runner } from './runner.js'
 
 /** Bounds the local exchanges between runner and coordinator in one step. */
 const ROUNDS_MAX = 16
-
-/** How often the clock is read during a removal margin, to detect local pauses. */
-const TICK_MS = 1000
 
 /** Uids sort by their start time. */
 const newestUid = memoized((members: ClusterState['members']) =>
@@ -43,11 +39,17 @@ export class AllocationMachine {
   readonly #self: Uid
   readonly #runner: Runner
   readonly #coordinator: Coordinator
-  readonly #downed = new Map<Uid, DownedMember>()
+  readonly #margins = new RemovalMargins()
   readonly #date: LatestDate
   readonly #refusals = new RefusedMembers()
   #state: ClusterState | undefined
-  #leases: LeaseView | undefined
+  #view: CoordinationView = {
+    mode: MARGINS_MODE,
+    coordinator: undefined,
+    elected: undefined,
+    leaseTerm: undefined,
+    takeoverDelayMs: 0,
+  }
   /** The latest assignment, if it has arrived before a lease that covers it. */
   #earlyAssignment: Extract<AllocationMessage, { readonly type: 'orders' }> | undefined
   /** The coordinator of the leases. Without leases, the oldest member that is up. */
@@ -60,8 +62,6 @@ export class AllocationMachine {
   /** Members of the previous cluster that are joining. Their stored terms and clocks bound the new tokens. */
   #returning: { readonly nodeIds: readonly string[]; readonly untilMs: number } | undefined
   #termBegunMs = Number.NEGATIVE_INFINITY
-  /** When this process last read the clock. */
-  #lastTickMs = Number.NEGATIVE_INFINITY
   #upSinceMs = Number.POSITIVE_INFINITY
   #hasReceivedReport = false
   #effects: AllocationEffect[] = []
@@ -75,11 +75,11 @@ export class AllocationMachine {
     const emit = (effect: AllocationEffect): void => {
       if (effect.type !== 'send' || effect.to !== self) this.#effects.push(effect)
       // Safety (B1): the coordinator's own assignments wait for the standby too.
-      else if (effect.message.type === 'orders' && this.#isIsolating) this.#effects.push(effect)
+      else if (effect.message.type === 'orders' && this.#hasStandby) this.#effects.push(effect)
       else this.#messagesToSelf.push(effect.message)
     }
     this.#runner = new Runner(emit, hasDisk)
-    this.#coordinator = new Coordinator(self, emit, this.#downed)
+    this.#coordinator = new Coordinator(self, emit, this.#margins)
   }
 
   /** The latest term that this node has promised to follow. */
@@ -93,8 +93,12 @@ export class AllocationMachine {
   }
 
   /** True if this node is the elected coordinator, and its grants go through the replicated table. */
-  get #isIsolating(): boolean {
-    return this.#leases?.elected?.isIsolating === true
+  get #hasStandby(): boolean {
+    return this.#view.mode.committed === 'withStandby'
+  }
+
+  get #usesLeases(): boolean {
+    return this.#view.mode.protection !== 'margins'
   }
 
   /** The members without whose reports this coordinator assigns nothing. */
@@ -115,20 +119,15 @@ export class AllocationMachine {
   /** True if no unit runs here, and the coordinator needs no further report. */
   get isReleased(): boolean {
     // With leases, the coordinator learns it from the release of the lease.
-    const mustReport = this.#coordinatorUid !== undefined && this.#leases === undefined
+    const mustReport = this.#coordinatorUid !== undefined && !this.#usesLeases
     return mustReport ? this.#runner.isReleased : this.#runner.holds.length === 0
   }
 
   /** All nodes that may run exclusive work. Known only to the coordinator, once it awaits no report. */
   mayRun(nowMs: number): readonly Uid[] | undefined {
-    this.#discountLocalPause(nowMs)
+    this.#margins.discountLocalPause(nowMs)
     const uids = this.#coordinator.mayRunOn(nowMs)
-    return this.#isIsolating && !this.#hasMargins ? uids : this.#withMembers(uids)
-  }
-
-  /** True if the whole removal margin applies in addition to leases. */
-  get #hasMargins(): boolean {
-    return this.#leases?.takeoverDelayMs === Number.POSITIVE_INFINITY
+    return onlyHoldersWork(this.#view.mode) ? uids : this.#withMembers(uids)
   }
 
   /**
@@ -136,9 +135,9 @@ export class AllocationMachine {
    * has not seen earlier removals.
    */
   mayRunAsSeen(nowMs: number, upForMs: number): readonly Uid[] | undefined {
-    this.#discountLocalPause(nowMs)
+    this.#margins.discountLocalPause(nowMs)
     if (nowMs < this.#upSinceMs + upForMs) return undefined
-    return this.#withMembers(this.#failureReport(nowMs).downed.map(({ uid }) => uid))
+    return this.#withMembers(this.#margins.list(nowMs).map(({ uid }) => uid))
   }
 
   #withMembers(removed: readonly Uid[] | undefined): readonly Uid[] | undefined {
@@ -146,7 +145,7 @@ export class AllocationMachine {
   }
 
   handle(inputs: readonly AllocationInput[], nowMs: number): readonly AllocationEffect[] {
-    this.#discountLocalPause(nowMs)
+    this.#margins.discountLocalPause(nowMs)
     // Speed: dials to a crashed member fail many times per second, and an evaluation visits all members.
     if (inputs.length === 1 && inputs[0]?.type === 'dialFailed' && !this.#noteDial(inputs[0], nowMs))
       return []
@@ -176,17 +175,17 @@ export class AllocationMachine {
     const runnerMs =
       this.#coordinatorUid === undefined ? Number.POSITIVE_INFINITY : this.#runner.nextDeadline()
     const termMs =
-      this.#needsNewTerm && this.#leases === undefined
+      this.#needsNewTerm && !this.#usesLeases
         ? this.#termBegunMs + UNIT_LIMITS.repeatMs
         : Number.POSITIVE_INFINITY
     const returningMs = this.#returning?.untilMs ?? Number.POSITIVE_INFINITY
-    return Math.min(runnerMs, this.#coordinator.nextDeadline(), termMs, returningMs, this.#nextTickMs())
-  }
-
-  #nextTickMs(): number {
-    for (const { untilMs } of this.#downed.values())
-      if (untilMs > this.#lastTickMs) return this.#lastTickMs + TICK_MS
-    return Number.POSITIVE_INFINITY
+    return Math.min(
+      runnerMs,
+      this.#coordinator.nextDeadline(),
+      termMs,
+      returningMs,
+      this.#margins.nextDeadline(),
+    )
   }
 
   #applyInput(input: AllocationInput, nowMs: number): void {
@@ -194,8 +193,8 @@ export class AllocationMachine {
       case 'state':
         if (input.reported !== undefined) this.#date.see(input.reported.date, input.reported.atMs)
         return this.#applyState(input.state, nowMs)
-      case 'leases':
-        return this.#useLeases(input.leases)
+      case 'coordination':
+        return this.#setView(input.view)
       case 'leaseLost':
         this.#earlyAssignment = undefined
         return this.#runner.forgetAssignments()
@@ -237,28 +236,25 @@ export class AllocationMachine {
     if (state.self.status === 'up') this.#upSinceMs = Math.min(this.#upSinceMs, nowMs)
     const newest = newestUid(state.members)
     if (newest !== '') this.#date.see(newest, nowMs)
-    if (this.#refusals.see(state, this.#downed)) this.#runner.changed()
+    if (this.#refusals.see(state, this.#margins)) this.#runner.changed()
     this.#findCoordinator()
   }
 
-  #useLeases(leases: LeaseView | undefined): void {
-    const wasIsolating = this.#isIsolating
-    this.#leases = leases
+  #setView(view: CoordinationView): void {
+    const hadStandby = this.#hasStandby
+    this.#view = view
     // Margins need all reports, and a lock table that outranks the coordinator's. So they need a new term.
-    if (wasIsolating && !this.#isIsolating) this.#coordinator.end()
-    // Without an authority record nothing tracks removed members' leases, so their whole margin applies.
-    if (leases === undefined)
-      for (const [uid, removal] of this.#downed) this.#downed.set(uid, { ...removal, waivedMs: 0 })
+    if (hadStandby && !this.#hasStandby) this.#coordinator.end()
+    if (!this.#usesLeases) this.#margins.applyInFull()
     this.#findCoordinator()
     if (this.#earlyAssignment !== undefined) this.#applyAssignment(this.#earlyAssignment)
   }
 
   /** Safety: a lease covers only assignments of its own term or a later one. */
   #applyAssignment(assignment: Extract<AllocationMessage, { readonly type: 'orders' }>): void {
-    const leases = this.#leases
-    const needsLease = leases !== undefined && assignment.units.length > 0
-    const isCovered =
-      !needsLease || (leases.leaseTerm !== undefined && assignment.term.number >= leases.leaseTerm)
+    const { leaseTerm } = this.#view
+    const needsLease = this.#usesLeases && assignment.units.length > 0
+    const isCovered = !needsLease || (leaseTerm !== undefined && assignment.term.number >= leaseTerm)
     this.#earlyAssignment = isCovered ? undefined : assignment
     if (isCovered) this.#runner.assigned(assignment)
   }
@@ -271,7 +267,7 @@ export class AllocationMachine {
           (oldest, member) => (oldest === undefined || member.upNumber < oldest.upNumber ? member : oldest),
           undefined,
         )
-    const uid = this.#leases === undefined ? oldest()?.uid : this.#leases.coordinator
+    const uid = this.#usesLeases ? this.#view.coordinator : oldest()?.uid
     if (uid === this.#coordinatorUid) return
     this.#coordinatorUid = uid
     if (this.#runner.offersAnything || this.#runner.holds.length > 0) this.#runner.changed()
@@ -283,23 +279,8 @@ export class AllocationMachine {
     // That node's clock counts even if it never joins: another process may take its nodeId first.
     if (event.type === 'clusterFounded' && event.newestUid !== undefined)
       this.#date.see(event.newestUid, nowMs)
-    if (event.type !== 'memberRemoved') return
-    const { uid, nodeId, address } = event.member
-    const marginMs = (event.downRemovalMarginMs ?? 0) + UNIT_LIMITS.detectionSkewMs
-    // Keep expired entries for another margin, so that late reports do not restart their wait.
-    for (const [gone, { untilMs }] of this.#downed) if (nowMs > untilMs + marginMs) this.#downed.delete(gone)
-    const units = this.#coordinator.unitsOf(uid)
-    const mayStillRun = event.cause === 'downed' || event.downRemovalMarginMs !== undefined
-    // A member that left gracefully has stopped its units, unless its shutdown timed out.
-    if (!mayStillRun && (units === undefined || units.size === 0)) return
-    this.#downed.set(uid, {
-      nodeId,
-      host: address.host,
-      site: siteOf(event.member),
-      untilMs: nowMs + marginMs,
-      waivedMs: Math.max(0, marginMs - (this.#leases?.takeoverDelayMs ?? marginMs)),
-      units,
-    })
+    if (event.type === 'memberRemoved')
+      this.#margins.start(event, this.#coordinator.unitsOf(event.member.uid), this.#view, nowMs)
   }
 
   #receive(from: Uid, message: AllocationMessage, nowMs: number): void {
@@ -318,7 +299,7 @@ export class AllocationMachine {
         return
       case 'report':
         this.#hasReceivedReport = true
-        this.#mergeDowned(message.downed, nowMs)
+        this.#margins.merge(message.downed, this.#state?.members ?? [], nowMs)
         return this.#coordinator.receive(from, message, nowMs)
       case 'orders':
         return this.#applyAssignment(message)
@@ -344,35 +325,13 @@ export class AllocationMachine {
     else this.#effects.push({ type: 'send', to: coordinator, message })
   }
 
-  /** Learns of removals that happened before this node joined. */
-  #mergeDowned(downed: readonly DownedEntry[], nowMs: number): void {
-    for (const { uid, nodeId, host, forMs } of downed) {
-      if (this.#downed.has(uid) || this.#state?.members.some((member) => member.uid === uid)) continue
-      this.#downed.set(uid, { nodeId, host, untilMs: nowMs + forMs, units: undefined })
-    }
-  }
-
-  /**
-   * Safety: extends the removal margins by the length of a local pause or clock jump. The downed members may
-   * not have had that time to stop.
-   */
-  #discountLocalPause(nowMs: number): void {
-    const beforeMs = this.#lastTickMs
-    this.#lastTickMs = nowMs
-    const missedMs = nowMs - beforeMs - TICK_MS
-    if (missedMs <= TICK_MS) return
-    for (const [uid, removal] of this.#downed)
-      if (removal.untilMs > beforeMs)
-        this.#downed.set(uid, { ...removal, untilMs: removal.untilMs + missedMs })
-  }
-
   #evaluate(nowMs: number): void {
     const state = this.#state
     this.#endWaitForReturning(nowMs)
     if (state === undefined) return
     const isCoordinator =
       this.#coordinatorUid === this.#self && !state.fenced && this.#returning === undefined
-    if (this.#leases !== undefined) this.#followElection(this.#leases.elected?.term, nowMs)
+    if (this.#usesLeases) this.#followElection(this.#view.elected?.term, nowMs)
     else if (!isCoordinator) this.#coordinator.end()
     else if (this.#mustBeginTerm(nowMs)) this.#beginTerm(this.termMin(nowMs), nowMs)
     this.#coordinator.settle(state, nowMs, this.#coordinatorLeases(nowMs))
@@ -380,8 +339,8 @@ export class AllocationMachine {
   }
 
   #coordinatorLeases(nowMs: number): Leases | undefined {
-    const elected = this.#leases?.elected
-    return elected && { ...elected, hasMargins: this.#hasMargins, dateMs: this.#date.at(nowMs) }
+    const { elected, mode } = this.#view
+    return elected && { ...elected, mode, dateMs: this.#date.at(nowMs) }
   }
 
   /** A3: fencing tokens come from the elected term. Each term is begun once at most. */
@@ -410,7 +369,7 @@ export class AllocationMachine {
   /** Two members may both act as coordinator until their views converge, so new terms are rate-limited. */
   #mustBeginTerm(nowMs: number): boolean {
     if (this.#coordinator.term === undefined)
-      return this.#hasReceivedReport || this.#isIsolating || this.#runner.offersAnything
+      return this.#hasReceivedReport || this.#hasStandby || this.#runner.offersAnything
     return this.#needsNewTerm && nowMs >= this.#termBegunMs + UNIT_LIMITS.repeatMs
   }
 
@@ -421,14 +380,6 @@ export class AllocationMachine {
   }
 
   #failureReport(nowMs: number): FailureReport {
-    const downed = [...this.#downed]
-      .filter(([, removal]) => marginEndMs(removal) > nowMs)
-      .map(([uid, removal]) => ({
-        uid,
-        nodeId: removal.nodeId,
-        host: removal.host,
-        forMs: Math.ceil(marginEndMs(removal) - nowMs),
-      }))
-    return { downed, refusals: this.#refusals.list(nowMs) }
+    return { downed: this.#margins.list(nowMs), refusals: this.#refusals.list(nowMs) }
   }
 }
