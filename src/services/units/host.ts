@@ -12,7 +12,7 @@ import type { UnitService } from './unit-service.js'
 
 export interface StandByOptions {
   /**
-   * How long the unit must be free before this standby takes it, in milliseconds. The wait starts when the
+   * How long the unit must be free before this backup owner takes it, in milliseconds. The wait starts when the
    * previous owner's lease or removal margin has ended. Default: 10,000.
    */
   readonly afterMs?: number | undefined

@@ -90,7 +90,7 @@ export const UNIT_LIMITS = {
   entitiesListed: 4096,
   /** The default interval between snapshots. */
   snapshotIntervalMs: 10_000,
-  /** The default time that a unit must be free before a standby takes it. */
+  /** The default time that a unit must be free before a backup owner takes it. */
   standByMs: 10_000,
   /** A node with this many crashes within the removal margin gets units only if no other node can. */
   crashesMax: 2,

@@ -38,7 +38,7 @@ describe('copies of a snapshot', () => {
   })
 })
 
-describe('a stand-by', () => {
+describe('a backup owner', () => {
   const job = { create: () => 0, snapshot: () => Uint8Array.of(0), restore: () => 0 }
   // Placement by age alone would choose the oldest member.
   const sites = [

@@ -173,14 +173,14 @@ describe('assignments', () => {
     expect(loads()).toEqual([0, 0])
   })
 
-  test('prefer an owner to an older stand-by', () => {
+  test('prefer an owner to an older backup owner', () => {
     const { report, loads } = coordinating()
     report('a', standBy(0))
     report('b', HOME)
     expect(loads()).toEqual([0, 1])
   })
 
-  test('let a stand-by wait its whole time in a new term', () => {
+  test('let a backup owner wait its whole time in a new term', () => {
     const { coordinator, report, pass, begin } = coordinating('a')
     report('a', standBy(1000))
     pass(600)

@@ -130,7 +130,7 @@ test('a node in a crash loop gets units if it is the only candidate', () => {
   expect(cluster.owners.get('orders')).toEqual(['b'])
 })
 
-test('a stand-by waits as long the second time', () => {
+test('a backup owner waits as long the second time', () => {
   const cluster = new AllocationCluster()
   const offer: Offer = { group: 'orders', placement: 'home', shards: 0, standBy: undefined }
   cluster.add('a', [{ ...offer, standBy: { afterMs: 3000, handsBack: true } }])

@@ -73,7 +73,7 @@ export class SimProcesses implements Rule {
     this.network = new ServiceNetwork(sim, plan.settings, faultOf, this.random)
   }
 
-  /** One singleton, one group of shards, and a unit each on n1 and n2, for which all others stand by. */
+  /** One singleton, one group of shards, and a unit each on n1 and n2, with all others as backup owners. */
   offersOf({ nodeId }: Pick<SimNode, 'nodeId'>): readonly Offer[] {
     const { shards } = this.plan.settings
     const homes = ['n1', 'n2'].map((home): Offer => {

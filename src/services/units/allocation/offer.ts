@@ -7,7 +7,7 @@ export interface Offer {
    * Where the units run:
    * - `oldest`: one unit, on the oldest member that offers it;
    * - `spread`: shards, balanced over all members that offer them;
-   * - `home`: one unit, which stays with its owner. A standby gets it only if no other member can.
+   * - `home`: one unit, which stays with its owner. A backup owner gets it only if no other member can.
    */
   readonly placement: 'oldest' | 'spread' | 'home'
   /** The number of shards, named `group#0` and so on. If it is 0, the group is a single unit. */
@@ -18,7 +18,7 @@ export interface Offer {
 export interface StandBy {
   /** How long the unit must have been without an owner. */
   readonly afterMs: number
-  /** Whether the standby hands the unit back as soon as a regular owner is available. */
+  /** Whether the backup owner hands the unit back as soon as a regular owner is available. */
   readonly handsBack: boolean
 }
 

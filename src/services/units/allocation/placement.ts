@@ -33,16 +33,16 @@ export function chooseOwner(
 }
 
 /**
- * Failures are correlated, so prefer standbys on other hosts, and then those in other zones. Only lost
+ * Failures are correlated, so prefer backup owners on other hosts, and then those in other zones. Only lost
  * members that named a site count.
  */
-function farthest(standBys: readonly Candidate[], formerOwners: readonly Sited[]): readonly Candidate[] {
+function farthest(backups: readonly Candidate[], formerOwners: readonly Sited[]): readonly Candidate[] {
   const lostWithSite = formerOwners.filter(({ site }) => site !== undefined)
   const nearness = ({ host, site }: Sited): number =>
     2 * Number(lostWithSite.some((one) => (one.site?.host ?? one.host) === (site?.host ?? host))) +
     Number(site?.zone !== undefined && lostWithSite.some((one) => one.site?.zone === site.zone))
-  const least = Math.min(...standBys.map(nearness))
-  return standBys.filter((one) => nearness(one) === least)
+  const least = Math.min(...backups.map(nearness))
+  return backups.filter((one) => nearness(one) === least)
 }
 
 /** The member that should take the unit from a healthy holder, if any. */
