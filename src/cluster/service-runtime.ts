@@ -3,6 +3,7 @@
 import type { FormationFacts } from '../core/founding/formation-facts.js'
 import type { Uid } from '../core/model/address.js'
 import type { Affiliation, ClusterState, Member, ReportedDate } from '../core/model/model.js'
+import type { SizeThresholds } from '../core/model/size-thresholds.js'
 import type { Payload } from '../messaging/bytes.js'
 import type { CallMeter } from '../messaging/call-meter.js'
 import type { FlowControl } from '../messaging/flow/flow-control.js'
@@ -71,6 +72,8 @@ export interface ServiceRuntime {
   readonly logger: Logger
   readonly shutdown: ShutdownHooks
   readonly formation: FormationFacts
+  /** Only the simulator sets them. */
+  readonly sizes?: SizeThresholds | undefined
   /** The host's wall clock, in milliseconds since 1970. */
   dateMs(): number
   /** See `NodeSources`. */

@@ -71,6 +71,10 @@ export class Machine {
     return this.components.centers?.addTo(this.components.view.state()) ?? this.components.view.state()
   }
 
+  get sizes(): MachineSettings['sizes'] {
+    return this.context.settings.sizes
+  }
+
   /** Returns `state().members.length` without building the snapshot. */
   memberCount(): number {
     return this.components.view.memberCount

@@ -1,9 +1,9 @@
 /** The mechanisms that keep the cost of a change per node constant in large clusters. */
 import { describe, expect, it, vi } from 'vitest'
-import { LARGE_FROM_MEMBERS } from '../../src/core/model/pacing.js'
+import { SIZE_THRESHOLDS } from '../../src/core/model/size-thresholds.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
-const SIZE = LARGE_FROM_MEMBERS + 8
+const SIZE = SIZE_THRESHOLDS.largeFromMembers + 8
 
 /** The members whose epoch ack arrived by gossip. */
 function reportersAt({ machine }: SimNode): number {

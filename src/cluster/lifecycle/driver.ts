@@ -20,8 +20,9 @@ import type {
   ReportedDate,
   TerminationReason,
 } from '../../core/model/model.js'
-import { BACKLOG_MS, LARGE_FROM_MEMBERS } from '../../core/model/pacing.js'
+import { BACKLOG_MS } from '../../core/model/pacing.js'
 import type { IdentityRules, LastMember } from '../../core/model/settings.js'
+import { type SizeThresholds, sizesOf } from '../../core/model/size-thresholds.js'
 import type { ClusterFacts } from '../../core/view/explain.js'
 import type { Troubles } from '../../core/view/troubles.js'
 import type { WorkCounts } from '../../core/work-counts.js'
@@ -34,6 +35,7 @@ import type { LinkLayer } from './link-refs.js'
 export interface DrivenMachine {
   readonly formation: FormationTracker
   readonly work?: WorkCounts
+  readonly sizes?: SizeThresholds | undefined
   handle(batch: readonly Input[], nowMs: number): readonly Effect[]
   nextDeadline(): number | undefined
   state(): ClusterState
@@ -176,7 +178,8 @@ export class Driver {
   /** Refreshes the age in stall events that were queued while this event loop was blocked. */
   #refreshStallAges(batch: readonly TransportEvent[]): readonly TransportEvent[] {
     // In a large cluster, other observers report the stall in time, and an overloaded host would wait here often.
-    if (!batch.some(isStall) || this.#machine.memberCount() >= LARGE_FROM_MEMBERS) return batch
+    if (!batch.some(isStall) || this.#machine.memberCount() >= sizesOf(this.#machine).largeFromMembers)
+      return batch
     const nowMs = this.#clock.nowMs()
     if (!this.#isAfterLongPause(nowMs) && nowMs >= this.#resumedMs + BACKLOG_MS) return batch
     const agesMs = new Map(this.#transport.peers().map(({ uid, loopAgeMs }) => [uid, loopAgeMs]))

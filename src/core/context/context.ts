@@ -17,8 +17,9 @@ import type {
   RowStatus,
   TerminationReason,
 } from '../model/model.js'
-import { LARGE_FROM_MEMBERS, PACE } from '../model/pacing.js'
+import { PACE } from '../model/pacing.js'
 import type { MachineSettings } from '../model/settings.js'
+import { sizesOf } from '../model/size-thresholds.js'
 import { Overlay } from '../overlay/overlay.js'
 import { type ZoneObservers, zoneObserversOf } from '../overlay/zone-observers.js'
 import { VotingMembers } from '../quorum/voting-members.js'
@@ -122,7 +123,7 @@ export class Context {
     this.settings = settings
     this.seeds = settings.seeds
     this.dials = new DialLog(settings.self.address)
-    this.state = new ReplicatedState(settings.self.uid)
+    this.state = new ReplicatedState(settings.self.uid, sizesOf(settings).largeFromMembers)
     this.voters = new VotingMembers(this.state, settings.downing)
     this.statusTimes = new StatusTimes(this.state.slots)
     this.overlay = new Overlay(settings.observersMax)
@@ -199,7 +200,7 @@ export class Context {
   }
 
   get isLarge(): boolean {
-    return this.currentMembers().length >= LARGE_FROM_MEMBERS
+    return this.currentMembers().length >= this.state.largeFromMembers
   }
 
   /** Returns statistics over the current members. */

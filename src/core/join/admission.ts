@@ -14,7 +14,7 @@ import { digestOf } from '../model/config-check.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { Message } from '../model/messages.js'
 import type { Digest, IdentityEvidence, JoinRefusal, JoinRequest, MemberEntry } from '../model/model.js'
-import { LARGE_FROM_MEMBERS, PACE } from '../model/pacing.js'
+import { PACE } from '../model/pacing.js'
 import { wholeState } from '../state/deltas.js'
 import { ANSWER_TIMEOUT_SHARE } from './joining.js'
 
@@ -269,7 +269,7 @@ export class Admission {
   private welcomeAtMs(): number {
     const { size } = this.awaitingWelcome
     const batchSize = size + this.expected.size
-    if (this.expected.size > 0 && batchSize >= LARGE_FROM_MEMBERS) {
+    if (this.expected.size > 0 && batchSize >= this.context.state.largeFromMembers) {
       const quietMs = WELCOME_WAIT_MS + this.expected.size * PACE.crowdMs + this.context.worstLagMs * 2
       const longestMs = Math.min(
         LARGE_BATCH_WAIT_MS,

@@ -20,7 +20,6 @@ import {
 import { differences, digestOf } from '../model/config-check.js'
 import type { Message } from '../model/messages.js'
 import type { Delta, Discovered, JoinRefusal, JoinRequest, MemberEntry } from '../model/model.js'
-import { LARGE_FROM_MEMBERS } from '../model/pacing.js'
 import { isSameCluster } from '../state/lineage.js'
 import { effectiveStatus } from '../state/member-status.js'
 import { OrphanedJoiner } from './orphaned-joiner.js'
@@ -461,7 +460,12 @@ export class Joining {
    * sends an ack by itself when it becomes a member.
    */
   private isMassJoiner(peer: Peer): boolean {
-    if (this.linked.size < LARGE_FROM_MEMBERS || peer.isCandidate || this.members.has(peer.uid)) return false
+    if (
+      this.linked.size < this.context.state.largeFromMembers ||
+      peer.isCandidate ||
+      this.members.has(peer.uid)
+    )
+      return false
     return !this.founding.isContact(peer)
   }
 

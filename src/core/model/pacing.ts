@@ -51,11 +51,6 @@ export const PACE = {
   crowdMs: 5,
 } as const
 
-/**
- * A cluster is *large* from this size on: gossip takes several hops, and cluster-wide answers are expensive.
- */
-export const LARGE_FROM_MEMBERS = 32
-
 /** A deadline that fires this late counts as a local pause. */
 export const LATE_MS = 500
 

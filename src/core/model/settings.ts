@@ -7,6 +7,7 @@ import type { Address, Uid, UniqueAddress } from './address.js'
 import type { DowningStrategy } from './downing-strategy.js'
 import type { IdentityProof, Metadata } from './model.js'
 import type { Site } from './site.js'
+import type { SizeThresholds } from './size-thresholds.js'
 
 /**
  * How suspicions become a verdict. `quorum` needs more than half of a member's counted observers; `any` needs
@@ -117,6 +118,8 @@ export interface MachineSettings extends IdentityRules {
   /** Interval between anti-entropy digests. */
   readonly digestIntervalMs: number
   readonly random: Random
+  /** Only the simulator sets them. */
+  readonly sizes?: SizeThresholds | undefined
   /** Check the invariants after every evaluation, at O(members) each. For tests and simulations. */
   readonly assertInvariants?: boolean
 }

@@ -24,7 +24,7 @@ import type {
   PresenceEntry,
   RowsEntry,
 } from '../model/model.js'
-import { LARGE_FROM_MEMBERS } from '../model/pacing.js'
+import { SIZE_THRESHOLDS } from '../model/size-thresholds.js'
 import { ChangeLog, type ItemKind } from './change-log.js'
 import { CommittedMembers } from './committed-members.js'
 import { compareMemberEntries, hidesPromotion, statusRank } from './entry-order.js'
@@ -144,7 +144,10 @@ export class ReplicatedState {
   /** Cache for `newest`. Cleared on a removal, since the removed member may have held a maximum. */
   private cachedNewest: HighWaterMarks | undefined
 
-  constructor(self: Uid) {
+  constructor(
+    self: Uid,
+    readonly largeFromMembers = SIZE_THRESHOLDS.largeFromMembers,
+  ) {
     this.self = self
   }
 
@@ -539,7 +542,7 @@ export class ReplicatedState {
    * replaced. A small cluster sends it on all links. A large one sends it only where they were not sent.
    */
   private keepStamp(origin: Uid, slot: number, kinds: readonly ItemKind[]): void {
-    if (this.members.size < LARGE_FROM_MEMBERS)
+    if (this.members.size < this.largeFromMembers)
       this.log.append('vector', this.slotOf(origin), undefined, false)
     else for (const kind of kinds) this.log.leaveStamp(kind, slot, this.slotOf(origin))
   }

@@ -11,7 +11,8 @@ import { type Address, NO_UID, type Uid, type UniqueAddress } from '../../core/m
 import type { Effect, Input } from '../../core/model/machine-io.js'
 import type { Message } from '../../core/model/messages.js'
 import type { Delta, Digest } from '../../core/model/model.js'
-import { LARGE_FROM_MEMBERS, PACE } from '../../core/model/pacing.js'
+import { PACE } from '../../core/model/pacing.js'
+import { SIZE_THRESHOLDS } from '../../core/model/size-thresholds.js'
 import { VotingMembers } from '../../core/quorum/voting-members.js'
 import { ReplicatedState } from '../../core/state/replicated-state.js'
 
@@ -76,7 +77,7 @@ export class ScriptedFormation {
     const number = own?.cut ?? 0
     const view = viewOf(state)
     const [messenger] = others as [Actor, ...Actor[]]
-    if (this.actors.length >= LARGE_FROM_MEMBERS) {
+    if (this.actors.length >= SIZE_THRESHOLDS.largeFromMembers) {
       const members = others.map(({ self }) => self.uid)
       this.deliver(messenger.self, founder, {
         type: 'report',

@@ -7,6 +7,7 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import { memoized } from '../../core/model/memoized.js'
+import { sizesOf } from '../../core/model/size-thresholds.js'
 import { isSkeinError } from '../../errors.js'
 import { OneTimer } from '../../time/clock.js'
 import type { ArbiterClient } from './arbiter-client.js'
@@ -35,11 +36,6 @@ const MEMBERS_PER_BATCH_MS = 20
 
 /** A call of this size carries many voters. It is not repeated while one is in flight to the same member. */
 const LARGE_CALL_BYTES = 8192
-
-/**
- * With more members, a `prepare` is not repeated while one is in flight. They would pile up during formation.
- */
-const REPEATING_MEMBERS_MAX = 128
 
 /** Most members get the same call. */
 const encodedOnce = memoized(encode)
@@ -194,8 +190,10 @@ export class AuthorityDriver {
     const { runtime, topic } = this.parts
     const encoded = encodedOnce(message)
     const isLarge = encoded.length >= LARGE_CALL_BYTES
+    // With many members, repeated `prepare` calls would pile up during formation.
     const mustNotOverlap =
-      isLarge || (message.type === 'prepare' && runtime.cluster.state.members.length > REPEATING_MEMBERS_MAX)
+      isLarge ||
+      (message.type === 'prepare' && runtime.cluster.state.members.length > sizesOf(runtime).densePeersMax)
     if (mustNotOverlap && this.#exclusiveCalls.has(to)) return void this.#exclusiveCalls.set(to, true)
     if (mustNotOverlap) this.#exclusiveCalls.set(to, false)
     // Liveness: such a call blocks the next one, and if it is lost it must be repeated well within one lease.

@@ -5,6 +5,7 @@ import type { Uid } from '../../core/model/address.js'
 import { memberByUid } from '../../core/model/member-index.js'
 import { memoized } from '../../core/model/memoized.js'
 import type { Member } from '../../core/model/model.js'
+import { sizesOf } from '../../core/model/size-thresholds.js'
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { inCleanContext, isContextNeutral } from '../../platform/async-context.js'
@@ -14,7 +15,6 @@ import { decodeMessage, encodeMessage, plainRecord, readRecord } from './codec.j
 import type { DirectoryRecord, JsonValue, SyncedDirectory } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 import { type AwaitedKeys, Lookups } from './lookups.js'
-import { DENSE_MAX } from './neighbours.js'
 import { isName, jsonOf } from './record.js'
 import { RecordStore } from './record-store.js'
 import { Replica } from './replica.js'
@@ -55,9 +55,9 @@ export class LiveDirectory implements SyncedDirectory {
     { nodeId, uid }: { readonly nodeId: string; readonly uid: Uid },
     storage: Storage | undefined,
   ) {
-    const { cluster, clock, logger, random } = runtime
+    const { cluster, clock, logger, random, sizes } = runtime
     this.#runtime = runtime
-    this.#replica = new Replica({ self: uid, author: nodeId, random })
+    this.#replica = new Replica({ self: uid, author: nodeId, random, sizes })
     this.#store = storage && new RecordStore(storage.part('directory'), clock, logger)
     this.#timer = new OneTimer(clock, () => this.#submit([]))
     // Every second attempt goes to a neighbour, because the link to the hub may be what has failed.
@@ -87,7 +87,7 @@ export class LiveDirectory implements SyncedDirectory {
       cluster.on(type, onMembers)
     for (const type of ['reachable', 'unreachable', 'recovered'] as const) cluster.on(type, onMembers)
     // A stalled hub broadcasts nothing.
-    cluster.on('stalled', () => cluster.state.members.length > DENSE_MAX && onMembers())
+    cluster.on('stalled', () => this.#isSparse && onMembers())
     for (const type of ['memberJoined', 'memberUp'] as const)
       cluster.on(type, ({ member }) => {
         if (member.uid === cluster.self.uid)
@@ -96,7 +96,7 @@ export class LiveDirectory implements SyncedDirectory {
     // The next incarnation starts from the current records, as if it had read them from disk.
     cluster.on('rejoining', ({ uid }) => {
       const records = this.#replica.records(clock.nowMs())
-      this.#replica = new Replica({ self: uid, author: nodeId, random })
+      this.#replica = new Replica({ self: uid, author: nodeId, random, sizes })
       this.#haveMembersChanged = true
       this.#submit([{ type: 'restore', records }])
     })
@@ -127,10 +127,13 @@ export class LiveDirectory implements SyncedDirectory {
     })
   }
 
+  get #isSparse(): boolean {
+    return this.#runtime.cluster.state.members.length > sizesOf(this.#runtime).densePeersMax
+  }
+
   /** Asks other members for newer versions of broadcast records. A small cluster has no broadcasts. */
   lookUp(keys: AwaitedKeys): void {
-    if (this.#isListening && !this.#isClosed && this.#runtime.cluster.state.members.length > DENSE_MAX)
-      this.#lookups.add(keys)
+    if (this.#isListening && !this.#isClosed && this.#isSparse) this.#lookups.add(keys)
   }
 
   /** Loads the persisted records. Call it before joining. Rejects with `ERR_SKEIN_STORAGE`. */
@@ -237,7 +240,7 @@ export class LiveDirectory implements SyncedDirectory {
   #withNeighbours(inputs: readonly ReplicaInput[]): readonly ReplicaInput[] {
     if (!this.#haveMembersChanged || !this.#isListening || !this.#replica.isEmpty) return inputs
     if (!inputs.some(({ type }) => type === 'write' || type === 'message' || type === 'lookUp')) return inputs
-    if (this.#runtime.cluster.state.members.length <= DENSE_MAX) return inputs
+    if (!this.#isSparse) return inputs
     this.#haveMembersChanged = false
     return [this.#membersInput(), ...inputs]
   }

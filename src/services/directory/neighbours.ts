@@ -6,15 +6,12 @@
 import type { Uid } from '../../core/model/address.js'
 import { ringPosition } from '../../core/model/hash.js'
 import { memoized } from '../../core/model/memoized.js'
-
-/** With up to this many other members, all of them are neighbours. */
-export const NEIGHBOURS_MAX = 8
+import { SIZE_THRESHOLDS } from '../../core/model/size-thresholds.js'
 
 /**
- * With more other members, a node uses two rings, and forwards updates only to its successors. An update
+ * Above `densePeersMax`, a node uses two rings, and forwards updates only to its successors. An update
  * then takes more hops, but reaches each member twice instead of seven times.
  */
-export const DENSE_MAX = 128
 const SPARSE_RINGS = 2
 
 export interface Neighbours {
@@ -26,10 +23,15 @@ export interface Neighbours {
 /**
  * `shared` is an immutable list of the others, which may include `self`. Nodes that share it hash it once.
  */
-export function neighboursOf(self: Uid, others: readonly Uid[], shared = others): Neighbours {
-  if (others.length <= NEIGHBOURS_MAX) return { all: new Set(others), downstream: new Set(others) }
-  const isDense = others.length <= DENSE_MAX
-  const length = isDense ? NEIGHBOURS_MAX / 2 : SPARSE_RINGS
+export function neighboursOf(
+  self: Uid,
+  others: readonly Uid[],
+  shared = others,
+  { fewPeersMax, densePeersMax } = SIZE_THRESHOLDS,
+): Neighbours {
+  if (others.length <= fewPeersMax) return { all: new Set(others), downstream: new Set(others) }
+  const isDense = others.length <= densePeersMax
+  const length = isDense ? Math.ceil(fewPeersMax / 2) : SPARSE_RINGS
   const pairs = Array.from({ length }, (_, ring) => ringNeighbours(self, shared, ring))
   const all = new Set(pairs.flat())
   return { all, downstream: isDense ? all : new Set(pairs.map(([, after]) => after)) }

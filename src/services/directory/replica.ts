@@ -5,18 +5,19 @@
  * repairs losses: neighbours compare digests, and exchange the buckets that differ. Replicas that are in sync
  * or empty start no comparison, unless asked to.
  *
- * In a sparse graph (more than `DENSE_MAX` other members), a write can name a hub: a member that sends it to
+ * In a sparse graph (more than `densePeersMax` other members), a write can name a hub: a member that sends it to
  * all others directly. Hundreds of units start at once, and forwarding their records would cost every member
  * dozens of messages.
  */
 
 import type { Uid } from '../../core/model/address.js'
 import { memoized } from '../../core/model/memoized.js'
+import { type SizeThresholds, sizesOf } from '../../core/model/size-thresholds.js'
 import { type Broadcast, BroadcastQueue } from './broadcast-queue.js'
 import type { DirectoryRecord } from './directory.js'
 import { HubRequests } from './hub-requests.js'
 import { DIRECTORY_LIMITS } from './limits.js'
-import { DENSE_MAX, NEIGHBOURS_MAX, neighboursOf } from './neighbours.js'
+import { neighboursOf } from './neighbours.js'
 import { type Entry, entryOf, precedence } from './record.js'
 import { RecordMap } from './record-map.js'
 import type { DirectoryMessage, ReplicaEffect, ReplicaInput, WireRecord } from './replica-io.js'
@@ -27,6 +28,7 @@ export interface ReplicaSettings {
   /** The nodeId. */
   readonly author: string
   readonly random: () => number
+  readonly sizes?: SizeThresholds | undefined
 }
 
 /** Updates within this time are sent together. */
@@ -172,9 +174,10 @@ export class Replica {
   }
 
   #setMembers(others: readonly Uid[], shared = others): void {
-    const { all, downstream } = neighboursOf(this.#settings.self, others, shared)
-    this.#forwards = others.length > NEIGHBOURS_MAX
-    this.#isSparse = others.length > DENSE_MAX
+    const sizes = sizesOf(this.#settings)
+    const { all, downstream } = neighboursOf(this.#settings.self, others, shared, sizes)
+    this.#forwards = others.length > sizes.fewPeersMax
+    this.#isSparse = others.length > sizes.densePeersMax
     const [[before], [successor]] = [this.#downstream, downstream]
     this.#downstream = downstream
     this.#schedule.replace(all, this.#nowMs)

@@ -12,6 +12,7 @@
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { isUid, type Uid } from '../../../core/model/address.js'
 import type { Member } from '../../../core/model/model.js'
+import { sizesOf } from '../../../core/model/size-thresholds.js'
 import { waitAtMost } from '../../../time/delays.js'
 import type { Authority, IndexQuorum } from '../../authority/authority.js'
 import { isStamp } from '../../authority/codec.js'
@@ -71,7 +72,7 @@ export class IndexRelay {
   get isInUse(): boolean {
     const { runtime, authority } = this.#parts
     return (
-      runtime.cluster.state.members.length - 1 > SNAPSHOT_LIMITS.fewMembers &&
+      runtime.cluster.state.members.length - 1 > sizesOf(runtime).fewPeersMax &&
       authority.protection === 'leases' &&
       authority.coordinator !== undefined &&
       authority.indexQuorum() !== undefined

@@ -9,6 +9,7 @@
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
+import { sizesOf } from '../../../core/model/size-thresholds.js'
 import { backoffMs, sleep } from '../../../time/delays.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { LoggedDisk, SnapshotMeta } from '../model/backend.js'
@@ -181,10 +182,11 @@ export class ReplicaRepair {
       ({ status }) => absent === 0 || (status !== 'leaving' && status !== 'exiting'),
     )
     if (places.length + absent === 0) return true
-    const { repairBatchUnits, fewMembers } = SNAPSHOT_LIMITS
+    const { repairBatchUnits } = SNAPSHOT_LIMITS
+    const { fewPeersMax } = sizesOf(this.#parts.runtime)
     const localUnits = await disk.units()
     const units =
-      places.length > fewMembers ? await this.#repairAllByIndex(localUnits, isLeaving) : localUnits
+      places.length > fewPeersMax ? await this.#repairAllByIndex(localUnits, isLeaving) : localUnits
     let isHealthy = true
     let asked = places
     for (let at = 0; at < units.length && !this.#isClosed; at += repairBatchUnits) {
