@@ -28,12 +28,23 @@ export const FEATURES_TOPIC = 'skein:snapshots:reads-changes'
 export const FEATURES = {
   viewDigests: { since: '0.2.0', sign: 'field', field: 'the view digest of an epoch acknowledgement' },
   entityLists: { since: '0.2.0', sign: 'errorText', text: 'this message names no entity' },
+  locks: { since: '0.2.0', sign: 'handler', topic: 'skein:lock-holder' },
+  mayRunQueries: { since: '0.2.0', sign: 'handler', topic: 'skein:may-run' },
+  membershipQuestions: { since: '0.2.0', sign: 'handler', topic: 'skein:member' },
+  snapshotWitnesses: { since: '0.2.0', sign: 'handler', topic: 'skein:snapshots:witness' },
+  snapshotRepairs: { since: '0.2.0', sign: 'handler', topic: 'skein:snapshots:copy' },
+  relays: { since: '0.2.0', sign: 'handler', topic: 'skein:relay' },
+  requestDelegates: { since: '0.2.0', sign: 'handler', topic: 'skein:ask' },
+  clientViews: { since: '0.2.0', sign: 'handler', topic: 'skein:view' },
+  leases: { since: '0.3.0', sign: 'handler', topic: 'skein:authority' },
+  indexRelay: { since: '0.3.0', sign: 'handler', topic: 'skein:snapshots:index' },
   ownershipQueries: { since: '0.3.0', sign: 'handler', topic: 'skein:ownership' },
   systemLanes: { since: '0.4.0', sign: 'helloBit', bit: HelloFeature.systemLanes },
   reassignsTopics: { since: '0.4.0', sign: 'resumeFlag', bit: DataFlag.reassignsTopics },
   /** Whether a member knows these rules. The authority record decides whether they are in force. */
   isolatingRules: { since: '0.4.0', sign: 'field', field: '`rules` in the messages of the authority' },
   savedChanges: { since: '0.4.0', sign: 'handler', topic: FEATURES_TOPIC },
+  appendedChanges: { since: '0.4.0', sign: 'handler', topic: 'skein:snapshots:append' },
   entityCommands: { since: '0.5.0', sign: 'field', field: '`rows` in the response to a shard query' },
   unitTenures: { since: '0.5.0', sign: 'field', field: '`tenure` in the owner record of a unit' },
   flowControl: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.flowControl },
@@ -42,6 +53,12 @@ export const FEATURES = {
 } as const satisfies Record<string, Sign & { readonly since: Release }>
 
 export type Feature = keyof typeof FEATURES
+
+/** The features that a release lacks. */
+export function featuresAfter(release: Release): readonly Feature[] {
+  const isLater = (feature: Feature) => RELEASES.indexOf(FEATURES[feature].since) > RELEASES.indexOf(release)
+  return (Object.keys(FEATURES) as Feature[]).filter(isLater)
+}
 
 /** A member's response on `FEATURES_TOPIC`. */
 export type FeatureList = readonly string[] | 'noHandler'

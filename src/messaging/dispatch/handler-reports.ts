@@ -5,7 +5,8 @@
 import type { Uid } from '../../core/model/address.js'
 import type { Lane } from '../../transport/data/lane.js'
 import type { DataLane } from '../../transport/transport.js'
-import { DataFlag, DataKind } from '../../wire/data-frame.js'
+import { DataKind } from '../../wire/data-frame.js'
+import { FEATURES } from '../../wire/features.js'
 import { decodeFlowFrame, encodeFlowFrame } from '../flow/frames.js'
 import type { Sender, Topic } from '../types.js'
 
@@ -63,7 +64,7 @@ export function queryHandler(link: ReportLink | undefined, topic: string): boole
 function write(link: ReportLink, kind: DataKind, topic: string, numbers: readonly number[]): boolean {
   const { association, endpoint } = link
   if (association.ended !== undefined || endpoint.plane.isClosing) return false
-  if (!association.hasFlag(DataFlag.handlerReports)) return false
+  if (!association.hasFlag(FEATURES.handlerReports.bit)) return false
   const lane = link.lane('ordinary')
   if (lane.outbox.unackedFrames < UNACKED_FRAMES_MAX) {
     const body = encodeFlowFrame(topic, numbers)

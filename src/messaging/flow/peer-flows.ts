@@ -3,7 +3,8 @@ import { SkeinError } from '../../errors.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
 import type { DataLane } from '../../transport/transport.js'
-import { DataFlag, DataKind } from '../../wire/data-frame.js'
+import { DataKind } from '../../wire/data-frame.js'
+import { FEATURES } from '../../wire/features.js'
 import type { Payload } from '../bytes.js'
 import { peerText } from '../failures.js'
 import type { Link } from '../ports.js'
@@ -44,7 +45,7 @@ export class PeerFlows {
 
   /** Asks the peer to send a query: its messages are piling up here, or they have room again. */
   notify(key: string): void {
-    if (this.link.association.hasFlag(DataFlag.flowControl)) this.write(DataKind.flowNotice, key, [])
+    if (this.link.association.hasFlag(FEATURES.flowControl.bit)) this.write(DataKind.flowNotice, key, [])
   }
 
   onNotice(body: Uint8Array): void {
@@ -67,14 +68,12 @@ export class PeerFlows {
     if (frame === undefined) return
     const { key, numbers } = frame
     const amountAt = (index: number) => ({ messages: numbers[index]!, bytes: numbers[index + 1]! })
-    this.flows
-      .get(key)
-      ?.onReport(amountAt(0), {
-        queued: amountAt(2),
-        limit: amountAt(4),
-        window: numbers[6]!,
-        hasLoop: numbers[7] === 1,
-      })
+    this.flows.get(key)?.onReport(amountAt(0), {
+      queued: amountAt(2),
+      limit: amountAt(4),
+      window: numbers[6]!,
+      hasLoop: numbers[7] === 1,
+    })
   }
 
   /** Reports what a lost peer had last queued. A peer that leaves reports its own queues. */

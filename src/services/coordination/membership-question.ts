@@ -4,8 +4,9 @@
  */
 import type { ServiceCluster } from '../../cluster/service-runtime.js'
 import { isSkeinError } from '../../errors.js'
+import { FEATURES } from '../../wire/features.js'
 
-const TOPIC = 'skein:member'
+const TOPIC = FEATURES.membershipQuestions.topic
 const [YES, NO] = [Uint8Array.of(1), Uint8Array.of(0)]
 /** The oldest reachable members are asked, so the coordinator is normally among them. */
 const ASKED_MAX = 3

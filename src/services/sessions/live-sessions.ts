@@ -7,7 +7,7 @@ import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import type { Handler } from '../../messaging/messaging.js'
 import { DeadLetterBox } from '../../messaging/peers/dead-letters.js'
-import { DataFlag } from '../../wire/data-frame.js'
+import { FEATURES } from '../../wire/features.js'
 import type { Storage } from '../storage/storage.js'
 import { type HandledTopic, SESSION_TOPIC, type SessionPorts } from './ports.js'
 import type { Session } from './session.js'
@@ -91,7 +91,8 @@ function portsOf(runtime: ServiceRuntime, topicOf: SessionRuntime['topicOf']): O
       }
     },
     memberOf: (nodeId) => newest(cluster.state.members.filter((member) => member.nodeId === nodeId)),
-    readsFailures: (uid) => runtime.flow.endpoint?.plane.get(uid)?.hasFlag(DataFlag.sessionFailures) === true,
+    readsFailures: (uid) =>
+      runtime.flow.endpoint?.plane.get(uid)?.hasFlag(FEATURES.sessionFailures.bit) === true,
     isMember: (uid) => cluster.state.members.some((member) => member.uid === uid),
     isFenced: () => {
       const { fenced, members } = cluster.state

@@ -25,6 +25,7 @@ import {
   SEQUENCE_AT,
   TOPIC_AT,
 } from '../../wire/data-frame.js'
+import { FEATURES } from '../../wire/features.js'
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { DataLane } from '../transport.js'
@@ -41,7 +42,10 @@ export type * from './lane-ports.js'
 const { resume: RESUME, ack: ACK, topic: TOPIC, message: MESSAGE } = DataKind
 const NO_BYTES = new Uint8Array(0)
 const RESUME_FLAGS =
-  DataFlag.reassignsTopics | DataFlag.flowControl | DataFlag.sessionFailures | DataFlag.handlerReports
+  FEATURES.reassignsTopics.bit |
+  FEATURES.flowControl.bit |
+  FEATURES.sessionFailures.bit |
+  FEATURES.handlerReports.bit
 const FRAME_LENGTH_MAX = DATA_HEADER_BYTES + DATA_LIMITS.frameBodyBytesMax
 
 export class Lane<T> implements LaneSocketHandler {
@@ -503,7 +507,7 @@ export class Lane<T> implements LaneSocketHandler {
     if (resume.epoch !== inEpoch) this.beginPeerEpoch(resume.epoch)
     this.progress.onResumed()
     this.peerFlags = view.getUint8(at - BODY_AT + FLAGS_AT)
-    this.reassignsTopics = (this.peerFlags & DataFlag.reassignsTopics) !== 0
+    this.reassignsTopics = (this.peerFlags & FEATURES.reassignsTopics.bit) !== 0
     const hasUnreadableTopics = !this.reassignsTopics && this.topicsOut?.hasReassigned === true
     if (resume.seenEpoch === outbox.epoch && !hasUnreadableTopics) {
       // A fresh stream has already started on this socket and needs no rewind.
