@@ -17,7 +17,8 @@ function setUp(count = 3, setup: Setup = {}) {
     s.context,
     new EpochAcks(s.context, { children: () => [], towardsRoot: () => undefined }),
   )
-  const leader = new LeaderActions(s.context, epochs, () => new Set())
+  const timedOut = new Set<string>()
+  const leader = new LeaderActions(s.context, epochs, () => timedOut)
   const formation = new InitialMembers(s.context, epochs)
   const pruning = new TombstonePruning(s.context, epochs)
   const agree = (...members: number[]) => {
@@ -27,6 +28,7 @@ function setUp(count = 3, setup: Setup = {}) {
   return {
     s,
     leader,
+    timedOut,
     formation,
     pruning,
     agree,
@@ -58,6 +60,15 @@ it('promotes covered, reachable joiners in address order, and downs duplicates',
     'up 5 none',
     'joining 0 none',
   ])
+})
+
+it('does not promote a joiner that has missed a roll call, although nobody suspects it', () => {
+  const { s, timedOut, agree, act } = setUp()
+  for (const n of [4, 5]) s.admit(n)
+  timedOut.add(uid(4))
+  agree(2, 3)
+  act()
+  expect([s.status(4), s.status(5)]).toEqual(['joining', 'up'])
 })
 
 it('makes healthy joiners weakly up each time convergence stays blocked', () => {

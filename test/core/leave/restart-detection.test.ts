@@ -103,3 +103,22 @@ it.each([
   restarts.answered(uid(2), peer(9, 2))
   expect(hasEnded()).toBe(expected)
 })
+
+it.each([
+  [1249, true],
+  [1250, false],
+])('counts the members of a welcome that took %i ms as recently heard: %s', (ms, expected) => {
+  const { s, restarts, hasEnded } = setUp()
+  s.time(ms)
+  restarts.welcomed(0)
+  s.move(3, 'down', { downReason: 'replaced' })
+  restarts.answered(uid(3), peer(9, 3))
+  expect(hasEnded(3)).toBe(expected)
+})
+
+it('accepts no proof for a member that was downed before this node joined', () => {
+  const { restarts, hasEnded } = setUp()
+  restarts.welcomed(0)
+  restarts.answered(uid(2), peer(9, 2))
+  expect(hasEnded()).toBe(false)
+})

@@ -115,6 +115,14 @@ it.each([
   expect([suspicions.nextDeadline(), rows(30_000)]).toEqual([30_000, '2 unreachable'])
 })
 
+it('does not add a jump of the local clock to the stall of a peer', () => {
+  const { s, suspicions, rows } = setUp(5, { maxLoopStallMs: 20_000 })
+  suspicions.stalled(uid(2), true, 0)
+  s.time(5000)
+  suspicions.paused(4000)
+  expect([rows(23_999), rows(24_000)]).toEqual(['2 stalled', '2 unreachable'])
+})
+
 it('batches stalls, and reports recoveries at once', () => {
   const { suspicions, rows } = setUp()
   suspicions.stalled(uid(3), true, 50)
