@@ -65,6 +65,8 @@ export class SimulatedFleet {
   readonly knownAddresses = new KnownAddresses()
   /** Ended, and about to be started again. */
   readonly returning = new Set<SimNode>()
+  /** The nodeIds of the hosts whose next process runs the current release, instead of the plan's. */
+  readonly upgraded = new Set<string>()
 
   constructor(
     private readonly sim: Simulation,

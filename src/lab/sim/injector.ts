@@ -34,6 +34,8 @@ const isDiskFault = (kind: Fault['kind']): kind is DiskFault => kind === 'diskFu
 
 const KILLS: ReadonlySet<Fault['kind']> = new Set(['crash', 'move', 'diskLoss', 'replace', 'crashBeforeSync'])
 
+const DEPLOYS: ReadonlySet<Fault['kind']> = new Set(['deploy', 'deployElsewhere', 'upgrade', 'rollback'])
+
 export class Injector {
   readonly fleet: SimulatedFleet
   private readonly links = new LinkFaults()
@@ -167,7 +169,7 @@ export class Injector {
     const isLinkFault = fault.kind in LINK_FAULTS
     if (fault.kind === 'join') for (const number of fault.nodes) this.fleet.start(number)
     if (fault.kind === 'reset') this.reset(fault)
-    if (fault.kind === 'deploy' || fault.kind === 'deployElsewhere') this.deploy(fault)
+    if (DEPLOYS.has(fault.kind)) this.deploy(fault)
     if (isLinkFault || affected.length > 0) this.active.set(fault, { affected, sinceMs: this.sim.nowMs })
     if (isLinkFault) this.reapplyLinkFaults()
     this.changed()

@@ -119,6 +119,7 @@ export class Run {
         foundAloneAfterMs: settings.foundAloneAfterMs,
         isFoundAloneExplicit: settings.explicitFoundAlone,
         mayBeSought: !settings.loopback,
+        sizes: settings,
         holdExit: settings.shards > 0,
       },
     })

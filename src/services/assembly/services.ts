@@ -66,6 +66,8 @@ export interface ServiceResources {
   readonly failoverAfterMs?: number | undefined
   /** The simulator compacts changes early, because its states are small. */
   readonly compactBytesMin?: number
+  /** The simulator imitates release 0.3.0 with it. */
+  readonly lacksIsolatingRules?: boolean | undefined
   /** Called on the coordinator for each committed record. */
   readonly onCommitted?: (record: AuthorityRecord) => void
 }
@@ -112,6 +114,7 @@ export class Services {
       arbiter,
       failoverAfterMs: resources.failoverAfterMs,
       detectionMs,
+      lacksIsolatingRules: resources.lacksIsolatingRules,
       onCommitted,
     })
     // The coordinator has just assigned the unit, and has a lane to every member for their leases.

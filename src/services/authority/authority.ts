@@ -44,6 +44,8 @@ export interface AuthorityOptions {
   readonly failoverAfterMs?: number | undefined
   /** After how long a silent member is suspected. */
   detectionMs(): number
+  /** The simulator imitates release 0.3.0 with it. */
+  readonly lacksIsolatingRules?: boolean | undefined
   /** Called on the coordinator for each committed record. */
   readonly onCommitted?: ((record: AuthorityRecord) => void) | undefined
 }
@@ -333,6 +335,7 @@ export class Authority {
       hasArbiter: arbiter !== undefined,
       hasFastFailover: failoverAfterMs !== undefined,
       marginMs: stableAfterMs + downRemovalMarginMs,
+      lacksIsolatingRules: this.#options.lacksIsolatingRules,
       formation: runtime.formation,
       leaseMs: () => leaseTimeMs(failoverAfterMs ?? stableAfterMs, detectionMs()),
       isIndexBehind: () => storage?.fault !== undefined,

@@ -68,10 +68,7 @@ export const SNAPSHOT_LIMITS = {
   incomingBytesMax: 1024 * 1024 * 1024 + 4096,
   /** The timeout of a request to another member. */
   answerTimeoutMs: 2000,
-  /**
-   * With up to this many peers, a claim or repair queries all of them. Each further peer extends the request
-   * timeout, up to a maximum, because all lanes may open at once.
-   */
+  /** Each peer beyond these extends the request timeout, up to a maximum, because all lanes may open at once. */
   fewMembers: 8,
   answerEachMs: 50,
   answerTimeoutMaxMs: 15_000,

@@ -8,6 +8,7 @@ import { FencedStore } from '../../../src/services/snapshots/fenced-store.js'
 import { type Bug, fault } from './bug.js'
 
 const settings = { shards: 1, locks: true, discards: true, isolation: true }
+const underMargins = { shards: 1, marginLocks: true, strategy: 'manual' } as const
 const { take } = Locks.prototype
 const { claim } = FencedStore.prototype
 
@@ -44,6 +45,18 @@ export const OPERATION_BUGS: readonly Bug[] = [
     title: 'every holder gets the same fencing token',
     plant: () => mapLocks(() => ({ fence: 1 })),
     plan: { settings, faultsMs: 5000 },
+  },
+  {
+    rule: 'oneLockHolder',
+    title: 'under margins, different names guard one resource',
+    plant: () => mapLocks(() => ({ name: 'resource' })),
+    plan: { settings: underMargins, faultsMs: 5000 },
+  },
+  {
+    rule: 'lockFencesRise',
+    title: 'under margins, every holder gets the same fencing token',
+    plant: () => mapLocks(() => ({ fence: 1 })),
+    plan: { settings: underMargins, faultsMs: 5000 },
   },
   {
     rule: 'discardsHold',

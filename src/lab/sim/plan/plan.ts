@@ -5,6 +5,7 @@
  */
 import type { DowningName } from '../../../core/downing/by-name.js'
 import type { AggregationPolicy } from '../../../core/model/settings.js'
+import type { SizeThresholds } from '../../../core/model/size-thresholds.js'
 import type { EngineKind } from '../../../transport/memory/memory-network.js'
 
 export interface Plan {
@@ -19,7 +20,7 @@ export interface Plan {
 }
 
 /** The configuration of the nodes and their environment. */
-export interface PlanSettings {
+export interface PlanSettings extends SizeThresholds {
   readonly engine: EngineKind
   /** A static quorum is more than half of the first nodes; the referee is number 1. */
   readonly strategy: DowningName
@@ -71,6 +72,10 @@ export interface PlanSettings {
   readonly shards: number
   /** With `shards`, and where leases apply: all nodes also take locks. */
   readonly locks: boolean
+  /** With `shards`, and where margins apply: the same. */
+  readonly marginLocks: boolean
+  /** With `shards`: the release that a host's services imitate before an `upgrade`, and after a `rollback`. */
+  readonly release: (typeof SIMULATED_RELEASES)[number]
   /** With `shards`, and where leases apply: some owners save unchanged state, and one discards snapshots. */
   readonly discards: boolean
   /**
@@ -85,6 +90,8 @@ export interface PlanSettings {
   /** Extra latency between zones and between data centres. */
   readonly distanceMs: number
 }
+
+export const SIMULATED_RELEASES = ['current', '0.4.0', '0.3.0'] as const
 
 /** The order of the seed list: the same everywhere, each seed with itself first, or shuffled per node. */
 export const SEED_ORDERS = ['same', 'ownFirst', 'shuffled'] as const
@@ -122,6 +129,8 @@ export const FAULT_KINDS = {
   restart: 'leaves, and is started again after forMs: killed first, if it is still there',
   deploy: 'one after another, the nodes leave, and are started again forMs after they have ended',
   deployElsewhere: 'the same, but nodes that are no seeds get another address',
+  upgrade: 'a deploy of the current release',
+  rollback: 'a deploy of the release in the settings',
   down: 'an operator marks it as down at the first of others, else at any other member',
 } as const
 export type FaultKind = keyof typeof FAULT_KINDS

@@ -7,6 +7,7 @@ import {
   type Plan,
   type PlanSettings,
   SEED_ORDERS,
+  SIMULATED_RELEASES,
   TRIGGER_EVENTS,
 } from './plan.js'
 import { PLAN_DEFAULTS } from './scenarios.js'
@@ -22,6 +23,7 @@ const CHOICES: Readonly<Partial<Record<keyof PlanSettings, readonly string[]>>> 
   aggregation: ['quorum', 'any'],
   strategy: DOWNING_NAMES,
   seedOrder: SEED_ORDERS,
+  release: SIMULATED_RELEASES,
   dataDir: ['kept', 'lost', 'none'],
 }
 
@@ -66,6 +68,9 @@ export function changeSettings(before: PlanSettings, value: unknown): PlanSettin
   readInteger(settings.seeds, 'settings.seeds', 1, PLAN_LIMITS.seedsMax)
   readInteger(settings.zones, 'settings.zones', 0, PLAN_LIMITS.nodesMax)
   readInteger(settings.otherCenters, 'settings.otherCenters', 0, PLAN_LIMITS.otherCentersMax)
+  readInteger(settings.fewPeersMax, 'settings.fewPeersMax', 1, PLAN_LIMITS.nodesMax)
+  if (settings.release === '0.3.0' && settings.arbiter)
+    throw new BadPlan('settings: release 0.3.0 is not imitated with an arbiter; set arbiter to false')
   return settings
 }
 

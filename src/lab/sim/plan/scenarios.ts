@@ -1,9 +1,11 @@
 /** The named scenarios, each of which generates a plan from a seed. */
 
+import { SIZE_THRESHOLDS } from '../../../core/model/size-thresholds.js'
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import { nativeAvailable } from '../../../transport/native/load.js'
 import { drawAmbush } from './ambush.js'
 import { withBusyLoop } from './busy-loops.js'
+import { drawUpgrades, withLowThresholds, withMargins } from './modes.js'
 import { drawOperations } from './operations.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import { withAuthorityFaults } from './recovery-faults.js'
@@ -47,11 +49,14 @@ export const PLAN_DEFAULTS: PlanSettings = {
   clockErrorMaxMs: 0,
   shards: 0,
   locks: false,
+  marginLocks: false,
+  release: 'current',
   discards: false,
   isolation: false,
   zones: 0,
   otherCenters: 0,
   distanceMs: 0,
+  ...SIZE_THRESHOLDS,
 }
 
 /** Separates the plan's random stream from that of its run. */
@@ -69,14 +74,23 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   units: {
     description: 'a swarm with a singleton, shards, hosted units and locks, under the authority checks',
-    draw: (options) => {
-      const plan = withAuthorityFaults(withBusyLoop(drawSwarm(options)))
-      return { ...plan, settings: { ...plan.settings, shards: UNIT_SHARDS, locks: true, discards: true } }
-    },
+    draw: drawUnits,
   },
   operations: {
     description: 'deploys, crash loops, scale-in, a busy coordinator and bad disks, under G1 to G4',
     draw: (options) => drawOperations(options, PLAN_DEFAULTS),
+  },
+  upgrades: {
+    description: 'upgrades from an imitated release and rollbacks, with crashes and partitions',
+    draw: (options) => drawUpgrades(options, PLAN_DEFAULTS),
+  },
+  margins: {
+    description: 'units and locks under a strategy without a quorum',
+    draw: (options) => withMargins(drawUnits(options)),
+  },
+  thresholds: {
+    description: 'a swarm that runs the code of large clusters; every third seed has units',
+    draw: (options) => withLowThresholds((options.seed % 3 === 0 ? drawUnits : drawSwarm)(options)),
   },
   ambush: {
     description: 'one fault, and up to three more triggered by the events that it causes',
@@ -138,6 +152,11 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   leave: scenario('one node after the other leaves, until one is left', (_random, nodes, faultsMs) =>
     every(10_000, faultsMs, (atMs, i) => fault('leave', atMs, 0, [nodes - i])).slice(0, nodes - 1),
   ),
+}
+
+function drawUnits(options: PlanOptions): Plan {
+  const plan = withAuthorityFaults(withBusyLoop(drawSwarm(options)))
+  return { ...plan, settings: { ...plan.settings, shards: UNIT_SHARDS, locks: true, discards: true } }
 }
 
 function scenario(description: string, drawFaults: DrawFaults): Scenario {

@@ -1,5 +1,6 @@
 /** The scenario `swarm`: random faults and a random configuration, both determined by the seed. */
 import { DOWNING_NAMES } from '../../../core/downing/by-name.js'
+import { SIZE_THRESHOLDS } from '../../../core/model/size-thresholds.js'
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import { drawIncidents } from './incidents.js'
 import {
@@ -101,11 +102,14 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
     clockErrorMaxMs: pick(random, [0, 0, 60_000, 6 * 3_600_000]),
     shards: 0,
     locks: false,
+    marginLocks: false,
+    release: 'current',
     discards: false,
     isolation: false,
     zones: 0,
     otherCenters: 0,
     distanceMs: 0,
+    ...SIZE_THRESHOLDS,
   }
 }
 

@@ -16,6 +16,7 @@ import { isQuorumOfHeldRecords, QuorumMakesProgress } from './authority/progress
 import { usesLeases } from './authority/quorum.js'
 import { RecordsFormOneChain } from './authority/record-chain.js'
 import { SuccessiveHistories } from './authority/successive-histories.js'
+import { OneLockHolderUnderMargins } from './margin-locks.js'
 import type { OneCluster } from './one-cluster.js'
 import { OneOwner } from './one-owner.js'
 import { type Rule, Violation } from './rule.js'
@@ -50,7 +51,7 @@ export class UnitRules {
           this.progress,
           ...(processes.has('isolation') ? [this.isolation, new SuccessiveHistories(processes, truth)] : []),
         ]
-      : [new OneOwner(processes, clusters), this.saved]
+      : [new OneOwner(processes, clusters), new OneLockHolderUnderMargins(processes, clusters), this.saved]
     this.rules = [processes, ...processes.rules]
   }
 

@@ -25,6 +25,7 @@ import {
 } from '../../../services/snapshots/model/order.js'
 import { UnitQueue } from '../../../services/snapshots/unit-queue.js'
 import type { Register, Storage, StoragePart } from '../../../services/storage/storage.js'
+import type { SimulatedRelease } from './release.js'
 
 interface Stored {
   readonly mark: SnapshotMeta
@@ -79,12 +80,16 @@ export class OpenDisk implements FileStore, Storage {
     /** Resolves when a write is synced; never, if the process is killed first. */
     private readonly sync: () => Promise<SyncResult>,
     private readonly nowMs: () => number,
+    private readonly release: SimulatedRelease,
   ) {}
 
   register(name: string): Register {
     const [records, key] = [this.recordsOf(name), 'register']
     return {
-      read: async () => records.get(key),
+      read: async () => {
+        const bytes = records.get(key)
+        return bytes && this.release.authorityJson(bytes)
+      },
       write: async (value) => {
         await this.sync()
         records.set(key, value)

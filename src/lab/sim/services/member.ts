@@ -21,6 +21,7 @@ import { type ListenOptions, registered } from '../../../messaging/registration.
 import type { ShellClock } from '../../../time/clock.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import type { ServiceNetwork } from './network.js'
+import type { SimulatedRelease } from './release.js'
 
 type Chunks = AsyncIterable<Uint8Array>
 type Outcome = Uint8Array | SkeinErrorCode
@@ -56,6 +57,7 @@ export class SimulatedMember implements ServiceCluster {
     private readonly sim: Simulation,
     private readonly network: ServiceNetwork,
     private readonly memberOf: (uid: Uid) => SimulatedMember | undefined,
+    readonly release: SimulatedRelease,
   ) {}
 
   get state(): ClusterState {
@@ -82,7 +84,9 @@ export class SimulatedMember implements ServiceCluster {
   }
 
   handle(topic: string, handler: Handler, options?: ListenOptions): () => void {
-    return registered(() => this.topics.handle(topic, handler), options?.signal)
+    const own = this.release.handlerFor(topic, handler)
+    if (own === undefined) return () => {}
+    return registered(() => this.topics.handle(topic, own), options?.signal)
   }
 
   /** Each direction of a stream is sent as one message. */
@@ -145,7 +149,10 @@ export class SimulatedMember implements ServiceCluster {
       const onLost = () => void this.schedule(LOSS_NOTICED_AFTER_MS, () => settle('ERR_SKEIN_UNREACHABLE'))
       const onArrival = async (other: SimulatedMember) => {
         const { node } = other
-        const outcome = await other.answer(from, topic, bytes)
+        const knownToBoth = (sent: Uint8Array) =>
+          other.release.message(topic, this.release.message(topic, sent))
+        const answer = await other.answer(from, topic, knownToBoth(bytes))
+        const outcome = typeof answer === 'string' ? answer : knownToBoth(answer)
         other.transmit(node, from.uid, topic, () => settle(outcome), onLost)
       }
       this.transmit(from, uid, topic, onArrival, onLost)

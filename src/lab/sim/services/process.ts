@@ -23,6 +23,7 @@ import { OpenDisk, type SimulatedDisk, type SyncResult } from './disk.js'
 import { LockUser } from './lock-user.js'
 import { SimulatedMember } from './member.js'
 import type { SimProcesses } from './processes.js'
+import { SimulatedRelease } from './release.js'
 import { UnitRun } from './unit-run.js'
 
 const START_MS = 50
@@ -61,7 +62,10 @@ export class SimProcess {
     readonly disk: SimulatedDisk,
   ) {
     const { sim } = all
-    const member = new SimulatedMember(node, sim, all.network, (uid) => all.byUid.get(uid)?.member)
+    const release = new SimulatedRelease(
+      all.fleet.upgraded.has(node.nodeId) ? 'current' : all.plan.settings.release,
+    )
+    const member = new SimulatedMember(node, sim, all.network, (uid) => all.byUid.get(uid)?.member, release)
     this.shutdown = new ShutdownSequence(member.clock, logger)
     const runtime = this.runtimeOf(member)
     this.member = member
@@ -69,6 +73,7 @@ export class SimProcess {
       disk,
       () => this.sync(),
       () => sim.nowMs,
+      release,
     )
     this.services = createServices(runtime, {
       identity: { nodeId: node.nodeId, uid: node.uid },
@@ -84,6 +89,7 @@ export class SimProcess {
       compactBytesMin: COMPACT_BYTES,
       arbiter: all.arbiter?.connect(() => this.sleep(all.plan.settings.latencyMaxMs)),
       failoverAfterMs: (usesLeases(all.plan) && all.plan.settings.failoverAfterMs) || undefined,
+      lacksIsolatingRules: release.lacks('isolatingRules'),
       onCommitted: (record) => all.notify((rule) => rule.committed?.(this, record)),
     })
     this.directory = this.services.directory
@@ -151,6 +157,7 @@ export class SimProcess {
     return {
       cluster: member,
       reach: DIRECT,
+      sizes: this.all.plan.settings,
       clock: member.clock,
       random,
       logger,
@@ -196,7 +203,7 @@ export class SimProcess {
           return run.begin()
         },
       })
-    if (this.all.has('locks')) this.locks.start()
+    if (this.all.has('locks') || this.all.hasMarginLocks) this.locks.start()
   }
 
   /**

@@ -115,6 +115,10 @@ export class SimProcesses implements Rule {
     return this.plan.settings[setting] && usesLeases(this.plan)
   }
 
+  get hasMarginLocks(): boolean {
+    return this.plan.settings.marginLocks && !usesLeases(this.plan)
+  }
+
   /** Does what `skein found` does on a member. */
   override({ uid }: SimNode): void {
     if (this.byUid.get(uid)?.authority.force() !== true) return

@@ -180,7 +180,7 @@ export class Follower {
       force: this.#isForced ? 'operator' : foundedBy,
       usesMargins: this.protection === 'margins',
       isDiskBehind: !acceptor.isStored,
-      rules: ISOLATING_RULES,
+      rules: settings.lacksIsolatingRules ? undefined : ISOLATING_RULES,
       isIndexBehind: settings.isIndexBehind() || acceptor.hasWriteFailed || undefined,
       isRetiring: this.#isRetiring || undefined,
     }
