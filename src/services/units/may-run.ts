@@ -2,12 +2,13 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
+import { FEATURES } from '../../wire/features.js'
 import * as json from '../../wire/json.js'
 import type { Coordination } from '../coordination/coordination.js'
 import type { AllocationMachine } from './allocation/machine.js'
 import { UNIT_LIMITS } from './limits.js'
 
-const TOPIC = 'skein:may-run'
+const TOPIC = FEATURES.mayRunQueries.topic
 
 export class MayRun {
   constructor(
