@@ -218,6 +218,7 @@ Napi::Object Limits(Napi::Env env) {
   set("nonceBytes", limits::kNonceBytes);
   set("proofBytes", limits::kProofBytes);
   set("tickMs", limits::kTickMs);
+  set("idleTickMs", limits::kIdleTickMs);
   set("latenessMinMs", limits::kLatenessMinMs);
   set("sharedLatenessPeersMin", limits::kSharedLatenessPeersMin);
   set("sharedLatenessPercentMin", limits::kSharedLatenessPercentMin);

@@ -103,9 +103,7 @@ uint64_t PlaneWrap::Turn(const Napi::Value& now) {
 
 Napi::Value PlaneWrap::EndLog(Napi::Env env) {
   // Wake at least once per tick, as the control thread does, so that pauses can be measured.
-  const uint64_t tick_us = turned_us_ + uint64_t{core::limits::kTickMs} * 1000;
-  const uint64_t next_us = held_ ? turned_us_ : std::min(plane_->NextDeadline(), tick_us);
-  pause_meter_.Expect(next_us);
+  const uint64_t next_us = pause_meter_.Plan(held_ ? turned_us_ : plane_->NextDeadline());
   log_->SetNextDeadline(static_cast<double>(next_us));
   std::vector<uint8_t> spilled;
   const size_t bytes = log_->End(&spilled);

@@ -41,6 +41,7 @@ inline constexpr uint32_t kLatenessMinMs = 10;     // timer lag below this is no
 inline constexpr uint32_t kSharedLatenessPeersMin = 3;  // peers needed for the shared-lateness rule
 inline constexpr uint32_t kSharedLatenessPercentMin = 75;  // half could be an even partition
 inline constexpr uint32_t kTickMs = 100;            // the control thread wakes at least this often
+inline constexpr uint32_t kIdleTickMs = 500;        // or this often, while it has no deadline
 inline constexpr uint32_t kBeatIntervalMinMs = 20;  // the shortest interval an observer can request
 inline constexpr uint32_t kLoopPingMinMs = 50;      // at most one ping to a JavaScript loop in this time
 inline constexpr uint32_t kBackoffFloorMs = 10;     // minimum time between dials to one address

@@ -254,8 +254,7 @@ void ControlThread::OnPrepare() {
       deadlines_.Clear(host);
     }
   }
-  const uint64_t next_us = std::min(now_us + uint64_t{core::limits::kTickMs} * 1000, deadlines_.Next());
-  pause_meter_.Expect(next_us);
+  const uint64_t next_us = pause_meter_.Plan(deadlines_.Next());
   const bool soon = turns_before_deadlines_ > 0 || next_us <= now_us;
   // Refresh libuv's cached time, which may be stale after a long callback.
   uv_update_time(&loop_);

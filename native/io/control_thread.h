@@ -1,6 +1,6 @@
 // The control thread runs heartbeats and failure detection on its own libuv loop, independently of
 // JavaScript. All transports of the process share it: it starts with the first and stops with the last. It
-// wakes at least every kTickMs to measure local pauses. Each iteration visits only transports with pending
+// wakes at least once per tick to measure local pauses. Each iteration visits only transports with pending
 // work.
 #pragma once
 

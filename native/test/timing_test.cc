@@ -183,11 +183,21 @@ TEST("pause meter: measures lag from the planned wake-up, and reports only long 
   CHECK(!meter.Tick(1'209'999).Any());
   const LocalPause late = meter.Tick(1'209'999 + 110'000);
   CHECK(late.late_us == 10'000 && late.gap_us == 0);
-  meter.Expect(1'400'000);
+  meter.Plan(1'400'000);
   const LocalPause pause = meter.Tick(2'000'000);
   CHECK(pause.late_us == 600'000 && pause.gap_us == 680'001);
-  meter.Expect(9'000'000);
+  meter.Plan(9'000'000);
   CHECK(meter.Tick(2'200'000).late_us == 100'000);
+}
+
+TEST("pause meter: without a deadline, sleeps longer and still reports a pause") {
+  PauseMeter meter;
+  meter.Tick(1'000'000);
+  CHECK(meter.Plan(UINT64_MAX) == 1'500'000);
+  CHECK(!meter.Tick(1'501'000).Any());
+  meter.Plan(UINT64_MAX);
+  const LocalPause pause = meter.Tick(2'501'000);
+  CHECK(pause.late_us == 500'000 && pause.gap_us == 1'000'000);
 }
 
 }  // namespace

@@ -50,6 +50,8 @@ export const TRANSPORT_LIMITS = {
 export const CONTROL_LINK_LIMITS = {
   /** The control plane wakes at least this often, so that it can detect local pauses. */
   tickMs: 100,
+  /** Replaces `tickMs` while the control plane has no deadline, and so no peer to blame for a pause. */
+  idleTickMs: 500,
   /** Timer lag below this is normal. Anything longer is discounted as a local pause. */
   latenessMinMs: 10,
   /** The `sharedLateness` rule needs at least this many unsuspected peers. */
@@ -133,6 +135,14 @@ export const DATA_LIMITS = {
   /** The receiver acknowledges after this many bytes or after `ackDelayMs`, whichever comes first. */
   ackEveryBytes: 256 * 1024,
   ackDelayMs: 50,
+  /** A write of up to this size carries the ack that its lane owes. */
+  ackCarrierBytesMax: 16 * 1024,
+  /** The responses that a lane retains without awaiting their ack. */
+  unawaitedBytesMax: 16 * 1024,
+  unawaitedFramesMax: 16,
+  /** An ack is overdue shortly before the relay monitor would act, which leaves time to read the sockets. */
+  ackOverdueMs: 380,
+  ackCheckMinMs: 10,
   /** This many unsent bytes are flushed immediately, instead of at the end of the task. */
   flushBytes: 256 * 1024,
   /** A lane's socket is replaced if its acks make no progress for one to two times this period. */

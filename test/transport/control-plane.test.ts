@@ -73,6 +73,14 @@ describe('a local pause', () => {
     expect(beatsOut + beatsSkipped).toBeGreaterThanOrEqual(5)
   })
 
+  it('of a second is reported by an engine without peers, which wakes only twice per second', () => {
+    const rig = new PlaneRig()
+    expect(rig.plane.nextDeadline()).toBe(rig.nowMs + 500)
+    rig.nowMs += 1000
+    rig.input({ type: 'deadline' })
+    expect(rig.eventsOf('paused')).toEqual([{ type: 'paused', gapMs: 1000 }])
+  })
+
   it('of half a second is not reported', () => {
     const rig = new PlaneRig()
     rig.nowMs += TRANSPORT_LIMITS.selfPauseMs

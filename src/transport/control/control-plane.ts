@@ -93,7 +93,11 @@ export class ControlPlane implements ControlEngine {
 
   private get nextTurnMs(): number {
     if (this.deadlinesDeferred) return this.context.nowMs
-    return Math.min(this.context.deadlines.firstMs, this.lastTurnMs + CONTROL_LINK_LIMITS.tickMs)
+    return Math.min(this.context.deadlines.firstMs, this.lastTurnMs + this.tickMs)
+  }
+
+  private get tickMs(): number {
+    return this.context.deadlines.size === 0 ? CONTROL_LINK_LIMITS.idleTickMs : CONTROL_LINK_LIMITS.tickMs
   }
 
   handle(input: Input, nowMs: number): readonly Effect[] {
@@ -175,7 +179,7 @@ export class ControlPlane implements ControlEngine {
     const lateMs = nowMs - Math.max(plannedMs, this.lastTurnMs)
     this.lastTurnMs = nowMs
     if (!context.started) return false
-    const isPause = gapMs > TRANSPORT_LIMITS.selfPauseMs
+    const isPause = gapMs > TRANSPORT_LIMITS.selfPauseMs + this.tickMs - CONTROL_LINK_LIMITS.tickMs
     const isLate = lateMs >= CONTROL_LINK_LIMITS.latenessMinMs
     if (isLate) {
       if (context.uses('ownPauses')) context.pausedMs += lateMs
