@@ -24,6 +24,7 @@ function sinkSocket(kept?: Uint8Array[]): LaneSocket {
 }
 
 const noOne = {
+  hasRoomForLateAcks: true,
   topicOf: (name: string) => name,
   onBatchBegin() {},
   onBatch() {},

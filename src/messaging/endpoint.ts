@@ -59,11 +59,6 @@ export type MessagingEvent =
  */
 const REQUEST_ORIGIN_STEP = 40_503
 
-export interface EndpointPorts extends DataPlanePorts {
-  /** Undefined under simulated time. */
-  readonly loop?: EventLoop | undefined
-}
-
 export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<Topic, PeerLink> {
   readonly plane: DataPlane<Topic, PeerLink>
   readonly slab = new Slab()
@@ -87,7 +82,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
 
   constructor(
     readonly options: ResolvedMessagingOptions,
-    private readonly ports: EndpointPorts,
+    private readonly ports: DataPlanePorts,
     transport: LaneDialler,
     private readonly emit: (event: MessagingEvent) => void,
     readonly topics = new TopicTable(options.handlers, false, options),
@@ -244,7 +239,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   queuedBytes(): Record<DataLane, number> {
     const bytes = { ordinary: 0, large: 0 }
     for (const { client, ordinary, large } of this.plane.associations()) {
-      bytes.ordinary += ordinary?.outbox.unackedBytes ?? 0
+      if (ordinary?.outbox.awaitsAck === true) bytes.ordinary += ordinary.outbox.unackedBytes
       bytes.large += (large?.outbox.unackedBytes ?? 0) + client.waitingBytes
     }
     return bytes
@@ -260,7 +255,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
 
   /** Whether messages for a reachable peer still wait for their connection, or for room in its outbox. */
   hasUnsent(isReachable: (uid: string) => boolean): boolean {
-    const waits = ({ socket, outbox }: Lane<Topic>) => socket === undefined && outbox.unackedBytes > 0
+    const waits = ({ socket, outbox }: Lane<Topic>) => socket === undefined && outbox.awaitsAck
     return [...this.plane.associations()].some((association) => {
       const { client, uid = '' } = association
       const isUnsent =
@@ -288,6 +283,11 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     const marks = [...this.plane.associations()].flatMap((association) =>
       association.lanes().map((lane) => ({ association, lane, epoch: lane.outbox.epoch, end: endOf(lane) })),
     )
+    for (const { association, lane } of marks) {
+      if (!lane.isOpen || !lane.outbox.awaitAll()) continue
+      lane.probe()
+      this.plane.queued(association, lane)
+    }
     return () =>
       marks.every(
         ({ association, lane: { outbox, socket }, epoch, end }) =>

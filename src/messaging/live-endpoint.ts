@@ -41,10 +41,12 @@ export class LiveEndpoint {
     const { clock, defer, random } = environment
     const timer = new OneTimer(clock, () => inCleanContext(() => this.endpoint.plane.onDeadline()))
     const poll = busyPollOf(options.busyPollMicros, clock)
+    // A timer that fired early would have to be armed again.
+    const earlyMs = clock.loop?.timersEarlyMs ?? 0
     const ports = {
       // The shared backlog keeps this function, so it must not refer to this node.
       nowMs: clock.nowMs.bind(clock),
-      arm: (atMs: number | undefined) => timer.arm(atMs),
+      arm: (atMs: number | undefined) => timer.arm(atMs === undefined ? undefined : atMs + earlyMs),
       defer,
       random,
       loop: clock.loop,

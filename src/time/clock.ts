@@ -3,12 +3,20 @@
  * state machine's next deadline. Tests and the simulator supply a virtual clock.
  */
 
+import { afterMicrotasks } from './microtasks.js'
+
+interface Timer {
+  cancel(): void
+  /** Starts the same delay again, which is cheaper than a new timer. */
+  repeat?(): void
+}
+
 /** Monotonic milliseconds and one-shot timers. */
 export interface ShellClock {
   nowMs(): number
   /** `nowMs` without rounding, to time short computations. Virtual clocks and `systemClock` omit it. */
   preciseMs?(): number
-  schedule(delayMs: number, task: () => void): { cancel(): void }
+  schedule(delayMs: number, task: () => void): Timer
   /** Undefined for a virtual clock. */
   readonly loop?: EventLoop | undefined
 }
@@ -16,17 +24,29 @@ export interface ShellClock {
 export interface EventLoop {
   /** Runs a task after the next poll for I/O. */
   nextTurn(task: () => void): void
+  /** A simulated loop omits the rest. */
+  readonly afterMicrotasks?: (task: () => void) => void
+  /** The total time that the loop has slept. */
+  readonly idleMs?: () => number
+  /** How much sooner than `nowMs` expects a timer may fire. */
+  readonly timersEarlyMs?: number
 }
+
+/** Other runtimes and fake timers may lack it. */
+const { nodeTiming } = performance as { nodeTiming?: { idleTime: number } }
 
 /** The real clock, in whole milliseconds, which the state machine requires. */
 export const systemClock: ShellClock = {
   nowMs: () => Math.round(performance.now()),
   schedule: (delayMs, task) => {
     const timer = setTimeout(task, delayMs)
-    return { cancel: () => clearTimeout(timer) }
+    return { cancel: () => clearTimeout(timer), repeat: timer.refresh?.bind(timer) }
   },
   loop: {
     nextTurn: (task) => void setImmediate(task),
+    afterMicrotasks,
+    idleMs: () => nodeTiming?.idleTime ?? 0,
+    timersEarlyMs: 1,
   },
 }
 
@@ -35,7 +55,10 @@ export const TIMER_DELAY_MAX_MS = 2 ** 31 - 1
 
 /** A single timer that its owner re-arms for the earliest deadline. */
 export class OneTimer {
-  private timer: { cancel(): void } | undefined
+  private timer: Timer | undefined
+  private delayMs = 0
+  /** The timer whose callback is running. */
+  private fired: Timer | undefined
 
   constructor(
     private readonly clock: ShellClock,
@@ -47,9 +70,18 @@ export class OneTimer {
     this.timer = undefined
     if (atMs === undefined) return
     const delayMs = Math.min(Math.max(0, atMs - this.clock.nowMs()), TIMER_DELAY_MAX_MS)
+    const { fired } = this
+    this.fired = undefined
+    if (fired?.repeat !== undefined && delayMs === this.delayMs) {
+      this.timer = fired
+      return fired.repeat()
+    }
+    this.delayMs = delayMs
     this.timer = this.clock.schedule(delayMs, () => {
+      this.fired = this.timer
       this.timer = undefined
       this.onDue()
+      this.fired = undefined
     })
   }
 }

@@ -37,6 +37,8 @@ export interface LaneSocket {
   ends?(): TcpEnds | undefined
   /** Whether the socket still references memory passed to `write`, even if the peer acknowledged it. */
   readonly hasUnwritten: boolean
+  /** True if `write` copies the accepted bytes, so that the caller may change them at once. */
+  readonly copiesWrites?: boolean
   /** Starts reading. Bytes received with the handshake are delivered first, asynchronously. */
   attach(handler: LaneSocketHandler): void
   /**

@@ -27,6 +27,7 @@ export const DATA_OVERHEAD_BYTES = DATA_LENGTH_BYTES + DATA_HEADER_BYTES
 const U32_RANGE = 2 ** 32
 const RESUME_BYTES = 24
 const ACK_BYTES = 16
+export const ACK_FRAME_BYTES = DATA_OVERHEAD_BYTES + ACK_BYTES
 export const CHUNK_HEAD_BYTES = 16
 export const FAILURE_BYTES = 2
 export const CREDIT_BYTES = 4
@@ -69,13 +70,20 @@ export interface Ack {
   readonly frames: number
 }
 
-export function encodeAck(lane: Lane, ack: Ack, isClosing = false): Uint8Array {
-  const bytes = new Uint8Array(DATA_OVERHEAD_BYTES + ACK_BYTES)
-  const view = writeHeader(bytes, DataKind.ack, lane)
-  if (isClosing) bytes[FLAGS_AT] = DataFlag.last
-  setU64(view, BODY_AT, ack.received)
-  setU64(view, BODY_AT + 8, ack.frames)
+export function encodeAck(lane: Lane, ack: Ack, flags = DataFlag.none): Uint8Array {
+  const bytes = new Uint8Array(ACK_FRAME_BYTES)
+  writeAck(new DataView(bytes.buffer), 0, lane, ack, flags)
   return bytes
+}
+
+export function writeAck(view: DataView, at: number, lane: Lane, ack: Ack, flags: number): void {
+  view.setUint32(at + LENGTH_AT, ACK_FRAME_BYTES - DATA_LENGTH_BYTES, true)
+  view.setUint32(at + TOPIC_AT, 0, true)
+  view.setUint32(at + KIND_AT, DataKind.ack | (flags << 8) | (lane << 16), true)
+  view.setUint32(at + CORRELATION_AT, 0, true)
+  view.setUint32(at + SEQUENCE_AT, 0, true)
+  setU64(view, at + BODY_AT, ack.received)
+  setU64(view, at + BODY_AT + 8, ack.frames)
 }
 
 export function decodeAck(view: DataView, at: number, end: number): Ack | undefined {
@@ -122,7 +130,7 @@ function getU64(view: DataView, at: number): number {
 }
 
 function setU64(view: DataView, at: number, value: number): void {
-  view.setUint32(at, value % U32_RANGE, true)
+  view.setUint32(at, value >>> 0, true)
   view.setUint32(at + 4, Math.floor(value / U32_RANGE), true)
 }
 

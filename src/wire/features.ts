@@ -50,6 +50,7 @@ export const FEATURES = {
   flowControl: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.flowControl },
   sessionFailures: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.sessionFailures },
   handlerReports: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.handlerReports },
+  lateAcks: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.lateAcks },
 } as const satisfies Record<string, Sign & { readonly since: Release }>
 
 export type Feature = keyof typeof FEATURES

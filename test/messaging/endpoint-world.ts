@@ -1,11 +1,15 @@
 /** Messaging endpoints on simulated nodes, see `LaneWorld`. */
 
+import type { Member } from '../../src/core/model/model.js'
 import type { TopicTable } from '../../src/messaging/dispatch/topics.js'
 import { MessagingEndpoint, type MessagingEvent } from '../../src/messaging/endpoint.js'
 import { Endpoints } from '../../src/messaging/endpoints.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
 import type { PeerLink } from '../../src/messaging/peers/peer-link.js'
+import { RelayedPeers } from '../../src/messaging/relay/relayed-peers.js'
+import { RouteLog } from '../../src/messaging/relay/route-log.js'
+import type { Logger } from '../../src/options/types.js'
 import type { EventLoop } from '../../src/time/clock.js'
 import type { FakeNode, LaneWorld } from '../transport/data/lane-world.js'
 
@@ -58,7 +62,14 @@ export function addEndpoint(
   }
   const { clock } = world
   // The node's clock advances while handlers are busy; the world's clock does not.
-  const loop: EventLoop = { nextTurn: (task) => clock.schedule(TURN_MS, task) }
+  const loop: EventLoop = {
+    nextTurn: (task) => {
+      node.immediates += 1
+      clock.schedule(TURN_MS, task)
+    },
+    afterMicrotasks: (task) => clock.schedule(0, task),
+    idleMs: () => clock.nowMs(),
+  }
   const ports = { ...node.ports, loop }
   const endpoint = new MessagingEndpoint({ ...OPTIONS, ...options }, ports, node, emit, topics)
   node.onEvent = (event) => endpoint.plane.onTransportEvent(event)
@@ -71,6 +82,15 @@ export function addEndpoint(
     to: (other) => endpoint.plane.ensure(other.node.uid, other.node.address, other.node.hello.nodeId).client,
   }
   return made
+}
+
+/** Makes a node treat the others as members, and search for relays. */
+export function monitorRelays(self: EndpointNode, others: readonly EndpointNode[]): RelayedPeers {
+  const members = [self, ...others].map(
+    ({ node }) => ({ ...node.hello, status: 'up', reachability: 'reachable' }) as unknown as Member,
+  )
+  const log = new RouteLog({ info() {}, warn() {} } as unknown as Logger)
+  return new RelayedPeers(self.endpoint, { members: () => members, random: () => 0, log, changed() {} })
 }
 
 /** Pairs a node's endpoint with a system endpoint that stays idle. */

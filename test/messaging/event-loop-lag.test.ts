@@ -1,13 +1,9 @@
 /** Local event loop lag is not blamed on peers, and relay searches add little load to a slow cluster. */
 import { expect, it } from 'vitest'
-import type { Member } from '../../src/core/model/model.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import { RelayedPeers } from '../../src/messaging/relay/relayed-peers.js'
-import { RouteLog } from '../../src/messaging/relay/route-log.js'
-import type { Logger } from '../../src/options/types.js'
 import { DATA_LIMITS } from '../../src/transport/limits.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
-import { addEndpoint, type EndpointNode, eventsOf, pattern, textOf } from './endpoint-world.js'
+import { addEndpoint, type EndpointNode, eventsOf, monitorRelays, pattern, textOf } from './endpoint-world.js'
 
 const { unreachableTimeoutMs } = MESSAGING_LIMITS
 
@@ -15,16 +11,7 @@ const { unreachableTimeoutMs } = MESSAGING_LIMITS
 function withDetours(world: LaneWorld, count: number) {
   const nodes = Array.from({ length: count }, (_, index) => addEndpoint(world, index))
   const [a, ...others] = nodes as [EndpointNode, ...EndpointNode[]]
-  const members = nodes.map(
-    ({ node }) => ({ ...node.hello, status: 'up', reachability: 'reachable' }) as unknown as Member,
-  )
-  const logger = { info() {}, warn() {} } as unknown as Logger
-  new RelayedPeers(a.endpoint, {
-    members: () => members,
-    random: () => 0,
-    log: new RouteLog(logger),
-    changed() {},
-  })
+  monitorRelays(a, others)
   for (const { endpoint } of others) endpoint.topics.handle('t', () => {})
   return { a, others }
 }
@@ -69,7 +56,8 @@ it.each([
   a.node.busyMs = lateMs
   a.to(b).send('t', pattern(5))
   const hasAsked = () => a.endpoint.plane.get(c.node.uid) !== undefined
-  const dueMs = looks * (100 + lateMs)
+  // The wait until the ack is overdue counts as ticks only if its timer was punctual.
+  const dueMs = looks * (100 + lateMs) + (lateMs > 0 ? DATA_LIMITS.ackOverdueMs + lateMs : 0)
   // Each health check of the lane also runs a tick that is due, which is then less late.
   const savedMs = lateMs * Math.ceil(dueMs / DATA_LIMITS.healthTickMs)
   await world.pass(dueMs - savedMs - 50)

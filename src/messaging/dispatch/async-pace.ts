@@ -3,8 +3,10 @@
  * so the clock cannot interrupt them. Each kind of handler therefore has a cost, which follows the time that its
  * earlier batches took.
  */
+
+import { afterMicrotasks } from '../../time/microtasks.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import { afterMicrotasks, type Backlog } from './backlog.js'
+import type { Backlog } from './backlog.js'
 
 const { turnMs, asyncBatchInitial, asyncBatchMax: BATCH_BUDGET, asyncBatchKeptMs } = MESSAGING_LIMITS
 const INITIAL_COST = BATCH_BUDGET / asyncBatchInitial

@@ -7,6 +7,7 @@
 
 import { inCleanContext } from '../../platform/async-context.js'
 import type { EventLoop, ShellClock } from '../../time/clock.js'
+import { afterMicrotasks } from '../../time/microtasks.js'
 import { LoadShedder, type QueuedWork } from '../flow/load-shedder.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 
@@ -27,13 +28,7 @@ export interface Work {
 export type Turns = Pick<Backlog, 'mayContinue' | 'continueLater' | 'turn'>
 
 const { turnMs: TURN_MS, handlersPerClockRead: STRIDE_MAX } = MESSAGING_LIMITS
-const RESOLVED = Promise.resolve()
 const shared = new WeakMap<EventLoop, Backlog>()
-
-/** Runs `task` once all promise continuations have run, without a turn of the event loop. */
-export function afterMicrotasks(task: () => void): void {
-  void RESOLVED.then(() => process.nextTick(task))
-}
 
 /** Returns undefined for a virtual clock, on which handlers take no time. */
 export function turnsOf(clock: ShellClock): Turns | undefined {
@@ -55,6 +50,9 @@ export class Backlog {
   /** When the measurement of this turn began. It ends when the event loop has polled for I/O. */
   private sinceMs = Number.NEGATIVE_INFINITY
   private isMeasuring = false
+  /** The loop had slept before `sinceMs`, and no callback marks the end of that turn yet. */
+  private hasWoken = false
+  private lastIdleMs: number | undefined
   /** Identifies the latest `nextTurn` callback. Earlier ones do nothing. */
   private callbackId = 0
   /** Handler calls until the next clock reading, and between two readings. */
@@ -64,7 +62,8 @@ export class Backlog {
   private readonly continuations: Work = { isListed: false, run: () => this.runTask() }
 
   static of(loop: EventLoop, { nowMs }: Pick<ShellClock, 'nowMs'>): Backlog {
-    const backlog = shared.get(loop) ?? new Backlog({ nowMs }, (task) => loop.nextTurn(task), true)
+    const backlog =
+      shared.get(loop) ?? new Backlog({ nowMs }, (task) => loop.nextTurn(task), true, loop.idleMs)
     shared.set(loop, backlog)
     return backlog
   }
@@ -74,6 +73,7 @@ export class Backlog {
     readonly clock: Pick<ShellClock, 'nowMs'>,
     private readonly nextTurn: (task: () => void) => void,
     readonly isTimed: boolean,
+    private readonly idleMs?: () => number,
   ) {}
 
   /** Makes the next calls read the clock, because their handlers may be slower than the previous ones. */
@@ -121,13 +121,23 @@ export class Backlog {
       const nowMs = this.clock.nowMs()
       // The clock goes back when a test removes its fake timers, and this object outlives the test.
       const elapsedMs = Math.abs(nowMs - this.sinceMs)
-      if (this.isMeasuring && elapsedMs >= TURN_MS) return false
       // A measurement costs a callback, so at most one starts per millisecond.
-      if (!this.isMeasuring && elapsedMs >= 1) this.startMeasuring(nowMs)
+      if (!this.isMeasuring && elapsedMs >= (this.hasWoken ? 2 : 1)) this.findTurnStart(nowMs)
+      if (this.isMeasuring && Math.abs(nowMs - this.sinceMs) >= TURN_MS) return false
     }
     this.countdown = this.stride
     this.stride = Math.min(2 * this.stride, STRIDE_MAX)
     return true
+  }
+
+  /** A loop that has slept is in a new turn. Only one that has not needs a callback to tell. */
+  private findTurnStart(nowMs: number): void {
+    const idleMs = this.idleMs?.()
+    if (idleMs === this.lastIdleMs) return this.startMeasuring(this.hasWoken ? this.sinceMs : nowMs)
+    this.lastIdleMs = idleMs
+    this.hasWoken = true
+    this.sinceMs = nowMs
+    this.turn = (this.turn + 1) & 0xfff_ffff
   }
 
   private startMeasuring(nowMs: number): void {
@@ -145,6 +155,7 @@ export class Backlog {
 
   private onTurn(): void {
     this.isMeasuring = false
+    this.hasWoken = false
     this.turn = (this.turn + 1) & 0xfff_ffff
     if (!this.isOpen) return
     // Liveness: in virtual time a turn is only a tick, and repeated ticks would starve `afterMicrotasks`.

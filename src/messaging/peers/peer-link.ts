@@ -261,7 +261,8 @@ export class PeerLink implements DispatchingLink {
     if (headers !== undefined) lane.outbox.appendText(HEADERS, 0, 0, 0, headers)
     if (typeof bytes === 'string') lane.outbox.appendText(kind, timeoutCode, number, correlation, bytes)
     else lane.outbox.appendWhole(kind, timeoutCode, number, correlation, bytes, length)
-    endpoint.plane.queued(association, lane)
+    const isAlone = kind !== MESSAGE && (kind === REQUEST ? this.requests : this.inbound).isAlone
+    endpoint.plane.queued(association, lane, isAlone)
     return true
   }
 
@@ -327,9 +328,9 @@ export class PeerLink implements DispatchingLink {
   writeCancel(lane: Lane<Topic>, correlation: number): void {
     const { outboxBytesMax, largeOutboxBytesMax } = this.endpoint.options
     const bytesMax = lane.name === 'large' ? largeOutboxBytesMax : outboxBytesMax
-    const { unackedBytes } = lane.outbox
+    const { unackedBytes, awaitsAck } = lane.outbox
     // Cancellation is best effort: do not open a connection or exceed the outbox limit for it.
-    if ((lane.socket === undefined && unackedBytes === 0) || unackedBytes > bytesMax) return
+    if ((lane.socket === undefined && !awaitsAck) || unackedBytes > bytesMax) return
     lane.outbox.append(CANCEL, 0, 0, correlation, NO_BYTES, 0, 0)
     this.queued(lane)
   }

@@ -12,6 +12,7 @@ import type { Member } from '../../core/model/model.js'
 import { canServe } from '../../core/model/serving.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { RelayMonitor } from '../../transport/data/data-plane-ports.js'
+import type { DataLane } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { DISTANCE, type Distance } from '../peers/local-reachability.js'
 import type { PeerLink } from '../peers/peer-link.js'
@@ -44,12 +45,6 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
   private readonly deadline = new Deadline(() => this.tickAll())
   private readonly lostDeadline = new Deadline(() => this.probeLost())
   private readonly relay: Relay
-  /**
-   * Cumulative event loop lag at the last tick, and the remaining ticks for which this process counts as
-   * busy.
-   */
-  private lateMs = 0
-  private busyTicks = 0
   /** Searches in progress that query at least one member. */
   private searches = 0
 
@@ -92,6 +87,12 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
 
   watch(link: PeerLink): void {
     if (link.association.uid !== this.endpoint.self?.uid) this.routeOf(link)
+  }
+
+  onOverdue(link: PeerLink, lane: DataLane, silentMs: number): void {
+    if (link.association.uid === this.endpoint.self?.uid) return
+    this.scheduleTick(LIMITS.tickMs - (silentMs % LIMITS.tickMs))
+    this.routeOf(link).onSilent(lane, Math.floor(silentMs / LIMITS.tickMs))
   }
 
   mayFindRelay(link: PeerLink): boolean {
@@ -138,22 +139,21 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
 
   private searchThreshold(link: PeerLink): number {
     // Local overload may explain the silence, and a search would add load by opening lanes.
-    if (this.busyTicks > 0) return LIMITS.searchTicksBusy
+    const { plane } = this.endpoint
+    if (plane.nowMs() < plane.laggedAtMs + LIMITS.busyTicks * LIMITS.tickMs) return LIMITS.searchTicksBusy
     const grown = this.raisedThresholds.get(link)
     return grown !== undefined && grown.untilMs > this.endpoint.plane.nowMs()
       ? grown.ticks
       : LIMITS.searchTicks
   }
 
-  private scheduleTick(): void {
+  private scheduleTick(delayMs: number = LIMITS.tickMs): void {
     const { plane } = this.endpoint
-    if (this.deadline.index < 0 && !plane.isClosing) plane.set(this.deadline, plane.nowMs() + LIMITS.tickMs)
+    if (this.deadline.index < 0 && !plane.isClosing) plane.set(this.deadline, plane.nowMs() + delayMs)
   }
 
   private tickAll(): void {
     const { plane } = this.endpoint
-    this.busyTicks = plane.lateMs > this.lateMs ? LIMITS.busyTicks : Math.max(0, this.busyTicks - 1)
-    this.lateMs = plane.lateMs
     // While this node does not read its sockets, silence says nothing about the peers.
     if (!plane.isClosing && !plane.isHeld) for (const route of [...this.routes.values()]) this.tick(route)
     if (this.routes.size > 0) this.scheduleTick()
@@ -225,10 +225,12 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
   private probe(uid: Uid): void {
     const { plane } = this.endpoint
     if (this.fallback?.isShared(uid) === true) return this.forget(uid)
-    if (plane.isClosing || plane.get(uid)?.hasWork === true) return
+    if (plane.isClosing) return
     const member = this.member(uid)
     const link = member && plane.ensureIfRoom(uid, member.address, member.nodeId)?.client
     if (link === undefined) return
+    this.watch(link)
+    if (link.association.hasWork) return
     const lane = link.lane('ordinary')
     lane.asProbe(() => lane.probe())
     link.queued(lane)

@@ -1,11 +1,12 @@
 /**
- * Tracks the route to one peer while it has unacknowledged data or is relayed. `RelayedPeers` calls `tick`
+ * Tracks the route to one peer while it connects, owes an overdue ack or is relayed. `RelayedPeers` calls `tick`
  * every `tickMs`, and asks when to search for a relay and how routers should rate the peer. Times are counted
  * in ticks.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import type { Lane } from '../../transport/data/lane.js'
+import type { DataLane } from '../../transport/transport.js'
 import type { Topic } from '../dispatch/topics.js'
 import { DISTANCE, type Distance } from '../peers/local-reachability.js'
 import type { PeerLink } from '../peers/peer-link.js'
@@ -109,6 +110,13 @@ export class Route {
     return Math.min(LIMITS.probeTicksMax, Math.max(first, this.searchedAt))
   }
 
+  /** Counts the silence of a lane from before it was tracked. */
+  onSilent(name: DataLane, ticks: number): void {
+    const index = indexOf({ name })
+    this.silentTicksByLane[index] = Math.max(this.silentTicksByLane[index]!, ticks)
+    if (this.isWanted) this.stuckTicks = Math.max(this.stuckTicks, ticks)
+  }
+
   onSearch(): void {
     this.isSearching = true
     this.searchedAt = this.silentTicks
@@ -163,10 +171,10 @@ export class Route {
   }
 }
 
-function indexOf({ name }: Lane<Topic>): number {
+function indexOf({ name }: { name: DataLane }): number {
   return name === 'ordinary' ? 0 : 1
 }
 
 function awaitsAck(lane: Lane<Topic>): boolean {
-  return lane.outbox.unackedBytes > 0 || (lane.held > 0 && !lane.isOpen)
+  return lane.outbox.awaitsAck || (lane.held > 0 && !lane.isOpen)
 }

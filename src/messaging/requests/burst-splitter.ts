@@ -12,7 +12,7 @@ export class BurstSplitter {
   private batchSize = 0
   private position = 0
   /** The pending requests after the previous request, and at the end of the previous burst. */
-  private pending = 0
+  pending = 0
   private concurrency = 0
   /** Responses still needed before bursts are split. */
   private warmup: number = BATCH_MIN

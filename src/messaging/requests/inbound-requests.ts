@@ -29,6 +29,9 @@ export class InboundRequests {
     this.responses = new Responses(link)
   }
 
+  /** True while the last running handler responds, so that no other response could share the write. */
+  isAlone = false
+
   /**
    * Starts a request, and returns true if its handler is async. A request that `hasWaited` arrived before this
    * node began to refuse requests.
@@ -128,8 +131,10 @@ export class InboundRequests {
     result.then(
       (bytes) => {
         if (!this.settle(correlation, context)) return
-        if (context.topic === RELAY_TOPIC) this.answerProbe(correlation, bytes ?? NO_BYTES)
-        else this.responses.answer(correlation, context.topic, bytes ?? NO_BYTES)
+        if (context.topic === RELAY_TOPIC) return this.answerProbe(correlation, bytes ?? NO_BYTES)
+        this.isAlone = this.runningHandlers === 0
+        this.responses.answer(correlation, context.topic, bytes ?? NO_BYTES)
+        this.isAlone = false
       },
       (error) => {
         const isWaitedFor = this.settle(correlation, context)

@@ -68,6 +68,11 @@ export class OutboundRequests {
     return this.table.size
   }
 
+  /** Whether the request being queued is the only pending one, as the previous one was. */
+  get isAlone(): boolean {
+    return this.table.size === 1 && this.splitter.pending === 1
+  }
+
   /** The timer that scans for timeouts. It is created lazily, because most peers never get a request. */
   private get sweep(): Deadline {
     this.lazySweep ??= new Deadline(() => this.onSweep())

@@ -29,7 +29,7 @@ export class Association<T, C> {
   hasLinkFailed = false
   /** The data plane has requested a control link. */
   wanted = false
-  /** The relay monitor is tracking this peer, or there is no monitor. */
+  /** The relay monitor is tracking this peer. */
   isWatched = false
   /** The lanes are relayed through other members, so a lane without a socket will soon get one. */
   awaitsRelay = false
@@ -123,16 +123,14 @@ export class Association<T, C> {
     return this.ordinary?.isOpen === true || this.large?.isOpen === true
   }
 
-  /** Whether any frame is queued or unacknowledged. */
+  /** Whether any frame is queued or awaits its ack. */
   get hasUnacked(): boolean {
-    return (this.ordinary?.outbox.unackedBytes ?? 0) > 0 || (this.large?.outbox.unackedBytes ?? 0) > 0
+    return this.ordinary?.outbox.awaitsAck === true || this.large?.outbox.awaitsAck === true
   }
 
   /** Like `hasUnacked`, but ignores trailing probes. */
   get hasUnackedData(): boolean {
-    return this.lanes().some(
-      ({ outbox, dataEnd }) => outbox.unackedBytes > 0 && outbox.ackedPosition < dataEnd,
-    )
+    return this.lanes().some(({ outbox, dataEnd }) => outbox.awaitsAck && outbox.ackedPosition < dataEnd)
   }
 
   /**

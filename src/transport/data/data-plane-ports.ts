@@ -1,6 +1,7 @@
 /** The data plane's options, and its interfaces to the runtime and the messaging layer. */
 
 import type { Uid } from '../../core/model/address.js'
+import type { EventLoop } from '../../time/clock.js'
 import type { LaneSocket } from '../lane-socket.js'
 import type { DataLane, Transport } from '../transport.js'
 import type { Association, AssociationEnd } from './association.js'
@@ -14,6 +15,8 @@ export interface DataPlaneOptions {
   readonly laneIdleMs: number
   /** Above this many open lanes, the least recently used idle lane is closed. */
   readonly lanesMax: number
+  readonly outboxBytesMax: number
+  readonly outboxMessagesMax: number
 }
 
 export interface DataPlanePorts {
@@ -22,6 +25,8 @@ export interface DataPlanePorts {
   arm(atMs: number | undefined): void
   /** Calls `run` after the current task and its microtasks. */
   defer(run: () => void): void
+  /** Undefined under simulated time. */
+  readonly loop?: EventLoop | undefined
   /** Uniform in [0, 1). */
   random(): number
   /** Called before each batch of incoming frames is handled. */
@@ -62,8 +67,10 @@ export interface DataPlaneUser<T, C extends AssociationClient<T>> {
 
 /** The relay monitor, which finds routes around a failed link. Only cluster members have one. */
 export interface RelayMonitor<C> {
-  /** Starts tracking the peer's acks. Queuing a frame calls this only while `isWatched` is false. */
+  /** Starts tracking the acks of a peer to which a lane must connect. */
   watch(client: C): void
+  /** Starts tracking a peer whose ack is overdue. Nothing has arrived on that lane for `silentMs`. */
+  onOverdue(client: C, lane: DataLane, silentMs: number): void
   /** Called when dials fail. True means that requests keep waiting, and fail only if no relay is found. */
   takesOver(client: C): boolean
   /** Whether a relay may still be found, so that a request is worth queuing although dials fail. */

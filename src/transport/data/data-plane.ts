@@ -17,6 +17,7 @@ import type { Deadline } from '../../time/deadlines.js'
 import type { LaneEnd } from '../lane-socket.js'
 import { DATA_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { DataLane, PeerHello, TransportEvent } from '../transport.js'
+import { AckWatch } from './ack-watch.js'
 import { Association, type AssociationEnd, isDataLane } from './association.js'
 import { AssociationTable } from './association-table.js'
 import type {
@@ -55,11 +56,11 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   readonly health: LaneHealth<T, C>
   readonly dials: LaneDials<T, C>
   readonly kept: KeptLanes<T, C>
-  readonly dormant: DormantPeers<T, C> = new DormantPeers(this, (uid, address) => this.create(uid, address))
-  private readonly table = new AssociationTable<T, C>(this.dormant)
+  readonly dormant: DormantPeers<T, C>
+  private readonly table: AssociationTable<T, C>
   private readonly timer = new PlaneTimer((atMs) => this.ports.arm(atMs))
   private readonly owner: LaneOwner<T>
-  readonly writes: WriteBatcher<T>
+  private readonly writes: WriteBatcher<T>
   private readonly maintenance: LaneMaintenance<T, C>
   private openLanes = 0
   private nextEpoch = 1
@@ -77,7 +78,9 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     transport: LaneDialler,
     private readonly user: DataPlaneUser<T, C>,
   ) {
-    this.writes = new WriteBatcher(ports, (lane) => this.watch(lane))
+    this.dormant = new DormantPeers(this, options.unreachableTimeoutMs, (uid, at) => this.create(uid, at))
+    this.table = new AssociationTable<T, C>(this.dormant)
+    this.writes = this.makeWriteBatcher()
     this.owner = this.makeOwner()
     this.dials = new LaneDials<T, C>(options.unreachableTimeoutMs, transport, this.timer, {
       turnMs: () => this.writes.turnMs,
@@ -117,9 +120,9 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     return this.closing
   }
 
-  /** The total timer lag of this process. */
-  get lateMs(): number {
-    return this.timer.totalLagMs
+  /** When this process was last seen to be overloaded or paused. */
+  get laggedAtMs(): number {
+    return this.timer.laggedAtMs
   }
 
   get hasRoomForLane(): boolean {
@@ -165,20 +168,15 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   /** Schedules a flush after an append to the outbox, or opens the lane if it has no socket. */
-  queued(association: Association<T, C>, lane: Lane<T>): void {
-    if (!association.isWatched) {
-      association.isWatched = true
-      this.relayMonitor?.watch(association.client)
-    }
+  queued(association: Association<T, C>, lane: Lane<T>, isAlone = false): void {
     if (lane.socket === undefined) {
+      if (!association.isWatched) this.relayMonitor?.watch(association.client)
       this.nowMs()
       if (association.hasSocket) this.watch(lane)
       return this.dials.requestSocket(association, lane)
     }
-    if (lane.outbox.unsentBytes >= DATA_LIMITS.flushBytes && !lane.isBlocked) {
-      this.watch(lane)
-      lane.flush()
-    } else if (!lane.isDirty) this.writes.markDirty(lane)
+    if (lane.outbox.unsentBytes >= DATA_LIMITS.flushBytes && !lane.isBlocked) lane.flush()
+    if (!lane.isDirty) this.writes.markDirty(lane, isAlone)
   }
 
   /**
@@ -265,7 +263,9 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       if (association.uid === this.selfUid) continue
       for (const lane of association.lanes()) {
         lane.isMuted = true
-        if (lane.isOpen) this.maintenance.owe(lane, this.writes.turnMs)
+        if (!lane.isOpen) continue
+        lane.outbox.awaitAll()
+        this.maintenance.owe(lane, this.writes.turnMs)
       }
     }
     // Without the delayed acks, peers would wait for delivered frames, and then report them as lost.
@@ -278,7 +278,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   stop(): void {
     this.dormant.clear()
     for (const association of [...this.table.values()]) this.end(association, 'closed')
-    this.ports.arm(undefined)
+    this.timer.stop()
     const drained = this.onDrained
     this.onDrained = undefined
     drained?.()
@@ -410,7 +410,11 @@ export class DataPlane<T, C extends AssociationClient<T>> {
 
   /** Creates the callbacks that all lanes share. Separate closures would cost about 1 KiB per peer. */
   private makeOwner(): LaneOwner<T> {
+    const { outboxBytesMax, outboxMessagesMax } = this.options
     return {
+      hasRoomForLateAcks:
+        outboxBytesMax >= 16 * DATA_LIMITS.unawaitedBytesMax &&
+        outboxMessagesMax >= 16 * DATA_LIMITS.unawaitedFramesMax,
       topicOf: (name) => this.user.topicOf(name),
       onBatchBegin: (lane) => this.writes.beginBatch(lane),
       onBatch: (lane) => this.writes.endBatch(lane),
@@ -426,6 +430,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       },
       onAcknowledged: (lane) => {
         this.associationOf(lane).failures = 0
+        lane.progress.waitsSinceMs = lane.outbox.awaitsAck ? this.writes.turnMs : undefined
       },
       onPeerReset: (lane) => this.associationOf(lane).client.onPeerReset(lane),
       onForgotten: (lane) => this.onForgotten(this.associationOf(lane), lane),
@@ -470,8 +475,32 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     this.kept.onChange(this.associationOf(lane))
   }
 
-  private watch(lane: Lane<T>): void {
-    if (!lane.isWatched && !this.closing) this.health.watch(lane)
+  private watch(lane: Lane<T>, waitedMs = 0): void {
+    if (!lane.isWatched && !this.closing) this.health.watch(lane, waitedMs)
+  }
+
+  private makeWriteBatcher(): WriteBatcher<T> {
+    const acks = new AckWatch<T>({
+      nowMs: () => this.ports.nowMs(),
+      set: (deadline, atMs) => this.set(deadline, atMs),
+      onOverdue: (lane, sinceMs) => this.onOverdue(lane, sinceMs),
+    })
+    return new WriteBatcher<T>(this.ports, {
+      onWritten: (lane) => {
+        if (lane.outbox.awaitsAck) acks.expect(lane)
+        if (lane.lacksTopics) this.watch(lane)
+      },
+      onAckLeft: (lane) => this.maintenance.owe(lane, this.writes.turnMs),
+    })
+  }
+
+  private onOverdue(lane: Lane<T>, sinceMs: number): void {
+    const nowMs = this.nowMs()
+    // The time in which this process was paused, or did not read, does not count against the peer.
+    const waitedMs = this.held ? 0 : nowMs - Math.max(sinceMs, this.timer.laggedAtMs)
+    this.watch(lane, waitedMs)
+    const silentMs = Math.min(waitedMs, nowMs - lane.usedAtMs, DATA_LIMITS.ackOverdueMs)
+    this.relayMonitor?.onOverdue(this.associationOf(lane).client, lane.name, silentMs)
   }
 
   private makeHealth(): LaneHealth<T, C> {

@@ -29,19 +29,21 @@ interface Plane<T, C> {
 export class DormantPeers<T, C extends AssociationClient<T>> {
   private readonly byUid = new Map<Uid, DormantPeer<T>>()
   private readonly uidAt = new Map<string, Uid>()
-  private readonly candidates = new Set<Association<T, C>>()
+  /** The time at which each lost its control link. */
+  private readonly candidates = new Map<Association<T, C>, number>()
   private readonly sweep = new Deadline(() => this.onSweep())
 
   constructor(
     private readonly plane: Plane<T, C>,
+    private readonly unreachableTimeoutMs: number,
     private readonly create: (uid: Uid, address: Address) => Association<T, C>,
   ) {}
 
   /** Checks a peer without a control link at the next sweep. */
-  consider(association: Association<T, C>): void {
+  consider(association: Association<T, C>, sinceMs = this.plane.nowMs()): void {
     const { plane } = this
     if (plane.isClosing || plane.relayMonitor?.isMember(association.client) === true) return
-    this.candidates.add(association)
+    this.candidates.set(association, sinceMs)
     if (this.sweep.index < 0) plane.set(this.sweep, plane.nowMs() + DATA_LIMITS.dormantSweepMs)
   }
 
@@ -76,12 +78,15 @@ export class DormantPeers<T, C extends AssociationClient<T>> {
   private onSweep(): void {
     const candidates = [...this.candidates]
     this.candidates.clear()
-    for (const association of candidates) {
+    for (const [association, sinceMs] of candidates) {
       const { ended, linked, wanted, ordinary, large, client } = association
       // The state of streams and large messages is more than a position.
       if (ended !== undefined || linked || ordinary === undefined || large !== undefined) continue
       if (ordinary.socket !== undefined || ordinary.isNeeded || client.isBusy === true)
         this.consider(association)
+      // A peer that lacks the retained responses reconnects within this time, or gives up its requests.
+      else if (ordinary.outbox.unackedBytes > 0 && this.plane.nowMs() < sinceMs + this.unreachableTimeoutMs)
+        this.consider(association, sinceMs)
       else if (!wanted && client.isStateless === true) this.makeDormant(association, ordinary.toRecord())
     }
   }

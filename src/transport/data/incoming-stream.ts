@@ -18,6 +18,16 @@ export class IncomingStream {
   private repeatedBytes = 0
   repeatedFrames = 0
 
+  /** The peer does not wait for an ack of the frames before this position. */
+  unawaitedEnd = 0
+  /** The end of the latest request. */
+  requestEnd = 0
+
+  /** Whether an ack is owed, and may cover everything. This object is then that ack. */
+  get mayAcknowledgeAll(): boolean {
+    return this.received > this.acknowledged && this.received <= this.ackLimit && this.repeatedFrames === 0
+  }
+
   /** The bytes that an ack would newly cover. */
   get owedBytes(): number {
     return Math.min(this.received - this.repeatedBytes, this.ackLimit) - this.acknowledged
@@ -31,6 +41,8 @@ export class IncomingStream {
     this.expected = (frames + 1) >>> 0
     this.repeatedBytes = 0
     this.repeatedFrames = 0
+    this.unawaitedEnd = 0
+    this.requestEnd = 0
     this.onAcknowledged(this)
   }
 
@@ -58,6 +70,7 @@ export class IncomingStream {
   resume(): Ack {
     const ack = this.upToLimit(this.received, this.frames)
     this.onAcknowledged(ack)
+    this.unawaitedEnd = 0
     this.repeatedBytes = this.received - ack.received
     this.repeatedFrames = this.frames - ack.frames
     return ack

@@ -1,5 +1,5 @@
 /**
- * Watches the lanes that wait for an ack. Only an ack frame counts as progress: handshakes and `resume`
+ * Watches the lanes that connect or whose ack is overdue. Only an ack frame counts as progress: handshakes and `resume`
  * frames are small, and also pass a network that drops large packets.
  *
  * A quiet lane first gets a new connection, which repairs a dead one and shows whether the peer responds. If
@@ -49,10 +49,13 @@ export class LaneHealth<T, C> {
     return [...this.stalled].filter((lane) => this.ports.associationOf(lane).uid === uid)
   }
 
-  watch(lane: Lane<T>): void {
+  /** `waitedMs`: for how long the lane has been quiet already, less than one tick. */
+  watch(lane: Lane<T>, waitedMs = 0): void {
     lane.isWatched = true
     this.watched.add(lane)
-    this.schedule()
+    const firstTickMs = this.ports.nowMs() - waitedMs + DATA_LIMITS.healthTickMs
+    if (this.deadline.index < 0) this.ports.set(this.deadline, firstTickMs)
+    else if (this.deadline.atMs > firstTickMs) lane.progress.onQuietTick(lane.isOpen)
   }
 
   /** Forgets a lane whose association has ended. */
@@ -77,7 +80,7 @@ export class LaneHealth<T, C> {
     const { progress } = lane
     if (association.ended !== undefined) return this.forget(lane)
     if (progress.stall !== undefined && progress.quietTicks === 0) this.report(association, lane, undefined)
-    if (lane.outbox.unackedBytes > 0) {
+    if (lane.outbox.awaitsAck) {
       // Without any socket, `unreachableTimeoutMs` applies instead.
       const isConnected = lane.socket !== undefined || association.hasSocket
       if (isConnected && ports.expectsAcks(association)) this.onQuiet(association, lane)

@@ -56,16 +56,19 @@ export class LaneMaintenance<T, C> {
     this.owingAcks = []
     for (const lane of lanes) {
       lane.isOwing = false
-      if (lane.socket !== undefined) lane.acknowledge()
+      // A write may have carried the ack meanwhile.
+      if (lane.socket !== undefined && (lane.owesAck || lane.isPaused || lane.isMuted)) lane.acknowledge()
     }
   }
 
-  /** Replaces sockets whose acks have stopped. Control heartbeats do not show that a data lane works. */
+  /** Sends late acks, and replaces sockets whose acks have stopped. Control heartbeats do not show that a data lane works. */
   private replaceStuck(): void {
     const { ports } = this
     const nowMs = ports.nowMs()
-    for (const association of ports.associations())
+    for (const association of ports.associations()) {
+      association.ordinary?.sendLateAck()
       if (!ports.isSelf(association)) this.checkLanes(association)
+    }
     if (ports.hasOpenLanes()) ports.set(this.stuckDeadline, nowMs + DATA_LIMITS.ackTimeoutMs)
   }
 
@@ -78,7 +81,7 @@ export class LaneMaintenance<T, C> {
   private checkLanes(association: Association<T, C>): void {
     const lanes = association.lanes()
     for (const lane of lanes) {
-      if (lane.held === 0 || !lane.isOpen || lane.outbox.unackedBytes > 0) continue
+      if (lane.held === 0 || !lane.isOpen || lane.outbox.awaitsAck) continue
       lane.probe()
       this.ports.queued(association, lane)
     }

@@ -45,11 +45,13 @@ export interface FrameReceiver<T> {
 
 /** Callbacks from a lane to the data plane. */
 export interface LaneOwner<T> {
+  /** False if retained responses would take a noticeable part of an outbox. */
+  readonly hasRoomForLateAcks: boolean
   /** Resolves a topic name. The lane caches the result and passes it with each frame of that topic. */
   topicOf(name: string): T
   /** A batch of frames is about to be delivered. */
   onBatchBegin(lane: Lane<T>): void
-  /** The batch has been delivered. */
+  /** The batch has been delivered. The owner must schedule an ack if the lane `owesAck`. */
   onBatch(lane: Lane<T>): void
   /** The lane needs a flush. */
   onWork(lane: Lane<T>): void

@@ -21,6 +21,12 @@ export class LaneProgress {
   /** The acknowledged position at the first quiet tick. */
   private ackedAtQuietStart = 0
 
+  /** For `AckWatch`: since when the lane has awaited its next ack, and whether it is in that list. */
+  waitsSinceMs: number | undefined
+  isListed = false
+  /** The end of the responses on the previous socket that only the peer waited for. */
+  peerWaitedFor = 0
+
   constructor(private readonly outbox: Outbox) {}
 
   onQuietTick(isOpen: boolean): void {
@@ -37,6 +43,15 @@ export class LaneProgress {
   onResumed(): void {
     this.hasResumedPromptly ||= this.closedTicks <= 1
     this.closedTicks = 0
+  }
+
+  /** If the `resume` shows that those responses are missing, this end continues the peer's count. */
+  onRewound(): void {
+    if (this.outbox.ackedPosition < this.peerWaitedFor) {
+      while (this.quietTicks < DATA_LIMITS.redialTicks) this.onQuietTick(true)
+      this.hasResumedPromptly = true
+    }
+    this.peerWaitedFor = 0
   }
 
   likelyCause(hasSocket: boolean): StallCause {

@@ -39,13 +39,14 @@ import type { SegmentPool } from './segments.js'
 
 export type * from './lane-ports.js'
 
-const { resume: RESUME, ack: ACK, topic: TOPIC, message: MESSAGE } = DataKind
+const { resume: RESUME, ack: ACK, topic: TOPIC, message: MESSAGE, request: REQUEST } = DataKind
 const NO_BYTES = new Uint8Array(0)
 const RESUME_FLAGS =
   FEATURES.reassignsTopics.bit |
   FEATURES.flowControl.bit |
   FEATURES.sessionFailures.bit |
-  FEATURES.handlerReports.bit
+  FEATURES.handlerReports.bit |
+  FEATURES.lateAcks.bit
 const FRAME_LENGTH_MAX = DATA_HEADER_BYTES + DATA_LIMITS.frameBodyBytesMax
 
 export class Lane<T> implements LaneSocketHandler {
@@ -65,7 +66,7 @@ export class Lane<T> implements LaneSocketHandler {
 
   readonly incoming = new IncomingStream()
   /** Reasons not to read: the receiver has no room, or the data plane is on hold. */
-  private isPaused = false
+  isPaused = false
   private isHeld = false
   private topicsIn: T[] = []
   topicsOut: OutgoingTopics | undefined
@@ -73,6 +74,7 @@ export class Lane<T> implements LaneSocketHandler {
   private reassignsTopics = true
   /** The flags of the peer's latest `resume`. */
   peerFlags = 0
+  private usesLateAcks = false
   /** The peer's latest ack says that its incarnation is ending. */
   isPeerClosing = false
   private lastTopic = ''
@@ -126,14 +128,14 @@ export class Lane<T> implements LaneSocketHandler {
     return this.blocked
   }
 
-  /** Whether the lane has unacknowledged frames or is held open. */
+  /** Whether the lane awaits an ack or is held open. */
   get isNeeded(): boolean {
-    return this.held > 0 || this.outbox.unackedBytes > 0
+    return this.held > 0 || this.outbox.awaitsAck
   }
 
   /** Like `isNeeded`, but ignores probes. */
   get isWanted(): boolean {
-    return this.held > 0 || (this.outbox.unackedBytes > 0 && this.outbox.endPosition !== this.probedUpTo)
+    return this.held > 0 || (this.outbox.awaitsAck && this.outbox.endPosition !== this.probedUpTo)
   }
 
   /** Appends a no-op that every version acknowledges: credit for stream 0, which never exists. */
@@ -168,14 +170,17 @@ export class Lane<T> implements LaneSocketHandler {
     return this.incoming.received > 0
   }
 
+  /** Whether the peer waits for an ack. */
   get owesAck(): boolean {
-    return this.incoming.received > this.incoming.acknowledged
+    const { received, acknowledged, unawaitedEnd } = this.incoming
+    return received > acknowledged && received !== unawaitedEnd
   }
 
   /** Withholds the ack of the frames after this position. The peer stops once its send window is full. */
   acknowledgeUpTo(position: number, frames: number): void {
     this.incoming.limitAcks(position, frames)
-    this.noteReceived()
+    if (this.incoming.owedBytes >= DATA_LIMITS.ackEveryBytes) this.acknowledge()
+    else if (this.owesAck) this.owner.onOwesAck(this)
   }
 
   acknowledgeAll(): void {
@@ -222,8 +227,9 @@ export class Lane<T> implements LaneSocketHandler {
 
   /** Whether either end has run out of topic numbers, and cannot reassign them. */
   get lacksTopics(): boolean {
+    if (this.reassignsTopics) return false
     const used = Math.max(this.topicsIn.length, this.topicsOut?.numbers.size ?? 0)
-    return !this.reassignsTopics && used >= DATA_LIMITS.topicsMax - DATA_LIMITS.reservedTopics
+    return used >= DATA_LIMITS.topicsMax - DATA_LIMITS.reservedTopics
   }
 
   /** A record omits the outgoing topic numbers, so there is none if the peer cannot reassign them. */
@@ -256,6 +262,8 @@ export class Lane<T> implements LaneSocketHandler {
     if (this.socket !== undefined && !higher && !this.mayBeHalfOpen) return false
     this.socket?.destroy()
     this.outbox.unsend()
+    // The `resume` acknowledges the peer's requests, so only this end can notice that their responses are stuck.
+    if (this.outbox.awaitAll()) this.progress.peerWaitedFor = this.outbox.endPosition
     this.socket = socket
     this.dial = dial
     this.dialler = dialler
@@ -281,17 +289,21 @@ export class Lane<T> implements LaneSocketHandler {
 
   /** Whether data has been outstanding since the last call, with no ack in between. */
   isStuck(): boolean {
-    const { unackedBytes, ackedPosition } = this.outbox
-    const stuck = this.socket !== undefined && unackedBytes > 0 && this.ackedAtLastCheck === ackedPosition
-    this.ackedAtLastCheck = unackedBytes > 0 ? ackedPosition : undefined
+    const { awaitsAck, ackedPosition } = this.outbox
+    const stuck = this.socket !== undefined && awaitsAck && this.ackedAtLastCheck === ackedPosition
+    this.ackedAtLastCheck = awaitsAck ? ackedPosition : undefined
     return stuck
   }
 
-  /** Writes as much as the socket accepts. */
+  /** Writes as much as the socket accepts. A short write carries the ack that the lane owes. */
   flush(): void {
-    const { socket } = this
+    const { socket, outbox, incoming } = this
     if (socket === undefined) return
-    this.blocked = !this.outbox.flush(socket, this.streamAllowed)
+    if (incoming.mayAcknowledgeAll && this.streamAllowed && !this.isMuted && outbox.canCarryAck) {
+      const isPeerWaiting = this.usesLateAcks && incoming.requestEnd > incoming.acknowledged
+      if (outbox.flushWithAck(socket, incoming, isPeerWaiting)) incoming.onAcknowledged(incoming)
+      this.blocked = outbox.hasWork
+    } else this.blocked = !outbox.flush(socket, this.streamAllowed)
   }
 
   /** Wakes blocked senders after a complete flush. */
@@ -304,11 +316,12 @@ export class Lane<T> implements LaneSocketHandler {
    * even without progress, which tells the peer that the lane works.
    */
   acknowledge(): void {
-    if (!this.owesAck && !this.isPaused && !this.isMuted) return
+    if (this.incoming.received === this.incoming.acknowledged && !this.isPaused && !this.isMuted) return
+    const flags = this.isMuted ? DataFlag.last : DataFlag.none
     const ack = this.incoming.nextAck()
     // A partly written ack cannot be replaced, so try again later.
     const isRepeat = ack.received === this.incoming.acknowledged
-    if (!(isRepeat && this.isHeld) && this.outbox.queueAck(encodeAck(this.number, ack, this.isMuted)))
+    if (!(isRepeat && this.isHeld) && this.outbox.queueAck(encodeAck(this.number, ack, flags)))
       this.incoming.onAcknowledged(ack)
     if (this.isPaused) this.discountSilence()
     if (this.owesAck || this.isPaused) this.owner.onOwesAck(this)
@@ -317,8 +330,15 @@ export class Lane<T> implements LaneSocketHandler {
 
   /** Sends the last ack again, as a keep-alive. If a new one is owed, that serves instead. */
   repeatAck(): void {
-    if (this.owesAck) return
-    if (this.outbox.queueAck(encodeAck(this.number, this.incoming.nextAck(), this.isMuted))) this.flush()
+    if (this.incoming.received > this.incoming.acknowledged || this.isMuted) return this.acknowledge()
+    if (this.outbox.queueAck(encodeAck(this.number, this.incoming.nextAck()))) this.flush()
+  }
+
+  /** Queues the ack of responses that the peer did not wait for, and that no request has carried since. */
+  sendLateAck(): void {
+    if (this.incoming.unawaitedEnd <= this.incoming.acknowledged || this.socket === undefined) return
+    this.incoming.unawaitedEnd = 0
+    this.acknowledge()
   }
 
   /** The peer's acks lie unread while reading is paused, so their absence must not count against it. */
@@ -341,6 +361,7 @@ export class Lane<T> implements LaneSocketHandler {
   /** Discards the outgoing stream and starts a new epoch. The lane must have no socket. */
   abandon(epoch: number, each: Parameters<Outbox['abandon']>[1]): void {
     this.outbox.abandon(epoch, each)
+    this.progress.peerWaitedFor = 0
     this.probedUpTo = 0
     this.probesFrom = 0
     this.probesTo = 0
@@ -362,7 +383,7 @@ export class Lane<T> implements LaneSocketHandler {
       const taken = this.handleFrames(bytes, from, to)
       if (this.socket === socket) {
         if (typeof taken === 'string') this.end(taken)
-        else this.noteReceived()
+        else if (this.incoming.owedBytes >= DATA_LIMITS.ackEveryBytes) this.acknowledge()
       }
       return typeof taken === 'string' ? to - from : taken
     } finally {
@@ -384,12 +405,6 @@ export class Lane<T> implements LaneSocketHandler {
     if (this.socket === undefined) return
     this.drop()
     this.owner.onSocketEnd(this, how)
-  }
-
-  private noteReceived(): void {
-    if (!this.owesAck) return
-    if (this.incoming.owedBytes >= DATA_LIMITS.ackEveryBytes) this.acknowledge()
-    else this.owner.onOwesAck(this)
   }
 
   /** Handles the complete frames in `bytes[from..to)`. Returns the bytes consumed, or a fault. */
@@ -421,6 +436,7 @@ export class Lane<T> implements LaneSocketHandler {
         const topic = topicNumber === 0 ? undefined : this.topicsIn[topicNumber - 1]
         if (topicNumber !== 0 && topic === undefined) return 'badTopic'
         incoming.count(end - at)
+        if (kind === REQUEST) incoming.requestEnd = incoming.received
         const correlation = view.getUint32(offset + at + CORRELATION_AT, true)
         receiver.onFrame(this, kind, (head >>> 8) & 0xff, topic, correlation, bytes, at + BODY_AT, end)
         if (kind === MESSAGE && topic !== undefined && to - end >= BODY_AT && this.socket === socket)
@@ -490,7 +506,10 @@ export class Lane<T> implements LaneSocketHandler {
       return 'badPosition'
     this.ackedAtLastCheck = undefined
     this.progress.quietTicks = 0
-    this.isPeerClosing = (view.getUint8(at - BODY_AT + FLAGS_AT) & DataFlag.last) !== 0
+    const flags = view.getUint8(at - BODY_AT + FLAGS_AT)
+    if ((flags & DataFlag.lateAcks) !== 0) this.incoming.unawaitedEnd = this.incoming.received
+    this.isPeerClosing = (flags & DataFlag.last) !== 0
+    if (this.isPeerClosing) this.sendLateAck()
     this.owner.onAcknowledged(this)
     if (this.blocked) this.owner.onWork(this)
     this.owner.onRoom(this)
@@ -508,6 +527,7 @@ export class Lane<T> implements LaneSocketHandler {
     this.progress.onResumed()
     this.peerFlags = view.getUint8(at - BODY_AT + FLAGS_AT)
     this.reassignsTopics = (this.peerFlags & FEATURES.reassignsTopics.bit) !== 0
+    this.usesLateAcks = (this.peerFlags & FEATURES.lateAcks.bit) !== 0 && this.owner.hasRoomForLateAcks
     const hasUnreadableTopics = !this.reassignsTopics && this.topicsOut?.hasReassigned === true
     if (resume.seenEpoch === outbox.epoch && !hasUnreadableTopics) {
       // A fresh stream has already started on this socket and needs no rewind.
@@ -517,6 +537,7 @@ export class Lane<T> implements LaneSocketHandler {
       this.owner.onForgotten(this)
       return undefined
     }
+    this.progress.onRewound()
     this.streamAllowed = true
     this.owner.onWork(this)
     this.owner.onRoom(this)

@@ -6,19 +6,23 @@
  */
 import { utf8BytesMax, writeUtf8 } from '../../platform/utf8.js'
 import {
+  ACK_FRAME_BYTES,
+  type Ack,
   BODY_AT,
   CORRELATION_AT,
   DATA_HEADER_BYTES,
   DATA_OVERHEAD_BYTES,
+  DataFlag,
   KIND_AT,
   Lane,
   SEQUENCE_AT,
   TOPIC_AT,
+  writeAck,
 } from '../../wire/data-frame.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { Segment, SegmentPool } from './segments.js'
-import { eachFrame, frameEnd, type UnackedFrame } from './unacked-frames.js'
+import { eachFrame, frameEnd, hasOnlyResponses, type UnackedFrame } from './unacked-frames.js'
 
 const SIZES_LAST = DATA_LIMITS.segmentBytes.length - 1
 /** A lane with a smaller backlog returns to the smallest segments. A node may have a thousand such lanes. */
@@ -27,6 +31,12 @@ const TRICKLE_BYTES = DATA_LIMITS.segmentBytes[0]
 const LOOP_BYTES_MAX = 16
 /** Speed: V8 otherwise looks this method up on each call. */
 const setBytes = Uint8Array.prototype.set
+
+/** Speed: Node.js allocates small buffers from a pool. */
+function copyOf(bytes: Uint8Array, from: number, to: number): Uint8Array {
+  const { buffer, byteOffset } = Buffer.from(bytes.subarray(from, to))
+  return new Uint8Array(buffer, byteOffset, to - from)
+}
 
 export class Outbox {
   /** The send window for unacknowledged bytes. It is checked per segment, so a write can overshoot it. */
@@ -47,6 +57,8 @@ export class Outbox {
   private ackedFrames = 0
   /** The highest position written to any socket. */
   private highestSent = 0
+  /** The end of the responses whose loss the peer would notice. See "Acknowledgements" in data-lanes.md. */
+  private unawaitedEnd = 0
   /** A pending `ack` or `resume`. It is written between two frames and has no stream position. */
   private controlFrame: Uint8Array | undefined
   private controlFrameSent = 0
@@ -82,6 +94,18 @@ export class Outbox {
 
   get unackedFrames(): number {
     return this.frames - this.ackedFrames
+  }
+
+  /** Whether frames are unacknowledged, other than responses whose loss the peer would notice. */
+  get awaitsAck(): boolean {
+    return this.end !== this.acked && this.end !== this.unawaitedEnd
+  }
+
+  /** Awaits the ack of those responses too. Returns true if that starts a wait. */
+  awaitAll(): boolean {
+    const wasWaiting = this.awaitsAck
+    this.unawaitedEnd = 0
+    return this.awaitsAck && !wasWaiting
   }
 
   /** Whether nothing of this epoch has been written to a socket. */
@@ -170,7 +194,7 @@ export class Outbox {
     const isSame =
       view.getUint32(at + KIND_AT, true) === (kind | (flags << 8) | (this.lane << 16)) &&
       view.getUint32(at + CORRELATION_AT, true) === correlation
-    if (!isSame || length > DATA_HEADER_BYTES + bodyMax || end + to - from > bytes.length) return false
+    if (!isSame || length > DATA_HEADER_BYTES + bodyMax || end + to - from > segment.capacity) return false
     bytes.set(body.subarray(from, to), end)
     view.setUint32(at, length, true)
     segment.end += to - from
@@ -266,6 +290,50 @@ export class Outbox {
     return true
   }
 
+  /** Whether the unsent frames are few enough, and placed so, that `flushWithAck` can write them. */
+  get canCarryAck(): boolean {
+    const { sent, end } = this
+    if (sent === end || end - sent > DATA_LIMITS.ackCarrierBytesMax || sent !== this.boundary) return false
+    return (
+      this.controlFrame === undefined && sent >= this.current!.base && sent - this.acked < this.windowBytes
+    )
+  }
+
+  /**
+   * Writes the unsent frames and then an ack, in one call. Returns false if the socket took no byte of the ack.
+   * `isPeerWaiting`: the peer would notice if this ack did not arrive, and so if the frames before it did not.
+   */
+  flushWithAck(socket: LaneSocket, ack: Ack, isPeerWaiting: boolean): boolean {
+    const segment = this.current!
+    const { bytes, end } = segment
+    const from = this.sent - segment.base
+    const to = end + ACK_FRAME_BYTES
+    const isUnawaited =
+      isPeerWaiting &&
+      (this.sent === this.acked || this.sent === this.unawaitedEnd) &&
+      this.end - this.acked <= DATA_LIMITS.unawaitedBytesMax &&
+      this.frames - this.ackedFrames <= DATA_LIMITS.unawaitedFramesMax &&
+      hasOnlyResponses(segment, from)
+    // The next frame overwrites the ack.
+    writeAck(segment.view, end, this.lane, ack, isUnawaited ? DataFlag.lateAcks : DataFlag.none)
+    const taken =
+      socket.copiesWrites === true
+        ? socket.write(bytes, from, to)
+        : socket.write(copyOf(bytes, from, to), 0, to - from)
+    const ackTaken = from + taken - end
+    this.sendIndex = this.segments.length - 1
+    this.sent += ackTaken < 0 ? taken : end - from
+    if (this.sent > this.highestSent) this.highestSent = this.sent
+    if (ackTaken >= 0) this.boundary = this.sent
+    if (ackTaken <= 0) return false
+    if (isUnawaited) this.unawaitedEnd = this.end
+    if (ackTaken < ACK_FRAME_BYTES) {
+      this.controlFrame = bytes.slice(end, to)
+      this.controlFrameSent = ackTaken
+    }
+    return true
+  }
+
   /**
    * Releases the frames up to `received`. Returns false if the position is invalid.
    *
@@ -329,6 +397,7 @@ export class Outbox {
     this.acked = position
     this.frames = frames
     this.lastAt = position
+    this.unawaitedEnd = 0
     this.ackedFrames = frames
     this.controlFrame = undefined
     this.controlFrameSent = 0
@@ -445,8 +514,8 @@ export class Outbox {
   /** Frees all segments, so that an idle lane holds no memory. The next segment is one size smaller. */
   private release(isWritten: boolean): void {
     if (this.segments.length === 1 && this.segments[0]!.end < TRICKLE_BYTES) this.nextSize = 0
-    if (isWritten) for (const segment of this.segments) this.pool.give(segment)
-    this.segments = []
+    for (let segment = this.segments.pop(); segment !== undefined; segment = this.segments.pop())
+      if (isWritten) this.pool.give(segment)
     this.current = undefined
     this.sendIndex = 0
     this.nextSize = Math.max(0, this.nextSize - 1)

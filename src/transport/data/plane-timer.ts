@@ -5,11 +5,14 @@ import { DATA_LIMITS } from '../limits.js'
 export class PlaneTimer {
   /**
    * The sum of all lags of at least `DATA_LIMITS.lateMs`. Only the unreachable timeout is extended by it
-   * (`lane-dials.ts`). `relayed-peers.ts` reads it to detect that this process is busy.
+   * (`lane-dials.ts`).
    */
   totalLagMs = 0
+  /** When the latest such lag ended. */
+  laggedAtMs = Number.NEGATIVE_INFINITY
   private readonly deadlines = new DeadlineHeap()
   private armedMs: number | undefined
+  private isStopped = false
 
   constructor(private readonly arm: (atMs: number | undefined) => void) {}
 
@@ -26,21 +29,35 @@ export class PlaneTimer {
   /** Runs the deadlines that are due. */
   fire(nowMs: number): void {
     const lagMs = nowMs - (this.armedMs ?? nowMs)
-    if (lagMs >= DATA_LIMITS.lateMs) this.totalLagMs += lagMs
-    this.armedMs = undefined
-    // Bound the loop, because a callback may set another deadline that is already due.
-    for (let left = this.deadlines.size; left > 0; left -= 1) {
-      const due = this.deadlines.popDue(nowMs)
-      if (due === undefined) break
-      due.run()
+    if (lagMs >= DATA_LIMITS.lateMs) {
+      this.totalLagMs += lagMs
+      this.laggedAtMs = nowMs
     }
-    this.rearm()
+    // The timer is armed once, after all callbacks.
+    this.armedMs = Number.NEGATIVE_INFINITY
+    try {
+      // Bound the loop, because a callback may set another deadline that is already due.
+      for (let left = this.deadlines.size; left > 0; left -= 1) {
+        const due = this.deadlines.popDue(nowMs)
+        if (due === undefined) break
+        due.run()
+      }
+    } finally {
+      this.armedMs = undefined
+      this.rearm()
+    }
+  }
+
+  /** Cancels the timer for good. */
+  stop(): void {
+    this.isStopped = true
+    this.arm(undefined)
   }
 
   private rearm(): void {
     const firstMs = this.deadlines.firstMs
     const wanted = firstMs === Number.POSITIVE_INFINITY ? undefined : firstMs
-    if (wanted === this.armedMs) return
+    if (wanted === this.armedMs || this.isStopped) return
     this.armedMs = wanted
     this.arm(wanted)
   }

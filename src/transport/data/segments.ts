@@ -1,4 +1,5 @@
 /** A pool of outbox buffers in a few size classes. A buffer is reused once its frames are acknowledged. */
+import { ACK_FRAME_BYTES } from '../../wire/data-frame.js'
 import { DATA_LIMITS } from '../limits.js'
 
 const { segmentBytes, segmentPoolBytesMax, segmentPoolIdleBytes } = DATA_LIMITS
@@ -10,7 +11,7 @@ export class Segment {
   /** Bytes used. */
   end = 0
   readonly view: DataView
-  /** Caches `bytes.length` for speed. */
+  /** The room for frames. An ack always fits behind them. */
   readonly capacity: number = 0
 
   constructor(
@@ -18,7 +19,7 @@ export class Segment {
     readonly size: number,
   ) {
     this.view = new DataView(bytes.buffer)
-    this.capacity = bytes.length
+    this.capacity = bytes.length - ACK_FRAME_BYTES
   }
 }
 
@@ -38,15 +39,15 @@ export class SegmentPool {
     let at = size
     while (at < segmentBytes.length - 1 && segmentBytes[at]! < bytes) at += 1
     const reused = this.free[at]!.pop()
-    if (reused === undefined) return new Segment(new Uint8Array(segmentBytes[at]!), at)
-    this.freeBytes -= reused.bytes.length
+    if (reused === undefined) return new Segment(new Uint8Array(segmentBytes[at]! + ACK_FRAME_BYTES), at)
+    this.freeBytes -= reused.capacity
     this.unneeded[at] = Math.min(this.unneeded[at]!, this.free[at]!.length)
     return reused
   }
 
   give(segment: Segment): void {
-    if (this.freeBytes + segment.bytes.length > segmentPoolBytesMax) return
-    this.freeBytes += segment.bytes.length
+    if (this.freeBytes + segment.capacity > segmentPoolBytesMax) return
+    this.freeBytes += segment.capacity
     segment.end = 0
     this.free[segment.size]!.push(segment)
     if (this.freeBytes > segmentPoolIdleBytes) this.onSurplus()

@@ -5,11 +5,15 @@ import {
   DATA_HEADER_BYTES,
   DATA_LENGTH_BYTES,
   DATA_OVERHEAD_BYTES,
+  DataKind,
   FLAGS_AT,
   KIND_AT,
   TOPIC_AT,
 } from '../../wire/data-frame.js'
 import type { Segment } from './segments.js'
+
+const RESPONSE_KINDS =
+  (1 << DataKind.response) | (1 << DataKind.failure) | (1 << DataKind.topic) | (1 << DataKind.headers)
 
 /** A frame that is still in the outbox when its stream is abandoned. */
 export interface UnackedFrame {
@@ -49,6 +53,13 @@ export function eachFrame(
       at = to
     }
   }
+}
+
+/** Whether a segment has only responses and failures from offset `from` on, with their topics and headers. */
+export function hasOnlyResponses({ bytes, view, end }: Segment, from: number): boolean {
+  for (let at = from; at < end; at = frameEnd(view, at))
+    if (((RESPONSE_KINDS >> bytes[at + KIND_AT]!) & 1) === 0) return false
+  return true
 }
 
 /**

@@ -5,6 +5,12 @@
 import type { DataPlanePorts } from './data-plane-ports.js'
 import type { Lane } from './lane.js'
 
+export interface WriteObserver<T> {
+  onWritten(lane: Lane<T>): void
+  /** No write has carried the ack of what the lane has read. */
+  onAckLeft(lane: Lane<T>): void
+}
+
 export class WriteBatcher<T> {
   /** The latest clock reading. */
   turnMs = 0
@@ -14,7 +20,7 @@ export class WriteBatcher<T> {
 
   constructor(
     private readonly ports: DataPlanePorts,
-    private readonly watch: (lane: Lane<T>) => void,
+    private readonly observer: WriteObserver<T>,
   ) {}
 
   nowMs(): number {
@@ -39,14 +45,41 @@ export class WriteBatcher<T> {
     this.inBatch = false
     // The `onRoom` callbacks of the flush may have queued more.
     if (this.dirty.length > 0) this.postFlush()
+    if (lane.isOwing || !lane.owesAck) return
+    const { loop } = this.ports
+    // An async handler that does not wait for I/O responds in a microtask, and its response carries the ack.
+    if (loop?.afterMicrotasks === undefined) this.observer.onAckLeft(lane)
+    else loop.afterMicrotasks(() => this.afterHandlers(lane))
   }
 
-  markDirty(lane: Lane<T>): void {
+  /** With `isAlone`, no other frame is likely to join this write, so it does not wait for the end of the task. */
+  markDirty(lane: Lane<T>, isAlone = false): void {
     if (lane.isDirty) return
+    if (isAlone && !this.inBatch && !lane.isBlocked) {
+      lane.flush()
+      this.observer.onWritten(lane)
+      return this.ports.onWrite?.()
+    }
     lane.isDirty = true
-    this.watch(lane)
     this.dirty.push(lane)
     if (!this.inBatch) this.postFlush()
+  }
+
+  flushDirty(): void {
+    if (this.dirty.length === 0) return
+    const lanes = this.dirty
+    this.dirty = []
+    for (const lane of lanes) {
+      lane.isDirty = false
+      lane.flush()
+      this.observer.onWritten(lane)
+      if (!lane.isBlocked) lane.roomAfterFlush()
+    }
+  }
+
+  private afterHandlers(lane: Lane<T>): void {
+    this.flushDirty()
+    if (lane.owesAck && lane.socket !== undefined) this.observer.onAckLeft(lane)
   }
 
   private postFlush(): void {
@@ -58,16 +91,5 @@ export class WriteBatcher<T> {
       this.flushPosted = false
       this.flushDirty()
     })
-  }
-
-  flushDirty(): void {
-    if (this.dirty.length === 0) return
-    const lanes = this.dirty
-    this.dirty = []
-    for (const lane of lanes) {
-      lane.isDirty = false
-      lane.flush()
-      if (!lane.isBlocked) lane.roomAfterFlush()
-    }
   }
 }

@@ -21,6 +21,7 @@ const CAN_SPIN = process.platform === 'linux'
 
 class NativeLaneSocket implements LaneSocket {
   handler: LaneSocketHandler | undefined
+  readonly copiesWrites = true
 
   constructor(
     private readonly table: LaneSockets,

@@ -8,5 +8,6 @@ export enum DataFlag {
   reassignsTopics = 8,
   flowControl = 16,
   sessionFailures = 32,
-  handlerReports = 64
+  handlerReports = 64,
+  lateAcks = 128
 }

@@ -24,7 +24,7 @@ function quietLanes(length: number, excused = 0) {
     onChange: () => {},
     onSettled: () => {},
   })
-  const outbox = { unackedBytes: 1, ackedPosition: 0 } as Outbox
+  const outbox = { unackedBytes: 1, awaitsAck: true, ackedPosition: 0 } as Outbox
   const lanes = Array.from(
     { length },
     () => ({ outbox, isOpen: true, progress: new LaneProgress(outbox) }) as Lane<never>,

@@ -26,6 +26,7 @@ export class FakeSocket implements LaneSocket {
   latencyMs = LATENCY_MS
   /** The total bytes accepted. */
   writtenBytes = 0
+  writes = 0
   destroyed = false
   private handler: LaneSocketHandler | undefined
   private readonly flying: Uint8Array[] = []
@@ -60,6 +61,7 @@ export class FakeSocket implements LaneSocket {
     if (taken > 0) this.flying.push(bytes.subarray(from, from + taken))
     this.flyingBytes += taken
     this.writtenBytes += taken
+    this.writes += 1
     if (taken < to - from) {
       this.isShort = true
       if (this.flyingBytes === 0) this.notifyWritable()
@@ -201,6 +203,7 @@ export class FakeNode implements LaneDialler {
   private timer: Timer | undefined
   /** Deadlines that were armed, for the test to count. */
   arms = 0
+  immediates = 0
   onDeadline: () => void = () => {}
 
   constructor(

@@ -8,6 +8,7 @@ import type { UnackedFrame } from '../../../src/transport/data/unacked-frames.js
 import type { LaneSocket } from '../../../src/transport/lane-socket.js'
 import { DATA_LIMITS } from '../../../src/transport/limits.js'
 import {
+  ACK_FRAME_BYTES,
   BODY_AT,
   CORRELATION_AT,
   DATA_LENGTH_BYTES,
@@ -332,9 +333,9 @@ describe('memory of outboxes', () => {
     const outbox = makeOutbox(pool)
     append(outbox, 1, 10)
     const small = outbox.segmentBytes()
-    expect(small.length).toBe(DATA_LIMITS.segmentBytes[0])
+    expect(small.length - ACK_FRAME_BYTES).toBe(DATA_LIMITS.segmentBytes[0])
     for (let index = 0; index < 40; index += 1) append(outbox, index, 1000)
-    expect(outbox.segmentBytes().length).toBe(DATA_LIMITS.segmentBytes[3])
+    expect(outbox.segmentBytes().length - ACK_FRAME_BYTES).toBe(DATA_LIMITS.segmentBytes[3])
     const socket = new Taker()
     outbox.flush(socket, true)
     outbox.acknowledge(outbox.endPosition, outbox.frames, true)
@@ -353,7 +354,7 @@ describe('memory of outboxes', () => {
       outbox.acknowledge(ends[index - behind]!, outbox.frames - behind, true)
     }
     append(outbox, 1000, 100)
-    expect(outbox.segmentBytes().length).toBe(DATA_LIMITS.segmentBytes[0])
+    expect(outbox.segmentBytes().length - ACK_FRAME_BYTES).toBe(DATA_LIMITS.segmentBytes[0])
   })
 
   it('is reused only after its frames are acknowledged', () => {
@@ -387,7 +388,7 @@ describe('memory of outboxes', () => {
     const pool = new SegmentPool()
     for (const [index, bytes] of DATA_LIMITS.segmentBytes.entries()) {
       expect(pool.take(0, bytes).size).toBe(index)
-      expect(pool.take(index, 1).bytes.length).toBe(bytes)
+      expect(pool.take(index, 1).capacity).toBe(bytes)
     }
   })
 })

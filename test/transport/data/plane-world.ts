@@ -12,6 +12,8 @@ import { DataKind } from '../../../src/wire/data-frame.js'
 import type { FakeNode, LaneWorld } from './lane-world.js'
 
 export const PLANE_OPTIONS: DataPlaneOptions = {
+  outboxBytesMax: 2 ** 24,
+  outboxMessagesMax: 2 ** 16,
   unreachableTimeoutMs: 10_000,
   laneIdleMs: 60_000,
   lanesMax: 8192,
