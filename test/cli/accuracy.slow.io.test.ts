@@ -62,7 +62,7 @@ describe('skein accuracy', () => {
     writeFileSync(trace, ['seq,send_us,recv_us', ...beats].join('\n'))
     const { code, lines } = await accuracy('replay', '--trace', trace, '--detectors', 'fixed')
     expect(code).toBe(0)
-    expect(lines[0]).toBe('trace  your recording (replayed, one observer)')
+    expect(lines[0]).toBe('trace  recorded by you (replayed, one observer)')
     expect(lines[2]).toMatch(/^ +fixed /)
     expect(lines.join('\n')).toMatch(/exclude the link's minimum delay.*--one-clock/)
     expect(lines.slice(-5, -1)).toEqual([

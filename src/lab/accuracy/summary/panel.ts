@@ -36,7 +36,7 @@ const WITHIN_CASE = new Set(['concurrent', 'frozenMs', 'runningMs', 'without', '
 /** The scenario entry for a user's trace. */
 const USER_TRACE: Scenario = {
   id: 'trace',
-  title: 'your recording',
+  title: 'recorded by you',
   happens: 'recorded heartbeats',
   truth: 'all alive',
   engines: ['A'],
