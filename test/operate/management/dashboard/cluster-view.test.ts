@@ -73,6 +73,12 @@ describe('the view of the page', () => {
       'n4 alarm',
       'Convergence warning',
     ])
+    // Between two polls, the list of problems shows the same durations as the headline.
+    const laterMs = sim.nowMs + 1500
+    const [outage, countdown] = headline(view, laterMs).text.match(/(unreachable for|decides in) \d s/g)!
+    const [downing, member] = findings(view, laterMs)
+    expect(member?.why).toContain(outage)
+    expect(downing?.why).toContain(countdown)
     sim.runFor(20_000)
     expect(look().text).toBe('All 4 members up, converged')
     expect(findings(view)).toEqual([])

@@ -5,9 +5,10 @@ import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
 import { digits } from '../../../../page/format.js'
 import { signIcon } from '../ring/sign-icon.js'
+import { memberText } from '../view/durations.js'
 import { ranksOf } from '../view/notes.js'
 import { actionButtons } from './actions.js'
-import { type PageState, place, type Show, showOnce } from './panel.js'
+import { type PageState, place, type Show, shownTime, showOnce } from './panel.js'
 import { phiText } from './tables.js'
 
 type Fact = readonly [name: string, value: Node | string | readonly Node[]]
@@ -30,20 +31,21 @@ export function detailsPanel({ focus }: Pick<PageState, 'focus'>): Show {
     shown = member
     if (member === undefined) return
     const peer = page.peers.find(({ uid }) => uid === member.uid)
-    showOnce(about, JSON.stringify([member, view.facts(member.uid), peer, view.leader]), () =>
-      contents(page, member, nowMs),
+    const why = memberText(view, member.uid, shownTime(page, nowMs))
+    showOnce(about, JSON.stringify([member, why, view.facts(member.uid), peer, view.leader]), () =>
+      contents(page, member, why, nowMs),
     )
   }
 }
 
-function contents(page: PageState, member: Member, nowMs: number): Node[] {
+function contents(page: PageState, member: Member, why: string | undefined, nowMs: number): Node[] {
   const { view } = page
   const ranks = ranksOf(view, member).join(', ')
   const facts = factsOf(page, member, nowMs).filter(([, value]) => value !== '')
   return [
     element('h2', { id: 'details-heading' }, signIcon(member), ' ', member.nodeId),
     ...(ranks === '' ? [] : [element('p', { class: 'muted' }, ranks)]),
-    element('p', {}, view.facts(member.uid)?.why ?? `${member.status}; ${member.reachability}`),
+    element('p', {}, why ?? `${member.status}; ${member.reachability}`),
     element(
       'dl',
       {},

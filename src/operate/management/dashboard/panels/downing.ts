@@ -2,19 +2,21 @@
 import type { WhatIf } from '../../../../core/downing/decide-all.js'
 import { element } from '../../../../page/element.js'
 import type { LastDecision } from '../view/cluster-view.js'
+import { downingText } from '../view/durations.js'
 import { names } from '../view/headline.js'
-import { type Show, showOnce } from './panel.js'
+import { type Show, shownTime, showOnce } from './panel.js'
 import type { Shown } from './tables.js'
 
 export function downingPanel(): Shown {
   const box = element('div', { class: 'downing' })
-  const show: Show = ({ decisions, view }) => {
-    const downing = view.explanation?.downing
+  const show: Show = (page, nowMs) => {
+    const { decisions, view } = page
+    const why = downingText(view, shownTime(page, nowMs))
     const last = view.lastDecision
-    if (downing === undefined || decisions.length === 0) return
+    if (view.explanation === undefined || decisions.length === 0) return
     const [own, ...others] = decisions as [WhatIf, ...WhatIf[]]
-    showOnce(box, JSON.stringify([decisions, downing.why, last]), () => [
-      element('p', {}, downing.why),
+    showOnce(box, JSON.stringify([decisions, why, last]), () => [
+      element('p', {}, why),
       ...(last === undefined ? [] : [decided(last)]),
       element('h3', {}, 'The configured strategy, if it decided now'),
       whatIf(own),

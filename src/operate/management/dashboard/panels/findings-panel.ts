@@ -4,7 +4,7 @@ import { element } from '../../../../page/element.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { type Finding, findings } from '../view/findings.js'
 import type { PageState, Show } from './panel.js'
-import { place, showOnce } from './panel.js'
+import { place, shownTime, showOnce } from './panel.js'
 import { severityIcon } from './top.js'
 
 export function findingsPanel({ focus }: Pick<PageState, 'focus'>): Show {
@@ -16,8 +16,8 @@ export function findingsPanel({ focus }: Pick<PageState, 'focus'>): Show {
     name.addEventListener('click', () => uid !== undefined && focus.select(uid))
     return element('li', {}, severityIcon(severity), element('div', {}, name, ' ', element('span', {}, why)))
   }
-  return ({ view }) => {
-    const all = findings(view)
+  return (page, nowMs) => {
+    const all = findings(page.view, shownTime(page, nowMs))
     place('findings').hidden = all.length === 0
     const shown = showsAll ? all : all.slice(0, DASHBOARD_LIMITS.findingsShown)
     showOnce(list, JSON.stringify([shown, all.length]), () => {

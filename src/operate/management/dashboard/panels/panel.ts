@@ -20,6 +20,11 @@ export interface PageState {
 
 export type Show = (page: PageState, nowMs: number) => void
 
+/** The time at which durations are shown. It stands still while the node is silent. */
+export function shownTime({ feed, heardAtMs }: Pick<PageState, 'feed' | 'heardAtMs'>, nowMs: number): number {
+  return feed.is === 'live' ? nowMs : heardAtMs
+}
+
 export function place(id: string): HTMLElement {
   return document.getElementById(id)!
 }

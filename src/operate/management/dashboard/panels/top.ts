@@ -3,7 +3,7 @@ import { durationText } from '../../../../cluster/text/duration.js'
 import { nodeText } from '../../../../cluster/text/events.js'
 import { element } from '../../../../page/element.js'
 import { headline, type Severity } from '../view/headline.js'
-import { type PageState, place, type Show, showOnce } from './panel.js'
+import { type PageState, place, type Show, shownTime, showOnce } from './panel.js'
 
 /** Symbols convey the severity without relying on colour. */
 const SIGNS: Readonly<Record<Severity, string>> = { alarm: '✕', warning: '!', change: '↻', calm: '✓' }
@@ -33,7 +33,7 @@ export function headlinePanel(): Show {
     // The same applies while it rejoins.
     if (view.members.length === 0) view.absence ??= fault
     // Freeze countdowns while disconnected, because the node's decisions are unknown.
-    const { severity, text: sentence, spoken } = headline(view, feed.is === 'live' ? nowMs : heardAtMs)
+    const { severity, text: sentence, spoken } = headline(view, shownTime({ feed, heardAtMs }, nowMs))
     place('headline').className = `is-${severity}`
     showOnce(sign, severity, () => [
       severityIcon(severity),

@@ -7,6 +7,7 @@ import { timedPendingText, waitLines } from '../../../../cluster/text/waits.js'
 import type { Uid } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
 import type { ClusterView } from './cluster-view.js'
+import { downingText, memberText } from './durations.js'
 import { names, type Severity } from './headline.js'
 
 export interface Finding {
@@ -22,16 +23,16 @@ const LISTED_MAX = 4
 
 const ORDER: readonly Severity[] = ['alarm', 'warning', 'change', 'calm']
 
-export function findings(view: ClusterView): readonly Finding[] {
+export function findings(view: ClusterView, nowMs = view.explainedAtMs): readonly Finding[] {
   const { explanation } = view
   if (explanation === undefined) return []
   return [
     ...ofZones(explanation),
     ...ofDataCenters(explanation),
     ...ofWork(explanation),
-    ...ofCluster(explanation),
+    ...ofCluster(explanation, downingText(view, nowMs)),
     ...ofNode(explanation),
-    ...ofMembers(view),
+    ...ofMembers(view, nowMs),
     ...ofLinks(explanation),
     ...ofAdmissions(explanation),
   ]
@@ -68,14 +69,14 @@ function ofWork({ authority, waits, faults = [], badDisks = [] }: ClusterExplana
   ]
 }
 
-function ofCluster(explanation: ClusterExplanation): Finding[] {
+function ofCluster(explanation: ClusterExplanation, decision: string): Finding[] {
   const { phase, convergence, downing, leadership, otherClusters } = explanation
   const found: Finding[] = otherClusters.map((other) => ({
     severity: 'alarm',
     about: `Another cluster, met through ${nodeText(other)}`,
     why: other.why,
   }))
-  if (downing.undecided.length > 0) found.push({ severity: 'alarm', about: 'Downing', why: downing.why })
+  if (downing.undecided.length > 0) found.push({ severity: 'alarm', about: 'Downing', why: decision })
   if (phase.why !== 'formed')
     found.push({ severity: phase.fenced ? 'alarm' : 'change', about: 'Cluster', why: phase.why })
   if (!convergence.converged) {
@@ -119,7 +120,7 @@ function ofNode({ shortages = [], snapshots }: ClusterExplanation): Finding[] {
   return found
 }
 
-function ofMembers(view: ClusterView): Finding[] {
+function ofMembers(view: ClusterView, nowMs: number): Finding[] {
   const groups = new Map<string, Member[]>()
   for (const member of view.members) {
     const { uid, status, reachability } = member
@@ -139,10 +140,10 @@ function ofMembers(view: ClusterView): Finding[] {
       reachability === 'unreachable' ? 'alarm' : !isReachable || status === 'down' ? 'warning' : 'change'
     if (those.length <= LISTED_MAX)
       return those.map(
-        (m): Finding => ({ severity, about: m.nodeId, why: view.facts(m.uid)!.why, uid: m.uid }),
+        (m): Finding => ({ severity, about: m.nodeId, why: memberText(view, m.uid, nowMs)!, uid: m.uid }),
       )
     const about = `${those.length} ${isReachable ? status : reachability}`
-    return [{ severity, about, why: `${names(those)}. The first: ${view.facts(uid)!.why}`, uid }]
+    return [{ severity, about, why: `${names(those)}. The first: ${memberText(view, uid, nowMs)}`, uid }]
   })
 }
 

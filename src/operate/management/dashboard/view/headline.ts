@@ -1,10 +1,10 @@
 /** Summarises the cluster in one sentence, which names the first problem found, in a fixed order. */
 
-import { durationText } from '../../../../cluster/text/duration.js'
 import { zonesText } from '../../../../cluster/text/zones.js'
 import type { Member } from '../../../../core/model/model.js'
 import { zonesOf } from '../../../../core/model/zones.js'
 import type { ClusterView } from './cluster-view.js'
+import { seconds } from './durations.js'
 
 /** In descending order. `change` means that members are joining or leaving, and `calm` means healthy. */
 export type Severity = 'alarm' | 'warning' | 'change' | 'calm'
@@ -209,11 +209,6 @@ function count(members: number): string {
 
 function numberText(value: number): string {
   return value.toLocaleString('en')
-}
-
-/** Whole seconds: tenths would flicker. */
-function seconds(ms: number): string {
-  return ms < 10_000 ? `${Math.max(0, Math.ceil(ms / 1000))} s` : durationText(ms)
 }
 
 export function names(nodes: readonly Pick<Member, 'nodeId'>[], total = nodes.length): string {
