@@ -24,6 +24,17 @@ export function entriesOf(root: string): Map<string, string> {
   )
 }
 
+export function programOf(root: string, files: readonly string[]): ts.Program {
+  return ts.createProgram(files, {
+    strict: true,
+    target: ts.ScriptTarget.ES2022,
+    module: ts.ModuleKind.NodeNext,
+    lib: ['lib.es2023.d.ts', 'lib.esnext.disposable.d.ts'],
+    types: ['node'],
+    typeRoots: [join(root, 'node_modules/@types')],
+  })
+}
+
 /** `isCompact` lists an exported type only under its own name. Use it to store a release. */
 export function apiOf(program: ts.Program, entries: ReadonlyMap<string, string>, isCompact = false): Api {
   const checker = program.getTypeChecker()

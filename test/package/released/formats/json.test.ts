@@ -1,8 +1,8 @@
 /**
- * JSON messages and records as 0.2.0 wrote them. Peers and stored data depend on these bytes, so never edit a
- * sample. Most were recorded from a running cluster; rare variants come from that release's encoders.
+ * Messages and records as the releases wrote them. Peers and stored data depend on these bytes, so never edit
+ * a sample. Most were recorded from a running cluster; rare variants come from the release's encoders.
  */
-import { readFileSync } from 'node:fs'
+
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { contactJson, readContact } from '../../../../src/bootstrap/contact.js'
 import { VIEW } from '../../../../src/cluster/client-views.js'
@@ -11,12 +11,20 @@ import { decodePacket, encodePacket } from '../../../../src/frameworks/socket-io
 import { pack, unpack } from '../../../../src/messaging/broadcast/protocol.js'
 import { decodeIssues, encodeIssues } from '../../../../src/messaging/codecs/invalid-message.js'
 import { decodeHeaders, encodeHeaders } from '../../../../src/messaging/headers.js'
+import * as authority from '../../../../src/services/authority/codec.js'
 import { decodeMessage, encodeMessage } from '../../../../src/services/directory/codec.js'
 import { readImpostor, readNodeRecord } from '../../../../src/services/directory/known-node.js'
 import { proofOf } from '../../../../src/services/directory/node-key.js'
 import { RecordStore } from '../../../../src/services/directory/record-store.js'
 import { encode, readNotice, readReport } from '../../../../src/services/locks/protocol.js'
+import { decodeInventory } from '../../../../src/services/ownership/inventory.js'
 import { STORED_SESSION } from '../../../../src/services/sessions/store.js'
+import {
+  decodeBatch,
+  encodeBatch,
+  encodeRecord,
+  RecordReader,
+} from '../../../../src/services/snapshots/format/change-record.js'
 import {
   readHeader,
   readSnapshot,
@@ -31,15 +39,15 @@ import {
   encodeReply,
   encodeRequest,
 } from '../../../../src/services/snapshots/replication/replica-server.js'
+import * as standby from '../../../../src/services/standby/codec.js'
 import type { Change, StoragePart } from '../../../../src/services/storage/storage.js'
 import { fenceIn, ownerOf } from '../../../../src/services/units/delivery/locate.js'
 import { decodeAllocation, encodeAllocation, TERM } from '../../../../src/services/units/io/codec.js'
 import { ANSWER, QUERY } from '../../../../src/services/units/sharding/entity-list.js'
 import * as json from '../../../../src/wire/json.js'
+import { RELEASES, samplesOf } from './samples.js'
 
-const SAMPLES: Record<string, string[]> = JSON.parse(
-  readFileSync(new URL('0.2.0.json', import.meta.url), 'utf8'),
-)
+const SAMPLES = RELEASES['0.2.0']!
 
 type RoundTrip = (sample: Buffer) => string | Uint8Array | Promise<Uint8Array>
 
@@ -59,7 +67,23 @@ function storageWith(value: Buffer | undefined) {
   return { part: part as unknown as StoragePart, written }
 }
 
+function rewriteChange(bytes: Uint8Array): Uint8Array {
+  const { header, version, savedAtMs, ...change } = new RecordReader().read(bytes)!
+  return encodeRecord(header.unit, { ...header, version, savedAtMs }, change)
+}
+
 const ROUND_TRIPS: Record<string, RoundTrip> = {
+  authorityMessage: (sample) => authority.encode(authority.decodeMessage(sample)!),
+  authorityStatus: (sample) => authority.encode(authority.decodeStatus(sample)!),
+  indexRequest: (sample) => authority.encode(authority.decodeIndexRequest(sample)!),
+  indexReply: (sample) => authority.encode(authority.decodeIndexReply(sample)!),
+  voterState: (sample) => authority.encodeState(authority.decodeState(sample)!),
+  arbiterValue: (sample) => authority.encodeArbiterValue(authority.decodeArbiterValue(sample)!),
+  standbyCall: (sample) => standby.encode(standby.decodeCall(sample)!),
+  standbyAnswer: (sample) => standby.encode(standby.decodeAnswer(sample)!),
+  inventory: (sample) => JSON.stringify(decodeInventory(sample)),
+  changeRecordHex: rewriteChange,
+  changeBatchHex: (sample) => encodeBatch(decodeBatch(sample)!.map(rewriteChange)),
   unitMessage: (sample) => encodeAllocation(decodeAllocation(sample)!),
   term: declared(TERM),
   entityQuery: declared(QUERY),
@@ -94,7 +118,8 @@ const ROUND_TRIPS: Record<string, RoundTrip> = {
     return written[0]!
   },
   async directoryRecord(sample) {
-    const now = vi.spyOn(Date, 'now').mockReturnValue(JSON.parse(`${sample}`)[0])
+    const [atMs, [, , , , removedForMs = 0]] = JSON.parse(`${sample}`)
+    const now = vi.spyOn(Date, 'now').mockReturnValue(atMs + removedForMs)
     onTestFinished(() => now.mockRestore())
     const { part, written } = storageWith(sample)
     const store = new RecordStore(part, undefined as never, console)
@@ -106,11 +131,17 @@ const ROUND_TRIPS: Record<string, RoundTrip> = {
 
 describe.each(Object.entries(ROUND_TRIPS))('%s', (format, roundTrip) => {
   const encoding = format.endsWith('Hex') ? 'hex' : 'utf8'
-  test.each(SAMPLES[format]!)('sample %# is read, and written back unchanged', async (sample) => {
+  test.each(samplesOf(format))('sample %# of %s is read, and written back unchanged', async (_, sample) => {
     const written = await roundTrip(Buffer.from(sample, encoding))
     // `goesByMemory` belongs to the founding rules of 0.2.0. It is accepted and ignored.
     expect(Buffer.from(written).toString(encoding)).toBe(sample.replace(',"goesByMemory":true', ''))
   })
+})
+
+test('every stored format has a round trip, or a test of its own', () => {
+  const formats = new Set(Object.values(RELEASES).flatMap(Object.keys))
+  const others = [...formats].filter((format) => !(format in ROUND_TRIPS))
+  expect(others.sort()).toEqual(['joinSignatureHex', 'leaseLogLine', 'membersFile'])
 })
 
 test('the services understand their directory records', () => {
