@@ -1,6 +1,7 @@
 /** Data lanes between any two compatible adapters. */
 import { describe, expect, it } from 'vitest'
 import type { DataLane } from '../../../src/transport/transport.js'
+import { HAS_PROC } from '../../support/platform.js'
 import {
   counter,
   eventsOf,
@@ -293,7 +294,7 @@ function laneAndLinkContract(context: ContractContext): void {
 }
 
 function laneLeakContract(context: ContractContext): void {
-  describe('descriptors of data lanes', () => {
+  describe.runIf(HAS_PROC)('descriptors of data lanes', () => {
     /** Runs a warm-up round, then expects that further rounds leak no descriptors. */
     const expectNoLeak = async (round: () => Promise<unknown>): Promise<void> => {
       const { harness } = context

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { BAD_INPUT_REASONS } from '../../../src/transport/control/counters.js'
+import { HAS_PROC } from '../../support/platform.js'
 import { FakePeer } from './fake-peer.js'
 import { eventsOf, freshUid, isLinked, linkedPair, startNode, transportOptions } from './harness.js'
 import type { ContractContext } from './transport-contract.js'
@@ -106,7 +107,7 @@ export function lifecycleContract(context: ContractContext): void {
       await harness.waitFor(() => isLinked(a, again.uid), 'the link to the new incarnation')
     })
 
-    it('leaks no descriptors over 10 rounds of start, link and close', async () => {
+    it.runIf(HAS_PROC)('leaks no descriptors over 10 rounds of start, link and close', async () => {
       const { harness, open } = context
       const round = async () => {
         const pair = await linkedPair(harness, open)

@@ -2,6 +2,7 @@ import { readdirSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { NATIVE_MISSING } from '../../cluster/support.js'
+import { HAS_LOOPBACK_RANGE, HAS_PROC } from '../../support/platform.js'
 import { waitFor } from '../../support/wait.js'
 import { counter, eventsOf, freshUid, isLinked, startNode } from '../contract/harness.js'
 import { type Bench, makeBench } from './support.js'
@@ -21,13 +22,16 @@ describe.skipIf(NATIVE_MISSING)('addresses', () => {
   const listenOn = (host: string, port = 0) =>
     startNode(bench.harness, bench.open, { listen: { host, port } })
 
-  it('several nodes listen on one port of different loopback addresses', async () => {
-    const a = await listenOn('127.0.0.2')
-    const b = await listenOn('127.0.0.3', a.address.port)
-    expect([a, b].map((node) => node.address.host)).toEqual(['127.0.0.2', '127.0.0.3'])
-    a.transport.connect(b.address, b.uid)
-    await waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), { what: 'the link' })
-  })
+  it.runIf(HAS_LOOPBACK_RANGE)(
+    'several nodes listen on one port of different loopback addresses',
+    async () => {
+      const a = await listenOn('127.0.0.2')
+      const b = await listenOn('127.0.0.3', a.address.port)
+      expect([a, b].map((node) => node.address.host)).toEqual(['127.0.0.2', '127.0.0.3'])
+      a.transport.connect(b.address, b.uid)
+      await waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), { what: 'the link' })
+    },
+  )
 
   it.skipIf(!HAS_IPV6)('IPv6 literals', async () => {
     const a = await listenOn('::1')
@@ -64,7 +68,7 @@ describe.skipIf(NATIVE_MISSING)('addresses', () => {
     await waitFor(() => a.transport.counters()['wantedRefused'] === 2, { what: 'both to be counted' })
   })
 
-  it('one node with four links takes at most 16 descriptors', async () => {
+  it.runIf(HAS_PROC)('one node with four links takes at most 16 descriptors', async () => {
     const before = readdirSync('/proc/self/fd').length
     const nodes = []
     for (let index = 0; index < 5; index += 1) nodes.push(await listenOn('127.0.0.1'))
