@@ -4,13 +4,15 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 3 * * 1'
   workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -38,6 +40,32 @@ jobs:
           init-shell: none
       - run: .ci/run
 
+  periodic:
+    name: Periodic checks (${{ matrix.part }})
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [models, sanitizers, seeds]
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: git config --system --add safe.directory '*'
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/run setup
+      - run: .ci/run build
+      # The sanitizers of GCC 12 fail if the kernel randomises more than 28 address bits.
+      - run: setarch -R .ci/run periodic ${{ matrix.part }}
+
   quick:
     name: Quick suite (${{ matrix.runner }})
     runs-on: ${{ matrix.runner }}
@@ -58,7 +86,8 @@ jobs:
           node-version: 20
           cache: npm
       - run: npm ci --no-audit --no-fund
-      # With CI=true, a test requires flatc. The job above runs that test.
+      # With CI=true, a test requires flatc. The first job runs that test.
+      # On macOS, the tests that need /proc or further loopback addresses skip themselves.
       - run: env -u CI npm test
       # These slow tests depend on the platform.
       - run: npm run test:built -- contract/native.slow transport/tls.slow cluster/join.slow

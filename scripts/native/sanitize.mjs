@@ -1,6 +1,7 @@
 // Runs the C++ unit tests and the native transport's tests under sanitizers. Exits with 1 on any report or
 // failure. The argument `address` finds memory errors and undefined behaviour, and `thread` finds data races.
-// The default is both. SKEIN_FUZZ_INPUTS=N runs only the fuzzer, seeded by SKEIN_FUZZ_SEED.
+// The default is both. SKEIN_FUZZ_INPUTS=N runs only the fuzzer, seeded by SKEIN_FUZZ_SEED. `--quick`, which
+// CI uses for every change, builds only the addon, and runs its contract and the tests with malformed input.
 //
 // Needs Linux, python3, make, and g++ with libasan, libubsan and libtsan. If vm.mmap_rnd_bits is above 28,
 // libtsan before GCC 14 needs `setarch -R`.
@@ -31,8 +32,13 @@ const ALL_SUITES = [
   ...['native', 'interop', 'memory'].map((name) => `test/transport/contract/${name}`),
   'test/transport/native',
 ]
+const QUICK_SUITES = [
+  'test/transport/contract/native.slow',
+  ...['bursts', 'fuzz-seeded', 'inbox'].map((name) => `test/transport/native/${name}`),
+]
+const isQuick = process.argv.includes('--quick')
 const isFuzzing = process.env.SKEIN_FUZZ_INPUTS !== undefined
-const SUITES = isFuzzing ? ['test/transport/native/fuzz-seeded'] : ALL_SUITES
+const SUITES = isFuzzing ? ['test/transport/native/fuzz-seeded'] : isQuick ? QUICK_SUITES : ALL_SUITES
 const BOUND_MS = (isFuzzing ? 240 : 20) * 60 * 1000
 
 const KINDS = {
@@ -57,7 +63,7 @@ const KINDS = {
   },
 }
 
-const wanted = process.argv.slice(2)
+const wanted = process.argv.slice(2).filter((word) => word !== '--quick')
 const unknown = wanted.filter((name) => !Object.hasOwn(KINDS, name))
 if (unknown.length > 0) {
   console.error(
@@ -66,7 +72,7 @@ if (unknown.length > 0) {
   process.exit(2)
 }
 if (!existsSync(join(root, 'dist'))) {
-  console.error("sanitize: the loader's tests need dist. Run npm run build first")
+  console.error('sanitize: the tests need dist. Run npm run build first')
   process.exit(2)
 }
 const outcomes = (wanted.length === 0 ? Object.keys(KINDS) : wanted).map((name) => sanitize(name))
@@ -77,7 +83,7 @@ process.exit(isClean ? 0 : 1)
 
 function sanitize(name) {
   const kind = KINDS[name]
-  const tree = join(root, 'build/sanitize', name)
+  const tree = join(root, 'build/sanitize', isQuick ? `${name}-quick` : name)
   const reports = join(tree, 'reports')
   const library = libraryOf(kind)
   if (library === undefined)
@@ -86,16 +92,20 @@ function sanitize(name) {
   copyTree(tree)
   if (!build(tree, kind)) return { isClean: false, line: `${name}: not built` }
 
-  console.log(`== ${name}: unit tests`)
-  const unit = run(join(tree, 'build/Release/skein_native_test'), [], tree, kind.options(reports, false))
+  const unit =
+    isQuick || run(join(tree, 'build/Release/skein_native_test'), [], tree, kind.options(reports, false))
   console.log(`== ${name}: ${SUITES.join(' ')}`)
-  const suites = runSuites(tree, { ...kind.options(reports, true), LD_PRELOAD: library })
+  const suites = runSuites(tree, {
+    ...kind.options(reports, true),
+    LD_PRELOAD: library,
+    SKEIN_SANITIZER: name,
+  })
 
   const found = readdirSync(reports)
   for (const file of found) console.error(readFileSync(join(reports, file), 'utf8'))
   return {
     isClean: unit && suites.isClean && found.length === 0,
-    line: `${name}: unit tests ${unit ? 'passed' : 'FAILED'}; ${suites.passed} tests passed, ${suites.failed} failed; ${found.length} reports`,
+    line: `${name}: unit tests ${isQuick ? 'skipped' : unit ? 'passed' : 'FAILED'}; ${suites.passed} tests passed, ${suites.failed} failed; ${found.length} reports`,
   }
 }
 
@@ -111,8 +121,10 @@ function copyTree(tree) {
 }
 
 function build(tree, { flags, symbol }) {
-  const built = run(process.execPath, [join(tree, 'scripts/native/build.mjs')], tree, {
-    CXXFLAGS: `${flags} -fno-omit-frame-pointer -g -O1`,
+  // Optimising takes longer than it saves in a quick run.
+  const [level, ...options] = isQuick ? ['-g1 -O0', '--without-tests'] : ['-g -O1']
+  const built = run(process.execPath, [join(tree, 'scripts/native/build.mjs'), ...options], tree, {
+    CXXFLAGS: `${flags} -fno-omit-frame-pointer ${level}`,
     LDFLAGS: flags,
   })
   if (!built) return false
@@ -135,20 +147,14 @@ function runSuites(tree, environment) {
   const record = join(tree, 'build/record.json')
   rmSync(record, { force: true })
   const vitest = join(tree, 'node_modules/vitest/vitest.mjs')
-  const reporters = ['--reporter=json', `--outputFile=${record}`]
+  const reporters = ['--reporter=default', '--reporter=json', `--outputFile=${record}`]
   const ended = run(process.execPath, [vitest, 'run', ...reporters, ...SUITES], tree, {
     ...environment,
     SKEIN_REQUIRE_NATIVE: '1',
+    SKEIN_TEST_BUILT: '1',
   })
   if (!existsSync(record)) return { isClean: false, passed: 0, failed: 0 }
-  const {
-    numPassedTests: passed,
-    numFailedTests: failed,
-    testResults,
-  } = JSON.parse(readFileSync(record, 'utf8'))
-  for (const { assertionResults } of testResults)
-    for (const { status, fullName, failureMessages } of assertionResults)
-      if (status === 'failed') console.error(`sanitize: ${fullName}: ${failureMessages[0]?.split('\n')[0]}`)
+  const { numPassedTests: passed, numFailedTests: failed } = JSON.parse(readFileSync(record, 'utf8'))
   return { isClean: ended && failed === 0 && passed > 0, passed, failed }
 }
 

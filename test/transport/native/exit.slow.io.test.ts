@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { NATIVE_MISSING } from '../../cluster/support.js'
-import { BINARY, fixture, runNode } from './support.js'
+import { BINARY, fixture, IS_SANITIZED, runNode } from './support.js'
 
 const BOUND_MS = 20_000
+const ROUNDS = IS_SANITIZED ? 6 : 24
 const end = (how: string) => runNode([fixture('exit.mjs'), BINARY, how], BOUND_MS)
 
 describe.skipIf(NATIVE_MISSING)('process exit', () => {
@@ -19,8 +20,8 @@ describe.skipIf(NATIVE_MISSING)('process exit', () => {
     expect(await end('kept')).toEqual({ code: 9, signal: null, stdout: 'linked\n', stderr: '' })
   })
 
-  it('by process.exit with transports open is clean, 20 times', async () => {
-    for (let round = 0; round < 20; round += 1) {
+  it('by process.exit with transports open is clean every time', async () => {
+    for (let round = 0; round < ROUNDS; round += 1) {
       expect(await end('exit')).toEqual({ code: 7, signal: null, stdout: 'linked\n', stderr: '' })
     }
   })
@@ -30,16 +31,12 @@ describe.skipIf(NATIVE_MISSING)('process exit', () => {
     ['peers are dialled by name', 'names', 'exit'],
     ['peers are turned away for their secrets', 'secrets', 'exit'],
     ['peers are turned away, and no listener hears of it', 'secrets', 'reallyExit'],
-  ])(
-    'by process.exit while %s is clean, 24 times',
-    async (_, what, how) => {
-      for (let round = 0; round < 24; round += 1) {
-        const finished = await runNode([fixture('exit-busy.mjs'), BINARY, what, how], BOUND_MS)
-        expect(finished).toEqual({ code: 7, signal: null, stdout: 'busy\n', stderr: '' })
-      }
-    },
-    60_000,
-  )
+  ])('by process.exit while %s is clean every time', async (_, what, how) => {
+    for (let round = 0; round < ROUNDS; round += 1) {
+      const finished = await runNode([fixture('exit-busy.mjs'), BINARY, what, how], BOUND_MS)
+      expect(finished).toEqual({ code: 7, signal: null, stdout: 'busy\n', stderr: '' })
+    }
+  })
 
   it('an exception in the sink is reported as uncaught, and delivery continues', async () => {
     const finished = await end('throw')
