@@ -411,7 +411,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   }
 
   protected override workFault(): string | undefined {
-    return this.#services.units.fault
+    return this.#services.workFault
   }
 
   protected override entityOperator(name: string): EntityOperator {

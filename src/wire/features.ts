@@ -51,6 +51,7 @@ export const FEATURES = {
   sessionFailures: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.sessionFailures },
   handlerReports: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.handlerReports },
   lateAcks: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.lateAcks },
+  accessChecks: { since: '0.5.0', sign: 'listed' },
 } as const satisfies Record<string, Sign & { readonly since: Release }>
 
 export type Feature = keyof typeof FEATURES

@@ -154,7 +154,8 @@ export type ShellEvent =
   | { readonly type: 'impostorRefused'; readonly node: UniqueAddress; readonly by: UniqueAddress }
   /**
    * A file in `dataDir` is corrupt or cannot be written. `path` is `snapshots` for a fault of the external
-   * snapshot store. `setAside` names the file that preserves the corrupt data.
+   * snapshot store, and `arbiter` if this node lacks its arbiter.
+   * `setAside` names the file that preserves the corrupt data.
    */
   | {
       readonly type: 'storageFault'

@@ -10,6 +10,8 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import { MemberFeatures } from '../../messaging/peers/member-features.js'
 import { encodeFeatureList, FEATURES_TOPIC } from '../../wire/features.js'
+import { ArbiterAccess } from '../access/arbiter-access.js'
+import { StoreAccess, serveWithoutStore } from '../access/store-access.js'
 import { Authority } from '../authority/authority.js'
 import type { AuthorityRecord } from '../authority/protocol/record.js'
 import { Coordination } from '../coordination/coordination.js'
@@ -93,6 +95,8 @@ export class Services {
   /** The store on the members' disks. Unlike an external store, it closes with the services. */
   readonly #replicated: ReplicatedStore | undefined
   readonly #monitor: StoreMonitor | undefined
+  readonly #arbiterAccess: ArbiterAccess | undefined
+  readonly #storeAccess: StoreAccess | undefined
   #snapshotDisk: LoggedBackend | undefined
   #compactOnClose: (() => Promise<void>) | undefined
 
@@ -105,6 +109,8 @@ export class Services {
     this.#storage = storage
     this.#watchdog = watchdog
     const directory = new LiveDirectory(runtime, identity, storage)
+    this.features = new MemberFeatures(runtime.cluster, runtime.clock)
+    this.#arbiterAccess = arbiter && this.#watchArbiter(runtime, directory, arbiter)
     const authority = new Authority({
       runtime,
       directory,
@@ -112,6 +118,7 @@ export class Services {
       downing,
       storage,
       arbiter,
+      arbiterObserver: this.#arbiterAccess,
       failoverAfterMs: resources.failoverAfterMs,
       detectionMs,
       lacksIsolatingRules: resources.lacksIsolatingRules,
@@ -129,9 +136,10 @@ export class Services {
     // A node that holds no snapshots still counts in the quorum of the index of their holders.
     if (this.#replicated === undefined) witnessSnapshots(runtime, directory, authority)
     this.snapshots = resources.snapshots ?? this.#replicated
-    this.features = new MemberFeatures(runtime.cluster, runtime.clock)
     runtime.cluster.handle(FEATURES_TOPIC, encodeFeatureList)
     const support = new MemberSupport(this.features, authority)
+    this.#storeAccess = resources.snapshots && new StoreAccess(runtime, resources.snapshots)
+    if (this.#storeAccess === undefined) serveWithoutStore(runtime)
     this.#monitor = this.snapshots && this.#monitorStore(this.snapshots, support)
     this.coordination = new Coordination(runtime, authority, marginsOf(downing), identity.uid)
     this.units = new UnitService(
@@ -140,6 +148,7 @@ export class Services {
         directory,
         disk: storage?.part('units'),
         snapshots: this.#monitor?.watched,
+        storeAccess: this.#storeAccess,
         hasSnapshotAt: this.#replicated?.hasSnapshotAt,
         coordination: this.coordination,
       },
@@ -206,6 +215,11 @@ export class Services {
     return this.#storage?.fault ?? this.#snapshotDisk?.fault
   }
 
+  /** Why this node cannot do work that other members can. It is not ready then. */
+  get workFault(): string | undefined {
+    return this.units.fault ?? this.#arbiterAccess?.fault ?? this.#storeAccess?.fault
+  }
+
   snapshotFacts(): Explained<SnapshotFacts> | undefined {
     return (this.#replicated ?? this.#monitor)?.facts()
   }
@@ -238,9 +252,15 @@ export class Services {
       store,
       this.hasExternalSnapshots ? this.#reportFault : () => {},
       () => !support.allReadChanges(),
+      this.#storeAccess,
     )
     this.#runtime.cluster.on('unitStopped', ({ unit }) => monitor.forget(unit))
     return monitor
+  }
+
+  #watchArbiter(runtime: ServiceRuntime, directory: LiveDirectory, arbiter: Arbiter): ArbiterAccess {
+    const leaseMs = () => this.authority.leaseMs
+    return new ArbiterAccess({ runtime, directory, arbiter, features: this.features, leaseMs })
   }
 
   #lockRuntime(): LockRuntime {

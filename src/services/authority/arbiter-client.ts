@@ -4,10 +4,17 @@
  * refer to docs/internals/rules.md.
  */
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
+import type { Uid } from '../../core/model/address.js'
 import { errorText } from '../../errors.js'
 import type { ShellClock } from '../../time/clock.js'
 import { decodeArbiterValue, encodeArbiterValue, TEXT_LENGTH_MAX } from './codec.js'
 import type { ArbiterResult, ArbiterValue } from './protocol/machine-io.js'
+
+/** Finds the members that lack the arbiter, and so decline the coordinator's role (X2). */
+export interface ArbiterObserver {
+  start(onDeclining: (uids: ReadonlySet<Uid>) => void): void
+  observe(operation: 'read' | 'write', result: Promise<ArbiterResult>): void
+}
 
 export class ArbiterClient {
   #abortCurrent: (() => void) | undefined
@@ -15,10 +22,11 @@ export class ArbiterClient {
   constructor(
     private readonly arbiter: Arbiter,
     private readonly clock: ShellClock,
+    private readonly observer?: ArbiterObserver,
   ) {}
 
   read(timeoutMs: number): Promise<ArbiterResult> {
-    return this.#withDeadline(timeoutMs, async (signal) => {
+    return this.#withDeadline('read', timeoutMs, async (signal) => {
       const stored = await this.arbiter.read(signal)
       if (stored === undefined) return { type: 'absent' }
       const value = decodeArbiterValue(Buffer.from(stored.value))
@@ -29,7 +37,7 @@ export class ArbiterClient {
   }
 
   write(expected: string | undefined, value: ArbiterValue, timeoutMs: number): Promise<ArbiterResult> {
-    return this.#withDeadline(timeoutMs, async (signal) => {
+    return this.#withDeadline('write', timeoutMs, async (signal) => {
       const revision = await this.arbiter.compareAndSwap(expected, encodeArbiterValue(value), signal)
       return revision === undefined ? { type: 'conflict' } : { type: 'found', revision, value }
     })
@@ -41,10 +49,11 @@ export class ArbiterClient {
 
   /** Never rejects, and does not rely on the arbiter to heed the signal. */
   #withDeadline(
+    operation: 'read' | 'write',
     timeoutMs: number,
     task: (signal: AbortSignal) => Promise<ArbiterResult>,
   ): Promise<ArbiterResult> {
-    return new Promise((resolve) => {
+    const outcome = new Promise<ArbiterResult>((resolve) => {
       const control = new AbortController()
       const finish = (result: ArbiterResult) => {
         timer.cancel()
@@ -67,5 +76,7 @@ export class ArbiterClient {
         fail(control.signal.aborted ? `${timeoutText} (${cause})` : cause)
       })
     })
+    this.observer?.observe(operation, outcome)
+    return outcome
   }
 }

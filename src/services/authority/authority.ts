@@ -15,7 +15,7 @@ import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import { FEATURES } from '../../wire/features.js'
 import type { SyncedDirectory } from '../directory/directory.js'
 import { type Register, registerIn, type Storage } from '../storage/storage.js'
-import { ArbiterClient } from './arbiter-client.js'
+import { ArbiterClient, type ArbiterObserver } from './arbiter-client.js'
 import { decodeMessage, decodeState, encodeState, isStamp } from './codec.js'
 import { AuthorityDriver } from './driver.js'
 import { withoutRecord } from './protocol/acceptor.js'
@@ -40,6 +40,7 @@ export interface AuthorityOptions {
   /** Undefined: the node keeps its votes only in memory. */
   readonly storage: Storage | undefined
   readonly arbiter?: Arbiter | undefined
+  readonly arbiterObserver?: ArbiterObserver | undefined
   /** The lease time of fast failover. Undefined: work moves only after its member is downed. */
   readonly failoverAfterMs?: number | undefined
   /** After how long a silent member is suspected. */
@@ -139,6 +140,12 @@ export class Authority {
     return lease !== undefined && this.#options.runtime.clock.nowMs() < lease.untilMs
   }
 
+  /** The lease time that this node asks for as the coordinator. */
+  get leaseMs(): number {
+    const { downing, failoverAfterMs, detectionMs } = this.#options
+    return leaseTimeMs(failoverAfterMs ?? downing.stableAfterMs, detectionMs())
+  }
+
   /** The term of the last grant. Undefined once the lease is lost. */
   get leaseTerm(): number | undefined {
     const lease = this.#machine?.follower.lease
@@ -197,7 +204,7 @@ export class Authority {
   start(): void {
     const [rule, index] = [this.#rule, this.#index]
     if (this.#driver !== undefined || rule === undefined || index === undefined) return
-    const { runtime, arbiter } = this.#options
+    const { runtime, arbiter, arbiterObserver } = this.#options
     // A uid is unique and has a random part, so it serves as the id of a new voter.
     const state = this.#loadedState ?? {
       id: runtime.cluster.self.uid,
@@ -209,7 +216,7 @@ export class Authority {
       runtime,
       index,
       topic: this.#topic,
-      arbiter: arbiter && new ArbiterClient(arbiter, runtime.clock),
+      arbiter: arbiter && new ArbiterClient(arbiter, runtime.clock, arbiterObserver),
       store: (next) => this.#store(next),
       notify: (effect) => {
         if (effect.type === 'committed') this.#onCommitted(effect.record)
@@ -218,6 +225,7 @@ export class Authority {
       },
       stepped: () => this.#onStep(),
     })
+    arbiterObserver?.start((uids) => this.#driver?.submit({ type: 'declining', uids }))
     if (this.#isRetiring) this.#driver.submit({ type: 'retire' })
     if (this.#isReleased) this.#driver.submit({ type: 'release' })
     if (this.#hasIncarnationEnded) this.#driver.suspend()
@@ -327,7 +335,7 @@ export class Authority {
   }
 
   #settings(rule: QuorumRule): AuthoritySettings {
-    const { runtime, downing, storage, arbiter, failoverAfterMs, detectionMs } = this.#options
+    const { runtime, downing, storage, arbiter, failoverAfterMs } = this.#options
     const { stableAfterMs, downRemovalMarginMs = stableAfterMs } = downing
     return {
       rule,
@@ -337,7 +345,7 @@ export class Authority {
       marginMs: stableAfterMs + downRemovalMarginMs,
       lacksIsolatingRules: this.#options.lacksIsolatingRules,
       formation: runtime.formation,
-      leaseMs: () => leaseTimeMs(failoverAfterMs ?? stableAfterMs, detectionMs()),
+      leaseMs: () => this.leaseMs,
       isIndexBehind: () => storage?.fault !== undefined,
       termMin: () => this.#leaseUser?.termMin() ?? 0,
       isOwnCluster: (uid) => runtime.affiliationOf(uid) === 'member',

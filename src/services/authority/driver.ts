@@ -15,6 +15,7 @@ import { compress, decodeStatus, encode } from './codec.js'
 import type { AuthorityMachine } from './protocol/machine.js'
 import type { ArbiterResult, AuthorityEffect, AuthorityInput, VoterState } from './protocol/machine-io.js'
 import type { Grant, Message } from './protocol/messages.js'
+import { arbiterTimeoutMs } from './protocol/timing.js'
 import type { QuorumIndex } from './quorum-index.js'
 
 /** Each can change the coordinator or the voters. */
@@ -111,7 +112,9 @@ export class AuthorityDriver {
   resume(): void {
     this.#isSuspended = this.#isVoting = false
     this.#isViewStale = true
-    this.#inputs = this.#inputs.filter(({ type }) => type === 'stored' || type === 'arbiter')
+    this.#inputs = this.#inputs.filter(
+      ({ type }) => type === 'stored' || type === 'arbiter' || type === 'declining',
+    )
     this.#step()
   }
 
@@ -146,7 +149,7 @@ export class AuthorityDriver {
 
   #apply(effect: AuthorityEffect): void {
     const { index, arbiter } = this.parts
-    const timeoutMs = Math.ceil(this.machine.leaseMs / 4)
+    const timeoutMs = arbiterTimeoutMs(this.machine.leaseMs)
     const submitResult = (result: ArbiterResult) => this.submit({ type: 'arbiter', result })
     switch (effect.type) {
       case 'send':

@@ -12,6 +12,14 @@ import { UnitClaim, type UnitStore } from './unit-claim.js'
 /** Faults name the option instead of a file. */
 const PATH = 'snapshots'
 
+/** Finds out whether only this member lacks the store. */
+export interface StoreObserver {
+  readonly fault: string | undefined
+  /** Watches a request that may fail or be slow. */
+  observe(request: Promise<unknown>): void
+  failed(error: unknown): void
+}
+
 export class StoreMonitor {
   /** The wrapped store, for use by units. */
   readonly watched: UnitStore
@@ -24,10 +32,15 @@ export class StoreMonitor {
     store: SnapshotStore,
     onFault: OnFault,
     private readonly hasEarlierReaders?: () => boolean,
+    private readonly observer?: StoreObserver,
   ) {
     this.#onFault = onFault
     this.watched = {
-      claim: async (unit, owner, fence) => this.#monitored(unit, await store.claim(unit, owner, fence)),
+      claim: async (unit, owner, fence) => {
+        const claim = Promise.resolve(store.claim(unit, owner, fence))
+        observer?.observe(claim)
+        return this.#monitored(unit, await claim)
+      },
       holders: (unit) => store.holders?.(unit),
     }
   }
@@ -47,7 +60,8 @@ export class StoreMonitor {
       fault === undefined
         ? 'the store of this node accepts snapshots'
         : `the store of this node cannot save snapshots: ${fault}; units keep running, but lose their unsaved changes if this node fails`
-    return { fault, elsewhere: 0, uncopied: 0, why }
+    const own = this.observer?.fault
+    return { fault: fault ?? own, elsewhere: 0, uncopied: 0, why: own ?? why }
   }
 
   #monitored(unit: string, claim: SnapshotClaim): UnitClaim {
@@ -70,6 +84,7 @@ export class StoreMonitor {
       if (isSkeinError(error) && error.code === 'ERR_SKEIN_FENCED') throw error
       const isFirst = this.#failing.size === 0
       const reason = reasonOf(error)
+      this.observer?.failed(error)
       this.#failed += 1
       this.#failing.set(unit, reason)
       if (isFirst)

@@ -96,12 +96,13 @@ export function offerPersisted(
   placement: 'home' | 'oldest',
   options: Pick<HostOptions<unknown>, 'standBy' | 'intervalMs' | 'abandonAfterMs'>,
   start: UnitProgram['start'],
+  savesBeforeResponse = false,
 ): HostedUnit {
   const intervalMs = interval(options.intervalMs ?? UNIT_LIMITS.snapshotIntervalMs, 'intervalMs')
   const standBy = standByOf(options.standBy ?? false)
   units.offer(
     { group: name, placement, shards: 0, standBy },
-    { isPersisted: true, intervalMs, abandonAfterMs: abandonTimeOf(options), start },
+    { isPersisted: true, savesBeforeResponse, intervalMs, abandonAfterMs: abandonTimeOf(options), start },
   )
   return handleOf(units, name)
 }

@@ -12,6 +12,7 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { contextNeutral } from '../../platform/async-context.js'
 import { OneTimer, type ShellClock } from '../../time/clock.js'
 import { waitAtMost } from '../../time/delays.js'
+import type { StoreAccess } from '../access/store-access.js'
 import type { CoordinatedUnits, Coordination } from '../coordination/coordination.js'
 import type { WorkPermit } from '../coordination/permit.js'
 import type { DirectoryRecord, RankedDirectory } from '../directory/directory.js'
@@ -26,6 +27,7 @@ import { ALLOCATION_TOPIC, AllocationChannel } from './io/channel.js'
 import { decodeAllocation } from './io/codec.js'
 import { AllocationInbox } from './io/inbox.js'
 import { type TermDisk, TermStore } from './io/term-store.js'
+import { type Intake, intakeOf } from './lifecycle/intake.js'
 import { onMemberArrival } from './lifecycle/late-snapshots.js'
 import { UnitSupervisor } from './lifecycle/supervisor.js'
 import { UNIT_LIMITS } from './limits.js'
@@ -57,6 +59,7 @@ interface Group {
   readonly offer: Offer
   readonly program: UnitProgram
   readonly sinceMs: number
+  intake: Intake
   /** Called when the group is withdrawn and all its units have stopped. */
   readonly onWithdrawn: (() => void)[]
 }
@@ -70,6 +73,8 @@ export interface UnitServiceParts {
   readonly snapshots: UnitStore | undefined
   /** Whether the member's disk has a snapshot of the unit, newer than `after` if that is given. */
   readonly hasSnapshotAt?: ((unit: string, member: Member, after?: Snapshot) => Promise<boolean>) | undefined
+  /** Undefined unless the snapshots are in an external store. */
+  readonly storeAccess?: StoreAccess | undefined
   readonly coordination: Coordination
 }
 
@@ -189,9 +194,11 @@ export class UnitService {
         group,
         'storage for its state: pass dataDir or snapshots to joinCluster(). With an arbiter, snapshots is required',
       )
-    this.#groups.set(group, { offer, program, sinceMs: this.clock.nowMs(), onWithdrawn: [] })
+    const intake = this.#intakeOf(group, program)
+    this.#groups.set(group, { offer, program, intake, sinceMs: this.clock.nowMs(), onWithdrawn: [] })
     this.#activate()
-    this.#submit([{ type: 'offer', offer }])
+    this.#submit([offerInput({ offer, intake })])
+    if (program.isPersisted) this.#parts.storeAccess?.start(() => this.#reviewOffers())
   }
 
   /** Withdraws an offer, and resolves when its units have stopped on this node. */
@@ -282,6 +289,23 @@ export class UnitService {
     return [{ type: 'coordination', view: { mode, coordinator, leaseTerm, elected, takeoverDelayMs } }]
   }
 
+  #intakeOf(group: string, program: UnitProgram): Intake {
+    return intakeOf(program, this.#parts.storeAccess?.state ?? 'equal', () => this.countOf(group) > 0)
+  }
+
+  /** Adapts the offers to this node's access to the store, and returns the units that cannot start without it. */
+  #reviewOffers(): void {
+    for (const [name, group] of this.#groups) {
+      const intake = this.#intakeOf(name, group.program)
+      if (intake === group.intake || group.onWithdrawn.length > 0) continue
+      group.intake = intake
+      this.#submit([offerInput(group)])
+    }
+    for (const [unit, supervisor] of this.#supervisors)
+      if (!supervisor.hasStarted && this.#groups.get(groupOf(unit, this.#groups) ?? '')?.intake === 'paused')
+        supervisor.stop('handedOver')
+  }
+
   #persistedUnits(): readonly string[] {
     const isPersisted = (unit: string) =>
       this.#groups.get(groupOf(unit, this.#groups) ?? '')?.program.isPersisted
@@ -316,7 +340,7 @@ export class UnitService {
       return { type: 'held', unit } as const
     })
     const offered = [...this.#groups.values()].filter(({ onWithdrawn }) => onWithdrawn.length === 0)
-    const offers = offered.map(({ offer }) => ({ type: 'offer', offer }) as const)
+    const offers = offered.map(offerInput)
     const seen = { type: 'termSeen', number: this.#termSeen } as const
     this.#submit([...this.#coordinationInputs(), seen, restored, ...held, ...this.#stateInputs(), ...offers])
   }
@@ -513,4 +537,9 @@ export class UnitService {
       for (const resolve of onWithdrawn) resolve()
     }
   }
+}
+
+function offerInput({ offer, intake }: Pick<Group, 'offer' | 'intake'>): AllocationInput {
+  if (intake === 'paused') return { type: 'offer', offer: { ...offer, isPaused: true } }
+  return { type: 'offer', offer, isWithheld: intake === 'closed' }
 }

@@ -80,6 +80,8 @@ export interface RunningUnit {
 export interface UnitProgram {
   /** Whether the unit has snapshots. `start` then receives the latest one. */
   readonly isPersisted: boolean
+  /** True if responses wait for their save, so that a stop without a final snapshot loses nothing acknowledged. */
+  readonly savesBeforeResponse?: boolean
   readonly intervalMs: number
   /** True if `start` may be the work itself, and return only when the unit stops. */
   readonly mayRunInStart?: boolean

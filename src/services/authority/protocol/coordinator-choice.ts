@@ -2,7 +2,8 @@
  * Chooses the member that this node follows as its coordinator:
  * - by default the oldest reachable member (A1);
  * - but the incumbent while it is up, reachable and keeps calling, even if an older member recovers (R3);
- * - with fast failover, another member while the incumbent's renewal of this node's lease is overdue (R4).
+ * - with fast failover, another member while the incumbent's renewal of this node's lease is overdue (R4);
+ * - never a member that lacks the arbiter, unless no other can serve (X2).
  *
  * Rule numbers refer to docs/internals/rules.md.
  */
@@ -17,6 +18,7 @@ import { type AuthorityRecord, isIsolating } from './record.js'
 import { overdueMs } from './timing.js'
 
 export class CoordinatorChoice {
+  /** The members from which it chooses. */
   #members: readonly Member[] = []
   #oldest: Uid | undefined
   #incumbent: { readonly uid: Uid; readonly untilMs: number } | undefined
@@ -27,9 +29,10 @@ export class CoordinatorChoice {
   /** Members of release 0.3.0 that have called this node. */
   readonly #oldReleaseMembers = new Set<Uid>()
 
-  see(members: readonly Member[]): void {
-    this.#members = members
-    this.#oldest = oldestOf(members)?.uid
+  see(members: readonly Member[], declining?: ReadonlySet<Uid>): void {
+    const willing = declining?.size ? members.filter(({ uid }) => !declining.has(uid)) : members
+    this.#members = oldestOf(willing) === undefined ? members : willing
+    this.#oldest = oldestOf(this.#members)?.uid
     for (const uid of this.#oldReleaseMembers)
       if (memberByUid(members, uid) === undefined) this.#oldReleaseMembers.delete(uid)
   }

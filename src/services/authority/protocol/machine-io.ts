@@ -62,6 +62,8 @@ export type AuthorityInput =
   | { readonly type: 'stored'; readonly isWritten: boolean }
   | { readonly type: 'indexCopied'; readonly record: AuthorityRecord; readonly isCopied: boolean }
   | { readonly type: 'arbiter'; readonly result: ArbiterResult }
+  /** All members that decline the coordinator's role (X2). */
+  | { readonly type: 'declining'; readonly uids: ReadonlySet<Uid> }
   /** The allocator of units cannot use this term any more. */
   | { readonly type: 'endTerm'; readonly term: number }
   /** The next record of this term is to name these copies of the coordinator's table (B3). */

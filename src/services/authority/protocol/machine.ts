@@ -36,6 +36,7 @@ export class AuthorityMachine {
   readonly #revocationTimes = new RevocationTimes()
   readonly #pending = new PendingWaits()
   #choice = new CoordinatorChoice()
+  #declining: ReadonlySet<Uid> = new Set()
   #role: Candidate | Coordinator | undefined
   #view: View | undefined
   #leaseMs = 0
@@ -176,6 +177,9 @@ export class AuthorityMachine {
         return
       case 'arbiter':
         return this.#arbiter?.receive(input.result, nowMs - this.#pausedMs)
+      case 'declining':
+        this.#declining = input.uids
+        return this.#choice.see(this.#view?.members ?? [], input.uids)
       case 'endTerm':
         if (role instanceof Coordinator && role.term === input.term) this.#role = undefined
         return
@@ -210,7 +214,7 @@ export class AuthorityMachine {
       this.legacy.delete(uid)
       this.follower.hasNews = true
     }
-    this.#choice.see(view.members)
+    this.#choice.see(view.members, this.#declining)
     this.#chooseCoordinator(nowMs)
   }
 

@@ -14,6 +14,9 @@ export function leaseTimeMs(wantedMs: number, detectionMs: number): number {
   return Math.ceil(Math.max(wantedMs, 2 * detectionMs))
 }
 
+/** A9: the timeout of one read or write. */
+export const arbiterTimeoutMs = (leaseMs: number): number => Math.ceil(leaseMs / 4)
+
 /** The bounds of the option `failoverAfterMs`. */
 export const FAILOVER_MS_MIN = 500
 export const FAILOVER_MS_MAX = 3_600_000

@@ -248,7 +248,9 @@ export class Coordinator {
     for (const candidates of this.#candidates(current).values()) {
       const { offer } = candidates[0] as Candidate
       const units = unitsOf(offer)
-      const steady = this.#withoutCrashLoops(candidates, nowMs)
+      const takers = candidates.filter((one) => one.offer.isPaused !== true)
+      if (takers.length === 0) continue
+      const steady = this.#withoutCrashLoops(takers, nowMs)
       const staying = new Set(candidates.map(({ uid }) => uid))
       const givesUpShards = (uid: Uid) => !staying.has(uid) && current.get(uid)?.reachability === 'reachable'
       const shares =
@@ -411,6 +413,8 @@ export class Coordinator {
     // An unreachable member keeps its units. Otherwise it would stop them needlessly when it returns.
     if (member?.reachability !== 'reachable' || !first.hasAnswered) return false
     const holder = memberByUid(candidates, first.uid)
+    // X3: a member without its store could not save the unit for a handover.
+    if (holder?.offer.isPaused === true) return false
     const successor =
       holder === undefined ? chooseOwner(steady, Number.POSITIVE_INFINITY) : successorOf(holder, steady)
     if (successor === undefined) return false

@@ -107,7 +107,8 @@ export type AllocationInput =
   | { readonly type: 'leaseLost' }
   | { readonly type: 'state'; readonly state: ClusterState; readonly reported?: ReportedDate | undefined }
   | { readonly type: 'event'; readonly event: ClusterEvent }
-  | { readonly type: 'offer'; readonly offer: Offer }
+  /** Replaces an earlier offer of the group. Reports omit a withheld one, so its units move if they can. */
+  | { readonly type: 'offer'; readonly offer: Offer; readonly isWithheld?: boolean }
   | { readonly type: 'withdraw'; readonly group: string }
   /** A unit of this node's previous incarnation is still stopping. */
   | { readonly type: 'held'; readonly unit: string }

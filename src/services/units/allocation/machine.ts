@@ -201,7 +201,7 @@ export class AllocationMachine {
       case 'event':
         return this.#applyEvent(input.event, nowMs)
       case 'offer':
-        return this.#runner.offer(input.offer)
+        return this.#runner.offer(input.offer, input.isWithheld)
       case 'withdraw':
         return this.#runner.withdraw(input.group)
       case 'held':

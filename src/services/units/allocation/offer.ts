@@ -13,6 +13,8 @@ export interface Offer {
   /** The number of shards, named `group#0` and so on. If it is 0, the group is a single unit. */
   readonly shards: number
   readonly standBy: StandBy | undefined
+  /** The member keeps its units, but takes no more. A coordinator before release 0.5.0 ignores it. */
+  readonly isPaused?: boolean | undefined
 }
 
 export interface StandBy {

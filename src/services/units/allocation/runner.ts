@@ -27,6 +27,8 @@ export class Runner {
   repeatMs: number = UNIT_LIMITS.repeatMs
   readonly #emit: (effect: AllocationEffect) => void
   readonly #offers = new Map<string, Offer>()
+  /** The groups whose offers the reports omit. */
+  readonly #withheld = new Set<string>()
   /** The units that may be running here. */
   readonly #holds = new Map<string, 'running' | 'stopping'>()
   readonly #hasDisk: boolean
@@ -77,7 +79,9 @@ export class Runner {
     return this.#holds.size === 0 && this.#ackedReport === this.#newestReport
   }
 
-  offer(offer: Offer): void {
+  offer(offer: Offer, isWithheld = false): void {
+    if (isWithheld) this.#withheld.add(offer.group)
+    else this.#withheld.delete(offer.group)
     this.#offers.set(offer.group, offer)
     this.changed()
   }
@@ -90,6 +94,7 @@ export class Runner {
       if (phase === 'running') this.#stop(unit, 'withdrawn')
     }
     this.#offers.delete(group)
+    this.#withheld.delete(group)
     this.changed()
   }
 
@@ -183,7 +188,7 @@ export class Runner {
       term: this.#term,
       number: this.#newestReport,
       order: this.#appliedAssignment,
-      offers: [...this.#offers.values()],
+      offers: [...this.#offers.values()].filter(({ group }) => !this.#withheld.has(group)),
       holds: this.holds,
       ...failureReport(),
     } as const

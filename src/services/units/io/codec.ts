@@ -26,6 +26,7 @@ const offer = json.object<Offer>({
   placement: json.oneOf('oldest', 'spread', 'home'),
   shards: json.countIn(0, shardsMax),
   standBy: json.optional(json.object<StandBy>({ afterMs: json.count, handsBack: json.flag })),
+  isPaused: json.optional(json.flag),
 })
 const downed = json.object<DownedEntry>({
   uid: json.uid,

@@ -106,6 +106,7 @@ export function sharded(
   const offer = { group: name, placement: 'spread', shards, standBy: undefined } as const
   units.offer(offer, {
     isPersisted,
+    savesBeforeResponse: isTyped && options.autoSave !== false,
     refused: (shard, bytes) => running.get(shard)?.refused(bytes),
     intervalMs,
     fault: () => count?.fault,

@@ -70,7 +70,14 @@ export function unitWithState(
 ): HostedUnit {
   const { type } = readStateOptions(units, name, options, KEYS[kind])
   const start = typedUnit(name, type, options, () => units.supervisor(name)?.copies())
-  return offerPersisted(units, name, kind === 'host' ? 'home' : 'oldest', options, start)
+  return offerPersisted(
+    units,
+    name,
+    kind === 'host' ? 'home' : 'oldest',
+    options,
+    start,
+    options.autoSave !== false,
+  )
 }
 
 function readStateOptions(
