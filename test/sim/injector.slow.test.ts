@@ -17,7 +17,15 @@ async function eventsUnder(...faults: readonly object[]) {
   return (await nodesAfter(12_000, ...faults, restart)).flatMap(({ events }) => events)
 }
 
-const NEED_UNITS = ['crashBeforeSync', 'diskFull', 'diskHang']
+const NEED_UNITS = [
+  'crashBeforeSync',
+  'diskFull',
+  'diskHang',
+  'arbiterRefuses',
+  'arbiterSilent',
+  'storeRefuses',
+  'storeSilent',
+]
 
 it.each(Object.keys(FAULT_KINDS).filter((kind) => !NEED_UNITS.includes(kind)))(
   '%s changes a run, even without `others`',

@@ -32,6 +32,14 @@ export type DiskFault = 'diskFull' | 'diskHang'
 
 const isDiskFault = (kind: Fault['kind']): kind is DiskFault => kind === 'diskFull' || kind === 'diskHang'
 
+/** The setting that each access fault needs. */
+const ACCESS_FAULTS: Partial<Record<Fault['kind'], 'arbiter' | 'sharedStore'>> = {
+  arbiterRefuses: 'arbiter',
+  arbiterSilent: 'arbiter',
+  storeRefuses: 'sharedStore',
+  storeSilent: 'sharedStore',
+}
+
 const KILLS: ReadonlySet<Fault['kind']> = new Set(['crash', 'move', 'diskLoss', 'replace', 'crashBeforeSync'])
 
 const DEPLOYS: ReadonlySet<Fault['kind']> = new Set(['deploy', 'deployElsewhere', 'upgrade', 'rollback'])
@@ -126,6 +134,13 @@ export class Injector {
     return undefined
   }
 
+  /** The faults between the node's host and the arbiter or the shared store. */
+  accessFaultsOf({ nodeId }: SimNode): readonly Fault['kind'][] {
+    return [...this.active].flatMap(([{ kind }, { affected }]) =>
+      kind in ACCESS_FAULTS && affected.some((node) => node.nodeId === nodeId) ? kind : [],
+    )
+  }
+
   private whyNotBegun(fault: Fault): string | undefined {
     const { faultsMs } = this.plan
     if (fault.atMs >= faultsMs) return `comes too late: atMs ${fault.atMs} is not before faultsMs ${faultsMs}`
@@ -143,6 +158,9 @@ export class Injector {
     if (fault.nodes.length === 0) return 'had no effect: its list of nodes is empty'
     if (isDiskFault(fault.kind) && (this.plan.settings.shards === 0 || this.plan.settings.dataDir === 'none'))
       return 'had no effect: it needs the settings shards and dataDir'
+    const setting = ACCESS_FAULTS[fault.kind]
+    if (setting !== undefined && (this.plan.settings.shards === 0 || !this.plan.settings[setting]))
+      return `had no effect: it needs the settings shards and ${setting}`
     const emptySide = 'had no effect: one of its sides had no node'
     // A link fault also applies to nodes that start later. So it begins with this warning, which
     // `reapplyLinkFaults` withdraws once both sides have a node.
@@ -214,7 +232,7 @@ export class Injector {
         this.commandDown(fault, node)
         return false
       default:
-        return false
+        return kind in ACCESS_FAULTS
     }
   }
 

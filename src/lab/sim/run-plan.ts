@@ -129,10 +129,8 @@ export class Run {
     const verdicts = new VerdictsAreTrue(sim, this.truth, settings)
     this.guarantee = new OneSideGoesOn(sim, this.truth, plan)
     const fleet = () => this.injector.fleet
-    const faultOf = (from: SimNode, to: SimNode) => this.injector.faultOf(from, to)
-    const diskFaultOf = (node: SimNode) => this.injector.diskFaultOf(node)
     this.oneCluster = new OneCluster(sim, this.truth, settings, fleet)
-    if (settings.shards > 0) this.processes = new SimProcesses(sim, plan, fleet(), faultOf, diskFaultOf)
+    if (settings.shards > 0) this.processes = this.createProcesses()
     this.units = this.processes && new UnitRules(this.processes, this.truth, this.oneCluster)
     if (settings.zones + settings.otherCenters > 0) this.sites = new Sites(sim, plan)
     this.rules = [
@@ -209,6 +207,18 @@ export class Run {
         'liveness',
       )
     if (this.units?.deferred !== undefined) throw this.units.deferred
+  }
+
+  private createProcesses(): SimProcesses {
+    const { sim, plan, injector } = this
+    return new SimProcesses(
+      sim,
+      plan,
+      injector.fleet,
+      (from, to) => injector.faultOf(from, to),
+      (node) => injector.diskFaultOf(node),
+      (node) => injector.accessFaultsOf(node),
+    )
   }
 
   private tick(): void {

@@ -13,15 +13,24 @@ const SALT = 0x09e7
 const FORMED_MS = 12_000
 /** An estimate of the time for which a deploy restarts one node, apart from the gap between its processes. */
 const RESTART_MS = 2000
+/** One in this many seeds has external stores, which members lose. */
+const EXTERNAL_EVERY = 4
+const EXTERNAL_STORES = [
+  { arbiter: true },
+  { arbiter: true, sharedStore: true },
+  { sharedStore: true },
+] as const
 
 export function drawOperations(options: PlanOptions, defaults: PlanSettings): Plan {
   const { seed, nodesMin, nodesMax, faultsMs } = options
   const random = createRandom(seed ^ SALT)
   const nodes = randomInteger(random, nodesMin, nodesMax)
-  const settings = { ...defaults, ...drawSettings(random, nodes) }
+  const stores = seed % EXTERNAL_EVERY === 0 ? pick(random, EXTERNAL_STORES) : undefined
+  const settings = { ...defaults, ...drawSettings(random, nodes), ...stores }
   const script = new Script(random, nodes, settings)
   while (script.nowMs < faultsMs) {
-    pick(random, EPISODES)(script)
+    if (stores !== undefined && random() < 0.6) loseAccess(script)
+    else pick(random, EPISODES)(script)
     script.nowMs = script.endMs + script.between(5000, 25_000)
   }
   const faults = script.faults.filter(({ atMs }) => atMs < faultsMs).sort((a, b) => a.atMs - b.atMs)
@@ -180,4 +189,16 @@ function badDisk(script: Script): void {
 function loseOne(script: Script): void {
   const kind = pick(script.random, ['crash', 'pause', 'cut', 'cut'] as const)
   script.restart(kind, 0, script.between(2000, 15_000 + 2 * script.settings.stableAfterMs), [script.one()])
+}
+
+/** One member loses its arbiter, its snapshot store or both. Meanwhile it or another one may be deployed. */
+function loseAccess(script: Script): void {
+  const { random, settings } = script
+  const [victim, forMs] = [script.one(), script.between(3000, 60_000)]
+  const how = pick(random, ['Refuses', 'Silent'] as const)
+  const losesStore = settings.sharedStore && (!settings.arbiter || random() < 0.7)
+  if (losesStore) script.add(`store${how}`, 0, forMs, [victim])
+  if (!losesStore || (settings.arbiter && random() < 0.5)) script.add(`arbiter${how}`, 0, forMs, [victim])
+  if (script.members.length > 2 && random() < 0.6)
+    script.restart('deploy', script.between(0, forMs), script.between(500, 5000), [script.one()])
 }

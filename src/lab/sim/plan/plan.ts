@@ -62,8 +62,10 @@ export interface PlanSettings extends SizeThresholds {
   readonly foundAloneAfterMs: number
   /** Treats `foundAloneAfterMs` as set by the user, so that it may also start a new history (A7c). */
   readonly explicitFoundAlone: boolean
-  /** Keeps the authority record in an external store that every node can reach (A9). */
+  /** Keeps the authority record in an external store (A9). */
   readonly arbiter: boolean
+  /** Keeps the snapshots in an object store that all nodes share. */
+  readonly sharedStore: boolean
   /** The option of that name, where leases apply. 0: not set. */
   readonly failoverAfterMs: number
   /** The maximum error of each host's wall clock. */
@@ -113,6 +115,11 @@ export const FAULT_KINDS = {
   // Disk faults. They outlast a restart.
   diskFull: 'its disk refuses all writes but those of preallocated files for forMs',
   diskHang: 'its disk finishes no write for forMs',
+  // Access faults. They outlast a restart.
+  arbiterRefuses: 'its requests to the arbiter fail at once for forMs',
+  arbiterSilent: 'its requests to the arbiter time out for forMs',
+  storeRefuses: 'its requests to the shared snapshot store fail at once for forMs',
+  storeSilent: 'its requests to the shared snapshot store time out for forMs',
   // Network faults.
   cut: 'no bytes pass between nodes and others for forMs',
   deaf: 'nothing passes from others to nodes for forMs',

@@ -53,6 +53,7 @@ export const PLAN_DEFAULTS: PlanSettings = {
   release: 'current',
   discards: false,
   isolation: false,
+  sharedStore: false,
   zones: 0,
   otherCenters: 0,
   distanceMs: 0,
@@ -77,7 +78,8 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     draw: drawUnits,
   },
   operations: {
-    description: 'deploys, crash loops, scale-in, a busy coordinator and bad disks, under G1 to G4',
+    description:
+      'deploys, crash loops, scale-in, a busy coordinator, bad disks and lost stores, under G1 to G4',
     draw: (options) => drawOperations(options, PLAN_DEFAULTS),
   },
   upgrades: {

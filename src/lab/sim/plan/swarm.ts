@@ -106,6 +106,7 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
     release: 'current',
     discards: false,
     isolation: false,
+    sharedStore: false,
     zones: 0,
     otherCenters: 0,
     distanceMs: 0,

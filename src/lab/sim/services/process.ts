@@ -20,6 +20,7 @@ import { usesLeases } from '../rules/authority/quorum.js'
 import type { Step } from '../rules/rule.js'
 import type { SimNode } from '../simulation.js'
 import { OpenDisk, type SimulatedDisk, type SyncResult } from './disk.js'
+import { connectArbiter, connectStore } from './external-stores.js'
 import { LockUser } from './lock-user.js'
 import { SimulatedMember } from './member.js'
 import type { SimProcesses } from './processes.js'
@@ -84,10 +85,10 @@ export class SimProcess {
         all.plan.settings.dataDir === 'none'
           ? undefined
           : { storage: this.openDisk, openSnapshots: () => this.openDisk },
-      snapshots: undefined,
+      snapshots: connectStore(this),
       acceptOlderSnapshots: false,
       compactBytesMin: COMPACT_BYTES,
-      arbiter: all.arbiter?.connect(() => this.sleep(all.plan.settings.latencyMaxMs)),
+      arbiter: connectArbiter(this),
       failoverAfterMs: (usesLeases(all.plan) && all.plan.settings.failoverAfterMs) || undefined,
       lacksIsolatingRules: release.lacks('isolatingRules'),
       onCommitted: (record) => all.notify((rule) => rule.committed?.(this, record)),

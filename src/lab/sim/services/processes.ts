@@ -5,11 +5,12 @@
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
+import type { StoredObject } from '../../../services/snapshots/object/object-store.js'
 import { type Offer, unitsOf } from '../../../services/units/allocation/offer.js'
 import { createRandom, type Random } from '../../../time/random.js'
 import type { SimulatedFleet } from '../fleet.js'
 import type { DiskFault } from '../injector.js'
-import type { Plan } from '../plan/plan.js'
+import type { FaultKind, Plan } from '../plan/plan.js'
 import { usesLeases } from '../rules/authority/quorum.js'
 import type { Rule, Step } from '../rules/rule.js'
 import type { SimNode, Simulation } from '../simulation.js'
@@ -55,6 +56,8 @@ export class SimProcesses implements Rule {
   readonly areVotersDurable: boolean
   readonly units: readonly string[]
   readonly arbiter: SimulatedArbiter | undefined
+  /** The contents of the shared snapshot store. */
+  readonly objects = new Map<string, StoredObject>()
   readonly random: Random
   readonly network: ServiceNetwork
 
@@ -64,6 +67,7 @@ export class SimProcesses implements Rule {
     readonly fleet: SimulatedFleet,
     readonly faultOf: FaultOf,
     readonly diskFaultOf: (node: SimNode) => DiskFault | undefined,
+    readonly accessFaultsOf: (node: SimNode) => readonly FaultKind[],
   ) {
     const { arbiter, dataDir } = plan.settings
     this.areVotersDurable = dataDir !== 'none' && !arbiter

@@ -61,11 +61,12 @@ export class MemberFailures {
   }
 
   /**
-   * A node fails while it is frozen, has a disk fault, or has faulty links to at least half of the running
-   * nodes.
+   * A node fails while it is frozen, has a disk fault, lacks the snapshot store, or has faulty links to at least
+   * half of the running nodes. The loss of the arbiter is no failure: it must not even delay the node's own work.
    */
   private isFailing(node: SimNode, running: readonly SimNode[]): boolean {
-    const { faultOf, diskFaultOf } = this.processes
+    const { faultOf, diskFaultOf, accessFaultsOf } = this.processes
+    if (accessFaultsOf(node).some((kind) => kind === 'storeRefuses' || kind === 'storeSilent')) return true
     const faultyPeers = running.filter(
       (other) => (faultOf(node, other) ?? faultOf(other, node)) !== undefined,
     )
