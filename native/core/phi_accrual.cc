@@ -15,10 +15,9 @@ constexpr double kCubic = 0.070566;
 constexpr int kNewtonStepsMax = 64;
 // A heartbeat counts as delayed if its gap exceeds this many intervals.
 constexpr double kDelayedIntervals = 1.5;
-// With fewer samples than this, each is capped (see SampleMsMax). Otherwise one outage would widen the
-// deviation enough for a longer one to be sampled, and so on, until crashes went undetected.
-constexpr uint32_t kWarmUpSamples = 30;
-constexpr double kWarmUpIntervalsMax = 3;
+// Each sample is capped (see SampleMsMax). Otherwise one outage would widen the deviation enough for a
+// longer one to be sampled, and so on, until crashes went undetected.
+constexpr double kSampleIntervalsMax = 3;
 
 double PhiOf(double y) {
   const double s = y * (kLinear + kCubic * y * y);
@@ -113,9 +112,8 @@ void PhiAccrual::Heartbeat(double now_ms, double sent_ms, bool learn) {
 }
 
 double PhiAccrual::SampleMsMax() const {
-  if (window_.Count() >= std::min(kWarmUpSamples, options_.window_size)) return HUGE_VAL;
   return std::max(options_.interval_ms + options_.acceptable_pause_ms,
-                  kWarmUpIntervalsMax * options_.interval_ms);
+                  kSampleIntervalsMax * options_.interval_ms);
 }
 
 double PhiAccrual::FlooredDeviation() const {

@@ -29,7 +29,6 @@ class ArrivalWindow {
   explicit ArrivalWindow(uint32_t size);
 
   void Add(double interval_ms);
-  size_t Count() const { return count_; }
   double Mean() const { return sum_ / static_cast<double>(count_); }
   // The population standard deviation. Never NaN.
   double Deviation() const;

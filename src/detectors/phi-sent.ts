@@ -19,10 +19,10 @@ export interface PhiSentOptions extends PhiAkkaOptions {
 const DELAYED_INTERVALS = 1.5
 
 /**
- * Caps samples while the window has fewer than `samples`. Otherwise one outage inflates the deviation, a
- * longer one is learned next, and eventually a crash goes undetected.
+ * A sample is capped at the interval plus the acceptable pause, or at this many intervals. Otherwise one outage
+ * inflates the deviation, a longer one is learned next, and eventually a crash goes undetected.
  */
-const WARM_UP = { samples: 30, intervalsMax: 3 } as const
+const SAMPLE_INTERVALS_MAX = 3
 
 /** Each heartbeat takes amortised constant time and allocates nothing. */
 export class PhiSentDetector extends IntervalDetector {
@@ -101,9 +101,8 @@ export class PhiSentDetector extends IntervalDetector {
   }
 
   private get sampleMsMax(): number {
-    const { expectedIntervalMs, acceptablePauseMs, windowSize } = this.options
-    if (this.intervals.count >= Math.min(WARM_UP.samples, windowSize)) return Number.POSITIVE_INFINITY
-    return Math.max(expectedIntervalMs + acceptablePauseMs, WARM_UP.intervalsMax * expectedIntervalMs)
+    const { expectedIntervalMs, acceptablePauseMs } = this.options
+    return Math.max(expectedIntervalMs + acceptablePauseMs, SAMPLE_INTERVALS_MAX * expectedIntervalMs)
   }
 
   private isDelayed(intervalMs: number): boolean {

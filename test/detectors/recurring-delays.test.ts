@@ -71,3 +71,18 @@ describe('repeated heartbeat delays', () => {
     expect([health.multiplier(0), health.multiplier(0, true)]).toEqual([2.25, 1.25])
   })
 })
+
+it('ever longer silences do not raise the timeout without bound', () => {
+  const detector = new PhiSentDetector({
+    expectedIntervalMs: 1000,
+    acceptablePauseMs: 2000,
+    phiThreshold: 8,
+    minStdDeviationMs: 20,
+    windowSize: 200,
+  })
+  for (let beat = 0, nowMs = 0; beat < 1000; beat++) {
+    nowMs += beat % 2 === 0 ? 1000 : detector.suspectAfterMs() - 1
+    detector.heartbeat(nowMs, beat, nowMs)
+  }
+  expect(detector.suspectAfterMs()).toBeLessThan(9500)
+})
