@@ -1,6 +1,6 @@
 /** Samples heartbeat delays, retunes heartbeats to meet the `detection` targets, and reports the result. */
 import type { ClusterEvent } from '../../core/model/model.js'
-import type { DetectionSetting } from '../../detectors/quality/configurator.js'
+import { type DetectionSetting, STRETCH_MAX } from '../../detectors/quality/configurator.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { HeartbeatOptions, PeerStatus, Transport } from '../../transport/transport.js'
 import type { ShellEvent } from '../events/events.js'
@@ -117,7 +117,8 @@ export class DetectionController {
     const tuner = this.#tuner
     if (tuner === undefined || detection === undefined) return
     const nowMs = this.#parts.clock.nowMs()
-    this.#delays.note(this.#watched(), this.#heartbeat.intervalMs, nowMs)
+    const outageMs = STRETCH_MAX * detection.targets.detectWithinMs
+    this.#delays.note(this.#watched(), { ...tuner.setting, outageMs }, nowMs)
     const network = this.#delays.network()
     if (network === undefined) return
     this.#measured = true

@@ -1,8 +1,10 @@
 /**
  * Builds a model of the network from the recent heartbeat delays of all peers. Detector thresholds change
  * with the settings, so delays are stored on a fixed scale that stays valid after retuning.
+ *
+ * The model sets the timeout for all peers. So the worst peer counts only as much as the second worst.
  */
-import type { Uid } from '../../core/model/address.js'
+import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import type { Network } from '../../detectors/quality/configurator.js'
 import {
   type Lateness,
@@ -11,10 +13,12 @@ import {
   type SeenStalls,
 } from '../../detectors/quality/lateness.js'
 import type { PeerDetection } from '../../transport/transport.js'
+import { type BeatTimes, type LateBeats, lateBeatsSince, withoutOutages } from './late-beats.js'
 
 /** The statistics of one monitored peer. */
 export interface Observed {
   readonly uid: Uid
+  readonly address: Address
   readonly rttMs: number
   readonly detection: PeerDetection
 }
@@ -23,8 +27,9 @@ export interface Observed {
 export const GENERATION_MS = 30 * 60_000
 const DAY_MS = 86_400_000
 
+const BUCKET_RATIO = 1.1
 /** Delay buckets from 10 ms up, each 10% above the previous one. */
-const SCALE_MS: readonly number[] = Array.from({ length: 116 }, (_, step) => 10 * 1.1 ** step)
+const SCALE_MS: readonly number[] = Array.from({ length: 116 }, (_, step) => 10 * BUCKET_RATIO ** step)
 
 /**
  * Up to this multiple of the predicted rate, late heartbeats count as correlated packet loss, not as stalls.
@@ -39,14 +44,28 @@ const SPREAD_ROUND_TRIPS = 2
 
 /** The samples of one period of `GENERATION_MS`. */
 class Generation {
-  /** For each bucket, the number of heartbeats with a greater delay. */
-  readonly later = new Float64Array(SCALE_MS.length)
+  /** For each address with late heartbeats, how many reached each bucket. An address outlasts a rejoin. */
+  readonly later = new Map<string, Float64Array>()
   /** For each bucket, the number of samples with such a delay. Simultaneous delays usually share a cause. */
   readonly episodes = new Float64Array(SCALE_MS.length)
   observedMs = 0
   beats = 0
 
   constructor(readonly sinceMs: number) {}
+
+  /** Adds one sample. `late` has an item for each peer. */
+  add(peers: readonly Observed[], late: readonly (readonly LateBeats[])[]): void {
+    let longestMs = 0
+    for (const [at, groups] of late.entries()) {
+      if (groups.length === 0) continue
+      const address = formatAddress(peers[at]!.address)
+      const buckets = this.later.get(address) ?? new Float64Array(SCALE_MS.length)
+      this.later.set(address, buckets)
+      for (const group of groups) addToBuckets(buckets, group)
+      longestMs = Math.max(longestMs, groups[0]!.lateMs)
+    }
+    addToBuckets(this.episodes, { count: 1, lateMs: longestMs })
+  }
 }
 
 /** Delay statistics. They need smoothing, because a few outliers dominate a window of 200 heartbeats. */
@@ -73,11 +92,11 @@ export class DelayHistory {
     this.#beatsMin = beatsMin
   }
 
-  /** Adds the observations since the previous call. `intervalMs` is the heartbeat interval. */
-  note(peers: readonly Observed[], intervalMs: number, nowMs: number): void {
+  /** Adds the observations since the previous call. */
+  note(peers: readonly Observed[], times: BeatTimes, nowMs: number): void {
     const generation = this.#generationAt(nowMs)
     const last = new Map<Uid, PeerDetection>()
-    const later = new Float64Array(SCALE_MS.length)
+    const late: LateBeats[][] = []
     for (const { uid, detection } of peers) {
       last.set(uid, detection)
       const before = this.#lastReadings.get(uid)
@@ -86,12 +105,9 @@ export class DelayHistory {
       if (known === undefined) this.#beatsAtRetune.delete(uid)
       generation.observedMs += detection.observedMs - (known?.observedMs ?? 0)
       generation.beats += detection.beats - (known?.beats ?? 0)
-      countLater(later, detection, known, intervalMs)
+      late.push(lateBeatsSince(known, detection, times))
     }
-    for (const [bucket, count] of later.entries()) {
-      generation.later[bucket]! += count
-      if (count > 0) generation.episodes[bucket]! += 1
-    }
+    generation.add(peers, withoutOutages(late, times))
     this.#lastReadings = last
     this.#noteMoments(peers)
   }
@@ -108,8 +124,7 @@ export class DelayHistory {
       meanMs: this.#moments.meanMs,
       deviationMs: Math.sqrt(this.#moments.variance),
       // Add one loss, so that a short observation gives a conservative estimate.
-      lostShare:
-        (this.#sum(({ later }) => later[RETRANSMIT_BUCKET]!) + 1) / (this.#sum(({ beats }) => beats) + 1),
+      lostShare: (this.#lateCount(RETRANSMIT_BUCKET) + 1) / (this.#sum(({ beats }) => beats) + 1),
     }
     const reportMs = SPREAD_MS + SPREAD_ROUND_TRIPS * this.#moments.roundTripMs
     return { ...lateness, reportMs, stalls: this.#stalls(lateness) }
@@ -124,7 +139,7 @@ export class DelayHistory {
       .map(({ detection }) => detection)
     if (warmedUp.length === 0) return
     const mean = (of: (detection: PeerDetection) => number) =>
-      warmedUp.reduce((sum, detection) => sum + of(detection), 0) / warmedUp.length
+      winsorizedSum(warmedUp.map(of)) / warmedUp.length
     const newest: Moments = {
       meanMs: mean((detection) => detection.latenessMeanMs),
       variance: mean((detection) => detection.latenessDeviationMs ** 2),
@@ -148,12 +163,22 @@ export class DelayHistory {
     for (let bucket = SCALE_MS.length - 1; bucket >= 0; bucket--) {
       const lateMs = SCALE_MS[bucket]!
       const isRepeated = this.#sum(({ episodes }) => episodes[bucket]!) > 1
-      const seen = isRepeated ? this.#sum(({ later }) => later[bucket]!) / days : 0
+      const seen = isRepeated ? this.#lateCount(bucket) / days : 0
       if (seen > LOSS_RATE_FACTOR_MAX * beatsPerDay * latenessTail(lateMs, lateness))
         perDay = Math.max(perDay, seen)
       stalls.unshift({ lateMs, perDay })
     }
     return stalls
+  }
+
+  #lateCount(bucket: number): number {
+    const generations = [this.#generation, this.#previousGeneration]
+    const addresses = new Set(generations.flatMap((generation) => [...(generation?.later.keys() ?? [])]))
+    const counts = [...addresses].map((address) =>
+      this.#sum(({ later }) => later.get(address)?.[bucket] ?? 0),
+    )
+    // Punctual peers have no entry.
+    return winsorizedSum(this.#lastReadings.size > 1 ? [...counts, 0] : counts)
   }
 
   #sum(of: (generation: Generation) => number): number {
@@ -172,22 +197,16 @@ export class DelayHistory {
   }
 }
 
-/**
- * Adds the new late heartbeats to the buckets. A detector's `shadows` count how often other timeouts would
- * have expired. A bucket takes the count of the next lower of these thresholds.
- */
-function countLater(
-  later: Float64Array,
-  now: PeerDetection,
-  before: PeerDetection | undefined,
-  intervalMs: number,
-): void {
-  const slackMs = now.suspectAfterMs - intervalMs
-  for (const [bucket, lateMs] of SCALE_MS.entries()) {
-    const shadow = now.shadows.findLastIndex(({ factor }) => factor * slackMs <= lateMs)
-    if (shadow >= 0)
-      later[bucket]! += now.shadows[shadow]!.mistakes - (before?.shadows[shadow]?.mistakes ?? 0)
-  }
+/** Rounds the delay up to a bucket, and counts it there and in all lower ones. */
+function addToBuckets(buckets: Float64Array, { count, lateMs }: LateBeats): void {
+  for (const [bucket, bucketMs] of SCALE_MS.entries())
+    if (bucketMs < BUCKET_RATIO * lateMs) buckets[bucket]! += count
+}
+
+/** Returns the sum, with the largest of several values lowered to the second largest. */
+function winsorizedSum(values: readonly number[]): number {
+  const [largest = 0, ...others] = values.toSorted((a, b) => b - a)
+  return others.reduce((sum, value) => sum + value, others[0] ?? largest)
 }
 
 function median(values: readonly number[]): number {

@@ -13,20 +13,19 @@ const STRETCHED = 1.5
 export function detectionText({ asked, set, nearest, links }: Omit<DetectionReport, 'why'>): string {
   const { intervalMs, silenceMs, basis, expected } = set
   const how = `beats every ${intervalMs} ms, suspicion after ${silenceMs} ms of silence`
-  if (asked === undefined || expected === undefined) {
-    const stretched =
-      links.tdMaxMs > STRETCHED * silenceMs
-        ? `; temporarily up to ${Math.round(links.tdMaxMs)} ms, because heartbeats or this process were delayed`
-        : ''
+  const stretched =
+    links.tdMaxMs > STRETCHED * silenceMs
+      ? `; temporarily up to ${Math.round(links.tdMaxMs)} ms, because heartbeats or this process were delayed`
+      : ''
+  if (asked === undefined || expected === undefined)
     return `${how}, ${basis === 'default' ? 'by default' : 'as configured'}${stretched}`
-  }
   const of = basis === 'measured' ? 'on the network as measured' : 'until the network is known'
   if (nearest === undefined)
     return (
       `${how} ${of}: a silent crash is reported within ${Math.round(expected.detectWithinMs)} ms, ` +
-      `with at most ${rateText(expected.mistakesPerNodeDay)} mistakes a node and day`
+      `with at most ${rateText(expected.mistakesPerNodeDay)} mistakes a node and day${stretched}`
     )
-  return `${targetsText(asked)} cannot be met ${of}. ${remedyText(nearest)}. Now: ${how}`
+  return `${targetsText(asked)} cannot be met ${of}. ${remedyText(nearest)}. Now: ${how}${stretched}`
 }
 
 /** Returns the report's measurements, one line each. */

@@ -2,6 +2,7 @@
 import { MACHINE_DEFAULTS } from '../../core/model/settings.js'
 import { phiAkkaInverse } from '../../detectors/phi-akka.js'
 import {
+  boundedSettingFor,
   configure,
   DETECT_WITHIN_MAX_MS,
   type DetectionSetting,
@@ -102,7 +103,7 @@ export function resolveDetection(targets: DetectionTargets, context: DetectionCo
     intervalMaxMs: onPerfectNetwork.setting.intervalMs,
   }
   const assumed = onLoop ? ASSUMED_ON_LOOP : ASSUMED
-  return { targets, terms, setting: settingFor(targets, assumed, terms) ?? onPerfectNetwork.setting }
+  return { targets, terms, setting: boundedSettingFor(targets, assumed, terms) ?? onPerfectNetwork.setting }
 }
 
 /** Converts a setting to heartbeat options. Throws if the user also set the interval or the pause. */

@@ -3,6 +3,7 @@
  * feasibility status changes only after the reason has persisted. Pure.
  */
 import {
+  boundedSettingFor,
   type Configuration,
   configure,
   type DetectionSetting,
@@ -10,7 +11,6 @@ import {
   keeps,
   type Network,
   reevaluate,
-  settingFor,
   settingWithin,
   type Terms,
 } from '../../detectors/quality/configurator.js'
@@ -86,7 +86,7 @@ export class DetectionTuner {
     // Keep the current setting if none works on this network.
     return (
       settingWithin({ ...this.#targets, mistakesPerNodeDay }, network, terms) ??
-      settingFor(this.#targets, network, terms, configuration) ??
+      boundedSettingFor(this.#targets, network, terms, configuration) ??
       this.setting
     )
   }

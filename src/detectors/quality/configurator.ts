@@ -70,6 +70,8 @@ const HEADROOM_FACTOR = 1.1
 const PRECISION = 0.01
 /** The longest detection time that can be requested or proposed. */
 export const DETECT_WITHIN_MAX_MS = 600_000
+/** A node never chooses a detection time above this multiple of its target. */
+export const STRETCH_MAX = 2
 
 /** Candidate intervals, descending. The coarse steps keep the choice stable under measurement noise. */
 const INTERVALS_MS: readonly number[] = Array.from(
@@ -95,7 +97,7 @@ export function settingWithin(
 }
 
 /**
- * Returns the setting to run. If the targets are infeasible, it relaxes only the detection time, because
+ * Returns an accurate setting. If the targets are infeasible, it relaxes only the detection time, because
  * crashes are rare and every false positive is disruptive. Returns undefined if that is not enough.
  */
 export function settingFor(
@@ -109,6 +111,24 @@ export function settingFor(
   if (leastMs === undefined) return undefined
   const detectWithinMs = Math.min(leastMs * HEADROOM_FACTOR, DETECT_WITHIN_MAX_MS)
   return settingWithin({ ...targets, detectWithinMs }, network, terms)
+}
+
+/**
+ * Returns the setting to run: that of `settingFor`, or else the most accurate one within `STRETCH_MAX` and the
+ * byte budget. Failover times depend on that bound, so it outranks the false positive target.
+ */
+export function boundedSettingFor(
+  targets: DetectionTargets,
+  network: Network,
+  terms: Terms,
+  configured?: Configuration,
+): DetectionSetting | undefined {
+  const boundMs = Math.min(STRETCH_MAX * targets.detectWithinMs, DETECT_WITHIN_MAX_MS)
+  const accurate = settingFor(targets, network, terms, configured)
+  if (accurate !== undefined && accurate.expected.detectWithinMs <= boundMs) return accurate
+  return [...settingsWithin(boundMs, network, terms)]
+    .filter(({ expected }) => expected.bytesPerSecond <= targets.bytesPerSecond)
+    .sort((a, b) => a.expected.mistakesPerNodeDay - b.expected.mistakesPerNodeDay)[0]
 }
 
 /** Recomputes the expected results of a setting for another network or observer count. */

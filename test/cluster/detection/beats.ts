@@ -3,6 +3,8 @@
 import type { Observed } from '../../../src/cluster/detection/delay-history.js'
 import { DetectionTally } from '../../../src/detectors/detection-tally.js'
 
+export const TIMES = { intervalMs: 300, silenceMs: 950, outageMs: 2000 }
+
 export class FakeLink {
   rttMs = 1
   private readonly tally = new DetectionTally(0)
@@ -31,6 +33,7 @@ export class FakeLink {
     const squares = window.reduce((sum, ms) => sum + (ms - mean) ** 2, 0) / window.length
     return {
       uid: this.uid,
+      address: { host: this.uid, port: 7355 },
       rttMs: this.rttMs,
       detection: {
         observedMs: this.observedMs,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { DelayHistory, GENERATION_MS } from '../../../src/cluster/detection/delay-history.js'
-import { FakeLink } from './beats.js'
+import { FakeLink, TIMES } from './beats.js'
 
 const MINUTE_MS = 60_000
 
@@ -11,7 +11,7 @@ function perDay(memory: DelayHistory, slackMs: number): number {
 function note(memory: DelayHistory, links: readonly FakeLink[], nowMs: number): void {
   memory.note(
     links.map((link) => link.now()),
-    300,
+    TIMES,
     nowMs,
   )
 }
@@ -39,7 +39,7 @@ describe('the network model', () => {
     expect(memory.network()?.deviationMs).toBeCloseTo(5, 1)
   })
 
-  it('is the mean variance of all links, and the median of their round trips', () => {
+  it('is the mean variance of the links, with the worst capped, and the median of their round trips', () => {
     const memory = new DelayHistory(200)
     const links = [3, 4, 5].map((jitterMs) => new FakeLink(`${jitterMs}`).beats(200, { jitterMs }))
     links[0]!.rttMs = 500
@@ -47,25 +47,39 @@ describe('the network model', () => {
     links[2]!.rttMs = 10
     note(memory, links, 0)
     const network = memory.network()!
-    expect(network.deviationMs).toBeCloseTo(Math.sqrt((9 + 16 + 25) / 3), 9)
+    expect(network.deviationMs).toBeCloseTo(Math.sqrt((9 + 16 + 16) / 3), 9)
     expect(network.reportMs).toBe(40 + 2 * 500)
     expect(network.lostShare).toBeCloseTo(1 / 601, 9)
   })
 
   it('ignores a single stall episode, and counts all once there is a second', () => {
     const memory = new DelayHistory(200)
-    const links = ['a', 'b'].map((uid) => new FakeLink(uid).beats(1000))
+    const links = ['a', 'b', 'c', 'd'].map((uid) => new FakeLink(uid).beats(1000))
     note(memory, links, 0)
-    for (const link of links) link.beats(1, { lateMs: 1000 })
+    for (const link of links.slice(0, 2)) link.beats(1, { lateMs: 1000 })
     note(memory, links, 10)
     expect(perDay(memory, 650)).toBe(0)
-    links[0]!.beats(1, { lateMs: 1000 })
+    links[2]!.beats(1, { lateMs: 1000 })
     note(memory, links, 20)
     const days = links.reduce((sum, link) => sum + link.now().detection.observedMs, 0) / 86_400_000
     expect(perDay(memory, 650) * days).toBeCloseTo(3, 3)
-    // 650 ms of slack are exceeded; the next threshold, 975, too; the one of 1300 is not.
-    expect(perDay(memory, 900) * days).toBeCloseTo(3, 3)
-    expect(perDay(memory, 1300)).toBe(0)
+    expect(perDay(memory, 999) * days).toBeCloseTo(3, 3)
+    expect(perDay(memory, 1100)).toBe(0)
+  })
+
+  it.each([
+    ['outages of changing peers', 8000, (round: number) => [round]],
+    ['stalls of one peer', 1000, () => [0]],
+    ['short outages of this node', 1000, () => [0, 1, 2, 3]],
+  ])('learns neither stalls nor loss from %s', (_, lateMs, late) => {
+    const memory = new DelayHistory(200)
+    const links = ['a', 'b', 'c', 'd'].map((uid) => new FakeLink(uid))
+    for (let round = 0; round < 4; round++) {
+      for (const [at, link] of links.entries())
+        link.beats(1, { lateMs: late(round).includes(at) ? lateMs : 0 }).beats(249)
+      note(memory, links, round)
+    }
+    expect([perDay(memory, 0), memory.network()?.lostShare]).toEqual([0, 1 / 4001])
   })
 
   it('is forgotten after two generations', () => {

@@ -14,7 +14,7 @@ import { configure, type Network, type Terms } from '../../../src/detectors/qual
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import type { HeartbeatOptions, PeerStatus } from '../../../src/transport/transport.js'
 import { aMember } from '../../support/members.js'
-import { FakeLink } from './beats.js'
+import { FakeLink, TIMES } from './beats.js'
 
 const resolve = (given: Partial<MemberOptions>) =>
   resolveOptions({ name: 'c', listen: '127.0.0.1:1', ...given }, () => true)
@@ -107,7 +107,7 @@ describe('the delay history', () => {
     const note = (nowMs: number, ...links: FakeLink[]) => {
       memory.note(
         links.map((link) => link.now()),
-        300,
+        TIMES,
         nowMs,
       )
       return memory.network()!

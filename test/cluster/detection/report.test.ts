@@ -90,6 +90,9 @@ describe('the report text', () => {
     const kept = detectionText({ asked, set: { ...set, basis: 'measured', expected }, ...facts })
     expect(kept).toContain('on the network as measured: a silent crash is reported within 1000 ms')
     expect(kept).toContain('at most 0.001 mistakes a node and day')
+    expect(detectionText({ asked, set: { ...set, basis: 'measured', expected }, ...facts, links })).toContain(
+      'temporarily up to 2000 ms',
+    )
     const nearest = { detectWithinMs: 1800 }
     const broken = detectionText({ asked, set: { ...set, basis: 'measured', expected }, nearest, ...facts })
     expect(broken).toContain(

@@ -53,13 +53,22 @@ describe('tuning', () => {
       )
     expect(reported(hopeless, 0)).toEqual([false])
     expect(tuner.nearest.detectWithinMs).toBeGreaterThan(1000)
-    // The setting meets the accuracy target but misses the detection time.
-    expect(tuner.setting.expected.detectWithinMs).toBeGreaterThan(1000)
-    expect(tuner.setting.expected.mistakesPerNodeDay).toBeLessThanOrEqual(0.1)
+    // Even the accuracy target does not stretch detection further.
+    expect(tuner.setting.expected.detectWithinMs).toBe(2000)
+    expect(tuner.setting.expected.bytesPerSecond).toBeLessThanOrEqual(targets.bytesPerSecond)
     expect(reported(quiet, 200_000)).toEqual([true])
     expect(tuner.nearest).toEqual({})
     expect(tuner.setting.expected.detectWithinMs).toBeLessThanOrEqual(1000)
     expect(VERDICT_AFTER_MS).toBeLessThan(100_000)
+  })
+
+  it('keeps the accuracy target if that takes less than twice the detection time', () => {
+    const tuner = tunerOn(quiet)
+    const stalling = { ...quiet, stalls: [{ lateMs: 1300, perDay: 50 }] }
+    for (const nowMs of [0, VERDICT_AFTER_MS]) tuner.tune(stalling, terms, nowMs)
+    expect(tuner.feasible).toBe(false)
+    expect(tuner.setting.expected.detectWithinMs).toBeLessThan(1700)
+    expect(tuner.setting.expected.mistakesPerNodeDay).toBeLessThanOrEqual(0.1)
   })
 
   it('keeps the setting if no other would help', () => {
