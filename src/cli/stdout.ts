@@ -26,3 +26,8 @@ export function stdoutSink(onError: (error: NodeJS.ErrnoException) => void): Sin
     process.stdout.write(text)
   }
 }
+
+/** Resolves once the earlier writes have completed or failed. Without this, a slow reader fills the heap. */
+export function stdoutFlushed(): Promise<unknown> {
+  return new Promise((resolve) => process.stdout.write('', resolve))
+}

@@ -2,8 +2,9 @@
  * Reads user-supplied text files. It accepts UTF-8 and UTF-16, and normalizes byte order marks, line endings
  * and trailing whitespace.
  */
-import { isUtf8 } from 'node:buffer'
+import { isAscii, isUtf8 } from 'node:buffer'
 import { closeSync, openSync, readSync } from 'node:fs'
+import { getHeapStatistics } from 'node:v8'
 
 /** An unreadable file. The message is a clause such as `it is empty`; the caller adds the file name. */
 export class BadText extends Error {}
@@ -11,11 +12,17 @@ export class BadText extends Error {}
 type Encoding = 'utf8' | 'utf16le' | 'utf16be'
 
 const CARRIAGE_RETURN = 0x0d
+const LINE_FEED = 0x0a
 const NO_BYTES = Buffer.alloc(0)
 const PIECE_BYTES = 64 * 1024
 /** The number of leading bytes needed to detect the encoding. */
 const HEAD_BYTES = 4
 const SAVE_AGAIN = 'save it as plain text in UTF-8'
+const MIB = 1024 * 1024
+/** A smaller need for heap is not checked, so that a busy node still reads its small files. */
+const CHECKED_BYTES_MIN = 16 * MIB
+/** The heap that a parsed JSON value takes, apart from its characters. An empty object is the largest. */
+const JSON_VALUE_BYTES = 64
 
 /** Magic numbers, as Latin-1 strings, of unsupported formats that users mistake for plain text. */
 const UNSUPPORTED_FORMATS: readonly (readonly [head: string, what: string])[] = [
@@ -95,9 +102,13 @@ export class PlainBytes {
 
 /** Decodes the output of `PlainBytes`. Invalid UTF-8 is read as Latin-1, which is close to Windows-1252. */
 export function decodeText(bytes: Uint8Array): string {
+  return decodeAs(bytes, isUtf8(bytes))
+}
+
+function decodeAs(bytes: Uint8Array, asUtf8: boolean): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   // Concatenated files can each have a byte order mark.
-  return buffer.toString(isUtf8(buffer) ? 'utf8' : 'latin1').replace(/^\uFEFF+/gm, '')
+  return buffer.toString(asUtf8 ? 'utf8' : 'latin1').replace(/^\uFEFF+/gm, '')
 }
 
 /** Returns the offset after the UTF-8 byte order mark at `from`, or `from` if there is none. */
@@ -108,11 +119,47 @@ export function afterMark(bytes: Uint8Array, from: number): number {
 /** Decodes a whole file. Empty lines are kept, so line numbers stay valid. Throws `BadText`. */
 export function textOf(bytes: Uint8Array): string {
   const plain = new PlainBytes()
-  const lines = decodeText(Buffer.concat([plain.push(bytes), plain.end()])).split('\n')
-  const badLineIndex = plain.isTorn ? lines.length - 1 : lines.findIndex((line) => line.includes('\0'))
-  if (badLineIndex !== -1)
-    throw new BadText(`it is no text in line ${badLineIndex + 1}, or mixes UTF-8 and UTF-16; ${SAVE_AGAIN}`)
-  return lines.map((line) => line.trimEnd()).join('\n')
+  const pieces: Buffer[] = []
+  for (let at = 0; at < bytes.length; at += PIECE_BYTES)
+    pieces.push(plain.push(bytes.subarray(at, at + PIECE_BYTES)))
+  const whole = Buffer.concat([...pieces.splice(0), plain.end()])
+  const badAt = plain.isTorn ? whole.length : whole.indexOf(0)
+  if (badAt !== -1) {
+    const line = 1 + countOf('\n', whole.toString('latin1', 0, badAt))
+    throw new BadText(`it is no text in line ${line}, or mixes UTF-8 and UTF-16; ${SAVE_AGAIN}`)
+  }
+  requireHeap(isAscii(whole) ? whole.length : 2 * whole.length)
+  return withTrimmedLines(whole).toString()
+}
+
+/** Returns UTF-8. It works in pieces, because a string per line would take many times the size of the file. */
+function withTrimmedLines(bytes: Buffer): Buffer {
+  const asUtf8 = isUtf8(bytes)
+  const pieces: Buffer[] = []
+  for (let from = 0, to = 0; from < bytes.length; from = to) {
+    to = bytes.indexOf(LINE_FEED, from + PIECE_BYTES) + 1 || bytes.length
+    const lines = decodeAs(bytes.subarray(from, to), asUtf8).split('\n')
+    pieces.push(Buffer.from(lines.map((line) => line.trimEnd()).join('\n')))
+  }
+  return Buffer.concat(pieces)
+}
+
+/** V8 aborts the process if its heap runs out. Half of the free heap is left for working with the content. */
+function requireHeap(bytes: number): void {
+  if (bytes < CHECKED_BYTES_MIN) return
+  const { total_available_size: freeBytes, used_heap_size: usedBytes } = getHeapStatistics()
+  if (2 * bytes <= freeBytes) return
+  const heapMiB = Math.ceil((usedBytes + 2 * bytes) / MIB)
+  throw new BadText(
+    `it is too large for the heap of this process; split it, or set NODE_OPTIONS=--max-old-space-size=${heapMiB}`,
+  )
+}
+
+function countOf(characters: string, text: string): number {
+  let count = 0
+  for (const one of characters)
+    for (let at = text.indexOf(one); at !== -1; at = text.indexOf(one, at + 1)) count++
+  return count
 }
 
 /** Reads a file or pipe of at most `bytesMax` bytes. Throws `BadText`. */
@@ -145,10 +192,11 @@ export function readTextFile(path: string, bytesMax: number): string {
 /** Throws `BadText`, with a line number if the parser reports a position. */
 export function parseJson(text: string): unknown {
   if (text.trim() === '') throw new BadText('it is empty')
+  requireHeap(text.length + JSON_VALUE_BYTES * countOf('{[,', text))
   try {
     return JSON.parse(text)
   } catch (cause) {
-    const line = (_: string, at: string) => `in line ${text.slice(0, Number(at)).split('\n').length}`
+    const line = (_: string, at: string) => `in line ${1 + countOf('\n', text.slice(0, Number(at)))}`
     const why = (cause as Error).message.replace(/(?:in JSON )?at position (\d+).*/s, line)
     throw new BadText(`it is not JSON: ${why.replace(/\s+/g, ' ')}`, { cause })
   }

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { folderForTest } from '../support/folders.js'
-import { SkeinProcess } from './process.js'
+import { environment, SkeinProcess } from './process.js'
 
 const VECTORS = fileURLToPath(new URL('../core/downing/vectors.json', import.meta.url))
 
@@ -96,5 +96,25 @@ describe('skein decide', () => {
     const skein = new SkeinProcess(['decide', '--vectors', join(folder, 'none')])
     expect(await skein.ended).toBe(1)
     expect(skein.stderr.join()).toMatch(/none cannot be used: ENOENT/)
+  })
+})
+
+describe('a file whose values exceed the heap', () => {
+  async function run(flags: readonly string[], content: object) {
+    const path = join(folder, 'large.json')
+    writeFileSync(path, JSON.stringify(content, null, 1).replace(/^ +/gm, ''))
+    const env = { ...environment(), NODE_OPTIONS: '--max-old-space-size=64' }
+    const skein = new SkeinProcess([...flags, path], { env })
+    return { code: await skein.ended, lines: skein.lines.length, stderr: skein.stderr.join('\n') }
+  }
+  const vectors = Array(1500).fill({ ...GOOD, notes: Array(1000).fill({}) })
+
+  it('is answered if each situation fits', async () => {
+    expect(await run(['decide', '--vectors'], { vectors })).toMatchObject({ code: 0, lines: vectors.length })
+  })
+
+  it.each(['decide --vectors', 'simulate --plan'])('is otherwise refused by %s', async (command) => {
+    const { stderr } = await run(command.split(' '), { vectors: [{ vectors }] })
+    expect(stderr).toMatch(/large\.json.*too large for the heap.*--max-old-space-size=\d+/s)
   })
 })

@@ -12,7 +12,7 @@ import {
 } from '../operate/operator-command.js'
 import { exitCodeOf } from '../operate/operator-error.js'
 import { Output } from '../output.js'
-import { stdoutSink } from '../stdout.js'
+import { stdoutFlushed, stdoutSink } from '../stdout.js'
 import { type DecideLine, decideFile } from './decide-file.js'
 import { decideLive } from './decide-live.js'
 
@@ -44,7 +44,7 @@ export function decideCommand(): Command {
       process.exitCode =
         vectors === undefined
           ? await exitCodeOf(() => printLive(flags, linePrinter()))
-          : decideAndPrint(vectors, flags.json)
+          : await decideAndPrint(vectors, flags.json)
     })
 }
 
@@ -55,7 +55,7 @@ async function printLive(flags: OperatorFlags, print: (line: string) => void): P
   if (json || isDue) for (const line of lines) print(json ? JSON.stringify(line) : sentence(line))
 }
 
-function decideAndPrint(vectors: string, json: boolean): number {
+async function decideAndPrint(vectors: string, json: boolean): Promise<number> {
   const sink = stdoutSink(() => output.failed())
   const output = new Output(sink, (lines) => `${lines} line(s) before this one could not be written\n`)
   let code: number = EXIT.done
@@ -63,6 +63,7 @@ function decideAndPrint(vectors: string, json: boolean): number {
     for (const line of decideFile(readTextFile(vectors, FILE_BYTES_MAX))) {
       if ('error' in line) code = EXIT.failed
       output.write(`${json ? JSON.stringify(line) : sentence(line)}\n`)
+      if (process.stdout.writableNeedDrain) await stdoutFlushed()
     }
   } catch (error) {
     if (!(error instanceof BadText)) throw error

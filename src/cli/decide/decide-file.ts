@@ -1,8 +1,9 @@
 /** Evaluates each situation in a file. An invalid situation does not affect the others. */
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { spellingOf } from '../../options/spelling.js'
-import { BadText, parseJson } from '../../options/text-file.js'
+import { BadText } from '../../options/text-file.js'
 import type { Answer } from './answer.js'
+import { parseJsonLists } from './json-lists.js'
 import { decideMoment } from './moment.js'
 import { fields, id, list, readMoment } from './situation.js'
 import { playTimeline } from './timeline.js'
@@ -29,10 +30,11 @@ const DECIDERS: Readonly<Record<'vectors' | 'timelines', Decider>> = {
   timelines: playTimeline,
 }
 
-function* decideEach(groups: Readonly<Record<keyof typeof DECIDERS, readonly unknown[]>>) {
+function* decideEach(groups: Readonly<Record<keyof typeof DECIDERS, Iterable<unknown>>>) {
   for (const group of ['vectors', 'timelines'] as const) {
-    for (const [index, value] of groups[group].entries()) {
-      yield* decideOne(value, `${group}[${index}]`, DECIDERS[group])
+    let index = 0
+    for (const value of groups[group]) {
+      yield* decideOne(value, `${group}[${index++}]`, DECIDERS[group])
     }
   }
 }
@@ -51,9 +53,9 @@ function* decideOne(value: unknown, path: string, decider: Decider): Generator<D
 
 const rejectMisspelledKeys = spellingOf({ vectors: true, timelines: true })
 
-function readFile(content: string): { vectors: readonly unknown[]; timelines: readonly unknown[] } {
-  const parsed = parseJson(content)
-  const anyList = list((item) => item)
+function readFile(content: string): Record<keyof typeof DECIDERS, Iterable<unknown>> {
+  const { outline: parsed, itemsOf } = parseJsonLists(content)
+  const anyList = (value: unknown, path: string) => itemsOf(list((item) => item)(value, path))
   try {
     const { vectors, timelines } = fields(parsed, 'the file')
     rejectMisspelledKeys(parsed)
