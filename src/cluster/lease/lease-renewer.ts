@@ -2,9 +2,12 @@
  * Acquires, renews and releases the downing strategy's lease for the state machine. Errors and timeouts are
  * reported as answers, because the machine waits for one.
  */
+
 import { LEASE_ANSWER_MS } from '../../core/downing/timing.js'
+import { isAffirmative } from '../../core/model/boolean-result.js'
 import type { LeaseAnswer } from '../../core/model/machine-io.js'
 import { errorText } from '../../errors.js'
+import { resultWarning } from '../../options/result-warning.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Lease } from './lease.js'
 
@@ -36,7 +39,7 @@ export class LeaseRenewer {
     clock: ShellClock,
     answer: (answer: LeaseAnswer) => void,
   ) {
-    this.#lease = lease ?? NO_LEASE
+    this.#lease = guarded(lease ?? NO_LEASE)
     this.#holder = holder
     this.#clock = clock
     this.#answer = answer
@@ -126,7 +129,7 @@ export class LeaseRenewer {
     this.#reset()
   }
 
-  async #requestGrant(generation: number): ReturnType<Lease['acquire']> {
+  #requestGrant(generation: number): ReturnType<Lease['acquire']> {
     return this.#lease.acquire(this.#holder, (detail) => {
       if (generation === this.#generation && this.#token !== undefined) this.#lost(detail)
     })
@@ -165,6 +168,22 @@ export class LeaseRenewer {
     this.#token = undefined
     this.#timer?.cancel()
     this.#timer = undefined
+  }
+}
+
+/** Turns the exceptions and invalid replies of a custom lease into rejections, which the renewer handles. */
+function guarded(lease: Lease): Lease {
+  const checked = resultWarning('renew() of the lease', 'the lease is not renewed')
+  return {
+    ttlMs: lease.ttlMs,
+    async acquire(holder, onLost) {
+      const reply = await lease.acquire(holder, onLost)
+      if (reply?.granted === false || isAffirmative(reply?.granted)) return reply
+      throw new TypeError('acquire() must resolve with an object whose field granted is true or false')
+    },
+    renew: async (token) => checked(await lease.renew(token)),
+    release: async (token) => lease.release(token),
+    ...(lease.note && { note: async (token, removed) => lease.note?.(token, removed) }),
   }
 }
 

@@ -1,5 +1,6 @@
 /** Runs a strategy on an observation and resolves its decision to the list of members to down. */
 import type { Uid } from '../model/address.js'
+import { isStrayPromise } from '../model/boolean-result.js'
 import type { DowningStrategy, Observation, ObservedMember, Verdict } from '../model/downing-strategy.js'
 import { DOWNING_DECISIONS, type DowningDecision } from '../model/model.js'
 import { isDownable } from '../state/member-status.js'
@@ -44,9 +45,13 @@ export function cautionOf(
   strategy: DowningStrategy,
   members: () => readonly ObservedMember[],
 ): string | undefined {
+  // The rule first runs when a member fails, which is too late for a warning.
+  if (strategy.isEnough?.constructor.name === 'AsyncFunction')
+    return 'isEnough() is async, and a promise is no quorum. Make it synchronous, or one failure downs all members'
   if (strategy.caution === undefined) return undefined
   try {
-    return strategy.caution(members())
+    const warning = strategy.caution(members())
+    return isStrayPromise(warning) ? 'caution() returned a promise. Make it synchronous' : warning
   } catch (error) {
     return `the strategy failed in caution(): ${String(error)}`
   }
@@ -55,7 +60,9 @@ export function cautionOf(
 /** Calls the strategy. If a custom one throws or returns an invalid decision, no member is downed. */
 function runStrategy(strategy: DowningStrategy, observation: Observation): Verdict {
   try {
-    const { decision, evidence, lease } = strategy.decide(observation)
+    const verdict = strategy.decide(observation)
+    if (isStrayPromise(verdict)) throw new TypeError('decide() returned a promise. Make it synchronous')
+    const { decision, evidence, lease } = verdict
     if (DOWNING_DECISIONS.includes(decision)) {
       return { decision, evidence: evidence ?? {}, ...(lease === undefined ? {} : { lease }) }
     }

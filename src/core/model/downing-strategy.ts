@@ -121,7 +121,7 @@ export interface DowningStrategy {
    *
    * Two disjoint sets must never both be a quorum. At most one side then survives, whatever happens during a
    * partition. Under `aggregation: 'quorum'`, each node of a side without a quorum downs only itself. Must
-   * not throw: downing counts an exception as true.
+   * not throw: downing counts an exception as true. A promise or a missing result counts as false.
    *
    * Without this method there is no such guarantee: any side may remove members, and one node decides for its
    * whole side.

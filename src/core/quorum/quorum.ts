@@ -4,6 +4,7 @@
  */
 
 import { compareAddress, type Uid } from '../model/address.js'
+import { isAffirmative, notBooleanText } from '../model/boolean-result.js'
 import type { DowningStrategy, ObservedMember } from '../model/downing-strategy.js'
 import { memoized } from '../model/memoized.js'
 import type { MemberEntry } from '../model/model.js'
@@ -12,7 +13,7 @@ export class Quorum {
   constructor(
     private readonly members: readonly MemberEntry[],
     private readonly strategy: DowningStrategy,
-    private readonly onError?: (error: unknown) => void,
+    private readonly onError?: (text: string) => void,
   ) {}
 
   /** The full set is always a quorum. If the strategy has no `isEnough`, so is every other set. */
@@ -23,11 +24,16 @@ export class Quorum {
       here.has(member.uid) ? member : { ...member, reachable: false },
     )
     try {
-      return strategy.isEnough(shown, here) ?? true
+      const result: unknown = strategy.isEnough(shown, here)
+      if (typeof result !== 'boolean')
+        this.onError?.(
+          `it ${notBooleanText(result)}. Return a boolean on every path, or a side with a quorum may stop too`,
+        )
+      return isAffirmative(result)
     } catch (error) {
       // A custom strategy that throws is treated like one without `isEnough`.
       // False would shut down every member after a single crash.
-      this.onError?.(error)
+      this.onError?.(`${String(error)}. Both sides of a partition may survive until you fix it`)
       return true
     }
   }

@@ -43,7 +43,7 @@ function toggle(digest: VectorDigest, member: MemberEntry, isOver: boolean): voi
 }
 
 export class VotingMembers {
-  /** The first exception of a custom `isEnough`, as text. */
+  /** The first exception or invalid result of a custom `isEnough`, with its consequence. */
   ruleError: string | undefined
   private cachedView: { readonly version: number; readonly digest: Digest } | undefined
   /** Members that this node has found to be restarted (`restart-detection.ts`). */
@@ -150,8 +150,8 @@ export class VotingMembers {
   }
 
   private isQuorum(members: readonly MemberEntry[], here: ReadonlySet<Uid>): boolean {
-    const onError = (error: unknown) => {
-      this.ruleError ??= String(error)
+    const onError = (text: string) => {
+      this.ruleError ??= text
     }
     return new Quorum(members, this.strategy, onError).isMetBy(here)
   }

@@ -5,10 +5,13 @@
  */
 
 import type { Uid } from '../../core/model/address.js'
+import { isStrayPromise } from '../../core/model/boolean-result.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import type { Member } from '../../core/model/model.js'
 import { isInService } from '../../core/model/serving.js'
 import { abortSignal, callable, flag, integer, text } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import { resultWarning } from '../../options/result-warning.js'
 import { spellingOf } from '../../options/spelling.js'
 import { bytesFor, type Payload } from '../bytes.js'
 import { readAnswer, typeOf } from '../codecs/message-type.js'
@@ -122,7 +125,10 @@ export class AllMembers {
       // An unreachable member is included, so that the caller learns that its answer is missing.
       if (!isInService(member) || member.uid === excludedUid) return false
       if (zone !== undefined && member.zone !== zone) return false
-      return (role === undefined || member.roles.includes(role)) && (where === undefined || where(member))
+      return (
+        (role === undefined || member.roles.includes(role)) &&
+        (where === undefined || isSelected(where, member))
+      )
     })
   }
 
@@ -177,4 +183,13 @@ export class AllMembers {
         return this.delegate.end(from.uid, head.id)
     }
   }
+}
+
+const checkedSelection = resultWarning('the option where', 'the member is not asked')
+
+function isSelected(where: (member: Member) => boolean, member: Member): boolean {
+  const result = where(member)
+  if (isStrayPromise(result))
+    throw new InvalidOptionError('where', where, 'a function that returns a boolean, not a promise')
+  return checkedSelection(result)
 }

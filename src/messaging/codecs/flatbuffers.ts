@@ -1,6 +1,8 @@
 /** A FlatBuffers codec that uses the code generated from the application's schema. */
+
 import { Builder, ByteBuffer, type Offset } from 'flatbuffers'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { resultWarning } from '../../options/result-warning.js'
 import { spellingOf } from '../../options/spelling.js'
 import type { Codec } from './codec.js'
 
@@ -49,6 +51,7 @@ export function flatbuffersCodec<T>(options: FlatbuffersCodecOptions<T>): Codec<
   if (identifier !== undefined && !IDENTIFIER.test(identifier)) {
     throw new InvalidOptionError('identifier', identifier, 'four ASCII characters')
   }
+  const checked = resultWarning('verify() of a FlatBuffers codec', 'the codec accepts the buffer')
   return {
     name: options.name ?? 'flatbuffers',
     borrows,
@@ -64,7 +67,8 @@ export function flatbuffersCodec<T>(options: FlatbuffersCodecOptions<T>): Codec<
       if (identifier !== undefined && !buffer.__has_identifier(identifier)) {
         throw new TypeError(`not a buffer with the identifier ${identifier}`)
       }
-      if (options.verify?.(own) === false) throw new TypeError('the verifier rejected the buffer')
+      if (options.verify && checked(options.verify(own)) === false)
+        throw new TypeError('the verifier rejected the buffer')
       return options.decode(buffer)
     },
   }

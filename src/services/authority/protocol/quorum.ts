@@ -3,6 +3,7 @@
  * of voters intersect. This file does not check that. Rule numbers refer to docs/internals/rules.md.
  */
 import { keepMajority } from '../../../core/downing/strategies/keep-majority.js'
+import { isStrayPromise } from '../../../core/model/boolean-result.js'
 import type { DowningStrategy, ObservedMember } from '../../../core/model/downing-strategy.js'
 import type { AuthorityRecord, Voter } from './record.js'
 
@@ -34,7 +35,8 @@ export function isQuorumOf<T extends Counted>(
     return { uid, nodeId, address, roles, upNumber, status: 'up', reachable: present.has(uid) }
   })
   try {
-    return rule(members, present) === true
+    const result = rule(members, present)
+    return !isStrayPromise(result) && result === true
   } catch {
     // A custom rule that throws accepts nothing. The node then reports the voters that it waits for.
     return false

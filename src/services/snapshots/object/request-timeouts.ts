@@ -3,7 +3,9 @@
  * default. A write that has timed out may still take effect. That is safe, because a snapshot is committed
  * only by a compare-and-swap of its unit's record.
  */
+
 import { SkeinError } from '../../../errors.js'
+import { resultWarning } from '../../../options/result-warning.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { ObjectStore } from './object-store.js'
 
@@ -37,10 +39,11 @@ export class RequestTimer {
 }
 
 export function withTimeouts(store: ObjectStore, timer: RequestTimer): ObjectStore {
+  const checked = resultWarning('put() of the object store', 'the write counts as refused')
   return {
     get: (key) => timer.read(key, key.endsWith('.snapshot'), (signal) => store.get(key, signal)),
     put: (key, bytes, condition) =>
-      timer.write(key, bytes.length, (signal) => store.put(key, bytes, condition, signal)),
+      timer.write(key, bytes.length, (signal) => store.put(key, bytes, condition, signal)).then(checked),
     delete: (key) => timer.run(`a deletion of ${key}`, (signal) => store.delete(key, signal)),
   }
 }

@@ -18,6 +18,7 @@
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { compareAddress, type Uid } from '../../../core/model/address.js'
+import { isAffirmative } from '../../../core/model/boolean-result.js'
 import type { DowningStrategy } from '../../../core/model/downing-strategy.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
@@ -365,7 +366,8 @@ export class Witnesses {
       .filter(({ upNumber, status }) => upNumber > 0 && status !== 'exiting')
       .sort((a, b) => compareAddress(a.address, b.address))
       .map((member) => ({ ...member, reachable: reached.has(member.uid) }))
-    return counted.every(({ reachable }) => reachable) || (this.#isStrategyQuorum?.(counted, reached) ?? true)
+    if (this.#isStrategyQuorum === undefined || counted.every(({ reachable }) => reachable)) return true
+    return isAffirmative(this.#isStrategyQuorum(counted, reached))
   }
 
   /**
