@@ -29,7 +29,7 @@ import { SideConfirmation } from './lease/side-confirmation.js'
 import { observe, observedMembers } from './observation.js'
 import { hasOnlyJoiners, isReached, quorumObservation, timedMembers } from './quorum-observation.js'
 import { StableAfterTimer, type TimedMember } from './stable-after.js'
-import { DOWN_ALL_SKEW_MS } from './timing.js'
+import { DOWN_ALL_SKEW_MS, LEASE_RETRY_MS } from './timing.js'
 import { sparesQuorum, UnstableSide } from './unstable-side.js'
 import { decideForSide, isAllowed } from './verdict-checks.js'
 
@@ -169,7 +169,7 @@ export class DowningDriver {
   decideIfDue(): void {
     const { context, timing, lease } = this
     lease.tick(this.needsLease || this.sideConfirmation.isOpen)
-    if (lease.isPending) return
+    if (lease.isPending) return this.endWaitIfDue()
     if (this.holdsLease && lease.purpose !== 'order' && hasOnlyJoiners(context)) lease.release()
     this.decideIfUnstable()
     if (lease.isPending) return
@@ -181,6 +181,14 @@ export class DowningDriver {
     if (due === 'downAll') return this.downAllAsUnstable(decideDownAll(observation))
     const decided = decide(context.settings.downing, observation)
     this.actOrRequestLease(isAllowed(context, observation, decided) ? decided : reverse(decided, observation))
+  }
+
+  /** Applies an extended down-all deadline while a lease request is pending. */
+  private endWaitIfDue(): void {
+    if (!this.unstableSide.isExtended) return
+    this.unstableSide.passDeadline()
+    if (this.timing.due(this.context.nowMs, this.ownStatus, false, this.holdsLease) === 'downAll')
+      this.downSelf(decideDownAll(this.observation()))
   }
 
   /** On the leader of a side with a quorum, downs long-unreachable members without waiting for stability. */
@@ -385,6 +393,8 @@ export class DowningDriver {
       })
       return
     }
+    const isTaken = answer.holder !== undefined
+    if (isTaken && lease.purpose === 'headStart') this.acquireDelay.foundTaken()
     // If leadership has moved, the new leader makes its own request.
     if (!this.isLeaderOrHolder || !mayDecide(this.ownStatus) || lease.purpose !== 'verdict') return
     const observation = this.observation()
@@ -397,6 +407,8 @@ export class DowningDriver {
     if (areAllObservedReachable && !this.possiblyUp.mayInclude(answer.holder))
       return this.timing.strategyRan(context.nowMs, false)
     const decided = decide(context.settings.downing, observation)
+    if (isTaken && decided.lease !== undefined && this.unstableSide.mayAskAgain())
+      return lease.request({ ...decided.lease, acquireDelayMs: LEASE_RETRY_MS }, 'verdict')
     const evidence = { ...decided.evidence, lease: 'refused', why: `without the lease: ${answer.detail}` }
     // Down only this node. The holder would mistake other `down` entries for recorded removals, and a member
     // unaware of its own could acquire the lease later.
@@ -440,7 +452,7 @@ export class DowningDriver {
     const { nowMs } = this.context
     return earliest(
       this.timing.absent.length > 0 && this.isLeaderOrHolder ? this.unstableSide.nextDeadline() : undefined,
-      this.lease.isPending ? undefined : this.timing.nextDeadline(nowMs),
+      this.lease.isPending && !this.unstableSide.isExtended ? undefined : this.timing.nextDeadline(nowMs),
       nextAfter(nowMs, this.proofDueAtMs(), this.acquireDelay.dueAtMs()),
       this.sideConfirmation.nextDeadline(),
       this.lease.nextDeadline(),
@@ -515,7 +527,7 @@ export class DowningDriver {
     const { voters, settings } = this.context
     if (voters.ruleError === undefined || this.hasReportedRuleError) return
     this.hasReportedRuleError = true
-    const warning = `the strategy failed in isEnough(): ${voters.ruleError}. Both sides of a partition may survive until you fix it`
+    const warning = `the strategy failed in isEnough(): ${voters.ruleError}`
     this.context.publish({ type: 'downingWarning', strategy: settings.downing.name, warning })
   }
 

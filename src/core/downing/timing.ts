@@ -18,6 +18,11 @@ export const EARLY_ACQUIRE_GAIN_MS_MIN = 250
 /** Observers with a heartbeat history suspect a failed member within this time of each other. */
 export const VERDICT_WITHIN_MS = 1000
 
+// lease/dead-holder.ts
+
+/** The interval at which a majority repeats its request while another node holds the lease. */
+export const LEASE_RETRY_MS = 500
+
 // lease/noteless-lease.ts
 
 /**

@@ -7,7 +7,8 @@
  * starts the timer, and downs itself at the deadline.
  *
  * Under a lease strategy, only the holder downs members. The other members of a majority wait for it, but only
- * until one member has been unreachable for the whole time: that member may hold the lease instead.
+ * until one member has been unreachable for the whole time: that member may hold the lease instead. They wait
+ * longer if the removal margin allows, so that a dead holder's lease can expire (`lease/dead-holder.ts`).
  *
  * The deadline comes if reachability keeps changing for `stableAfterMs` plus `downAllWhenUnstableMs`
  * (`stable-after.ts`). The removal margin is the wait before a downed member's work restarts elsewhere.
@@ -19,10 +20,11 @@ import type { DowningStrategy, ObservedMember } from '../model/downing-strategy.
 import type { MemberEntry } from '../model/model.js'
 import { counts, isDownable } from '../state/member-status.js'
 import type { Decided } from './decide.js'
+import { type DeadHolderWait, deadHolderWait } from './lease/dead-holder.js'
 import { isReached } from './quorum-observation.js'
 import { isQuorumSide } from './side-quorum.js'
 import type { Absence, StableAfterTimer } from './stable-after.js'
-import { DOWN_ALL_SKEW_MS } from './timing.js'
+import { DOWN_ALL_SKEW_MS, LEASE_ANSWER_MS, LEASE_RETRY_MS } from './timing.js'
 
 /** False if the strategy has no quorum rule, or the user has set `downAllWhenUnstableMs`. */
 export function sparesQuorum(strategy: DowningStrategy): boolean {
@@ -39,6 +41,9 @@ export function decideWhileUnstable(down: readonly ObservedMember[]): Decided {
 export class UnstableSide {
   private readonly applies: boolean
   private readonly usesLease: boolean
+  private readonly wait: DeadHolderWait | undefined
+  /** How far that wait reaches beyond the down-all deadline. */
+  private readonly extensionMs: number
 
   constructor(
     private readonly context: ReadonlyContext,
@@ -47,6 +52,9 @@ export class UnstableSide {
     const { downing } = context.settings
     this.applies = sparesQuorum(downing)
     this.usesLease = downing.decidesByLease === true
+    this.wait = deadHolderWait(downing)
+    const deadlineAfterMs = downing.stableAfterMs + (downing.downAllWhenUnstableMs ?? 0)
+    this.extensionMs = Math.max(0, (this.wait?.endsAfterMs ?? 0) - deadlineAfterMs)
   }
 
   /** Whether this node would survive the deadline with its current verdicts, without help from a lease. */
@@ -58,13 +66,41 @@ export class UnstableSide {
   passDeadline(): void {
     const { context, timing } = this
     if (!this.applies || context.nowMs <= (timing.downAllAtMs() ?? Number.POSITIVE_INFINITY)) return
-    if (this.hasQuorum()) timing.restartDownAll(this.usesLease ? this.oldestAbsenceMs() : undefined)
+    if (!this.hasQuorum()) return
+    const sinceMs = this.usesLease ? this.oldestAbsenceMs() : undefined
+    timing.restartDownAll(sinceMs === undefined ? undefined : sinceMs + this.extensionMs)
+  }
+
+  /** The deadline has used up the removal margin, so a pending lease request must not postpone it. */
+  get isExtended(): boolean {
+    const sinceMs = this.applies && this.extensionMs > 0 ? this.oldestAbsenceMs() : undefined
+    const { stableAfterMs, downAllWhenUnstableMs = 0 } = this.context.settings.downing
+    return (
+      sinceMs !== undefined &&
+      (this.timing.downAllAtMs() ?? 0) > sinceMs + (stableAfterMs + downAllWhenUnstableMs)
+    )
+  }
+
+  /** Whether a leader that was refused the lease for a due decision may ask again, in case the holder is dead. */
+  mayAskAgain(): boolean {
+    const { context, timing, wait } = this
+    const sinceMs = this.oldestAbsenceMs()
+    if (wait === undefined || sinceMs === undefined) return false
+    const expiredByMs = (timing.decideAtMs() ?? 0) + wait.ttlMs
+    // Under the default rule, the deadline of a majority comes no sooner than the end of the wait.
+    const deadlineMs = this.applies ? undefined : timing.downAllAtMs()
+    const answerByMs = earliest(sinceMs + wait.endsAfterMs, deadlineMs) as number
+    return (
+      context.nowMs < Math.min(expiredByMs, answerByMs - LEASE_ANSWER_MS - LEASE_RETRY_MS) && this.hasQuorum()
+    )
   }
 
   /**
    * Returns the time after which the leader downs members. It is shortly before the deadline, so that the
    * decision stops the timers of members that would not survive it: earlier releases, and those without the
    * lease. An earlier deadline or decision does not postpone it for a member that is still unreachable.
+   *
+   * A lease holder decides early enough that, if it dies first, its lease expires while its side still waits.
    */
   dueAtMs(): number | undefined {
     const sinceMs = this.applies ? this.oldestAbsenceMs() : undefined
@@ -72,7 +108,8 @@ export class UnstableSide {
     const { stableAfterMs, downAllWhenUnstableMs = 0 } = this.context.settings.downing
     const overdueAtMs = sinceMs + stableAfterMs
     const deadlineMs = earliest(this.timing.downAllAtMs(), overdueAtMs + downAllWhenUnstableMs) as number
-    return Math.max(overdueAtMs, deadlineMs - DOWN_ALL_SKEW_MS)
+    const handoverMs = overdueAtMs + downAllWhenUnstableMs + this.extensionMs - (this.wait?.ttlMs ?? 0)
+    return Math.max(overdueAtMs, Math.min(deadlineMs, handoverMs) - DOWN_ALL_SKEW_MS)
   }
 
   /** Returns the leader's decision, if one is due. */

@@ -16,15 +16,18 @@ import { SuspicionsBySubject } from '../../reachability/suspicions-by-subject.js
 import { decide } from '../decide.js'
 import { hasOnlyJoiners, isReached } from '../quorum-observation.js'
 import type { StableAfterTimer } from '../stable-after.js'
-import { EARLY_ACQUIRE_GAIN_MS_MIN, VERDICT_WITHIN_MS } from '../timing.js'
+import { EARLY_ACQUIRE_GAIN_MS_MIN, LEASE_RETRY_MS, VERDICT_WITHIN_MS } from '../timing.js'
+import { deadHolderWait } from './dead-holder.js'
 import type { LeaseHolder } from './holder.js'
 
 export class AcquireDelay {
   /** When each member was first suspected, as of `rowsVersion`. */
   private suspectedMs: ReadonlyMap<Uid, number> = new Map()
   private rowsVersion = -1
-  /** The last `dueAtMs` for which the lease was requested. */
+  /** The last `firstRequestAtMs` for which the lease was requested. */
   private requestedForMs: number | undefined
+  /** When to repeat that request. */
+  private retryAtMs: number | undefined
   /** The result of this node's last failed dial to each suspect. */
   private readonly dials = new Map<Uid, 'refused' | 'silent'>()
 
@@ -67,13 +70,24 @@ export class AcquireDelay {
     return verdictMs - Math.min(lagMs, this.context.settings.downing.stableAfterMs / 2)
   }
 
+  /** Another node holds the lease. If it has died, a later request succeeds. */
+  foundTaken(): void {
+    const { nowMs, settings } = this.context
+    if (deadHolderWait(settings.downing) !== undefined) this.retryAtMs = nowMs + LEASE_RETRY_MS
+  }
+
   /** Returns when to request the lease early, or undefined if there is no need. */
   dueAtMs(): number | undefined {
+    const atMs = this.firstRequestAtMs()
+    return atMs !== undefined && atMs === this.requestedForMs ? this.retryAtMs : atMs
+  }
+
+  private firstRequestAtMs(): number | undefined {
     const { context, epochs, timing, lease } = this
     if (context.settings.downing.decidesByLease !== true || !epochs.isLeader || lease.token !== undefined)
       return
     const atMs = timing.firstDueAtMs(this.backdatedVerdictMs)
-    if (atMs === undefined || atMs === this.requestedForMs) return
+    if (atMs === undefined) return
     return atMs + EARLY_ACQUIRE_GAIN_MS_MIN < (timing.decideAtMs() ?? 0) ? atMs : undefined
   }
 
@@ -84,8 +98,8 @@ export class AcquireDelay {
    */
   acquireEarlyIfDue(observe: () => Observation): void {
     const { context, epochs } = this
-    const atMs = this.dueAtMs()
-    if (atMs === undefined || context.nowMs < atMs || hasOnlyJoiners(context)) return
+    if (context.nowMs < (this.dueAtMs() ?? Number.POSITIVE_INFINITY) || hasOnlyJoiners(context)) return
+    const atMs = this.firstRequestAtMs() as number
     // Reuse a recent epoch. Under `any` its acks are the proof of life, which a new epoch would discard.
     epochs.ensureStartedSince(atMs - context.settings.downing.stableAfterMs / 2)
     const observation = observe()
@@ -98,6 +112,7 @@ export class AcquireDelay {
     const isMajority = evidence['minority'] === false
     if (!isMajority && !this.isMajorityWithRestarted(({ uid }) => epochs.hasAcked(uid))) return
     this.requestedForMs = atMs
+    this.retryAtMs = undefined
     this.lease.request({ ...terms, acquireDelayMs: 0 }, 'headStart')
   }
 
