@@ -39,8 +39,9 @@ it('sends more heartbeats under jitter, and reports infeasible targets', async (
   const { nearest, set, why, shadows } = node.detection()
   expect(nearest?.detectWithinMs).toBeGreaterThan(1100)
   expect(why).toContain(`detectWithinMs ${nearest?.detectWithinMs}`)
-  // Detection is slower, but still meets the accuracy target.
+  // Detection is slower, within its bound.
   expect(set.silenceMs).toBeGreaterThan(uneven.set.silenceMs)
+  expect(set.silenceMs).toBeLessThan(2000)
   expect(node.peers().every(({ detection }) => detection.suspectAfterMs > 1000)).toBe(true)
   const mistakes = shadows.map((shadow) => shadow.mistakes)
   expect(mistakes).toEqual(mistakes.toSorted((a, b) => b - a))
