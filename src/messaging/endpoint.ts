@@ -281,20 +281,29 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
    */
   arrival(endOf = (lane: Lane<Topic>) => lane.dataEnd, isExempt = (_: PeerLink) => false): () => boolean {
     const marks = [...this.plane.associations()].flatMap((association) =>
-      association.lanes().map((lane) => ({ association, lane, epoch: lane.outbox.epoch, end: endOf(lane) })),
+      association
+        .lanes()
+        .map((lane) => ({
+          association,
+          lane,
+          epoch: lane.outbox.epoch,
+          end: endOf(lane),
+          lateEnd: lane.outbox.unawaitedEnd,
+        })),
     )
     for (const { association, lane } of marks) {
-      if (!lane.isOpen || !lane.outbox.awaitAll()) continue
+      if (lane.outbox.awaitsAck || !this.plane.mayLackResponses(association, lane)) continue
       lane.probe()
       this.plane.queued(association, lane)
     }
     return () =>
       marks.every(
-        ({ association, lane: { outbox, socket }, epoch, end }) =>
-          (socket === undefined && !association.awaitsRelay) ||
+        ({ association, lane, epoch, end, lateEnd }) =>
+          (lane.socket === undefined && !association.awaitsRelay) ||
           isExempt(association.client) ||
-          outbox.epoch !== epoch ||
-          outbox.ackedPosition >= end,
+          lane.outbox.epoch !== epoch ||
+          lane.outbox.ackedPosition >=
+            Math.max(end, this.plane.mayLackResponses(association, lane) ? lateEnd : 0),
       )
   }
 

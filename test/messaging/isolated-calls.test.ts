@@ -148,3 +148,43 @@ test.each([1, 2, 3, 4])(
     expect([callee.endpoint.counters.requestsIn, ...caller.events, ...callee.events]).toEqual([201])
   },
 )
+
+test('a node that has responded earlier counts the wait for its own message from the write', async () => {
+  const { world, caller, callee, call } = await pair()
+  caller.endpoint.topics.handle('note', () => {})
+  await world.settle(call('sync'))
+  await world.pass(5000)
+  callee.to(caller).send('note', '')
+  await world.pass(10)
+  expect(callee.endpoint.plane.laggedAtMs).toBe(Number.NEGATIVE_INFINITY)
+  expect(callee.to(caller).association.isWatched).toBe(false)
+})
+
+test('a closing node delivers a response that a reset has lost', async () => {
+  const { world, callee, call, loseResponses } = await pair()
+  loseResponses()
+  const response = call()
+  await world.pass(1)
+  world.killLanes()
+  await world.pass(1)
+  callee.endpoint.plane.close(() => {})
+  expect(textOf(await world.settle(response, 100))).toBe('x')
+})
+
+test.each(['is on hold', 'has a frozen caller'])(
+  'a node that %s leaves and closes without the late ack',
+  async (why) => {
+    const { world, callee, sockets } = await pair()
+    if (why === 'is on hold') callee.endpoint.plane.hold(true)
+    else sockets[0].setReading(false)
+    callee.endpoint.self = callee.node.hello
+    callee.endpoint.probeBeforeLeaving()
+    const hasArrived = callee.endpoint.arrival()
+    expect(hasArrived()).toBe(why === 'is on hold')
+    if (why !== 'is on hold') await world.pass(3001)
+    expect(hasArrived()).toBe(true)
+    let isClosed = false
+    callee.endpoint.plane.close(() => (isClosed = true))
+    expect(isClosed).toBe(true)
+  },
+)

@@ -19,9 +19,11 @@ export class AckWatch<T> {
 
   constructor(private readonly ports: AckWatchPorts<T>) {}
 
-  /** Call it after a write for which the lane awaits an ack. */
-  expect(lane: Lane<T>): void {
-    const { progress } = lane
+  onWritten(lane: Lane<T>): void {
+    const { progress, outbox } = lane
+    // A wait can also end without an ack frame: by a `resume`, or by a write of responses.
+    if (!outbox.awaitsAck || !progress.isListed) progress.waitsSinceMs = undefined
+    if (!outbox.awaitsAck) return
     progress.waitsSinceMs ??= this.ports.nowMs()
     if (progress.isListed) return
     progress.isListed = true
@@ -45,7 +47,6 @@ export class AckWatch<T> {
         continue
       }
       progress.isListed = false
-      progress.waitsSinceMs = undefined
       if (sinceMs !== undefined) ports.onOverdue(lane, sinceMs)
     }
     // The minimum distance bounds the checks when many lanes become overdue one after the other.

@@ -130,7 +130,7 @@ export class Association<T, C> {
 
   /** Like `hasUnacked`, but ignores trailing probes. */
   get hasUnackedData(): boolean {
-    return this.lanes().some(({ outbox, dataEnd }) => outbox.awaitsAck && outbox.ackedPosition < dataEnd)
+    return this.lanes().some(({ outbox, dataEnd }) => outbox.ackedPosition < dataEnd)
   }
 
   /**

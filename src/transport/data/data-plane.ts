@@ -263,15 +263,20 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       if (association.uid === this.selfUid) continue
       for (const lane of association.lanes()) {
         lane.isMuted = true
-        if (!lane.isOpen) continue
-        lane.outbox.awaitAll()
-        this.maintenance.owe(lane, this.writes.turnMs)
+        if (this.mayLackResponses(association, lane) && lane.outbox.awaitAll()) this.queued(association, lane)
+        if (lane.isOpen) this.maintenance.owe(lane, this.writes.turnMs)
       }
     }
     // Without the delayed acks, peers would wait for delivered frames, and then report them as lost.
     if (!this.writes.inBatch) this.maintenance.sendAcks()
     this.writes.flushDirty()
     this.stopIfDrained()
+  }
+
+  /** Whether a shutdown must wait for a late ack. A caller that lacked an older response would have redialled. */
+  mayLackResponses({ linked }: Association<T, C>, { outbox, isOpen, usedAtMs }: Lane<T>): boolean {
+    if (outbox.unawaitedEnd <= outbox.ackedPosition || this.held || !(isOpen || linked)) return false
+    return this.nowMs() < usedAtMs + (DATA_LIMITS.redialTicks + 1) * DATA_LIMITS.healthTickMs
   }
 
   /** Ends all associations without waiting for acks. */
@@ -487,7 +492,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     })
     return new WriteBatcher<T>(this.ports, {
       onWritten: (lane) => {
-        if (lane.outbox.awaitsAck) acks.expect(lane)
+        acks.onWritten(lane)
         if (lane.lacksTopics) this.watch(lane)
       },
       onAckLeft: (lane) => this.maintenance.owe(lane, this.writes.turnMs),

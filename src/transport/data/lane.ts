@@ -140,7 +140,7 @@ export class Lane<T> implements LaneSocketHandler {
 
   /** Appends a no-op that every version acknowledges: credit for stream 0, which never exists. */
   probe(): void {
-    this.probesFrom = this.dataEnd
+    if (this.outbox.endPosition !== this.probesTo) this.probesFrom = this.outbox.endPosition
     this.outbox.append(DataKind.streamCredit, 0, 0, 0, NO_BYTES, 0, 0)
     this.probesTo = this.outbox.endPosition
   }
@@ -153,10 +153,11 @@ export class Lane<T> implements LaneSocketHandler {
     return result
   }
 
-  /** The end position of the stream, excluding trailing no-op probes. */
+  /** The end position of the stream, excluding trailing no-op probes and responses that await no ack. */
   get dataEnd(): number {
-    const { endPosition } = this.outbox
-    return endPosition === this.probesTo ? this.probesFrom : endPosition
+    const { endPosition, unawaitedEnd, ackedPosition } = this.outbox
+    const end = endPosition === this.probesTo ? this.probesFrom : endPosition
+    return end === unawaitedEnd ? ackedPosition : end
   }
 
   /** Whether nothing has arrived since the last call. */

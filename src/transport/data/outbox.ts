@@ -58,7 +58,7 @@ export class Outbox {
   /** The highest position written to any socket. */
   private highestSent = 0
   /** The end of the responses whose loss the peer would notice. See "Acknowledgements" in data-lanes.md. */
-  private unawaitedEnd = 0
+  unawaitedEnd = 0
   /** A pending `ack` or `resume`. It is written between two frames and has no stream position. */
   private controlFrame: Uint8Array | undefined
   private controlFrameSent = 0
