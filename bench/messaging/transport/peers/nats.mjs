@@ -21,15 +21,17 @@ export async function startBroker() {
   const broker = spawn('nats-server', ['-a', '127.0.0.1', '-p', String(port)], { stdio: 'ignore' })
   process.once('exit', () => broker.kill('SIGKILL'))
   const address = `127.0.0.1:${port}`
-  await (await whenUp(() => natsConnect({ servers: address }))).close()
+  await (await whenUp(() => natsConnect({ servers: address, noAsyncTraces: true }))).close()
   return { address, children: [broker.pid], close: () => broker.kill('SIGKILL') }
 }
 
 export async function serve({ onMessage, onRequest, receivers = 1 }) {
   const broker = await startBroker()
   const { address } = broker
-  const connection = await natsConnect({ servers: address })
-  const others = Array.from({ length: receivers - 1 }, () => natsConnect({ servers: address }))
+  const connection = await natsConnect({ servers: address, noAsyncTraces: true })
+  const others = Array.from({ length: receivers - 1 }, () =>
+    natsConnect({ servers: address, noAsyncTraces: true }),
+  )
   for (const receiver of [connection, ...(await Promise.all(others))])
     receiver.subscribe('sink', { callback: (_, message) => onMessage(message.data) })
   const respond = (_, message) => {
@@ -43,7 +45,7 @@ export async function serve({ onMessage, onRequest, receivers = 1 }) {
 }
 
 export async function connect(address) {
-  const connection = await natsConnect({ servers: address })
+  const connection = await natsConnect({ servers: address, noAsyncTraces: true })
   let unflushed = 0
   return {
     request: async (bytes) => (await connection.request('echo', bytes, { timeout: 30_000 })).data,
