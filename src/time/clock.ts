@@ -40,7 +40,9 @@ export const systemClock: ShellClock = {
   nowMs: () => Math.round(performance.now()),
   schedule: (delayMs, task) => {
     const timer = setTimeout(task, delayMs)
-    return { cancel: () => clearTimeout(timer), repeat: timer.refresh?.bind(timer) }
+    const cancel = () => clearTimeout(timer)
+    // Only Node's own timers have this field. The `refresh` of a mock may do nothing.
+    return Object.hasOwn(timer, '_onTimeout') ? { cancel, repeat: () => timer.refresh() } : { cancel }
   },
   loop: {
     nextTurn: (task) => void setImmediate(task),

@@ -85,6 +85,17 @@ test('a response that is too large for the path is reported as a stall after 10 
   expect(eventsOf(callee, 'laneStalled')).toMatchObject([{ cause: 'largePackets' }])
 })
 
+test('a response arrives although the first new connection loses it too', async () => {
+  const { world, call, loseResponses } = await pair()
+  loseResponses()
+  world.prepare = (socket) => {
+    if (world.lanes.length > 1) return
+    const write = socket.write.bind(socket)
+    socket.write = (bytes, from, to) => (socket.writes === 0 ? write(bytes, from, to) : to - from)
+  }
+  expect(textOf(await world.settle(call(), 6000))).toBe('x')
+})
+
 test('a one-way message beside a response is acknowledged after 50 ms', async () => {
   const { world, caller, callee, call, outbox } = await pair()
   caller.endpoint.topics.handle('note', () => {})

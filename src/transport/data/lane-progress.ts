@@ -50,6 +50,7 @@ export class LaneProgress {
     if (this.outbox.ackedPosition < this.peerWaitedFor) {
       while (this.quietTicks < DATA_LIMITS.redialTicks) this.onQuietTick(true)
       this.hasResumedPromptly = true
+      this.owesRedial = true
     }
     this.peerWaitedFor = 0
   }
