@@ -3,7 +3,7 @@
  * management servers of other nodes) to learn whether they know a cluster to join.
  */
 import { type Address, formatAddress, isUid, parseAddress, type Uid } from '../core/model/address.js'
-import type { ClusterState, MemberStatus } from '../core/model/model.js'
+import type { ClusterState, DiscoveredNode, MemberStatus } from '../core/model/model.js'
 import * as json from '../wire/json.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
@@ -16,6 +16,8 @@ export interface ContactAnswer {
   readonly address: Address
   /** At most five members that admit joiners. Empty if this node knows no cluster to join. */
   readonly members: readonly Address[]
+  /** The uids of `members`, in the same order. Absent from 0.4.0 and older. */
+  readonly memberUids?: readonly Uid[] | undefined
   readonly mayFound: boolean
   /** The lowest candidate, once enough contact points answer. Only 0.2.0 and older read it, as a vote. */
   readonly founder: Uid | undefined
@@ -28,16 +30,29 @@ export function memberContact({ cluster, self, members }: ClusterState): Contact
     ({ status, reachability }) => reachability === 'reachable' && ADMITTING_STATUSES.has(status),
   )
   const selfFirst = admitting.includes(self) ? [self, ...admitting.filter((m) => m !== self)] : admitting
+  const named = selfFirst.slice(0, BOOTSTRAP_LIMITS.membersNamedMax)
   const { nodeId, uid, address } = self
   return {
     cluster,
     nodeId,
     uid,
     address,
-    members: selfFirst.slice(0, BOOTSTRAP_LIMITS.membersNamedMax).map((member) => member.address),
+    members: named.map((member) => member.address),
+    memberUids: named.map((member) => member.uid),
     mayFound: false,
     founder: undefined,
   }
+}
+
+/** The incarnations that an answer vouches for: its sender, and the members that it names. */
+export function incarnationsIn({
+  uid,
+  address,
+  members,
+  memberUids = [],
+}: ContactAnswer): readonly DiscoveredNode[] {
+  const named = memberUids.slice(0, members.length).map((one, i) => ({ uid: one, address: members[i]! }))
+  return [{ uid, address }, ...named.filter((member) => member.uid !== uid)]
 }
 
 const ADMITTING_STATUSES: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'])
@@ -49,6 +64,7 @@ const ANSWER = json.object<ContactAnswer>({
   uid: json.uid,
   address: ADDRESS,
   members: json.list(ADDRESS, BOOTSTRAP_LIMITS.membersNamedMax),
+  memberUids: json.optional(json.list(json.uid, BOOTSTRAP_LIMITS.membersNamedMax)),
   mayFound: json.flag,
   founder: json.nullable(json.uid),
 })

@@ -12,7 +12,7 @@ import {
   type UniqueAddress,
 } from '../core/model/address.js'
 import { backoffMs } from '../time/delays.js'
-import type { Asker, ContactAnswer } from './contact.js'
+import { type Asker, type ContactAnswer, incarnationsIn } from './contact.js'
 import { type ContactPoint, ContactPoints } from './contact-points.js'
 import type { BootstrapEffect, BootstrapInput } from './coordinator-io.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
@@ -245,8 +245,10 @@ export class Coordinator {
         : this.#nonMembers(nowMs)
     const candidates = nodes.flatMap(({ mayFound, address }) => (mayFound ? address : []))
     const isRejected = this.#points.silent(nowMs).some((point) => point.failures > 0 && point.isRejected)
+    const ofMembers = this.#points.fresh(nowMs).filter(({ members }) => members.length > 0)
     const discovered = {
       candidates,
+      incarnations: [...nodes.filter(({ mayFound }) => mayFound), ...ofMembers].flatMap(incarnationsIn),
       isStable: isStable && newClusterEnabled,
       isCandidate: waitsFor === 'stability' && this.#expectedFounder(nowMs) === this.#settings.self,
       isComplete: waitsFor === 'founder',

@@ -12,10 +12,10 @@ import {
   type Uid,
   type UniqueAddress,
 } from '../core/model/address.js'
-import type { ClusterState } from '../core/model/model.js'
+import type { ClusterState, DiscoveredNode } from '../core/model/model.js'
 import type { Discovery } from '../discovery/discovery.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
-import { askerText, type ContactAnswer } from './contact.js'
+import { askerText, type ContactAnswer, incarnationsIn } from './contact.js'
 import { ContactClient } from './contact-client.js'
 import type { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
@@ -33,7 +33,7 @@ export interface PeriodicDiscoveryParts {
   readonly random: () => number
   readonly state: () => ClusterState
   /** Members of another cluster of this name. */
-  readonly found: (members: readonly Address[]) => void
+  readonly found: (members: readonly Address[], incarnations: readonly DiscoveredNode[]) => void
   /**
    * A7b (docs/internals/rules.md): the addresses of missing voters. `undiscovered` receives those of them
    * that discovery does not list.
@@ -76,7 +76,10 @@ export class PeriodicDiscovery {
     const { state, self, undiscovered } = this.#parts
     const isDue = ++this.#rounds % BOOTSTRAP_LIMITS.searchIntervals === 0
     // F6: unless discovery lists a member, nodes that restart cannot find this cluster by themselves.
-    const searches = state().leader?.uid === self.uid && (isDue || !this.#isReachable(this.#listedMember))
+    const leaderSearches =
+      state().leader?.uid === self.uid && (isDue || !this.#isReachable(this.#listedMember))
+    // F5: the incarnations that a joiner has discovered may have ended before they could admit it.
+    const searches = leaderSearches || (isDue && state().members.length === 0)
     const missing = this.#parts.missing()
     const points = searches || missing.length > 0 ? await this.#lookUp() : []
     if (searches) this.#search(points)
@@ -97,13 +100,16 @@ export class PeriodicDiscovery {
       .map((point) => ({ point, key: this.#parts.random() }))
       .sort((a, b) => a.key - b.key)
     const others = new Map<string, Address>()
+    const incarnations: DiscoveredNode[] = []
     const receive = (answer: ContactAnswer | undefined) => {
       if (answer === undefined || this.#ended.signal.aborted) return
       if (this.#isReachable(answer.uid)) this.#listedMember = answer.uid
       const before = others.size
       for (const address of this.#foreignMembersIn(answer))
         if (others.size < BOOTSTRAP_LIMITS.membersNamedMax) others.set(formatAddress(address), address)
-      if (others.size > before) this.#parts.found([...others.values()])
+      if (others.size === before) return
+      incarnations.push(...incarnationsIn(answer))
+      this.#parts.found([...others.values()], [...incarnations])
     }
     this.#listedMember = undefined
     for (const { point } of shuffled.slice(0, BOOTSTRAP_LIMITS.searchProbesMax))

@@ -482,7 +482,7 @@ export class MemberNode extends NodeEvents implements Membership {
           self,
           (event) => this.#hub.publish(event),
           // An existing member treats `join` as a request to contact those addresses.
-          (seeds) => this.#incarnation.submit({ type: 'join', seeds }),
+          (seeds, incarnations) => this.#incarnation.submit({ type: 'join', seeds, incarnations }),
           seeker,
         ),
       noted: (event) => {

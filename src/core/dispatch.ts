@@ -17,7 +17,7 @@ export function applyInput(components: Components, input: Input): void {
   switch (input.type) {
     case 'join':
       context.seeds = input.seeds ?? context.seeds
-      components.clusterMerge.identity.noteDiscovered(input.discovered?.candidates ?? input.seeds ?? [])
+      components.clusterMerge.identity.noteDiscovered(input.discovered?.incarnations ?? input.incarnations)
       return components.joining.start(input.discovered)
     case 'linkUp':
       return linkUp(components, input.peer, input.session)

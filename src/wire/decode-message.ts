@@ -199,10 +199,16 @@ function readAck(root: Root, tables: DecodeTables): Message {
 
 function readCard(root: Root, tables: DecodeTables): ClusterCard {
   const [leader] = readAddresses(root, tables)
+  const members = Array.from({ length: root.viewsLength() }, (_, i) => {
+    const halves = root.views(i)!
+    return { nodeId: halves.high(), address: halves.low() }
+  })
   return {
     ...optional('lineage', readLineage(root)),
     ...optional('configuration', readDigest(root.digest())),
     ...optional('leader', leader),
+    ...(members.length > 0 && { members }),
+    ...(root.nack() === NackReason.closing && { isShuttingDown: true }),
   }
 }
 

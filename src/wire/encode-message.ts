@@ -18,6 +18,7 @@ import type {
   IdentityProof,
   JoinRequest,
   MemberEntry,
+  MemberKey,
   PresenceEntry,
   RowsEntry,
 } from '../core/model/model.js'
@@ -216,6 +217,14 @@ function addUidAndFlag(builder: Builder, about: Uid | undefined, flag: boolean):
   if (about !== undefined) Root.addDigest(builder, createHalves(builder, halvesOf(about)))
 }
 
+function writeMemberKeys(builder: Builder, members: readonly MemberKey[]): number {
+  if (members.length === 0) return 0
+  Root.startViewsVector(builder, members.length)
+  for (const { nodeId, address } of members.toReversed())
+    createHalves(builder, { high: nodeId, low: address })
+  return builder.endVector()
+}
+
 /** Writes the vectors, and returns a function that adds them to the root. */
 function writeEvidence(builder: Builder, tables: EncodeTables, evidence: IdentityEvidence): () => void {
   const { isVouched, seeds, incarnations } = evidence
@@ -232,14 +241,25 @@ function writeEvidence(builder: Builder, tables: EncodeTables, evidence: Identit
 function encodeAck(
   builder: Builder,
   tables: EncodeTables,
-  { founder, evidence, lineage, configuration, leader }: Extract<Message, { type: 'initJoinAck' }>,
+  {
+    founder,
+    evidence,
+    lineage,
+    configuration,
+    leader,
+    members = [],
+    isShuttingDown,
+  }: Extract<Message, { type: 'initJoinAck' }>,
 ): Uint8Array {
   const addEvidence = evidence && writeEvidence(builder, tables, evidence)
   const address = writeAddresses(builder, tables, leader === undefined ? [] : [leader])
+  const membersAt = writeMemberKeys(builder, members)
   return finishWithTables(builder, tables.write(builder), 'initJoinAck', () => {
     addEvidence?.()
     if (founder !== undefined) return addUidAndFlag(builder, founder, true)
     address()
+    Root.addViews(builder, membersAt)
+    if (isShuttingDown === true) Root.addNack(builder, NackReason.closing)
     addLineage(builder, lineage)
     if (configuration !== undefined) Root.addDigest(builder, createHalves(builder, configuration))
   })

@@ -203,6 +203,20 @@ describe('periodic discovery', () => {
   })
 
   it.each([
+    [undefined, [3]],
+    [[3, 4].map(uidOf), [3, 4]],
+  ])('a response with the uids %j vouches for the nodes %j', async (memberUids, vouched) => {
+    const addresses = [3, 4].map(addressOf)
+    const { look, found } = await rig({ ...strange, members: addresses, memberUids })
+    await look()
+    await waitFor(() => found.mock.calls.length > 0)
+    expect(found).toHaveBeenCalledWith(
+      addresses,
+      vouched.map((n) => ({ uid: uidOf(n), address: addressOf(n) })),
+    )
+  })
+
+  it.each([
     ['its contact point answers as another node', 3, 'answers', true],
     ['its contact point answers as that node', 9, 'answers', false],
     ['a contact point that may be its own is silent', 3, 'silent', false],
@@ -260,7 +274,7 @@ describe('periodic discovery', () => {
       clock.runFor(800)
       await waitFor(() => found.mock.calls.length === round && asked.mock.calls.length > 0)
     }
-    expect([found.mock.lastCall, mute.open.size]).toEqual([[[addressOf(3)]], 1])
+    expect([found.mock.lastCall?.slice(0, 1), mute.open.size]).toEqual([[[addressOf(3)]], 1])
   })
 
   it('disconnects and reports nothing if stopped during a probe', async () => {

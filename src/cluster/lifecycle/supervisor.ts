@@ -4,7 +4,7 @@
  */
 
 import type { Address, Uid, UniqueAddress } from '../../core/model/address.js'
-import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
+import type { ClusterEvent, ClusterState, DiscoveredNode } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { Deferred } from '../../time/deferred.js'
@@ -58,7 +58,7 @@ export type FindSeeds = (
   node: Membership,
   self: UniqueAddress,
   publish: (event: ShellEvent) => void,
-  lookFor: (others: readonly Address[]) => void,
+  lookFor: (others: readonly Address[], incarnations?: readonly DiscoveredNode[]) => void,
   seeker: Seeker,
 ) => Promise<readonly Address[] | undefined>
 

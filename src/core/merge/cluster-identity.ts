@@ -17,10 +17,7 @@ import {
   type UniqueAddress,
 } from '../model/address.js'
 import { CORE_LIMITS } from '../model/limits.js'
-import type { IdentityEvidence } from '../model/model.js'
-
-/** A member trusts a discovery result for this long. Discovery repeats it while it holds. */
-const DISCOVERED_VALID_MS = 30_000
+import type { DiscoveredNode, IdentityEvidence } from '../model/model.js'
 
 /** At most this many seeds, and this many incarnations, are sent. */
 const EVIDENCE_MAX = 16
@@ -32,8 +29,7 @@ export class ClusterIdentity {
   /** The peers that are proven to belong to this deployment, oldest proof first. */
   private readonly related = new Set<Uid>()
   private readonly seeds: readonly Address[]
-  private discovered: readonly Address[] = []
-  private discoveredUntilMs = 0
+  private discovered: readonly DiscoveredNode[] = []
 
   /** `peerOf` returns the node at the other end of a link. */
   constructor(
@@ -43,9 +39,8 @@ export class ClusterIdentity {
     this.seeds = configuredSeeds(context.settings)
   }
 
-  noteDiscovered(addresses: readonly Address[]): void {
-    this.discovered = addresses
-    this.discoveredUntilMs = this.context.nowMs + DISCOVERED_VALID_MS
+  noteDiscovered(incarnations = this.discovered): void {
+    this.discovered = incarnations
   }
 
   /** `peer` answered a dial to `address`. Behind a load balancer, another node may answer the next one. */
@@ -105,7 +100,7 @@ export class ClusterIdentity {
   private hasKnown(uid: Uid): boolean {
     const { state, settings } = this.context
     if (state.members.has(uid) || uid === state.lineage?.founder) return true
-    return settings.lastMembers.some((member) => member.uid === uid)
+    return [settings.lastMembers, this.discovered].some((nodes) => nodes.some((node) => node.uid === uid))
   }
 
   /**
@@ -126,11 +121,14 @@ export class ClusterIdentity {
     )
   }
 
-  /** Until a node has joined, `context.seeds` includes the cluster that its previous incarnation was sent to. */
+  /**
+   * Until a node has joined, it also trusts the addresses that it was sent to: by its previous incarnation, by
+   * an operator, or by a contact point of 0.4.0 or older. Where discovery names an incarnation, only that counts.
+   */
   private trustedAddresses(): readonly Address[] {
-    const { isMember, seeds, nowMs } = this.context
-    if (!isMember) return [...seeds, ...this.discovered]
-    return nowMs < this.discoveredUntilMs ? [...this.seeds, ...this.discovered] : this.seeds
+    const { isMember, seeds } = this.context
+    if (isMember) return this.seeds
+    return seeds.filter((seed) => !this.discovered.some(({ address }) => sameAddress(address, seed)))
   }
 
   private noteRelated(uid: Uid): void {

@@ -31,6 +31,7 @@ import { isSameCluster, precedes, shouldYield } from '../state/lineage.js'
 import { ClusterIdentity } from './cluster-identity.js'
 import { ClusterSearch } from './cluster-search.js'
 import { MutualRemoval } from './mutual-removal.js'
+import { memberKeys, refusalOf } from './refusal.js'
 import { SameLineage } from './same-lineage.js'
 
 /** Cards are repeated at this interval, because either cluster may grow. */
@@ -165,7 +166,14 @@ export class ClusterMerge {
       ...(lineage && { lineage }),
       configuration: this.configuration,
       ...(leader !== undefined && leader.uid !== self && { leader: leader.address }),
+      ...this.admissionFacts(),
     }
+  }
+
+  private admissionFacts(): Pick<ClusterCard, 'members' | 'isShuttingDown'> {
+    // A yield uses the shutdown protocol too.
+    const isShuttingDown = !this.isYielding && shutdownPhase(this.context) !== 'none'
+    return { members: memberKeys(this.context), ...(isShuttingDown && { isShuttingDown }) }
   }
 
   /**
@@ -429,6 +437,15 @@ export class ClusterMerge {
     const yields = shouldYield(own, other)
     contact.outrankedSinceMs = yields ? (contact.outrankedSinceMs ?? nowMs) : undefined
     if (!yields) this.noteAnnounced(own)
+    const facts = this.admissionFacts()
+    const refusal = yields ? refusalOf(facts, contact.card) : refusalOf(contact.card, facts)
+    if (refusal !== undefined && !this.isYielding && own.peak > 0 && other.peak > 0) {
+      contact.outrankedSinceMs = undefined
+      // The holders of those nodeIds may have just ended, so the report waits for their detection.
+      return this.isPastJoinerGrace(contact)
+        ? { outcome: 'stays', why: refusal }
+        : void this.repeatCard(contact)
+    }
     // The lineage has just changed, and the other cluster may be yielding to the previous one.
     if (yields && this.hasAnnouncedHigher(other) && !this.isLeftOver) return undefined
     if (yields && this.isCardOutdated(contact)) return void this.repeatCard(contact)

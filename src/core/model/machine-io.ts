@@ -5,11 +5,24 @@
  */
 import type { Address, Uid, UniqueAddress } from './address.js'
 import type { Message } from './messages.js'
-import type { ClusterEvent, Discovered, Metadata, QuarantineCause, TerminationReason } from './model.js'
+import type {
+  ClusterEvent,
+  Discovered,
+  DiscoveredNode,
+  Metadata,
+  QuarantineCause,
+  TerminationReason,
+} from './model.js'
 
 export type Input =
   /** Starts to join, by default through the seeds of the settings. Later ones update seeds or discovery. */
-  | { readonly type: 'join'; readonly seeds?: readonly Address[]; readonly discovered?: Discovered }
+  | {
+      readonly type: 'join'
+      readonly seeds?: readonly Address[]
+      readonly discovered?: Discovered
+      /** The incarnations at `seeds`, if a periodic search of discovery has found them. */
+      readonly incarnations?: readonly DiscoveredNode[] | undefined
+    }
   | { readonly type: 'linkUp'; readonly peer: UniqueAddress; readonly session: number }
   | { readonly type: 'linkDown'; readonly uid: Uid; readonly session: number }
   | { readonly type: 'message'; readonly from: Uid; readonly session: number; readonly message: Message }

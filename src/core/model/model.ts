@@ -231,6 +231,16 @@ export interface ClusterCard {
   readonly configuration?: Digest | undefined
   /** The leader's address, or undefined if the sender is the leader. */
   readonly leader?: Address | undefined
+  /** The reachable members (`merge/refusal.ts`). Absent from 0.4.0 and older, like the next field. */
+  readonly members?: readonly MemberKey[] | undefined
+  /** The cluster prepares to shut down, and admits no node. */
+  readonly isShuttingDown?: boolean | undefined
+}
+
+/** 32-bit hashes of a member's nodeId and address. */
+export interface MemberKey {
+  readonly nodeId: number
+  readonly address: number
 }
 
 /** A member of the cluster. */
@@ -488,10 +498,15 @@ export interface IdentityEvidence {
   readonly incarnations: readonly Uid[]
 }
 
+/** F5: an incarnation that discovery vouches for. Its successor at that address may be unrelated. */
+export type DiscoveredNode = Pick<UniqueAddress, 'uid' | 'address'>
+
 /** What discovery contributes to founding: addresses and preconditions. */
 export interface Discovered {
   /** The other nodes that answer as non-members and may found a cluster. */
   readonly candidates: readonly Address[]
+  /** The candidates, and the members that contact points have named. */
+  readonly incarnations: readonly DiscoveredNode[]
   /** `newClusterEnabled` is set, and lookups have given the same result for `stableMarginMs`. */
   readonly isStable: boolean
   /** F3: this node has the lowest address that it knows, and waits for `stableMarginMs`. */

@@ -55,7 +55,59 @@ it.each([
 ] as const)('merges by a discovery result, and not by a probe: %s', (type, ended) => {
   const { sim, first } = production()
   const other = start(sim, 9, { seeds: [at(9)] })
-  sim.command(first, type === 'join' ? { type, seeds: [at(9)] } : { type, addresses: [at(9)] })
+  sim.command(
+    first,
+    type === 'join' ? { type, seeds: [at(9)], incarnations: [other] } : { type, addresses: [at(9)] },
+  )
   sim.runFor(12_000)
   expect(other.ended).toBe(ended)
+})
+
+it('a member does not trust the successor of a discovered incarnation', () => {
+  const { sim, first, last } = production()
+  sim.command(first, { type: 'join', seeds: [last.address], incarnations: [last] })
+  sim.crash(last)
+  const other = sim.start({ nodeId: 'staging', ...at(2), settings: { seeds: [at(2)] } })
+  sim.runFor(12_000)
+  expect([other.ended, other.state.members.length]).toEqual([undefined, 1])
+})
+
+it('a joiner asks only a discovered incarnation for admission', () => {
+  const { sim, last } = production()
+  const joiner = start(sim, 9, { seeds: [], requiredContactPoints: 3 })
+  const membersAfter = (uid: string) => {
+    sim.command(joiner, { type: 'join', seeds: [at(2)], incarnations: [{ uid, address: at(2) }] })
+    sim.runFor(5000)
+    return last.state.members.length
+  }
+  expect(['0000000000000001', last.uid].map(membersAfter)).toEqual([3, 4])
+})
+
+/** Production discovers a larger cluster with these nodeIds. */
+function meeting(nodeIds: string, isShuttingDown = false) {
+  const { sim, first } = production()
+  const others = nodeIds
+    .split(' ')
+    .map((nodeId, i) => sim.start({ nodeId, ...at(10 + i), settings: { seeds: [at(10)] } }))
+  sim.runFor(3000)
+  if (isShuttingDown) sim.command(others[0]!, { type: 'prepareShutdown' })
+  sim.command(first, { type: 'join', seeds: [at(10)], incarnations: others })
+  sim.runFor(20_000)
+  return { sim, first, others }
+}
+
+it('does not yield while the other cluster holds most of its nodeIds', () => {
+  const { sim, first, others } = meeting('a b n0 n1')
+  expect(first.ended).toBeUndefined()
+  for (const node of [first, others[0]!])
+    expect(node.state.otherClusters).toMatchObject([
+      { outcome: 'stays', why: expect.stringContaining('2 nodeIds') },
+    ])
+  sim.crash(others[3]!)
+  sim.runFor(10_000)
+  expect(first.ended).toBe('yielded')
+})
+
+it('does not yield to a cluster that is shutting down', () => {
+  expect(meeting('a b c d', true).first.ended).toBeUndefined()
 })

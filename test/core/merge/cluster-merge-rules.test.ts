@@ -102,6 +102,12 @@ it("answers another founder's ack once a second per link, unless fenced", () => 
   expect(receiveCard().sent()).toEqual([
     {
       type: 'initJoinAck',
+      // Other releases compare these hashes with their own.
+      members: [
+        { nodeId: 2473097140, address: 649159213 },
+        { nodeId: 1669070470, address: 2400435265 },
+        { nodeId: 1267166560, address: 2582217606 },
+      ],
       evidence: expect.anything(),
       ...cardOf(3, 1),
       configuration: digestOf([]),

@@ -91,7 +91,7 @@ describe('two clusters meet', () => {
       // One of the two knows of the other.
       const [knowing] = left as [SimNode]
       sim.network.healAll()
-      sim.command(knowing, { type: 'join', seeds })
+      sim.command(knowing, { type: 'join', seeds, incarnations: sim.running })
       sim.runUntil(() => sim.agree(a.length + b.length), 20_000, 'one cluster')
       const smaller = a.length < b.length ? a : b
       expect(yielded().sort()).toEqual(smaller.map((port) => `n${port}`))
@@ -105,7 +105,7 @@ describe('two clusters meet', () => {
       sim.partition(left, right)
       sim.runUntil(() => formed(left)() && formed(right)(), 20_000, 'two clusters')
       sim.network.healAll()
-      sim.command(left[0] as SimNode, { type: 'join', seeds })
+      sim.command(left[0] as SimNode, { type: 'join', seeds, incarnations: sim.running })
       sim.runUntil(() => yielded().length > 0, 20_000, 'a node yields')
       sim.runUntil(() => yielded().length === 4, 500, 'all of them do')
     }
@@ -118,7 +118,7 @@ describe('two clusters meet', () => {
       sim.partition(left, right)
       sim.runUntil(() => formed(left)() && formed(right)(), 20_000, 'two clusters')
       sim.network.healAll()
-      sim.command(left[0] as SimNode, { type: 'join', seeds })
+      sim.command(left[0] as SimNode, { type: 'join', seeds, incarnations: sim.running })
       sim.runUntil(() => sim.agree(4), 20_000, 'one cluster')
       expect(yielded()).toHaveLength(2)
     }
@@ -135,7 +135,7 @@ describe('two clusters meet', () => {
       sim.partition(left, right)
       sim.runUntil(() => formed(left)() && formed(right)(), 20_000, 'two clusters')
       sim.network.healAll()
-      sim.command(right[0] as SimNode, { type: 'join', seeds })
+      sim.command(right[0] as SimNode, { type: 'join', seeds, incarnations: sim.running })
       sim.runFor(20_000)
       if ('configuration' in more) expect(yielded()).toEqual([])
       const [reported] = right[0]!.eventsOf('otherCluster')

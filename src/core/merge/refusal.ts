@@ -1,0 +1,31 @@
+/**
+ * Predicts from two cluster cards whether one cluster would refuse the members of the other. A cluster that
+ * yielded to it would end instead of merging (F5 in `docs/internals/rules.md`).
+ */
+import type { Context } from '../context/context.js'
+import { formatAddress } from '../model/address.js'
+import { digestOf } from '../model/config-check.js'
+import type { ClusterCard, MemberKey } from '../model/model.js'
+
+/** The members that a joiner cannot replace. All releases must compute the same hashes. */
+export function memberKeys(context: Context): readonly MemberKey[] {
+  const hash = (text: string) => digestOf([text]).low
+  return context
+    .currentMembers()
+    .filter(({ uid, status }) => status !== 'down' && !context.isUnreachable(uid))
+    .map(({ nodeId, address }) => ({ nodeId: hash(nodeId), address: hash(formatAddress(address)) }))
+}
+
+/**
+ * Why `target` would refuse most members of `yielding`, if it would. Safety: a sole member or a minority may be
+ * duplicates, which must not keep two clusters of one deployment apart.
+ */
+export function refusalOf({ members: joiners = [] }: ClusterCard, target: ClusterCard): string | undefined {
+  if (joiners.length < 2) return undefined
+  if (target.isShuttingDown === true) return 'the higher-ranking cluster is shutting down, and admits no node'
+  const addresses = new Map(target.members?.map(({ nodeId, address }) => [nodeId, address]))
+  // A member at the joiner's own address is its predecessor.
+  const taken = joiners.filter(({ nodeId, address }) => (addresses.get(nodeId) ?? address) !== address)
+  if (taken.length * 2 <= joiners.length) return undefined
+  return `${taken.length} nodeIds are in use in both clusters, so a merge would end those members: give each deployment its own name or secret, or stop one of the two`
+}
