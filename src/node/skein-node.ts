@@ -264,7 +264,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       failoverAfterMs,
     })
     this.directory = this.#services.directory
-    this.snapshots = this.#services.snapshots
+    this.snapshots = snapshots ?? this.#services.snapshots
     const { directory, coordination, units, locks } = this.#services
     this.#waits = new Waits(
       { runtime, directory, coordination, units, locks },
@@ -347,7 +347,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   sharded(name: string, given: object): Sharded {
     this.refuseIfEnded()
     const options = given as ShardedOptions | StatefulShardedOptions<object>
-    const { directory, snapshots } = this
+    const { directory, snapshots } = this.#services
     const stored = {
       directory,
       snapshots,

@@ -48,6 +48,7 @@ export const FEATURES = {
   entityCommands: { since: '0.5.0', sign: 'field', field: '`rows` in the response to a shard query' },
   unitTenures: { since: '0.5.0', sign: 'field', field: '`tenure` in the owner record of a unit' },
   cardMembers: { since: '0.5.0', sign: 'field', field: 'the members in a cluster card' },
+  redisKeyPrefix: { since: '0.5.0', sign: 'listed' },
   flowControl: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.flowControl },
   sessionFailures: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.sessionFailures },
   handlerReports: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.handlerReports },

@@ -43,6 +43,7 @@ import { UNIT_PREFIX } from '../units/delivery/locate.js'
 import { SHARD_COUNT_PREFIX } from '../units/sharding/shard-count.js'
 import { serveShardLocations } from '../units/sharding/shard-locations.js'
 import { UnitService } from '../units/unit-service.js'
+import { identifiedStore } from './claimant.js'
 
 /** A node's `dataDir`. */
 export interface ServiceDisk {
@@ -135,7 +136,9 @@ export class Services {
     this.#replicated = this.#createReplicatedStore(resources)
     // A node that holds no snapshots still counts in the quorum of the index of their holders.
     if (this.#replicated === undefined) witnessSnapshots(runtime, directory, authority)
-    this.snapshots = resources.snapshots ?? this.#replicated
+    this.snapshots = resources.snapshots
+      ? identifiedStore(resources.snapshots, runtime, this.features)
+      : this.#replicated
     runtime.cluster.handle(FEATURES_TOPIC, encodeFeatureList)
     const support = new MemberSupport(this.features, authority)
     this.#storeAccess = resources.snapshots && new StoreAccess(runtime, resources.snapshots)

@@ -22,6 +22,7 @@ import type {
   Takeover,
   UnitRecord,
 } from './model/backend.js'
+import { claimantOf } from './model/claimant.js'
 import { compareClaims, conflictsOf, newestFirst } from './model/order.js'
 import type { Snapshot, SnapshotClaim, SnapshotOwner, SnapshotStore } from './snapshot-store.js'
 import { UnitQueue } from './unit-queue.js'
@@ -31,7 +32,7 @@ export type OnConflict = (conflict: Extract<ShellEvent, { readonly type: 'snapsh
 /** Called if the latest snapshot is unavailable. Returns true to continue from `found`. */
 export type OnMissing = (unit: string, found: SnapshotMeta | undefined, missing: Missing) => boolean
 
-const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
+export const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 const checkFence = integer(0, Number.MAX_SAFE_INTEGER)
 const checkLength = integer(0, SNAPSHOT_LIMITS.snapshotBytesMax)
 
@@ -79,6 +80,7 @@ export class FencedStore implements SnapshotStore {
       const claim = {
         fence: isRepeatedClaim ? fence : Math.max(fence, nextFence(record)),
         owner: { nodeId, uid },
+        ...this.#checkCluster(unit, owner, record),
         ...inheritedFields(record),
       }
       const claimInForce = await takeover.claim(unit, claim, claim.fence !== fence)
@@ -86,6 +88,19 @@ export class FencedStore implements SnapshotStore {
     }
     const why = 'other nodes keep claiming it first'
     throw new SkeinError('ERR_SKEIN_FENCED', `unit ${unit} was not claimed: ${why}`, { retryable: true })
+  }
+
+  /** Warns of another cluster's claim, and returns the field that names this one. A renamed cluster must still start. */
+  #checkCluster(unit: string, owner: SnapshotOwner, { claim }: UnitRecord): Pick<ClaimMeta, 'cluster'> {
+    const claimant = claimantOf(owner)
+    if (claimant === undefined || this.#backend.isShared !== true) return {}
+    const { cluster } = claimant
+    if (claim?.cluster !== undefined && claim.cluster !== cluster)
+      claimant.warn(
+        'otherCluster',
+        `cluster ${cluster} takes over the state of unit ${unit} from cluster ${claim.cluster}. Unless you have renamed the cluster, the two overwrite each other's state: give each store its own prefix`,
+      )
+    return { cluster }
   }
 
   async history(unit: string): Promise<readonly Snapshot[]> {

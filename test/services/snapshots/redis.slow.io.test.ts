@@ -4,9 +4,12 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Redis } from 'ioredis'
-import { createClient, createCluster, createSentinel } from 'redis'
+import { createClient, createClientPool, createCluster, createSentinel } from 'redis'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { joinCluster } from '../../../src/index.js'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
+import { silent } from '../../../src/options/network.js'
+import { withClaimant } from '../../../src/services/snapshots/model/claimant.js'
 import { redisSnapshots } from '../../../src/services/snapshots/object/redis-snapshots.js'
 import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
@@ -19,9 +22,13 @@ const isMissing = spawnSync('redis-server', ['--version']).error !== undefined
 if (isMissing && process.env['CI'] === undefined)
   process.stderr.write('redis-server is not installed: snapshots in Redis are NOT TESTED\n')
 
-test('cluster and sentinel clients of redis are rejected at once', () => {
+test('cluster, sentinel and legacy clients of redis are rejected at once', () => {
   const sentinelRootNodes = [{ host: '127.0.0.1', port: 1 }]
-  for (const client of [createCluster({ rootNodes: [] }), createSentinel({ name: 'a', sentinelRootNodes })])
+  for (const client of [
+    createCluster({ rootNodes: [] }),
+    createSentinel({ name: 'a', sentinelRootNodes }),
+    createClient().legacy(),
+  ])
     expect(() => redisSnapshots(client as never)).toThrow(/createClient/)
 })
 
@@ -50,8 +57,10 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
   })
   afterAll(() => end())
 
-  const connect = async () => {
-    const client = createClient({ url })
+  const connect = async (
+    options: { keyPrefix?: string | Buffer; username?: string; password?: string } = {},
+  ) => {
+    const client = createClient({ url, ...options })
     await client.connect()
     onTestFinished(() => client.destroy())
     return client
@@ -63,8 +72,13 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     return async () => redisSnapshots(await connect(), { prefix })
   })
 
-  const connectIoRedis = async () => {
-    const client = new Redis(url, { lazyConnect: true, keyPrefix: 'app:', stringNumbers: true })
+  const connectIoRedis = async (enableAutoPipelining = false) => {
+    const client = new Redis(url, {
+      lazyConnect: true,
+      keyPrefix: 'app:',
+      stringNumbers: true,
+      enableAutoPipelining,
+    })
     await client.connect()
     onTestFinished(() => client.disconnect())
     return client
@@ -72,6 +86,8 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
   const clients = [
     ['redis', connect],
     ['ioredis', connectIoRedis],
+    ['prefixed-redis', () => connect({ keyPrefix: Buffer.from('app:') })],
+    ['pipelined-ioredis', () => connectIoRedis(true)],
   ] as const
 
   storeContract('ioredis', async () => {
@@ -91,6 +107,73 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     await expect(store.history('job')).rejects.toMatchObject(timedOut)
     signalServer('SIGCONT')
     expect((await redisSnapshots(client, { prefix }).claim('job', owner)).fence).toBe(1)
+  })
+
+  /** Claims a unit for `cluster`, and saves that name. Returns the previous state and the warnings. */
+  async function visit(store: SnapshotStore, cluster: string, isMixed = false) {
+    const warnings: string[] = []
+    const claim = await store.claim(
+      'job',
+      withClaimant(ownerOf('a'), {
+        cluster,
+        hasMemberWithoutKeyPrefix: async () => isMixed,
+        warn: (kind) => void warnings.push(kind),
+      }),
+    )
+    await claim.save(Buffer.from(cluster))
+    return [Buffer.from(claim.snapshot?.bytes ?? []).toString(), ...warnings]
+  }
+
+  test('a keyPrefix separates clusters, also in a pool and under an ACL', async () => {
+    const [admin, prefix] = [await connect(), 'apart/']
+    await admin.aclSetUser('confined', ['on', '>password', '~one:*', '+@all'])
+    const pool = createClientPool({ url, keyPrefix: 'two:' })
+    await pool.connect()
+    onTestFinished(() => pool.destroy())
+    const one = redisSnapshots(
+      await connect({ keyPrefix: 'one:', username: 'confined', password: 'password' }),
+      { prefix },
+    )
+    const two = redisSnapshots(pool, { prefix })
+    expect([await visit(one, 'one'), await visit(two, 'two'), await visit(one, 'one')]).toEqual([
+      [''],
+      [''],
+      ['one'],
+    ])
+    expect(await admin.keys(`${prefix}*`)).toEqual([])
+  })
+
+  test('a unit of an earlier release keeps its keys until they are renamed', async () => {
+    const [admin, prefix] = [await connect(), 'earlier/']
+    const open = async (keyPrefix: string) => redisSnapshots(await connect({ keyPrefix }), { prefix })
+    const earlier = await (await open('')).claim('job', ownerOf('b'))
+    await earlier.save(Buffer.from('old'))
+    expect(await (await open('one:')).history('job')).toHaveLength(1)
+    expect(await visit(await open('one:'), 'one')).toEqual(['old', 'unprefixedKeys'])
+    await expect(earlier.save(Buffer.from('late'))).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+    expect(await visit(await open('two:'), 'two')).toEqual(['', 'otherCluster'])
+    expect(await visit(await open('one:'), 'one')).toEqual(['one', 'unprefixedKeys'])
+    for (const key of await admin.keys(`${prefix}*`)) await admin.rename(key, `one:${key}`)
+    expect(await visit(await open('one:'), 'one')).toEqual(['one'])
+  })
+
+  test('a member of an earlier release finds a unit that has started beside it', async () => {
+    await visit(redisSnapshots(await connect({ keyPrefix: 'one:' }), { prefix: 'mixed/' }), 'one', true)
+    expect(await redisSnapshots(await connect(), { prefix: 'mixed/' }).history('job')).toHaveLength(1)
+  })
+
+  test('a node reports the claims of another cluster once', async () => {
+    const faults: string[] = []
+    for (const name of ['one', 'one', 'two']) {
+      const snapshots = redisSnapshots(await connect(), { prefix: 'shared/' })
+      const node = await joinCluster({ name, listen: '127.0.0.1:0', snapshots, logger: silent })
+      onTestFinished(() => node.close())
+      node.on('storageFault', ({ fault }) => void faults.push(fault))
+      const carts = node.sharded('carts', { shards: 2, state: {}, handle: () => 'ok' })
+      await carts.entity('a').request('')
+      await node.close()
+    }
+    expect(faults).toEqual([expect.stringMatching(/cluster two takes over .* from cluster one/)])
   })
 
   const contentsIn = async (store: SnapshotStore) =>
@@ -120,7 +203,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     await work.save(next, 3)
     expect(await contentsIn(store)).toEqual([work.contents, expect.anything(), latest])
     await next.discard()
-    expect([await admin.keys(`*${prefix}*`), await admin.hLen(key!)]).toEqual([[key], 2])
+    expect([await admin.keys(`*${prefix}*.*.*`), await admin.hLen(key!)]).toEqual([[key], 2])
   })
 
   test('a lost write causes a full snapshot, and a damaged change stops the claim', async () => {

@@ -28,7 +28,13 @@ export const POSITION = json.openObject<HistoryPosition>({
   version,
   history: json.optional(json.text),
 })
-const CLAIM_FIELDS = { fence, owner, from: json.count, discarded: json.optional(POSITION) }
+const CLAIM_FIELDS = {
+  fence,
+  owner,
+  from: json.count,
+  discarded: json.optional(POSITION),
+  cluster: json.optional(json.text),
+}
 export const CLAIM = json.openObject<ClaimMeta>(CLAIM_FIELDS)
 /** For the formats that extend `SnapshotMeta`. Claim files use version 0. */
 export const META_FIELDS = {

@@ -9,6 +9,8 @@ import type { SnapshotOwner } from '../snapshot-store.js'
 export interface ClaimMeta {
   readonly fence: number
   readonly owner: SnapshotOwner
+  /** The owner's cluster, in a shared store. Claims of 0.4.0 and older lack it. */
+  readonly cluster?: string | undefined
   /** The highest version at the time of the claim. A higher one by an earlier owner is a conflict. */
   readonly from: number
   /**
@@ -111,6 +113,8 @@ export interface Appended {
 export interface SnapshotBackend {
   /** True if only current members can claim, so that no replaced incarnation can. */
   readonly knowsMembers?: boolean
+  /** True if other clusters may reach the same records. Claims then name their cluster. */
+  readonly isShared?: boolean
   /** The origins of the snapshots that continue from this one. */
   originsAfter?(meta: SnapshotMeta): readonly Origin[] | undefined
   /** The branch of a snapshot that is saved now, and continues from this one. */

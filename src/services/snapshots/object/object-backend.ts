@@ -74,6 +74,7 @@ interface Found {
 }
 
 export class ObjectBackend implements SnapshotBackend {
+  readonly isShared = true
   readonly #store: ObjectStore
   readonly #prefix: string
   readonly #unused = new UnusedObjects((unit, place) => this.#key(unit, place))
@@ -309,7 +310,7 @@ export class ObjectBackend implements SnapshotBackend {
   }
 
   #recordKey(unit: string): string {
-    return `${this.#prefix}${folderOf(unit)}/unit.json`
+    return recordKeyOf(this.#prefix, unit)
   }
 
   #key(unit: string, { fence, version, owner }: SnapshotPosition): string {
@@ -326,6 +327,10 @@ export class ObjectBackend implements SnapshotBackend {
       )
     }
   }
+}
+
+export function recordKeyOf(prefix: string, unit: string): string {
+  return `${prefix}${folderOf(unit)}/unit.json`
 }
 
 function withVersion({ claim, snapshots }: SharedRecord, mark: StoredVersion): SharedRecord {

@@ -20,6 +20,8 @@ export interface ObjectSnapshotsOptions extends SnapshotStoreOptions {
   readonly timeoutMs?: number | undefined
 }
 
+export const DEFAULT_PREFIX = 'skein/'
+
 const checkOptionNames = spellingOf<ObjectSnapshotsOptions>({
   prefix: true,
   timeoutMs: true,
@@ -41,7 +43,7 @@ export function sharedSnapshots(
 ): SnapshotStore {
   checkOptionNames(options)
   const timer = new RequestTimer(timeoutOf(options))
-  const { prefix = 'skein/', onConflict = () => {} } = options
+  const { prefix = DEFAULT_PREFIX, onConflict = () => {} } = options
   return new FencedStore(
     new ObjectBackend(
       withTimeouts(store, timer),

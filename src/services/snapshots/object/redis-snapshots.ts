@@ -1,30 +1,30 @@
 // The public snapshot store for Redis. It implements `ObjectStore` with hashes and Lua scripts.
 import { randomUUID } from 'node:crypto'
 import { SkeinError } from '../../../errors.js'
-import { InvalidOptionError } from '../../../options/invalid-option.js'
+import { claimantOf } from '../model/claimant.js'
 import type { SnapshotStore } from '../snapshot-store.js'
-import { type ObjectSnapshotsOptions, sharedSnapshots, timeoutOf } from './object-snapshots.js'
+import {
+  DEFAULT_PREFIX,
+  type ObjectSnapshotsOptions,
+  sharedSnapshots,
+  timeoutOf,
+} from './object-snapshots.js'
 import type { ObjectStore } from './object-store.js'
 import { redisChanges, type Send } from './redis-changes.js'
-import { timedRequest } from './request-timeouts.js'
+import {
+  type IoRedisClient,
+  keyPrefixOf,
+  type RedisClient,
+  readsFromReplicas,
+  senderOf,
+  withKeyPrefix,
+} from './redis-clients.js'
+import { keySpaceStore } from './redis-key-spaces.js'
+import { RequestTimer, timedRequest, withTimeouts } from './request-timeouts.js'
 
-/** A connected client of the package `redis`, version 5 or later. */
-export interface RedisClient {
-  sendCommand(
-    args: readonly (string | Buffer)[],
-    options?: { readonly typeMapping?: Readonly<Record<number, unknown>> },
-  ): Promise<unknown>
-}
-
-/** A client of the package `ioredis`. */
-export interface IoRedisClient {
-  callBuffer(command: string, ...args: (string | Buffer)[]): Promise<unknown>
-}
+export type { IoRedisClient, RedisClient }
 
 export type RedisSnapshotsOptions = ObjectSnapshotsOptions
-
-/** The RESP type of a bulk string. Mapping it to Buffer keeps replies binary. */
-const BLOB = 36
 
 /** A compare-and-swap. Redis runs scripts atomically. */
 const PUT = `
@@ -46,11 +46,24 @@ export function redisSnapshots(
   options: RedisSnapshotsOptions = {},
 ): SnapshotStore {
   const send = senderOf(client)
-  const store = sharedSnapshots(redisObjects(send), options, (timer) => redisChanges(send, timer))
+  const keySpace = (sender: Send) => ({
+    store: sharedSnapshots(redisObjects(sender), options, (timer) => redisChanges(sender, timer)),
+    objects: withTimeouts(redisObjects(sender), new RequestTimer(timeoutOf(options))),
+  })
+  const [bare, keyPrefix] = [keySpace(send), keyPrefixOf(client)]
+  const store =
+    keyPrefix === undefined
+      ? bare.store
+      : keySpaceStore(bare, keySpace(withKeyPrefix(send, keyPrefix)), options.prefix ?? DEFAULT_PREFIX)
   return {
-    claim: async (...args) => {
+    claim: async (unit, owner, fence) => {
+      if (readsFromReplicas(client))
+        claimantOf(owner)?.warn(
+          'replicaReads',
+          "the client's option scaleReads is not supported, because a unit could start from a replica's older state. Use a client with scaleReads: 'master'",
+        )
       await refuseEviction(send, timeoutOf(options))
-      return store.claim(...args)
+      return store.claim(unit, owner, fence)
     },
     history: (unit) => store.history(unit),
     close: () => store.close(),
@@ -76,27 +89,6 @@ async function refuseEviction(send: Send, timeoutMs: number): Promise<void> {
     `Redis evicts any key when its memory is full (maxmemory-policy ${policy}), and could lose the ownership of units; nothing was claimed. Set maxmemory-policy to noeviction, or use a Redis that is not a cache`,
     { retryable: true },
   )
-}
-
-function senderOf(client: RedisClient | IoRedisClient): Send {
-  // Check this first: `ioredis` also has a `sendCommand`, with other parameters.
-  if (isIoRedis(client))
-    return (_signal, command, ...args) => client.callBuffer(command.toLowerCase(), ...args)
-  // The cluster and sentinel clients of `redis` take the command as their third and second argument.
-  if (client?.sendCommand?.length > 2)
-    throw new InvalidOptionError(
-      'client',
-      'a cluster or sentinel client',
-      'a client from createClient() of redis, or a client of ioredis',
-    )
-  return (abortSignal, ...args) => {
-    const options = { typeMapping: { [BLOB]: Buffer }, abortSignal }
-    return client.sendCommand(args, options)
-  }
-}
-
-function isIoRedis(client: RedisClient | IoRedisClient): client is IoRedisClient {
-  return typeof (client as Partial<IoRedisClient> | undefined)?.callBuffer === 'function'
 }
 
 function redisObjects(send: Send): ObjectStore {

@@ -1,0 +1,26 @@
+/**
+ * What a shared store needs to know of the node that claims a unit. It travels with the owner, so that it
+ * passes through a store that the application has wrapped.
+ */
+import type { SnapshotOwner } from '../snapshot-store.js'
+
+export interface Claimant {
+  readonly cluster: string
+  /** Whether a member runs a release that ignores the `keyPrefix` of the package `redis`. */
+  hasMemberWithoutKeyPrefix(): Promise<boolean>
+  /** Reports the first warning of each kind. */
+  warn(kind: 'otherCluster' | 'unprefixedKeys' | 'replicaReads', text: string): void
+}
+
+const CLAIMANTS = new WeakMap<SnapshotOwner, Claimant>()
+
+export function withClaimant({ nodeId, uid }: SnapshotOwner, claimant: Claimant): SnapshotOwner {
+  const owner = { nodeId, uid }
+  CLAIMANTS.set(owner, claimant)
+  return owner
+}
+
+/** Undefined if the application uses the store directly. */
+export function claimantOf(owner: SnapshotOwner): Claimant | undefined {
+  return CLAIMANTS.get(owner)
+}
