@@ -43,7 +43,7 @@ export type ResolvedBootstrapOptions = Resolved<BootstrapOptions>
 
 const HOUR_MS = 3_600_000
 
-const KNOWN = namesOf<BootstrapOptions>({
+export const BOOTSTRAP_NAMES = namesOf<BootstrapOptions>({
   discovery: true,
   requiredContactPoints: true,
   contactAllPoints: true,
@@ -58,7 +58,7 @@ const KNOWN = namesOf<BootstrapOptions>({
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function resolveBootstrapOptions(given: unknown): ResolvedBootstrapOptions {
-  const reader = new Reader(given, 'bootstrap.', KNOWN, new Map())
+  const reader = new Reader(given, 'bootstrap.', BOOTSTRAP_NAMES, new Map())
   return {
     discovery: reader.required('discovery', discoveryOption),
     requiredContactPoints: reader.required(

@@ -10,10 +10,11 @@ import {
   TLS_SETTINGS,
   TRANSPORT_SETTINGS,
 } from '../node/settings/table.js'
-import { sourcesOf, warnOfEmptyTls } from '../node/settings/tls.js'
+import { sourcesOf, warnOfIgnoredTls } from '../node/settings/tls.js'
+import { warnOfSetting } from '../options/setting-warning.js'
 import { exitHelp } from './exit.js'
 import { importAgent } from './import-agent.js'
-import { addSettingFlags } from './setting-flags.js'
+import { addSettingFlags, warnOfUnusedVariables } from './setting-flags.js'
 
 /** The parsed flags. `joinCluster` validates their values. */
 export interface AgentFlags extends NodeSettings {
@@ -53,10 +54,21 @@ SIGTERM or SIGINT leaves the cluster gracefully; a second one exits at once.${ex
       const flags = flagsOf(command)
       const fault = settingsFault(flags, sourcesOf(flags))
       if (fault !== undefined) command.error(`error: ${fault}`)
-      warnOfEmptyTls(flags)
+      warnOfIgnoredTls(flags)
+      warnOfConflicts(flags)
       const { runAgent } = await importAgent()
       process.exitCode = await runAgent(joinOptions(flags), { ...flags, certificates: sourcesOf(flags) })
     })
+}
+
+function warnOfConflicts(flags: AgentFlags): void {
+  const hasToken = (flags.managementTokenFile ?? flags.managementReadTokenFile) !== undefined
+  if (process.env['SKEIN_TOKEN'] !== undefined && flags.management !== undefined && !hasToken)
+    warnOfSetting(
+      'SKEIN_TOKEN is ignored, because only operator commands read it. Use --management-token-file',
+    )
+  if (flags.memory === false && flags.dataDir !== undefined)
+    warnOfSetting('--no-memory is ignored, because SKEIN_DATA_DIR is set. Remove one of the two')
 }
 
 /** Opt-in, because existing deployments may already use names such as `SKEIN_HOST` for other purposes. */
@@ -74,6 +86,7 @@ function addEnvFlag(command: Command): Command {
 /** Returns the parsed flags. With `--from-env`, variables override defaults but not explicit flags. */
 export function flagsOf(command: Command, env = process.env): AgentFlags {
   const flags = command.opts<AgentFlags>()
+  warnOfUnusedVariables(command, env)
   if (flags.fromEnv !== true) return flags
   const explicit = Object.entries(flags).filter(([name]) => command.getOptionValueSource(name) === 'cli')
   return { ...flags, ...settingsFromEnv(env, Object.fromEntries(explicit)) }

@@ -6,7 +6,7 @@ import { MESSAGING_LIMITS as LIMITS } from './limits.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from './options.js'
 import type { Handler } from './types.js'
 
-const KNOWN = namesOf<MessagingOptions>({
+export const MESSAGING_NAMES = namesOf<MessagingOptions>({
   largeMessageBytes: true,
   messageBytesMax: true,
   outboxBytesMax: true,
@@ -33,7 +33,7 @@ const HOUR_MS = 3_600_000
 export const timeoutCheck = integer(1, LIMITS.timeoutMsMax)
 
 export function readMessaging(parent: Reader): ResolvedMessagingOptions {
-  const reader = parent.nested('messaging', KNOWN)
+  const reader = parent.nested('messaging', MESSAGING_NAMES)
   const bytes = (min: number, max: number) => integer(min, max)
   const messageBytesMax = reader.optional(
     'messageBytesMax',

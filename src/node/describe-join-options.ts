@@ -13,8 +13,8 @@ import { checkNodeOptions, type JoinOptions } from './join-options.js'
  * Throws `ERR_SKEIN_INVALID_OPTION` if `joinCluster` would reject the options.
  */
 export function describeOptions(options: JoinOptions): Readonly<Record<string, OptionDescription>> {
-  const described = { ...describeMember(options) }
   checkNodeOptions(options)
+  const described = { ...describeMember(options) }
   const { management, bootstrap, dataDir, snapshots, acceptOlderSnapshots, setup } = options
   const add = (prefix: string, given: object, values: object): void => {
     for (const [key, value] of Object.entries(values))

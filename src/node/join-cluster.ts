@@ -12,6 +12,7 @@ import { FaultFeed } from '../services/storage/faults.js'
 import { membersFileIn } from '../services/storage/members-file.js'
 import { openStorage } from '../services/storage/open-storage.js'
 import { checkNodeOptions, type JoinOptions } from './join-options.js'
+import { warnOfLostSettings } from './lost-settings.js'
 import { type Cluster, type NodeResources, SkeinNode } from './skein-node.js'
 
 export type { JoinOptions }
@@ -31,6 +32,7 @@ type VirtualHost = Pick<JoinEnvironment, 'clock' | 'sources'>
  * ```
  */
 export function joinCluster(options: JoinOptions): Promise<Cluster> {
+  if (typeof options === 'object' && options !== null) warnOfLostSettings(options)
   return joinWithDependencies(options, undefined)
 }
 

@@ -11,6 +11,7 @@ import { quorumRuleOf } from '../services/authority/protocol/quorum.js'
 import { FAILOVER_MS_MAX, FAILOVER_MS_MIN } from '../services/authority/protocol/timing.js'
 import type { SnapshotStore } from '../services/snapshots/snapshot-store.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
+import { refuseMisplacedOptions } from './misplaced-options.js'
 import type { Cluster } from './skein-node.js'
 
 /** Times are in milliseconds. An option that is omitted or undefined takes its default. */
@@ -63,6 +64,7 @@ export interface JoinOptions extends MemberOptions {
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. The fields of `management` and `bootstrap` are validated elsewhere. */
 export function checkNodeOptions(options: JoinOptions): void {
+  refuseMisplacedOptions(options)
   const { dataDir, snapshots, acceptOlderSnapshots, arbiter, bootstrap, setup } = options ?? {}
   if (snapshots !== undefined) snapshotStore(snapshots, 'snapshots')
   if (acceptOlderSnapshots !== undefined) flag(acceptOlderSnapshots, 'acceptOlderSnapshots')

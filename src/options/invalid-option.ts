@@ -1,10 +1,13 @@
 /** The error that option validation throws, and helpers for unknown option names. */
 import { inspect } from 'node:util'
 import { SkeinError } from '../errors.js'
-import { intendedName, nearest } from './nearest.js'
+import { intendedName, nearest, relatedNames } from './nearest.js'
 
 /** An error quotes at most this many characters of a value. */
 const QUOTED_VALUE_MAX = 80
+
+/** An error lists at most this many option names. */
+const LISTED_NAMES_MAX = 12
 
 /** The error with code `ERR_SKEIN_INVALID_OPTION`. It names the option, its value and what was expected. */
 export class InvalidOptionError extends SkeinError {
@@ -34,8 +37,14 @@ export function refuseUnknownKeys(source: object, known: readonly string[], pref
     const near = intendedName(key, known) ?? nearest(key, known)
     const value = (source as Record<string, unknown>)[key]
     if (near !== undefined) throw unknownOption(prefix, key, value, near)
-    throw new InvalidOptionError(`${prefix}${key}`, redacted(value), `one of ${known.join(', ')}`)
+    throw new InvalidOptionError(`${prefix}${key}`, redacted(value), choicesFor(key, known))
   }
+}
+
+function choicesFor(key: string, known: readonly string[]): string {
+  if (known.length <= LISTED_NAMES_MAX) return `one of ${known.join(', ')}`
+  const related = relatedNames(key, known).slice(0, LISTED_NAMES_MAX)
+  return `${related.join(' or ') || 'an option from docs/reference/options.md'} (no option has this name)`
 }
 
 export function unknownOption(
@@ -52,6 +61,6 @@ export function unknownOption(
 }
 
 /** An unknown key may be a misspelled `secret`, `token` or `tls`, so strings and objects are hidden. */
-function redacted(value: unknown): unknown {
+export function redacted(value: unknown): unknown {
   return typeof value === 'string' || (typeof value === 'object' && value !== null) ? '(not shown)' : value
 }

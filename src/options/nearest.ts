@@ -35,6 +35,13 @@ export function intendedName(key: string, known: readonly string[]): string | un
   )
 }
 
+/** The known names that share a word with `key`, in the singular or the plural. */
+export function relatedNames(key: string, known: readonly string[]): readonly string[] {
+  const stemsOf = (name: string) => wordsOf(name).map((word) => word.replace(/s$/, ''))
+  const stems = new Set(stemsOf(key))
+  return known.filter((name) => stemsOf(name).some((stem) => stems.has(stem)))
+}
+
 function wordsOf(name: string): string[] {
   return name
     .replace(/([a-z0-9])([A-Z])/g, '$1 $2')

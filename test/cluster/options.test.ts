@@ -378,9 +378,9 @@ describe('unknown options', () => {
     expect(fault({ listen: { host: 'a', prot: 1 } }).path).toBe('listen.prot')
   })
 
-  it('are refused with all known names if none is similar', () => {
+  it('are refused with a pointer to the reference if none is similar', () => {
     const { message } = fault({ zzzzzzzz: 1 })
-    expect(message).toContain('one of name, listen, advertise')
+    expect(message).toContain('docs/reference/options.md')
   })
 
   it('options that are not an object are refused', () => {

@@ -5,6 +5,7 @@ import type { DowningStrategy, LeaseTerms } from '../../core/model/downing-strat
 import { spellingOf } from '../../options/spelling.js'
 import type { Lease } from '../lease/lease.js'
 import { TIME_NAMES } from './strategies.js'
+import { withRecipe } from './strategy-recipes.js'
 
 export interface LeaseMajorityOptions extends LeaseMajorityRule {
   /** The lease that all nodes share. Both sides of a partition should be able to reach it. */
@@ -31,6 +32,10 @@ const checkSpelling = spellingOf<LeaseMajorityOptions>({
 export function leaseMajority(options: LeaseMajorityOptions): LeasedStrategy {
   checkSpelling(options)
   const { lease, ...rule } = options
+  return withRecipe(withLease(rule, lease), options)
+}
+
+export function withLease(rule: LeaseMajorityRule, lease: Lease): LeasedStrategy {
   // A missing lease is reported by the validation in `check-downing.ts`.
   return { ...leaseMajorityRule(rule), lease, forgetsRemoved: lease?.note === undefined }
 }

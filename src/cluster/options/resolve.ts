@@ -52,8 +52,7 @@ export interface Resolution {
 
 const HOUR_MS = 3_600_000
 
-/** All option names, in the order in which the error for an unknown option lists them. */
-const KNOWN = namesOf<MemberOptions & Record<NodeOptionName, unknown>>({
+export const OPTION_NAMES = namesOf<MemberOptions & Record<NodeOptionName, unknown>>({
   name: true,
   listen: true,
   advertise: true,
@@ -107,7 +106,7 @@ const KNOWN = namesOf<MemberOptions & Record<NodeOptionName, unknown>>({
 /** Validates and completes `options`. Throws `InvalidOptionError` for the first fault found. */
 export function resolveOptions(options: MemberOptions, nativeAvailable: NativeProbe): Resolution {
   const origins = new Map<string, OptionOrigin>()
-  const reader = new Reader(options, '', KNOWN, origins)
+  const reader = new Reader(options, '', OPTION_NAMES, origins)
   const name = reader.required('name', text(TRANSPORT_LIMITS.clusterNameBytesMax))
   const addresses = readAddresses(reader)
   const seeds = reader.optional('seeds', seedList, undefined, 'derived')

@@ -25,6 +25,7 @@ import {
 } from '../../core/downing/strategies/unsafe-auto-down.js'
 import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import { spellingOf } from '../../options/spelling.js'
+import { withRecipe } from './strategy-recipes.js'
 
 /** The timing options common to strategies that wait for `stableAfterMs`. */
 export const TIME_NAMES = {
@@ -49,7 +50,7 @@ const SPELLING = {
  */
 export function keepMajority(options: KeepMajorityOptions = {}): DowningStrategy {
   SPELLING.keepMajority(options)
-  return keepMajorityRule(options)
+  return withRecipe(keepMajorityRule(options), options)
 }
 
 /**
@@ -59,7 +60,7 @@ export function keepMajority(options: KeepMajorityOptions = {}): DowningStrategy
  */
 export function keepOldest(options: KeepOldestOptions = {}): DowningStrategy {
   SPELLING.keepOldest(options)
-  return keepOldestRule(options)
+  return withRecipe(keepOldestRule(options), options)
 }
 
 /**
@@ -68,7 +69,7 @@ export function keepOldest(options: KeepOldestOptions = {}): DowningStrategy {
  */
 export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
   SPELLING.keepReferee(options)
-  return keepRefereeRule(options)
+  return withRecipe(keepRefereeRule(options), options)
 }
 
 /**
@@ -78,13 +79,13 @@ export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
  */
 export function staticQuorum(options: StaticQuorumOptions): DowningStrategy {
   SPELLING.staticQuorum(options)
-  return staticQuorumRule(options)
+  return withRecipe(staticQuorumRule(options), options)
 }
 
 /** Downs all members if any stays unreachable. Use it if a restart is cheaper than a repair. */
 export function downAll(options: DowningOptions = {}): DowningStrategy {
   SPELLING.downAll(options)
-  return downAllRule(options)
+  return withRecipe(downAllRule(options), options)
 }
 
 /**
@@ -93,5 +94,5 @@ export function downAll(options: DowningOptions = {}): DowningStrategy {
  */
 export function unsafeAutoDown(options: UnsafeAutoDownOptions): DowningStrategy & UnsafeAutoDownOptions {
   SPELLING.unsafeAutoDown(options)
-  return unsafeAutoDownRule(options)
+  return withRecipe(unsafeAutoDownRule(options), options)
 }

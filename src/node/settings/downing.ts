@@ -1,8 +1,15 @@
 /** Builds a downing strategy from flags or environment variables. */
 import { fileLease } from '../../cluster/lease/file-lease.js'
-import { DOWNING_NAMES, type DowningName, strategyOf } from '../../core/downing/by-name.js'
+import { leaseOf, withLease } from '../../cluster/options/lease-majority.js'
+import { recipeOf } from '../../cluster/options/strategy-recipes.js'
+import {
+  DOWNING_NAMES,
+  type DowningChoice,
+  type DowningName,
+  strategyOf,
+} from '../../core/downing/by-name.js'
 import type { DowningStrategy } from '../../core/model/downing-strategy.js'
-import { flagOf, type ValuesOf } from './kinds.js'
+import { defined, flagOf, type ValuesOf } from './kinds.js'
 import { DOWNING_SETTINGS } from './table.js'
 
 export type DowningFlags = ValuesOf<typeof DOWNING_SETTINGS>
@@ -32,13 +39,26 @@ export function misplacedFlag(flags: DowningFlags): string | undefined {
   return `${flagOf(stray, DOWNING_SETTINGS[stray])} goes with --downing ${strategies.join(' or ')}, not with ${name ?? 'none'}`
 }
 
-/** Returns undefined if no strategy is chosen. `joinCluster` decides whether one is required. */
-export function downingOf(flags: DowningFlags): DowningStrategy | undefined {
+/**
+ * Returns undefined if no strategy is chosen. `joinCluster` decides whether one is required. The arguments of
+ * `base` complete the flags.
+ */
+export function downingOf(flags: DowningFlags, base?: DowningStrategy): DowningStrategy | undefined {
   const name = nameOf(flags)
   if (name === undefined) return undefined
-  const { countRole: role, downAllIfLessThan: downAllIfLessThanNodes, leaseFile, leaseTtlMs: ttlMs } = flags
-  const strategy = strategyOf({ ...flags, name, role, downAllIfLessThanNodes })
-  return leaseFile === undefined ? strategy : { ...strategy, ...{ lease: fileLease(leaseFile, { ttlMs }) } }
+  const { countRole: role, downAllIfLessThan: downAllIfLessThanNodes, leaseFile, leaseTtlMs } = flags
+  const { address: referee, afterMs: stableAfterMs, ...recipe } = recipeOf(base) ?? {}
+  const choice = {
+    referee,
+    stableAfterMs,
+    ...recipe,
+    ...defined({ ...flags, role, downAllIfLessThanNodes }),
+    name,
+  } as DowningChoice
+  const baseLease = base && leaseOf(base)
+  const lease =
+    leaseFile === undefined ? baseLease : fileLease(leaseFile, { ttlMs: leaseTtlMs ?? baseLease?.ttlMs })
+  return name === 'leaseMajority' && lease !== undefined ? withLease(choice, lease) : strategyOf(choice)
 }
 
 /** `stableAfterMs` without a strategy selects `keepMajority`. */

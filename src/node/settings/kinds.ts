@@ -8,6 +8,8 @@ export interface Setting<T> {
   readonly argument?: string
   /** The setting is on by default, so its flag starts with `--no-`. */
   readonly isNegated?: boolean
+  /** The values of a repeated flag add up. */
+  readonly isRepeatable?: boolean
   readonly choices?: readonly string[]
   parseVariable(text: string): T
   /** `before` is the value so far, if the flag is repeated. Without this parser, the text is the value. */
@@ -86,4 +88,9 @@ export function parsePair(text: string): Readonly<Record<string, string>> {
   const at = text.indexOf('=')
   if (at < 1) throw new BadSetting('expected key=value')
   return { [text.slice(0, at)]: text.slice(at + 1) }
+}
+
+/** Omits undefined fields, which would override others in a spread. */
+export function defined<T extends object>(fields: T): T {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as T
 }

@@ -1,5 +1,6 @@
 /** Reads secrets from a file, one per line. A file has several lines during a rotation. */
 
+import { warnOfSetting } from '../../options/setting-warning.js'
 import { BadText, readBytes, textOf } from '../../options/text-file.js'
 import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import { BadSetting } from './bad-setting.js'
@@ -7,9 +8,37 @@ import { BadSetting } from './bad-setting.js'
 const FILE_BYTES_MAX = 64 * 1024
 const { secretsMax, secretBytesMin, secretBytesMax } = TRANSPORT_LIMITS
 
+/** Lines that a person did not mean as a secret. The padding of Base64 is no assignment. */
+const NO_SECRETS: readonly (readonly [pattern: RegExp, kind: string])[] = [
+  [/^(#|\/\/|;|--|REM\b).*\s|^#[a-z_-]+([:=].*)?$/i, 'a comment or a header'],
+  [/^([^a-z0-9])\1+$|^\[[\w .-]+\]$|^[a-z _-]+:$/i, 'a heading or a separator'],
+  [/^(export |set )?[\w.-]*(secret|token|password|key)[\w.-]*\s*[=:]\s*[^=]/i, 'an assignment'],
+  [/^(\$\{.*\}|\$\(.*\)|\$[A-Z_]+|\{\{.*\}\}|<[\w -]+>)$/, 'a placeholder'],
+  [/^(["']).*\1,?$|^[{[]\s*"/, 'quoted text'],
+  [/\s(#|\/\/)\s/, 'a value with a comment'],
+]
+
+/** Such a line still counts, because it may be the only secret that this node shares with the others. */
+function warnOfNoSecrets(file: string, bytes: Buffer): void {
+  if (plainLinesOrNone(bytes).length === 0) return
+  for (const [i, line] of textOf(bytes).split('\n').entries()) {
+    const [, kind] = NO_SECRETS.find(([pattern]) => pattern.test(line.trim())) ?? []
+    if (kind !== undefined)
+      return warnOfSetting(
+        `Line ${i + 1} of ${file} looks like ${kind}, but the whole line counts as a secret. Keep only the secrets in that file, one per line`,
+      )
+  }
+}
+
+function readFile(file: string): Buffer {
+  const bytes = orBadSetting(() => readBytes(file, FILE_BYTES_MAX))
+  warnOfNoSecrets(file, bytes)
+  return bytes
+}
+
 /** Strips byte order marks and surrounding whitespace. */
 export function readSecrets(file: string): readonly string[] {
-  return orBadSetting(() => plainLines(readBytes(file, FILE_BYTES_MAX)))
+  return orBadSetting(() => plainLines(readFile(file)))
 }
 
 /**
@@ -17,7 +46,7 @@ export function readSecrets(file: string): readonly string[] {
  * Its reading of the file is appended, so that old and new nodes share a secret.
  */
 export function readClusterSecrets(file: string): readonly string[] {
-  const bytes = orBadSetting(() => readBytes(file, FILE_BYTES_MAX))
+  const bytes = readFile(file)
   const verbatim = verbatimLines(bytes)
   if (verbatim.length === 0) return checkSecrets(orBadSetting(() => plainLines(bytes)))
   const plain = plainLinesOrNone(bytes).filter(hasValidLength).slice(0, secretsMax)

@@ -37,6 +37,7 @@ export const MEMBER_SETTINGS = {
   dataCenterContacts: list('addresses of nodes in other data centres, comma-separated'),
   metadata: {
     argument: '<key=value>',
+    isRepeatable: true,
     help: 'metadata to publish to other members; repeatable',
     parseVariable: (value: string): Pairs => Object.assign({}, ...nonEmptyItems(value).map(parsePair)),
     parseFlag: (value: string, before?: Pairs) => ({ ...before, ...parsePair(value) }),
@@ -106,12 +107,14 @@ export const MANAGEMENT_SETTINGS = {
   },
   managementAllowedHosts: {
     argument: '<name,...>',
+    isRepeatable: true,
     help: 'accepted Host names besides IP addresses and localhost (default: none on loopback, otherwise any)',
     parseVariable: (value: string): readonly string[] => splitList(value),
     parseFlag: (value: string, before: readonly string[] = []) => [...before, ...items(value)],
   },
   discovery: {
     argument: '<kind:value>',
+    isRepeatable: true,
     help: `find the management servers of other nodes, instead of --seeds: ${DISCOVERY_SYNTAX}; repeatable`,
     parseVariable: (value: string): readonly Discovery[] =>
       value.split(';').map((part) => parseDiscovery(part.trim())),

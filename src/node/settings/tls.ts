@@ -1,6 +1,7 @@
 /** Locates certificates from flags or environment variables. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { warnOfSetting } from '../../options/setting-warning.js'
 import type { CertificateField, CertificateSources, Source } from './certificate-files.js'
 import type { ValuesOf } from './kinds.js'
 import type { TLS_SETTINGS } from './table.js'
@@ -21,11 +22,16 @@ const IN_A_FOLDER = { cert: 'tls.crt', key: 'tls.key', ca: 'ca.crt' } as const
 
 export const TLS_VARIABLES = 'SKEIN_TLS_'
 
+/** The fields whose content a variable can hold. */
+const INLINE_FIELDS = ['cert', 'key', 'ca', 'crl', 'passphrase'] as const
+const inlineVariable = (field: CertificateField) => TLS_VARIABLES + field.toUpperCase()
+export const INLINE_TLS_VARIABLES = INLINE_FIELDS.map(inlineVariable)
+
 /** For each field, prefers its own file, then the directory, then a variable. Undefined means no TLS. */
 export function nodeSources(flags: TlsFlags, env = process.env): CertificateSources | undefined {
   const sources: Partial<Record<CertificateField, Source>> = flags.tlsDir ? inFolder(flags.tlsDir) : {}
   for (const [field, flag] of TLS_FILES) {
-    const variable = TLS_VARIABLES + field.toUpperCase()
+    const variable = inlineVariable(field)
     const [path, text] = [flags[flag], field === 'pfx' ? undefined : env[variable]]
     if (path) sources[field] = { name: `--tls-${field}-file ${path}`, path }
     else if (text) sources[field] ??= { name: variable, text }
@@ -56,9 +62,21 @@ export function sourcesOf(flags: TlsFlags & { readonly managementTls?: string | 
 }
 
 /** Only a warning, because deployments may pass empty variables to run without TLS. */
-export function warnOfEmptyTls(flags: TlsFlags, env = process.env): void {
-  const empty = ['CERT', 'KEY', 'CA'].map((field) => TLS_VARIABLES + field).filter((name) => env[name] === '')
-  if (empty.length === 0 || nodeSources(flags, env) !== undefined) return
+export function warnOfIgnoredTls(flags: TlsFlags, env = process.env): void {
+  const sources = nodeSources(flags, env)
+  if (sources === undefined) return warnOfEmptyTls(env)
+  for (const field of INLINE_FIELDS) {
+    const [variable, source] = [inlineVariable(field), sources[field]]
+    if (env[variable] === undefined || source?.name === variable) continue
+    warnOfSetting(
+      `${variable} is ignored, because ${source === undefined ? 'it is empty' : 'a file takes precedence'}. Remove it`,
+    )
+  }
+}
+
+function warnOfEmptyTls(env: NodeJS.ProcessEnv): void {
+  const empty = INLINE_TLS_VARIABLES.filter((name) => env[name] === '')
+  if (empty.length === 0) return
   process.emitWarning(
     `The environment does not enable TLS, because these variables are empty: ${empty.join(', ')}. Set them to encrypt this node's traffic, or remove them`,
     { type: 'SkeinWarning', code: 'SKEIN_TLS_EMPTY' },

@@ -106,7 +106,7 @@ const registry: Check<MetricsRegistry> = (value, path) => {
   throw new InvalidOptionError(path, value, 'a Registry of prom-client')
 }
 
-const KNOWN = namesOf<ManagementOptions>({
+export const MANAGEMENT_NAMES = namesOf<ManagementOptions>({
   listen: true,
   token: true,
   readToken: true,
@@ -120,7 +120,7 @@ const KNOWN = namesOf<ManagementOptions>({
 
 /** `prefix` qualifies option names in errors, as in `management.`. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function resolveManagementOptions(given: unknown, prefix = ''): ResolvedManagementOptions {
-  const reader = new Reader(given, prefix, KNOWN, new Map())
+  const reader = new Reader(given, prefix, MANAGEMENT_NAMES, new Map())
   return {
     listen: reader.optional('listen', address(0), { host: '127.0.0.1', port: MANAGEMENT_PORT }),
     tokens: reader.optional('token', tokenList, []),

@@ -1,0 +1,16 @@
+/** Remembers the arguments of each built-in strategy, so that environment variables can change single ones. */
+import type { DowningStrategy } from '../../core/model/downing-strategy.js'
+
+type Recipe = Readonly<Record<string, unknown>>
+
+const RECIPES = new WeakMap<DowningStrategy, Recipe>()
+
+export function withRecipe<T extends DowningStrategy>(strategy: T, options: object): T {
+  RECIPES.set(strategy, { ...options })
+  return strategy
+}
+
+/** Undefined for a custom or copied strategy, and for `manual()`. */
+export function recipeOf(strategy: DowningStrategy | undefined): Recipe | undefined {
+  return strategy && RECIPES.get(strategy)
+}
