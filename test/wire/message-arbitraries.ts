@@ -212,6 +212,14 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
     { type: 'initJoin', isAboutToFound: true },
     { type: 'initJoinAck' },
     { type: 'initJoinAck', founder: '62f3f95a000975ba' },
+    {
+      type: 'initJoinAck',
+      members: [
+        { nodeId: 0, address: 0 },
+        { nodeId: 2 ** 32 - 1, address: 1 },
+      ],
+      isShuttingDown: true,
+    },
     { type: 'follow' },
     { type: 'unfollow' },
     { type: 'initJoinNack', reason: 'notJoined' },
