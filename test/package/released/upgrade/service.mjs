@@ -78,6 +78,13 @@ process.on('message', async (command) => {
     process.send(await Promise.all(Array.from({ length: entities }, read)))
     return
   }
+  if (command === 'coordinator') {
+    // Without leases, the oldest member coordinates.
+    const members = cluster.state.members.toSorted((a, b) => a.upNumber - b.upNumber)
+    const uid = cluster.explain().authority?.coordinator
+    process.send((members.find((member) => member.uid === uid) ?? members[0]).nodeId)
+    return
+  }
   isLeaving = true
   note({ type: 'closed', ...(await cluster.shutdown()) })
   process.exit(0)

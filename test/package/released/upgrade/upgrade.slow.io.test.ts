@@ -1,4 +1,7 @@
-/** Upgrades three processes of a release one by one and rolls them back, while they do exclusive work. */
+/**
+ * Upgrades three processes of a release one by one and rolls them back, while they do exclusive work. In each
+ * direction, the coordinator of the mixed cluster is killed.
+ */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -12,6 +15,7 @@ import { buildRelease, hasCommit } from './build-release.js'
 
 /** Version 0.1.0 has neither locks nor `save()` for entities. */
 const RELEASES = [
+  { version: '0.4.0', commit: 'ae04a1f' },
   { version: '0.3.0', commit: 'd4e5976' },
   { version: '0.2.0', commit: '0aa0a70' },
 ]
@@ -31,10 +35,16 @@ interface Entry {
   readonly reason: string
 }
 
+interface Started {
+  readonly label: string
+  readonly library: string
+  readonly child: ChildProcess
+}
+
 class Service {
   readonly #folder = folderForFile()
   readonly #journal = join(this.#folder, 'journal')
-  readonly #processes = new Map<string, { readonly label: string; readonly child: ChildProcess }>()
+  readonly #processes = new Map<string, Started>()
   #starts = 0
 
   constructor(private readonly seeds: readonly string[]) {
@@ -65,13 +75,23 @@ class Service {
         execArgv: ['--no-warnings'],
       },
     )
-    this.#processes.set(nodeId, { label, child })
+    this.#processes.set(nodeId, { label, library, child })
   }
 
   async stop(nodeId: string): Promise<void> {
     const { child } = this.#processes.get(nodeId)!
     child.send('leave')
     await once(child, 'exit')
+  }
+
+  /** Kills the coordinator, and starts it again with the same library, which it returns. */
+  async killCoordinator(): Promise<string> {
+    const nodeId = await this.#ask<string>('coordinator')
+    const { child, library } = this.#processes.get(nodeId)!
+    child.kill('SIGKILL')
+    await once(child, 'exit')
+    this.start(nodeId, library)
+    return library
   }
 
   /** Waits until the singleton runs, and each process has taken the lock and written to every entity. */
@@ -95,11 +115,15 @@ class Service {
   }
 
   /** The items of each entity. */
-  async read(): Promise<readonly string[][]> {
+  read(): Promise<readonly string[][]> {
+    return this.#ask('read')
+  }
+
+  async #ask<T>(question: string): Promise<T> {
     const [first] = this.#processes.values()
-    first!.child.send('read')
-    const [lists] = await once(first!.child, 'message')
-    return lists
+    first!.child.send(question)
+    const [answer] = await once(first!.child, 'message')
+    return answer
   }
 
   async close(): Promise<void> {
@@ -120,7 +144,7 @@ function outOfTurn(steps: readonly Entry[]): readonly (readonly [Entry, Entry])[
 
 test.concurrent.for(RELEASES)(
   'an upgrade from $version and back loses no save, and keeps one owner',
-  { timeout: 8 * STEP_TIMEOUT_MS },
+  { timeout: 10 * STEP_TIMEOUT_MS },
   async ({ commit }, { expect, skip, onTestFinished }) => {
     skip(!hasCommit(commit), `the git history lacks ${commit}: run "git fetch --unshallow"`)
     const released = buildRelease(commit)
@@ -128,10 +152,15 @@ test.concurrent.for(RELEASES)(
     onTestFinished(() => service.close())
     for (const nodeId of NODE_IDS) service.start(nodeId, released)
     await service.works()
+    const killed: string[] = []
     for (const library of [CURRENT, released])
       for (const nodeId of NODE_IDS) {
         await service.stop(nodeId)
         service.start(nodeId, library)
+        await service.works()
+        // One process of the other library is left. It is the oldest, and its successor runs `library`.
+        if (nodeId !== NODE_IDS.at(-2)) continue
+        killed.push(await service.killCoordinator())
         await service.works()
       }
 
@@ -141,6 +170,7 @@ test.concurrent.for(RELEASES)(
     expect(of('saved').filter(({ entity, item }) => !lists[entity]?.includes(item))).toEqual([])
     expect(outOfTurn(of('tick'))).toEqual([])
     expect(outOfTurn(of('locked', 'unlocking'))).toEqual([])
+    expect(killed).toEqual([released, CURRENT])
     expect(of('closed').map(({ reason }) => reason)).toEqual(Array(2 * NODE_IDS.length).fill('left'))
     expect(of('tick').some(({ label }) => label.includes('current'))).toBe(true)
   },
