@@ -19,6 +19,7 @@ import {
   rmSync,
   symlinkSync,
 } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { binaryPath } from './paths.mjs'
@@ -39,7 +40,7 @@ const QUICK_SUITES = [
 const isQuick = process.argv.includes('--quick')
 const isFuzzing = process.env.SKEIN_FUZZ_INPUTS !== undefined
 const SUITES = isFuzzing ? ['test/transport/native/fuzz-seeded'] : isQuick ? QUICK_SUITES : ALL_SUITES
-const BOUND_MS = (isFuzzing ? 240 : 20) * 60 * 1000
+const BOUND_MS = (isFuzzing ? 240 : 45) * 60 * 1000
 
 const KINDS = {
   address: {
@@ -152,6 +153,8 @@ function runSuites(tree, environment) {
     ...environment,
     SKEIN_REQUIRE_NATIVE: '1',
     SKEIN_TEST_BUILT: '1',
+    // Instrumented TLS handshakes miss their timeouts if test files compete for the cores.
+    VITEST_MAX_WORKERS: `${Math.ceil(availableParallelism() / 2)}`,
   })
   if (!existsSync(record)) return { isClean: false, passed: 0, failed: 0 }
   const { numPassedTests: passed, numFailedTests: failed } = JSON.parse(readFileSync(record, 'utf8'))

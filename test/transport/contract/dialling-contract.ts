@@ -66,7 +66,7 @@ export function diallingContract(context: ContractContext): void {
     it('times out if the peer accepts but does not answer', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
-      const node = await startNode(harness, open, { dial: { connectTimeoutMs: 150 } })
+      const node = await startNode(harness, open, { dial: { connectTimeoutMs: 150 * harness.timeoutFactor } })
       node.transport.connect(listener.address)
       await harness.waitFor(() => eventsOf(node, 'gated').length > 0, 'the timeout')
       expect(eventsOf(node, 'gated')[0]).toMatchObject({ reason: 'timeout', address: listener.address })
@@ -241,7 +241,7 @@ export function diallingContract(context: ContractContext): void {
     it('of a process that accepts but does not answer is unknown', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
-      const node = await startNode(harness, open, { dial: { connectTimeoutMs: 150 } })
+      const node = await startNode(harness, open, { dial: { connectTimeoutMs: 150 * harness.timeoutFactor } })
       const uid = freshUid()
       node.transport.probe(uid, listener.address)
       await harness.waitFor(() => eventsOf(node, 'probed').length === 1, 'the outcome')

@@ -1,7 +1,7 @@
 /** Data lanes between any two compatible adapters. */
 import { describe, expect, it } from 'vitest'
 import type { DataLane } from '../../../src/transport/transport.js'
-import { HAS_PROC } from '../../support/platform.js'
+import { HAS_PROC, IS_SANITIZED } from '../../support/platform.js'
 import {
   counter,
   eventsOf,
@@ -126,7 +126,7 @@ export function laneContract(context: ContractContext): void {
       const { harness, open } = context
       // On `net` both ends of all handshakes share one event loop, and no dial is repeated here.
       const [a, b] = await linkedPair(harness, open, { dial: { connectTimeoutMs: 10_000 } })
-      const count = 16
+      const count = IS_SANITIZED ? 4 : 16
       for (let dial = 1; dial <= count; dial += 1)
         for (const lane of LANES) a.transport.openLane(b.uid, lane, dial)
       for (const lane of LANES)

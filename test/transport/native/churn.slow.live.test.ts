@@ -32,6 +32,8 @@ describe.skipIf(NATIVE_MISSING)('opening and closing again and again', () => {
       const { before, after } = await churn(how, rounds)
       expect(after.descriptors).toBeLessThanOrEqual(before.descriptors)
       expect(after.threads).toBeLessThanOrEqual(before.threads)
+      // TSan's own records of threads and memory accesses grow by about as much as this bound.
+      if (process.env['SKEIN_SANITIZER'] === 'thread') return
       expect(after.rssMb - before.rssMb).toBeLessThan(RSS_GROWTH_MB_MAX)
     },
     250_000,

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { NATIVE_MISSING } from '../../cluster/support.js'
-import { BINARY, fixture, IS_SANITIZED, runNode } from './support.js'
+import { IS_SANITIZED } from '../../support/platform.js'
+import { BINARY, fixture, runNode } from './support.js'
 
-const BOUND_MS = 20_000
+const BOUND_MS = IS_SANITIZED ? 120_000 : 20_000
 const ROUNDS = IS_SANITIZED ? 6 : 24
 const end = (how: string) => runNode([fixture('exit.mjs'), BINARY, how], BOUND_MS)
 

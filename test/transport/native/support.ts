@@ -20,9 +20,6 @@ const paths = (await import(join(ROOT, 'scripts/native/paths.mjs'))) as Record<
  */
 export const BINARY = existsSync(paths.binaryPath(ROOT)) ? paths.binaryPath(ROOT) : paths.prebuildPath(ROOT)
 
-/** A sanitizer slows a process several times, but reports a fault even if it causes no crash. */
-export const IS_SANITIZED = process.env['SKEIN_SANITIZER'] !== undefined
-
 export function fixture(name: string): string {
   return fileURLToPath(new URL(`./fixtures/${name}`, import.meta.url))
 }
