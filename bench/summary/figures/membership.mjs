@@ -27,18 +27,45 @@ export const detection = {
     return {
       text: table(['Five processes', 'Time, ms'], rows),
       method: medians(runs.length, 'runs'),
-      headline: `${seconds('detectKillMs')}; ${seconds('pauseDetectMs')}`,
+      headline: `a killed one in ${seconds('detectKillMs')}, and a silent one in ${seconds('pauseDetectMs')}`,
     }
   },
 }
 
+/** The README's titles for rows of the table at equal detection time. */
+const ACCURACY_ROWS = {
+  'Quiet; process killed': 'A process is killed',
+  'Freezes*; power loss': 'Power loss, while others freeze for 1 to 8 s',
+  'App blocks*; app hangs': 'An application hangs, while others block for 1 to 8 s',
+  'Packets/s per node': 'Cost: packets/s per node',
+}
+
+function accuracyExcerpt(text) {
+  const heading = 'AT EQUAL DETECTION TIME'
+  const lines = text.slice(text.indexOf(heading)).split('\n')
+  const cellsOf = (label) => {
+    const line = lines.find((line) => line.startsWith(label))
+    if (line === undefined)
+      throw new Error(`the output has no row "${label}". Update the excerpt, then use --reuse`)
+    // The last column is a variant of skein.
+    return line.trim().split(/ {2,}/).slice(1, -1)
+  }
+  return table(
+    ['Detection time, s / false positives in 10 runs', ...cellsOf(heading)],
+    Object.entries(ACCURACY_ROWS).map(([label, title]) => [title, ...cellsOf(label)]),
+  )
+}
+
 /** The output states its own method, and is the same on every machine. */
 export const accuracy = {
-  page: 'README.md',
+  page: 'docs/reference/accuracy.md',
   command: 'skein accuracy --quick',
   seconds: 60,
   output: 'text',
-  format: ([text]) => ({ text: `\`\`\`text\n${text}\n\`\`\`` }),
+  format: ([text]) => ({
+    text: `\`\`\`text\n${text}\n\`\`\``,
+    files: [{ path: 'README.md', block: 'accuracy', text: `\n\n${accuracyExcerpt(text)}\n\n` }],
+  }),
 }
 
 export const realAgents = {

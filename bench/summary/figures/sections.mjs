@@ -7,7 +7,7 @@
 //   needs?          programs that must be on the PATH
 //   output?         `lines` of JSON (the default), a JSON `file` or `text`
 //   showsFailures?  exit code 1 is a result, which `format` must show or reject
-//   format(outputs) -> {text, method?, headline?, files?}; `headline` is a cell of the README's table
+//   format(outputs) -> {text, method?, headline?, files?}; `headline` is a phrase in the README
 
 import { DILATED, load, loadPartition, loadShop } from './load.mjs'
 import { accuracy, detection, realAgents, serf, simulator } from './membership.mjs'

@@ -33,6 +33,14 @@ it('every section has a block in its page', () => {
   }
 })
 
+it("the README's detector table is an excerpt of the reference's", () => {
+  const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
+  const [, output] = /figures: accuracy -->\s+```text\n(.*?)\n```/s.exec(read(SECTIONS.accuracy.page))!
+  const [{ path, text }] = SECTIONS.accuracy.format([output]).files
+  expect(read(path)).toContain(block('accuracy', text))
+  expect(() => SECTIONS.accuracy.format(['other output'])).toThrow('has no row')
+})
+
 it('replaces only the named blocks', () => {
   const page = pageWith(`${block('a', 'old')} text ${block('b', 'old')} ${block('c', 'old')}`)
   page.write('a', 'c')

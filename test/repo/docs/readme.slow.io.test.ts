@@ -1,17 +1,31 @@
 /** Runs every named snippet of the README and the manual, and checks its output. */
-import { rmSync, writeFileSync } from 'node:fs'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ts from 'typescript'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { ROOT } from '../source/tree.js'
 import { expectToRun, folderWith, PAGES, RUN_TIMEOUT_MS, run, TURN_TIMEOUT_MS } from './reader.js'
+import { fencesOf, type Snippet } from './snippets.js'
 import { turn } from './turn.js'
+
+/** The README's first program needs two processes, so it is not a named snippet. Its output follows it. */
+function twoProcessExample(): Snippet {
+  const fences = fencesOf(readFileSync(join(ROOT, 'README.md'), 'utf8'))
+  const at = fences.findIndex(({ info }) => info === 'ts')
+  const { body, line } = fences[at]!
+  return { file: 'prices.mts', language: 'ts', code: body.join('\n'), output: fences[at + 1]!.body, line }
+}
+
+const PRICES = twoProcessExample()
+const SNIPPETS = [PRICES, ...PAGES.flatMap(({ snippets }) => snippets)]
 
 let folder: string
 let endTurn = () => {}
 
 beforeAll(async () => {
-  folder = folderWith(PAGES.flatMap(({ snippets }) => snippets))
+  folder = folderWith(SNIPPETS)
   endTurn = await turn()
 }, TURN_TIMEOUT_MS)
 
@@ -25,7 +39,7 @@ it('the README has something to run', () => {
 })
 
 it('the TypeScript snippets compile in strict mode', { timeout: RUN_TIMEOUT_MS }, () => {
-  const typed = PAGES.flatMap(({ snippets }) => snippets).filter(({ language }) => language === 'ts')
+  const typed = SNIPPETS.filter(({ language }) => language === 'ts')
   const paths = typed.map(({ file, code }) => {
     const path = join(folder, `checked-${file}.mts`)
     writeFileSync(path, code)
@@ -41,6 +55,23 @@ it('the TypeScript snippets compile in strict mode', { timeout: RUN_TIMEOUT_MS }
   })
   const errors = paths.flatMap((path) => program.getSemanticDiagnostics(program.getSourceFile(path)))
   expect(ts.formatDiagnostics(errors, ts.createCompilerHost({}))).toBe('')
+})
+
+it("the README's two processes talk, and both exit", { timeout: 2 * RUN_TIMEOUT_MS }, async () => {
+  const server = spawn(process.execPath, ['prices.mjs', 'server'], {
+    cwd: folder,
+    stdio: ['ignore', 'ignore', 'inherit'],
+  })
+  const exited = once(server, 'exit')
+  onTestFinished(async () => {
+    server.kill('SIGKILL')
+    await exited
+  })
+  // The caller may start first, and then warns that its seed is missing.
+  const { code, stdout, stderr } = await run(folder, 'prices.mjs')
+  expect({ code, stdout }, stderr).toEqual({ code: 0, stdout: `${PRICES.output.join('\n')}\n` })
+  server.kill('SIGINT')
+  expect(await exited).toEqual([0, null])
 })
 
 it("the README's cart keeps its items between runs", { timeout: 2 * RUN_TIMEOUT_MS }, async () => {
