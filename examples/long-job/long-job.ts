@@ -163,7 +163,7 @@ function chance(use: number): number {
 
 const run = new Run()
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
-  process.once(signal, () => void run.end().then(() => process.exit(1)))
+  process.on(signal, () => void run.end().then(() => process.exit(1)))
 let isEqual = false
 try {
   await run.start()

@@ -126,7 +126,7 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
    * can be called at any time, and repeatedly. Throws `ERR_SKEIN_INVALID_OPTION` synchronously.
    *
    * ```ts
-   * process.once('SIGTERM', () => cluster.shutdown())
+   * process.on('SIGTERM', () => cluster.shutdown())
    * ```
    */
   shutdown(options?: ShutdownOptions): Promise<Closed>
