@@ -185,8 +185,9 @@ export class DowningDriver {
 
   /** Applies an extended down-all deadline while a lease request is pending. */
   private endWaitIfDue(): void {
-    if (!this.unstableSide.isExtended) return
+    if (!this.unstableSide.canExtend) return
     this.unstableSide.passDeadline()
+    if (!this.unstableSide.isExtended) return
     if (this.timing.due(this.context.nowMs, this.ownStatus, false, this.holdsLease) === 'downAll')
       this.downSelf(decideDownAll(this.observation()))
   }
@@ -452,7 +453,7 @@ export class DowningDriver {
     const { nowMs } = this.context
     return earliest(
       this.timing.absent.length > 0 && this.isLeaderOrHolder ? this.unstableSide.nextDeadline() : undefined,
-      this.lease.isPending && !this.unstableSide.isExtended ? undefined : this.timing.nextDeadline(nowMs),
+      this.lease.isPending && !this.unstableSide.canExtend ? undefined : this.timing.nextDeadline(nowMs),
       nextAfter(nowMs, this.proofDueAtMs(), this.acquireDelay.dueAtMs()),
       this.sideConfirmation.nextDeadline(),
       this.lease.nextDeadline(),

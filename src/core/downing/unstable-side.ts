@@ -71,9 +71,13 @@ export class UnstableSide {
     timing.restartDownAll(sinceMs === undefined ? undefined : sinceMs + this.extensionMs)
   }
 
+  get canExtend(): boolean {
+    return this.applies && this.extensionMs > 0
+  }
+
   /** The deadline has used up the removal margin, so a pending lease request must not postpone it. */
   get isExtended(): boolean {
-    const sinceMs = this.applies && this.extensionMs > 0 ? this.oldestAbsenceMs() : undefined
+    const sinceMs = this.oldestAbsenceMs()
     const { stableAfterMs, downAllWhenUnstableMs = 0 } = this.context.settings.downing
     return (
       sinceMs !== undefined &&

@@ -62,19 +62,21 @@ it.each([
   },
 )
 
-it.each([false, true])(
-  'the wait for a live holder ends within the margin (a request hangs: %s)',
-  async (hangs) => {
+it.each([34_000, 37_000, 38_500])(
+  'the wait for a live holder ends within the margin if requests hang after %i ms',
+  async (hangsAtMs) => {
     await using test = await start(5)
     const downed = new Set<unknown>()
     for (const node of test.nodes) node.on('downingDecision', () => downed.add(node))
     test.take(600_000)
+    const [{ acquire }, startMs] = [test.lease, test.nowMs]
+    test.lease.acquire = (...given) =>
+      test.nowMs - startMs < hangsAtMs ? acquire(...given) : new Promise(() => {})
     test.crash(test.nodes[4]!)
     await test.advance(19_000)
     test.crash(test.nodes[3]!)
     await test.advance(18_000)
     expect(downed.size).toBe(0)
-    if (hangs) test.lease.acquire = () => new Promise(() => {})
     await test.advance(1500)
     expect(downed.size).toBe(3)
   },
