@@ -1,8 +1,10 @@
 /** Callbacks that must return a boolean, and return a promise or nothing. */
 import { afterEach, expect, it, vi } from 'vitest'
+import { LeaseRenewer } from '../../src/cluster/lease/lease-renewer.js'
 import { keepMajority, leaseMajority, memoryLease } from '../../src/index.js'
 import { flatbuffersCodec } from '../../src/messaging/codecs/flatbuffers.js'
 import { RequestTimer, withTimeouts } from '../../src/services/snapshots/object/request-timeouts.js'
+import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { testCluster } from '../support/test-cluster.js'
 
 const nothing = (() => {}) as () => never
@@ -43,13 +45,24 @@ it('a lease that returns nothing is reported, and grants nothing', async () => {
   expect(warnings()[0]).toContain('renew() of the lease returned nothing')
 })
 
-it('where refuses a promise, and warns of a missing result', async () => {
+it.each([null, 0, undefined])('a refusal with granted: %s still names the holder', async (granted) => {
+  const lease = { ...memoryLease(), acquire: async () => ({ granted, holder: 'another' }) as never }
+  const answer = new Promise((resolve) =>
+    new LeaseRenewer(lease, 'self', new VirtualClock(), resolve).acquire(),
+  )
+  expect(await answer).toMatchObject({ outcome: 'refused', holder: 'another' })
+})
+
+it('where warns of a promise and of a missing result', async () => {
   const warnings = processWarnings()
   await using test = await testCluster(2)
   const ask = async (where: () => boolean) => test.nodes[0].requestAll('topic', '', { where })
-  await expect(ask(rejects)).rejects.toThrow('not a promise')
+  await test.advanceUntil(ask(rejects))
   await test.advanceUntil(ask(nothing))
-  expect(warnings()).toEqual([expect.stringContaining('where returned nothing')])
+  expect(warnings()).toEqual([
+    expect.stringContaining('where returned a promise'),
+    expect.stringContaining('where returned nothing'),
+  ])
 })
 
 it.each([nothing, rejects])('a verifier without a verdict causes one warning (%#)', (verify) => {

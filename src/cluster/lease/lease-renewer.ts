@@ -4,7 +4,7 @@
  */
 
 import { LEASE_ANSWER_MS } from '../../core/downing/timing.js'
-import { isAffirmative } from '../../core/model/boolean-result.js'
+import { isStrayPromise } from '../../core/model/boolean-result.js'
 import type { LeaseAnswer } from '../../core/model/machine-io.js'
 import { errorText } from '../../errors.js'
 import { resultWarning } from '../../options/result-warning.js'
@@ -178,7 +178,11 @@ function guarded(lease: Lease): Lease {
     ttlMs: lease.ttlMs,
     async acquire(holder, onLost) {
       const reply = await lease.acquire(holder, onLost)
-      if (reply?.granted === false || isAffirmative(reply?.granted)) return reply
+      if (
+        (reply?.granted !== undefined || Object(reply).holder !== undefined) &&
+        !isStrayPromise(reply.granted)
+      )
+        return reply
       throw new TypeError('acquire() must resolve with an object whose field granted is true or false')
     },
     renew: async (token) => checked(await lease.renew(token)),

@@ -10,7 +10,6 @@ import { CORE_LIMITS } from '../../core/model/limits.js'
 import type { Member } from '../../core/model/model.js'
 import { isInService } from '../../core/model/serving.js'
 import { abortSignal, callable, flag, integer, text } from '../../options/checks.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
 import { resultWarning } from '../../options/result-warning.js'
 import { spellingOf } from '../../options/spelling.js'
 import { bytesFor, type Payload } from '../bytes.js'
@@ -185,11 +184,10 @@ export class AllMembers {
   }
 }
 
+const checkedPromise = resultWarning('the option where', 'it excludes no member')
 const checkedSelection = resultWarning('the option where', 'the member is not asked')
 
 function isSelected(where: (member: Member) => boolean, member: Member): boolean {
   const result = where(member)
-  if (isStrayPromise(result))
-    throw new InvalidOptionError('where', where, 'a function that returns a boolean, not a promise')
-  return checkedSelection(result)
+  return isStrayPromise(result) ? checkedPromise(result) : checkedSelection(result)
 }
