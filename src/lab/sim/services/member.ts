@@ -18,6 +18,7 @@ import type {
   StreamOptions,
 } from '../../../messaging/messaging.js'
 import { type ListenOptions, registered } from '../../../messaging/registration.js'
+import { forgetAbort, whenAborted } from '../../../options/signals.js'
 import type { ShellClock } from '../../../time/clock.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import type { ServiceNetwork } from './network.js'
@@ -109,13 +110,13 @@ export class SimulatedMember implements ServiceCluster {
   ): MessageStream {
     const cancelled = new AbortController()
     const cancel = () => cancelled.abort()
-    options?.signal?.addEventListener('abort', cancel)
+    whenAborted(options?.signal, cancel)
     const answer = concatChunks(source).then((bytes) =>
       this.request(to, topic, bytes, { signal: cancelled.signal }),
     )
     const sent = answer.then(() => {})
     // A caller may read only the answer.
-    sent.catch(() => {})
+    void sent.catch(() => {}).then(() => forgetAbort(options?.signal, cancel))
     return Object.assign(chunksOf(answer), { sent, cancel })
   }
 
@@ -133,7 +134,9 @@ export class SimulatedMember implements ServiceCluster {
   ): Promise<Uint8Array> {
     const [from, bytes] = [this.node, bytesFor(topic, payload)]
     return new Promise((resolve, reject) => {
+      const abort = () => settle('ERR_SKEIN_ABORTED')
       const settle = (outcome: Outcome) => {
+        forgetAbort(signal, abort)
         if (!this.requests.delete(settle)) return
         timer?.cancel()
         if (typeof outcome === 'string')
@@ -143,7 +146,7 @@ export class SimulatedMember implements ServiceCluster {
       const timer =
         timeoutMs === undefined ? undefined : this.schedule(timeoutMs, () => settle('ERR_SKEIN_TIMEOUT'))
       this.requests.set(settle, uid)
-      signal?.addEventListener('abort', () => settle('ERR_SKEIN_ABORTED'))
+      whenAborted(signal, abort)
       if (!this.state.members.some((member) => member.uid === uid)) return settle('ERR_SKEIN_NOT_MEMBER')
       if (this.isCutOff(uid)) return void this.schedule(0, () => settle('ERR_SKEIN_UNREACHABLE'))
       const onLost = () => void this.schedule(LOSS_NOTICED_AFTER_MS, () => settle('ERR_SKEIN_UNREACHABLE'))
