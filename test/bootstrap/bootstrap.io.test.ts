@@ -167,7 +167,7 @@ describe('periodic discovery', () => {
   const members = [1, 2].map((n) => aMember(n, nodeOf(n)))
   const strange = answerOf(3, { members: [addressOf(3)] })
 
-  async function rig(answer = strange, leader = members[0]) {
+  async function rig(answer = strange, leader = members[0], known = members) {
     const parts = {
       ...(await serve(answer)),
       found: vi.fn(),
@@ -178,7 +178,7 @@ describe('periodic discovery', () => {
     }
     const periodic = new PeriodicDiscovery({
       ...parts,
-      state: () => aState(members, { cluster: 'w', leader }),
+      state: () => aState(known, { cluster: 'w', leader }),
     })
     onTestFinished(() => periodic.stop())
     periodic.start()
@@ -200,6 +200,15 @@ describe('periodic discovery', () => {
     await look()
     await waitFor(() => askers.length > 0 && open.size === 0)
     expect([found.mock.calls.length, askers]).toEqual([count, [expect.stringContaining('!@')]])
+  })
+
+  it('a joiner repeats discovery while it waits for admission', async () => {
+    const { clock, found } = await rig(strange, members[1], [])
+    for (const count of [1, 2]) {
+      clock.runFor(8000)
+      await waitFor(() => found.mock.calls.length === count)
+    }
+    expect(found).toHaveBeenLastCalledWith([addressOf(3)], [{ uid: uidOf(3), address: addressOf(3) }])
   })
 
   it.each([
