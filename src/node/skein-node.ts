@@ -27,6 +27,7 @@ import type { Fixed } from '../messaging/codecs/message-type.js'
 import { callable, oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { contextNeutral } from '../platform/async-context.js'
+import { identifyDirectClaims } from '../services/assembly/claimant.js'
 import { createServices, type ServiceDisk, type Services } from '../services/assembly/services.js'
 import type { Directory } from '../services/directory/directory.js'
 import type { KnownNode } from '../services/directory/known-node.js'
@@ -265,6 +266,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     })
     this.directory = this.#services.directory
     this.snapshots = snapshots ?? this.#services.snapshots
+    if (snapshots !== undefined) identifyDirectClaims(runtime, this.#services.features)
     const { directory, coordination, units, locks } = this.#services
     this.#waits = new Waits(
       { runtime, directory, coordination, units, locks },

@@ -1,7 +1,7 @@
 /** Describes this node to the snapshot store that the application has configured. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { MemberFeatures } from '../../messaging/peers/member-features.js'
-import { type Claimant, withClaimant } from '../snapshots/model/claimant.js'
+import { addClaimant, type Claimant, withClaimant } from '../snapshots/model/claimant.js'
 import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 
 /** In a rolling upgrade, the oldest members run the earlier release. This many of them are awaited. */
@@ -20,6 +20,15 @@ export function identifiedStore(
     holders: (unit) => store.holders?.(unit),
     close: () => store.close(),
   }
+}
+
+/** Describes the node also in the claims that the application makes itself, until the node closes. */
+export function identifyDirectClaims(runtime: ServiceRuntime, features: MemberFeatures): void {
+  const { cluster } = runtime
+  cluster.once('listening', () => {
+    const remove = addClaimant(claimantFor(runtime, features), () => cluster.self)
+    cluster.closed.then(remove, remove)
+  })
 }
 
 function claimantFor(runtime: ServiceRuntime, features: MemberFeatures): Claimant {

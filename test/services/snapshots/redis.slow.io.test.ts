@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { joinCluster } from '../../../src/index.js'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { silent } from '../../../src/options/network.js'
-import { withClaimant } from '../../../src/services/snapshots/model/claimant.js'
+import { claimantOf, withClaimant } from '../../../src/services/snapshots/model/claimant.js'
 import { redisSnapshots } from '../../../src/services/snapshots/object/redis-snapshots.js'
 import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
@@ -135,7 +135,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
       { prefix },
     )
     const two = redisSnapshots(pool, { prefix })
-    expect([await visit(one, 'one'), await visit(two, 'two'), await visit(one, 'one')]).toEqual([
+    expect([await visit(one, 'one', true), await visit(two, 'two'), await visit(one, 'one')]).toEqual([
       [''],
       [''],
       ['one'],
@@ -160,6 +160,31 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
   test('a member of an earlier release finds a unit that has started beside it', async () => {
     await visit(redisSnapshots(await connect({ keyPrefix: 'one:' }), { prefix: 'mixed/' }), 'one', true)
     expect(await redisSnapshots(await connect(), { prefix: 'mixed/' }).history('job')).toHaveLength(1)
+  })
+
+  test('a rolling upgrade keeps the keys that another cluster has claimed', async () => {
+    const open = async (keyPrefix: string) =>
+      redisSnapshots(await connect({ keyPrefix }), { prefix: 'second/' })
+    await visit(await open('one:'), 'one', true)
+    expect(await visit(await open('two:'), 'two', true)).toEqual(['one', 'unprefixedKeys', 'otherCluster'])
+  })
+
+  test('reports a state that an earlier release has stored after a rollback', async () => {
+    const open = async (keyPrefix: string) =>
+      redisSnapshots(await connect({ keyPrefix }), { prefix: 'back/' })
+    await visit(await open('one:'), 'one')
+    await (await (await open('')).claim('job', ownerOf('b'))).save(Buffer.from('old'))
+    expect(await visit(await open('one:'), 'one')).toEqual(['one', 'twoStates'])
+  })
+
+  test("an application's own claim describes its node until that closes", async () => {
+    const snapshots = redisSnapshots(await connect(), { prefix: 'direct/' })
+    const node = await joinCluster({ name: 'one', listen: '127.0.0.1:0', snapshots, logger: silent })
+    onTestFinished(() => node.close())
+    const owner = { ...node.self }
+    await node.snapshots?.claim('job', owner)
+    await node.close()
+    expect([await visit(snapshots, 'two'), claimantOf(owner)]).toEqual([['', 'otherCluster'], undefined])
   })
 
   test('a node reports the claims of another cluster once', async () => {

@@ -9,7 +9,7 @@ export interface Claimant {
   /** Whether a member runs a release that ignores the `keyPrefix` of the package `redis`. */
   hasMemberWithoutKeyPrefix(): Promise<boolean>
   /** Reports the first warning of each kind. */
-  warn(kind: 'otherCluster' | 'unprefixedKeys' | 'replicaReads', text: string): void
+  warn(kind: 'otherCluster' | 'unprefixedKeys' | 'twoStates' | 'replicaReads', text: string): void
 }
 
 const CLAIMANTS = new WeakMap<SnapshotOwner, Claimant>()
@@ -20,7 +20,16 @@ export function withClaimant({ nodeId, uid }: SnapshotOwner, claimant: Claimant)
   return owner
 }
 
-/** Undefined if the application uses the store directly. */
+/** The running nodes of this process, for an owner that the application has built or copied. */
+const NODES = new Map<Claimant, () => SnapshotOwner>()
+
+/** Returns a function that removes the node. */
+export function addClaimant(claimant: Claimant, self: () => SnapshotOwner): () => void {
+  NODES.set(claimant, self)
+  return () => void NODES.delete(claimant)
+}
+
+/** Undefined if the owner is no node of this process. */
 export function claimantOf(owner: SnapshotOwner): Claimant | undefined {
-  return CLAIMANTS.get(owner)
+  return CLAIMANTS.get(owner) ?? [...NODES].find(([, self]) => self().uid === owner.uid)?.[0]
 }

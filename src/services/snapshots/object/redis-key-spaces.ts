@@ -30,14 +30,21 @@ export function keySpaceStore(bare: KeySpace, prefixed: KeySpace, prefix: string
   /** Without `isToClaim`, it writes nothing. */
   async function choose(unit: string, isToClaim: boolean, claimant?: Claimant): Promise<KeySpace> {
     const key = recordKeyOf(prefix, unit)
-    if ((await prefixed.objects.get(key)) !== undefined) return prefixed
+    const hasPrefixed = (await prefixed.objects.get(key)) !== undefined
     // This read comes first, because a concurrent claim records its choice before it names its cluster.
-    const found = await bare.objects.get(key).catch(absentIfDenied)
-    const recorded = await recordedChoice(unit)
-    if (recorded !== undefined) return recorded
+    const found = await bare.objects.get(key).catch(denial)
+    const recorded = hasPrefixed ? prefixed : await recordedChoice(unit)
+    if (found === 'denied') return recorded ?? prefixed
     const cluster = found && decodeShared(found.bytes)?.record.claim?.cluster
-    const isBare = found === undefined ? await claimant?.hasMemberWithoutKeyPrefix() : cluster === undefined
-    if (cluster !== undefined)
+    const isOfEarlierRelease = found !== undefined && cluster === undefined
+    if (recorded === prefixed && isOfEarlierRelease)
+      claimant?.warn(
+        'twoStates',
+        `unit ${unit} uses its state under the client's keyPrefix, and ignores the state that an earlier release has stored at ${key}. Unless that belongs to another cluster, stop all nodes and keep one of the two under the keyPrefix`,
+      )
+    if (recorded !== undefined) return recorded
+    const isBare = isOfEarlierRelease || (await claimant?.hasMemberWithoutKeyPrefix())
+    if (!isBare && cluster !== undefined)
       claimant?.warn(
         'otherCluster',
         `unit ${unit} starts without state under the client's keyPrefix, because ${key} belongs to cluster ${cluster} with another keyPrefix or none. If that state is this cluster's, stop it and copy the keys`,
@@ -75,6 +82,7 @@ export function keySpaceStore(bare: KeySpace, prefixed: KeySpace, prefix: string
 }
 
 /** An ACL may confine the client to its prefix. An earlier release has then stored nothing. */
-function absentIfDenied(error: unknown): undefined {
+function denial(error: unknown): 'denied' {
   if (!errorText(error).includes('NOPERM')) throw error
+  return 'denied'
 }
