@@ -261,8 +261,8 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
 
   test('a unit becomes readable for earlier releases when one joins, and when it stops', async () => {
     const client = await connect()
-    const claim = await redisSnapshots(client, { prefix: 'mixed/' }).claim('shard', ownerOf('a'))
-    const [key] = (await client.keys('mixed/*')) as [string]
+    const claim = await redisSnapshots(client, { prefix: 'readable/' }).claim('shard', ownerOf('a'))
+    const [key] = (await client.keys('readable/*')) as [string]
     const [work, stop] = [new Workload(), new AbortController()]
     let isMixed = false
     const writer = new StateWriter(new UnitClaim(claim, () => isMixed), undefined, stop.signal)
