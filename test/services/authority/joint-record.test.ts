@@ -162,3 +162,16 @@ test.each([
   expect(leased.filter(({ uid }) => !holders.includes(uid))).toEqual([])
   expect(coordinator.committed?.voters).toEqual(joint.voters)
 })
+
+test('under the rules of 0.3.0, a new voter gets its first lease only after the index is copied', () => {
+  const voters = new Voters()
+  const hasLease = () => voters.machines[2]!.follower.lease.untilMs > voters.nowMs
+  voters.earlier.add('n2')
+  voters.show(voters.members.slice(0, 2))
+  voters.advance(LEASE_MS)
+  voters.joinTogether(voters.members)
+  expect([voters.machines[0]!.committed?.previous?.length, hasLease()]).toEqual([2, false])
+  voters.endCopy(true)
+  voters.advance(LEASE_MS)
+  expect(hasLease()).toBe(true)
+})
