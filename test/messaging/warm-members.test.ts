@@ -115,7 +115,7 @@ describe('the warm members among 1,000', () => {
     reachability: 'reachable',
   })) as unknown as Member[]
 
-  function keptBy(self: Member, pools: Routees[]): Member[] {
+  function keptBy(self: Member, pools: Routees[], size = 1000): Member[] {
     const [kept, due]: [Member[], Deadline[]] = [[], []]
     const plane = {
       kept: { keep: (all: Iterable<Member>) => kept.push(...all), open: () => {} },
@@ -125,25 +125,25 @@ describe('the warm members among 1,000', () => {
       set: (deadline: Deadline) => due.push(deadline),
     }
     const warm = new WarmMembers(() => plane)
-    for (const routees of pools) warm.retain({ routees, state: { self, members } })
+    for (const routees of pools) warm.retain({ routees, state: { self, members: members.slice(0, size) } })
     for (const deadline of due) deadline.run()
     return kept
   }
 
-  it('are in the zone of each node, and spread evenly', () => {
+  it('are one for each node, in its zone, and spread evenly', () => {
     const routees = new Routees('all', true)
     const callers = new Map<Member, number>()
     for (const self of members) {
       const kept = keptBy(self, [routees])
-      expect(kept.map(({ zone }) => zone)).toEqual(Array(8).fill(self.zone))
+      expect(kept.map(({ zone }) => zone)).toEqual([self.zone])
       for (const member of kept) callers.set(member, (callers.get(member) ?? 0) + 1)
     }
-    expect(Math.max(...callers.values())).toBeLessThan(24)
+    expect(Math.max(...callers.values())).toBeLessThan(10)
   })
 
   it('are at most 64, shared among all roles', () => {
     const pools = Array.from({ length: 25 }, (_, i) => new Routees(`role-${i}`, false))
-    const kept = keptBy(members[0]!, pools)
+    const kept = keptBy(members[0]!, pools, 250)
     expect([kept.length, new Set(kept.map(({ roles }) => roles[1])).size]).toEqual([64, 25])
   })
 })

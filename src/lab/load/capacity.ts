@@ -8,8 +8,8 @@ import type { Advice, ViewResult } from './result.js'
 export const NEEDS = {
   /** Monitoring links, a listener, and lanes (data connections) to and from four partners. */
   descriptorsPerNode: 36,
-  /** Monitoring links, a listener, and the services' connections to the coordinator and four neighbours. */
-  descriptorsWithServices: 28,
+  /** Monitoring links, a listener, and connections to the coordinator, four neighbours and the members of routers. */
+  descriptorsWithServices: 40,
   /** The coordinator has a link and a lane to each member. */
   coordinatorDescriptorsPerNode: 2,
   /** A link and a lane to a new peer, at both ends, for the call and for one more that its handler makes. */

@@ -28,6 +28,8 @@ export const ROUTING_LIMITS = {
 export const WARM_LIMITS = {
   perPool: 8,
   perNode: 64,
+  /** All members together keep about this many connections to one pool, and each at least one. */
+  perCluster: 1024,
   /** The shortest time between two choices of the members. */
   updateMs: 250,
 } as const

@@ -24,7 +24,7 @@ import type {
 import type { AnyTopic } from '../messenger.js'
 import { type Attempt, requestFailed } from './attempts.js'
 import { Chooser } from './chooser.js'
-import { ROUTING_LIMITS, WARM_LIMITS } from './limits.js'
+import { ROUTING_LIMITS } from './limits.js'
 import { type AvoidedMember, Pool, type PoolPorts, type Pools } from './pools.js'
 import { RetryBudget } from './retry-budget.js'
 import { retryRule } from './retry-rules.js'
@@ -292,7 +292,7 @@ class RoleRouter implements Router {
     const health = this.#pool.requests.use(call?.type ?? topic, startedMs)
     health.advance(startedMs)
     let routee = this.#chooser.first(key, health, startedMs) ?? this.#failWithoutMember(topic)
-    if (this.#pool.routees.size > WARM_LIMITS.perPool && key === undefined && this.#warm !== undefined)
+    if (this.#warm !== undefined && this.#pool.routees.size > this.#warm.perPool && key === undefined)
       routee = this.#chooser.connectedOr(routee, health, this.#warm)
     this.#budget.deposit(startedMs)
     let failed: Attempt[] | undefined

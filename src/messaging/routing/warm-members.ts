@@ -25,6 +25,8 @@ interface WarmPool {
 }
 
 export class WarmMembers {
+  /** The most warm members of one pool, at the current size of the cluster. */
+  perPool: number = LIMITS.perPool
   /** The pools with open routers. It refers to no router, so one that is never closed is still collected. */
   readonly #pools = new Map<WarmPool, { routers: number; warm: readonly Routee[] }>()
   readonly #plane: () => WarmPlane
@@ -86,7 +88,10 @@ export class WarmMembers {
     const plane = this.#plane()
     this.#pendingOn = undefined
     this.#updatedMs = plane.nowMs()
-    for (const [pool, entry] of this.#pools) entry.warm = warmOf(pool)
+    for (const [pool, entry] of this.#pools) {
+      this.perPool = warmCountOf(pool.state)
+      entry.warm = warmOf(pool, this.perPool)
+    }
     const members = new Map<Uid, Member>()
     // The pools take turns, so that each gets a share of `perNode`.
     for (let rank = 0; rank < LIMITS.perPool; rank++)
@@ -98,8 +103,12 @@ export class WarmMembers {
   }
 }
 
+function warmCountOf({ members }: RoutedState): number {
+  return Math.max(1, Math.min(LIMITS.perPool, Math.floor(LIMITS.perCluster / members.length)))
+}
+
 /** Returns the highest ranks. Members in this node's zone outrank all others. */
-function warmOf({ routees, state }: WarmPool): Routee[] {
+function warmOf({ routees, state }: WarmPool, count: number): Routee[] {
   const key = hashText(state.self.uid, 0)
   const rankOf = ({ hashHigh, hashLow, isLocal }: Routee) =>
     weightOf(key, hashHigh, hashLow) + (isLocal ? 2 ** 32 : 0)
@@ -109,8 +118,8 @@ function warmOf({ routees, state }: WarmPool): Routee[] {
     const rank = rankOf(routee)
     let at = best.length
     while (at > 0 && rankOf(best[at - 1]!) < rank) at -= 1
-    if (at < LIMITS.perPool) best.splice(at, 0, routee)
-    if (best.length > LIMITS.perPool) best.pop()
+    if (at < count) best.splice(at, 0, routee)
+    if (best.length > count) best.pop()
   }
   return best
 }

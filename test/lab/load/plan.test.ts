@@ -153,7 +153,7 @@ describe('the processes for a program', () => {
       services: { callsPerSecond: 20 },
     } as const
     expect(() => layOut(config, ROOM)).not.toThrow()
-    expect(addedProcesses(989, ROOM, config)).toHaveLength(3)
+    expect(addedProcesses(989, ROOM, config)).toHaveLength(4)
   })
 
   it('are as many as the user asks for', () => {
