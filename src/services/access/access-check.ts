@@ -31,6 +31,8 @@ export class AccessCheck {
   ownFault: OwnFault | undefined
   /** Why the last probe has failed, if it did. */
   failure: string | undefined
+  /** True if the store has worked for this process, so that its configuration is sound. */
+  hasWorked = false
   #probing: Promise<boolean> | undefined
   /** True during a check, and the gap after it. */
   #isBusy = false
@@ -109,17 +111,22 @@ export class AccessCheck {
         resolve(`no response within ${timeoutMs} ms`)
         control.abort()
       })
-      void this.ports
-        .probe(control.signal)
-        .then(() => undefined, reasonOf)
-        .then(resolve)
-        .finally(cancel)
+      void this.#attempt(control.signal).then(resolve).finally(cancel)
     }).then((failure) => {
       this.#probing = undefined
       this.failure = failure?.slice(0, LIMITS.reasonCharactersMax)
+      this.hasWorked ||= failure === undefined
       return failure === undefined
     })
     return this.#probing
+  }
+
+  /** Resolves with the reason if all attempts fail. A store that is known to fail gets only one. */
+  async #attempt(signal: AbortSignal): Promise<string | undefined> {
+    for (let left = this.failure === undefined ? LIMITS.probeAttempts : 1; ; left--) {
+      const failure = await this.ports.probe(signal).then(() => undefined, reasonOf)
+      if (failure === undefined || left === 1 || signal.aborted || this.#isClosed) return failure
+    }
   }
 
   /** Asks the last witness, and the other members in turn. The oldest are the next coordinators, so they come first. */
@@ -146,8 +153,8 @@ export class AccessCheck {
     try {
       return (await this.runtime.cluster.request({ uid }, this.ports.topic, '', { timeoutMs }))[0] === 1
     } catch (error) {
-      // A member of an earlier release cannot tell, and stays ready. It counts, so that a bad upgrade stops.
-      return isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER'
+      // A member of an earlier release cannot tell. It counts only against what may be a bad upgrade.
+      return !this.hasWorked && isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER'
     }
   }
 }

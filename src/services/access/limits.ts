@@ -5,6 +5,8 @@ export const ACCESS_LIMITS = {
   gapMsPerMember: 20,
   /** How many other members one check asks. */
   askedMax: 4,
+  /** Attempts within the timeout of one probe, because a store may fail a few requests of every member. */
+  probeAttempts: 4,
   /** How much longer than its probe another member may take to respond. */
   responseMs: 1000,
   /** Each member reads the arbiter once per this many gaps, although only the coordinator needs it. */

@@ -9,8 +9,8 @@ import { ACCESS_LIMITS as LIMITS } from './limits.js'
 
 const TOPIC = 'skein:access:snapshots'
 
-/** All members probe with this unit, which never has a snapshot. */
-const PROBE_UNIT = 'skein:access'
+/** The prefix of the units with which members probe. They never have a snapshot. */
+const PROBE_PREFIX = 'skein:access'
 
 /**
  * - `unknown`: the first probe has not ended.
@@ -29,6 +29,9 @@ export class StoreAccess implements StoreObserver {
   readonly #check: AccessCheck
   #onChecked: (() => void) | undefined
   #isKnown = false
+  #hasClaimed = false
+  /** The unit that probes read instead, if the store admits only the application's units. */
+  #permittedUnit: string | undefined
   /** Resolves when the store has settled the last probe, or after `storeHungMs`. */
   #lastProbe: Promise<unknown> | undefined
 
@@ -61,19 +64,53 @@ export class StoreAccess implements StoreObserver {
     return ownFault && ownFaultText('the snapshot store', ownFault, 'It takes no persistent units')
   }
 
-  /** To be called for each persistent group. The first call only reads, so a healthy store gets no probe record. */
-  start(onChecked: () => void): void {
+  /** To be called with a unit of each persistent group. It only reads, so a healthy store gets no probe record. */
+  start(unit: string, onChecked: () => void): void {
     if (this.#onChecked !== undefined) return
     this.#onChecked = onChecked
-    const read = (async () => this.store.history(PROBE_UNIT))()
-    this.observe(read)
+    const read = this.#readFirst(unit)
+    this.#watch(read)
     read.then(
-      () => this.#checked(),
+      () => {
+        this.#check.hasWorked = true
+        this.#checked()
+      },
       () => this.#check.suspect(),
     )
   }
 
-  observe(request: Promise<unknown>): void {
+  observe(claim: Promise<unknown>): void {
+    // The first read does not show whether this member may write. Its first claims do.
+    claim.then(
+      () => {
+        this.#check.hasWorked = this.#hasClaimed = true
+      },
+      () => {
+        this.#check.hasWorked = this.#hasClaimed
+      },
+    )
+    this.#watch(claim)
+  }
+
+  async #readFirst(unit: string): Promise<void> {
+    const readProbeUnit = async () => this.store.history(this.#probeUnit)
+    try {
+      await readProbeUnit()
+    } catch {
+      await this.store.history(unit)
+      await readProbeUnit().catch(() => {
+        this.#permittedUnit = unit
+      })
+    }
+  }
+
+  /** Claims of one unit delay each other. A position, unlike a nodeId, bounds the number of records. */
+  get #probeUnit(): string {
+    const { self, members } = this.runtime.cluster.state
+    return `${PROBE_PREFIX}:${members.findIndex(({ uid }) => uid === self.uid) + 1}`
+  }
+
+  #watch(request: Promise<unknown>): void {
     const cancel = this.#check.after(LIMITS.slowClaimMs, () => this.#check.suspect())
     void request.catch((error) => this.failed(error)).finally(cancel)
   }
@@ -92,13 +129,14 @@ export class StoreAccess implements StoreObserver {
     await this.#lastProbe
     signal.throwIfAborted()
     const { nodeId, uid } = this.runtime.cluster.self
-    const claim = this.store.claim(PROBE_UNIT, { nodeId, uid })
+    const unit = this.#permittedUnit
+    const request = unit ? this.store.history(unit) : this.store.claim(this.#probeUnit, { nodeId, uid })
     this.#lastProbe = new Promise<void>((resolve) => {
       const cancel = this.#check.after(LIMITS.storeHungMs, resolve)
-      void Promise.allSettled([claim]).then(cancel).then(resolve)
+      void Promise.allSettled([request]).then(cancel).then(resolve)
     })
     try {
-      await claim
+      await request
     } catch (error) {
       if (!this.#isResponse(error)) throw error
     }

@@ -15,8 +15,8 @@ const PATH = 'snapshots'
 /** Finds out whether only this member lacks the store. */
 export interface StoreObserver {
   readonly fault: string | undefined
-  /** Watches a request that may fail or be slow. */
-  observe(request: Promise<unknown>): void
+  /** Watches a claim, which may fail or be slow. */
+  observe(claim: Promise<unknown>): void
   failed(error: unknown): void
 }
 

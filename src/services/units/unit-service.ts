@@ -21,7 +21,7 @@ import type { UnitClaim, UnitStore } from '../snapshots/unit-claim.js'
 import { termOf } from './allocation/fencing-token.js'
 import { AllocationMachine } from './allocation/machine.js'
 import type { AllocationEffect, AllocationInput, AllocationMessage } from './allocation/machine-io.js'
-import { groupOf, LOCK_TABLE_UNIT, type Offer, SHARD_SIGN } from './allocation/offer.js'
+import { groupOf, LOCK_TABLE_UNIT, type Offer, SHARD_SIGN, unitsOf } from './allocation/offer.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from './delivery/locate.js'
 import { ALLOCATION_TOPIC, AllocationChannel } from './io/channel.js'
 import { decodeAllocation } from './io/codec.js'
@@ -198,7 +198,8 @@ export class UnitService {
     this.#groups.set(group, { offer, program, intake, sinceMs: this.clock.nowMs(), onWithdrawn: [] })
     this.#activate()
     this.#submit([offerInput({ offer, intake })])
-    if (program.isPersisted) this.#parts.storeAccess?.start(() => this.#reviewOffers())
+    if (program.isPersisted)
+      this.#parts.storeAccess?.start(unitsOf(offer)[0] ?? group, () => this.#reviewOffers())
   }
 
   /** Withdraws an offer, and resolves when its units have stopped on this node. */
