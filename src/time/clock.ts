@@ -25,7 +25,7 @@ export interface EventLoop {
   /** Runs a task after the next poll for I/O. */
   nextTurn(task: () => void): void
   /** A simulated loop omits the rest. */
-  readonly afterMicrotasks?: (task: () => void) => void
+  readonly afterMicrotasks?: (task: () => void, isDone?: () => boolean) => void
   /** The total time that the loop has slept. */
   readonly idleMs?: () => number
   /** How much sooner than `nowMs` expects a timer may fire. */

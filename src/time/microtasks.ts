@@ -1,26 +1,14 @@
 /** Runs tasks once all promise continuations have run, without a turn of the event loop. */
 
 const RESOLVED = Promise.resolve()
-/** Speed: the tasks of one synchronous run share a microtask and a tick. */
-let waiting: (() => void)[] | undefined
 
-export function afterMicrotasks(task: () => void): void {
-  if (waiting !== undefined) return void waiting.push(task)
-  waiting = [task]
-  void RESOLVED.then(postTick)
+/** Speed: a tick costs far more than a microtask. So `task` runs at once if `isDone` holds after two microtasks. */
+export function afterMicrotasks(task: () => void, isDone?: () => boolean): void {
+  if (isDone === undefined) void RESOLVED.then(() => process.nextTick(task))
+  else void RESOLVED.then().then(() => (isDone() ? task() : process.nextTick(task)))
 }
 
-function postTick(): void {
-  process.nextTick(runAll, waiting)
-  waiting = undefined
-}
-
-function runAll(tasks: readonly (() => void)[]): void {
-  let at = 0
-  try {
-    while (at < tasks.length) tasks[at++]!()
-  } finally {
-    // A task has thrown.
-    if (at < tasks.length) process.nextTick(runAll, tasks.slice(at))
-  }
+/** Runs `task` when the current synchronous code ends. Unlike `queueMicrotask`, it creates no async resource. */
+export function inMicrotask(task: () => void): void {
+  void RESOLVED.then(task)
 }

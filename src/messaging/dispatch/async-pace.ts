@@ -28,7 +28,11 @@ export class AsyncPace {
   private lastKind: object | undefined
   private lastCost = 0
 
-  constructor(private readonly backlog: Pick<Backlog, 'clock' | 'isTimed'>) {}
+  /** `lane` owes no ack once a handler has responded. */
+  constructor(
+    private readonly backlog: Pick<Backlog, 'clock' | 'isTimed' | 'isOpen'>,
+    private readonly lane: { readonly owesAck: boolean },
+  ) {}
 
   get hasRoom(): boolean {
     return this.used < BATCH_BUDGET
@@ -50,7 +54,7 @@ export class AsyncPace {
     if (!backlog.isTimed) return
     if (batch.length === 0) {
       this.startedAtMs = backlog.clock.nowMs()
-      afterMicrotasks(this.adapt)
+      afterMicrotasks(this.adapt, this.hasOnlyHandlerResponded)
     }
     let estimate = this.estimates.get(kind)
     if (estimate === undefined) {
@@ -65,6 +69,9 @@ export class AsyncPace {
     this.lastKind = kind
     this.lastCost = estimate.cost
   }
+
+  private readonly hasOnlyHandlerResponded = (): boolean =>
+    this.used === this.lastCost && !this.lane.owesAck && !this.backlog.isOpen
 
   /**
    * Runs after the continuations of a batch. If the batch took longer than `turnMs`, the costs rise so that a

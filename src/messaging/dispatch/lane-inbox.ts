@@ -62,7 +62,7 @@ export class LaneInbox implements Work {
     private readonly lane: Lane<Topic>,
   ) {
     this.backlog = link.endpoint.backlog
-    this.pace = new AsyncPace(this.backlog)
+    this.pace = new AsyncPace(this.backlog, lane)
   }
 
   get isEmpty(): boolean {

@@ -3,6 +3,7 @@
 import { SkeinError } from '../../errors.js'
 import { whenAborted } from '../../options/signals.js'
 import { Deadline } from '../../time/deadlines.js'
+import { inMicrotask } from '../../time/microtasks.js'
 import { DataKind, encodeTimeout, FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
 import { replaceHeaders } from '../call-options.js'
@@ -52,7 +53,6 @@ export class OutboundRequests {
   /** The number of the latest task that made requests, and its cached time while it runs. */
   private task = 0
   private taskAtMs: number | undefined
-  private lazyOnTaskEnd: (() => void) | undefined
   private readonly splitter = new BurstSplitter()
 
   /** `origin`: see `RequestTable`. */
@@ -161,16 +161,24 @@ export class OutboundRequests {
    * loop, their deadlines are postponed by that time.
    */
   private watchTask(nowMs: number): void {
-    const { endpoint } = this.link
+    const { endpoint, association } = this.link
     if (endpoint.loop === undefined) return
     this.taskAtMs = nowMs
-    this.lazyOnTaskEnd ??= () => {
-      const lagMs = endpoint.backlog.clock.nowMs() - this.taskAtMs!
-      if (lagMs >= MESSAGING_LIMITS.lagMs) this.table.postpone(this.task, lagMs)
-      this.task = (this.task + 1) & 0xfff_ffff
-      this.taskAtMs = undefined
-    }
-    endpoint.defer(this.lazyOnTaskEnd)
+    // A request that is already written needs no tick, unless later ones wait for the flush.
+    const isWritten = () => association.ordinary?.outbox.unsentBytes === 0 && this.table.size === 1
+    if (isWritten()) inMicrotask(() => (isWritten() ? this.onTaskEnd() : this.deferTaskEnd()))
+    else this.deferTaskEnd()
+  }
+
+  private deferTaskEnd(): void {
+    this.link.endpoint.defer(() => this.onTaskEnd())
+  }
+
+  private onTaskEnd(): void {
+    const lagMs = this.link.endpoint.backlog.clock.nowMs() - this.taskAtMs!
+    if (lagMs >= MESSAGING_LIMITS.lagMs) this.table.postpone(this.task, lagMs)
+    this.task = (this.task + 1) & 0xfff_ffff
+    this.taskAtMs = undefined
   }
 
   /** Removes a pending request without settling it, so that another link can take it over. */

@@ -49,7 +49,11 @@ export class WriteBatcher<T> {
     const { loop } = this.ports
     // An async handler that does not wait for I/O responds in a microtask, and its response carries the ack.
     if (loop?.afterMicrotasks === undefined) this.observer.onAckLeft(lane)
-    else loop.afterMicrotasks(() => this.afterHandlers(lane))
+    else
+      loop.afterMicrotasks(
+        () => this.afterHandlers(lane),
+        () => !lane.owesAck,
+      )
   }
 
   /** With `isAlone`, no other frame is likely to join this write, so it does not wait for the end of the task. */
@@ -78,7 +82,7 @@ export class WriteBatcher<T> {
   }
 
   private afterHandlers(lane: Lane<T>): void {
-    this.flushDirty()
+    if (lane.owesAck) this.flushDirty()
     if (lane.owesAck && lane.socket !== undefined) this.observer.onAckLeft(lane)
   }
 
