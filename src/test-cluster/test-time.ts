@@ -10,6 +10,9 @@ import { type Clock, type Timer, VirtualClock } from '../time/virtual-clock.js'
 /** A fixed step: a busy machine slows virtual time down, and does not cause virtual timeouts. */
 const REAL_TIME_STEP_MS = 1
 
+/** The most virtual time in one turn of the event loop. A save takes several turns, however few timers there are. */
+const TURN_MAX_MS = 100
+
 /** A pending request to advance the clock. */
 interface Goal {
   readonly untilMs: number
@@ -115,7 +118,11 @@ export class TestTime implements Clock {
   #step(): void {
     let first: Goal | undefined
     for (const goal of this.#goals) if (first === undefined || goal.untilMs < first.untilMs) first = goal
-    if (first === undefined || this.#clock.step(first.untilMs)) return
+    if (first === undefined) return
+    const limitMs = this.nowMs() + TURN_MAX_MS
+    if (limitMs < Math.min(first.untilMs, this.#clock.nextEventMs() ?? 0))
+      return void this.#clock.runTo(limitMs)
+    if (this.#clock.step(first.untilMs)) return
     this.#clock.runTo(first.untilMs)
     this.#goals.delete(first)
     first.resolve(false)

@@ -65,10 +65,11 @@ describe.skipIf(NATIVE_MISSING)('the C++ control plane without sockets', () => {
     const plane = makePlane()
     plane.handle(START, 1000)
     accept(plane, 1000)
-    expect(plane.nextDeadline()).toBe(1000 + CONTROL_LINK_LIMITS.tickMs)
+    expect(plane.nextDeadline()).toBe(1000 + CONTROL_LINK_LIMITS.idleTickMs)
     const nowMs = 1000 + TRANSPORT_LIMITS.handshakeTimeoutMs + 5000
     const pending = plane.newConnectionId()
     plane.handle({ type: 'accepted', connection: pending, remote: 'peer:2' }, 1001)
+    expect(plane.nextDeadline()).toBe(1001 + CONTROL_LINK_LIMITS.tickMs)
     expect(plane.handle({ type: 'deadline' }, nowMs)).toEqual([
       { type: 'event', event: { type: 'paused', gapMs: nowMs - 1001 } },
     ])
