@@ -281,15 +281,13 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
    */
   arrival(endOf = (lane: Lane<Topic>) => lane.dataEnd, isExempt = (_: PeerLink) => false): () => boolean {
     const marks = [...this.plane.associations()].flatMap((association) =>
-      association
-        .lanes()
-        .map((lane) => ({
-          association,
-          lane,
-          epoch: lane.outbox.epoch,
-          end: endOf(lane),
-          lateEnd: lane.outbox.unawaitedEnd,
-        })),
+      association.lanes().map((lane) => ({
+        association,
+        lane,
+        epoch: lane.outbox.epoch,
+        end: endOf(lane),
+        lateEnd: lane.outbox.unawaitedEnd,
+      })),
     )
     for (const { association, lane } of marks) {
       if (lane.outbox.awaitsAck || !this.plane.mayLackResponses(association, lane)) continue
