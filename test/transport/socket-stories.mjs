@@ -245,8 +245,8 @@ async function pair() {
 
 async function reboot() {
   const { caller, callee } = await pair()
-  // Its goodbye is blocked, and the reset stops retransmission.
-  filter('tcp sport 7002 reject with tcp reset')
+  // Its goodbye and its last dials are blocked, and the reset stops retransmission.
+  filter('tcp sport 7002 reject with tcp reset\ntcp flags == syn reject with tcp reset')
   await callee.close()
   await until(() => sockets('sport = 7002').length === 0, 'the kernel to forget the connections')
   filter()
