@@ -63,7 +63,10 @@ describe('skein agent', () => {
   function agent(nodeId: string, port: number, seeds: readonly number[], ...args: string[]): SkeinProcess {
     const own = ['--listen', `127.0.0.1:${port}`, '--node-id', nodeId, '--json', ...args]
     const list = seeds.map((seed) => `127.0.0.1:${seed}`).join()
-    const words = ['agent', '--cluster', 'orders', '--seeds', list, '--downing', 'keepMajority', ...own]
+    // A restart keeps the quorum of two members only within a quarter of `stableAfterMs`. The default allows
+    // 5 s, and a loaded host can take longer to start a process.
+    const downing = ['--downing', 'keepMajority', '--stable-after-ms', '120000']
+    const words = ['agent', '--cluster', 'orders', '--seeds', list, ...downing, ...own]
     const started = new SkeinProcess(words, { env: environment(home) })
     running.push(started)
     return started
