@@ -12,7 +12,7 @@ import type { Payload } from '../../messaging/bytes.js'
 import { InterceptedContext } from '../../messaging/dispatch/message-context.js'
 import { isGivenUp, RequestDeclined, RequestExpired } from '../../messaging/failures.js'
 import type { MessageContext } from '../../messaging/messaging.js'
-import { type NowOrLater, whenDone } from '../../platform/now-or-later.js'
+import type { NowOrLater } from '../../platform/now-or-later.js'
 import type { Authority } from '../authority/authority.js'
 import type { WorkPermit } from '../coordination/permit.js'
 import { typeLabel, unitLabel } from './delivery/call-labels.js'
@@ -79,18 +79,42 @@ function receive(
   refuseLate.unit = name
   refuseLate.context = context
   const incarnation = ports.incarnation()
-  return whenDone(
-    () => supervisor.handle(message.rest, refuseLate, context.headers, mayUseInPlace),
-    (answer) => (permit.isValid ? answer : regainPermit(ports, name, incarnation).then(() => answer)),
-    (error) => {
-      if (!(error instanceof HandlerFailure)) throw error
-      const isLost = error.code === 'ERR_SKEIN_FENCED' && !(supervisor.isRunning && permit.isValid)
-      if (isLost) throw new DeliveryFailure(error.topic, error.thrown, 'ownership')
-      if (permit.isValid || error instanceof DeliveryFailure) throw error
-      // A handler's error can show the state, as a response does.
-      return regainPermit(ports, name, incarnation).then(() => Promise.reject(error))
-    },
+  // Speed: a synchronous handler allocates no continuations.
+  let result: NowOrLater<Payload | undefined>
+  try {
+    result = supervisor.handle(message.rest, refuseLate, context.headers, mayUseInPlace)
+  } catch (error) {
+    return releaseError(ports, supervisor, incarnation, error)
+  }
+  if (!(result instanceof Promise)) return release(ports, name, incarnation, result)
+  return result.then(
+    (answer) => release(ports, name, incarnation, answer),
+    (error) => releaseError(ports, supervisor, incarnation, error),
   )
+}
+
+function release<T>(
+  ports: ReceiverPorts,
+  unit: string,
+  incarnation: object | undefined,
+  answer: T,
+): NowOrLater<T> {
+  return ports.permit.isValid ? answer : regainPermit(ports, unit, incarnation).then(() => answer)
+}
+
+function releaseError(
+  ports: ReceiverPorts,
+  supervisor: UnitSupervisor,
+  incarnation: object | undefined,
+  error: unknown,
+): Promise<never> {
+  const { permit } = ports
+  if (!(error instanceof HandlerFailure)) throw error
+  const isLost = error.code === 'ERR_SKEIN_FENCED' && !(supervisor.isRunning && permit.isValid)
+  if (isLost) throw new DeliveryFailure(error.topic, error.thrown, 'ownership')
+  if (permit.isValid || error instanceof DeliveryFailure) throw error
+  // A handler's error can show the state, as a response does.
+  return regainPermit(ports, supervisor.name, incarnation).then(() => Promise.reject(error))
 }
 
 async function regainPermit(ports: ReceiverPorts, unit: string, incarnation: object | undefined) {

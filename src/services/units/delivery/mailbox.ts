@@ -6,7 +6,7 @@ import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { isGivenUp, RequestDeclined, RequestShed } from '../../../messaging/failures.js'
 import { LoadShedder, type QueuedWork } from '../../../messaging/flow/load-shedder.js'
 import { ServiceTime } from '../../../messaging/flow/service-time.js'
-import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import type { NowOrLater } from '../../../platform/now-or-later.js'
 import type { ShellClock } from '../../../time/clock.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { RefuseLate } from '../unit.js'
@@ -75,11 +75,23 @@ export class Mailbox {
   ): NowOrLater<T> {
     if (this.#isBusy) return this.#queue(bytes, refuseLate, handle, payload && dispatchedTypeOf(payload))
     this.#isBusy = true
-    return whenDone(
-      () => {
-        refuseLate()
-        return handle()
-      },
+    // Speed: a synchronous handler allocates no continuations.
+    let result: NowOrLater<T>
+    try {
+      refuseLate()
+      result = handle()
+    } catch (error) {
+      this.#startNext()
+      throw error
+    }
+    if (typeof result !== 'string' && typeof (result as Partial<Promise<T>> | null)?.then === 'function')
+      return this.#startNextAfter(Promise.resolve(result))
+    this.#startNext()
+    return result
+  }
+
+  #startNextAfter<T>(result: Promise<T>): Promise<T> {
+    return result.then(
       (answer) => {
         this.#startNext()
         return answer
