@@ -30,6 +30,9 @@ export function plot({ open }) {
     )
   const where = (isSaturated) => points.filter((point) => point.isSaturated === isSaturated)
   const place = { fx: 'panel', x: 'rate', y: 'ms', z: 'name', stroke: ({ name }) => COLORS[name] }
+  const rates = [50, 200, 1000, 5000, 20_000, 100_000].filter((tick) =>
+    open.some(({ rate }) => rate === tick),
+  )
   const chart = Plot.plot({
     document: new JSDOM('').window.document,
     width: WIDTH,
@@ -41,11 +44,8 @@ export function plot({ open }) {
     x: {
       type: 'log',
       label: 'Offered calls per second',
-      labelAnchor: 'center',
-      labelOffset: 38,
       inset: 12,
-      ticks: [50, 200, 1000, 5000, 20_000, 100_000].filter((tick) => open.some(({ rate }) => rate === tick)),
-      tickFormat: (rate) => rate.toLocaleString('en'),
+      ticks: rates,
       grid: true,
     },
     y: {
@@ -57,6 +57,11 @@ export function plot({ open }) {
       grid: true,
     },
     marks: [
+      Plot.axisX(rates, {
+        text: (rate) => rate.toLocaleString('en'),
+        labelAnchor: 'center',
+        labelOffset: 38,
+      }),
       Plot.axisFx({ fontWeight: 600, anchor: 'top' }),
       Plot.line(points, { ...place, strokeWidth: 1, strokeDasharray: '2 4' }),
       Plot.line(where(false), { ...place, strokeWidth: ({ name }) => (name === 'skein' ? 3 : 1.5) }),
