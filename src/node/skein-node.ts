@@ -113,8 +113,8 @@ export interface Cluster extends TopicSource, Membership {
   host<State extends object>(name: string, options: StatefulHostOptions<State>): HostedUnit & UnitCalls
   /**
    * Runs a named, persisted unit on this node, from its last snapshot if there is one. Without
-   * `failoverAfterMs`, the unit does not move while this node is merely unreachable. By default a standby
-   * hands it back when this node returns. Throws `ERR_SKEIN_INVALID_OPTION` or `_CLOSED`.
+   * `failoverAfterMs`, the unit does not move while this node is merely unreachable. By default a backup
+   * owner hands it back when this node returns. Throws `ERR_SKEIN_INVALID_OPTION` or `_CLOSED`.
    */
   host<State>(name: string, options: HostOptions<State>): HostedUnit & UnitCalls
   /** Accepts either form. The compiler reports a mistake against the last overload. */
