@@ -1,5 +1,7 @@
 /** The live directories of 140 scripted members, in virtual time. The first member is the hub. */
+import { setImmediate } from 'node:timers/promises'
 import { expect, it } from 'vitest'
+import { SkeinError } from '../../../src/errors.js'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
 import { UnitMessages } from '../../../src/services/units/delivery/unit-proxy.js'
 import { LOCATIONS_TOPIC, serveShardLocations } from '../../../src/services/units/sharding/shard-locations.js'
@@ -62,6 +64,21 @@ it.each([
     expect(cluster.send).not.toHaveBeenCalled()
   },
 )
+
+it('a call that the former owner declines finds the new one', async () => {
+  const { clock, network, nodes, start, owner } = largeCluster()
+  const { cluster, runtime, directory } = nodes[7]!
+  const { nodeId, uid } = nodes[6]!.cluster.self
+  nodes[6]!.directory.put(KEY, { nodeId, uid })
+  clock.runFor(1000)
+  start((index) => index === 7)
+  network.drops = () => false
+  new UnitMessages(runtime, directory).shard('carts#0')('cart').send('item')
+  cluster.calls[0]!.fail(new SkeinError('ERR_SKEIN_NO_HANDLER', 'the shard has moved'))
+  await setImmediate()
+  clock.runFor(10)
+  expect(cluster.calls).toMatchObject([{ uid }, { uid: owner }])
+})
 
 it("a client's request for locations repairs a missed record", () => {
   const { clock, network, nodes, start } = largeCluster()

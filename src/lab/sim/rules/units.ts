@@ -25,6 +25,7 @@ import { KeptStateGoesOn } from './saved-state.js'
 /** A converged cluster runs all its units within this time, plus one lease or removal margin. */
 const OWNED_WITHIN_MS = 10_000
 const POLL_MS = 100
+const CALL_EVERY_MS = 1000
 
 export class UnitRules {
   readonly rules: readonly Rule[]
@@ -75,8 +76,18 @@ export class UnitRules {
           )
         )
       for (const node of sim.running) if (this.needsOperator(node)) this.processes.override(node)
+      if (waitedMs % CALL_EVERY_MS === 0) for (const node of sim.running) this.awaitOwners(node)
       await sim.runner.runFor(POLL_MS)
     }
+  }
+
+  /** Does what a waiting call does. In a large cluster, only that repairs a lost owner record in time for G3. */
+  private awaitOwners(node: SimNode): void {
+    const { units, byUid } = this.processes
+    const keys = units
+      .filter((unit) => this.problemWith(unit, node) !== undefined)
+      .map((unit) => UNIT_PREFIX + unit)
+    byUid.get(node.uid)?.directory.lookUp(() => keys.splice(0))
   }
 
   /**
