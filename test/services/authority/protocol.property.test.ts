@@ -1,7 +1,8 @@
 /**
  * The pure machine against an adversary. Each node is shown arbitrary members, as if every verdict of the
  * failure detector could be wrong. Messages are lost, repeated and reordered. Nodes pause, and crash before
- * a sync. The seed decides on fast failover, on volatile voters, and on members that announce no new rules.
+ * a sync, and change their lease time. The seed decides on fast failover, on volatile voters, and on members
+ * that announce no new rules.
  */
 import { expect, test } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
@@ -55,6 +56,8 @@ class World {
   readonly commits: AuthorityRecord[] = []
   readonly faults: string[] = []
   isHostile = false
+  /** Each increment changes the lease time that the nodes ask for. */
+  retunes = 0
   #incarnations = 0
   readonly #callers: { readonly host: Host; readonly machine: AuthorityMachine }[] = []
   readonly #coordinators = new Map<number, string>()
@@ -114,7 +117,7 @@ class World {
         absenceOf: () => ({ refusedForMs: this.seed % 5 === 0 ? undefined : 60_000, isUndiscovered: false }),
         explicitFoundAloneAfterMs: undefined,
       },
-      leaseMs: () => LEASE_MS * (1 + (upNumber % 2)),
+      leaseMs: () => LEASE_MS * (1 + ((upNumber + this.retunes) % 3) / 2),
       termMin: () => 1,
       isOwnCluster: () => true,
     }
@@ -151,6 +154,8 @@ class World {
       if (!holders.includes(uid))
         this.faults.push(`${nodeId} has a lease, but is no holder in the newest record`)
       else if (one.mustAbort) this.faults.push(`${nodeId} was dropped, and resumes its work`)
+      else if (one.machine.follower.lease.grant!.leaseMs > this.#newest!.leaseMs)
+        this.faults.push(`${nodeId} has a lease that is longer than the newest record allows`)
     }
   }
 
@@ -240,6 +245,7 @@ test('every lease holder is in the newest record, there is one history, and all 
         if (host.pausedUntilMs < clock.nowMs() && random() < 0.1)
           host.pausedUntilMs = clock.nowMs() + Math.ceil(random() * 4 * LEASE_MS)
       }
+      if (random() < 0.5) world.retunes += 1
       const [side, listed] = [hosts.filter(() => random() < 0.6), hosts.filter(() => random() < 0.5)]
       for (const host of side) world.show(host, side, listed)
       clock.runFor(random() ** 3 * 4 * LEASE_MS)

@@ -54,8 +54,8 @@ export class Coordinator {
   #roundAtMs: number
   #confirmedAtMs: number
   readonly #firstRound: number
-  /** The lease time that this node asks for. The record can have a longer one, from an earlier term. */
-  readonly #leaseMs: number
+  /** The lease time that this node asks for. It follows the detection time, and the record follows it. */
+  #wantedLeaseMs: number
 
   constructor(
     { peers, nowMs, leaseMs }: Context,
@@ -65,7 +65,7 @@ export class Coordinator {
     this.#bases = victory.base === undefined ? [] : [victory.base]
     this.#firstRound = this.#recordRound = ++peers.round
     this.#roundAtMs = this.#confirmedAtMs = nowMs
-    this.#leaseMs = leaseMs
+    this.#wantedLeaseMs = leaseMs
     const others = this.#otherHistories(peers.recordsOf(peers.answeredSince(0).filter(isInReach)))
     this.#losers = others.map(({ history }) => history.id)
     this.#loserTerm = Math.max(0, ...others.map(({ term }) => term))
@@ -73,6 +73,11 @@ export class Coordinator {
 
   get term(): number {
     return this.#record.term
+  }
+
+  /** Safety (A5): a successor waits for the lease time of the record that it finds, which may be either. */
+  get #leaseMs(): number {
+    return Math.min(this.#wantedLeaseMs, this.#record.leaseMs, (this.committed ?? this.#record).leaseMs)
   }
 
   indexCopied(record: AuthorityRecord, isCopied: boolean): void {
@@ -85,6 +90,7 @@ export class Coordinator {
 
   /** Returns false if the term is over. */
   step(context: Context): boolean {
+    this.#wantedLeaseMs = context.leaseMs
     const answered = context.peers.answeredSince(this.#firstRound)
     if (this.#isDeposed(context, answered) || !this.#winsOverOthers(context, answered)) return false
     for (const { member, status } of answered) if (status.isReleased) this.#next.released.add(member.uid)
@@ -225,9 +231,16 @@ export class Coordinator {
     if (next !== record) this.#write(context, next)
     else if (committed !== record || record.previous !== undefined) return true
     else if (context.self.status !== 'up') this.#shutDown(context)
-    else if (record.leaseMs > this.#leaseMs && context.nowMs >= grants.earlierExpireAtMs)
-      this.#write(context, { ...record, leaseMs: this.#leaseMs })
+    else this.#followLeaseTime(context, grants)
     return true
+  }
+
+  /** Safety (A5): the record takes a shorter lease time only after all longer leases have ended. */
+  #followLeaseTime(context: Context, grants: LeaseGrants): void {
+    const { leaseMs, nowMs } = context
+    const record = this.#record
+    if (leaseMs > record.leaseMs || (leaseMs < record.leaseMs && !grants.hasLeaseLongerThan(leaseMs, nowMs)))
+      this.#write(context, { ...record, leaseMs })
   }
 
   /** All members in reach are leaving. They keep voting until the last one has saved its state. */

@@ -16,10 +16,12 @@ export class LeaseGrants {
   #holders: ReadonlyMap<Uid, Voter> = new Map()
   #revocations: ReadonlyMap<Uid, Revocation> = new Map()
   #leaseMs = 0
+  /** For each lease time in use, when its last grant has surely ended. */
+  readonly #endByLeaseMs = new Map<number, number>()
 
   /** `earlierExpireAtMs`: when all leases of earlier terms have expired. */
   constructor(
-    readonly earlierExpireAtMs: number,
+    private readonly earlierExpireAtMs: number,
     private readonly times: RevocationTimes,
   ) {}
 
@@ -53,6 +55,14 @@ export class LeaseGrants {
     return Math.min(this.#lastGrantEndsAtMs(uid), revokedAtMs + expiryMs(this.#leaseMs))
   }
 
+  /** Whether a lease that was granted for more than `leaseMs` may still be valid. */
+  hasLeaseLongerThan(leaseMs: number, nowMs: number): boolean {
+    return (
+      nowMs < this.earlierExpireAtMs ||
+      [...this.#endByLeaseMs].some(([grantedMs, endMs]) => grantedMs > leaseMs && nowMs < endMs)
+    )
+  }
+
   #lastGrantEndsAtMs(uid: Uid): number {
     return this.#granted.get(uid)?.expiresAtMs ?? this.earlierExpireAtMs
   }
@@ -77,6 +87,9 @@ export class LeaseGrants {
   grant({ emit, nowMs }: Context, { history, term }: AuthorityRecord, leaseMs: number): void {
     const requests = this.#batch?.requests ?? []
     this.#batch = undefined
+    for (const [grantedMs, endMs] of this.#endByLeaseMs)
+      if (nowMs >= endMs) this.#endByLeaseMs.delete(grantedMs)
+    this.#endByLeaseMs.set(leaseMs, nowMs + expiryMs(leaseMs))
     for (const [to, requestedAtMs] of requests) {
       const since = this.#holders.get(to)?.since
       if (since === undefined) continue

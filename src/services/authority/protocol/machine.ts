@@ -207,7 +207,6 @@ export class AuthorityMachine {
       this.#peers.reset()
     }
     this.#view = view
-    this.#leaseMs = this.#settings.leaseMs()
     this.#peers.setMembers(view.members)
     for (const uid of this.legacy) {
       if (this.#peers.has(uid)) continue
@@ -255,6 +254,7 @@ export class AuthorityMachine {
   #step(nowMs: number): void {
     if (this.#view === undefined) return
     const { follower } = this
+    this.#leaseMs = this.#settings.leaseMs()
     const context = this.#contextOf(this.#view, nowMs)
     // Regular steps let the machine notice a pause.
     this.#deadlineMs = Math.min(
