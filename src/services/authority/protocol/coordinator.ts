@@ -52,7 +52,8 @@ export class Coordinator {
   #proposedCopies: { readonly copies: TableCopies; asked?: RoundStart } | undefined
   #isShutDown = false
   #roundAtMs: number
-  #confirmedAtMs: number
+  /** The term ends then, unless it is confirmed again. Liveness: a shorter lease time does not advance this. */
+  #confirmedUntilMs: number
   readonly #firstRound: number
   /** The lease time that this node asks for. It follows the detection time, and the record follows it. */
   #wantedLeaseMs: number
@@ -64,7 +65,8 @@ export class Coordinator {
     this.#record = victory.record
     this.#bases = victory.base === undefined ? [] : [victory.base]
     this.#firstRound = this.#recordRound = ++peers.round
-    this.#roundAtMs = this.#confirmedAtMs = nowMs
+    this.#roundAtMs = nowMs
+    this.#confirmedUntilMs = nowMs + leaseMs
     this.#wantedLeaseMs = leaseMs
     const others = this.#otherHistories(peers.recordsOf(peers.answeredSince(0).filter(isInReach)))
     this.#losers = others.map(({ history }) => history.id)
@@ -111,7 +113,7 @@ export class Coordinator {
 
   #isDeposed(context: Context, answered: readonly AnsweredPeer[]): boolean {
     const { arbiter, peers, settings, nowMs } = context
-    if (nowMs >= this.#confirmedAtMs + this.#leaseMs || this.#loserTerm >= this.term) return true
+    if (nowMs >= this.#confirmedUntilMs || this.#loserTerm >= this.term) return true
     if (answered.some(({ status }) => Math.max(status.promisedTerm, status.stamp?.term ?? 0) > this.term))
       return true
     if (arbiter !== undefined) return !this.#ownsObject(context, arbiter)
@@ -188,7 +190,7 @@ export class Coordinator {
         ? arbiter.writtenRound >= round
         : isQuorum(settings.rule, this.#record, idsOf(peers.answeredSince(round)))
       if (!isConfirmed) return
-      this.#confirmedAtMs = nowMs
+      this.#confirmedUntilMs = Math.max(this.#confirmedUntilMs, nowMs + this.#leaseMs)
       grants.grant(context, this.#record, this.#leaseMs)
     }
     const isDue = nowMs >= this.#roundAtMs + renewalMs(this.#leaseMs)

@@ -1,0 +1,90 @@
+/** Authority machines whose network and disks take no time. */
+import type { Member } from '../../../src/core/model/model.js'
+import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
+import type {
+  AuthorityInput,
+  AuthoritySettings,
+} from '../../../src/services/authority/protocol/machine-io.js'
+import { MAJORITY } from '../../../src/services/authority/protocol/quorum.js'
+import type { AuthorityRecord } from '../../../src/services/authority/protocol/record.js'
+import { aMember } from '../../support/members.js'
+
+export const LEASE_MS = 1000
+const SETTINGS: Omit<AuthoritySettings, 'leaseMs'> = {
+  rule: MAJORITY,
+  isDurable: true,
+  hasArbiter: false,
+  hasFastFailover: false,
+  isIndexBehind: () => false,
+  marginMs: 0,
+  formation: {
+    firstStart: () => ({ isAllowed: true, missingSeeds: [], missesRemembered: false, isForced: undefined }),
+    absenceOf: () => ({ refusedForMs: undefined, isUndiscovered: false }),
+    explicitFoundAloneAfterMs: undefined,
+  },
+  termMin: () => 1,
+  isOwnCluster: () => true,
+}
+
+export class Voters {
+  readonly members = [1, 2, 3, 4, 5].map((number) => aMember(number))
+  /** The nodeIds of the members that announce no rules, like release 0.3.0. */
+  readonly earlier = new Set<string>()
+  /** The nodeIds of the members whose disks refuse the index. */
+  readonly failing = new Set<string>()
+  /** The nodeIds of the members whose disks never finish a write. */
+  readonly hung = new Set<string>()
+  /** The lease time that all members ask for. */
+  leaseMs = LEASE_MS
+  readonly machines = this.members.map(
+    ({ nodeId }) =>
+      new AuthorityMachine(
+        { ...SETTINGS, leaseMs: () => this.leaseMs, isIndexBehind: () => this.failing.has(nodeId) },
+        { id: nodeId, promisedTerm: 0, promisedTo: '', discarded: [] },
+      ),
+  )
+  /** The record of the latest index copy. */
+  copying: AuthorityRecord | undefined
+  nowMs = 0
+
+  show(members: readonly Member[]): void {
+    for (const self of members)
+      if (self.reachability === 'reachable')
+        this.submit(self.upNumber - 1, { type: 'view', view: { self, members } })
+  }
+
+  /** The coordinator hears all members before it begins a change, because a leaver begins none. */
+  joinTogether(members: readonly Member[]): void {
+    this.show(members.map((member) => ({ ...member, status: 'leaving' })))
+    this.advance(2 * LEASE_MS)
+    this.show(members)
+    this.advance(LEASE_MS)
+  }
+
+  advance(ms: number): void {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs; this.nowMs += 10)
+      for (const at of this.machines.keys()) this.submit(at)
+  }
+
+  endCopy(isCopied: boolean): void {
+    this.submit(0, { type: 'indexCopied', record: this.copying!, isCopied })
+  }
+
+  submit(...first: [at: number, ...AuthorityInput[]]): void {
+    const queue = [first]
+    for (const [at, ...inputs] of queue) {
+      const { uid: from, nodeId } = this.members[at]!
+      const hidden = this.earlier.has(nodeId) && { rules: undefined }
+      for (const effect of this.machines[at]?.handle(inputs, this.nowMs) ?? []) {
+        if (effect.type === 'send') {
+          const to = this.members.findIndex(({ uid }) => uid === effect.to)
+          queue.push([to, { type: 'message', from, message: effect.message, ticket: at }])
+        } else if (effect.type === 'reply' && effect.status !== undefined)
+          queue.push([effect.ticket, { type: 'status', from, status: { ...effect.status, ...hidden } }])
+        else if (effect.type === 'store' && !this.hung.has(nodeId))
+          queue.push([at, { type: 'stored', isWritten: true }])
+        else if (effect.type === 'copyIndex') this.copying = effect.record
+      }
+    }
+  }
+}
