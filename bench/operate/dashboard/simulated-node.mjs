@@ -67,7 +67,11 @@ export class SimulatedNode {
       },
       explain: () => ({ ...explanationOf(machine.explain(this.#nowMs())), detection: detection() }),
       detection,
-      operator: { whatIf: () => decideAll(machine.downingObservation(), this.#downing) },
+      operator: {
+        whatIf: () => decideAll(machine.downingObservation(), this.#downing),
+        // A simulated node makes no calls.
+        measureCalls: () => () => {},
+      },
       peers: () => transport.peers(),
       counters: () => ({ ...transport.counters(), ...this.#hub.counters() }),
       on: (...listener) => this.#hub.on(...listener),
