@@ -76,8 +76,9 @@ describe('the view of the page', () => {
     // Between two polls, the list of problems shows the same durations as the headline.
     const laterMs = sim.nowMs + 1500
     const [outage, countdown] = headline(view, laterMs).text.match(/(unreachable for|decides in) \d s/g)!
-    const [downing, member] = findings(view, laterMs)
+    const [downing, member, convergence] = findings(view, laterMs)
     expect(member?.why).toContain(outage)
+    expect(convergence?.why).toContain(outage.replace('unreachable for', 'has waited'))
     expect(downing?.why).toContain(countdown)
     sim.runFor(20_000)
     expect(look().text).toBe('All 4 members up, converged')

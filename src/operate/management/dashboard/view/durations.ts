@@ -21,6 +21,11 @@ export function downingText({ explanation, explainedAtMs }: ClusterView, nowMs: 
   return shift(shift(why, 'decides in', decidesInMs, byMs), 'unstable in', downsAllInMs, byMs)
 }
 
+export function convergenceText({ explanation, explainedAtMs }: ClusterView, nowMs: number): string {
+  const { why = '', blockedForMs } = explanation?.convergence ?? {}
+  return shift(why, 'has waited', blockedForMs, nowMs - explainedAtMs)
+}
+
 function shift(sentence: string, lead: string, ms: number | undefined, byMs: number): string {
   if (ms === undefined) return sentence
   return sentence.replace(`${lead} ${durationText(ms)}`, `${lead} ${seconds(ms + byMs)}`)

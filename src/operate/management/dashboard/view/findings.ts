@@ -7,7 +7,7 @@ import { timedPendingText, waitLines } from '../../../../cluster/text/waits.js'
 import type { Uid } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
 import type { ClusterView } from './cluster-view.js'
-import { downingText, memberText } from './durations.js'
+import { convergenceText, downingText, memberText } from './durations.js'
 import { names, type Severity } from './headline.js'
 
 export interface Finding {
@@ -30,7 +30,7 @@ export function findings(view: ClusterView, nowMs = view.explainedAtMs): readonl
     ...ofZones(explanation),
     ...ofDataCenters(explanation),
     ...ofWork(explanation),
-    ...ofCluster(explanation, downingText(view, nowMs)),
+    ...ofCluster(explanation, downingText(view, nowMs), convergenceText(view, nowMs)),
     ...ofNode(explanation),
     ...ofMembers(view, nowMs),
     ...ofLinks(explanation),
@@ -69,7 +69,7 @@ function ofWork({ authority, waits, faults = [], badDisks = [] }: ClusterExplana
   ]
 }
 
-function ofCluster(explanation: ClusterExplanation, decision: string): Finding[] {
+function ofCluster(explanation: ClusterExplanation, decision: string, wait: string): Finding[] {
   const { phase, convergence, downing, leadership, otherClusters } = explanation
   const found: Finding[] = otherClusters.map((other) => ({
     severity: 'alarm',
@@ -81,7 +81,7 @@ function ofCluster(explanation: ClusterExplanation, decision: string): Finding[]
     found.push({ severity: phase.fenced ? 'alarm' : 'change', about: 'Cluster', why: phase.why })
   if (!convergence.converged) {
     const severity = convergence.blockers.length === 0 ? 'change' : 'warning'
-    found.push({ severity, about: 'Convergence', why: convergence.why })
+    found.push({ severity, about: 'Convergence', why: wait })
   }
   if (leadership.leader === undefined)
     found.push({ severity: 'warning', about: 'Leader', why: leadership.why })
