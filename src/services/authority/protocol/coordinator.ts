@@ -52,7 +52,7 @@ export class Coordinator {
   #proposedCopies: { readonly copies: TableCopies; asked?: RoundStart } | undefined
   #isShutDown = false
   #roundAtMs: number
-  /** The term ends then, unless it is confirmed again. Liveness: a shorter lease time does not advance this. */
+  /** When the term ends, unless it is confirmed again. Liveness: a shorter lease time never moves it earlier. */
   #confirmedUntilMs: number
   readonly #firstRound: number
   /** The lease time that this node asks for. It follows the detection time, and the record follows it. */
@@ -77,7 +77,7 @@ export class Coordinator {
     return this.#record.term
   }
 
-  /** Safety (A5): a successor waits for the lease time of the record that it finds, which may be either. */
+  /** Safety (A5): a successor may find the committed or the written record, and waits only for its lease time. */
   get #leaseMs(): number {
     return Math.min(this.#wantedLeaseMs, this.#record.leaseMs, (this.committed ?? this.#record).leaseMs)
   }
