@@ -1,9 +1,9 @@
 /** Starts a real etcd cluster on loopback. Guard tests with `describe.skipIf(!HAS_ETCD)`. */
 import type { ChildProcess } from 'node:child_process'
 import { etcdLease } from '../../src/arbiters/index.js'
-import { freePorts } from '../../src/lab/live/free-ports.js'
 import type { TlsOptions } from '../../src/transport/transport.js'
 import { areInstalled, Programs } from '../e2e/kubernetes/programs.js'
+import { reservePorts } from '../support/ports.js'
 
 export const HAS_ETCD = areInstalled('etcd')
 
@@ -27,7 +27,7 @@ export async function startEtcd({
   hasGateway?: boolean
 } = {}): Promise<Etcd> {
   const programs = new Programs()
-  const ports = await freePorts(2 * members)
+  const ports = await reservePorts(2 * members)
   const endpoints = ports.slice(members).map((port) => `${tls ? 'https' : 'http'}://127.0.0.1:${port}`)
   const peers = ports.slice(0, members).map((port) => `http://127.0.0.1:${port}`)
   const flags = [

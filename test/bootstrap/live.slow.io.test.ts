@@ -7,9 +7,9 @@ import type { Membership } from '../../src/cluster/membership.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import type { Discovery } from '../../src/discovery/discovery.js'
 import { staticDiscovery } from '../../src/discovery/static.js'
-import { freePorts } from '../../src/lab/live/free-ports.js'
 import { type JoinOptions, joinCluster } from '../../src/node/join-cluster.js'
 import { QUICK } from '../cluster/support.js'
+import { reserveAddress, reservePorts } from '../support/ports.js'
 import { waitFor } from '../support/wait.js'
 
 const TOKEN = 'a-token-of-the-test'
@@ -81,7 +81,7 @@ async function serve(answer: Parameters<typeof createServer>[1]): Promise<number
 }
 
 test('discovered nodes form one cluster, founded by the lowest address', async () => {
-  const ports = await freePorts(4)
+  const ports = await reservePorts(4)
   const nodes = await Promise.all(ports.slice(0, 3).map((port) => start(port, ports.slice(0, 3))))
   await waitFor(() => nodes.every(({ state }) => state.members.length === 3 && state.converged))
   const oldest = nodes[0]!.state.members.find(({ upNumber }) => upNumber === 1)
@@ -92,7 +92,7 @@ test('discovered nodes form one cluster, founded by the lowest address', async (
 })
 
 test('a lone node reports its wait, and joins the seeds that an operator names', async () => {
-  const [port, absent] = (await freePorts(2)) as [number, number]
+  const [port, absent] = (await reservePorts(2)) as [number, number]
   const joining = start(port, [port, absent])
   const { why, contactPoints } = await explainedSo(port, 'contactPoints')
   expect(why).toMatch(/^1 of 2 required contact points answer/)
@@ -116,7 +116,7 @@ test('a lone node reports its wait, and joins the seeds that an operator names',
 })
 
 test('halves that discovery separates found no cluster if a majority is required', async () => {
-  const ports = await freePorts(4)
+  const ports = await reservePorts(4)
   const halves = [ports.slice(0, 2), ports.slice(2)]
   const joins = halves.flatMap((half) =>
     half.map((port) => start(port, half, { requiredContactPoints: 3, timeoutMs: 1500 })),
@@ -128,7 +128,7 @@ test('halves that discovery separates found no cluster if a majority is required
 })
 
 test('tolerates invalid responses from contact points', async () => {
-  const [port] = (await freePorts(1)) as [number]
+  const [port] = (await reservePorts(1)) as [number]
   const rubbish = await Promise.all([
     serve((_, response) => response.end('{"cluster":7}')),
     serve((_, response) => response.writeHead(500).end()),
@@ -163,7 +163,7 @@ test('tolerates invalid responses from contact points', async () => {
 })
 
 test('an abort ends the search, and frees the contact point', async () => {
-  const [port, absent] = (await freePorts(2)) as [number, number]
+  const [port, absent] = (await reservePorts(2)) as [number, number]
   const abort = new AbortController()
   const joining = start(port, [port, absent], {}, { signal: abort.signal })
   await explainedSo(port, 'contactPoints')
@@ -202,7 +202,7 @@ describe('options that contradict each other', () => {
 })
 
 test('clusters founded from different lists merge once discovery lists all nodes', async () => {
-  const ports = await freePorts(3)
+  const ports = await reservePorts(3)
   const lists = ports.map(() => new Set<number>())
   const discoveryOf = (i: number): Discovery => ({
     name: 'growing',
@@ -211,12 +211,12 @@ test('clusters founded from different lists merge once discovery lists all nodes
   const [a, b, c] = ports as [number, number, number]
   for (const [i, seen] of [[a, b], [a, b], [c]].entries()) for (const port of seen) lists[i]!.add(port)
   const nodes = await Promise.all(
-    ports.map((port, i) =>
+    ports.map(async (port, i) =>
       start(
         port,
         ports,
         { discovery: discoveryOf(i), requiredContactPoints: i < 2 ? 2 : 1 },
-        { nodeId: `n${i}` },
+        { nodeId: `n${i}`, listen: await reserveAddress() },
       ),
     ),
   )

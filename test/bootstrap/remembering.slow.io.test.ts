@@ -3,18 +3,16 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { type Cluster, type JoinOptions, joinCluster, keepMajority } from '../../src/index.js'
-import { freePorts } from '../../src/lab/live/free-ports.js'
 import { QUICK, recordingLogger, statuses } from '../cluster/support.js'
 import { folderForFile } from '../support/folders.js'
+import { reservePorts } from '../support/ports.js'
 import { waitFor } from '../support/wait.js'
 
 const FAST = { probeIntervalMs: 100, stableMarginMs: 500, lookupIntervalMs: 100, probeTimeoutMs: 2000 }
 const FOUNDS = /^founds a cluster:/
-/** Ports are unbound for seconds during a restart, and other tests allocate ports on 127.0.0.1. */
-const HOST = process.platform === 'linux' ? '127.0.16.1' : '127.0.0.1'
+const HOST = '127.0.0.1'
 const PORTS_OF_FLEET = 9
-/** Allocated together, so that no test gets a port that another has released. */
-const ports = await freePorts(12 * PORTS_OF_FLEET, HOST)
+const ports = await reservePorts(12 * PORTS_OF_FLEET)
 
 type Bootstrap = Partial<NonNullable<JoinOptions['bootstrap']>>
 

@@ -4,12 +4,12 @@ import { ContactClient } from '../../src/bootstrap/contact-client.js'
 import { Credentials } from '../../src/bootstrap/credentials.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { staticDiscovery } from '../../src/discovery/static.js'
-import { freePorts } from '../../src/lab/live/free-ports.js'
 import { type JoinOptions, joinCluster } from '../../src/node/join-cluster.js'
 import type { Cluster } from '../../src/node/skein-node.js'
 import { loadUws } from '../../src/operate/management/hosts/uws-api.js'
 import type { ManagementOptions } from '../../src/operate/management/options.js'
 import { QUICK } from '../cluster/support.js'
+import { reservePorts } from '../support/ports.js'
 import { WAIT_MS } from '../support/wait.js'
 import { Authority } from '../transport/tls-certificates.js'
 
@@ -50,7 +50,7 @@ async function ask(port: number, ca: string, tokens: readonly string[] = [], tim
 }
 
 it('nodes find each other with their own certificates, and with any token that they have in common', async () => {
-  const ports = await freePorts(2)
+  const ports = await reservePorts(2)
   const tokens = [[OLD, NEW], [NEW]]
   const nodes = await Promise.all(
     ports.map((port, index) =>
@@ -63,7 +63,7 @@ it('nodes find each other with their own certificates, and with any token that t
 })
 
 it.each(hosts)('a node with TLS joins one without on %s only with allowPlainHttp', async (host) => {
-  const [plain, one, other] = (await freePorts(3)) as [number, number, number]
+  const [plain, one, other] = (await reservePorts(3)) as [number, number, number]
   await start(plain, { host, readToken: host === 'http' ? NEW : undefined })
   // uWebSockets.js does not respond to the start of a TLS handshake.
   await expect(ask(plain, tls.ca, [], host === 'uws' ? 1000 : WAIT_MS)).rejects.toThrow('allowPlainHttp')
@@ -73,7 +73,7 @@ it.each(hosts)('a node with TLS joins one without on %s only with allowPlainHttp
 })
 
 it('accepts a certificate for the probed or the advertised host, and follows setTls', async () => {
-  const [one, other] = (await freePorts(2)) as [number, number]
+  const [one, other] = (await reservePorts(2)) as [number, number]
   const node = await start(one, { tls: true }, { tls })
   await ask(one, tls.ca)
   expect(() => node.setTls(named)).toThrow('does not name 127.0.0.1')

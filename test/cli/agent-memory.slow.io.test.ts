@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { fileNameOf, memoryOf } from '../../src/cli/agent-memory.js'
-import { freePorts } from '../../src/lab/live/free-ports.js'
 import { folderForTest } from '../support/folders.js'
+import { reservePorts } from '../support/ports.js'
 import { environment, SkeinProcess } from './process.js'
 
 let home: string
@@ -73,7 +73,7 @@ describe('skein agent', () => {
   }
 
   it('finds its cluster after a crash, though it is the only seed', async () => {
-    const [first, second] = (await freePorts(2)) as [number, number]
+    const [first, second] = (await reservePorts(2)) as [number, number]
     const seed = agent('n1', first, [first])
     await seed.event('memberUp')
     const other = agent('n2', second, [first])
@@ -102,7 +102,7 @@ describe('skein agent', () => {
   it('keeps running if the file is unusable, and warns once', async () => {
     mkdirSync(join(home, 'state'))
     writeFileSync(join(home, 'state/skein'), 'in the way')
-    const [first, second, third] = (await freePorts(3)) as [number, number, number]
+    const [first, second, third] = (await reservePorts(3)) as [number, number, number]
     const seed = agent('n1', first, [first])
     await seed.event('memberUp')
     agent('n2', second, [first])
@@ -117,7 +117,7 @@ describe('skein agent', () => {
 })
 
 it('an agent that never listens prints its warnings before the failure', async () => {
-  const [port] = await freePorts(1)
+  const [port] = await reservePorts(1)
   const words = `agent --cluster orders --listen 127.0.0.1:${port} --join-timeout-ms 1 --json`.split(' ')
   const agent = new SkeinProcess(words, { env: { ...environment(home), HOME: '', XDG_STATE_HOME: '' } })
   running.push(agent)

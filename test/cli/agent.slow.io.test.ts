@@ -2,6 +2,7 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { ControlReply } from '../../src/operate/control-socket/protocol.js'
+import { reservePorts } from '../support/ports.js'
 import { CLI, environment, SkeinProcess } from './process.js'
 
 const running: SkeinProcess[] = []
@@ -156,7 +157,8 @@ describe('an agent with a parent', () => {
   })
 
   it('rejoins after it is downed, and still leaves with code 0', async () => {
-    const { exited, ask, joined } = forked()
+    const [port] = await reservePorts(1)
+    const { exited, ask, joined } = forked('--listen', `127.0.0.1:${port}`)
     await joined()
     const uidNow = async () => {
       const reply = await ask({ cmd: 'state' })

@@ -4,8 +4,8 @@ import { chmodSync, readdirSync, statSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { freePorts } from '../../src/lab/live/free-ports.js'
 import { folderForTest } from '../support/folders.js'
+import { reservePorts } from '../support/ports.js'
 import { waitFor } from '../support/wait.js'
 import { environment, SkeinProcess } from './process.js'
 
@@ -67,7 +67,9 @@ const until = (what: string, holds: () => Promise<boolean>) => waitFor(holds, { 
 async function three(...args: string[]): Promise<readonly [SkeinProcess, SkeinProcess, SkeinProcess]> {
   const first = agent('n1', ...args)
   const { address } = await first.event('started')
-  const [second, third] = ['n2', 'n3'].map((nodeId) => agent(nodeId, '--seeds', address as string, ...args))
+  const [second, third] = (await reservePorts(2)).map((port, i) =>
+    agent(`n${i + 2}`, '--listen', `127.0.0.1:${port}`, '--seeds', address as string, ...args),
+  )
   const rest = [second!, third!] as const
   await until('all are up', async () => {
     const up = 'n1:up:reachable n2:up:reachable n3:up:reachable'
@@ -152,7 +154,7 @@ describe('an operator', () => {
   })
 
   it('forces a node that waits for silent seeds to form a cluster', async () => {
-    const [port] = await freePorts(1)
+    const [port] = await reservePorts(1)
     const listen = ['--listen', `127.0.0.1:${port}`]
     // This address neither refuses nor answers.
     const silent = createServer((socket) => void socket.on('error', () => {})).listen(0, '127.0.0.1')
@@ -317,7 +319,7 @@ describe('the control socket of an agent', () => {
 })
 
 it('another cluster of the same name appears in `members`, `explain` and a metric', async () => {
-  const [first, second, management] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
+  const [first, second, management] = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`)
   const reportOnly = ['--on-other-cluster', 'tell']
   const one = agent(
     'n1',

@@ -9,7 +9,7 @@ import {
   joinCluster,
   keepMajority,
 } from '../../src/index.js'
-import { freePorts } from '../../src/lab/live/free-ports.js'
+import { reservePorts } from '../support/ports.js'
 import { waitFor } from '../support/wait.js'
 import { QUICK } from './support.js'
 
@@ -32,7 +32,7 @@ async function start(options: Partial<JoinOptions> & Pick<JoinOptions, 'listen'>
 }
 
 it('two separately founded clusters merge, and registrations keep working', async () => {
-  const [first, second] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string]
+  const [first, second] = (await reservePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string]
   // The node starts alone, because the other seed refuses connections.
   const a = await start({ listen: first, nodeId: 'a', seeds: [first, second] })
   const b = await start({ listen: second, nodeId: 'b' })
@@ -57,7 +57,7 @@ it('a node that waits for a silent seed founds a cluster after foundAloneAfterMs
   const sockets: Socket[] = []
   const mute = createServer((socket) => void sockets.push(socket.on('error', () => {})))
   // Of two seeds, only the lower address may found a cluster alone. This node gets the higher one.
-  const [silent, own] = await freePorts(2)
+  const [silent, own] = await reservePorts(2)
   await new Promise<void>((resolve) => mute.listen(silent, '127.0.0.1', resolve))
   const waits: (number | undefined)[] = []
   const listener = (message: unknown) => {

@@ -1,11 +1,11 @@
 /** Which live nodes listen before they found a cluster. What comes of that is in `../core/founding/only-seed.test.ts`. */
 import { expect, it } from 'vitest'
 import { joinCluster } from '../../src/index.js'
-import { freePorts } from '../../src/lab/live/free-ports.js'
+import { reservePorts } from '../support/ports.js'
 
 /** Its only seed is its own address, which it never dials. */
 async function joinAlone(options: object) {
-  const [port] = await freePorts(1)
+  const [port] = await reservePorts(1)
   return joinCluster({
     name: 'alone',
     listen: `127.0.0.1:${port}`,

@@ -12,6 +12,7 @@ import {
   type StreamItem,
 } from '../../src/index.js'
 import { folderForFile } from '../support/folders.js'
+import { reserveAddress } from '../support/ports.js'
 import { waitFor } from '../support/wait.js'
 import { QUICK } from './support.js'
 
@@ -29,7 +30,7 @@ async function start(nodeId: string, options: Partial<JoinOptions> = {}, seed?: 
   const node = await joinCluster({
     name,
     nodeId,
-    listen: '127.0.0.1:0',
+    listen: await reserveAddress(),
     seeds: seed && [seed.self.address],
     downing: keepMajority({ stableAfterMs: 1000 }),
     ...QUICK,

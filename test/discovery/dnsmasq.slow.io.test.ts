@@ -1,8 +1,8 @@
 /** DNS discovery against real name servers on loopback. Skipped unless `dnsmasq` is installed. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { dnsDiscovery } from '../../src/discovery/index.js'
-import { freePorts } from '../../src/lab/live/free-ports.js'
 import { areInstalled, Programs } from '../e2e/kubernetes/programs.js'
+import { reservePorts } from '../support/ports.js'
 
 const SERVICE = '_management._tcp.orders.test'
 /** More than a datagram holds. */
@@ -26,7 +26,7 @@ describe.skipIf(!areInstalled('dnsmasq'))('a real name server, behind one that r
 
   beforeAll(async () => {
     programs = new Programs()
-    const ports = await freePorts(2)
+    const ports = await reservePorts(2)
     servers = ports.map((port) => `127.0.0.1:${port}`)
     for (const [i, zone] of [[], ZONE].entries()) {
       const file = programs.write(`${i}.conf`, [...ALONE, `port=${ports[i]}`, ...zone, ''].join('\n'))

@@ -15,6 +15,7 @@ import {
 } from '../../../src/index.js'
 import { pack } from '../../../src/messaging/broadcast/protocol.js'
 import { memoryNetwork } from '../../../src/subpaths/testing.js'
+import { reserveAddress } from '../../support/ports.js'
 import { Authority } from '../../transport/tls-certificates.js'
 
 const SOON = { timeout: 60_000, interval: 20 }
@@ -113,7 +114,7 @@ it('sends requests by role, by name and to all members without affecting members
 })
 
 it('survives the replacement of all members, and finds a restarted cluster', async () => {
-  const a = await start('a')
+  const a = await start('a', undefined, { listen: await reserveAddress() })
   const address = at(a)
   const client = await connect([address])
   const contacts: (string | undefined)[] = []

@@ -1,6 +1,7 @@
 /** A client whose members all crash, and restart at their addresses. */
 import { describe, expect, test } from 'vitest'
 import { type Cluster, connectCluster, joinCluster, keepMajority, message } from '../../../src/index.js'
+import { reserveAddress } from '../../support/ports.js'
 
 const who = message<void, string>('who')
 
@@ -9,13 +10,17 @@ describe.each(['native', 'net'] as const)('on the %s transport', (transport) => 
     node.handle(who, () => node.self.uid)
     node.sharded('where', { shards: 1, factory: () => ({ handle: () => node.self.uid }) })
   }
-  const options = { name: 'shop', listen: '127.0.0.1:0', transport, downing: keepMajority(), setup }
+  const options = { name: 'shop', transport, downing: keepMajority(), setup }
 
   test.each(['its contact', 'another member'])(
     'a client finds the cluster at the address of %s',
     async (which) => {
-      await using a = await joinCluster(options)
-      await using b = await joinCluster({ ...options, seeds: [a.self.address] })
+      await using a = await joinCluster({ ...options, listen: await reserveAddress() })
+      await using b = await joinCluster({
+        ...options,
+        listen: await reserveAddress(),
+        seeds: [a.self.address],
+      })
       await using client = await connectCluster({ name: 'shop', transport, contacts: [a.self.address] })
       await client.until((members) => members.filter(({ status }) => status === 'up').length === 2)
       const router = client.router()

@@ -1,7 +1,7 @@
 /** The founding rules that depend on real handshakes and name resolution. */
 import { expect, it } from 'vitest'
 import { joinCluster, keepMajority } from '../../../src/index.js'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
+import { reservePorts } from '../../support/ports.js'
 
 const SECRET = 'the secret of this cluster'
 
@@ -12,7 +12,7 @@ it.each([
 ])(
   'F4: foundAloneAfterMs does not skip a seed with the secret %j if the own is %j',
   async (theirs, secret) => {
-    const seeds = (await freePorts(2)).map((port) => `127.0.0.1:${port}`)
+    const seeds = (await reservePorts(2)).map((port) => `127.0.0.1:${port}`)
     await using _member = await joinCluster({ name: 'f4', listen: seeds[0]!, secret: theirs })
     const joining = joinCluster({
       name: 'f4',
@@ -31,7 +31,7 @@ it.each([
 )
 
 it('F2: seeds that are listed under other names count as answering', async () => {
-  const ports = await freePorts(3)
+  const ports = await reservePorts(3)
   const seeds = ports.map((port) => `localhost:${port}`)
   const nodes = await Promise.all(
     ports.map((port) =>

@@ -2,11 +2,11 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
 import type { LoadLine } from '../../../src/lab/load/result.js'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
 import { SkeinProcess } from '../../cli/process.js'
 import { folderForFile } from '../../support/folders.js'
+import { reservePorts } from '../../support/ports.js'
 
 const root = folderForFile()
 
@@ -25,7 +25,7 @@ describe.runIf(process.platform === 'linux' && nativeAvailable())(
     const FLAGS = ['load', '--nodes', '3', '--processes', '1', '--rest', '1', '--json']
 
     it('charges a handler to its node, also on a remote host', async () => {
-      const listen = `127.0.0.1:${(await freePorts(1))[0]}`
+      const listen = `127.0.0.1:${(await reservePorts(1))[0]}`
       const busy = program(
         'handler.mjs',
         `export function setup(cluster, { count, dilation }) {

@@ -10,9 +10,9 @@ import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { kubernetesLease } from '../../../src/arbiters/index.js'
 import { kubernetesDiscovery } from '../../../src/discovery/index.js'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { arbiterContract } from '../../arbiters/contract.js'
 import { type Etcd, startEtcd } from '../../arbiters/etcd.js'
+import { reservePorts } from '../../support/ports.js'
 import { Authority } from '../../transport/tls-certificates.js'
 import { documents, type Manifest, one, persistentDocuments } from './manifests.js'
 import { areInstalled, Programs } from './programs.js'
@@ -66,7 +66,7 @@ describe.skipIf(!areInstalled('kube-apiserver', 'etcd'))('a real API server', ()
   beforeAll(async () => {
     programs = new Programs()
     etcd = await startEtcd()
-    const [api] = await freePorts(1)
+    const [api] = await reservePorts(1)
     const tls = new Authority('kubernetes', new Authority('root')).issue({ hosts: ['127.0.0.1'] })
     const key = programs.write('key.pem', tls.key)
     port = api!

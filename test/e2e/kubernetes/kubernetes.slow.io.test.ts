@@ -6,11 +6,11 @@ import { type AgentFlags, agentCommand } from '../../../src/cli/agent-command.js
 import { RUNTIME_LIMITS } from '../../../src/cluster/limits.js'
 import { kubernetesDiscovery } from '../../../src/discovery/index.js'
 import { joinCluster, keepMajority } from '../../../src/index.js'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { type ManagementServer, openManagement } from '../../../src/operate/management/index.js'
 import { HAS_IPV6, KubernetesApi } from '../../discovery/kubernetes-api.js'
 import { ROOT } from '../../repo/source/tree.js'
 import { folderForFile } from '../../support/folders.js'
+import { reservePorts } from '../../support/ports.js'
 import { Authority } from '../../transport/tls-certificates.js'
 import { documents, FOLDER, type Manifest, one, persistentDocuments } from './manifests.js'
 
@@ -155,7 +155,7 @@ describe('the discovery', () => {
   ])('forms a cluster of %s pods with the addresses of the manifest', async (addressType, ip) => {
     const { listen, advertise, management } = flags(ip)
     const on = (address: string | undefined, port: number) => address!.replace(/\d+$/, String(port))
-    const ports = await freePorts(2)
+    const ports = await reservePorts(2)
     const slices = ports.map((port) => ({
       addressType,
       endpoints: [{ addresses: [ip], targetRef: { kind: 'Pod', uid: String(port) } }],
@@ -181,7 +181,7 @@ describe('the discovery', () => {
   })
 
   test('forms a cluster of pods that appear one by one and are not ready', async () => {
-    const ports = await freePorts(set.spec.replicas)
+    const ports = await reservePorts(set.spec.replicas)
     const appear = (count: number) => {
       const slices = ports.slice(0, count).map((port) => ({
         addressType: 'IPv4',

@@ -11,8 +11,8 @@ import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { kubernetesDiscovery } from '../../../src/discovery/index.js'
 import { type Cluster, joinCluster, keepMajority } from '../../../src/index.js'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
 import type { KubernetesApi } from '../../discovery/kubernetes-api.js'
+import { reservePorts } from '../../support/ports.js'
 import type { Manifest } from './manifests.js'
 
 /** Delay until proxies see an endpoint change. */
@@ -109,7 +109,7 @@ export class StatefulSet {
   ) {}
 
   async start(): Promise<void> {
-    for (const [i, port] of (await freePorts(this.replicas)).entries()) await this.#create(i, port)
+    for (const [i, port] of (await reservePorts(this.replicas)).entries()) await this.#create(i, port)
     await Promise.all(this.#pods.map((pod) => pod.join(this.api, this.replicas)))
     while (this.#ready.at(-1 - PROXY_LAG_SECONDS)?.length !== this.replicas) await this.#pass(1)
   }
@@ -124,7 +124,7 @@ export class StatefulSet {
     this.ends.push((await old.cluster!.closed).reason)
     await old.end()
 
-    const pod = await this.#create(ordinal, (await freePorts(1))[0]!)
+    const pod = await this.#create(ordinal, (await reservePorts(1))[0]!)
     await this.#pass(STARTING_SECONDS)
     await this.#serveDuring(pod.join(this.api, this.replicas))
     while (!pod.isReady) await this.#pass(1)

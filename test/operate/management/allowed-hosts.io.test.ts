@@ -4,13 +4,13 @@ import { Command } from 'commander'
 import { expect, onTestFinished, test } from 'vitest'
 import { addSettingFlags } from '../../../src/cli/setting-flags.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { joinCluster } from '../../../src/node/join-cluster.js'
 import { managementFault, managementOptions } from '../../../src/node/settings/management.js'
 import { MANAGEMENT_SETTINGS } from '../../../src/node/settings/table.js'
 import { AllowedHosts } from '../../../src/operate/management/allowed-hosts.js'
 import { resolveManagementOptions } from '../../../src/operate/management/options.js'
 import { QUICK } from '../../cluster/support.js'
+import { reservePorts } from '../../support/ports.js'
 
 /** Not an IP literal, but resolves to 127.0.0.1 without DNS. */
 const NAME = '0x7f000001'
@@ -76,7 +76,7 @@ test('an agent takes names by a flag', () => {
 })
 
 test('discovered names are allowed, because other nodes use them', async () => {
-  const [port] = await freePorts(1)
+  const [port] = await reservePorts(1)
   let isLooked = () => {}
   const looked = new Promise<void>((resolve) => {
     isLooked = resolve

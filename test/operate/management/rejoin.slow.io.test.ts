@@ -9,9 +9,9 @@ import {
   keepMajority,
   serveControl,
 } from '../../../src/index.js'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { QUICK } from '../../cluster/support.js'
 import { folderForFile } from '../../support/folders.js'
+import { reserveAddress, reservePorts } from '../../support/ports.js'
 import { waitFor } from '../../support/wait.js'
 
 const folder = folderForFile()
@@ -25,7 +25,7 @@ async function start(nodeId: string, port: number, options: Partial<JoinOptions>
   const node = await joinCluster({
     name: `rejoin-${process.pid}`,
     nodeId,
-    listen: '127.0.0.1:0',
+    listen: await reserveAddress(),
     downing: keepMajority({ stableAfterMs: 1000 }),
     management: { listen: `127.0.0.1:${port}` },
     ...QUICK,
@@ -36,7 +36,7 @@ async function start(nodeId: string, port: number, options: Partial<JoinOptions>
 }
 
 test('with a bootstrap that finds the cluster again, twice', async () => {
-  const ports = await freePorts(2)
+  const ports = await reservePorts(2)
   const bootstrap = {
     discovery: staticDiscovery(ports.map((port) => `127.0.0.1:${port}`)),
     requiredContactPoints: 2,

@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { folderForTest } from '../../support/folders.js'
+import { reservePorts } from '../../support/ports.js'
 
 const PROGRAM = fileURLToPath(new URL('./workers.mjs', import.meta.url))
 
@@ -17,7 +17,7 @@ async function run(...words: (string | number)[]) {
 
 test('two workers cannot share an address, and the second gets the remedy', async () => {
   const folder = folderForTest()
-  const ports = await freePorts(2)
+  const ports = await reservePorts(2)
   const { reported, shared } = await run('cluster', folder, ...ports)
   for (const [at, port] of ports.entries())
     expect([reported[0][at], reported[1][at]].sort()).toEqual([

@@ -2,15 +2,15 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { staticDiscovery } from '../../../src/discovery/index.js'
 import { type JoinOptions, joinCluster, keepMajority } from '../../../src/index.js'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { areInstalled, Programs } from '../../e2e/kubernetes/programs.js'
+import { reservePorts } from '../../support/ports.js'
 import { figure, scrape } from './scrape.js'
 
 const WAIT = { timeout: 50_000, interval: 100 }
 
 /** Begins a node that waits for another one, which `other` starts. */
 async function waiting(by: 'seeds' | 'bootstrap') {
-  const [own, others, seed] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`) as [
+  const [own, others, seed] = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`) as [
     string,
     string,
     string,
@@ -69,7 +69,7 @@ describe.skipIf(!areInstalled('prometheus'))('a real Prometheus', () => {
     const programs = new Programs()
     onTestFinished(() => programs.end())
     const job = { job_name: 'skein', scrape_interval: '1s', static_configs: [{ targets: [target] }] }
-    const address = `127.0.0.1:${(await freePorts(1))[0]}`
+    const address = `127.0.0.1:${(await reservePorts(1))[0]}`
     programs.start('prometheus', [
       `--config.file=${programs.write('prometheus.yaml', JSON.stringify({ scrape_configs: [job] }))}`,
       `--storage.tsdb.path=${programs.folder}/data`,

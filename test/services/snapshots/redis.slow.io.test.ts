@@ -7,13 +7,13 @@ import { Redis } from 'ioredis'
 import { createClient, createClientPool, createCluster, createSentinel } from 'redis'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { joinCluster } from '../../../src/index.js'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { silent } from '../../../src/options/network.js'
 import { claimantOf, withClaimant } from '../../../src/services/snapshots/model/claimant.js'
 import { redisSnapshots } from '../../../src/services/snapshots/object/redis-snapshots.js'
 import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
+import { reservePorts } from '../../support/ports.js'
 import { ownerOf } from './backends.js'
 import { contentsOf, Workload } from './changes/workload.js'
 import { storeContract } from './store-contract.js'
@@ -40,7 +40,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
 
   beforeAll(async () => {
     const folder = await mkdtemp(join(tmpdir(), 'skein-redis-'))
-    const [port] = await freePorts(1)
+    const [port] = await reservePorts(1)
     const flags = ['--bind', '127.0.0.1', '--port', `${port}`, '--dir', folder, '--save', '']
     const server = spawn('redis-server', flags, { stdio: ['ignore', 'pipe', 'inherit'] })
     signalServer = (signal) => void server.kill(signal)

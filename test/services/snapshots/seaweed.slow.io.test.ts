@@ -5,8 +5,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, vi } from 'vitest'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
+import { reservePorts } from '../../support/ports.js'
 import { storeOver } from './s3-server.js'
 import { storeContract } from './store-contract.js'
 
@@ -19,7 +19,7 @@ describe.skipIf(spawnSync('weed', ['version']).error !== undefined)('a real serv
 
   beforeAll(async () => {
     const folder = await mkdtemp(join(tmpdir(), 'skein-s3-'))
-    const ports = await freePorts(PORTS.length)
+    const ports = await reservePorts(PORTS.length)
     const identities = [{ name: 'anonymous', actions: ['Admin', 'Read', 'Write'] }]
     await writeFile(join(folder, 's3.json'), JSON.stringify({ identities }))
     const flags = [

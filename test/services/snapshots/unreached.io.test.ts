@@ -1,11 +1,11 @@
 import { once } from 'node:events'
 import { connect, type LookupFunction } from 'node:net'
 import { expect, test } from 'vitest'
-import { freePorts } from '../../../src/lab/live/free-ports.js'
 import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
+import { reservePorts } from '../../support/ports.js'
 
 test('a store that is unreachable at all addresses reports each reason', async () => {
-  const [port] = await freePorts(1)
+  const [port] = await reservePorts(1)
   const addresses = ['127.0.0.1', '::1'].map((address, i) => ({ address, family: 4 + 2 * i }))
   const lookup: LookupFunction = (_host, _options, found) => found(null, addresses)
   const fail = () => once(connect({ host: 'store', port: port!, lookup }), 'connect') as Promise<never>

@@ -2,7 +2,8 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
-import { at, eventTypes, NATIVE_MISSING, Nodes, nodeIds, statuses } from '../../cluster/support.js'
+import { eventTypes, NATIVE_MISSING, Nodes, nodeIds, statuses } from '../../cluster/support.js'
+import { reservePorts } from '../../support/ports.js'
 import { waitFor } from '../../support/wait.js'
 
 let nodes: Nodes
@@ -47,10 +48,7 @@ it('#41 a node joins only once its version is known, and then all members see it
 describe.each(SOCKETS)('over %s', (transport) => {
   it('three seeds that start at once form one cluster, and one comes back on its port', async () => {
     nodes = new Nodes(transport)
-    // Free ports, found by taking them for a moment.
-    const probes = await Promise.all([0, 1, 2].map(() => nodes.join()))
-    const seeds = probes.map((node) => at(node.self.address))
-    await nodes.end()
+    const seeds = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`)
     const start = (i: number) =>
       nodes.join({ nodeId: `n${i}`, listen: seeds[i] as string, seeds, downing: manual() })
     const all = await Promise.all([0, 1, 2].map(start))

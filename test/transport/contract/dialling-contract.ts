@@ -33,12 +33,11 @@ export function diallingContract(context: ContractContext): void {
 
     it('reaches a peer that starts later, and resets the backoff', async () => {
       const { harness, open } = context
-      const late = await startNode(harness, open)
-      await harness.settle(late.transport.close())
+      const address = await harness.deadAddress()
       const node = await startNode(harness, open)
-      node.transport.connect(late.address)
+      node.transport.connect(address)
       await harness.waitFor(() => eventsOf(node, 'gated').length >= 2, 'failures')
-      const reborn = await startNode(harness, open, { listen: late.address })
+      const reborn = await startNode(harness, open, { listen: address })
       await harness.waitFor(() => isLinked(node, reborn.uid), 'the link')
       const failures = eventsOf(node, 'gated').length
       await harness.settle(reborn.transport.close())
@@ -48,17 +47,16 @@ export function diallingContract(context: ContractContext): void {
 
     it('a new watch skips the backoff of an earlier connect', async () => {
       const { harness, open } = context
-      const late = await startNode(harness, open)
-      await harness.settle(late.transport.close())
+      const address = await harness.deadAddress()
       // With full jitter over a day, the delay is almost never below a minute.
       const dayMs = 86_400_000
       const node = await startNode(harness, open, { dial: { backoffMinMs: dayMs, backoffMaxMs: dayMs } })
-      node.transport.connect(late.address)
+      node.transport.connect(address)
       await harness.waitFor(() => eventsOf(node, 'gated').length === 1, 'the failure')
       expect(eventsOf(node, 'gated')[0]!.retryInMs).toBeGreaterThanOrEqual(60_000)
-      const reborn = await startNode(harness, open, { listen: late.address })
+      const reborn = await startNode(harness, open, { listen: address })
       node.transport.watch(reborn.uid, reborn.address)
-      node.transport.disconnect(late.address)
+      node.transport.disconnect(address)
       await harness.waitFor(() => isLinked(node, reborn.uid), 'the link')
       expect(eventsOf(node, 'gated')).toHaveLength(1)
     })

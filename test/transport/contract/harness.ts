@@ -45,7 +45,7 @@ export interface Harness {
   /** Opens a connection that sends nothing, not even a TLS hello. Default: `dialRaw`. */
   dialIdle?(address: Address): RawStream
   listenRaw(): Promise<RawListener>
-  /** Returns an address with no listener. */
+  /** Returns an address with no listener. It stays free, so a node can start or restart on it. */
   deadAddress(): Promise<Address>
   advance(ms: number): Promise<void>
   /** Waits until `condition` holds; fails with `what` after a generous bound. */

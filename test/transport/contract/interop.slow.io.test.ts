@@ -49,7 +49,8 @@ function interop(makeA: Factory, makeB: Factory): void {
     startNode({ ...harness, createTransport: make }, open, options)
 
   const linked = async (options: NodeOptions = {}): Promise<[Node, Node]> => {
-    const [a, b] = [await start(makeA, options), await start(makeB, options)]
+    const listen = await harness.deadAddress()
+    const [a, b] = [await start(makeA, options), await start(makeB, { listen, ...options })]
     a.transport.connect(b.address, b.uid)
     await harness.waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'both sides to be linked')
     return [a, b]

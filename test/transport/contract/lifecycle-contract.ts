@@ -99,7 +99,10 @@ export function lifecycleContract(context: ContractContext): void {
 
     it('an address can be listened on again after close', async () => {
       const { harness, open } = context
-      const [a, b] = await linkedPair(harness, open)
+      const a = await startNode(harness, open)
+      const b = await startNode(harness, open, { listen: await harness.deadAddress() })
+      a.transport.connect(b.address, b.uid)
+      await harness.waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
       await harness.settle(b.transport.close())
       const again = await startNode(harness, open, { listen: b.address })
       expect(again.address).toEqual(b.address)

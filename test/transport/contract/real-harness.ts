@@ -1,9 +1,10 @@
-/** The harness for adapters on real sockets: loopback only, ports drawn by the kernel, real time. */
+/** The harness for adapters on real sockets: loopback only, real time. */
 import { readdirSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import * as tls from 'node:tls'
 import type { Address } from '../../../src/core/model/address.js'
 import type { TlsOptions, Transport, TransportOptions } from '../../../src/transport/transport.js'
+import { reserveAddress } from '../../support/ports.js'
 import { type Harness, type RawListener, type RawStream, WAIT_MS_MAX } from './harness.js'
 
 const POLL_MS = 5
@@ -124,11 +125,7 @@ export function realHarness(
       })
       return listener
     },
-    deadAddress: async (): Promise<Address> => {
-      const listener = await listenRaw(undefined)
-      await listener.close()
-      return listener.address
-    },
+    deadAddress: reserveAddress,
     advance: async (ms) => {
       await sleep(ms)
     },

@@ -10,6 +10,7 @@ import type { Membership } from '../../../../src/cluster/membership.js'
 import type { ManagementOptions } from '../../../../src/operate/management/options.js'
 import { type ManagementServer, openManagement } from '../../../../src/operate/management/server.js'
 import { Nodes } from '../../../cluster/support.js'
+import { reserveAddress } from '../../../support/ports.js'
 import { testCluster } from '../../../support/test-cluster.js'
 import { WAIT_MS } from '../../../support/wait.js'
 import { Authority } from '../../../transport/tls-certificates.js'
@@ -52,7 +53,7 @@ describe.skipIf(executablePath === undefined)(
       const first = await nodes.join({ nodeId: 'first', roles: ['web'] })
       const others = [{ nodeId: 'second' }, { nodeId: HOSTILE, metadata: { note: HOSTILE } }]
       members = [first, ...(await Promise.all(others.map((options) => nodes.join(options, [first]))))]
-      server = await serve(0)
+      server = await serve((await reserveAddress()).port)
       browser = await chromium.launch({ executablePath: executablePath!, args: ['--no-sandbox'] })
     })
 

@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { freePorts } from '../../../../src/lab/live/free-ports.js'
 import { ROOT } from '../../../repo/source/tree.js'
 import { folderForTest } from '../../../support/folders.js'
+import { reservePorts } from '../../../support/ports.js'
 import { buildRelease, hasCommit } from './build-release.js'
 
 const node = (...args: string[]) => promisify(execFile)(process.execPath, args)
@@ -25,7 +25,7 @@ process.exit()`
 
 test('0.3.0 refuses saved changes until they are compacted', { timeout: 300_000 }, async ({ skip }) => {
   skip(!hasCommit('d4e5976'), 'the git history lacks d4e5976: run "git fetch --unshallow"')
-  const [released, folder, [port]] = [buildRelease('d4e5976'), folderForTest(), await freePorts(1)]
+  const [released, folder, [port]] = [buildRelease('d4e5976'), folderForTest(), await reservePorts(1)]
   const run = (library: string) =>
     node('--input-type=module', '-e', PROGRAM, library, folder, `127.0.0.1:${port}`)
   await run(join(ROOT, 'dist/entries/index.js'))

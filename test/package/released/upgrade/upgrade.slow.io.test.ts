@@ -8,9 +8,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'vitest'
-import { freePorts } from '../../../../src/lab/live/free-ports.js'
 import { ROOT } from '../../../repo/source/tree.js'
 import { folderForFile } from '../../../support/folders.js'
+import { reservePorts } from '../../../support/ports.js'
 import { buildRelease, hasCommit } from './build-release.js'
 
 /** Version 0.1.0 has neither locks nor `save()` for entities. */
@@ -148,7 +148,7 @@ test.concurrent.for(RELEASES)(
   async ({ commit }, { expect, skip, onTestFinished }) => {
     skip(!hasCommit(commit), `the git history lacks ${commit}: run "git fetch --unshallow"`)
     const released = buildRelease(commit)
-    const service = new Service((await freePorts(NODE_IDS.length)).map((port) => `127.0.0.1:${port}`))
+    const service = new Service((await reservePorts(NODE_IDS.length)).map((port) => `127.0.0.1:${port}`))
     onTestFinished(() => service.close())
     for (const nodeId of NODE_IDS) service.start(nodeId, released)
     await service.works()
