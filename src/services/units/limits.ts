@@ -71,6 +71,9 @@ export const UNIT_LIMITS = {
   idlePollBytesMin: 256,
   /** How often a waiting alarm reads the wall clock again, which may have been set meanwhile. */
   alarmCheckMs: 600_000,
+  /** Alarms that a node starts at once, and how long a running one counts towards that number. */
+  alarmSlots: 64,
+  alarmSlotMs: 100,
   /** Fields that the `stateMismatch` events of one declaration name. */
   mismatchesMax: 64,
   /** How long a shard may drain before a handoff. */

@@ -17,7 +17,7 @@ import type { Authority } from '../authority/authority.js'
 import type { WorkPermit } from '../coordination/permit.js'
 import { typeLabel, unitLabel } from './delivery/call-labels.js'
 import { stopsToo } from './delivery/locate.js'
-import { splitName, UNIT_TOPIC } from './delivery/protocol.js'
+import { encodeName, splitName, UNIT_TOPIC } from './delivery/protocol.js'
 import type { UnitSupervisor } from './lifecycle/supervisor.js'
 import { topicOf } from './unit-names.js'
 
@@ -91,6 +91,20 @@ function receive(
     (answer) => release(ports, name, incarnation, answer),
     (error) => releaseError(ports, supervisor, incarnation, error),
   )
+}
+
+/**
+ * Passes a due alarm to its entity, as an empty message. Throws or rejects with `RequestDeclined` if the alarm
+ * must be sent again, by this owner or the next.
+ */
+export function receiveAlarm(permit: WorkPermit, shard: UnitSupervisor | undefined, id: string): unknown {
+  if (shard === undefined) throw new RequestDeclined()
+  // An alarm needs the permit before it runs, because it has no response. No handoff waits for its start.
+  const refuseLate = () => {
+    if (shard.isDraining || !permit.isValid) throw new RequestDeclined()
+  }
+  refuseLate.isAlarm = true
+  return shard.handle(Buffer.from(encodeName(id)), refuseLate)
 }
 
 function release<T>(

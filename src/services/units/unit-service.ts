@@ -34,7 +34,9 @@ import { UNIT_LIMITS } from './limits.js'
 import { MayRun } from './may-run.js'
 import { FaultTracker } from './operator/fault-tracker.js'
 import { OwnerRecords } from './owner-records.js'
-import { receiveUnitMessages } from './receiver.js'
+import { receiveAlarm, receiveUnitMessages } from './receiver.js'
+import { AlarmQueue } from './sharding/alarm-queue.js'
+import type { AlarmHost } from './sharding/alarms.js'
 import { mismatchError } from './sharding/shard-count.js'
 import { electionOf, writeUnits } from './table-entries.js'
 import type { UnitProgram } from './unit.js'
@@ -92,6 +94,7 @@ export class UnitService {
   readonly #permit: WorkPermit
   readonly #groups = new Map<string, Group>()
   readonly #supervisors = new Map<string, UnitSupervisor>()
+  readonly #alarmQueue: AlarmQueue
   readonly #records: OwnerRecords
   /** Inputs that wait for the end of the current membership step. */
   readonly #pendingInputs: AllocationInput[] = []
@@ -108,6 +111,7 @@ export class UnitService {
     this.#parts = given
     this.#self = self
     this.faults = new FaultTracker(clock)
+    this.#alarmQueue = new AlarmQueue(clock)
     this.#records = new OwnerRecords(given.runtime, given.directory)
     const { disk, coordination } = given
     this.#terms =
@@ -143,6 +147,15 @@ export class UnitService {
 
   get alarmDateMs(): () => number {
     return this.runtime.alarmDateMs ?? this.runtime.dateMs
+  }
+
+  alarmHost(group: string, shard: string): AlarmHost {
+    return {
+      dateMs: this.alarmDateMs,
+      random: this.runtime.random,
+      enqueue: (fire) => this.#alarmQueue.add(group, fire),
+      deliver: (id) => receiveAlarm(this.#permit, this.#supervisors.get(shard), id),
+    }
   }
 
   get clock(): ShellClock {

@@ -45,6 +45,8 @@ export interface RefuseLate {
   /** For load shedding in the mailbox. */
   readonly unit?: string
   readonly context?: MessageContext
+  /** The message is an entity's alarm. This is not part of its bytes, so no caller can send one. */
+  readonly isAlarm?: boolean
 }
 
 export interface RunningUnit {

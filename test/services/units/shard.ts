@@ -35,7 +35,6 @@ export function shard(
   )
   const entities = new Entities(factory, context, statesIn(kept), {
     clock,
-    dateMs: () => clock.nowMs(),
     saveState: (state) => writer.save(state),
     intervalMs: INTERVAL_MS,
     passivateAfterMs,

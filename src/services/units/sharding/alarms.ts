@@ -1,17 +1,30 @@
-/** The timers for the stored alarms of one shard. They follow the records, so they outlive passivation. */
+/**
+ * The sender of one shard's alarms. An alarm is a saved message, which is sent when it is due, and again until
+ * its handler has removed it. The timers follow the records, so they outlive passivation.
+ */
+import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
+import { RequestDeclined } from '../../../messaging/failures.js'
 import { inCleanContext } from '../../../platform/async-context.js'
 import type { ShellClock } from '../../../time/clock.js'
 import { backoffMs } from '../../../time/delays.js'
-import { inSlices, visitAll } from '../../snapshots/changes/slices.js'
 import { UNIT_LIMITS } from '../limits.js'
 
-export interface AlarmPorts {
+/** What the node provides to the alarms of a shard. */
+export interface AlarmHost {
+  dateMs(): number
+  random(): number
+  /** See `AlarmQueue`. */
+  enqueue(fire: () => Promise<void>): void
+  /** See `receiveAlarm`. */
+  deliver(id: string): unknown
+}
+
+export interface AlarmPorts extends AlarmHost {
   readonly clock: ShellClock
   /** Aborts when the shard stops. Its next owner fires the remaining alarms. */
   readonly signal: AbortSignal
-  dateMs(): number
-  /** Runs the entity's handler, which removes or replaces the alarm. */
-  fire(id: string): Promise<unknown>
+  /** See `SaveGate.whenSaved`. */
+  whenSaved(id: string): Promise<unknown> | undefined
   failed(id: string, error: unknown): void
 }
 
@@ -25,7 +38,6 @@ interface Alarm {
 
 export class Alarms {
   readonly #alarms = new Map<string, Alarm>()
-  readonly #due: Alarm[] = []
 
   constructor(private readonly ports: AlarmPorts) {
     ports.signal.addEventListener('abort', () => this.#end(), { once: true })
@@ -51,39 +63,45 @@ export class Alarms {
     this.#alarms.clear()
   }
 
-  #arm(alarm: Alarm): void {
-    const { id, atMs, failures } = alarm
+  #arm(alarm: Alarm, pauseMs = 1): void {
+    const { id, atMs } = alarm
     if (atMs === undefined || this.ports.signal.aborted) return void this.#alarms.delete(id)
     const { clock, dateMs } = this.ports
-    const { retryMs, retryMaxMs, alarmCheckMs } = UNIT_LIMITS
-    const pauseMs = failures === 0 ? 1 : backoffMs(retryMs, retryMaxMs, failures - 1)
-    const delayMs = Math.max(pauseMs, Math.min(Math.ceil(atMs - dateMs()), alarmCheckMs))
+    const delayMs = Math.max(pauseMs, Math.min(Math.ceil(atMs - dateMs()), UNIT_LIMITS.alarmCheckMs))
     this.#alarms.set(id, alarm)
     // An alarm must not inherit the async context of the message that has set it.
     alarm.timer = inCleanContext(() => clock.schedule(delayMs, () => this.#onTimer(alarm)))
   }
 
-  /** After an outage many alarms are due at once, so they start in slices. */
+  /** The wait for a slow disk holds neither a slot of the queue nor the entity's mailbox. */
   #onTimer(alarm: Alarm): void {
     if (!this.isDue(alarm.id)) return this.#arm(alarm)
     alarm.timer = undefined
-    if (this.#due.push(alarm) === 1) void inSlices(this.#fireDue(), this.ports.clock)
-  }
-
-  *#fireDue() {
-    yield
-    yield* visitAll(this.#due, UNIT_LIMITS.sliceEntities, (alarm) => void this.#fire(alarm))
-    this.#due.length = 0
+    const enqueue = () => this.ports.enqueue(() => this.#fire(alarm))
+    const saved = this.ports.whenSaved(alarm.id)
+    if (saved === undefined) enqueue()
+    else saved.then(enqueue, (error) => this.#retry(alarm, error))
   }
 
   async #fire(alarm: Alarm): Promise<void> {
     try {
-      if (this.isDue(alarm.id)) await this.ports.fire(alarm.id)
-      alarm.failures = 0
+      if (this.isDue(alarm.id)) await this.ports.deliver(alarm.id)
     } catch (error) {
-      alarm.failures += 1
-      if (!this.ports.signal.aborted) this.ports.failed(alarm.id, error)
+      return this.#retry(alarm, error)
     }
+    alarm.failures = 0
     this.#arm(alarm)
+  }
+
+  /** The jitter separates alarms that have failed together. A declined alarm has not run, so it has not failed. */
+  #retry(alarm: Alarm, error: unknown): void {
+    const { signal, failed, random } = this.ports
+    if (signal.aborted) return
+    const pauseMs = backoffMs(UNIT_LIMITS.retryMs, UNIT_LIMITS.retryMaxMs / 2, alarm.failures)
+    if (!(error instanceof RequestDeclined)) {
+      alarm.failures += 1
+      failed(alarm.id, error instanceof HandlerFailure ? error.thrown : error)
+    }
+    this.#arm(alarm, Math.ceil(pauseMs * (1 + random())))
   }
 }

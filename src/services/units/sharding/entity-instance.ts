@@ -18,7 +18,8 @@ import { type EntityStates, isSameState } from './entity-states.js'
 /** The result of a factory, or an entity with a typed state. */
 export interface RunningEntity extends Omit<Entity, 'handle'> {
   handle(bytes: Uint8Array): NowOrLater<TurnResult>
-  alarm?(): NowOrLater<TurnResult>
+  /** `admit` resolves when the handler may start. */
+  alarm?(admit: () => Promise<void>): NowOrLater<TurnResult>
 }
 
 /** What the instances of one shard share. */

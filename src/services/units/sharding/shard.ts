@@ -23,13 +23,14 @@ import { UNIT_LIMITS } from '../limits.js'
 import type { Activity, FaultTracker } from '../operator/fault-tracker.js'
 import { ShardCommands } from '../operator/shard-commands.js'
 import type { IgnoredReason } from '../save.js'
-import { HeldResponse, released, type TurnResult } from '../state/held-response.js'
+import { released, type TurnResult } from '../state/held-response.js'
 import { SaveGate } from '../state/save-gate.js'
 import { alarmOf } from '../state/stored-record.js'
 import type { TypedEntities } from '../state/typed-entity.js'
 import type { RefuseLate, SaveState, UnitContext } from '../unit.js'
 import { topicOf } from '../unit-names.js'
-import { Alarms } from './alarms.js'
+import { handlerTime } from './alarm-queue.js'
+import { type AlarmHost, Alarms } from './alarms.js'
 import type { EntityFactory } from './entity.js'
 import { EntityInstance, type InstancePorts, type RunningEntity } from './entity-instance.js'
 import { answerQuery, type EntityInfo } from './entity-list.js'
@@ -57,8 +58,7 @@ class Resident {
 export interface EntityPorts {
   readonly clock: ShellClock
   readonly faults?: FaultTracker
-  /** The wall clock, for alarms. */
-  readonly dateMs: () => number
+  readonly alarms?: AlarmHost
   /** Persists the shard. Undefined unless `remember` is true. */
   readonly saveState: SaveState | undefined
   /** Other members that have the shard's snapshot. */
@@ -117,18 +117,18 @@ export class Entities {
     this.#idle = new IdleTracker(ports.clock, ports.passivateAfterMs, (resident) =>
       this.#passivateIfIdle(resident),
     )
-    const { clock, dateMs, saveState, copies, failed, saveIgnored } = ports
+    const { clock, alarms, saveState, copies, failed, saveIgnored } = ports
     const gate = saveState && new SaveGate(states, saveState)
     this.#gate = gate
     const hasShardStopped = () => this.#hasStopped
     this.#instancePorts = { context, states, gate, copies, failed, saveIgnored, hasShardStopped }
-    if (typeof factory !== 'function' && factory.hasAlarms)
+    if (typeof factory !== 'function' && factory.hasAlarms && alarms !== undefined)
       this.#alarms = new Alarms({
+        ...alarms,
         clock,
-        dateMs,
         failed,
         signal: context.signal,
-        fire: (id) => this.#fireAlarm(id),
+        whenSaved: (id) => gate?.whenSaved(id),
       })
     states.onChange = (id, state) => {
       gate?.changed(id)
@@ -146,9 +146,9 @@ export class Entities {
         .turn(() => this.#createEntity(resident))
         .catch((error) => this.#ports.failed(id, error))
     })
-    if (this.#alarms !== undefined) await this.#armAlarms(this.#alarms)
     // A slow factory delays only its own entity.
     if (made.length > 0) await this.#waitBriefly(made)
+    if (this.#alarms !== undefined) await this.#armAlarms(this.#alarms)
   }
 
   #armAlarms(alarms: Alarms): Promise<void> {
@@ -158,18 +158,11 @@ export class Entities {
     return inSlices(arming, this.#ports.clock)
   }
 
-  async #fireAlarm(id: string): Promise<void> {
-    const resident = this.#residentOf(id)
-    const fire = async () => {
-      // A message ahead in the mailbox may have removed the alarm, or the entity.
-      if (!this.#alarms?.isDue(id)) return undefined
-      const entity = resident.entity ?? (await this.#createEntity(resident))
-      await this.#context.ready()
-      this.#touched?.add(resident)
-      return this.#watch(id, '(alarm)', entity.alarm?.())
-    }
-    const result = await resident.mailbox.turn(fire)
-    if (result instanceof HeldResponse) await result.saved.then(result.respond)
+  /** Safety: an alarm has no response to withhold, so its handler waits for the saves of earlier turns. */
+  async #admitAlarm(id: string, refuseLate: RefuseLate): Promise<void> {
+    await this.#gate?.whenSaved(id)?.then(() => handlerTime(this.#ports.clock))
+    if (this.#context.signal.aborted) throw new RequestDeclined()
+    refuseLate()
   }
 
   /** Resolves with the entity's record, once that is saved. Starts no entity. */
@@ -362,9 +355,15 @@ export class Entities {
   ): NowOrLater<TurnResult> {
     // The sender retries with the shard's next owner.
     if (this.#context.signal.aborted) throw new RequestDeclined()
+    // A message ahead in the mailbox may have removed the alarm, or the entity.
+    if (refuseLate.isAlarm && !this.#alarms?.isDue(resident.id)) return undefined
     const handle = (entity: RunningEntity) => {
       if (this.#hasStopped) throw new RequestDeclined()
       this.#touched?.add(resident)
+      if (refuseLate.isAlarm) {
+        const admit = () => this.#admitAlarm(resident.id, refuseLate)
+        return this.#watch(resident.id, '(alarm)', entity.alarm?.(admit))
+      }
       const handler = inPlace ?? entity.handle
       const result = withHeaders(resident.instance!.context, headers, () => handler.call(entity, message))
       return this.#watch(resident.id, message, result)

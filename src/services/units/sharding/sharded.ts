@@ -118,7 +118,7 @@ export function sharded(
       const entities = new Entities(factory, context, states, {
         clock: units.clock,
         faults: units.faults,
-        dateMs: units.alarmDateMs,
+        alarms: units.alarmHost(name, context.name),
         saveState,
         copies: () => units.supervisor(context.name)?.copies(),
         intervalMs,

@@ -55,7 +55,7 @@ export interface StatefulEntityContext extends EntityContext {
   delete(): void
   /** Replaces the entity's one alarm, or removes it with `null`. It is saved with the state. */
   setAlarm(when: AlarmTime | null): void
-  /** The time of the next alarm. Within `alarm`, it is null until that sets another. */
+  /** The time of the next alarm. Within `alarm`, it is null until that or `start` sets another. */
   getAlarm(): Date | null
 }
 
@@ -72,7 +72,8 @@ export interface StatefulShardedOptions<State extends object>
   readonly start?: ((state: State, context: StatefulEntityContext) => unknown) | undefined
   /**
    * Handles the alarm of `context.setAlarm()`, between messages and at least once. It wakes a passivated entity.
-   * If it throws, the node emits `unitFailed` and retries with a backoff.
+   * If it throws, the node emits `unitFailed` and retries with a backoff. Its own `setAlarm()` and `delete()`
+   * take effect only when it succeeds.
    */
   readonly alarm?: ((state: State, context: StatefulEntityContext) => unknown) | undefined
   /** Handles one message at a time: `dispatch(on(type, (value, state, context) => response))`. */

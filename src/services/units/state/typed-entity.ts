@@ -20,6 +20,12 @@ export interface TypedEntities {
   start(instance: EntityInstance, stored: Uint8Array | undefined): Promise<RunningEntity>
 }
 
+/** What a hook has requested while an alarm is due. It must not remove that alarm before its handler succeeds. */
+interface Deferred {
+  alarmAtMs: number | undefined
+  isDeleted: boolean
+}
+
 /** The latest time that a `Date` can have. */
 const DATE_MAX_MS = 8.64e15
 
@@ -37,10 +43,7 @@ export function typedEntities(
       const state = await LiveState.open(type, id, `${name}/${id}`, instance, stored)
       instance.state = state
       const entity = new TypedEntity(declaration, instance, state)
-      if (start !== undefined) {
-        await start(state.value, entity.context)
-        await state.capture()
-      }
+      if (start !== undefined) await entity.start()
       return entity
     },
   }
@@ -49,8 +52,10 @@ export function typedEntities(
 class TypedEntity implements RunningEntity, HandlerScope<StatefulEntityContext> {
   readonly handle: RunningEntity['handle']
   readonly context: StatefulEntityContext
-  /** True while the `alarm` handler runs, until it sets the next alarm. */
-  #isFiring = false
+  /** Defined while `alarm` runs, or `start` with a due alarm. */
+  #deferred: Deferred | undefined
+  /** The alarm that `start` has set. It follows the one that was due. */
+  #successor: { readonly dueAtMs: number; readonly atMs: number } | undefined
 
   constructor(
     private readonly declaration: Declaration,
@@ -63,25 +68,40 @@ class TypedEntity implements RunningEntity, HandlerScope<StatefulEntityContext> 
       id: instance.id,
       delete: () => this.#delete(),
       setAlarm: (when: AlarmTime | null) => this.#setAlarm(when),
-      getAlarm: () => (this.#isFiring || state.alarmAtMs === undefined ? null : new Date(state.alarmAtMs)),
+      getAlarm: () => this.#getAlarm(),
     })
   }
 
+  /** The hook can remove a due alarm, but cannot postpone it: it runs whenever an alarm wakes the entity. */
+  async start(): Promise<void> {
+    const { state, context } = this
+    const { start, dateMs } = this.declaration
+    const dueAtMs = state.alarmAtMs
+    const hook = () => start?.(state.value, context)
+    if (dueAtMs === undefined || dueAtMs > dateMs()) await hook()
+    else {
+      const { alarmAtMs: atMs } = await this.#deferring(hook, dueAtMs)
+      if (atMs === undefined) state.alarmAtMs = undefined
+      else if (atMs !== dueAtMs) this.#successor = { dueAtMs, atMs }
+    }
+    await state.capture()
+  }
+
   /** The alarm stays stored until its handler has succeeded, even if that saves meanwhile. */
-  async alarm(): Promise<TurnResult> {
+  async alarm(admit: () => Promise<void>): Promise<TurnResult> {
     const { state, context } = this
     const { alarm, dateMs } = this.declaration
     const value = await state.prepare(false)
+    const dueAtMs = state.alarmAtMs
+    await state.captureMetadata()
+    await admit()
+    // `start` or a timer may have changed it.
+    if (state.isDeleted || dueAtMs === undefined || dueAtMs !== state.alarmAtMs || dueAtMs > dateMs()) return
+    const nextAtMs = this.#successor?.dueAtMs === dueAtMs ? this.#successor.atMs : undefined
     return state.respond(async () => {
-      // `start` or a timer may have changed it.
-      if (state.isDeleted || state.alarmAtMs === undefined || state.alarmAtMs > dateMs()) return
-      this.#isFiring = true
-      try {
-        await alarm?.(value, context)
-        if (this.#isFiring) state.alarmAtMs = undefined
-      } finally {
-        this.#isFiring = false
-      }
+      const { alarmAtMs, isDeleted } = await this.#deferring(() => alarm?.(value, context), nextAtMs)
+      state.alarmAtMs = alarmAtMs
+      if (isDeleted) this.#delete()
     }, false)
   }
 
@@ -90,13 +110,30 @@ class TypedEntity implements RunningEntity, HandlerScope<StatefulEntityContext> 
     return stop?.(this.state.value, this.context)
   }
 
+  async #deferring(hook: () => unknown, alarmAtMs: number | undefined): Promise<Deferred> {
+    this.#deferred = { alarmAtMs, isDeleted: false }
+    try {
+      await hook()
+      return this.#deferred
+    } finally {
+      this.#deferred = undefined
+    }
+  }
+
   #delete(): void {
     // The message that starts the entity would be acknowledged, and then lost.
     if (this.instance.isStarting)
       throw new InvalidOptionError('start', 'context.delete()', 'that call in a message handler or in alarm')
-    this.state.isDeleted = true
+    const target = this.#deferred ?? this.state
+    target.isDeleted = true
+    if (target === this.#deferred) return
     this.instance.captureSoon()
     this.context.passivate()
+  }
+
+  #getAlarm(): Date | null {
+    const { alarmAtMs } = this.#deferred ?? this.state
+    return alarmAtMs === undefined ? null : new Date(alarmAtMs)
   }
 
   #setAlarm(when: AlarmTime | null): void {
@@ -107,8 +144,8 @@ class TypedEntity implements RunningEntity, HandlerScope<StatefulEntityContext> 
         undefined,
         'a function, because a handler calls context.setAlarm()',
       )
-    this.state.alarmAtMs = when === null ? undefined : timeOf(when, dateMs())
-    this.#isFiring = false
+    const target = this.#deferred ?? this.state
+    target.alarmAtMs = when === null ? undefined : timeOf(when, dateMs())
     this.instance.captureSoon()
   }
 }

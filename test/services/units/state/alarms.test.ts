@@ -1,10 +1,10 @@
 /** The stored alarm of an entity. */
-import { expect, it, vi } from 'vitest'
-import type { Sharded } from '../../../../src/index.js'
+import { describe, expect, it, vi } from 'vitest'
+import type { Cluster, Sharded } from '../../../../src/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
 import { app, type Handler } from './app.js'
 
-const after =
+const dueIn =
   (afterMs: number): Handler =>
   (_, context) =>
     context.setAlarm({ afterMs })
@@ -62,19 +62,19 @@ it('follows virtual time in a test cluster that has the real date', async () => 
 it('can be replaced, removed, or deleted with its entity', async () => {
   const fired: string[] = []
   const { call, test } = await app({ state: {}, alarm: (_, { id }) => fired.push(id) })
-  for (const id of ['kept', 'later', 'removed', 'deleted']) await call(after(1000), id)
+  for (const id of ['kept', 'later', 'removed', 'deleted']) await call(dueIn(1000), id)
   await call((_, context) => context.setAlarm(new Date(+context.getAlarm()! + 2 ** 32)), 'later')
   await call((_, context) => context.setAlarm(null), 'removed')
   await call((_, context) => context.delete(), 'deleted')
-  await expect(call(after(Number.NaN))).rejects.toThrow('a valid Date')
+  await expect(call(dueIn(Number.NaN))).rejects.toThrow('a valid Date')
   await test.advance(3000)
   expect(fired).toEqual(['kept'])
 })
 
 it('is retried with a backoff until its handler succeeds, which may set the next', async () => {
-  const alarm = vi.fn<Handler>().mockRejectedValueOnce(new Error('not now')).mockImplementationOnce(after(0))
+  const alarm = vi.fn<Handler>().mockRejectedValueOnce(new Error('not now')).mockImplementationOnce(dueIn(0))
   const { call, test, events } = await app({ state: {}, alarm })
-  await call(after(0))
+  await call(dueIn(0))
   await test.advance(300)
   expect([alarm.mock.calls.length, events]).toEqual([1, ['not now']])
   await test.advance(3000)
@@ -86,12 +86,168 @@ it('outlasts a crash within its handler, and a release without one', async () =>
     .fn<Handler>()
     .mockImplementationOnce((_, { save }) => save().then(() => new Promise(() => {})))
   const { call, test, deploy } = await app({ state: { n: 0 }, alarm })
-  await call(after(0))
+  await call(dueIn(0))
   await test.advance(300)
   await deploy({ state: { n: 0 } })
   await call((state) => ++state.n)
-  await expect(call(after(0))).rejects.toThrow('alarm')
+  await expect(call(dueIn(0))).rejects.toThrow('alarm')
   await deploy()
   await test.advance(5000)
   expect(alarm).toHaveBeenCalledTimes(2)
+})
+
+it.each([true, false])('fires only once it is saved (autoSave %s)', async (autoSave) => {
+  const alarm = vi.fn()
+  const { call, read, test } = await app({ state: {}, autoSave, alarm })
+  await read()
+  test.failDisk(test.nodes[0], 'full')
+  await call(dueIn(0)).catch(() => {})
+  await test.advance(2000)
+  expect(alarm).not.toHaveBeenCalled()
+  test.repairDisk(test.nodes[0])
+  await test.advance(60_000)
+  expect(alarm).toHaveBeenCalledOnce()
+})
+
+it('does not see the unsaved change of a message that was ahead of it', async () => {
+  const alarm = vi.fn()
+  const { call, test } = await app({ state: { n: 0 }, alarm })
+  await call(dueIn(100))
+  test.failDisk(test.nodes[0], 'full')
+  await expect(call((state) => test.sleep(200).then(() => ++state.n))).rejects.toThrow()
+  await test.advance(2000)
+  expect(alarm).not.toHaveBeenCalled()
+})
+
+it.each([
+  ['sets the next', dueIn(1000), 3],
+  ['removes it', ((_, context) => context.setAlarm(null)) as Handler, 0],
+])('wakes an entity whose start hook %s', async (_, start, count) => {
+  const alarm = vi.fn()
+  const { call, test } = await app({ state: {}, passivateAfterMs: 100, start, alarm })
+  await call(dueIn(1000))
+  await test.advance(3500)
+  expect(alarm).toHaveBeenCalledTimes(count)
+})
+
+it('survives a start hook that saves another alarm after a crash', async () => {
+  const alarm = vi.fn<Handler>(() => new Promise(() => {}))
+  const start: Handler = (_, context) => {
+    context.setAlarm({ afterMs: 3_600_000 })
+    return context.save()
+  }
+  const { call, test, deploy } = await app({ state: {}, start, alarm })
+  await call(dueIn(0))
+  for (const count of [1, 2, 3]) {
+    await test.advanceUntil(() => alarm.mock.calls.length === count)
+    await deploy()
+  }
+})
+
+describe.each([true, false])('with undoOnError %s', (undoOnError) => {
+  it.each<[string, Handler]>([
+    ['setAlarm', dueIn(3_600_000)],
+    ['setAlarm(null)', (_, context) => context.setAlarm(null)],
+    ['delete', (_, context) => context.delete()],
+  ])('is retried if it throws after %s', async (_, change) => {
+    const seen: number[] = []
+    const alarm: Handler = async (state, context) => {
+      if (seen.push(state.n) > 1) return
+      change(state, context)
+      await context.save()
+      state.n += 1
+      throw new Error('not now')
+    }
+    const { call, test } = await app({ state: { n: 0 }, undoOnError, alarm })
+    await call(dueIn(0))
+    await test.advance(3000)
+    expect(seen).toEqual([0, undoOnError ? 0 : 1])
+  })
+})
+
+/** One node whose entities all have their alarm at the same instant. */
+async function burst(names: Record<string, [count: number, alarm: () => unknown]>) {
+  const test = await testCluster({ nodes: 1 })
+  const dueMs = test.nowMs + 5000
+  for (const [name, [count, alarm]] of Object.entries(names)) {
+    const { entity } = test.nodes[0].sharded(name, {
+      shards: 4,
+      state: {},
+      alarm,
+      handle: (_state, _bytes, context) => context.setAlarm({ afterMs: dueMs - test.nowMs }),
+    })
+    await test.advanceUntil(
+      Promise.all(Array.from({ length: count }, (_, id) => entity(`${id}`).request(''))),
+    )
+  }
+  await test.advance(dueMs - test.nowMs - 10)
+  return test
+}
+
+it('starts a bounded number at once, and hung ones block neither their own name nor another', async () => {
+  const [hung, healthy] = [vi.fn(() => new Promise(() => {})), vi.fn()]
+  await using test = await burst({ hung: [500, hung], healthy: [20, healthy] })
+  await test.advance(50)
+  expect(hung).toHaveBeenCalledTimes(64)
+  await test.advance(100)
+  expect(healthy).toHaveBeenCalledTimes(20)
+  await test.advance(1000)
+  expect(hung).toHaveBeenCalledTimes(500)
+})
+
+it('spreads the retries of alarms that have failed together', async () => {
+  const times = new Set<number>()
+  const alarm = (): never => {
+    times.add(test.nowMs)
+    throw new Error('not now')
+  }
+  await using test = await burst({ failing: [50, alarm] })
+  await test.advance(1100)
+  expect(times.size).toBeGreaterThan(30)
+})
+
+/** Three nodes, and 30 entities whose alarms are due in a second. */
+async function threeNodes(alarm: (node: Cluster, entities: Sharded, id: string) => unknown) {
+  const [handles, failures]: [Sharded[], unknown[]] = [[], []]
+  const test = await testCluster({
+    nodes: 3,
+    setup(node) {
+      node.on('unitFailed', ({ error }) => failures.push(error))
+      const entities: Sharded = node.sharded('accounts', {
+        shards: 6,
+        state: {},
+        handle: (_state, bytes, context) => (bytes.length > 0 ? context.setAlarm({ afterMs: 1000 }) : ''),
+        alarm: (_, { id }) => alarm(node, entities, id),
+      })
+      handles.push(entities)
+    },
+  })
+  await test.advanceUntil(() => handles.every(({ shardsHere }) => shardsHere === 2))
+  const ids = Array.from({ length: 30 }, (_, id) => `${id}`)
+  await test.advanceUntil(Promise.all(ids.map((id) => handles[0]!.entity(id).request('arm'))))
+  return Object.assign(test, { failures })
+}
+
+it('finishes its nested calls before its shard moves', async () => {
+  let paid = 0
+  await using test = await threeNodes(async (_, entities, id): Promise<void> => {
+    await test.sleep(100)
+    await entities.entity(`payee ${id}`).request('')
+    paid += 1
+  })
+  await test.advance(1020)
+  await test.advanceUntil(test.nodes[2].shutdown(), { timeoutMs: 3000 })
+  await test.advance(3000)
+  expect([paid, test.failures]).toEqual([30, []])
+})
+
+it('does not fire on an owner whose lease has ended during a pause', async () => {
+  const owners: string[] = []
+  await using test = await threeNodes((node) => owners.push(node.self.nodeId))
+  await test.advance(990)
+  test.pause(test.nodes[2])
+  await test.advanceUntil(() => owners.length === 30)
+  test.resume(test.nodes[2])
+  await test.advance(5000)
+  expect(owners).not.toContain('node-2')
 })
