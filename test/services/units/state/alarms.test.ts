@@ -246,6 +246,7 @@ it('does not fire on an owner whose lease has ended during a pause', async () =>
   await using test = await threeNodes((node) => owners.push(node.self.nodeId))
   await test.advance(990)
   test.pause(test.nodes[2])
+  test.cut(test.nodes[2])
   await test.advanceUntil(() => owners.length === 30)
   test.resume(test.nodes[2])
   await test.advance(5000)
