@@ -1,5 +1,6 @@
 /** `connectCluster`: validates a client's options, starts it and waits for its first member list. */
 import { SeedOutcomes } from '../cluster/lifecycle/join-failure.js'
+import { systemSources } from '../cluster/lifecycle/sources.js'
 import { type Address, formatAddress } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
@@ -14,7 +15,7 @@ import { DIAL_DEFAULTS } from '../transport/defaults.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
 import type { ClusterClient, ConnectOptions } from './client.js'
 import { CLIENT_LIMITS } from './limits.js'
-import { LiveClient } from './live-client.js'
+import { type ClientEnvironment, LiveClient } from './live-client.js'
 import { hostOfCertificate, hostTowards } from './local-address.js'
 
 const KNOWN = namesOf<ConnectOptions>({
@@ -47,7 +48,15 @@ const KNOWN = namesOf<ConnectOptions>({
  * const order = await client.router('orders').request(getOrder, { id: '7' })
  * ```
  */
-export async function connectCluster(options: ConnectOptions): Promise<ClusterClient> {
+export function connectCluster(options: ConnectOptions): Promise<ClusterClient> {
+  return connectWithEnvironment(options, { ...systemSources, clock: systemClock })
+}
+
+/** Tests pass a virtual clock and seeded sources. */
+export async function connectWithEnvironment(
+  options: ConnectOptions,
+  environment: ClientEnvironment,
+): Promise<ClusterClient> {
   const reader = new Reader(options, '', KNOWN, new Map())
   const name = reader.required('name', text(TRANSPORT_LIMITS.clusterNameBytesMax))
   const contacts = reader.required('contacts', addressList(1, CLIENT_LIMITS.contactsMax))
@@ -59,7 +68,9 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
   const dial = options.dial ?? { backoffMaxMs: DIAL_DEFAULTS.backoffWatchedMaxMs }
   const contactOutcomes = new SeedOutcomes(contacts)
   const addresses = await ownAddresses(reader, contacts)
-  const client = new LiveClient(prepareTransport({ ...rest, dial, ...addresses }, true), contacts, {
+  const transport = prepareTransport({ ...rest, dial, ...addresses }, true, environment.nextUid)
+  const client = new LiveClient(transport, contacts, {
+    ...environment,
     zone,
     host: addresses.advertise.host,
     tls: readAdmission(reader).tls,
@@ -78,7 +89,7 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
         )
       if (signal?.aborted === true) return onAbort()
       whenAborted(signal, onAbort)
-      timer = systemClock.schedule(timeoutMs, () =>
+      timer = environment.clock.schedule(timeoutMs, () =>
         fail(`no member of ${JSON.stringify(name)} has answered within ${timeoutMs} ms`, true),
       )
       const refusing = new Set<string>()

@@ -2,6 +2,7 @@
 
 import { type InspectOptions, inspect } from 'node:util'
 import { CertificateMonitor } from '../cluster/diagnostics/certificate-monitor.js'
+import type { NodeSources } from '../cluster/lifecycle/sources.js'
 import { findMember, type NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { WaitOptions } from '../cluster/waits.js'
 import type { Address, Uid } from '../core/model/address.js'
@@ -40,7 +41,7 @@ import { forgetAbort, whenAborted } from '../options/signals.js'
 import { refuseUnknownEvent } from '../options/spelling.js'
 import { inCleanContext } from '../platform/async-context.js'
 import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
-import { systemClock } from '../time/clock.js'
+import type { ShellClock } from '../time/clock.js'
 import { Deadline } from '../time/deadlines.js'
 import type { CertificateOptions, PeerStatus, TlsOptions, TransportEvent } from '../transport/transport.js'
 import type { ClientEvent, ClusterClient } from './client.js'
@@ -59,7 +60,12 @@ const EVENT_TYPES: readonly ClientEvent['type'][] = [
   'laneRecovered',
 ]
 
-interface ClientSettings {
+/** The clocks and the randomness of a client. */
+export interface ClientEnvironment extends NodeSources {
+  readonly clock: ShellClock
+}
+
+interface ClientSettings extends ClientEnvironment {
   readonly zone: string | undefined
   /** The advertised host. */
   readonly host: string
@@ -68,6 +74,7 @@ interface ClientSettings {
 
 export class LiveClient extends Messenger<NodeReference> implements ClusterClient {
   readonly #parts: PreparedTransport
+  readonly #environment: ClientEnvironment
   readonly #endpoints: Endpoints
   readonly #endpoint: MessagingEndpoint
   readonly #callees: OnDemandDialer
@@ -97,15 +104,13 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   #closing: Promise<void> | undefined
   #hasWarnedOfPredicate = false
 
-  constructor(parts: PreparedTransport, contacts: readonly Address[], { zone, host, tls }: ClientSettings) {
+  constructor(parts: PreparedTransport, contacts: readonly Address[], settings: ClientSettings) {
     super()
+    const { zone, host, tls, clock, random } = settings
     const { transport, messaging, dial, identity } = parts
     this.#links = new ContactLinks(transport, contacts)
-    const environment = {
-      clock: systemClock,
-      defer: (run: () => void) => process.nextTick(run),
-      random: Math.random,
-    }
+    const environment = { clock, random, defer: (run: () => void) => process.nextTick(run) }
+    this.#environment = settings
     this.#parts = parts
     this.#exceptions = new ExceptionWarnings(identity.nodeId)
     this.#state = { self: { uid: identity.uid, zone }, members: [] }
@@ -134,7 +139,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       changed: () => this.#onChange(),
     })
     // A user's request can detect the pause. The new polling loop must not inherit its async context.
-    this.#recovery = new PauseRecovery(systemClock, messaging.requestTimeoutMs, (ms) =>
+    this.#recovery = new PauseRecovery(clock, settings.dateMs, messaging.requestTimeoutMs, (ms) =>
       inCleanContext(() => this.#onPause(ms)),
     )
     this.#certificate =
@@ -142,7 +147,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       new CertificateMonitor(tls, {
         of: 'node',
         host,
-        clock: systemClock,
+        clock,
         publish: (event) => parts.log.warn({ event }, event.message),
       })
     this.serve(
@@ -208,7 +213,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     const router = createRouter(resolveRouterOptions(role, options), {
       state: () => this.#state,
       nowMs: () => this.#endpoint.plane.nowMs(),
-      random: Math.random,
+      random: this.#environment.random,
       messaging: {
         send: (to, topic, bytes, options) => this.#linkTo(to).send(topic, bytes, options),
         request: (to, topic, bytes, options) => this.#linkTo(to).request(topic, bytes, options),
@@ -229,13 +234,13 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   shardedProxy(name: string, options: ShardedProxyOptions = {}): Promise<ShardedProxy> {
     const router =
       this.#shardRouters.get(name) ??
-      new ShardRouter(name, this, this.#parts.log, (letter) => this.#publish(letter))
+      new ShardRouter(name, this, this.#environment.clock, this.#parts.log, (letter) => this.#publish(letter))
     this.#shardRouters.set(name, router)
     const hostedShards = () => {
       this.#refuseIfClosed()
       return router.hostedShards()
     }
-    return openProxy(name, options, { post: router.post, clock: systemClock, hostedShards })
+    return openProxy(name, options, { post: router.post, clock: this.#environment.clock, hostedShards })
   }
 
   async until(
@@ -253,7 +258,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       isLate = true
       wake()
     }
-    const timer = timeoutMs === undefined ? undefined : systemClock.schedule(timeoutMs, onTime)
+    const timer = timeoutMs === undefined ? undefined : this.#environment.clock.schedule(timeoutMs, onTime)
     this.#looks.add(look)
     whenAborted(signal, look)
     try {
@@ -455,7 +460,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     for (const look of [...this.#looks]) look()
     await this.#starting?.catch(() => {})
     await this.#endpoints.close(
-      (delayMs, task) => systemClock.schedule(delayMs, task),
+      (delayMs, task) => this.#environment.clock.schedule(delayMs, task),
       MESSAGING_LIMITS.closeTimeoutMs,
     )
     await this.#parts.transport.close()

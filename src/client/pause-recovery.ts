@@ -29,11 +29,18 @@ export class PauseRecovery {
   /** Set from a pause until the member list has been refreshed, or until `untilMs`. */
   #refresh: { readonly done: Deferred<void>; readonly untilMs: number } | undefined
   readonly #clock: ShellClock
+  readonly #dateMs: () => number
   readonly #requestTimeoutMs: number
   readonly #onPause: (pauseMs: number) => void
 
-  constructor(clock: ShellClock, requestTimeoutMs: number, onPause: (pauseMs: number) => void) {
+  constructor(
+    clock: ShellClock,
+    dateMs: () => number,
+    requestTimeoutMs: number,
+    onPause: (pauseMs: number) => void,
+  ) {
     this.#clock = clock
+    this.#dateMs = dateMs
     this.#requestTimeoutMs = requestTimeoutMs
     this.#onPause = onPause
   }
@@ -53,7 +60,7 @@ export class PauseRecovery {
   check(): void {
     if (this.#timer === undefined) return
     // A suspended VM stops the monotonic clock, so use the wall clock. A jump is treated like a pause.
-    const nowMs = Date.now()
+    const nowMs = this.#dateMs()
     const pauseMs = nowMs - this.#lastCheckMs
     this.#lastCheckMs = nowMs
     if (pauseMs >= CLIENT_LIMITS.pauseMs) {

@@ -8,7 +8,7 @@ import type { DirectoryRecord } from '../services/directory/directory.js'
 import { type ProxyRuntime, UnitMessages } from '../services/units/delivery/unit-proxy.js'
 import { recordedShardCount } from '../services/units/sharding/shard-count.js'
 import { LOCATIONS_TOPIC, readShardLocations } from '../services/units/sharding/shard-locations.js'
-import { systemClock } from '../time/clock.js'
+import type { ShellClock } from '../time/clock.js'
 import type { ClusterClient } from './client.js'
 import { CLIENT_LIMITS } from './limits.js'
 
@@ -22,6 +22,7 @@ export class ShardRouter {
   constructor(
     private readonly name: string,
     private readonly client: ClusterClient,
+    private readonly clock: ShellClock,
     private readonly logger: Logger,
     publish: (letter: DeadLetter) => void,
   ) {
@@ -34,7 +35,7 @@ export class ShardRouter {
         else if (type === 'memberJoined') client.on('membersChanged', listener)
       },
     }
-    const runtime = { cluster, clock: systemClock, logger, publish }
+    const runtime = { cluster, clock, logger, publish }
     this.post = new UnitMessages(runtime, this)
   }
 
@@ -58,7 +59,7 @@ export class ShardRouter {
   }
 
   lookUp(): void {
-    this.#timer ??= systemClock.schedule(CLIENT_LIMITS.locateMs, async () => {
+    this.#timer ??= this.clock.schedule(CLIENT_LIMITS.locateMs, async () => {
       await this.#refresh()
       this.#timer = undefined
       if (this.post.hasWaiting) this.lookUp()

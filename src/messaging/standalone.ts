@@ -167,6 +167,7 @@ export interface PreparedTransport {
 export function prepareTransport(
   options: MessageTransportOptions,
   hasSystemLanes = false,
+  createUid = nextUid,
 ): PreparedTransport {
   const reader = new Reader(options, '', KNOWN, new Map())
   const name = reader.optional('name', text(TRANSPORT_LIMITS.clusterNameBytesMax), 'transport')
@@ -181,7 +182,7 @@ export function prepareTransport(
   const log = reader.optional('logger', logger, silent)
   const choice = chooseTransport(wanted)
   if (choice.fallbackReason !== undefined) announceFallback(name, choice.fallbackReason, options.logger)
-  const uid = nextUid(name)
+  const uid = createUid(name)
   const identity = { cluster: name, nodeId: nodeId ?? `${advertise.host}/${uid}`, uid }
   const transport = choice.create({
     identity,

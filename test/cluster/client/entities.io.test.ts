@@ -10,6 +10,7 @@ import {
   keepMajority,
 } from '../../../src/index.js'
 import { silent } from '../../../src/options/network.js'
+import { systemClock } from '../../../src/time/clock.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 test('a client reaches entities, and follows them when their host leaves', async () => {
@@ -50,7 +51,7 @@ test("a client's only call, in flight to a silent owner, follows a fast failover
     request: contact.request.bind(contact),
     on: (_type: string, listener: () => void) => contact.on('unreachable', listener),
   }
-  const router = new ShardRouter('where', client as unknown as ClusterClient, silent, () => {})
+  const router = new ShardRouter('where', client as unknown as ClusterClient, systemClock, silent, () => {})
   await run.advanceUntil(router.hostedShards())
   const ask = async () =>
     Buffer.from(await router.post.shard('where#0')('one').request('', { idempotent: true })).toString()
