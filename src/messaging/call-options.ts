@@ -30,10 +30,21 @@ export const checkSend = callCheck(spellingOf<SendOptions>(SEND_NAMES))
 export const checkRequest = callCheck(spellingOf<RequestOptions>(REQUEST_NAMES))
 export const checkStream = callCheck(spellingOf<StreamOptions>({ headers: true, signal: true }))
 
+export interface InternalRequestOptions extends RequestOptions {
+  /** Set for calls to units. A one-way message must not be shed, because nobody would retry it. */
+  readonly isOneWay?: boolean | undefined
+}
+
 /** Copies the options field by field, because adding a property to a spread copy is slow in V8. */
 export function replaceHeaders(
-  options: RequestOptions | undefined,
+  options: InternalRequestOptions | undefined,
   headers: SendOptions['headers'],
-): RequestOptions {
-  return { lane: options?.lane, timeoutMs: options?.timeoutMs, signal: options?.signal, headers }
+): InternalRequestOptions {
+  return {
+    lane: options?.lane,
+    timeoutMs: options?.timeoutMs,
+    signal: options?.signal,
+    isOneWay: options?.isOneWay,
+    headers,
+  }
 }

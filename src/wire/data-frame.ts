@@ -135,6 +135,8 @@ function setU64(view: DataView, at: number, value: number): void {
 }
 
 const TIMEOUT_MIN_MS = 9
+/** The timeout code of a request that only its sender can end. */
+export const UNTIMED = 0
 
 /**
  * Encodes a request timeout (an integer from 1 to 2^31 - 1) in one byte: a 5-bit exponent and a 3-bit
@@ -150,5 +152,5 @@ export function encodeTimeout(timeoutMs: number): number {
 
 export function decodeTimeout(code: number): number {
   // Use a shift: `2 **` costs a fifth of the receiver's time per request.
-  return code === 0 ? Number.POSITIVE_INFINITY : (8 + (code & 7)) * ((1 << (code >> 3)) >>> 0)
+  return code === UNTIMED ? Number.POSITIVE_INFINITY : (8 + (code & 7)) * ((1 << (code >> 3)) >>> 0)
 }

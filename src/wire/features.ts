@@ -5,7 +5,7 @@
 import { DataFlag } from './generated/data-flag.js'
 import { HelloFeature } from './generated/hello-feature.js'
 
-const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0'] as const
+const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'] as const
 type Release = (typeof RELEASES)[number]
 
 /**
@@ -54,6 +54,8 @@ export const FEATURES = {
   handlerReports: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.handlerReports },
   lateAcks: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.lateAcks },
   accessChecks: { since: '0.5.0', sign: 'listed' },
+  /** The bit has no other meaning in a `resume`. */
+  markedSends: { since: '0.6.0', sign: 'resumeFlag', bit: DataFlag.first },
 } as const satisfies Record<string, Sign & { readonly since: Release }>
 
 export type Feature = keyof typeof FEATURES

@@ -157,8 +157,9 @@ export class LaneInbox implements Work {
   *queued(nowMs: number): Generator<QueuedWork> {
     for (const frame of this.waiting ?? []) {
       const { kind, flags, topic } = frame
-      const deadlineMs = kind === REQUEST ? frame.deadlineMs : Number.POSITIVE_INFINITY
-      if (deadlineMs <= nowMs) continue
+      if (kind === REQUEST && frame.deadlineMs <= nowMs) continue
+      const isSheddable = kind === REQUEST && this.link.inbound.mayShed(topic!.name, frame.correlation)
+      const deadlineMs = isSheddable ? frame.deadlineMs : Number.POSITIVE_INFINITY
       yield {
         arrivedAtMs: Number.isFinite(deadlineMs) ? deadlineMs - decodeTimeout(flags) : nowMs,
         deadlineMs,

@@ -20,6 +20,8 @@ export class InboundContext implements MessageContext {
     readonly headers: MessageHeaders = NO_HEADERS,
     /** The local time by which the caller will have timed out. */
     readonly deadlineMs = Number.POSITIVE_INFINITY,
+    /** False if the request may carry a one-way message. It then waits until its deadline has passed. */
+    readonly isSheddable = true,
   ) {}
 
   get isAborted(): boolean {
@@ -63,6 +65,7 @@ export class InterceptedContext extends InboundContext {
       expectsResponse(original),
       headers,
       deadlineOf(original),
+      Number.isFinite(sheddingDeadlineOf(original)),
     )
     if (original.session !== undefined) this.session = original.session
   }
@@ -84,4 +87,11 @@ export function expectsResponse(context: MessageContext): boolean {
 /** The local time by which the caller will have timed out. Infinite unless the context is that of a request. */
 export function deadlineOf(context: MessageContext | undefined): number {
   return context instanceof InboundContext ? context.deadlineMs : Number.POSITIVE_INFINITY
+}
+
+/** The deadline that load shedding may act on. Infinite for work that must not be refused. */
+export function sheddingDeadlineOf(context: MessageContext | undefined): number {
+  return context instanceof InboundContext && context.isSheddable
+    ? context.deadlineMs
+    : Number.POSITIVE_INFINITY
 }

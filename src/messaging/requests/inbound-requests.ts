@@ -2,6 +2,7 @@
 
 import type { DataLane } from '../../transport/transport.js'
 import { FailureCode } from '../../wire/data-frame.js'
+import { FEATURES } from '../../wire/features.js'
 import { isThenable, type Payload } from '../bytes.js'
 import { InboundContext } from '../dispatch/message-context.js'
 import type { Tally } from '../dispatch/running-work.js'
@@ -11,6 +12,7 @@ import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link } from '../ports.js'
 import type { BorrowedBytes, Handler } from '../types.js'
+import { marksOneWay } from './request-table.js'
 import { Responses } from './responses.js'
 import { RunningRequests } from './running-requests.js'
 
@@ -64,8 +66,22 @@ export class InboundRequests {
     const excess = this.runningHandlers - MESSAGING_LIMITS.inboundRequestsMax
     if (excess >= 0 && excess >= endpoint.topics.flow.waitingRequests)
       return this.refuse(correlation, FailureCode.busy, 'too many requests of one peer are being handled')
-    const context = new InboundContext(link.sender, topic, lane, true, headers, deadlineMs)
+    const context = new InboundContext(
+      link.sender,
+      topic,
+      lane,
+      true,
+      headers,
+      deadlineMs,
+      this.mayShed(topic, correlation),
+    )
     return this.begin(handler, correlation, context, endpoint.views.view(bytes, from, to) as BorrowedBytes)
+  }
+
+  /** False if the request may carry a one-way message to a unit. Releases before 0.6.0 do not mark those. */
+  mayShed(topic: string, correlation: number): boolean {
+    if (topic !== UNIT_TOPIC) return true
+    return !marksOneWay(correlation) && this.link.association.hasFlag(FEATURES.markedSends.bit)
   }
 
   private refuse(correlation: number, code: FailureCode, why: string): false {

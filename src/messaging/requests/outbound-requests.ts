@@ -4,9 +4,10 @@ import { SkeinError } from '../../errors.js'
 import { whenAborted } from '../../options/signals.js'
 import { Deadline } from '../../time/deadlines.js'
 import { inMicrotask } from '../../time/microtasks.js'
-import { DataKind, encodeTimeout, FailureCode } from '../../wire/data-frame.js'
+import { DataKind, encodeTimeout, FailureCode, UNTIMED } from '../../wire/data-frame.js'
+import { FEATURES } from '../../wire/features.js'
 import type { Payload } from '../bytes.js'
-import { replaceHeaders } from '../call-options.js'
+import { type InternalRequestOptions, replaceHeaders } from '../call-options.js'
 import { invalidAnswer } from '../codecs/invalid-message.js'
 import { parseJson } from '../codecs/json.js'
 import { decodingIssues } from '../codecs/shape.js'
@@ -118,7 +119,7 @@ export class OutboundRequests {
   private begin(
     topic: string,
     bytes: Payload,
-    options: RequestOptions | undefined,
+    options: InternalRequestOptions | undefined,
     isJson: boolean,
     resolve: PendingRequest['resolve'],
     reject: (error: unknown) => void,
@@ -131,10 +132,13 @@ export class OutboundRequests {
     const signal = options?.signal
     if (signal?.aborted === true) throw abortedError(topic)
     const pending = new PendingRequest(topic, deadlineMs, this.task, isJson, resolve, reject, signal)
+    pending.isOneWay = options?.isOneWay
     const correlation = this.table.add(pending)
     if (correlation === undefined) throw tooManyRequests(this.link.sender)
     try {
-      const timeoutCode = encodeTimeout(timeoutMs)
+      // A peer that may not read the mark gets no timeout to shed by. The sweep cancels the request instead.
+      const isUntimed = pending.isOneWay === true && !this.link.association.hasFlag(FEATURES.markedSends.bit)
+      const timeoutCode = isUntimed ? UNTIMED : encodeTimeout(timeoutMs)
       pending.isLarge =
         this.link.post(DataKind.request, topic, correlation, bytes, options, timeoutCode) === 'large'
     } catch (error) {
@@ -188,11 +192,11 @@ export class OutboundRequests {
 
   /** Sends a request that another link never sent, with the remainder of its timeout. */
   takeOver(pending: PendingRequest, bytes: Uint8Array, options: RequestOptions): void {
-    const { topic, deadlineMs, signal, resolve, reject } = pending
+    const { topic, deadlineMs, signal, isOneWay, resolve, reject } = pending
     const { plane, counters } = this.link.endpoint
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - plane.nowMs()))
     try {
-      this.begin(topic, bytes, { ...options, timeoutMs, signal }, pending.isJson, resolve, reject)
+      this.begin(topic, bytes, { ...options, timeoutMs, signal, isOneWay }, pending.isJson, resolve, reject)
       // The other link has counted this request already.
       counters.requestsOut -= 1
     } catch (error) {

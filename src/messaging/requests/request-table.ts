@@ -10,6 +10,11 @@ const SLOT_BITS = 16
 export const SLOT_MASK = (1 << SLOT_BITS) - 1
 const GENERATION_MASK = 0xffff
 
+/** In a call to a unit, an odd generation marks a one-way message. Earlier releases only echo the id. */
+export function marksOneWay(correlation: number): boolean {
+  return (correlation & (1 << SLOT_BITS)) !== 0
+}
+
 /** A response or failure that has arrived, and waits behind earlier messages. */
 export interface KeptResponse {
   readonly isFailure: boolean
@@ -24,6 +29,8 @@ export class PendingRequest {
   onAbort: (() => void) | undefined
   /** True if the request was sent on the large lane. */
   isLarge = false
+  /** Defined for calls to units. See `marksOneWay`. */
+  isOneWay: boolean | undefined
 
   constructor(
     readonly topic: string,
@@ -59,6 +66,11 @@ export class RequestTable {
       this.slots.push(undefined)
       this.generations.push(this.origin & GENERATION_MASK)
     }
+    if (
+      request.isOneWay !== undefined &&
+      request.isOneWay !== marksOneWay(this.generations[slot]! << SLOT_BITS)
+    )
+      this.generations[slot] = (this.generations[slot]! + 1) & GENERATION_MASK
     this.slots[slot] = request
     this.size += 1
     return ((this.generations[slot]! << SLOT_BITS) | slot) >>> 0

@@ -46,7 +46,8 @@ const RESUME_FLAGS =
   FEATURES.flowControl.bit |
   FEATURES.sessionFailures.bit |
   FEATURES.handlerReports.bit |
-  FEATURES.lateAcks.bit
+  FEATURES.lateAcks.bit |
+  FEATURES.markedSends.bit
 const FRAME_LENGTH_MAX = DATA_HEADER_BYTES + DATA_LIMITS.frameBodyBytesMax
 
 export class Lane<T> implements LaneSocketHandler {

@@ -1,7 +1,7 @@
 /** Serializes the messages and maintenance tasks of one unit or entity. The message queue is bounded. */
 
 import { turnsOf } from '../../../messaging/dispatch/backlog.js'
-import { deadlineOf } from '../../../messaging/dispatch/message-context.js'
+import { sheddingDeadlineOf } from '../../../messaging/dispatch/message-context.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { isGivenUp, RequestDeclined, RequestShed } from '../../../messaging/failures.js'
 import { LoadShedder, type QueuedWork } from '../../../messaging/flow/load-shedder.js'
@@ -51,7 +51,7 @@ export class Mailbox {
 
   /**
    * `onIdle` is called each time the mailbox becomes idle. With `clock`, a long queue lets timers run, and
-   * refuses the messages that it cannot finish in time.
+   * refuses the requests that it cannot finish in time.
    */
   constructor(onIdle: () => void = () => {}, clock?: ShellClock) {
     this.#clock = clock
@@ -166,7 +166,7 @@ export class Mailbox {
     type?: string,
   ): Promise<void> {
     return new Promise((begin, refuse) => {
-      const arrivedAtMs = bytes === undefined ? 0 : this.#onArrival(deadlineOf(refuseLate.context))
+      const arrivedAtMs = bytes === undefined ? 0 : this.#onArrival(sheddingDeadlineOf(refuseLate.context))
       this.#waiting ??= []
       const waiting = { bytes, refuseLate, arrivedAtMs, type, begin, refuse }
       if (isNext) this.#waiting.unshift(waiting)
@@ -203,7 +203,12 @@ export class Mailbox {
       if (context === undefined || isGivenUp(context, nowMs)) continue
       const { arrivedAtMs, type } = entry
       const costMs = load.serviceTimeOf(type).estimateMs(nowMs)
-      queued.push({ arrivedAtMs, deadlineMs: deadlineOf(context), costMs, refuse: () => refused.add(entry) })
+      queued.push({
+        arrivedAtMs,
+        deadlineMs: sheddingDeadlineOf(context),
+        costMs,
+        refuse: () => refused.add(entry),
+      })
     }
     shedder.shed(nowMs, [queued.values()])
     if (refused.size === 0) return

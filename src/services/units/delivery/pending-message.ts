@@ -68,6 +68,7 @@ export class PendingMessage implements UnitMessage, Listed<PendingMessage> {
     readonly place: UnitLocation,
     readonly resolve: (answer: Uint8Array) => void,
     readonly reject: (error: unknown, maybeHandled: boolean) => void,
+    readonly isOneWay: boolean,
   ) {
     this.unit = to.unit
     this.entity = to.entity

@@ -11,6 +11,7 @@ import { memberByUid } from '../../../core/model/member-index.js'
 import type { ClusterState } from '../../../core/model/model.js'
 import { isSkeinError } from '../../../errors.js'
 import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
+import type { InternalRequestOptions } from '../../../messaging/call-options.js'
 import {
   type AnyMessageType,
   type Fixed,
@@ -22,7 +23,7 @@ import {
 import { payloadOf } from '../../../messaging/codecs/shape.js'
 import { about } from '../../../messaging/failures.js'
 import { checkHeaders, type MessageHeaders, stringifyHeaders } from '../../../messaging/headers.js'
-import type { DeadLetter, RequestOptions, Sender } from '../../../messaging/messaging.js'
+import type { DeadLetter, Sender } from '../../../messaging/messaging.js'
 import { retryRule } from '../../../messaging/routing/retry-rules.js'
 import { timeoutCheck } from '../../../messaging/routing/router-options.js'
 import { abortSignal, flag, text } from '../../../options/checks.js'
@@ -178,7 +179,7 @@ export interface ProxyRuntime extends Pick<ServiceRuntime, 'clock' | 'logger' | 
       to: { readonly uid: Uid },
       topic: string,
       bytes: Payload,
-      options: RequestOptions,
+      options: InternalRequestOptions,
     ): Promise<Uint8Array>
     on(type: (typeof AVAILABILITY_EVENTS)[number] | 'closed', listener: () => void): unknown
   }
@@ -302,7 +303,7 @@ export class UnitMessages {
       onSettled()
       this.#reportDeadLetter(to, bytes, error, maybeHandled)
     }
-    this.#submit(to, type, payload, onSettled, onFailed, options)
+    this.#submit(to, type, payload, onSettled, onFailed, options, true)
     if (refusal !== undefined) throw refusal.error
     isAccepted = true
     this.#unsettledSends += 1
@@ -315,6 +316,7 @@ export class UnitMessages {
     resolve: PendingMessage['resolve'],
     reject: PendingMessage['reject'],
     options = NO_OPTIONS,
+    isOneWay = false,
   ): void {
     try {
       const { clock, cluster } = this.#runtime
@@ -340,6 +342,7 @@ export class UnitMessages {
         place,
         resolve,
         reject,
+        isOneWay,
       )
       // A change of owner can resend the message at any time.
       if (pending.idempotent) pending.scope = new AsyncResource(SCOPE)
@@ -448,11 +451,11 @@ export class UnitMessages {
   }
 
   #transmit(pending: PendingMessage, uid: Uid, tenure: number | undefined, timeoutMs: number): void {
-    const { attempt, headers, signal, maybeHandled } = pending
+    const { attempt, headers, signal, maybeHandled, isOneWay } = pending
     const frame = pending.frameFor(tenure)
     pending.sentTo = uid
     pending.maybeHandled = true
-    this.#runtime.cluster.request({ uid }, UNIT_TOPIC, frame, { timeoutMs, signal, headers }).then(
+    this.#runtime.cluster.request({ uid }, UNIT_TOPIC, frame, { timeoutMs, signal, headers, isOneWay }).then(
       (answer) => {
         if (attempt !== pending.attempt) return
         const from = this.#remove(pending)
