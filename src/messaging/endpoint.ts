@@ -13,6 +13,7 @@ import {
   type LaneDialler,
 } from '../transport/data/data-plane.js'
 import type { Lane, LaneFault } from '../transport/data/lane.js'
+import { OutboxBudget } from '../transport/data/outbox-budget.js'
 import type { DataLane, PeerHello } from '../transport/transport.js'
 import { FailureCode } from '../wire/data-frame.js'
 import { markAnswered } from './answered-failures.js'
@@ -25,7 +26,9 @@ import type { LaneInbox } from './dispatch/lane-inbox.js'
 import { expectsResponse, type InboundContext } from './dispatch/message-context.js'
 import { checkTopic, RELAY_TOPIC, type Topic, TopicTable } from './dispatch/topics.js'
 import { RequestDeclined, RequestExpired, RequestShed } from './failures.js'
+import { MESSAGING_LIMITS } from './limits.js'
 import type { ResolvedMessagingOptions } from './options.js'
+import { BlockStore } from './peers/block-store.js'
 import { PeerLink } from './peers/peer-link.js'
 import type { LaneRecovered, LaneStalled } from './peers/stalled-lanes.js'
 import type { CertificateNote, Link, LinkEndpoint } from './ports.js'
@@ -63,6 +66,9 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   readonly plane: DataPlane<Topic, PeerLink>
   readonly slab = new Slab()
   readonly waitingSlab = new Slab()
+  readonly blocks = new BlockStore()
+  /** Limits what this endpoint queues. System traffic counts toward the budget, but is not limited by it. */
+  readonly budget: OutboxBudget
   readonly views = new ViewMaker()
   readonly counters = createCounters()
   /** The identity of this node. It is set once the transport listens, before anything is sent. */
@@ -99,6 +105,9 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
       ports.onRead?.(socket)
     }
     this.backlog = backlog
+    this.budget = isSystem || ports.budget === undefined ? new OutboxBudget() : ports.budget
+    for (const name of ['outboxBytesMax', 'largeOutboxBytesMax'] as const)
+      if (options[name] > MESSAGING_LIMITS[name]) this.budget.allowForOnePeer(options[name])
     if (!isSystem) topics.flow.onOpen(this)
     this.plane = new DataPlane(options, { ...ports, onRead }, transport, this)
     this.expired = new ExpiredRequests({

@@ -2,9 +2,11 @@
 
 import { sameAddress } from '../core/model/address.js'
 import { inCleanContext } from '../platform/async-context.js'
-import { OneTimer, type ShellClock } from '../time/clock.js'
+import { memoryLimitBytes } from '../platform/memory-limit.js'
+import { OneTimer, type ShellClock, systemClock } from '../time/clock.js'
 import type { LaneDialler } from '../transport/data/data-plane.js'
 import { LoopSocket } from '../transport/data/loop-socket.js'
+import { OutboxBudget } from '../transport/data/outbox-budget.js'
 import type { PeerHello } from '../transport/transport.js'
 import { BusyPoll } from './busy-poll.js'
 import type { TopicTable } from './dispatch/topics.js'
@@ -25,6 +27,15 @@ function busyPollOf(windowMicros: number, { loop }: ShellClock): BusyPoll | unde
     nowMicros: () => 1000 * performance.now(),
     nextTurn: (task) => loop.nextTurn(task),
   })
+}
+
+let processBudget: OutboxBudget | undefined
+
+/** Returns undefined if time is simulated, so that a run depends neither on the machine nor on other runs. */
+function budgetOf({ loop }: ShellClock): OutboxBudget | undefined {
+  if (loop !== systemClock.loop) return undefined
+  processBudget ??= new OutboxBudget(memoryLimitBytes())
+  return processBudget
 }
 
 export class LiveEndpoint {
@@ -50,6 +61,7 @@ export class LiveEndpoint {
       defer,
       random,
       loop: clock.loop,
+      budget: budgetOf(clock),
       onRead: poll?.onRead,
       onWrite: poll?.onWrite,
     }

@@ -8,6 +8,7 @@ import type { EventLoop } from '../time/clock.js'
 import type { Association, AssociationEnd } from '../transport/data/association.js'
 import type { AssociationClient, DataPlane } from '../transport/data/data-plane.js'
 import type { Lane, LaneFault } from '../transport/data/lane.js'
+import type { OutboxBudget } from '../transport/data/outbox-budget.js'
 import type { DataLane, PeerHello } from '../transport/transport.js'
 import type { FailureCode } from '../wire/data-frame.js'
 import type { Payload } from './bytes.js'
@@ -16,6 +17,7 @@ import type { Backlog } from './dispatch/backlog.js'
 import type { InboundContext } from './dispatch/message-context.js'
 import type { Topic, TopicTable } from './dispatch/topics.js'
 import type { ResolvedMessagingOptions } from './options.js'
+import type { BlockStore } from './peers/block-store.js'
 import type { DeadLetterBox } from './peers/dead-letters.js'
 import type { Slab } from './requests/slab.js'
 import type { DeadLetter, MessageContext, Sender, SendOptions } from './types.js'
@@ -48,6 +50,8 @@ export interface Endpoint {
   readonly slab: Slab
   /** Holds the frames that wait. The application never gets its buffers, because it could detach them. */
   readonly waitingSlab: Slab
+  readonly blocks: BlockStore
+  readonly budget: OutboxBudget
   readonly views: ViewMaker
   readonly self: PeerHello | undefined
   readonly certificateNote: CertificateNote | undefined
@@ -78,6 +82,7 @@ export interface Link extends AssociationClient<Topic> {
     Association<Topic, Link>,
     | 'ended'
     | 'ordinary'
+    | 'large'
     | 'arrivals'
     | 'linked'
     | 'hasSocket'
@@ -91,6 +96,7 @@ export interface Link extends AssociationClient<Topic> {
   readonly largeResponseBytes: number
   /** The unfinished requests and streams that this node has started. */
   readonly pendingCalls: number
+  readonly outboxes: { readonly exceedsShare: boolean; admit(bytes: number): boolean }
   readonly transfers: { cancel(correlation: number): void }
   readonly requests: { readonly size: number; conclude(correlation: number): void }
   lane(name: DataLane): Lane<Topic>

@@ -163,6 +163,11 @@ export const DATA_LIMITS = {
   /** Above this size, the pool releases the segments that it has not needed for `segmentPoolTrimMs`. */
   segmentPoolIdleBytes: 128 * 1024,
   segmentPoolTrimMs: 2000,
+  /** The part of the process's memory limit that all outboxes together may use. */
+  budgetOfMemory: 1 / 3,
+  /** One peer may hold this multiple of the unused budget, and at least `shareBytesMin`. */
+  shareOfFreeBudget: 4,
+  shareBytesMin: 1024 * 1024,
   /** A write gathers segments until it has this many bytes or parts. */
   gatherBytes: 512 * 1024,
   gatherPartsMax: 16,

@@ -11,6 +11,7 @@ import { RelayedPeers } from '../../src/messaging/relay/relayed-peers.js'
 import { RouteLog } from '../../src/messaging/relay/route-log.js'
 import type { Logger } from '../../src/options/types.js'
 import type { EventLoop } from '../../src/time/clock.js'
+import type { OutboxBudget } from '../../src/transport/data/outbox-budget.js'
 import type { FakeNode, LaneWorld } from '../transport/data/lane-world.js'
 
 /** Long enough for data in transit to arrive. */
@@ -53,6 +54,7 @@ export function addEndpoint(
   options: Partial<ResolvedMessagingOptions> = {},
   generation = 0,
   topics?: TopicTable,
+  budget?: OutboxBudget,
 ): EndpointNode {
   const node = world.addNode(index, generation)
   const events: MessagingEvent[] = []
@@ -70,7 +72,7 @@ export function addEndpoint(
     afterMicrotasks: (task) => clock.schedule(0, task),
     idleMs: () => clock.nowMs(),
   }
-  const ports = { ...node.ports, loop }
+  const ports = { ...node.ports, loop, budget }
   const endpoint = new MessagingEndpoint({ ...OPTIONS, ...options }, ports, node, emit, topics)
   node.onEvent = (event) => endpoint.plane.onTransportEvent(event)
   node.onDeadline = () => endpoint.plane.onDeadline()

@@ -3,7 +3,7 @@
  * stream and transfer tables. It lives as long as its association.
  */
 
-import { SkeinError } from '../../errors.js'
+import type { SkeinError } from '../../errors.js'
 import type { Association, AssociationEnd } from '../../transport/data/association.js'
 import type { Lane, LaneFault, RunReceiver } from '../../transport/data/lane.js'
 import type { UnackedFrame } from '../../transport/data/unacked-frames.js'
@@ -268,7 +268,9 @@ export class PeerLink implements DispatchingLink {
 
   private isFull({ outbox }: Lane<Topic>, bytes: number): boolean {
     const { options } = this.endpoint
-    return !outbox.hasRoom(bytes, options.outboxBytesMax, options.outboxMessagesMax)
+    return (
+      !outbox.hasRoom(bytes, options.outboxBytesMax, options.outboxMessagesMax) || !this.outboxes.admit(bytes)
+    )
   }
 
   private postGeneral(
@@ -316,12 +318,7 @@ export class PeerLink implements DispatchingLink {
 
   outboxFull(lane: Lane<Topic>): SkeinError {
     this.endpoint.counters.outboxFull += 1
-    const { unackedBytes, unackedFrames } = lane.outbox
-    return new SkeinError(
-      'ERR_SKEIN_OUTBOX_FULL',
-      `the ${lane.name} outbox to ${peerText(this.sender)} is full (${unackedBytes} bytes, ${unackedFrames} frames); nothing was queued. Await drain(), or send less`,
-      { retryable: true },
-    )
+    return this.outboxes.fullError(lane)
   }
 
   /** Queues a cancellation. It must use the lane of the request, so that it cannot overtake it. */

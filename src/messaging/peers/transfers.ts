@@ -94,7 +94,7 @@ export class Transfers {
   private waiting: Outgoing[] = []
   private awaitingAck: AwaitingAck[] = []
   /** Messages queued while the peer was disconnected. Cleared once the lane writes past `unsentAt`. */
-  private unsent: (Queued & { readonly id: number })[] = []
+  private unsent: (Omit<Queued, 'bytes'> & Pick<Outgoing, 'id' | 'body'>)[] = []
   private unsentAt = 0
   private roundRobinIndex = 0
   private nextId = 1
@@ -112,18 +112,19 @@ export class Transfers {
     timeoutCode: number,
     headers?: Uint8Array,
   ): void {
-    const { options } = this.link.endpoint
+    const { options, blocks } = this.link.endpoint
     this.link.endpoint.checkLength(bytes.length)
     const lane = this.link.lane('large')
     const queued = this.waitingBytes + lane.outbox.unackedBytes
     const isFull = queued > 0 && queued + bytes.length > options.largeOutboxBytesMax
-    if (isFull && kind !== DataKind.response) throw this.link.outboxFull(lane)
+    if (kind !== DataKind.response && (isFull || !this.link.outboxes.admit(bytes.length)))
+      throw this.link.outboxFull(lane)
     // Assign the topic number first, because that can throw.
     this.link.numberOf(lane, topic, kind)
     const id = this.takeId()
-    // Without a socket, the message may have to move to another link, which needs it in one piece.
-    const copy = this.link.association.hasSocket ? undefined : new Uint8Array(bytes)
-    const body = new OutgoingBody(copy ?? bytes)
+    const body = new OutgoingBody(bytes.length, bytes)
+    // Without a socket, the message may have to move to another link, which needs all of its chunks.
+    const copy = this.link.association.hasSocket ? undefined : body.clone(blocks, lane.outbox)
     this.waiting.push({
       id,
       kind,
@@ -137,14 +138,14 @@ export class Transfers {
     })
     if (kind === DataKind.response) this.responseBytes += bytes.length
     this.forgetSent()
-    if (copy !== undefined) this.unsent.push({ id, kind, topic, correlation, bytes: copy, headers })
+    if (copy !== undefined) this.unsent.push({ id, kind, topic, correlation, body: copy, headers })
     this.waitingBytes += bytes.length + (headers?.length ?? 0)
     try {
       // A pump may flush, which makes room for the next one.
       do this.pump()
       while (body.sent < body.length && lane.outbox.unsentBytes === 0)
     } finally {
-      if (copy === undefined) body.stage(lane.outbox.pool)
+      body.stage(blocks, lane.outbox)
     }
   }
 
@@ -176,6 +177,8 @@ export class Transfers {
     if (message === undefined) return this.link.writeCancel(this.link.lane('large'), correlation)
     message.isCanceled = true
     if (message.body.sent > 0) return
+    message.body.release()
+    this.unsent.find(({ id }) => id === message.id)?.body.release()
     this.unsent = this.unsent.filter(({ id }) => id !== message.id)
     this.waitingBytes -= unsentOf(message)
     this.activeBytes -= this.active.includes(message) ? message.body.length : 0
@@ -242,7 +245,7 @@ export class Transfers {
   onAbandoned(reason: AssociationEnd): void {
     for (const { topic, bytes } of this.awaitingAck) this.link.deadLetters(reason).add(topic, bytes, true)
     this.awaitingAck = []
-    this.unsent = []
+    this.clearUnsent()
     this.giveUp(reason, ({ body }) => body.sent > 0)
   }
 
@@ -254,15 +257,20 @@ export class Transfers {
     this.forgetSent()
     const takenIds = new Set(this.unsent.map(({ id }) => id))
     const stays = ({ id }: { readonly id: number }) => !takenIds.has(id)
+    for (const message of [...this.active, ...this.waiting]) if (!stays(message)) message.body.release()
     this.active = this.active.filter(stays)
     this.waiting = this.waiting.filter(stays)
     this.awaitingAck = this.awaitingAck.filter(stays)
-    return this.unsent
+    return this.unsent.splice(0).map(({ body, ...queued }) => ({ ...queued, bytes: body.takeBytes() }))
+  }
+
+  private clearUnsent(): void {
+    for (const { body } of this.unsent.splice(0)) body.release()
   }
 
   private forgetSent(): void {
     const { highestSentPosition } = this.link.lane('large').outbox
-    if (highestSentPosition !== this.unsentAt && this.unsent.length > 0) this.unsent = []
+    if (highestSentPosition !== this.unsentAt && this.unsent.length > 0) this.clearUnsent()
     this.unsentAt = highestSentPosition
   }
 
@@ -274,17 +282,19 @@ export class Transfers {
   }
 
   private giveUp(reason: AssociationEnd, isLost: (message: Outgoing) => boolean): void {
-    for (const message of [...this.active, ...this.waiting]) {
-      if (!isLost(message)) continue
+    const lost = [...this.active, ...this.waiting].filter(isLost)
+    // A listener of dead letters may send, which must not continue a lost transfer.
+    this.active = this.active.filter((message) => !isLost(message))
+    this.waiting = this.waiting.filter((message) => !isLost(message))
+    this.activeBytes = this.active.reduce((sum, { body }) => sum + body.length, 0)
+    for (const message of lost) {
       const { kind, body } = message
+      body.release()
       this.waitingBytes -= unsentOf(message)
       if (kind === DataKind.response) this.responseBytes -= body.length
       if (kind === DataKind.message)
         this.link.deadLetters(reason).add(message.reportedTopic, body.length, body.sent > 0)
     }
-    this.active = this.active.filter((message) => !isLost(message))
-    this.waiting = this.waiting.filter((message) => !isLost(message))
-    this.activeBytes = this.active.reduce((sum, { body }) => sum + body.length, 0)
   }
 
   private startWaiting(): void {

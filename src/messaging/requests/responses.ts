@@ -10,7 +10,8 @@ export class Responses {
   /** False while responses pile up. The rest of the outbox is for running handlers and for other traffic. */
   get hasRoom(): boolean {
     const { outboxBytesMax, outboxMessagesMax, largeOutboxBytesMax } = this.link.endpoint.options
-    if (4 * this.link.largeResponseBytes > largeOutboxBytesMax) return false
+    if (4 * this.link.largeResponseBytes > largeOutboxBytesMax || this.link.outboxes.exceedsShare)
+      return false
     const outbox = this.link.association.ordinary?.outbox
     if (outbox === undefined) return true
     return 2 * outbox.unackedBytes < outboxBytesMax && 2 * outbox.unackedFrames < outboxMessagesMax

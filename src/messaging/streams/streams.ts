@@ -314,6 +314,8 @@ export class StreamTable implements StreamHost {
     to: number,
     topic = 0,
   ): void {
+    // Nothing would release this frame's memory from the budget.
+    if (this.link.association.ended !== undefined) return
     const { lane } = this
     const flags = stream.isOpener ? DataFlag.fromOpener : 0
     lane.outbox.append(kind, flags, topic, stream.id, body, from, to)
@@ -378,6 +380,7 @@ export class StreamTable implements StreamHost {
     // Large windows must not fill the outbox, which would refuse other streams and messages.
     if (this.peerGrowthBytes > 0 && 2 * unackedBytes > this.link.endpoint.options.largeOutboxBytesMax)
       return false
+    if (unackedBytes > this.link.endpoint.budget.shareBytes / 2) return false
     if (endPosition - unsentBytes >= this.roundEnd) this.roundBytes = 0
     return this.roundBytes < ROUND_BYTES_MAX
   }

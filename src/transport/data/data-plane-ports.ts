@@ -6,6 +6,7 @@ import type { LaneSocket } from '../lane-socket.js'
 import type { DataLane, Transport } from '../transport.js'
 import type { Association, AssociationEnd } from './association.js'
 import type { FrameReceiver, Lane, LaneFault } from './lane.js'
+import type { OutboxBudget } from './outbox-budget.js'
 import type { UnackedFrame } from './unacked-frames.js'
 
 export interface DataPlaneOptions {
@@ -27,6 +28,8 @@ export interface DataPlanePorts {
   defer(run: () => void): void
   /** Undefined under simulated time. */
   readonly loop?: EventLoop | undefined
+  /** The budget that this data plane shares with the others of its process. Default: unlimited. */
+  readonly budget?: OutboxBudget | undefined
   /** Uniform in [0, 1). */
   random(): number
   /** Called before each batch of incoming frames is handled. */

@@ -535,7 +535,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   private makeMaintenance(): LaneMaintenance<T, C> {
-    return new LaneMaintenance<T, C>(this.options.laneIdleMs, {
+    return new LaneMaintenance<T, C>(this.options.laneIdleMs, this.ports.budget, {
       nowMs: () => this.ports.nowMs(),
       set: (deadline, atMs) => this.set(deadline, atMs),
       associations: () => this.table.values(),

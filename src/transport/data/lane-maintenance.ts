@@ -6,6 +6,7 @@ import { Deadline } from '../../time/deadlines.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { Association } from './association.js'
 import type { Lane } from './lane.js'
+import type { OutboxBudget } from './outbox-budget.js'
 import { SegmentPool } from './segments.js'
 
 export interface MaintenancePorts<T, C> {
@@ -21,7 +22,7 @@ export interface MaintenancePorts<T, C> {
 }
 
 export class LaneMaintenance<T, C> {
-  readonly pool = new SegmentPool(() => this.trimLater())
+  readonly pool: SegmentPool
   private readonly trimDeadline = new Deadline(() => this.pool.trim())
   private owingAcks: Lane<T>[] = []
   private readonly ackDeadline = new Deadline(() => this.sendAcks())
@@ -30,8 +31,11 @@ export class LaneMaintenance<T, C> {
 
   constructor(
     private readonly laneIdleMs: number,
+    budget: OutboxBudget | undefined,
     private readonly ports: MaintenancePorts<T, C>,
-  ) {}
+  ) {
+    this.pool = new SegmentPool(() => this.trimLater(), budget)
+  }
 
   onOpened(nowMs: number): void {
     if (this.stuckDeadline.index < 0) this.ports.set(this.stuckDeadline, nowMs + DATA_LIMITS.ackTimeoutMs)

@@ -350,7 +350,7 @@ export class Outbox {
       done < this.segments.length - 1 &&
       this.segments[done]!.base + this.segments[done]!.end <= received
     ) {
-      if (isWritten) this.pool.give(this.segments[done]!)
+      this.pool.give(this.segments[done]!, isWritten)
       done += 1
     }
     if (done > 0) {
@@ -515,7 +515,7 @@ export class Outbox {
   private release(isWritten: boolean): void {
     if (this.segments.length === 1 && this.segments[0]!.end < TRICKLE_BYTES) this.nextSize = 0
     for (let segment = this.segments.pop(); segment !== undefined; segment = this.segments.pop())
-      if (isWritten) this.pool.give(segment)
+      this.pool.give(segment, isWritten)
     this.current = undefined
     this.sendIndex = 0
     this.nextSize = Math.max(0, this.nextSize - 1)

@@ -1,6 +1,7 @@
 /** A pool of outbox buffers in a few size classes. A buffer is reused once its frames are acknowledged. */
 import { ACK_FRAME_BYTES } from '../../wire/data-frame.js'
 import { DATA_LIMITS } from '../limits.js'
+import { OutboxBudget } from './outbox-budget.js'
 
 const { segmentBytes, segmentPoolBytesMax, segmentPoolIdleBytes } = DATA_LIMITS
 
@@ -30,7 +31,10 @@ export class SegmentPool {
   freeBytes = 0
 
   /** `onSurplus` asks for a later `trim`. It may be called again before that. */
-  constructor(private readonly onSurplus: () => void = () => {}) {}
+  constructor(
+    private readonly onSurplus: () => void = () => {},
+    readonly budget = new OutboxBudget(),
+  ) {}
 
   /**
    * Returns the smallest segment that fits `bytes`, of class `size` (an index of `segmentBytes`) or above.
@@ -38,6 +42,7 @@ export class SegmentPool {
   take(size: number, bytes: number): Segment {
     let at = size
     while (at < segmentBytes.length - 1 && segmentBytes[at]! < bytes) at += 1
+    this.budget.add(segmentBytes[at]!)
     const reused = this.free[at]!.pop()
     if (reused === undefined) return new Segment(new Uint8Array(segmentBytes[at]! + ACK_FRAME_BYTES), at)
     this.freeBytes -= reused.capacity
@@ -45,8 +50,10 @@ export class SegmentPool {
     return reused
   }
 
-  give(segment: Segment): void {
-    if (this.freeBytes + segment.capacity > segmentPoolBytesMax) return
+  /** Every segment must be given back. It is not reusable if a socket may still refer to it. */
+  give(segment: Segment, isReusable = true): void {
+    this.budget.add(-segment.capacity)
+    if (!isReusable || this.freeBytes + segment.capacity > segmentPoolBytesMax) return
     this.freeBytes += segment.capacity
     segment.end = 0
     this.free[segment.size]!.push(segment)
