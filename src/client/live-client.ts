@@ -11,7 +11,6 @@ import { SkeinError } from '../errors.js'
 import { AllMembers } from '../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.js'
 import { timeoutCheck } from '../messaging/check-options.js'
-import { queryHandler } from '../messaging/dispatch/handler-reports.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { Endpoints } from '../messaging/endpoints.js'
 import { ExceptionWarnings } from '../messaging/exception-warnings.js'
@@ -23,7 +22,7 @@ import { OnDemandDialer } from '../messaging/peers/dial-on-demand.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { logEvent, StallReach } from '../messaging/peers/stalled-lanes.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
-import { Pools } from '../messaging/routing/pools.js'
+import { type RouterPorts, routerPorts } from '../messaging/routing/ports.js'
 import type { RoutedState } from '../messaging/routing/routees.js'
 import { createRouter, type Router } from '../messaging/routing/router.js'
 import {
@@ -31,7 +30,6 @@ import {
   type RouterOptions,
   resolveRouterOptions,
 } from '../messaging/routing/router-options.js'
-import { WarmMembers } from '../messaging/routing/warm-members.js'
 import type { PreparedTransport } from '../messaging/standalone.js'
 import { abortSignal, callable } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
@@ -76,14 +74,10 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #parts: PreparedTransport
   readonly #environment: ClientEnvironment
   readonly #endpoints: Endpoints
-  readonly #endpoint: MessagingEndpoint
   readonly #callees: OnDemandDialer
   readonly #systemCallees: OnDemandDialer
   readonly #allMembers: AllMembers
-  readonly #pools = new Pools(
-    (uid, topic) => queryHandler(this.#endpoint.plane.get(uid)?.client, topic),
-    new WarmMembers(() => this.#endpoint.plane),
-  )
+  readonly #routing: RouterPorts
   readonly #links: ContactLinks
   readonly #follower: Follower
   readonly #recovery: PauseRecovery
@@ -122,11 +116,16 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     })
     for (const one of this.#endpoints.both) one.certificateNote = (peer) => this.#certificate?.noteFor(peer)
     const endpoint = this.#endpoints.user
-    this.#endpoint = endpoint
-    endpoint.topics.reports.listener = this.#pools.onHandlerReport
     this.#callees = new OnDemandDialer(endpoint, transport, dial)
     this.#systemCallees = new OnDemandDialer(this.#endpoints.system, transport, dial)
     const linkTo = (member: Sender) => this.#linkTo(member)
+    this.#routing = routerPorts({
+      endpoint: () => endpoint,
+      linkTo,
+      state: () => this.#state,
+      random: environment.random,
+      reach: new StallReach(endpoint.plane.health),
+    })
     this.#allMembers = new AllMembers(
       { endpoint, state: () => ({ members: this.members, quarantined: [] }), linkTo },
       false,
@@ -210,20 +209,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
 
   router(role?: string | RoleRouterOptions, options: RouterOptions = {}): Router {
     this.#refuseIfClosed()
-    const router = createRouter(resolveRouterOptions(role, options), {
-      state: () => this.#state,
-      nowMs: () => this.#endpoint.plane.nowMs(),
-      random: this.#environment.random,
-      messaging: {
-        send: (to, topic, bytes, options) => this.#linkTo(to).send(topic, bytes, options),
-        request: (to, topic, bytes, options) => this.#linkTo(to).request(topic, bytes, options),
-        stream: (to, topic, source, options) => this.#linkTo(to).stream(topic, source, options),
-      },
-      pools: this.#pools,
-      reach: new StallReach(this.#endpoint.plane.health),
-      requestTimeoutMs: this.#endpoint.options.requestTimeoutMs,
-    })
-    return this.#recovery.protect(router)
+    return this.#recovery.protect(createRouter(resolveRouterOptions(role, options), this.#routing))
   }
 
   requestAll<Out>(topic: AnyTopic, value: unknown, options: RequestAllOptions = {}): Answers<Out> {
@@ -405,7 +391,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     const before = this.members
     if (members !== before) {
       this.#state = { ...this.#state, members }
-      this.#pools.warm?.onMembersChanged()
+      this.#routing.pools.onMembersChanged()
       const uids = new Set(members.map(({ uid }) => uid))
       const gone = before.filter(({ uid }) => !uids.has(uid))
       this.#allMembers.onUnreachable(members.filter(({ reachability }) => reachability === 'unreachable'))

@@ -93,7 +93,7 @@ export class PauseRecovery {
     return send(topic, value, options).catch(async (error: unknown) => {
       if (!isSkeinError(error) || error.maybeHandled !== false || !STALE_VIEW_CODES.includes(error.code))
         throw error
-      await this.#wait(refreshed, untilMs, options?.signal)
+      await this.#wait(refreshed, untilMs, options?.signal ?? undefined)
       const timeoutMs = Math.floor(untilMs - this.#clock.nowMs())
       if (timeoutMs < 1) throw error
       return send(topic, copy, { ...options, timeoutMs })

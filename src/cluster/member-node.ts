@@ -60,7 +60,7 @@ import type { ResolvedOptions } from './options/member-options.js'
 import type { LeaveOptions, SendToAllOptions, ShutdownOptions } from './options/method-options.js'
 import { METHOD_SPELLING } from './options/method-options.js'
 import { Removals } from './removal-waits.js'
-import type { ServiceRuntime } from './service-runtime.js'
+import type { NodeRuntime } from './service-runtime.js'
 import { SharedStateCluster } from './shared-state-cluster.js'
 import { NodeEvents } from './subscriptions.js'
 import { blockersText } from './text/events.js'
@@ -418,7 +418,7 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   /** Returns the interface through which services use this node. */
-  protected runtime(): ServiceRuntime {
+  protected runtime(): NodeRuntime {
     const { clock, random, dateMs = Date.now, alarmDateMs } = this.#parts
     const { logger } = this.#options
     return {
@@ -426,7 +426,7 @@ export class MemberNode extends NodeEvents implements Membership {
       shutdown: this.#shutdown,
       reach: this.#messaging,
       meter: this.#messaging.meter,
-      pools: this.#messaging.pools,
+      routing: this.#messaging.routing,
       flow: this.topics.flow,
       clock,
       random,

@@ -18,7 +18,7 @@ import type {
 } from '../messaging/messaging.js'
 import type { Reach } from '../messaging/peers/local-reachability.js'
 import type { ListenOptions } from '../messaging/registration.js'
-import type { Pools } from '../messaging/routing/pools.js'
+import type { RouterPorts } from '../messaging/routing/ports.js'
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
 import type { EventOf, ShellEvent, ShellEventType } from './events/events.js'
@@ -62,8 +62,6 @@ export interface ServiceRuntime {
   readonly cluster: ServiceCluster
   /** Local reachability of peers. */
   readonly reach: Reach
-  /** What the node's routers have learned. */
-  readonly pools?: Pools
   readonly meter?: CallMeter
   readonly flow: FlowControl
   readonly clock: ShellClock
@@ -86,4 +84,9 @@ export interface ServiceRuntime {
   reportedDate(): ReportedDate | undefined
   /** Sets the fallback handler of a topic, or removes it if `handler` is undefined. */
   setSubscribers(topic: string, handler: Handler | undefined): void
+}
+
+/** The runtime of a node with real messaging. The simulator has no routers. */
+export interface NodeRuntime extends ServiceRuntime {
+  readonly routing: RouterPorts
 }

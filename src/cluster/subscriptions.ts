@@ -37,7 +37,7 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
   events(options: EventsOptions = {}): AsyncIterableIterator<StreamItem, undefined> & Disposable {
     METHOD_SPELLING.events(options)
     const bufferMax = bufferMaxCheck(options.bufferMax ?? RUNTIME_LIMITS.eventsBufferMax, 'bufferMax')
-    const signal = options.signal === undefined ? undefined : abortSignal(options.signal, 'signal')
+    const signal = abortSignal(options.signal, 'signal')
     return this.#hub.open(bufferMax, () => this.state, signal)
   }
 

@@ -1,34 +1,55 @@
 /** Validates the options of a single message, request or stream. Calls without options skip these checks. */
+import { abortSignal } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { type Spelling, spellingOf } from '../options/spelling.js'
+import { spellingOf } from '../options/spelling.js'
+import { timeoutCheck } from './check-options.js'
 import { about } from './failures.js'
 import type { RequestOptions, SendOptions, StreamOptions } from './types.js'
 
 export const SEND_NAMES = { lane: true, headers: true } as const
 export const REQUEST_NAMES = { ...SEND_NAMES, timeoutMs: true, signal: true } as const
 
-/** Throws `ERR_SKEIN_INVALID_OPTION` before anything is sent. */
-export type CallCheck = (
-  options: SendOptions | StreamOptions,
-  topic: string | { readonly topic: string },
-) => void
+/** The options that several kinds of call have in common. Headers are validated when they are encoded. */
+interface CommonOptions {
+  readonly lane?: unknown
+  readonly timeoutMs?: unknown
+  readonly attemptTimeoutMs?: unknown
+  readonly signal?: unknown
+}
 
-export function callCheck(checkOptionNames: Spelling): CallCheck {
+/**
+ * Throws `ERR_SKEIN_INVALID_OPTION` for an invalid value of an option in `names`. Other options are ignored,
+ * because an application may pass one object to several kinds of call.
+ */
+export function checkCallValues(options: CommonOptions, names: CommonOptions): void {
+  const { lane, timeoutMs, attemptTimeoutMs, signal } = options
+  if (typeof lane === 'string' && lane !== 'large' && lane !== 'ordinary' && names.lane)
+    throw new InvalidOptionError('lane', lane, "'ordinary' or 'large'")
+  if (timeoutMs !== undefined && names.timeoutMs) timeoutCheck(timeoutMs, 'timeoutMs')
+  if (attemptTimeoutMs !== undefined && names.attemptTimeoutMs)
+    timeoutCheck(attemptTimeoutMs, 'attemptTimeoutMs')
+  if (signal !== undefined && names.signal) abortSignal(signal, 'signal')
+}
+
+/** Creates the check of one kind of call from all its option names. Run it before anything is queued. */
+export function callCheck<Options extends CommonOptions>(
+  names: Readonly<Record<keyof Options, true>>,
+): (options: Options | null, topic: string | { readonly topic: string }) => void {
+  const checkSpelling = spellingOf(names)
   return (options, topic) => {
+    if (options === null) return
     try {
-      checkOptionNames(options)
-      const lane: unknown = (options as SendOptions | null)?.lane
-      if (typeof lane === 'string' && lane !== 'large' && lane !== 'ordinary')
-        throw new InvalidOptionError('lane', lane, "'ordinary' or 'large'")
+      checkSpelling(options)
+      checkCallValues(options, names)
     } catch (error) {
       throw about(error, undefined, typeof topic === 'string' ? topic : topic.topic, false)
     }
   }
 }
 
-export const checkSend = callCheck(spellingOf<SendOptions>(SEND_NAMES))
-export const checkRequest = callCheck(spellingOf<RequestOptions>(REQUEST_NAMES))
-export const checkStream = callCheck(spellingOf<StreamOptions>({ headers: true, signal: true }))
+export const checkSend = callCheck<SendOptions>(SEND_NAMES)
+export const checkRequest = callCheck<RequestOptions>(REQUEST_NAMES)
+export const checkStream = callCheck<StreamOptions>({ headers: true, signal: true })
 
 export interface InternalRequestOptions extends RequestOptions {
   /** Set for calls to units. A one-way message must not be shed, because nobody would retry it. */

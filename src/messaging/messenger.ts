@@ -150,7 +150,7 @@ class NamedPeer<To> implements Peer {
     if (options !== undefined) checkSend(options, topic)
     if (typeof topic === 'string') return this.#current(topic).send(topic, value as Payload, options)
     const type = typeOf(topic)
-    return this.send(type.topic, payloadOf(type.input, value), options)
+    return this.#current(type.topic).send(type.topic, payloadOf(type.input, value), options)
   }
 
   request<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {

@@ -1,5 +1,5 @@
 /** Creates a node's topics, service registry and unit proxies on first use, so unused ones cost nothing. */
-import type { ServiceRuntime } from '../cluster/service-runtime.js'
+import type { NodeRuntime } from '../cluster/service-runtime.js'
 import type { AnyMessageType } from '../messaging/codecs/message-type.js'
 import type { Shape } from '../messaging/codecs/shape.js'
 import type { Directory } from '../services/directory/directory.js'
@@ -9,14 +9,14 @@ import { Topics } from '../services/topics/topics.js'
 import { type OwnerDirectory, type Unit, UnitMessages } from '../services/units/delivery/unit-proxy.js'
 
 export class LazyServices {
-  readonly #runtime: ServiceRuntime
+  readonly #runtime: NodeRuntime
   readonly #directory: Directory & OwnerDirectory
   #topics: Topics | undefined
   #registry: Services | undefined
   #units: UnitMessages | undefined
 
   constructor(
-    runtime: ServiceRuntime,
+    runtime: NodeRuntime,
     directory: Directory & OwnerDirectory,
     /** Why units wait for a quorum, if they do. */
     private readonly waitText?: () => string | undefined,

@@ -210,8 +210,12 @@ export const logger: Check<Logger> = (value, path) => {
   return value as Logger
 }
 
-/** Requires a real `AbortSignal`, because a look-alike might leak its listeners. */
-export const abortSignal: Check<AbortSignal> = (value, path) => {
-  if (!(value instanceof AbortSignal)) throw new InvalidOptionError(path, value, 'an AbortSignal')
-  return value
+/** As in `fetch`, `null` means no signal, and a signal may come from a polyfill or another realm. */
+export const abortSignal: Check<AbortSignal | undefined> = (value, path) => {
+  if (value === undefined || value === null) return undefined
+  const signal = value as AbortSignal
+  if (typeof signal.addEventListener === 'function' && typeof signal.removeEventListener === 'function')
+    return signal
+  const hint = value instanceof AbortController ? ': pass controller.signal, not the controller' : ''
+  throw new InvalidOptionError(path, value, `an AbortSignal${hint}`)
 }

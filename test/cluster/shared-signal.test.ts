@@ -74,3 +74,27 @@ it('hands out signals that any number of calls may listen to', async () => {
     await test.close()
   }
 })
+
+it('treats null as no signal, and refuses a controller, in every method', async () => {
+  await using test = await testCluster(1)
+  const [node] = test.nodes as [Cluster]
+  const methods: ((options: { signal: AbortSignal }) => unknown)[] = [
+    (options) => node.handle('a', () => {}, options),
+    (options) => node.handleStream('a', never, options),
+    (options) => node.use((_call, next) => next(), options),
+    (options) => node.on('memberUp', () => {}, options),
+    (options) => node.events(options),
+    (options) => node.until(() => true, options),
+    (options) => node.requestAll('a', '', options),
+    (options) => node.lock('a', options),
+    (options) => node.registry.register('a', options),
+    (options) => node.registry.subscribe('a', () => {}, options),
+    (options) => node.topic('news').subscribe(() => {}, options),
+    (options) => node.topic('news').messages(options),
+  ]
+  for (const method of methods) {
+    const call = async (signal: unknown) => method({ signal: signal as AbortSignal })
+    await expect(call(new AbortController())).rejects.toThrow('pass controller.signal')
+    await test.advanceUntil(call(null))
+  }
+})

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { SkeinError } from '../../src/errors.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
+import { Pools } from '../../src/messaging/routing/pools.js'
 import { createRouter, type Router } from '../../src/messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../src/messaging/routing/router-options.js'
 import { forkRandom } from '../../src/time/random.js'
@@ -16,20 +17,23 @@ function routerOn(sim: Simulation, node: SimNode, options: RouterOptions = {}) {
     nowMs: () => sim.nowMs,
     random: forkRandom(sim.random),
     requestTimeoutMs: 1000,
-    messaging: {
+    pools: new Pools(() => false),
+    existingLink: () => undefined,
+    linkTo: (to) => ({
+      requestValue: () => Promise.reject(new Error('this test sends only bytes')),
       stream: () => {
         throw new Error('this test opens no streams')
       },
-      send: (to) => {
+      send: () => {
         called.push(to.nodeId)
         return true
       },
-      request: async (to) => {
+      request: async () => {
         called.push(to.nodeId)
         if (sim.running.some(({ uid }) => uid === to.uid)) return BYTES
         throw new SkeinError('ERR_SKEIN_UNREACHABLE', 'gone', { retryable: true })
       },
-    },
+    }),
   })
   return { router, called }
 }

@@ -4,6 +4,7 @@ import { makeUid } from '../../src/core/model/address.js'
 import type { ClusterState, Member, MemberStatus, RowStatus } from '../../src/core/model/model.js'
 import { SkeinError, type SkeinErrorCode } from '../../src/errors.js'
 import type { RequestOptions } from '../../src/messaging/messaging.js'
+import { Pools } from '../../src/messaging/routing/pools.js'
 import { Routee } from '../../src/messaging/routing/routee.js'
 import { createRouter, type Router } from '../../src/messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../src/messaging/routing/router-options.js'
@@ -82,13 +83,16 @@ export class RouterRig {
       nowMs: () => this.nowMs,
       random,
       requestTimeoutMs: 10_000,
-      messaging: {
+      pools: new Pools(() => false),
+      existingLink: () => undefined,
+      linkTo: (to) => ({
+        requestValue: () => Promise.reject(new Error('this test sends only bytes')),
         stream: () => {
           throw new Error('this test opens no streams')
         },
-        send: (to, topic, _bytes, sendOptions = {}) => this.#send(to, topic, sendOptions),
-        request: (to, topic, _bytes, requestOptions = {}) => this.#request(to, topic, requestOptions),
-      },
+        send: (topic, _bytes, sendOptions = {}) => this.#send(to, topic, sendOptions),
+        request: (topic, _bytes, requestOptions = {}) => this.#request(to, topic, requestOptions),
+      }),
     })
   }
 

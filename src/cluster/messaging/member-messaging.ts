@@ -12,7 +12,6 @@ import { AllMembers } from '../../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../../messaging/broadcast/answers.js'
 import type { Payload } from '../../messaging/bytes.js'
 import { type CallMeter, LATENCY_BOUNDS_MS } from '../../messaging/call-meter.js'
-import { queryHandler } from '../../messaging/dispatch/handler-reports.js'
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import type { Endpoints } from '../../messaging/endpoints.js'
 import { encodeHeaders } from '../../messaging/headers.js'
@@ -24,14 +23,13 @@ import type { PeerLink } from '../../messaging/peers/peer-link.js'
 import { StallReach } from '../../messaging/peers/stalled-lanes.js'
 import { RelayedPeers } from '../../messaging/relay/relayed-peers.js'
 import { RouteLog } from '../../messaging/relay/route-log.js'
-import { Pools } from '../../messaging/routing/pools.js'
-import { createRouter, type Router, type RouterPorts } from '../../messaging/routing/router.js'
+import { type RouterPorts, routerPorts } from '../../messaging/routing/ports.js'
+import { createRouter, type Router } from '../../messaging/routing/router.js'
 import {
   type RoleRouterOptions,
   type RouterOptions,
   resolveRouterOptions,
 } from '../../messaging/routing/router-options.js'
-import { WarmMembers } from '../../messaging/routing/warm-members.js'
 import { silent } from '../../options/network.js'
 import type { Logger } from '../../options/types.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -56,10 +54,7 @@ const ROUTING_EVENTS: ReadonlySet<ClusterEvent['type']> = new Set([
 ])
 
 export class MemberMessaging implements Reach {
-  readonly pools = new Pools(
-    (uid, topic) => queryHandler(this.#endpoint.plane.get(uid)?.client, topic),
-    new WarmMembers(() => this.#endpoint.plane),
-  )
+  readonly routing: RouterPorts
   #changes = 0
   #stalls: Reach
   #relayedPeers: readonly [user: RelayedPeers, system: RelayedPeers]
@@ -85,7 +80,13 @@ export class MemberMessaging implements Reach {
     this.#state = state
     this.#random = random
     this.#logger = logger
-    endpoints.user.topics.reports.listener = this.pools.onHandlerReport
+    this.routing = routerPorts({
+      endpoint: () => this.#endpoint,
+      linkTo: (member) => this.linkTo(member),
+      state,
+      random,
+      reach: this,
+    })
     this.#stalls = new StallReach(endpoints.user.plane.health)
     this.#relayedPeers = this.#createRelayedPeers()
     this.#allMembers = new AllMembers({ endpoint: endpoints.user, state }, true)
@@ -104,7 +105,7 @@ export class MemberMessaging implements Reach {
       atMs,
       latencyBoundsMs: LATENCY_BOUNDS_MS,
       types: this.meter.counts(),
-      avoided: this.pools.avoided(),
+      avoided: this.routing.pools.avoided(),
     }
   }
 
@@ -183,27 +184,14 @@ export class MemberMessaging implements Reach {
   }
 
   router(role: string | RoleRouterOptions | undefined, options: RouterOptions): Router {
-    const messaging: RouterPorts['messaging'] = {
-      send: (to, topic, bytes, options) => this.linkTo(to).send(topic, bytes, options),
-      request: (to, topic, bytes, options) => this.linkTo(to).request(topic, bytes, options),
-      stream: (to, topic, source, options) => this.linkTo(to).stream(topic, source, options),
-    }
     const resolved = resolveRouterOptions(role, options, true)
-    return createRouter(resolved, {
-      state: resolved.dataCenter === undefined ? this.#state : stateIn(resolved.dataCenter, this.#state),
-      nowMs: () => this.#endpoint.plane.nowMs(),
-      random: this.#random,
-      messaging,
-      requestValue: (to, type, payload, options) => this.linkTo(to).requestValue(type, payload, options),
-      reach: this,
-      pools: this.pools,
-      requestTimeoutMs: this.#endpoint.options.requestTimeoutMs,
-    })
+    const state = resolved.dataCenter === undefined ? this.#state : stateIn(resolved.dataCenter, this.#state)
+    return createRouter(resolved, { ...this.routing, state })
   }
 
   /** Fails pending traffic for removed or quarantined members. Only `requestAll` reacts to `unreachable`. */
   onClusterEvent(event: ClusterEvent): void {
-    if (ROUTING_EVENTS.has(event.type)) this.pools.warm?.onMembersChanged()
+    if (ROUTING_EVENTS.has(event.type)) this.routing.pools.onMembersChanged()
     if (event.type === 'unreachable') this.#allMembers.onUnreachable(event.members)
     else if (event.type === 'quarantined') this.#endAssociations(event.node.uid, 'quarantined')
     else if (event.type === 'dataCenterChanged')

@@ -183,7 +183,7 @@ export class SkeinTransporter extends Transporters.Base {
   #join(stop: AbortSignal): PromiseLike<Cluster> {
     const source = this.#source
     if (isClusterSource(source)) return Promise.resolve(source)
-    const signal = source.signal === undefined ? stop : AbortSignal.any([stop, source.signal])
+    const signal = source.signal ? AbortSignal.any([stop, source.signal]) : stop
     return joinCluster({ ...source, rejoin: source.rejoin ?? true, signal })
   }
 

@@ -9,10 +9,10 @@ import { isStrayPromise } from '../../core/model/boolean-result.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import type { Member } from '../../core/model/model.js'
 import { isInService } from '../../core/model/serving.js'
-import { abortSignal, callable, flag, integer, text } from '../../options/checks.js'
+import { callable, flag, integer, text } from '../../options/checks.js'
 import { resultWarning } from '../../options/result-warning.js'
-import { spellingOf } from '../../options/spelling.js'
 import { bytesFor, type Payload } from '../bytes.js'
+import { callCheck } from '../call-options.js'
 import { readAnswer, typeOf } from '../codecs/message-type.js'
 import { callOf } from '../dispatch/interceptors.js'
 import { ASK_TOPIC, RESERVED_TOPICS } from '../dispatch/topics.js'
@@ -29,7 +29,7 @@ import { linkTo, memberOf, type RequestAllPorts } from './ports.js'
 import { unpack } from './protocol.js'
 import { Responder } from './responder.js'
 
-const checkNames = spellingOf<RequestAllOptions>({
+const checkOptions = callCheck<RequestAllOptions>({
   role: true,
   zone: true,
   where: true,
@@ -84,7 +84,7 @@ export class AllMembers {
     const type = typeof given === 'string' ? undefined : typeOf(given)
     const topic = type?.topic ?? (given as string)
     const bytes = endpoint.checkMessage(topic, type?.input.encode(value) ?? (value as Payload))
-    checkNames(options)
+    checkOptions(options, topic)
     const { headers, signal, directMax = REQUEST_ALL_LIMITS.directMax } = options
     // Only validates the headers.
     encodeHeaders(headers)
@@ -94,7 +94,7 @@ export class AllMembers {
     const controller = new AbortController()
     const collector = new Collector<unknown>(members, {
       topic,
-      signal: signal === undefined ? undefined : abortSignal(signal, 'signal'),
+      signal: signal ?? undefined,
       isStalled: (uid) => memberOf(this.ports, uid)?.reachability === 'stalled',
       ended: () => {
         this.collectors.delete(collector)

@@ -129,7 +129,7 @@ export class OutboundRequests {
     const timeoutMs = this.link.endpoint.timeoutOf(options?.timeoutMs)
     const nowMs = plane.nowMs()
     const deadlineMs = nowMs + timeoutMs
-    const signal = options?.signal
+    const signal = options?.signal ?? undefined
     if (signal?.aborted === true) throw abortedError(topic)
     const pending = new PendingRequest(topic, deadlineMs, this.task, isJson, resolve, reject, signal)
     pending.isOneWay = options?.isOneWay

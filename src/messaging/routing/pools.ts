@@ -6,6 +6,7 @@ import type { Uid } from '../../core/model/address.js'
 import { canServe } from '../../core/model/serving.js'
 import type { Reach } from '../peers/local-reachability.js'
 import type { AvoidReason } from './avoidances.js'
+import { BackPressure, type ExistingLink } from './back-pressure.js'
 import { OUTLIER_LIMITS as LIMITS } from './limits.js'
 import type { Routee } from './routee.js'
 import { type RoutedState, Routees } from './routees.js'
@@ -28,6 +29,7 @@ export interface PoolPorts {
   state(): RoutedState
   /** Monotonic milliseconds. */
   nowMs(): number
+  readonly existingLink: ExistingLink
   readonly reach?: Reach | undefined
 }
 
@@ -36,13 +38,14 @@ type HandlerQuery = (uid: Uid, topic: string) => boolean
 
 export class Pool {
   readonly routees: Routees
+  readonly backPressure: BackPressure
   /** A topic has separate handlers for requests and streams. */
   readonly requests = new HealthTable()
   readonly streams = new HealthTable()
   /** One-way messages also reach subscribers. A type enters this table when a member reports no handler. */
   readonly #sends = new HealthTable()
   readonly #sentTopics = new Set<string>()
-  readonly #query: HandlerQuery | undefined
+  readonly #query: HandlerQuery
   readonly #role: string
   readonly #ports: PoolPorts
   readonly #nowMs = (): number => this.#ports.nowMs()
@@ -50,10 +53,11 @@ export class Pool {
   constructor(
     { role, includeSelf, dataCenter }: ResolvedRouterOptions,
     ports: PoolPorts,
-    query?: HandlerQuery,
+    query: HandlerQuery,
   ) {
     this.#query = query
     this.routees = new Routees(role, includeSelf, ports.reach, dataCenter)
+    this.backPressure = new BackPressure(() => this.inReach(), ports.existingLink)
     this.#role = role
     this.#ports = ports
   }
@@ -83,7 +87,7 @@ export class Pool {
     const nowMs = this.#nowMs()
     health.usedMs = nowMs
     const due = health.avoidances.takeQuery(nowMs)
-    if (due !== undefined && canServe(due.member) && this.#query?.(due.member.uid, topic) !== true)
+    if (due !== undefined && canServe(due.member) && this.#query(due.member.uid, topic) !== true)
       health.avoidances.end(due, nowMs, nowMs)
     return health
   }
@@ -143,6 +147,8 @@ function isCurrent({ usedMs }: TypeHealth, nowMs: number): boolean {
 
 /** The pools of one node. Beyond `poolsMax`, the oldest is left to the routers that already use it. */
 export class Pools {
+  /** The listeners of the routers' pending `drain` calls. */
+  readonly drains = new Set<() => void>()
   readonly #all = new Map<string, Pool>()
 
   constructor(
@@ -152,6 +158,15 @@ export class Pools {
 
   readonly onHandlerReport = (uid: Uid, topic: string, hasHandler: boolean): void => {
     for (const pool of this.#all.values()) pool.onHandlerReport(uid, topic, hasHandler)
+  }
+
+  readonly onMembersChanged = (): void => {
+    this.warm?.onMembersChanged()
+    this.checkDrains()
+  }
+
+  checkDrains(): void {
+    for (const check of this.drains) check()
   }
 
   of(kind: 'role' | 'service', options: ResolvedRouterOptions, ports: PoolPorts): Pool {

@@ -4,10 +4,8 @@ import { CORE_LIMITS } from '../../core/model/limits.js'
 import { type Check, flag, integer, oneOf, real, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
-import { spellingOf } from '../../options/spelling.js'
 import type { Resolved } from '../../options/types.js'
 import { callCheck, REQUEST_NAMES, SEND_NAMES } from '../call-options.js'
-import { MESSAGING_LIMITS } from '../limits.js'
 import type { RequestOptions, SendOptions, StreamOptions } from '../types.js'
 import { ROUTING_LIMITS as LIMITS } from './limits.js'
 import { ROUTING_STRATEGIES, type RoutingStrategyName } from './strategy.js'
@@ -89,13 +87,14 @@ const KNOWN = namesOf<RouterOptions>({
   zoneInFlightMax: true,
 })
 
-export const checkRouterSend = callCheck(spellingOf<RouterSendOptions>({ ...SEND_NAMES, key: true }))
-export const checkRouterStream = callCheck(
-  spellingOf<RouterStreamOptions>({ headers: true, signal: true, key: true }),
-)
-export const checkRouterRequest = callCheck(
-  spellingOf<RouterRequestOptions>({ ...REQUEST_NAMES, key: true, idempotent: true, attemptTimeoutMs: true }),
-)
+export const checkRouterSend = callCheck<RouterSendOptions>({ ...SEND_NAMES, key: true })
+export const checkRouterStream = callCheck<RouterStreamOptions>({ headers: true, signal: true, key: true })
+export const checkRouterRequest = callCheck<RouterRequestOptions>({
+  ...REQUEST_NAMES,
+  key: true,
+  idempotent: true,
+  attemptTimeoutMs: true,
+})
 
 const role = text(CORE_LIMITS.roleBytesMax)
 
@@ -143,5 +142,3 @@ export function resolveRouterOptions(
     ),
   }
 }
-
-export const timeoutCheck = integer(1, MESSAGING_LIMITS.timeoutMsMax)

@@ -10,22 +10,17 @@ import { isSkeinError, SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { bytesFor, type Payload } from '../bytes.js'
 import type { TypedStream } from '../codecs/codec-messaging.js'
-import { type Fixed, type MessageType, readAnswer, type Sendable, typeOf } from '../codecs/message-type.js'
+import { type Fixed, type MessageType, type Sendable, typeOf } from '../codecs/message-type.js'
 import { payloadOf } from '../codecs/shape.js'
 import { openStream, type StreamSource } from '../codecs/typed-stream.js'
 import { about } from '../failures.js'
-import type {
-  ByteMessaging,
-  MessageStream,
-  RequestOptions,
-  SendOptions,
-  StreamOptions,
-} from '../messaging.js'
+import type { MessageStream, RequestOptions, SendOptions } from '../messaging.js'
 import type { AnyTopic } from '../messenger.js'
 import { type Attempt, requestFailed } from './attempts.js'
 import { Chooser } from './chooser.js'
 import { ROUTING_LIMITS } from './limits.js'
-import { type AvoidedMember, Pool, type PoolPorts, type Pools } from './pools.js'
+import type { AvoidedMember, Pool } from './pools.js'
+import type { RouterPorts } from './ports.js'
 import { RetryBudget } from './retry-budget.js'
 import { retryRule } from './retry-rules.js'
 import { RoutedStream } from './routed-stream.js'
@@ -39,7 +34,6 @@ import {
   type RouterRequestOptions,
   type RouterSendOptions,
   type RouterStreamOptions,
-  timeoutCheck,
 } from './router-options.js'
 import { type Outcome, outcomeOf, type TypeHealth } from './type-health.js'
 import type { WarmMembers } from './warm-members.js'
@@ -64,7 +58,7 @@ export interface Router {
   /**
    * Sends to a member with the role; see `Messaging.send`. If its outbox is full, the router tries another
    * member, unless a key chose it. Throws `ERR_SKEIN_UNREACHABLE`, with the reasons, if no member is
-   * eligible.
+   * eligible. If it returns false, await `drain()`.
    */
   send(topic: string, bytes: Payload, options?: RouterSendOptions): boolean
   /** Sends a typed request to a member with the role. Retries like the overload for bytes. */
@@ -96,6 +90,13 @@ export interface Router {
    * the member has no handler, it tries another. Other failures are final: `source` cannot be read again.
    */
   stream(topic: string, source?: AsyncIterable<Payload>, options?: RouterStreamOptions): MessageStream
+  /** True from a `send` that returned false, or a call that found a full outbox, until that member has room. */
+  readonly writableNeedDrain: boolean
+  /**
+   * Resolves when each member that made `writableNeedDrain` true has room again, is gone, or is replaced by
+   * other members because it cannot serve. Also resolves when the router closes. Never rejects.
+   */
+  drain(): Promise<void>
   /** Returns the members that the router currently chooses from, ordered by address. */
   members(): readonly Member[]
   /** Returns those of them that it skips for a message type, and why. */
@@ -106,31 +107,6 @@ export interface Router {
    * connections that were kept for this router close when idle. Idempotent.
    */
   close(): void
-}
-
-/** The dependencies of a router. */
-export interface RouterPorts extends PoolPorts {
-  /** In [0, 1). */
-  random(): number
-  readonly messaging: Pick<ByteMessaging<Member>, 'send' | 'request'> & {
-    stream(
-      to: Member,
-      topic: string,
-      source: AsyncIterable<Payload> | undefined,
-      options: StreamOptions,
-    ): MessageStream
-  }
-  /** A faster path for typed requests, which avoids intermediate byte arrays; see `PeerLink.requestValue`. */
-  readonly requestValue?: (
-    to: Member,
-    type: MessageType,
-    payload: Payload,
-    options: RequestOptions,
-  ) => Promise<unknown>
-  /** The node's pools. Without them, the router has a pool of its own. */
-  readonly pools?: Pools | undefined
-  /** The timeout of requests without `timeoutMs`. */
-  readonly requestTimeoutMs: number
 }
 
 /** A call of a framework that sends all its message types on one topic, and reports errors in its responses. */
@@ -146,7 +122,7 @@ export function createRouter(
   ports: RouterPorts,
   kind: 'role' | 'service' = 'role',
 ): Router {
-  return new RoleRouter(options, ports, ports.pools?.of(kind, options, ports) ?? new Pool(options, ports))
+  return new RoleRouter(options, ports, ports.pools.of(kind, options, ports))
 }
 
 /** Sends a framework's request through a router that `createRouter` made. */
@@ -181,25 +157,33 @@ class RoleRouter implements Router {
     this.#pool = pool
     this.#chooser = new Chooser(options, pool, () => ports.random())
     this.#budget = new RetryBudget(options)
-    this.#warm = ports.pools?.warm?.retain(pool) === true ? ports.pools.warm : undefined
+    this.#warm = ports.pools.warm?.retain(pool) === true ? ports.pools.warm : undefined
   }
 
-  send(topic: AnyTopic, value: unknown, options: RouterSendOptions = NO_OPTIONS): boolean {
-    if (typeof topic === 'string') return this.#send(topic, bytesFor(topic, value), options)
+  send(topic: AnyTopic, value: unknown, options?: RouterSendOptions): boolean {
+    if (typeof topic === 'string') return this.#send(topic, bytesFor(topic, value), options ?? NO_OPTIONS)
     const type = typeOf(topic)
-    return this.#send(type.topic, type.input.encode(value), options)
+    return this.#send(type.topic, type.input.encode(value), options ?? NO_OPTIONS)
   }
 
-  request<Out>(topic: AnyTopic, value?: unknown, options: RouterRequestOptions = NO_OPTIONS): Promise<Out> {
-    return this.route(topic, value, options) as Promise<Out>
+  request<Out>(topic: AnyTopic, value?: unknown, options?: RouterRequestOptions): Promise<Out> {
+    return this.route(topic, value, options ?? NO_OPTIONS) as Promise<Out>
   }
 
-  stream<Stream>(given: AnyTopic, source?: unknown, options: RouterStreamOptions = {}): Stream {
+  stream<Stream>(given: AnyTopic, source?: unknown, options?: RouterStreamOptions): Stream {
     return openStream(given, source, (topic, chunks) => {
       this.#refuseIfClosed(topic)
-      checkRouterStream(options, topic)
-      return this.#stream(topic, chunks, options)
+      if (options !== undefined) checkRouterStream(options, topic)
+      return this.#stream(topic, chunks, options ?? NO_OPTIONS)
     })
+  }
+
+  get writableNeedDrain(): boolean {
+    return !this.#closed && this.#pool.backPressure.needsDrain
+  }
+
+  drain(): Promise<void> {
+    return this.#pool.backPressure.drain(this.#ports.pools.drains, () => this.#closed)
   }
 
   #stream(topic: string, source: AsyncIterable<Payload> | undefined, options: RouterStreamOptions) {
@@ -209,7 +193,7 @@ class RoleRouter implements Router {
     const failed: Attempt[] = []
     let current: Routee
     const open = (routee: Routee, chunks: typeof source) => {
-      const stream = this.#ports.messaging.stream(routee.member, topic, chunks, { headers, signal })
+      const stream = this.#ports.linkTo(routee.member, topic).stream(topic, chunks, { headers, signal })
       const note = (outcome: Outcome) => health.note(routee, outcome, startedMs, this.#ports.nowMs())
       current = routee
       stream.sent.then(
@@ -241,9 +225,11 @@ class RoleRouter implements Router {
         ? undefined
         : { ...(lane && { lane }), ...(headers !== undefined && { headers }) }
     const health = this.#pool.healthForSend(topic)
-    return this.#withOneMember(this.#keyOf(options), topic, health, undefined, ({ member }) =>
-      this.#ports.messaging.send(member, topic, bytes, sendOptions),
-    )
+    return this.#withOneMember(this.#keyOf(options), topic, health, undefined, (routee) => {
+      const hasRoom = this.#ports.linkTo(routee.member, topic).send(topic, bytes, sendOptions)
+      if (!hasRoom) this.#pool.backPressure.note(routee)
+      return hasRoom
+    })
   }
 
   /** Calls `send` with one member, and with another if it throws and `#nextForSend` allows a retry. */
@@ -284,8 +270,6 @@ class RoleRouter implements Router {
     if (options !== NO_OPTIONS) checkRouterRequest(options, topic)
     const payload = type === undefined ? bytesFor(topic, value) : payloadOf(type.input, value)
     const { timeoutMs = this.#ports.requestTimeoutMs, attemptTimeoutMs } = options
-    if (options.timeoutMs !== undefined) timeoutCheck(timeoutMs, 'timeoutMs')
-    if (attemptTimeoutMs !== undefined) timeoutCheck(attemptTimeoutMs, 'attemptTimeoutMs')
     const startedMs = this.#ports.nowMs()
     this.#counters.requests += 1
     const key = this.#keyOf(options)
@@ -340,12 +324,9 @@ class RoleRouter implements Router {
     payload: Payload,
     options: RequestOptions,
   ): Promise<unknown> {
-    const { messaging, requestValue } = this.#ports
-    if (typeof topic === 'string') return messaging.request(member, topic, payload as Uint8Array, options)
-    if (requestValue !== undefined) return requestValue(member, topic, payload, options)
-    return messaging
-      .request(member, topic.topic, bytesFor(topic.topic, payload), options)
-      .then((bytes) => readAnswer(topic, bytes))
+    return typeof topic === 'string'
+      ? this.#ports.linkTo(member, topic).request(topic, payload, options)
+      : this.#ports.linkTo(member, topic.topic).requestValue(topic, payload, options)
   }
 
   members(): readonly Member[] {
@@ -365,6 +346,7 @@ class RoleRouter implements Router {
   close(): void {
     if (!this.#closed) this.#warm?.release(this.#pool)
     this.#closed = true
+    this.#ports.pools.checkDrains()
   }
 
   /** Returns the key that chooses the member of a call, if one does. */
@@ -396,6 +378,7 @@ class RoleRouter implements Router {
    */
   #recordFailure({ routee, member, error }: Attempt): void {
     const code = isSkeinError(error) ? error.code : undefined
+    if (code === 'ERR_SKEIN_OUTBOX_FULL') this.#pool.backPressure.note(routee)
     if (code === 'ERR_SKEIN_QUARANTINED') {
       this.#pool.routees.lose(routee)
     } else if (code === 'ERR_SKEIN_UNREACHABLE' || code === 'ERR_SKEIN_OUTBOX_FULL') {

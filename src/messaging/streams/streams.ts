@@ -74,7 +74,7 @@ export class StreamTable implements StreamHost {
     options: StreamOptions | undefined,
   ): MessageStream {
     if (source !== undefined && !isAsyncIterable(source)) throw noSource(topic)
-    const signal = options?.signal
+    const signal = options?.signal ?? undefined
     if (signal?.aborted === true) throw abortedError(topic, 'by its signal before it was opened')
     if (this.size >= this.link.endpoint.options.streamsMax) throw this.tooMany()
     const { lane } = this

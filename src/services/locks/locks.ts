@@ -6,7 +6,7 @@
 
 import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
-import { timeoutCheck } from '../../messaging/routing/router-options.js'
+import { timeoutCheck } from '../../messaging/check-options.js'
 import { abortSignal, text } from '../../options/checks.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { spellingOf } from '../../options/spelling.js'
@@ -100,7 +100,7 @@ export class Locks {
     checkLockName(name, 'name')
     checkOptionNames(options)
     const timeoutMs = timeoutCheck(options.timeoutMs ?? LIMITS.timeoutMs, 'timeoutMs')
-    const signal = options.signal === undefined ? undefined : abortSignal(options.signal, 'signal')
+    const signal = abortSignal(options.signal, 'signal')
     if (signal?.aborted === true) throw lockError('ERR_SKEIN_ABORTED', name, 'the wait was aborted')
     if (this.#isClosed) throw lockError('ERR_SKEIN_CLOSED', name, 'this node is closed')
     if (this.#isLeaving) throw lockError('ERR_SKEIN_CLOSED', name, 'this node is leaving')

@@ -1,12 +1,11 @@
 /** The service registry: nodes register services by key, and every member can look them up locally. */
 
 import { metadata as metadataCheck } from '../../cluster/options/checks.js'
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { NodeRuntime } from '../../cluster/service-runtime.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
 import { canServe } from '../../core/model/serving.js'
-import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../../messaging/registration.js'
-import { createRouter, type Router, type RouterPorts } from '../../messaging/routing/router.js'
+import { createRouter, type Router } from '../../messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../messaging/routing/router-options.js'
 import { abortSignal, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -70,14 +69,14 @@ const CHANGES = [
 ] as const
 
 export class Services implements ServiceRegistry {
-  readonly #runtime: ServiceRuntime
+  readonly #runtime: NodeRuntime
   readonly #entries: MemberEntries<Metadata>
   /** A cache, keyed by the array from `MemberEntries.of`. */
   readonly #offers = new WeakMap<object, readonly Offer[]>()
   readonly #watchers = new Set<() => void>()
   #isSubscribed = false
 
-  constructor(runtime: ServiceRuntime, directory: Directory) {
+  constructor(runtime: NodeRuntime, directory: Directory) {
     this.#runtime = runtime
     this.#entries = new MemberEntries(runtime, directory, SERVICES, readMetadata)
   }
@@ -142,11 +141,9 @@ export class Services implements ServiceRegistry {
   }
 
   router(key: string, options: RouterOptions = {}): Router {
-    const { cluster, clock, random, reach, pools } = this.#runtime
-    if (pools?.warm !== undefined) {
-      this.#subscribeToChanges()
-      this.#watchers.add(pools.warm.onMembersChanged)
-    }
+    const { cluster, routing } = this.#runtime
+    this.#subscribeToChanges()
+    this.#watchers.add(routing.pools.onMembersChanged)
     let cachedFor: readonly [ClusterState, readonly Offer[]] | undefined
     let cachedState: ClusterState
     // The router detects changes by identity, so return the same object for an unchanged member.
@@ -156,23 +153,19 @@ export class Services implements ServiceRegistry {
       routees.set(member, routee)
       return routee
     }
-    const ports: RouterPorts = {
-      // Present the providers to the router as members whose role is `key`.
-      state: () => {
-        const offers = this.find(key)
-        if (cachedFor?.[0] === cluster.state && cachedFor[1] === offers) return cachedState
-        cachedFor = [cluster.state, offers]
-        cachedState = { ...cluster.state, members: offers.map(routeeOf) }
-        return cachedState
-      },
-      nowMs: () => clock.nowMs(),
-      random,
-      messaging: cluster,
-      reach,
-      pools,
-      requestTimeoutMs: MESSAGING_LIMITS.requestTimeoutMs,
+    // Present the providers to the router as members whose role is `key`.
+    const state = () => {
+      const offers = this.find(key)
+      if (cachedFor?.[0] === cluster.state && cachedFor[1] === offers) return cachedState
+      cachedFor = [cluster.state, offers]
+      cachedState = { ...cluster.state, members: offers.map(routeeOf) }
+      return cachedState
     }
-    return createRouter(resolveRouterOptions(checkName(key, 'key'), options), ports, 'service')
+    return createRouter(
+      resolveRouterOptions(checkName(key, 'key'), options),
+      { ...routing, state },
+      'service',
+    )
   }
 
   /** See `MemberEntries`. */

@@ -1,5 +1,6 @@
 /** One node's topics and registry on a real directory, into which the test writes its peers' records. */
 
+import { Pools } from '../../../src/messaging/routing/pools.js'
 import { LazyServices } from '../../../src/node/lazy-services.js'
 import type { JsonValue } from '../../../src/services/directory/directory.js'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
@@ -15,5 +16,16 @@ export function stagedServices(prefix: string, random?: () => number) {
     cluster.emit('closed')
     await cluster.closed
   }
-  return { ...node, directory, says, close, tools: new LazyServices(runtime, directory) }
+  const routing = {
+    state: () => cluster.state,
+    nowMs: () => runtime.clock.nowMs(),
+    random: runtime.random,
+    pools: new Pools(() => false),
+    requestTimeoutMs: 10_000,
+    existingLink: () => undefined,
+    linkTo: () => {
+      throw new Error('a staged node routes no calls')
+    },
+  }
+  return { ...node, directory, says, close, tools: new LazyServices({ ...runtime, routing }, directory) }
 }

@@ -11,7 +11,7 @@ import { memberByUid } from '../../../core/model/member-index.js'
 import type { ClusterState } from '../../../core/model/model.js'
 import { isSkeinError } from '../../../errors.js'
 import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
-import type { InternalRequestOptions } from '../../../messaging/call-options.js'
+import { checkCallValues, type InternalRequestOptions } from '../../../messaging/call-options.js'
 import {
   type AnyMessageType,
   type Fixed,
@@ -25,8 +25,7 @@ import { about } from '../../../messaging/failures.js'
 import { checkHeaders, type MessageHeaders, stringifyHeaders } from '../../../messaging/headers.js'
 import type { DeadLetter, Sender } from '../../../messaging/messaging.js'
 import { retryRule } from '../../../messaging/routing/retry-rules.js'
-import { timeoutCheck } from '../../../messaging/routing/router-options.js'
-import { abortSignal, flag, text } from '../../../options/checks.js'
+import { flag, text } from '../../../options/checks.js'
 import { namesOf, Reader } from '../../../options/reader.js'
 import { forgetAbort, whenAborted } from '../../../options/signals.js'
 import { contextNeutral } from '../../../platform/async-context.js'
@@ -111,12 +110,8 @@ export interface Unit {
 
 const unitName = text(DELIVERY_LIMITS.nameBytesMax)
 
-const OPTION_NAMES = namesOf<UnitRequestOptions>({
-  timeoutMs: true,
-  idempotent: true,
-  signal: true,
-  headers: true,
-})
+const OPTIONS = { timeoutMs: true, idempotent: true, signal: true, headers: true } as const
+const OPTION_NAMES = namesOf<UnitRequestOptions>(OPTIONS)
 
 const NO_OPTIONS: UnitRequestOptions = {}
 const DEFAULTS = {
@@ -129,10 +124,11 @@ const DEFAULTS = {
 function readOptions(options: UnitRequestOptions) {
   if (options === NO_OPTIONS) return DEFAULTS
   const reader = new Reader(options, '', OPTION_NAMES)
+  checkCallValues(options, OPTIONS)
   return {
-    timeoutMs: reader.optional('timeoutMs', timeoutCheck, DELIVERY_LIMITS.unitTimeoutMs),
+    timeoutMs: options.timeoutMs ?? DELIVERY_LIMITS.unitTimeoutMs,
     idempotent: reader.optional('idempotent', flag, false),
-    signal: reader.optional('signal', abortSignal, undefined),
+    signal: options.signal ?? undefined,
     // Copy the headers, because they may be sent later.
     headers: reader.optional('headers', (given) => ({ ...checkHeaders(given) }), undefined),
   }

@@ -1,6 +1,6 @@
 /** Addresses sharded entities from any member or client, whether or not it hosts them. */
 import { SkeinError } from '../../../errors.js'
-import { timeoutCheck } from '../../../messaging/routing/router-options.js'
+import { timeoutCheck } from '../../../messaging/check-options.js'
 import { integer, text } from '../../../options/checks.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { spellingOf } from '../../../options/spelling.js'

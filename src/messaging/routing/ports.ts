@@ -1,0 +1,51 @@
+/** The dependencies of routers. Members, clients and the service registry all get them from `routerPorts`. */
+import type { Member } from '../../core/model/model.js'
+import { queryHandler } from '../dispatch/handler-reports.js'
+import type { MessagingEndpoint } from '../endpoint.js'
+import { about } from '../failures.js'
+import type { Reach } from '../peers/local-reachability.js'
+import type { PeerLink } from '../peers/peer-link.js'
+import { type PoolPorts, Pools } from './pools.js'
+import { WarmMembers } from './warm-members.js'
+
+export interface RouterPorts extends PoolPorts {
+  /** In [0, 1). */
+  random(): number
+  /** Returns the link for a call on `topic`, or throws that call's error. */
+  linkTo(member: Member, topic: string): Pick<PeerLink, 'send' | 'request' | 'requestValue' | 'stream'>
+  readonly pools: Pools
+  /** The timeout of requests without `timeoutMs`. */
+  readonly requestTimeoutMs: number
+}
+
+interface RoutingNode extends Pick<RouterPorts, 'state' | 'random'> {
+  /** A member gets a new endpoint when it rejoins. */
+  endpoint(): MessagingEndpoint
+  linkTo(member: Member): PeerLink
+  readonly reach: Reach
+}
+
+/** Call it once per node. A router over another member list replaces `state` in a copy of the result. */
+export function routerPorts({ endpoint, linkTo, state, random, reach }: RoutingNode): RouterPorts {
+  const pools = new Pools(
+    (uid, topic) => queryHandler(endpoint().plane.get(uid)?.client, topic),
+    new WarmMembers(() => endpoint().plane),
+  )
+  endpoint().topics.reports.listener = pools.onHandlerReport
+  return {
+    state,
+    random,
+    reach,
+    pools,
+    requestTimeoutMs: endpoint().options.requestTimeoutMs,
+    nowMs: () => endpoint().plane.nowMs(),
+    existingLink: (uid) => endpoint().plane.get(uid)?.client,
+    linkTo: (member, topic) => {
+      try {
+        return linkTo(member)
+      } catch (error) {
+        throw about(error, undefined, topic, false)
+      }
+    },
+  }
+}

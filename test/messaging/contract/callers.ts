@@ -1,0 +1,128 @@
+/** The nine ways to make a call, behind one interface, with the intended differences between them. */
+import {
+  type Cluster,
+  connectCluster,
+  createTransport,
+  dispatch,
+  joinCluster,
+  type MessageContext,
+  manual,
+  message,
+  on,
+  type Peer,
+} from '../../../src/index.js'
+
+/** How a caller differs from `cluster.request` and `cluster.send`. Any other difference is a bug. */
+export interface Differences {
+  /** A unit may have to move first, so its calls wait 60 s instead of `messaging.requestTimeoutMs`. */
+  readonly hasOwnDefaultTimeout?: true
+  /** Every unknown option is an error, not only a misspelt one. So are `lane`, and `null` as the options. */
+  readonly refusesUnknownOptions?: true
+  /** `send` is buffered until it is acknowledged. So it has a timeout, but no result and no `drain`. */
+  readonly buffersSends?: true
+  readonly hasNoStreams?: true
+}
+
+const OF_UNITS: Differences = {
+  hasOwnDefaultTimeout: true,
+  refusesUnknownOptions: true,
+  buffersSends: true,
+  hasNoStreams: true,
+}
+
+export const CALLERS = {
+  member: {},
+  peer: {},
+  'role router': {},
+  'registry router': {},
+  client: {},
+  'client router': {},
+  transport: {},
+  entity: OF_UNITS,
+  'client entity': OF_UNITS,
+} satisfies Record<string, Differences>
+
+export type CallerName = keyof typeof CALLERS
+
+/** The options are untyped, because the tests pass invalid ones. */
+export interface Caller extends Pick<Peer, 'drain' | 'writableNeedDrain'> {
+  request(type: typeof work, value: string, options?: unknown): Promise<string>
+  send(type: typeof work, value: string, options?: unknown): boolean | undefined
+  stream(type: typeof work, source: string[], options?: unknown): AsyncIterable<string>
+}
+
+/** Responds with its input, or with the header `reply`. It throws for `throw`, and waits for `release` for `hold`. */
+export const work = message<string, string>('work')
+
+class Service {
+  readonly received: string[] = []
+  readonly #held: (() => void)[] = []
+
+  readonly handle = (value: string, { headers }: Pick<MessageContext, 'headers'>) => {
+    this.received.push(value)
+    if (value === 'throw') throw Object.assign(new Error('sold out'), { code: 'SOLD_OUT' })
+    if (value === 'hold') return new Promise<string>((resolve) => this.#held.push(() => resolve(value)))
+    return headers['reply'] ?? value
+  }
+
+  release(): void {
+    for (const resolve of this.#held.splice(0)) resolve()
+  }
+}
+
+/** A caller that names its recipient in each call has its back-pressure on `peer(to)`. */
+function addressing<To>(node: { peer(to: To): Peer }, to: To) {
+  const bound = (method: keyof Caller) => Reflect.get(node, method).bind(node, to)
+  return {
+    request: bound('request'),
+    send: bound('send'),
+    stream: bound('stream'),
+    drain: () => node.peer(to).drain(),
+    get writableNeedDrain() {
+      return node.peer(to).writableNeedDrain
+    },
+  }
+}
+
+/** Starts one service, and all callers of it. */
+export async function startCallers(requestTimeoutMs?: number) {
+  const listen = '127.0.0.1:0'
+  const messaging = { requestTimeoutMs }
+  const common = { name: 'shop', listen, downing: manual() }
+  const service = new Service()
+  const worker = await joinCluster({ ...common, roles: ['worker'] })
+  const server = await createTransport({ listen })
+  for (const node of [worker, server as unknown as Cluster]) {
+    node.handle(work, service.handle)
+    node.handleStream(work, async function* (values, context) {
+      for await (const value of values) yield service.handle(value, context)
+    })
+  }
+  worker.registry.register('work')
+  worker.sharded('work', {
+    shards: 1,
+    factory: (_id, context) => ({ handle: dispatch(on(work, (value) => service.handle(value, context))) }),
+  })
+  const member = await joinCluster({ ...common, messaging, seeds: [worker.self.address] })
+  const client = await connectCluster({ name: 'shop', messaging, contacts: [worker.self.address] })
+  const transport = await createTransport({ listen, messaging })
+  await new Promise<void>((resolve) =>
+    member.registry.subscribe('work', (offers) => offers.length > 0 && resolve()),
+  )
+  const callers: Record<CallerName, unknown> = {
+    member: addressing(member, worker.self),
+    peer: member.peer(worker.self),
+    'role router': member.router('worker'),
+    'registry router': member.registry.router('work'),
+    client: addressing(client, worker.self),
+    'client router': client.router('worker'),
+    transport: addressing(transport, server.address),
+    entity: (await member.shardedProxy('work')).entity('one'),
+    'client entity': (await client.shardedProxy('work')).entity('two'),
+  }
+  return {
+    service,
+    callers: callers as Record<CallerName, Caller>,
+    close: () => Promise.all([client, transport, server, member, worker].map((node) => node.close())),
+  }
+}
