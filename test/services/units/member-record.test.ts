@@ -86,3 +86,13 @@ test('under message faults the record covers all running units, and converges to
     { numRuns: 300 },
   )
 })
+
+test('a unit that is revoked before its assignment is sent becomes free', () => {
+  const peer = new MemberRecord('00000000000000bb', 'b')
+  const report = { type: 'report', term: TERM, offers: [], holds: [], downed: [] } as const
+  peer.receive({ ...report, number: 1, order: 0 }, 0)
+  peer.assign('a', 1)
+  peer.revoke('a')
+  peer.receive({ ...report, number: 2, order: peer.nextAssignment(TERM, 0, 500)!.number }, 0)
+  expect(peer.mayHold('a')).toBe(false)
+})

@@ -99,8 +99,7 @@ export class MemberRecord {
     this.assigned.set(unit, Math.max(1, assignmentNumber))
     if (assignmentNumber < 1) this.#fences.set(unit, fence)
     this.onClaim(unit, 'granted')
-    // `nextAssignment` sets the real sequence number.
-    this.#claims.set(unit, Number.POSITIVE_INFINITY)
+    this.#claims.set(unit, this.#sentAssignment + 1)
     this.#hasChanged = true
   }
 
