@@ -42,6 +42,7 @@ import { recordFailures } from '../units/delivery/failures.js'
 import { UNIT_PREFIX } from '../units/delivery/locate.js'
 import { SHARD_COUNT_PREFIX } from '../units/sharding/shard-count.js'
 import { serveShardLocations } from '../units/sharding/shard-locations.js'
+import { STATE_VERSION_PREFIX } from '../units/state-versions.js'
 import { UnitService } from '../units/unit-service.js'
 import { identifiedStore } from './claimant.js'
 
@@ -127,7 +128,8 @@ export class Services {
     })
     // The coordinator has just assigned the unit, and has a lane to every member for their leases.
     directory.hubOf = (key) =>
-      (key.startsWith(UNIT_PREFIX) || key.startsWith(SHARD_COUNT_PREFIX)) && authority.protection === 'leases'
+      [UNIT_PREFIX, SHARD_COUNT_PREFIX, STATE_VERSION_PREFIX].some((prefix) => key.startsWith(prefix)) &&
+      authority.protection === 'leases'
         ? authority.coordinator
         : undefined
     this.#runtime = runtime

@@ -97,11 +97,12 @@ export function offerPersisted(
   options: Pick<HostOptions<unknown>, 'standBy' | 'intervalMs' | 'abandonAfterMs'>,
   start: UnitProgram['start'],
   savesBeforeResponse = false,
+  stateVersion?: number,
 ): HostedUnit {
   const intervalMs = interval(options.intervalMs ?? UNIT_LIMITS.snapshotIntervalMs, 'intervalMs')
   const standBy = standByOf(options.standBy ?? false)
   units.offer(
-    { group: name, placement, shards: 0, standBy },
+    { group: name, placement, shards: 0, standBy, stateVersion },
     { isPersisted: true, savesBeforeResponse, intervalMs, abandonAfterMs: abandonTimeOf(options), start },
   )
   return handleOf(units, name)

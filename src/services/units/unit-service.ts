@@ -38,8 +38,9 @@ import { receiveAlarm, receiveUnitMessages } from './receiver.js'
 import { AlarmQueue } from './sharding/alarm-queue.js'
 import type { AlarmHost } from './sharding/alarms.js'
 import { mismatchError } from './sharding/shard-count.js'
+import { STATE_VERSION_PREFIX, StoredVersion, stateVersionInput } from './state-versions.js'
 import { electionOf, writeUnits } from './table-entries.js'
-import type { UnitProgram } from './unit.js'
+import type { UnitContext, UnitProgram } from './unit.js'
 
 /** Events that can change the allocation. */
 const ALLOCATION_EVENTS = [
@@ -230,6 +231,11 @@ export class UnitService {
     return this.#supervisors.get(unit)
   }
 
+  /** `declared` is the `version` of this node's typed state. */
+  trackVersion(unit: UnitContext, declared: number): StoredVersion {
+    return new StoredVersion(this.#parts, unit, declared)
+  }
+
   /** Lists what this node declares and owns, for operators. */
   inspect(): { offers: Offer[]; units: UnitSupervisor['status'][] } {
     const offers = [...this.#groups.values()].map(({ offer }) => offer)
@@ -356,7 +362,8 @@ export class UnitService {
     const offered = [...this.#groups.values()].filter(({ onWithdrawn }) => onWithdrawn.length === 0)
     const offers = offered.map(offerInput)
     const seen = { type: 'termSeen', number: this.#termSeen } as const
-    this.#submit([...this.#coordinationInputs(), seen, restored, ...held, ...this.#stateInputs(), ...offers])
+    const known = [seen, restored, ...this.#versionInputs()]
+    this.#submit([...this.#coordinationInputs(), ...known, ...held, ...this.#stateInputs(), ...offers])
   }
 
   /** Starts leases and the remaining listeners when this node first takes part in allocation. */
@@ -394,13 +401,18 @@ export class UnitService {
     })
     this.#parts.directory.onChange(
       contextNeutral((record) => {
+        if (record.key.startsWith(STATE_VERSION_PREFIX)) this.#submitAfterStep(stateVersionInput(record))
         if (!record.key.startsWith(UNIT_PREFIX)) return
         this.#noteTerms([record])
         this.#resolveConflict(record)
       }),
     )
     this.#noteTerms(this.#parts.directory.list(UNIT_PREFIX))
-    this.#submit(this.#stateInputs())
+    this.#submit([...this.#versionInputs(), ...this.#stateInputs()])
+  }
+
+  #versionInputs(): AllocationInput[] {
+    return this.#parts.directory.list(STATE_VERSION_PREFIX).map(stateVersionInput)
   }
 
   /**

@@ -117,13 +117,16 @@ describe('shards', () => {
           const add = (uid: string, count: number) => loads.set(uid, loads.get(uid)! + count)
           const given = new Set<string>()
           for (let free = 1; free > 0; ) {
-            const shares = new ShardAllocation(candidates, loads, 0)
-            const taken = Array.from({ length: atOnce }, () => shares.take(() => ['s'])).filter(
-              (one) => one !== undefined,
-            )
+            const shares = new ShardAllocation(candidates, loads, 0, false)
+            const taken = Array.from({ length: atOnce }, () =>
+              shares.take(
+                () => ['s'],
+                () => candidates,
+              ),
+            ).filter((one) => one !== undefined)
             for (const [from] of taken) expect(given.has(from) || !add(from, -1)).toBe(false)
             free = taken.length
-            const next = new ShardAllocation(candidates, loads, free)
+            const next = new ShardAllocation(candidates, loads, free, false)
             for (const _ of taken) {
               const { uid } = next.assign('s', candidates)!
               given.add(uid)

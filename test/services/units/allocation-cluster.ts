@@ -24,6 +24,8 @@ export class AllocationCluster {
   /** The first fencing token that was assigned. */
   firstFence = 0
   readonly #places: Place[] = []
+  /** If set, units stop only when the test calls these functions. */
+  pendingStops: (() => void)[] | undefined
   #ups = 0
 
   add(nodeId: string, offers: readonly Offer[], given: Partial<Member> = {}): Member {
@@ -141,7 +143,8 @@ export class AllocationCluster {
       this.fences.set(unit, fence)
       this.firstFence ||= fence
     } else if (effect.type === 'stop') {
-      this.stop(member, effect.unit)
+      if (this.pendingStops === undefined) this.stop(member, effect.unit)
+      else this.pendingStops.push(() => this.stop(member, effect.unit))
     }
   }
 }

@@ -14,7 +14,10 @@ function sharing(loads: number[], free: number, versions = '') {
     upNumber: at,
     offer,
   }))
-  return { all, shares: new ShardAllocation(all, new Map(loads.map((load, at) => [`${at}`, load])), free) }
+  return {
+    all,
+    shares: new ShardAllocation(all, new Map(loads.map((load, at) => [`${at}`, load])), free, true),
+  }
 }
 
 test.each([
@@ -24,8 +27,19 @@ test.each([
   [[2, 4, 2], 0, '1'],
   [[5, 4, 0], 0, '001'],
 ])('with loads %j and %i free shards, these members release one: %j', (loads, free, from) => {
-  const { shares } = sharing(loads, free)
-  expect([1, 2, 3, 4].map(() => shares.take(() => ['job#0'])?.[0]).join('')).toBe(from)
+  const { shares, all } = sharing(loads, free)
+  for (const shard of unitsOf(offer).slice(0, free)) shares.assign(shard, all)
+  expect(
+    [1, 2, 3, 4]
+      .map(
+        () =>
+          shares.take(
+            () => ['job#0'],
+            () => all,
+          )?.[0],
+      )
+      .join(''),
+  ).toBe(from)
 })
 
 test('the first member of a new version gets twice its share, and no more', () => {

@@ -90,3 +90,64 @@ test('members that stay on two versions are eventually rebalanced', () => {
   cluster.pass(300_000)
   expect(cluster.loads).toEqual({ a: 32, b: 32 })
 })
+
+test('with any mix of versions and zones, shards come to rest on members that can load them', () => {
+  const node = fc.record({ app: fc.nat(2), stateVersion: fc.nat(2), zone: fc.nat(2) })
+  const scene = fc.record({
+    nodes: fc.array(node, { minLength: 2, maxLength: 7 }),
+    stored: fc.array(fc.nat(3), { minLength: 1, maxLength: SHARDS, size: 'max' }),
+    stopOrder: fc.array(fc.nat(9), { minLength: 1 }),
+    hasZones: fc.boolean(),
+  })
+  const property = fc.property(scene, ({ nodes, stored, stopOrder, hasZones }) => {
+    const cluster = new AllocationCluster()
+    const stops: (() => void)[] = []
+    cluster.pendingStops = stops
+    const members = nodes.map(({ app, stateVersion, zone }, at) =>
+      cluster.add(`${at}`, [{ ...CARTS, shards: stored.length, stateVersion }], {
+        appVersion: `${app}`,
+        ...(hasZones && { zone: `z${zone}` }),
+      }),
+    )
+    cluster.submit(
+      members[0]!,
+      stored.map((version, at) => ({ type: 'stateVersion', unit: `carts#${at}`, version })),
+    )
+    const newest = Math.max(...nodes.map(({ stateVersion }) => stateVersion))
+    const canLoad = (at: number, version: number) => version > newest || nodes[at]!.stateVersion >= version
+    const ownerOf = (shard: number) => Number(cluster.owners.get(`carts#${shard}`)!.join() || Number.NaN)
+    for (const quietMs of [0, 300_000]) {
+      cluster.stall(quietMs)
+      cluster.pass(5000)
+      for (let moves = 0; stops.length > 0; moves++) {
+        expect(moves).toBeLessThan(2 * stored.length)
+        stops.splice(stopOrder[moves % stopOrder.length]! % stops.length, 1)[0]!()
+      }
+      expect(stored.filter((version, shard) => !canLoad(ownerOf(shard), version))).toEqual([])
+    }
+    const { loads } = cluster
+    const hasBetterOwner = (version: number, shard: number) =>
+      nodes.some((_, at) => canLoad(at, version) && (loads[at] ?? 0) + 1 < loads[ownerOf(shard)]!)
+    if (!hasZones) expect(stored.some(hasBetterOwner)).toBe(false)
+  })
+  // A shard that any member can load stops while one that needs version 1 is still stopping.
+  const slowToStop = {
+    nodes: [2, 2, 0, 0].map((app, at) => ({ app, stateVersion: 1 - (at % 2), zone: Number(at !== 1) })),
+    stored: [...'0010001000000010'].map(Number),
+    stopOrder: [1, 0, 0, 0, 3],
+    hasZones: true,
+  }
+  fc.assert(property, { numRuns: 60, examples: [[slowToStop]] })
+})
+
+test('a canary returns the shards beyond its share, and is preferred again when the rollout continues', () => {
+  const cluster = new AllocationCluster()
+  const [, b, c] = ['a', 'b', 'c'].map((nodeId) => cluster.add(nodeId, [CARTS], { appVersion: '1' }))
+  cluster.add('canary', [CARTS], { appVersion: '2' })
+  cluster.leave(c!)
+  cluster.add('c', [CARTS], { appVersion: '1' })
+  cluster.pass(310_000)
+  expect(cluster.loads).toEqual({ a: 16, b: 16, c: 16, canary: 16 })
+  cluster.change(b!, { status: 'leaving' })
+  expect(cluster.loads).toEqual({ a: 16, c: 16, canary: 32 })
+})

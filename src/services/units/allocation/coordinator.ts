@@ -12,10 +12,12 @@
 
 import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
+import { memoized } from '../../../core/model/memoized.js'
 import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
 import { siteOf } from '../../../core/model/site.js'
 import { type Mode, onlyHoldersWork } from '../../coordination/mode.js'
 import { UNIT_LIMITS } from '../limits.js'
+import { Eligibility } from './eligibility.js'
 import { ASSIGNMENT_MAX, type TermStart } from './fencing-token.js'
 import {
   type AllocationEffect,
@@ -51,8 +53,11 @@ export class Coordinator {
   readonly #askedMs = new WeakMap<MemberRecord, number>()
   /** When each member was added in this term. */
   readonly #addedMs = new WeakMap<MemberRecord, number>()
-  /** When the set of members last changed. */
+  /** When a member last came up, began to leave or was removed. */
   #membersChangedAtMs = Number.NEGATIVE_INFINITY
+  #upCount = 0
+  /** The highest version among the typed states of each unit that has one. */
+  readonly #stateVersions = new Map<string, number>()
   /** Since when each unit has been free. */
   readonly #freeSince = new Map<string, number>()
   /** The last location in this term of each unit with `home` placement. */
@@ -123,6 +128,10 @@ export class Coordinator {
     this.#deadlineMs = Number.POSITIVE_INFINITY
   }
 
+  setStateVersion(unit: string, version: number): void {
+    this.#stateVersions.set(unit, version)
+  }
+
   receive(from: Uid, report: Extract<AllocationMessage, { readonly type: 'report' }>, nowMs: number): void {
     const term = this.#term
     const peer = this.#peers.get(from)
@@ -168,7 +177,9 @@ export class Coordinator {
       this.#peers.get(uid)?.endAll()
       this.#peers.delete(uid)
     }
-    if (gone.length > 0) this.#membersChangedAtMs = nowMs
+    const upCount = [...current.values()].filter(({ status }) => status === 'up').length
+    if (gone.length > 0 || upCount !== this.#upCount) this.#membersChangedAtMs = nowMs
+    this.#upCount = upCount
     for (const { uid, nodeId, address } of current.values()) {
       if (this.#peers.has(uid)) continue
       this.#add(uid, nodeId, address.host, nowMs)
@@ -245,30 +256,40 @@ export class Coordinator {
 
   #allocate(current: ReadonlyMap<Uid, Member>, mayAssign: boolean, nowMs: number): void {
     const holders = this.#holders()
+    const rolloutEndMs = this.#membersChangedAtMs + UNIT_LIMITS.rolloutMs
     for (const candidates of this.#candidates(current).values()) {
       const { offer } = candidates[0] as Candidate
-      const units = unitsOf(offer)
       const takers = candidates.filter((one) => one.offer.isPaused !== true)
       if (takers.length === 0) continue
-      const steady = this.#withoutCrashLoops(takers, nowMs)
+      const eligibility = new Eligibility(takers, this.#stateVersions, (some) =>
+        this.#withoutCrashLoops(some, nowMs),
+      )
+      const units = eligibility.mostRestrictedFirst(unitsOf(offer))
       const staying = new Set(candidates.map(({ uid }) => uid))
-      const givesUpShards = (uid: Uid) => !staying.has(uid) && current.get(uid)?.reachability === 'reachable'
+      const givesUp = (uid: Uid, unit: string) =>
+        staying.has(uid) ? eligibility.isMisplaced(unit, uid) : current.get(uid)?.reachability === 'reachable'
+      const { loads, free } = countLoads(units, holders, givesUp)
       const shares =
-        offer.placement === 'spread' ? sharesOf(units, holders, steady, givesUpShards) : undefined
+        offer.placement === 'spread'
+          ? new ShardAllocation(eligibility.all, loads, free.size, nowMs < rolloutEndMs)
+          : undefined
       let moving = units.filter((unit) => isMoving(unit, holders.get(unit))).length
       const movingMax = Math.max(1, Math.ceil(units.length / UNIT_LIMITS.movingShare))
       for (const unit of units) {
         const held = holders.get(unit)
-        if (held === undefined) {
-          if (mayAssign) this.#assign(unit, steady, shares, nowMs)
-          continue
-        }
+        const eligible = eligibility.of(unit)
+        if (held === undefined && mayAssign && this.#assign(unit, eligible, shares, nowMs)) free.delete(unit)
+        // Reserve room for a shard that few members can load, even if it cannot start yet.
+        if (eligible.length < eligibility.all.length && free.delete(unit)) shares?.assign(unit, eligible)
+        if (held === undefined) continue
         this.#freeSince.delete(unit)
         const holder = current.get((held[0] as MemberRecord).uid)
         if (offer.placement === 'home' && holder !== undefined) this.#noteLocation(unit, holder)
-        if (moving < movingMax && this.#move(unit, held, candidates, steady, current)) moving += 1
+        if (moving < movingMax && this.#move(unit, held, candidates, eligibility, current)) moving += 1
       }
-      if (shares !== undefined) this.#rebalance(units, shares, movingMax - moving, nowMs)
+      if (shares?.isRollout === true) this.#wakeAt(rolloutEndMs)
+      else if (shares !== undefined && moving < movingMax && loads.size > 0)
+        this.#rebalance(units, free, shares, eligibility, movingMax - moving, nowMs)
     }
   }
 
@@ -284,13 +305,21 @@ export class Coordinator {
     return seen === undefined ? this.#margins.locationsOf(unit) : [seen]
   }
 
-  /** Rebalances a group. During a rolling upgrade it waits, so that each shard moves only once. */
-  #rebalance(units: readonly string[], shares: ShardAllocation, movesMax: number, nowMs: number): void {
-    const rolloutEndMs = this.#membersChangedAtMs + UNIT_LIMITS.rolloutMs
-    if (shares.isRollout && nowMs < rolloutEndMs) return this.#wakeAt(rolloutEndMs)
+  /** Rebalances a group, as if its `free` shards had reached their owners. */
+  #rebalance(
+    units: readonly string[],
+    free: ReadonlySet<string>,
+    shares: ShardAllocation,
+    eligibility: Eligibility,
+    movesMax: number,
+    nowMs: number,
+  ): void {
+    const withRoom = memoized((members: readonly Candidate[]) => members.filter((one) => this.#hasRoom(one)))
+    const eligibleFor = (shard: string) => withRoom(eligibility.of(shard))
+    for (const shard of free) shares.assign(shard, eligibleFor(shard))
     const shardsOf = (uid: Uid) => units.filter((unit) => this.#peers.get(uid)?.assigned.has(unit))
     for (let moves = 0; moves < movesMax; moves++) {
-      const [from, shard] = shares.take(shardsOf, this.#releasingMember(nowMs)) ?? []
+      const [from, shard] = shares.take(shardsOf, eligibleFor, this.#releasingMember(nowMs)) ?? []
       const peer = from === undefined ? undefined : this.#peers.get(from)
       if (peer === undefined || shard === undefined) return
       peer.revoke(shard)
@@ -347,18 +376,22 @@ export class Coordinator {
     return groups
   }
 
+  /** Returns false if the unit must wait. */
   #assign(
     unit: string,
     candidates: readonly Candidate[],
     shares: ShardAllocation | undefined,
     nowMs: number,
-  ): void {
+  ): boolean {
     const sinceMs = this.#freeSince.get(unit) ?? nowMs
     this.#freeSince.set(unit, sinceMs)
     const dateMs = this.#leases?.dateMs ?? 0
     const token = this.#tokens.next(unit, dateMs)
     const waitMs = this.#hasStandby ? this.#tokens.waitMs(token, dateMs) : 0
-    if (waitMs > 0) return this.#wakeAt(nowMs + waitMs)
+    if (waitMs > 0) {
+      this.#wakeAt(nowMs + waitMs)
+      return false
+    }
     const startMsOn = this.#margins.earliestStart(unit, this.#peers, nowMs)
     const free = candidates.filter((candidate) => {
       if (!this.#hasRoom(candidate)) return false
@@ -372,6 +405,7 @@ export class Coordinator {
         : shares.assign(unit, free)
     if (owner !== undefined) this.#assignTo(owner.uid, unit, token)
     else for (const { offer } of free) this.#wakeAt(sinceMs + (offer.standBy?.afterMs ?? 0))
+    return owner !== undefined
   }
 
   #assignTo(uid: Uid, unit: string, token: number): void {
@@ -401,7 +435,7 @@ export class Coordinator {
     unit: string,
     holders: readonly MemberRecord[],
     candidates: readonly Candidate[],
-    steady: readonly Candidate[],
+    eligibility: Eligibility,
     current: ReadonlyMap<Uid, Member>,
   ): boolean {
     const assigned = holders.filter((peer) => peer.assigned.has(unit))
@@ -415,32 +449,31 @@ export class Coordinator {
     const holder = memberByUid(candidates, first.uid)
     // X3: a member without its store could not save the unit for a handover.
     if (holder?.offer.isPaused === true) return false
+    const eligible = eligibility.of(unit)
     const successor =
-      holder === undefined ? chooseOwner(steady, Number.POSITIVE_INFINITY) : successorOf(holder, steady)
+      holder === undefined || eligibility.isMisplaced(unit, holder.uid)
+        ? chooseOwner(eligible, Number.POSITIVE_INFINITY)
+        : successorOf(holder, eligible)
     if (successor === undefined) return false
     first.revoke(unit)
     return true
   }
 }
 
-/**
- * Counts the assigned shards of each member. Shards of a member for which `givesUpShards` holds count as
- * free.
- */
-function sharesOf(
+/** Counts the assigned units of each member. A unit that its holder `givesUp` counts as free. */
+function countLoads(
   units: readonly string[],
   holders: ReadonlyMap<string, readonly MemberRecord[]>,
-  candidates: readonly Candidate[],
-  givesUpShards: (uid: Uid) => boolean,
-): ShardAllocation {
+  givesUp: (uid: Uid, unit: string) => boolean,
+) {
   const loads = new Map<Uid, number>()
-  let free = 0
+  const free = new Set<string>()
   for (const unit of units) {
     const held = holders.get(unit)?.find(({ assigned }) => assigned.has(unit))
-    if (held === undefined || givesUpShards(held.uid)) free += 1
+    if (held === undefined || givesUp(held.uid, unit)) free.add(unit)
     else loads.set(held.uid, (loads.get(held.uid) ?? 0) + 1)
   }
-  return new ShardAllocation(candidates, loads, free)
+  return { loads, free }
 }
 
 /** True if the unit was revoked and its holder has not yet reported that it stopped. */

@@ -119,6 +119,8 @@ export type AllocationInput =
   | { readonly type: 'dialFailed'; readonly address: Address; readonly isRefused: boolean }
   /** A directory record shows that a unit has run in this term. */
   | { readonly type: 'termSeen'; readonly number: number }
+  /** A directory record names the highest version among the unit's typed states. */
+  | { readonly type: 'stateVersion'; readonly unit: string; readonly version: number }
   /** An earlier incarnation of this node promised to follow this term. */
   | { readonly type: 'termRestored'; readonly term: Term }
   /** Completes `storeTerm`, even if the write has failed. */

@@ -217,6 +217,8 @@ export class AllocationMachine {
         // Records of the current term must not end it.
         if (input.number > this.#highestTerm) this.#highestForeignTerm = this.#highestTerm = input.number
         return
+      case 'stateVersion':
+        return this.#coordinator.setStateVersion(input.unit, input.version)
       case 'termRestored':
         this.#highestTerm = Math.max(this.#highestTerm, input.term.number)
         return this.#runner.restore(input.term)

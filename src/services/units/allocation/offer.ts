@@ -15,6 +15,8 @@ export interface Offer {
   readonly standBy: StandBy | undefined
   /** The member keeps its units, but takes no more. A coordinator before release 0.5.0 ignores it. */
   readonly isPaused?: boolean | undefined
+  /** The `version` of the member's typed state. Releases before 0.6.0 neither send nor read it. */
+  readonly stateVersion?: number | undefined
 }
 
 export interface StandBy {

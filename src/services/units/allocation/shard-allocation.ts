@@ -1,10 +1,13 @@
 /**
  * Balances the shards of one group with few moves. Ties between equally loaded members are broken by
  * rendezvous hashing (Thaler and Ravishankar 1998), so a restarted node gets many of its shards back.
+ *
+ * Liveness: `#targetOf` decides for both `assign` and `take`, so no shard is revoked only to be handed back.
  */
 
 import type { Uid } from '../../../core/model/address.js'
 import { mix } from '../../../core/model/hash.js'
+import { memoized } from '../../../core/model/memoized.js'
 import { type Candidate, hashOf } from './placement.js'
 import { zoneQuotas } from './zone-quotas.js'
 
@@ -14,99 +17,97 @@ const ROLLOUT_SHARE = 2
 export class ShardAllocation {
   readonly #loads: Map<Uid, number>
   readonly #candidates: readonly Candidate[]
-  /** Members with the `appVersion` that appeared last. */
-  readonly #onNewestVersion: ReadonlySet<Uid>
-  /** The number of unassigned shards. */
-  #free: number
+  /** Members with the `appVersion` that appeared last. Undefined except during a rolling upgrade. */
+  readonly #preferred: ReadonlySet<Uid> | undefined
   /** Shards per member. Undefined without zones, when all shares are equal. */
   readonly #quotas: ReadonlyMap<Uid, number> | undefined
+  /** The highest load in a balanced allocation without zones. */
+  readonly #equalShare: number
   /** True if a member that is not a candidate still holds shards. */
   readonly #hasUnavailableHolder: boolean
 
-  /** `candidates` are sorted oldest first. `loads` counts their shards. */
-  constructor(candidates: readonly Candidate[], loads: ReadonlyMap<Uid, number>, free: number) {
+  /**
+   * `candidates` are sorted oldest first. `loads` counts their shards, and `free` those that need an owner.
+   * Mixed versions count as a rolling upgrade only if the membership `hasChangedRecently`.
+   */
+  constructor(
+    candidates: readonly Candidate[],
+    loads: ReadonlyMap<Uid, number>,
+    free: number,
+    hasChangedRecently: boolean,
+  ) {
     this.#candidates = candidates
-    this.#loads = new Map(candidates.map(({ uid }) => [uid, loads.get(uid) ?? 0]))
-    this.#free = free
-    this.#quotas = zoneQuotas(candidates, (uid) => this.#loadOf(uid), this.#total())
-    this.#hasUnavailableHolder = [...loads.keys()].some((uid) => !this.#loads.has(uid))
-    const version = [...new Set(candidates.map(({ appVersion }) => appVersion))].at(-1)
-    this.#onNewestVersion = new Set(
-      candidates.filter((one) => one.appVersion === version).map(({ uid }) => uid),
-    )
+    this.#loads = new Map(loads)
+    const total = candidates.reduce((sum, { uid }) => sum + this.#loadOf(uid), free)
+    this.#equalShare = Math.ceil(total / candidates.length)
+    this.#quotas = zoneQuotas(candidates, (uid) => this.#loadOf(uid), total)
+    this.#hasUnavailableHolder = candidates.filter(({ uid }) => loads.has(uid)).length < loads.size
+    const versions = [...new Set(candidates.map(({ appVersion }) => appVersion))]
+    if (hasChangedRecently && versions.length > 1)
+      this.#preferred = new Set(
+        candidates.filter((one) => one.appVersion === versions.at(-1)).map(({ uid }) => uid),
+      )
   }
 
-  /** True if the candidates run different application versions. */
+  /** True during a rolling upgrade. Nothing is rebalanced then, so that each shard moves only once. */
   get isRollout(): boolean {
-    return this.#onNewestVersion.size < this.#candidates.length
+    return this.#preferred !== undefined
   }
 
-  /** Assigns a free shard to one of `eligible`. It prefers the newest version, to avoid a second move. */
+  /** Assigns a free shard to one of `eligible`. */
   assign(shard: string, eligible: readonly Candidate[]): Candidate | undefined {
-    const [, most] = this.#bounds()
-    const preferred = eligible.filter(
-      ({ uid }) =>
-        this.#onNewestVersion.has(uid) &&
-        this.#loadOf(uid) < ROLLOUT_SHARE * (this.#quotas?.get(uid) ?? most),
-    )
-    const owner = this.#leastLoaded(shard, preferred.length > 0 ? preferred : eligible)
-    if (owner === undefined) return undefined
-    this.#loads.set(owner.uid, this.#loadOf(owner.uid) + 1)
-    this.#free -= 1
+    const owner = this.#targetOf(shard, eligible)
+    if (owner !== undefined) this.#loads.set(owner.uid, this.#loadOf(owner.uid) + 1)
     return owner
   }
 
-  /** Picks a shard to move from an overloaded member. `only` restricts the choice to one member. */
+  /**
+   * Picks a shard whose move improves the balance. All free shards must have been passed to `assign`. `only`
+   * restricts the choice to one member.
+   */
   take(
     shardsOf: (uid: Uid) => readonly string[],
+    eligibleFor: (shard: string) => readonly Candidate[],
     only?: Uid,
   ): readonly [from: Uid, shard: string] | undefined {
-    const from = this.#quotas === undefined ? this.#fullest(only) : this.#overQuota(only)
-    const to = from === undefined ? undefined : this.#leastLoaded('', this.#candidates)
-    if (from === undefined || to === undefined) return undefined
-    const shard = maxBy(shardsOf(from.uid), (one) => rendezvousWeight(one, to.nodeId))
-    if (shard === undefined) return undefined
-    this.#loads.set(from.uid, this.#loadOf(from.uid) - 1)
-    this.#free += 1
-    return [from.uid, shard]
-  }
-
-  /** Picks none while a holder is unavailable, because its zone only appears to be underloaded. */
-  #overQuota(only: Uid | undefined): Candidate | undefined {
-    if (this.#hasUnavailableHolder) return undefined
-    const over = this.#candidates.filter(({ uid }) => (only ?? uid) === uid && this.#excessOf(uid) > 0)
-    return maxBy(over, ({ uid }) => this.#excessOf(uid))
-  }
-
-  #fullest(only: Uid | undefined): Candidate | undefined {
-    const [least, most] = this.#bounds()
-    const loads = [...this.#loads.values()]
-    const shortfall = loads.reduce((sum, load) => sum + Math.max(0, least - load), 0)
-    // No move is needed if no member has too many shards, and the free ones can fill up the others.
-    if (shortfall <= this.#free && !loads.some((load) => load > most)) return undefined
-    const [first] = this.#candidates
-    const fullest = this.#candidates.reduce(
-      (a, b) => (a === undefined || this.#loadOf(b.uid) > this.#loadOf(a.uid) ? b : a),
-      first,
-    )
-    const from = only === undefined ? fullest : this.#candidates.find(({ uid }) => uid === only)
+    // The zone of an unavailable holder only appears to be underloaded.
+    if (this.isRollout || (this.#quotas !== undefined && this.#hasUnavailableHolder)) return undefined
+    const targetAmong = memoized((eligible: readonly Candidate[]) => this.#targetOf('', eligible))
+    const isGain = (from: Uid, to: Candidate | undefined) =>
+      to !== undefined && this.#excessOf(to.uid) + 1 < this.#excessOf(from)
+    const movableOf = (uid: Uid) =>
+      shardsOf(uid).filter((shard) => isGain(uid, targetAmong(eligibleFor(shard))))
+    const emptiest = targetAmong(this.#candidates)
+    const fullest = this.#candidates
+      .filter(({ uid }) => isGain(uid, emptiest))
+      .sort((a, b) => this.#excessOf(b.uid) - this.#excessOf(a.uid))
+      .find(({ uid }) => movableOf(uid).length > 0)
+    const from = only === undefined ? fullest?.uid : this.#candidates.find(({ uid }) => uid === only)?.uid
     if (fullest === undefined || from === undefined) return undefined
-    if (this.#loadOf(from.uid) <= most && this.#loadOf(from.uid) < this.#loadOf(fullest.uid)) return undefined
-    return from
+    if (this.#excessOf(from) <= 0 && this.#excessOf(from) < this.#excessOf(fullest.uid)) return undefined
+    const shard = maxBy(movableOf(from), (one) =>
+      rendezvousWeight(one, targetAmong(eligibleFor(one))!.nodeId),
+    )
+    if (shard === undefined) return undefined
+    this.assign(shard, eligibleFor(shard))
+    this.#loads.set(from, this.#loadOf(from) - 1)
+    return [from, shard]
   }
 
-  /** The minimum and maximum load in a balanced allocation. */
-  #bounds(): readonly [least: number, most: number] {
-    const share = this.#total() / Math.max(1, this.#candidates.length)
-    return [Math.floor(share), Math.ceil(share)]
+  /** A rolling upgrade prefers the newest version, to avoid a second move. */
+  #targetOf(shard: string, eligible: readonly Candidate[]): Candidate | undefined {
+    const preferred = eligible.filter(
+      ({ uid }) => this.#preferred?.has(uid) && this.#loadOf(uid) < ROLLOUT_SHARE * this.#shareOf(uid),
+    )
+    return this.#leastLoaded(shard, preferred.length > 0 ? preferred : eligible)
   }
 
-  #total(): number {
-    return [...this.#loads.values()].reduce((sum, load) => sum + load, this.#free)
+  #shareOf(uid: Uid): number {
+    return this.#quotas?.get(uid) ?? this.#equalShare
   }
 
   #excessOf(uid: Uid): number {
-    return this.#loadOf(uid) - (this.#quotas?.get(uid) ?? 0)
+    return this.#loadOf(uid) - this.#shareOf(uid)
   }
 
   #loadOf(uid: Uid): number {

@@ -27,6 +27,7 @@ const offer = json.object<Offer>({
   shards: json.countIn(0, shardsMax),
   standBy: json.optional(json.object<StandBy>({ afterMs: json.count, handsBack: json.flag })),
   isPaused: json.optional(json.flag),
+  stateVersion: json.optional(json.count),
 })
 const downed = json.object<DownedEntry>({
   uid: json.uid,

@@ -31,7 +31,11 @@ export class EntityStates implements UnitState {
   #size = 0
   #passivatedCount = 0
 
-  constructor(clock = systemClock) {
+  /** `observe` sees each state that is loaded or recorded. */
+  constructor(
+    clock = systemClock,
+    private readonly observe?: (state: State) => void,
+  ) {
     this.#clock = clock
   }
 
@@ -126,6 +130,7 @@ export class EntityStates implements UnitState {
 
   #adjustTotals(entry: Entry | undefined, sign: 1 | -1): void {
     if (entry === undefined) return
+    if (sign === 1) this.observe?.(entry.state)
     this.#size += sign * entryBytes(entry)
     if (entry.isPassivated) this.#passivatedCount += sign
   }

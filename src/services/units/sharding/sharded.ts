@@ -2,13 +2,14 @@
 
 import { callable, flag, integer } from '../../../options/checks.js'
 import { namesOf, Reader } from '../../../options/reader.js'
-import { TIMER_DELAY_MAX_MS } from '../../../time/clock.js'
+import { type ShellClock, TIMER_DELAY_MAX_MS } from '../../../time/clock.js'
 import { inSlices } from '../../snapshots/changes/slices.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import type { Unit } from '../delivery/unit-proxy.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { StatefulShardedOptions } from '../state/options.js'
 import { entitiesWithState, hasState } from '../state/stateful.js'
+import type { StoredVersion } from '../state-versions.js'
 import { pathOf } from '../unit-names.js'
 import type { UnitService } from '../unit-service.js'
 import type { EntityFactory } from './entity.js'
@@ -89,7 +90,7 @@ export function sharded(
   countPorts?: ShardCountPorts,
 ): Sharded {
   const isTyped = hasState(options)
-  const { reader, factory } = isTyped
+  const { reader, factory, type } = isTyped
     ? entitiesWithState(units, name, options as StatefulShardedOptions<object>)
     : readFactory(options)
   const shards = reader.optional('shards', shardCount, UNIT_LIMITS.shards)
@@ -103,7 +104,13 @@ export function sharded(
     countPorts &&
     new ShardCount(name, shards, { ...countPorts, snapshots: isPersisted ? countPorts.snapshots : undefined })
   const running = new Map<string, Entities>()
-  const offer = { group: name, placement: 'spread', shards, standBy: undefined } as const
+  const offer = {
+    group: name,
+    placement: 'spread',
+    shards,
+    standBy: undefined,
+    stateVersion: type?.version,
+  } as const
   units.offer(offer, {
     isPersisted,
     savesBeforeResponse: isTyped && options.autoSave !== false,
@@ -113,8 +120,11 @@ export function sharded(
     start: async (context, snapshot, saveState) => {
       if (count !== undefined) await count.verify(context.name, context.fence)
       const number = Number(context.name.slice(name.length + SHARD_SIGN.length))
-      const states = new EntityStates(units.clock)
-      if (snapshot !== undefined) await inSlices(states.load(snapshot), units.clock)
+      const states = await loadStates(
+        snapshot,
+        units.clock,
+        type && units.trackVersion(context, type.version),
+      )
       const entities = new Entities(factory, context, states, {
         clock: units.clock,
         faults: units.faults,
@@ -151,7 +161,14 @@ export function sharded(
   }
 }
 
+async function loadStates(snapshot: Uint8Array | undefined, clock: ShellClock, version?: StoredVersion) {
+  const states = new EntityStates(clock, version?.observe)
+  if (snapshot !== undefined) await inSlices(states.load(snapshot), clock)
+  version?.loaded()
+  return states
+}
+
 function readFactory(options: unknown) {
   const reader = new Reader(options, '', KEYS)
-  return { reader, factory: reader.required('factory', callable<EntityFactory>()) }
+  return { reader, type: undefined, factory: reader.required('factory', callable<EntityFactory>()) }
 }

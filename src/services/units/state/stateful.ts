@@ -57,9 +57,9 @@ export function entitiesWithState(
   units: UnitService,
   name: string,
   options: StatefulShardedOptions<object>,
-): { readonly reader: Reader; readonly factory: TypedEntities } {
+): { readonly reader: Reader; readonly factory: TypedEntities; readonly type: StateType } {
   const { reader, type } = readStateOptions(units, name, options, KEYS.sharded)
-  return { reader, factory: typedEntities(name, type, options, units.alarmDateMs) }
+  return { reader, type, factory: typedEntities(name, type, options, units.alarmDateMs) }
 }
 
 export function unitWithState(
@@ -69,7 +69,13 @@ export function unitWithState(
   options: StatefulHostOptions<object>,
 ): HostedUnit {
   const { type } = readStateOptions(units, name, options, KEYS[kind])
-  const start = typedUnit(name, type, options, () => units.supervisor(name)?.copies())
+  const start = typedUnit(
+    name,
+    type,
+    options,
+    () => units.supervisor(name)?.copies(),
+    (context) => units.trackVersion(context, type.version),
+  )
   return offerPersisted(
     units,
     name,
@@ -77,6 +83,7 @@ export function unitWithState(
     options,
     start,
     options.autoSave !== false,
+    type.version,
   )
 }
 

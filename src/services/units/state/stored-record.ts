@@ -74,6 +74,12 @@ export function alarmOf(bytes: Uint8Array | undefined): number | undefined {
   return bytes && readHeader(bytes)?.alarmAtMs
 }
 
+/** The lowest `version` that can load the record. A placeholder needs none. */
+export function versionOf(bytes: Uint8Array | undefined): number {
+  const record = bytes && readHeader(bytes)
+  return record === undefined || record.isInitial ? 0 : record.version
+}
+
 function readHeader(bytes: Uint8Array): StoredRecord | undefined {
   if (!hasAt(bytes, 0, HEADER_START)) return undefined
   const end = bufferOf(bytes).indexOf(NEWLINE)

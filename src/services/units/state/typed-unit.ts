@@ -1,6 +1,7 @@
 /** A singleton or job with a `state`. Its snapshot is one record. */
 import { wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
 import { type SaveReceipt, withReceipt } from '../save.js'
+import type { StoredVersion } from '../state-versions.js'
 import type { RunningUnit, UnitContext, UnitProgram } from '../unit.js'
 import { LiveState, type StateSlot } from './live-state.js'
 import type { StatefulSingletonOptions } from './options.js'
@@ -13,16 +14,21 @@ export function typedUnit(
   type: StateType,
   options: StatefulSingletonOptions<object>,
   copies: () => SaveReceipt['copies'],
+  trackVersion: (context: UnitContext) => StoredVersion,
 ): UnitProgram['start'] {
   const { start, run, stop } = options
   const handle = options.handle === undefined ? undefined : typedHandler(options.handle)
   return async (context, stored, saveState): Promise<RunningUnit & HandlerScope<UnitContext>> => {
+    const version = trackVersion(context)
+    version.observe(stored)
+    version.loaded()
     let record = stored
     const snapshot = { revision: 0, checkpoint: () => wholeCheckpoint(record ?? state.placeholder()) }
     const gate = new SaveGate(snapshot, saveState!)
     const slot: StateSlot = {
       put(bytes) {
         record = bytes
+        version.observe(bytes)
         snapshot.revision += 1
         gate.changed(name)
       },
