@@ -159,10 +159,13 @@ export class EntityInstance implements StateSlot {
       throw stoppedError(id)
     // The next message could modify the snapshot before it is copied.
     this.#mailbox.deferNext()
-    await (state === undefined ? this.#takeSnapshot() : state.capture(true))
-    if (this.#ports.hasShardStopped()) throw stoppedError(id)
-    // Even without a state, the write records that the entity runs.
-    const version = await gate.save(id)
+    const write = () => {
+      if (this.#ports.hasShardStopped()) throw stoppedError(id)
+      // Even without a state, the write records that the entity runs.
+      return gate.save(id)
+    }
+    if (state === undefined) await this.#takeSnapshot()
+    const version = await (state === undefined ? write() : state.save(write))
     if (this.#isStateless) return this.#ignoreSave('noSnapshot')
     return hasStopped ? undefined : version
   }

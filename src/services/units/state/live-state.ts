@@ -1,13 +1,16 @@
 /**
  * The typed state of one running entity, singleton or job. User code modifies it in place. A *capture* encodes
- * it, and replaces the record only if the encoding differs from that of the last capture or of the load.
+ * it, and replaces the record only if the encoding differs from that of the last capture or of the load, or
+ * if user code has assigned a value that is not stored yet.
  */
 import { isBytes } from '../../../messaging/bytes.js'
 import { andThen, type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import type { UnitAnswer } from '../unit.js'
+import { AssignmentWatch } from './assignments.js'
 import { HeldResponse, type TurnResult } from './held-response.js'
 import type { LoadedState, StateType } from './state-type.js'
 import { readRecord, type StoredRecord, writeRecord } from './stored-record.js'
+import { UndoPoint } from './undo-point.js'
 import { freeze, restoreInto } from './values.js'
 
 /** The place of one record in the snapshot of a unit. */
@@ -16,6 +19,16 @@ export interface StateSlot {
   put(record: Uint8Array | undefined): void
   /** See `SaveGate.whenSaved`. */
   whenSaved(): Promise<unknown> | undefined
+}
+
+/** The fields of `LiveState` that a capture sets. */
+interface Capture {
+  readonly sequence: number
+  readonly record: StoredRecord | undefined
+  readonly body: Uint8Array
+  readonly isPlain: boolean
+  readonly isSubset: boolean
+  readonly isDeletionCaptured: boolean
 }
 
 export class LiveState {
@@ -38,9 +51,17 @@ export class LiveState {
   #isPlain: boolean
   #isDeletionCaptured = false
   #omitted: LoadedState['omitted']
-  /** See `LoadedState`. Both end with the first write. */
+  /** See `LoadedState`. They end with the first write. */
   #isSubset: boolean
   #isVolatile: boolean
+  #isFilledIn: boolean
+  /** Undefined once the record has all of the state. */
+  #assignments: AssignmentWatch | undefined
+  /** Counts the captures that have changed the slot. */
+  #sequence = 0
+  #isHandling = false
+  /** Undefined if an undo returns to the last capture. */
+  #undoPoint: UndoPoint<Capture> | undefined
   /** A handler has run since the last capture, or that capture has failed. */
   #mayDiffer = false
   /** A frozen copy of the last capture, once a read-only handler has needed it. */
@@ -61,7 +82,7 @@ export class LiveState {
       return new LiveState(type, owner, slot, await type.load(record, owner), record)
     const state = new LiveState(type, owner, slot, await type.create(id), undefined)
     // Refuse an invalid initial state before any handler runs.
-    await type.format.check(state.value, state.#body, true, owner)
+    await type.format.check(state.value, state.#body, state.#body, owner)
     if (type.isComputed) await state.capture(true)
     return state
   }
@@ -70,7 +91,7 @@ export class LiveState {
     type: StateType,
     owner: string,
     slot: StateSlot,
-    { value, omitted, isSubset = false, isVolatile = false }: LoadedState,
+    { value, omitted, isSubset = false, isVolatile = false, isFilledIn = false }: LoadedState,
     record: StoredRecord | undefined,
   ) {
     this.#type = type
@@ -82,9 +103,11 @@ export class LiveState {
     this.#omitted = omitted
     this.#isSubset = isSubset
     this.#isVolatile = isVolatile
+    this.#isFilledIn = isFilledIn
     const body = type.format.encode(value, owner)
     this.#body = record !== undefined && isSame(body, record.body) ? record.body : new Uint8Array(body)
     this.#isPlain = type.format.isPlain(value)
+    if (record !== undefined || !type.isComputed) this.#watchAssignments()
   }
 
   /** The bytes of the last capture. */
@@ -103,16 +126,29 @@ export class LiveState {
     return writeRecord({ body: this.#body, version, isInitial: format.allowsTrailer || version > 0 })
   }
 
+  /** Stores initial values and defaults before a handler sees them, because another node may declare others. */
+  keepWhatIsShown(): void {
+    this.#isVolatile ||= this.#isFilledIn
+  }
+
+  /** Captures the values that the next load might not repeat. A state that cannot be saved remains readable. */
+  captureVolatile(): NowOrLater<void> {
+    if (!this.#isVolatile) return undefined
+    this.#isVolatile = false
+    return whenDone(
+      () => this.capture(true),
+      () => {},
+      () => {},
+    )
+  }
+
   /**
    * The state for the next handler. A read-only one gets a copy of the last capture: nothing is serialized after
    * it, so it must neither see nor make an unsaved change.
    */
   prepare(isReadOnly: boolean): NowOrLater<object> {
     const { autoSave, undoOnError, format } = this.#type
-    if (this.#isVolatile) {
-      this.#isVolatile = false
-      return andThen(this.capture(true), () => this.prepare(isReadOnly))
-    }
+    if (this.#isVolatile) return andThen(this.captureVolatile(), () => this.prepare(isReadOnly))
     if (isReadOnly && autoSave) {
       const body = this.#body
       return (
@@ -132,11 +168,14 @@ export class LiveState {
   respond(handler: () => NowOrLater<UnitAnswer>, isReadOnly: boolean): NowOrLater<TurnResult> {
     const { autoSave, undoOnError } = this.#type
     const finish = (respond: () => UnitAnswer, hasFailed: boolean) => {
+      const point = this.#undoPoint
+      this.#undoPoint = undefined
+      this.#isHandling = false
       this.#mayDiffer ||= !isReadOnly
       const needsCapture = ((autoSave || undoOnError) && !isReadOnly) || this.hasNewMetadata
       if (!needsCapture) return this.#hold(respond)
       return whenDone(
-        () => (hasFailed && undoOnError ? this.#undo() : this.#captureOrUndo()),
+        () => (hasFailed && undoOnError ? this.#undo(point) : this.#captureOrUndo(point)),
         () => this.#hold(respond),
         // The handler's own error is the more useful one, unless it shows a state that cannot be saved.
         (error) => this.#hold(hasFailed && !this.#mayDiffer ? respond : throwing(error)),
@@ -147,7 +186,21 @@ export class LiveState {
       const kept = isBytes(answer) ? new Uint8Array(answer) : answer
       return finish(() => kept, false)
     }
+    this.#isHandling = true
     return whenDone(handler, answered, (error) => finish(throwing(error), true))
+  }
+
+  /** Implements `context.save()`: captures the state, and then calls `write`. */
+  async save<T>(write: () => Promise<T>): Promise<T> {
+    if (this.#isHandling) this.#undoPoint ??= new UndoPoint(this.#lastCapture())
+    const saving = this.#captureAndWrite(write)
+    this.#undoPoint?.follow(saving)
+    return (await saving).result
+  }
+
+  async #captureAndWrite<T>(write: () => Promise<T>) {
+    const capture = await andThen(this.capture(true), () => this.#lastCapture())
+    return { capture, result: await write() }
   }
 
   /** Captures the state between messages. */
@@ -173,16 +226,20 @@ export class LiveState {
     const body = type.format.encode(value, this.#owner)
     const isChanged =
       !isSame(body, this.#body) ||
+      this.#assignments?.isAssigned === true ||
       (isExplicit && !this.#isSubset && (record?.version !== type.version || !isSame(body, record.body)))
     const deleted = type.deletedIn(value, record?.deleted)
-    const captured = andThen(type.format.check(value, body, isChanged, this.#owner), (isPlain) => {
+    const replaces = isChanged ? this.#body : undefined
+    const captured = andThen(type.format.check(value, body, replaces, this.#owner), (isPlain) => {
       const hasNewAlarm = alarmAtMs !== record?.alarmAtMs
       if (isChanged || (hasNewAlarm && record === undefined)) {
         if (this.#omitted !== undefined) type.warn(this.#owner, 'dropped', this.#omitted)
         this.#omitted = undefined
         this.#isSubset = false
         this.#isVolatile = false
+        this.#isFilledIn = false
         this.#view = undefined
+        this.#endWatch()
         this.#body = this.#put({ body, version: type.version, alarmAtMs, deleted }).body
       } else if (hasNewAlarm) this.#put({ ...record!, alarmAtMs })
       this.#isPlain = isPlain
@@ -200,15 +257,30 @@ export class LiveState {
   }
 
   #captureDeletion(): void {
-    if (!this.#isDeletionCaptured) this.#slot.put(undefined)
+    if (this.#isDeletionCaptured) return
+    this.#slot.put(undefined)
+    this.#sequence += 1
     this.#isDeletionCaptured = true
   }
 
   #put(record: StoredRecord): StoredRecord {
     const bytes = writeRecord(record)
     this.#slot.put(bytes)
+    this.#sequence += 1
     this.#record = readRecord(bytes)
     return this.#record
+  }
+
+  #watchAssignments(): void {
+    const record = this.#record
+    if (record !== undefined && isSame(record.body, this.#body)) return
+    const stored = record && this.#type.format.contentOf(record.body, this.#owner)
+    this.#assignments = new AssignmentWatch(this.value, stored)
+  }
+
+  #endWatch(): void {
+    this.#assignments?.end()
+    this.#assignments = undefined
   }
 
   #hold(respond: () => UnitAnswer): TurnResult {
@@ -217,28 +289,65 @@ export class LiveState {
   }
 
   /** By default, an invalid state stays if an undo could also discard the work of `run` or of earlier messages. */
-  #captureOrUndo(): NowOrLater<void> {
+  #captureOrUndo(point?: UndoPoint<Capture>): NowOrLater<void> {
     const { autoSave, undoOnError } = this.#type
     if (!undoOnError && (this.hasRun || !autoSave)) return this.capture()
     return whenDone(
       () => this.capture(),
       () => {},
-      (error) => this.#undo().then(throwing(error)),
+      (error) => this.#undo(point).then(throwing(error)),
     )
   }
 
-  /** Returns to the last capture. */
-  async #undo(): Promise<void> {
-    const { format } = this.#type
+  /** Returns to the last capture, and from there to `point` if the saves of the handler fail. */
+  async #undo(point: UndoPoint<Capture> | undefined): Promise<void> {
     while (this.#capturing !== undefined) await this.#capturing.catch(() => {})
+    const sequence = this.#sequence
+    // A save that starts meanwhile can still store that capture.
+    this.#undoPoint = point
+    try {
+      await this.#restore()
+      await point?.unlessSaved(sequence, (capture) => this.#rollBack(capture))
+    } finally {
+      this.#undoPoint = undefined
+    }
+  }
+
+  #lastCapture(): Capture {
+    return {
+      sequence: this.#sequence,
+      record: this.#record,
+      body: this.#body,
+      isPlain: this.#isPlain,
+      isSubset: this.#isSubset,
+      isDeletionCaptured: this.#isDeletionCaptured,
+    }
+  }
+
+  /** A failed save may have reached a disk, so the earlier record is written again. */
+  #rollBack({ record, body, isPlain, isSubset, isDeletionCaptured }: Capture): NowOrLater<void> {
+    this.#slot.put(record === undefined || isDeletionCaptured ? undefined : writeRecord(record))
+    this.#record = record
+    this.#body = body
+    this.#isPlain = isPlain
+    this.#isSubset = isSubset
+    this.#isDeletionCaptured = isDeletionCaptured
+    this.#view = undefined
+    return this.#restore()
+  }
+
+  #restore(): NowOrLater<void> {
+    const { format } = this.#type
     this.isDeleted = this.#isDeletionCaptured
     this.alarmAtMs = this.#record?.alarmAtMs
-    await andThen(format.restore(this.#body, this.#isPlain, this.#owner), (restored) => {
+    return andThen(format.restore(this.#body, this.#isPlain, this.#owner), (restored) => {
+      this.#endWatch()
       this.value = restoreInto(this.value, restored)
       // The schema may have reordered or transformed the fields, which is not a change by user code.
       const body = format.encode(this.value, this.#owner)
       if (!isSame(body, this.#body)) this.#body = new Uint8Array(body)
       this.#mayDiffer = false
+      this.#watchAssignments()
     })
   }
 }

@@ -1,5 +1,6 @@
 /** Finds the parts of a state that would not load back. */
 import { isDeepStrictEqual, types } from 'node:util'
+import { isSameValue } from './differences.js'
 import { type Fields, isCollection, isObject, isPlainObject, partsOf } from './values.js'
 
 export interface Loss {
@@ -36,13 +37,19 @@ export function lostInJson(value: unknown): Loss | undefined {
  * not omit a field, and it must restore what the encoding has changed.
  */
 export function lossesBetween(written: unknown, loaded: unknown): Loss[] {
+  return compareLoaded(written, loaded).losses
+}
+
+export function compareLoaded(written: unknown, loaded: unknown): Pick<Comparison, 'losses' | 'isConverted'> {
   const comparison = new Comparison()
   comparison.compare(written, loaded)
-  return comparison.losses
+  return comparison
 }
 
 class Comparison {
   readonly losses: Loss[] = []
+  /** True if a written value loads as another one. Defaults and trimming do not count. */
+  isConverted = false
   readonly #path: string[] = []
   /** The structured encoding allows cycles. */
   readonly #ancestors: object[] = []
@@ -50,6 +57,7 @@ class Comparison {
   compare(written: unknown, loaded: unknown): void {
     if (Object.is(written, loaded) || this.losses.length >= LOSSES_MAX) return
     if (!isObject(written)) {
+      this.isConverted ||= typeof written !== 'string' || written.trim() !== loaded
       if (
         !isJsonPrimitive(written) &&
         (written !== undefined || loaded === null) &&
@@ -66,14 +74,18 @@ class Comparison {
   #compareObject(written: object, loaded: unknown): void {
     if (Array.isArray(written)) {
       if (Array.isArray(loaded)) this.#compareItems(written, loaded)
+      else this.isConverted = true
     } else if (isPlainObject(written) || hasOnlyFields(written)) {
       if (isObject(loaded) && !(Symbol.iterator in loaded)) this.#compareFields(written as Fields, loaded)
+      else this.isConverted = true
     } else if (!isSameKind(written, loaded)) this.#changed(written)
     else if (types.isMap(written) || types.isSet(written)) {
       const [before, after] = [[...written.values()], [...(loaded as Set<unknown>).values()]]
       if (before.length > 0 && after.length === 0) this.#changed(written)
       else this.#compareItems(before, after)
-    }
+      if (types.isMap(written) && types.isMap(loaded))
+        for (const key of written.keys()) this.isConverted ||= !isObject(key) && !loaded.has(key)
+    } else this.isConverted ||= !isSameValue(written, loaded)
   }
 
   #compareFields(written: Fields, loaded: Fields): void {
@@ -97,6 +109,7 @@ class Comparison {
 
   /** The positions in a resized array do not correspond. New items are usually at an end. */
   #compareEnds(written: readonly unknown[], loaded: readonly unknown[]): void {
+    this.isConverted = true
     for (const [at, item] of [
       [0, loaded[0]],
       [written.length - 1, loaded.at(-1)],
@@ -138,7 +151,7 @@ function isPartOf(part: unknown, whole: unknown, depth = 0): boolean {
 }
 
 /** Transforms commonly turn these values into `undefined`. */
-function isBlank(value: unknown): boolean {
+export function isBlank(value: unknown): boolean {
   if (Array.isArray(value) || isPlainObject(value)) return Object.keys(value).length === 0
   return !(typeof value === 'string' ? value.trim() : value)
 }

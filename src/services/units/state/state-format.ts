@@ -15,7 +15,9 @@ import {
 import { STRUCTURED_CODEC } from '../../../messaging/codecs/structured.js'
 import { textOf } from '../../../messaging/failures.js'
 import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
-import { type Loss, lossesBetween, lostInJson } from './losses.js'
+import { type Conversion, findHarm, type HarmfulConversion } from './conversions.js'
+import { type Fallback, fallbacksOf } from './declared-fallbacks.js'
+import { compareLoaded, type Loss, lostInJson } from './losses.js'
 import { STRUCTURED_TAG } from './stored-record.js'
 import { copyOf } from './values.js'
 
@@ -24,11 +26,14 @@ const NOT_SAVED = 'It was not saved; the last snapshot remains'
 export class StateFormat {
   readonly #encoding: 'json' | 'structured' | Codec<unknown>
   readonly #schema: StandardSchema['~standard'] | undefined
+  readonly #shape: Shape<unknown> | undefined
+  #fallbacks: readonly Fallback[] | undefined
 
   constructor(name: string, shape: Shape<unknown> | undefined, encoding: 'json' | 'structured') {
     // Refuses a shape that is neither a schema nor a codec.
     codingOf(shape, name, 'schema')
     const isCodec = shape !== undefined && !('~standard' in shape)
+    this.#shape = shape
     this.#encoding = isCodec ? shape : encoding
     this.#schema = isCodec ? undefined : shape?.['~standard']
   }
@@ -73,6 +78,12 @@ export class StateFormat {
     }
   }
 
+  /** The values that `body` itself contains. Undefined for a codec, whose decoder may add defaults. */
+  contentOf(body: Uint8Array, owner: string): unknown {
+    if (typeof this.#encoding !== 'string') return undefined
+    return this.decode(body, refusal(`the state of ${owner}`, NOT_SAVED))
+  }
+
   /** Applies the schema. The result may contain the objects of its defaults. */
   validate(value: unknown, refuse: Refuse): NowOrLater<unknown> {
     return this.#schema === undefined ? value : validate(this.#schema, value, refuse)
@@ -85,9 +96,15 @@ export class StateFormat {
 
   /**
    * Throws or rejects unless `state` would load back from its encoding `body`. Returns `isPlain(state)`. A body
-   * that has not changed can still hide a loss, such as a `Map` in place of `{}`.
+   * that has not changed can still hide a loss, such as a `Map` in place of `{}`. `replaces` is the
+   * encoding before a change, and undefined without one.
    */
-  check(state: object, body: Uint8Array, isChanged: boolean, owner: string): NowOrLater<boolean> {
+  check(
+    state: object,
+    body: Uint8Array,
+    replaces: Uint8Array | undefined,
+    owner: string,
+  ): NowOrLater<boolean> {
     const isJson = this.#encoding === 'json'
     const loss = isJson ? lostInJson(state) : undefined
     const isPlain = isJson && loss === undefined
@@ -95,16 +112,47 @@ export class StateFormat {
       if (loss !== undefined) throw this.#lossError(loss, owner)
       return true
     }
-    if (!isChanged && (isPlain || this.#encoding === 'structured')) return isPlain
+    if (replaces === undefined && (isPlain || this.#encoding === 'structured')) return isPlain
     const refuse = refusal(`the state of ${owner}`, NOT_SAVED)
     const loading = this.validate(this.decode(body, refuse), refuse)
     // Background work can modify the state during an asynchronous validation.
     const written = loading instanceof Promise ? copyOf(state) : state
     return andThen(loading, (loaded) => {
-      const [first] = lossesBetween(written, loaded)
-      if (first !== undefined) throw this.#lossError(first, owner)
-      return isPlain
+      const { losses, isConverted } = compareLoaded(written, loaded)
+      if (losses[0] !== undefined) throw this.#lossError(losses[0], owner)
+      if (!isConverted || replaces === undefined || !this.hasShape) return isPlain
+      const kept = new Uint8Array(body)
+      const loaders = this.#loadersFor(written, kept, loading instanceof Promise, owner)
+      const previous = () => this.decode(replaces, refuse)
+      return andThen(findHarm({ written, loaded, previous, ...loaders }), (harm) => {
+        if (harm !== undefined) throw this.#conversionError(harm, owner)
+        // A codec may have reused its buffer for the variants.
+        body.set(kept)
+        return isPlain
+      })
     })
+  }
+
+  #loadersFor(
+    written: object,
+    body: Uint8Array,
+    isAsync: boolean,
+    owner: string,
+  ): Omit<Conversion, 'written' | 'loaded' | 'previous'> {
+    const refuse = refusal(`the state of ${owner}`, NOT_SAVED)
+    const encode = (state: unknown) => this.encode(state as object, owner)
+    const load = (input: unknown) => this.validate(input, refuse)
+    const reload = (state: unknown) => load(this.decode(encode(state), refuse))
+    if (this.#schema === undefined) {
+      // A field that a codec does not encode is derived or transient.
+      const canProbe = (state: unknown) => Buffer.compare(encode(state), body) !== 0
+      return { input: () => written, load: reload, reload, canProbe, fallbacks: [] }
+    }
+    this.#fallbacks ??= fallbacksOf(this.#shape)
+    const fallbacks = this.#fallbacks
+    // zod leaves a rejection unhandled if an asynchronous transform throws, as it may for an invalid value.
+    const isRisky = isAsync && Reflect.get(this.#schema, 'vendor') === 'zod' && fallbacks.length === 0
+    return { input: () => this.decode(body, refuse), load, reload, canProbe: () => !isRisky, fallbacks }
   }
 
   /** Recreates a state from its own encoding. */
@@ -112,6 +160,16 @@ export class StateFormat {
     const refuse = refusal(`the state of ${owner}`, NOT_SAVED)
     const decoded = this.decode(body, refuse)
     return (isPlain ? decoded : andThen(this.validate(decoded, refuse), copyOf)) as NowOrLater<object>
+  }
+
+  #conversionError({ kind, path }: HarmfulConversion, owner: string): SkeinError {
+    const shape = this.hasSchema ? 'schema' : 'codec'
+    const what = `the state of ${owner} has a value${path.length > 0 ? ` in ${path.join('.')}` : ''} that its ${shape}`
+    return invalidState(
+      kind === 'fallback'
+        ? `${what} would replace with a fallback. ${NOT_SAVED}. Write only values that are valid without the fallback`
+        : `${what} would change again at every load. ${NOT_SAVED}. Convert the value in the handler or in migrate`,
+    )
   }
 
   #lossError({ path, value }: Loss, owner: string): SkeinError {

@@ -10,7 +10,7 @@ import { lossesBetween } from './losses.js'
 import type { StateOptions } from './options.js'
 import { invalidState, refusal, StateFormat } from './state-format.js'
 import type { StoredRecord } from './stored-record.js'
-import { copyOf, type Fields, isObject, isPlainObject, shareObjects } from './values.js'
+import { adopt, copyOf, type Fields, isObject, isPlainObject, shareObjects } from './values.js'
 
 type Mismatch = EventOf<'stateMismatch'>
 
@@ -22,6 +22,8 @@ export interface LoadedState {
   readonly isSubset?: boolean
   /** The next load would differ, as with a random default. It must be stored before a handler sees it. */
   readonly isVolatile?: boolean
+  /** It has initial values or defaults, and storing them would neither drop a field nor raise the version. */
+  readonly isFilledIn?: boolean
 }
 
 const UNCHANGED = 'The snapshot is unchanged, and messages fail until'
@@ -75,7 +77,8 @@ export class StateType {
   async create(id: string): Promise<LoadedState> {
     const initial = this.#initial
     return {
-      value: typeof initial === 'function' ? copyOf(checkState(await initial(id))) : structuredClone(initial),
+      value: typeof initial === 'function' ? adopt(checkState(await initial(id))) : structuredClone(initial),
+      isFilledIn: true,
     }
   }
 
@@ -95,7 +98,8 @@ export class StateType {
     if (!isObject(first)) throw refuse([{ message: 'it is not an object', path: [] }])
     let [value, isVolatile] = [first, false]
     const body = format.hasSchema ? format.encode(first, owner) : record.body
-    if (Buffer.compare(body, record.body) !== 0) {
+    const isConverted = Buffer.compare(body, record.body) !== 0
+    if (isConverted) {
       // Defaults may have applied. A second result shows whether they vary, or are shared instances of a class.
       const second = (await validated()) as object
       isVolatile = Buffer.compare(body, format.encode(second, owner)) !== 0
@@ -107,9 +111,10 @@ export class StateType {
     // A read must neither raise the version nor drop a field.
     if (isOlder) return { value }
     const omitted = droppedBetween(stored, value)
-    if (omitted.length === 0) return { value, isVolatile }
-    const added = droppedBetween(value, stored).filter((field) => !missing.includes(field))
-    return { value, omitted, isSubset: added.length === 0 }
+    const mayHaveDefaults = isConverted || omitted.length > 0
+    const added = mayHaveDefaults ? droppedBetween(value, stored).filter((key) => !missing.includes(key)) : []
+    if (omitted.length > 0) return { value, omitted, isSubset: added.length === 0 }
+    return { value, isVolatile, isFilledIn: added.length > 0 || missing.some((key) => has(value, key)) }
   }
 
   /** Only the schema can copy an instance of a class. If it cannot, the next write is refused. */

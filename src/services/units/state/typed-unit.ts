@@ -35,10 +35,8 @@ export function typedUnit(
       whenSaved: () => gate.whenSaved(name),
     }
     const state: LiveState = await LiveState.open(type, name, name, slot, stored)
-    const save = async () => {
-      await state.capture(true)
-      return gate.save(name)
-    }
+    state.keepWhatIsShown()
+    const save = () => state.save(() => gate.save(name))
     // The supervisor sets the headers on this object.
     Object.assign(context, { save: withReceipt(save, copies) })
     if (start !== undefined) {
@@ -46,6 +44,7 @@ export function typedUnit(
       await state.capture()
     }
     state.hasRun = run !== undefined
+    if (state.hasRun) await state.captureVolatile()
     return {
       state,
       context,

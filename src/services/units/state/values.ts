@@ -31,6 +31,30 @@ export function copyOf<T>(value: T, copies = new Map<unknown, unknown>()): T {
   return copy as T
 }
 
+/** The results of `state` functions that have become live states, each with its original content. */
+const adopted = new WeakMap<object, object>()
+
+/**
+ * Makes the result of a `state` function a live state. It keeps its identity, because a timer may refer to it.
+ * Its nested objects may belong to a template, so copies replace them. A frozen result is copied, and so is one
+ * that another instance has got.
+ */
+export function adopt(state: object): object {
+  const original = adopted.get(state)
+  if (original !== undefined || Object.isFrozen(state)) return copyOf(original ?? state)
+  const copy = copyOf(state)
+  if (copy === state) return state
+  adopted.set(state, copy)
+  const copies = new Map<unknown, unknown>([[state, state]])
+  if (types.isMap(state)) return restoreInto(state, copyOf(new Map(state), copies))
+  if (types.isSet(state)) return restoreInto(state, copyOf(new Set(state), copies))
+  for (const key of Object.keys(state)) {
+    const { value } = Object.getOwnPropertyDescriptor(state, key)!
+    if (isObject(value)) Reflect.defineProperty(state, key, { value: copyOf(value, copies) })
+  }
+  return state
+}
+
 /** The copy of a map or set is empty. */
 function shallowCopyOf(value: object): object | undefined {
   if (Array.isArray(value)) return value.slice()
@@ -65,6 +89,10 @@ export function isCollection(value: unknown): value is Map<unknown, unknown> | S
   return types.isMap(value) || types.isSet(value)
 }
 
+export function mutatorsOf(collection: object): string[] {
+  return [types.isMap(collection) ? 'set' : 'add', 'delete', 'clear']
+}
+
 function refuseChange(): never {
   throw new TypeError('a handler with readOnly: true cannot modify the state. Remove that option')
 }
@@ -74,8 +102,7 @@ export function freeze<T>(value: T): T {
   if (!isObject(value) || Object.isFrozen(value)) return value
   if (isCollection(value)) {
     // `Object.freeze` does not protect the entries.
-    for (const method of [types.isMap(value) ? 'set' : 'add', 'delete', 'clear'])
-      Object.defineProperty(value, method, { value: refuseChange })
+    for (const method of mutatorsOf(value)) Object.defineProperty(value, method, { value: refuseChange })
   } else if (!Array.isArray(value) && !isPlainObject(value)) return value
   Object.freeze(value)
   for (const child of isCollection(value) ? value.values() : Object.values(value)) freeze(child)

@@ -27,12 +27,12 @@ describe.each(KINDS)('only user code changes stored state (%s)', (kind) => {
     expect(events).toEqual(['dropped note'])
   })
 
-  it('an untouched initial object is not kept, but each claim writes once before it responds', async () => {
+  it("each claim writes once before it responds, but an entity's untouched initial object is not kept", async () => {
     const { call, read, deploy, snapshot } = await app({ state: { n: 0 } }, kind)
     for (const id of ['anna', 'ben']) await call(() => {}, id)
     expect((await snapshot())?.version).toBe(1)
     await deploy({ state: { n: 7 } })
-    expect([await read(), (await snapshot())?.version]).toEqual([{ n: 7 }, 2])
+    expect([await read(), (await snapshot())?.version]).toEqual([{ n: kind === 'sharded' ? 7 : 0 }, 2])
   })
 
   it('a default that differs at each load is stored before a response shows it', async () => {

@@ -1,0 +1,190 @@
+/**
+ * Judges a write whose values a schema or a codec changes on load. It may normalize a value once, as `trim` does.
+ * It may not replace the value with a fallback, or change it again at every load. Neither interface reveals what
+ * has happened, so both checks load variants of the state and compare the results.
+ */
+import { types } from 'node:util'
+import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import type { Fallback } from './declared-fallbacks.js'
+import { type Difference, differencesBetween, type Path, partAt, withPart } from './differences.js'
+import { isBlank } from './losses.js'
+import { isCollection, isObject, isPlainObject } from './values.js'
+
+export interface Conversion {
+  readonly written: object
+  readonly loaded: unknown
+  /** The written state as `load` takes it. */
+  input(): unknown
+  /** The state before this write, in the same form. */
+  previous(): unknown
+  load(input: unknown): NowOrLater<unknown>
+  /** Encodes a state, and loads the result. */
+  reload(state: unknown): NowOrLater<unknown>
+  /** Whether it is safe and meaningful to load this invalid input. */
+  canProbe(input: unknown): boolean
+  readonly fallbacks: readonly Fallback[]
+}
+
+export interface HarmfulConversion {
+  readonly kind: 'fallback' | 'repeated'
+  readonly path: Path
+}
+
+/** Yields tasks, and receives their results. A task that fails has the result `undefined`. */
+type Steps<T> = Generator<() => unknown, T, unknown>
+
+/** Each costs at least one validation of the whole state. */
+const PROBED_VALUES_MAX = 16
+/** Lower numbers are not the current Unix time, in seconds or milliseconds. */
+const CLOCK_MIN = 1e9
+/** No type accepts both, and no coercion gives them the same result. */
+const INVALID_VALUES = [Number.NaN, Symbol('invalid')]
+
+/** It is synchronous if the schema is. */
+export function findHarm(conversion: Conversion): NowOrLater<HarmfulConversion | undefined> {
+  return run(judge(conversion))
+}
+
+function run<T>(steps: Steps<T>, result?: unknown): NowOrLater<T> {
+  const step = steps.next(result)
+  if (step.done) return step.value
+  return whenDone(
+    step.value,
+    (value) => run(steps, value),
+    () => run(steps),
+  )
+}
+
+function* judge(conversion: Conversion): Steps<HarmfulConversion | undefined> {
+  for (const change of suspectsAmong(differencesBetween(conversion.written, conversion.loaded))) {
+    const isErased =
+      ((yield* isIgnored(conversion, change)) && (yield* hasFallback(conversion, change))) ||
+      (yield* losesValidItems(conversion, change))
+    if (isErased && !(yield* isValidResult(conversion, change)))
+      return { kind: 'fallback', path: change.path }
+  }
+  const path = yield* changedAtEveryLoad(conversion)
+  return path && { kind: 'repeated', path }
+}
+
+/** The changes that a fallback may have made. One of each field comes first, and then the latest items. */
+function suspectsAmong(changes: readonly Difference[]): Difference[] {
+  const fieldOf = (path: Path) => path.join('.').replace(/\b\d+\b/g, '')
+  const keyOf = (path: Path, value: unknown) =>
+    `${fieldOf(path)} ${isObject(value) ? Object.keys(value).length + timeOf(value) : String(value)}`
+  // A value that appears at another index was only moved, as by a sort.
+  const arrived = new Set(changes.map(({ path, after }) => keyOf(path, after)))
+  const isMoved = ({ path, before, after }: Difference) =>
+    arrived.has(keyOf(path, before)) && keyOf(path, before) !== keyOf(path, after)
+  const suspects = changes.filter((change) => !isEquivalent(change) && !isMoved(change))
+  const byField = new Map(suspects.map((change) => [fieldOf(change.path), change]))
+  return [...new Set([...byField.values(), ...suspects.reverse()])].slice(0, PROBED_VALUES_MAX)
+}
+
+/** 0 if the value cannot be a time. */
+function timeOf(value: unknown): number {
+  if (typeof value === 'string') return Date.parse(value) || 0
+  return typeof value === 'number' || types.isDate(value) ? Number(value) : 0
+}
+
+/** True for a default, and for a change that loses no more than trimming, rounding or a change of case. */
+function isEquivalent({ before, after }: Difference): boolean {
+  if (before === undefined || (isBlank(before) && (after === undefined || after === null))) return true
+  if (typeof before === 'number' && typeof after === 'number')
+    return after === Math.round(before) || after === Math.floor(before)
+  if (isObject(before) || isObject(after)) return false
+  return String(before).trim().toLowerCase() === String(after).toLowerCase()
+}
+
+/** True if the state loads the same with an invalid value in place of the written one. */
+function* isIgnored({ loaded, input, load, canProbe }: Conversion, { path }: Difference): Steps<boolean> {
+  const probes: unknown[] = []
+  for (const invalid of INVALID_VALUES) {
+    const probe = yield () => {
+      const variant = withPart(input(), path, invalid)
+      return canProbe(variant) ? load(variant) : undefined
+    }
+    if (probe === undefined) return false
+    probes.push(probe)
+  }
+  // A default or a fallback can be random, or the current time.
+  const varying = new Set(differencesBetween(loaded, yield () => load(input())).map(nameOf))
+  return probes.every((probe) => differencesBetween(loaded, probe).every((one) => varying.has(nameOf(one))))
+}
+
+/**
+ * A load also ignores a field that it derives from others, or always resets. This looks for evidence of a
+ * fallback: the schema declares one, a new list or object is lost, or another value does load.
+ */
+function* hasFallback(conversion: Conversion, { path, before, after }: Difference): Steps<boolean> {
+  const { loaded, input, previous, load, fallbacks } = conversion
+  const earlier = partAt(yield previous, path)
+  const isNew = differencesBetween(earlier, partAt(input(), path)).length > 0
+  const isContainer = Array.isArray(before) || isPlainObject(before) || isCollection(before)
+  if (isNew && isContainer) return true
+  // An initial value may be a placeholder that relies on its own fallback.
+  const depthMax = isNew || isContainer ? path.length : path.length - 1
+  for (let depth = 0; depth <= depthMax; depth += 1) {
+    const [part, result] = [input(), loaded].map((state) => partAt(state, path.slice(0, depth)))
+    for (const fallback of fallbacks) if (yield* replaces(fallback, part, result)) return true
+  }
+  if (!isNew) return false
+  for (const other of typeof after === 'number' ? [earlier, after + 1, after - 1] : [earlier]) {
+    if (other === undefined || other === after) continue
+    const result = partAt(yield () => load(withPart(input(), path, other)), path)
+    // The second load excludes a value that the clock has advanced.
+    if (result === other && partAt(yield () => load(input()), path) === after) return true
+  }
+  return false
+}
+
+/** True if the fallback turns `part` into `result`, or into another valid value, as a random one would. */
+function* replaces({ parse, parseStrictly }: Fallback, part: unknown, result: unknown): Steps<boolean> {
+  if (yield () => parseStrictly(part)) return false
+  if (yield () => parseStrictly(result)) return true
+  return differencesBetween(result, partAt(yield () => parse(part), ['value'])).length === 0
+}
+
+/** True if a list loads as empty, although one of its ends would load alone. A filter would keep that item. */
+function* losesValidItems({ input, load }: Conversion, { path, after }: Difference): Steps<boolean> {
+  if (!Array.isArray(after) || after.length > 0) return false
+  const items = partAt(input(), path)
+  if (!Array.isArray(items) || items.length < 2) return false
+  for (const item of [items[0], items.at(-1)])
+    if (!isBlank(partAt(yield () => load(withPart(input(), path, [item])), path))) return true
+  return false
+}
+
+/** True if the innermost fallback around the change was not needed to get the loaded value. */
+function* isValidResult({ input, fallbacks }: Conversion, { path, after }: Difference): Steps<boolean> {
+  const state = input()
+  for (let depth = path.length; depth >= 0; depth -= 1) {
+    const [part, rest] = [partAt(state, path.slice(0, depth)), path.slice(depth)]
+    for (const { parseStrictly: parse } of fallbacks) {
+      const result = yield () => parse(part)
+      if (!result || differencesBetween(after, partAt(result, ['value', ...rest])).length > 0) continue
+      if ((yield () => parse(withPart(part, rest, INVALID_VALUES[0]))) === undefined) return true
+    }
+  }
+  return false
+}
+
+/** A value may settle at the second load, as a text does that is trimmed and then shortened. */
+function* changedAtEveryLoad({ loaded, input, load, reload }: Conversion): Steps<Path | undefined> {
+  const second = yield () => reload(loaded)
+  const changes = second === undefined ? [] : differencesBetween(loaded, second)
+  if (changes.length === 0) return undefined
+  const third = yield () => reload(second)
+  if (third === undefined) return changes[0]!.path
+  // A field that each load sets to the current time would be refused only when the clock happens to tick.
+  const last = yield () => load(input())
+  const isClock = ({ path }: Difference) =>
+    [loaded, second, third, last]
+      .map((state) => timeOf(partAt(state, path)))
+      .every((time, i, times) => time >= (times[i - 1] ?? CLOCK_MIN))
+  return differencesBetween(second, third).find((change) => !isClock(change))?.path
+}
+
+function nameOf({ path }: Difference): string {
+  return path.join('.')
+}

@@ -1,0 +1,118 @@
+/** Which writes skein accepts if a schema or a codec changes their values on load. */
+import { type } from 'arktype'
+import * as v from 'valibot'
+import { describe, expect, it } from 'vitest'
+import { z } from 'zod'
+import { json, jsonCodec } from '../../../../src/index.js'
+import { StateFormat } from '../../../../src/services/units/state/state-format.js'
+import { app, KINDS, type State, set } from './app.js'
+
+const zod = (field: z.ZodType) => z.object({ field })
+const valibot = (field: v.GenericSchema) => v.object({ field })
+const codec = (field: z.ZodType) => ({
+  ...jsonCodec(),
+  decode: (bytes: Uint8Array) => zod(field).parse(json(bytes)),
+})
+const count = z.number().min(1)
+const numbers = z.array(z.number())
+const positive = (all: number[]) => all.filter((n) => n > 0)
+const sorted = (all: number[]) => all.sort()
+const cents = (euros: number) => euros * 100
+const clamped = z.number().transform((n) => Math.max(0, n))
+let serial = 0
+
+type Row = [name: string, shape: State, field: unknown]
+const ERASED: Row[] = [
+  ['a list', zod(z.array(count).catch([])), [1, 0]],
+  ['the only item', zod(z.array(count).catch([])), [0]],
+  ['one item', zod(z.array(count.catch(1))), [1, 0, 2]],
+  ['a sorted item', zod(z.array(count.catch(1)).transform(sorted)), [3, 2, 0]],
+  ['a text', zod(z.enum(['a']).catch('a')), 'b'],
+  ['an invalid fallback', zod(z.email().catch('')), 'nobody'],
+  ['an object', zod(z.object({ a: count, b: count }).catch({ a: 1, b: 1 })), { a: 5, b: 0 }],
+  ['null', zod(z.object({ a: count }).nullable().catch(null)), { a: 0 }],
+  ['the whole state', zod(count).catch({ field: 1 }), 0],
+  ['within another fallback', zod(count.catch(1)).catch({ field: 1 }), 0],
+  ['a varying fallback', zod(count.catch(() => ++serial)), -1],
+  ['an asynchronous schema', zod(count.catch(1)).refine(async () => true), 0],
+  ['valibot', valibot(v.fallback(v.array(v.string()), [])), ['a', 0]],
+  ['arktype', type({ field: type('unknown').pipe((n) => (n === 2 ? n : 1)) }), 7],
+  ['a transform', type({ field: type('number[]').pipe((all) => (all.includes(0) ? [] : all)) }), [1, 0]],
+  ['a codec', codec(count.catch(1)), 0],
+]
+const REPEATED: Row[] = [
+  ['zod', zod(z.array(z.object({ price: z.number().transform(cents) }))), [{ price: 5 }]],
+  ['valibot', valibot(v.pipe(v.number(), v.transform(cents))), 5],
+  ['arktype', type({ field: type('string').pipe((text) => `#${text}`) }), 'a'],
+  ['a codec', codec(z.number().transform(cents)), 5],
+  ['a date', zod(z.coerce.date().transform((at) => new Date(+at + 1))), new Date(0)],
+  ['an order', zod(numbers.transform((all) => all.reverse())), [1, 2]],
+  ['an asynchronous schema', zod(z.number().transform(async (n) => n + 1)), 5],
+]
+const NORMALIZED: Row[] = [
+  ['trim', zod(z.string().trim().catch('')), ' '],
+  ['rounding', codec(z.number().transform(Math.round).catch(0)), 0.2],
+  ['a clamp', zod(clamped), -5],
+  ['a clamp to the fallback', zod(z.lazy(() => clamped.catch(0))), -5],
+  ['a clamp within a fallback', zod(clamped).catch({ field: 0 }), -5],
+  ['a filter', zod(numbers.transform(positive)), [0, -1]],
+  ['a filter with catch', zod(numbers.transform(positive).catch([])), [0, -1]],
+  [
+    'a filter with fallback',
+    valibot(v.fallback(v.pipe(v.array(v.number()), v.transform(positive)), [])),
+    [0],
+  ],
+  ['a sort', zod(z.array(count.catch(1)).transform(sorted)), [3, 2, 1]],
+  ['a limit', zod(z.array(z.any()).transform((all) => all.slice(-1))), [1, 2]],
+  ['a coercion', zod(z.coerce.boolean()), 'yes'],
+  ['two steps', zod(z.string().transform((text) => text.trim().slice(0, 2))), 'a b'],
+  ['an asynchronous transform', zod(z.any().transform(async (text) => text.slice(0, 1))), 'ab'],
+  ['a varying default', zod(clamped).extend({ id: z.number().default(() => ++serial) }), -5],
+  ['a derived field', z.object({ n: count.catch(1) }).transform(({ n }) => ({ n, field: 2 * n })), 7],
+  ['a field that is reset', codec(z.any().transform(() => false)), true],
+  ['the time of the load', z.object({}).transform(() => ({ field: 2e12 + ++serial })), 7],
+  ['a transient field', { ...codec(count.default(1)), encode: () => Buffer.from('{}') }, 5],
+]
+
+async function check(encoding: 'json' | 'structured', shape: State, field: unknown) {
+  const [format, state] = [new StateFormat('app', shape, encoding), { field }]
+  await format.check(state, format.encode(state, 'app'), Buffer.from('{}'), 'app')
+}
+
+describe.each(['json', 'structured'] as const)('a write (%s)', (encoding) => {
+  it.each(ERASED)('is refused if a fallback erases it: %s', (_, shape, field) =>
+    expect(check(encoding, shape, field)).rejects.toThrow(/in field.* with a fallback/),
+  )
+  it.each(REPEATED)('is refused if it changes at every load: %s', (_, shape, field) =>
+    expect(check(encoding, shape, field)).rejects.toThrow(/in field.* at every load/),
+  )
+  it.each(NORMALIZED)('is accepted with %s', (_, shape, field) =>
+    expect(check(encoding, shape, field)).resolves.toBeUndefined(),
+  )
+})
+
+it('a placeholder and a stale derived list do not block other writes', async () => {
+  const schema = z
+    .object({ n: count.catch(1), all: numbers })
+    .transform((state) => ({ ...state, top: positive(state.all) }))
+  const { call } = await app({ state: { n: 0, all: [], top: [] }, schema })
+  for (const n of [1, 2]) expect(await call(({ all }) => all.push(n))).toBe(n)
+})
+
+it('the checks enter maps and sets', async () => {
+  const [map, prices] = [z.map(z.string(), count.catch(1)), z.set(count.transform(cents))]
+  await expect(check('structured', zod(map), new Map([['a', 0]]))).rejects.toThrow('fallback')
+  await expect(check('structured', zod(prices), new Set([5]))).rejects.toThrow('every load')
+})
+
+it.each(KINDS)('a fallback repairs a stored state, and erases no later write (%s)', async (kind) => {
+  const next = { state: { field: [] }, schema: zod(z.array(count).catch([])) }
+  const { call, read, deploy } = await app({ state: {} }, kind)
+  await call(set({ field: 'invalid' }))
+  await deploy(next)
+  await call(({ field }) => field.push(1))
+  await expect(call(({ field }) => field.push(0))).rejects.toThrow('fallback')
+  await call(({ field }) => field.push(2))
+  await deploy(next)
+  expect(await read()).toEqual({ field: [1, 2] })
+})
