@@ -4,9 +4,17 @@ import { deserialize, serialize } from 'node:v8'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { STRUCTURED_CODEC } from '../../src/messaging/codecs/structured.js'
+import { StructuredReader } from '../../src/messaging/codecs/structured-reader.js'
 
 const { encode, decode } = STRUCTURED_CODEC
 const carry = <T>(value: T) => decode(encode(value)) as T
+
+/** Reads as on Bun. The codec sets the version first, as this does. */
+function readWithoutV8(bytes: Uint8Array): unknown {
+  const reader = new StructuredReader(Buffer.from([0xff, 15, ...bytes.subarray(2)]))
+  reader.readHeader()
+  return reader.readValue()
+}
 
 const anything = fc.anything({
   withBigInt: true,
@@ -23,6 +31,7 @@ test('values survive, also to and from V8', () => {
     const expected = deserialize(serialize(value))
     deepStrictEqual(carry(value), expected)
     deepStrictEqual(deserialize(encode(value)), expected)
+    for (const write of [encode, serialize]) deepStrictEqual(readWithoutV8(write(value)), expected)
     deepStrictEqual(decode(serialize(value)), expected)
   }
   fc.assert(fc.property(anything, survives), { seed: 1, numRuns: 300 })
@@ -35,6 +44,18 @@ test('values survive, also to and from V8', () => {
     JSON.parse('{"__proto__":{"admin":true}}'),
   ]
   for (const value of values) survives(value)
+})
+
+test('the reader for Bun restores errors and cycles, and refuses truncated bytes', () => {
+  const error = new RangeError('too high', { cause: new Set([1n]) })
+  const value: unknown[] = [new Date(1), error, Buffer.from('abc'), error]
+  value.push(value)
+  const bytes = encode(value)
+  const copy = readWithoutV8(bytes) as Error[]
+  deepStrictEqual(copy, value)
+  expect(copy[1]).toMatchObject({ stack: error.stack, cause: error.cause })
+  for (let length = 2; length < bytes.length; length += 1)
+    expect(() => readWithoutV8(bytes.subarray(0, length))).toThrow('incomplete')
 })
 
 test('an error keeps its name, cause and properties', () => {

@@ -13,7 +13,7 @@ export type ErrorProperties = readonly [Error, object, object]
 export const FORMAT_VERSION = 15
 
 /** The position in this list identifies the type to Node's deserializer. */
-const VIEW_TYPES = [
+export const VIEW_TYPES = [
   'Int8Array',
   'Uint8Array',
   'Uint8ClampedArray',
@@ -28,7 +28,7 @@ const VIEW_TYPES = [
   'BigInt64Array',
   'BigUint64Array',
 ]
-const ERROR_TAGS = new Map([
+export const ERROR_TAGS = new Map([
   ['Error', ''],
   ['EvalError', 'E'],
   ['RangeError', 'R'],
@@ -38,7 +38,7 @@ const ERROR_TAGS = new Map([
   ['URIError', 'U'],
 ])
 /** In the order of their bits. */
-const REGEXP_FLAGS = 'gimyusldv'
+export const REGEXP_FLAGS = 'gimyusldv'
 const TWO_BYTE = /[\u0100-\uffff]/
 /** Copying a shorter string in JavaScript is faster than calling into Node. */
 const SHORT_STRING = 32

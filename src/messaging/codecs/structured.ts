@@ -7,10 +7,14 @@ import { types } from 'node:util'
 import { DefaultDeserializer } from 'node:v8'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Codec } from './codec.js'
+import { define, StructuredReader } from './structured-reader.js'
 import { type ErrorProperties, FORMAT_VERSION, isError, writeStructured } from './structured-writer.js'
 
 /** V8's encoding of `null`. The reader appends it, because V8 does not tell whether more values follow. */
 const END = 0x30
+
+/** Bun's `DefaultDeserializer` only throws. */
+const Deserializer = process.versions['bun'] === undefined ? DefaultDeserializer : StructuredReader
 
 export const STRUCTURED_CODEC: Codec<unknown> = {
   name: 'structured',
@@ -25,7 +29,7 @@ function read(bytes: Uint8Array): unknown {
   copy[bytes.length] = END
   // Release 0.3.0 sends the version of its own V8. Version 16 differs only for buffers above 4 GiB.
   if (copy[0] === 0xff && copy[1] === FORMAT_VERSION + 1) copy[1] = FORMAT_VERSION
-  const deserializer = new DefaultDeserializer(copy)
+  const deserializer = new Deserializer(copy)
   deserializer.readHeader()
   const value = deserializer.readValue()
   for (let next = deserializer.readValue(); next !== null; next = deserializer.readValue()) {
@@ -38,8 +42,7 @@ function read(bytes: Uint8Array): unknown {
 }
 
 function defineAll(error: Error, properties: object, enumerable: boolean): void {
-  for (const [key, value] of Object.entries(properties))
-    Object.defineProperty(error, key, { value, enumerable, writable: true, configurable: true })
+  for (const [key, value] of Object.entries(properties)) define(error, key, value, enumerable)
 }
 
 /** Returns `value`, or throws if it is nested too deeply. Each object is visited once, so cycles are allowed. */
