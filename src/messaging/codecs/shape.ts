@@ -9,6 +9,7 @@ import { BytesInJson } from './bytes-in-json.js'
 import { type Codec, encodeValue, encodingFailed } from './codec.js'
 import type { MessageIssue } from './invalid-message.js'
 import { jsonCodec, stringifyJson } from './json.js'
+import { zodValidator } from './zod.js'
 
 interface SchemaIssue {
   readonly message: string
@@ -64,7 +65,7 @@ export function codingOf<Value, Given>(
   defaultCodec = JSON_CODEC,
 ): Coding<Value, Given> {
   // Test for a schema first, because zod schemas also have `encode` and `decode`.
-  const schema = (shape as Partial<StandardSchema<Given, Value>> | null | undefined)?.['~standard']
+  const schema = schemaOf<Value>(shape)
   const codec = (shape === undefined || schema !== undefined ? defaultCodec : shape) as Codec<unknown> | null
   const isSchemaValidOrAbsent =
     schema === undefined || (schema.version === 1 && typeof schema.validate === 'function')
@@ -83,6 +84,14 @@ export function codingOf<Value, Given>(
       return schema === undefined ? (value as Value) : validate(schema, value, refuse)
     },
   }
+}
+
+/** Returns the validator of a Standard Schema, or undefined for anything else. Use it instead of `~standard`. */
+export function schemaOf<Value>(shape: unknown): StandardSchema<unknown, Value>['~standard'] | undefined {
+  const schema = shape as StandardSchema<unknown, Value> | null | undefined
+  if (schema?.['~standard'] === undefined) return undefined
+  const validate = zodValidator<SchemaResult<Value>>(schema)
+  return validate === undefined ? schema['~standard'] : { version: 1, validate }
 }
 
 /** Returns the schema's output, or throws the error from `refuse`. */

@@ -10,6 +10,7 @@ import {
   type Refuse,
   type Shape,
   type StandardSchema,
+  schemaOf,
   validate,
 } from '../../../messaging/codecs/shape.js'
 import { STRUCTURED_CODEC } from '../../../messaging/codecs/structured.js'
@@ -35,7 +36,7 @@ export class StateFormat {
     const isCodec = shape !== undefined && !('~standard' in shape)
     this.#shape = shape
     this.#encoding = isCodec ? shape : encoding
-    this.#schema = isCodec ? undefined : shape?.['~standard']
+    this.#schema = schemaOf(shape)
   }
 
   /** False for the application's own format, whose decoder may not ignore the trailer of a record. */
