@@ -1,4 +1,6 @@
 /** Checks before a load test that the machine has enough resources, and gives advice if it was overloaded. */
+import { spawnSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism, freemem } from 'node:os'
 import { SkeinError } from '../../errors.js'
 import { fittingFactor } from './dilation/factor.js'
@@ -140,14 +142,9 @@ function capacityError(why: string, remedy: string): SkeinError {
 
 /** Returns the hard limit, to which Node.js raises the soft limit at startup. */
 function descriptorLimit(): number {
-  const { report } = process
-  // Prevent the report from making a DNS lookup for every local address.
-  const former = Reflect.get(report, 'excludeNetwork')
-  Reflect.set(report, 'excludeNetwork', true)
-  const { userLimits } = report.getReport() as {
-    userLimits?: { open_files?: { hard: number | 'unlimited' } }
-  }
-  Reflect.set(report, 'excludeNetwork', former)
-  const hard = userLimits?.open_files?.hard
-  return typeof hard === 'number' ? hard : Number.MAX_SAFE_INTEGER
+  // `process.report` has the limit too, but waits for every busy worker thread.
+  const hard = existsSync('/proc/self/limits')
+    ? /^Max open files\s+\S+\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1]
+    : spawnSync('/bin/sh', ['-c', 'ulimit -Hn'], { encoding: 'utf8' }).stdout
+  return Number(hard) || Number.MAX_SAFE_INTEGER
 }

@@ -2,7 +2,7 @@
  * Loads the addon, trying the platform's prebuilt binary and then a local build. Only success is cached, so a
  * process can build the addon and try again.
  */
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { SkeinError } from '../../errors.js'
 import { NOT_FOUND, ownFolder, requireHere } from '../../platform/package-files.js'
@@ -85,12 +85,26 @@ function quoted(path: string): string {
 
 /** As in `scripts/native/paths.mjs`: glibc and musl binaries are not interchangeable. */
 function platformName(): string {
-  const { platform, arch, report } = process
-  if (platform !== 'linux') return `${platform}-${arch}`
+  const { platform, arch } = process
+  return `${platform}${platform === 'linux' && !usesGlibc() ? 'musl' : ''}-${arch}`
+}
+
+/** Looks for glibc, or Alpine's substitute for it, among the loaded libraries. */
+function usesGlibc(): boolean {
+  try {
+    return /\/(libc\.so\.6|libc-2\.|libgcompat\.)/.test(readFileSync('/proc/self/maps', 'latin1'))
+  } catch {
+    return reportsGlibc()
+  }
+}
+
+/** The last resort without access to /proc, because a report waits for every busy worker thread. */
+function reportsGlibc(): boolean {
+  const { report } = process
   // Without this the report looks every local address up in the DNS.
   const former = Reflect.get(report, 'excludeNetwork')
   Reflect.set(report, 'excludeNetwork', true)
   const { header } = report.getReport() as { header: { glibcVersionRuntime?: string } }
   Reflect.set(report, 'excludeNetwork', former)
-  return `${platform}${header.glibcVersionRuntime ? '' : 'musl'}-${arch}`
+  return header.glibcVersionRuntime !== undefined
 }

@@ -73,7 +73,15 @@ describe('the loader', () => {
 
   const passFor = (platform: string, arch: string, glibc?: string) => `
     Object.defineProperties(process, { platform: { value: '${platform}' }, arch: { value: '${arch}' } })
-    process.report.getReport = () => ({ header: ${JSON.stringify({ glibcVersionRuntime: glibc })} })`
+    const { default: files } = await import('node:fs')
+    const { syncBuiltinESMExports } = await import('node:module')
+    const { readFileSync } = files
+    files.readFileSync = (path, encoding) => path !== '/proc/self/maps' ? readFileSync(path, encoding) : '${glibc ? `/lib/libc-${glibc}.so` : '/lib/ld-musl-x86_64.so.1'}'
+    syncBuiltinESMExports()`
+
+  it('requests no diagnostic report, which would wait for busy worker threads', async () => {
+    expect((await load('process.report.getReport = () => process.exit(1)')).message).toContain(prebuild)
+  })
 
   it('looks for each published binary at its published path', async () => {
     const { TARGETS } = (await import(join(ROOT, 'scripts/native/cross/targets.mjs'))) as {
