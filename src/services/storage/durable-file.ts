@@ -34,7 +34,10 @@ export async function makeFolder(path: string): Promise<void> {
   // Resolve it before comparing lengths, because `first` is relative if `path` is.
   const top = resolve(first)
   for (let made = resolve(path); made.length >= top.length; made = dirname(made))
-    await syncFolder(dirname(made))
+    await syncFolder(dirname(made)).catch((error: NodeJS.ErrnoException) => {
+      // Node's permission model may hide the parent of `dataDir`. `lockFolder` checks that syncs work inside it.
+      if (error.code !== 'ERR_ACCESS_DENIED') throw error
+    })
 }
 
 /** Syncs the folder's entries. */

@@ -8,7 +8,8 @@ import { join } from 'node:path'
 import type { ClassicLevel } from 'classic-level'
 import { SkeinError } from '../../errors.js'
 import { importPackage } from '../../platform/package-files.js'
-import { storageError } from './faults.js'
+import { syncFolder } from './durable-file.js'
+import { reasonOf, storageError } from './faults.js'
 
 export interface FolderLock {
   release(): Promise<void>
@@ -59,7 +60,31 @@ function holderFileIn(folder: string): string {
   return join(folder, 'lock', 'held-by')
 }
 
+/** Refuses at once what Node's permission model would deny at the first save. Other faults show in later steps. */
+async function checkPermissions(folder: string): Promise<void> {
+  if (process.permission === undefined) return
+  try {
+    await syncFolder(folder)
+    await loadLevel()
+  } catch (cause) {
+    const remedy = permissionRemedy(cause as PermissionError)
+    if (remedy === undefined) return
+    const message = `${folder} cannot be used under node --permission (${reasonOf(cause)}); nothing was started. ${remedy}`
+    throw new SkeinError('ERR_SKEIN_STORAGE', message, { cause })
+  }
+}
+
+type PermissionError = NodeJS.ErrnoException & { readonly resource?: string }
+
+function permissionRemedy({ code, resource }: PermissionError): string | undefined {
+  if (code === 'ERR_DLOPEN_DISABLED') return 'LevelDB is an addon: pass --allow-addons'
+  if (code !== 'ERR_ACCESS_DENIED') return undefined
+  if (resource) return `Pass --allow-fs-read=${resource}`
+  return 'Durable writes need fsync: run without --permission, or keep no data on disk'
+}
+
 async function takeLock(folder: string): Promise<FolderLock> {
+  await checkPermissions(folder)
   const { ClassicLevel } = await loadLevel()
   const holderFile = holderFileIn(folder)
   const level = await open(ClassicLevel, join(folder, 'lock')).catch(async (error: unknown) => {
