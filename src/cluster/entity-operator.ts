@@ -24,23 +24,48 @@ export interface EntityScanOptions {
 }
 
 /**
- * Reads and replaces the saved states of one sharded type, through the owners of its shards. No entity starts, and
- * no schema runs. Methods reject like a request to an entity, or with `ERR_SKEIN_INVALID_OPTION`.
+ * Reads and replaces the saved states of one sharded type, through the owners of its shards. No entity starts.
+ * Methods reject like a request to an entity, or with `ERR_SKEIN_INVALID_OPTION`.
  */
 export interface EntityOperator {
   /** Yields each entity that runs or has a saved state, by shard and then by id. */
   list(options?: EntityScanOptions): AsyncIterable<{ readonly id: string; readonly isRunning: boolean }>
-  /** Resolves with undefined if the entity has no saved state. */
+  /** Saves a running entity first. Resolves with undefined if the entity has no saved state. */
   show(id: string): Promise<StoredEntity | undefined>
   /** Stops the entity after its queued messages, and deletes its state and alarm. False if it had no saved state. */
   delete(id: string): Promise<boolean>
-  /** Yields each saved state, in the order of `list`. Entities keep running, so this is not an atomic snapshot. */
+  /** Yields each state as `show` does, in the order of `list`. This is not an atomic snapshot. */
   export(options?: EntityScanOptions): AsyncIterable<StoredEntity>
   /**
    * Replaces the states of these ids, and resolves with their number once they are saved. Running entities stop
    * first. After a failure some may be saved, and the import can be repeated.
+   *
+   * It refuses a typed state of the wrong kind, and logs a warning for states that will be migrated. It checks a
+   * whole array before it writes, and any other iterable as it goes.
    */
   import(entities: Iterable<StoredEntity> | AsyncIterable<StoredEntity>): Promise<number>
+}
+
+/** What a shard's owner reports of an entity that is about to be imported. */
+export interface ImportFinding {
+  /** The entity's position in the list. */
+  readonly index: number
+  /** Why it is refused. */
+  readonly fault?: string | undefined
+  /** The version to which `migrate` will convert it. */
+  readonly migratesTo?: number | undefined
+}
+
+/** What the `entities` command needs in addition. It is not public. */
+export interface CheckingEntityOperator extends EntityOperator {
+  /** Writes nothing. The findings are sorted, and may be incomplete after the first fault. */
+  check(entities: readonly StoredEntity[]): Promise<readonly ImportFinding[]>
+  /** Called for each running entity of which `show` or `export` has only the last snapshot. */
+  onStale: (id: string) => void
+}
+
+export function staleText(id: string): string {
+  return `entity ${JSON.stringify(id)} is busy or cannot be serialized, so the output lacks its changes since the last snapshot; see the unitFailed event on its node`
 }
 
 /** The length of an entity id in UTF-8. */

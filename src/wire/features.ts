@@ -54,6 +54,7 @@ export const FEATURES = {
   handlerReports: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.handlerReports },
   lateAcks: { since: '0.5.0', sign: 'resumeFlag', bit: DataFlag.lateAcks },
   accessChecks: { since: '0.5.0', sign: 'listed' },
+  importChecks: { since: '0.6.0', sign: 'field', field: '`rows` in the response to a `check` command' },
   /** The bit has no other meaning in a `resume`. */
   markedSends: { since: '0.6.0', sign: 'resumeFlag', bit: DataFlag.first },
 } as const satisfies Record<string, Sign & { readonly since: Release }>

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readPages } from '../../src/cli/operate/entity-file.js'
 import { type Cluster, joinCluster, manual, serveControl } from '../../src/index.js'
 import { serveManagement } from '../../src/operate/management/index.js'
+import { inexactNumberIn } from '../../src/options/json-text.js'
 import { silent } from '../../src/options/network.js'
 import { folderForFile } from '../support/folders.js'
 import { environment, SkeinProcess } from './process.js'
@@ -44,8 +45,10 @@ beforeAll(async () => {
 })
 afterAll(() => node.close())
 
-async function skein(words: readonly string[], token = TOKEN) {
-  const child = new SkeinProcess(['entities', ...words], { env: { ...environment(), SKEIN_TOKEN: token } })
+async function skein(words: readonly string[], token = TOKEN, env = {}) {
+  const child = new SkeinProcess(['entities', ...words], {
+    env: { ...environment(), SKEIN_TOKEN: token, ...env },
+  })
   return { exit: await child.ended, lines: child.lines, error: child.stderr.join('\n') }
 }
 
@@ -117,5 +120,52 @@ test.each(Object.entries(SAVED_FORMS))('a file with %s reads like a clean one', 
     { id: 'b', base64: 'AA==' },
   ]
   writeFileSync(file, save(entities.map((entity) => `${JSON.stringify(entity)}\n`).join('')))
-  expect((await readPages(file).next()).value).toEqual(entities)
+  expect((await readPages(file).next()).value.entities).toEqual(entities)
+})
+
+test.each([
+  ['number', '{"n":9007199254740993}'],
+  ['kind', '[]'],
+  ['heap', `{"list":[${'{},'.repeat(2_000_000)}{}]}`],
+])('a line that is refused for its %s changes nothing', async (word, state) => {
+  writeFileSync(file, `${JSON.stringify({ ...ENTITIES[1], id: 'new' })}\n\n{"id":"f","state":${state}}`)
+  const env = { NODE_OPTIONS: '--max-old-space-size=96' }
+  expect(await skein(['import', 'carts1', file, ...bySocket], TOKEN, env)).toMatchObject({
+    exit: 2,
+    error: expect.stringMatching(`line 3 of .* ${word} .* Nothing changed`),
+  })
+  expect(await node.operator.entities('carts1').show('new')).toBeUndefined()
+})
+
+test('the management server refuses an inexact number', async () => {
+  const response = await fetch(`${byUrl[1]}/cluster/entities`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' },
+    body: '{"action":"import","name":"carts1","entities":[{"id":"new","state":{"n":1e-400}}]}',
+  })
+  expect([response.status, await response.text()]).toEqual([400, expect.stringContaining('exactly')])
+})
+
+test('an import names the lines that will be migrated', async () => {
+  node.sharded('orders', { shards: 2, state: {}, version: 2, migrate: () => ({}), handle() {} })
+  const lines = [undefined, 1, 2, 0, 3].map((version, id) =>
+    JSON.stringify({ id: `${id}`, state: {}, version }),
+  )
+  writeFileSync(file, lines.join('\n'))
+  expect(await skein(['import', 'orders', file, ...byUrl])).toMatchObject({
+    exit: 0,
+    error: expect.stringContaining('lines 1-2, 4 will be migrated to version 2'),
+  })
+})
+
+test('an export warns of an entity whose current state it lacks', async () => {
+  const factory = () => ({ handle() {}, snapshot: () => Promise.reject(new Error('broken')) })
+  await node.sharded('rooms', { shards: 1, remember: true, factory }).entity('a').request('')
+  expect((await skein(['export', 'rooms', ...byUrl])).error).toMatch(/"a" is busy or cannot be serialized/)
+})
+
+test('a number is exact if parsing keeps its value', () => {
+  const exact = ['-0.0', '1.10', '1E3', '1e+21', '9007199254740992', '0.10000000000000001', '"\\"1e400"']
+  const inexact = ['-9007199254740993', '1152921504606846976', '1e400', '1e-400', '0.1234567890123456789']
+  expect([...exact, ...inexact].filter((text) => inexactNumberIn(`["\\\\",${text}]`))).toEqual(inexact)
 })

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { stat } from 'node:fs/promises'
 import { inspect } from 'node:util'
 import { Command } from 'commander'
-import type { StoredEntity } from '../../cluster/entity-operator.js'
+import { type StoredEntity, staleText } from '../../cluster/entity-operator.js'
 import { STRUCTURED_CODEC } from '../../messaging/codecs/structured.js'
 import { printable } from '../../operate/control-socket/client.js'
 import type { EntityRequest, EntityResult } from '../../operate/control-socket/entities.js'
@@ -12,6 +12,7 @@ import type { AgentClient } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
 import { jsonText, oversizeText, readPages } from './entity-file.js'
+import { ImportReview, warn } from './import-review.js'
 import { OPERATE_MEANINGS, type OperatorFlags, operatorCommand } from './operator-command.js'
 import { OperatorError, UNSUPPORTED } from './operator-error.js'
 
@@ -51,6 +52,7 @@ async function ask(client: AgentClient, request: EntityRequest): Promise<EntityR
     const message = `${client.place} has no commands for entities; use a node that runs 0.5.0 or later`
     throw new OperatorError(message, 'ERR_UNKNOWN_COMMAND')
   })
+  for (const id of result!.stale ?? []) warn(`${printable('', staleText(id))}`)
   return result!
 }
 
@@ -64,7 +66,7 @@ async function scan({ client, name, flags, print }: Call, action: 'list' | 'expo
     })
     if (entities.length > 0) print(entities.map(lineOf).join('\n'))
     const warnings = action === 'export' ? entities.flatMap((one) => oversizeText(one) ?? []) : []
-    for (const text of warnings) process.stderr.write(`warning: ${text}\n`)
+    for (const text of warnings) warn(text)
     if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
     after = next
   } while (after !== undefined)
@@ -99,27 +101,41 @@ async function remove({ client, name, flags, print }: Call, id: string): Promise
 
 async function importFile({ client, name, flags, print }: Call, path: string): Promise<void> {
   let imported = 0
+  const review = new ImportReview(
+    path,
+    async (entities) => (await ask(client, { action: 'check', name, entities })).findings ?? [],
+  )
   // A pipe can be read only once, so only a file is checked in advance.
   const isFile = path !== '-' && (await stat(path).catch(() => undefined))?.isFile() !== false
-  const what = isFile ? countText(await countIn(path)) : 'the entities'
+  const what = isFile ? countText(await checkFile(path, review)) : 'the entities'
   if (flags.yes !== true && canAsk())
     await confirm(`Import ${what} into ${jsonText(name)}, and replace those with the same ids?`)
   try {
-    for await (const entities of readPages(path))
-      imported += (await ask(client, { action: 'import', name, entities })).count
+    for await (const page of readPages(path)) {
+      if (!isFile) {
+        await review.check(page)
+        review.flush()
+      }
+      imported += (await ask(client, { action: 'import', name, entities: page.entities })).count
+    }
   } catch (error) {
     throw withNote(error, `The import stopped after ${countText(imported)}, and can be repeated`)
   }
   print(flags.json ? JSON.stringify({ imported }) : `imported ${countText(imported)} into ${jsonText(name)}`)
 }
 
-async function countIn(path: string): Promise<number> {
+/** Resolves with the number of entities. */
+async function checkFile(path: string, review: ImportReview): Promise<number> {
   let count = 0
   try {
-    for await (const page of readPages(path)) count += page.length
+    for await (const page of readPages(path)) {
+      await review.check(page)
+      count += page.entities.length
+    }
   } catch (error) {
     throw withNote(error, 'Nothing changed')
   }
+  review.flush()
   return count
 }
 

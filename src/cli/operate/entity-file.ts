@@ -4,9 +4,12 @@ import { checkStoredEntity, type StoredEntity } from '../../cluster/entity-opera
 import { errorText } from '../../errors.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import { LineReader } from '../../operate/control-socket/line-reader.js'
+import { fitsHeap, inexactNumberIn, parsableLengthMax, tooLargeForHeap } from '../../options/json-text.js'
 import { decodeText, PlainBytes } from '../../options/text-file.js'
 import { OPERATOR_LIMITS } from '../../services/units/operator/limits.js'
 import { wrongUsage } from './operator-error.js'
+
+const TOO_LARGE = tooLargeForHeap('this command')
 
 /** Also escapes the control characters and line separators that JSON allows, for terminals and editors. */
 export function jsonText(value: unknown, indent?: number): string {
@@ -14,22 +17,35 @@ export function jsonText(value: unknown, indent?: number): string {
   return JSON.stringify(value, undefined, indent).replace(/[\x7f-\x9f\u2028\u2029]/g, escaped)
 }
 
+export interface EntityPage {
+  readonly entities: StoredEntity[]
+  readonly lineNumbers: number[]
+}
+
+export function sourceText(path: string): string {
+  return path === '-' ? 'standard input' : path
+}
+
 /** Yields the entities of a file, or of standard input for `-`, in pages. Throws `OperatorError`. */
-export async function* readPages(path: string): AsyncGenerator<StoredEntity[]> {
-  let [page, length, lineNumber] = [[] as StoredEntity[], 0, 1]
+export async function* readPages(path: string): AsyncGenerator<EntityPage> {
+  let page: EntityPage = { entities: [], lineNumbers: [] }
+  let [length, lineNumber] = [0, 1]
   try {
     for await (const line of linesOf(path === '-' ? process.stdin : createReadStream(path))) {
-      if (line.trim() !== '') page.push(entityIn(line))
+      if (line.trim() !== '') {
+        page.entities.push(entityIn(line))
+        page.lineNumbers.push(lineNumber)
+      }
       lineNumber += 1
       length += line.length
       if (length < CONTROL_LIMITS.entityPageLength) continue
       yield page
-      page = []
+      page = { entities: [], lineNumbers: [] }
       length = 0
     }
   } catch (error) {
     const where = 'syscall' in (error as Error) ? '' : `line ${lineNumber} of `
-    throw wrongUsage(`${where}${path === '-' ? 'standard input' : path} cannot be read: ${errorText(error)}`)
+    throw wrongUsage(`${where}${sourceText(path)} cannot be read: ${errorText(error)}`)
   }
   yield page
 }
@@ -44,9 +60,10 @@ export function oversizeText({ id, state, base64 }: StoredEntity): string | unde
 }
 
 function entityIn(line: string): StoredEntity {
+  if (!fitsHeap(line)) throw new Error(TOO_LARGE)
   const entity = checkStoredEntity(parse(line))
-  const oversize = oversizeText(entity)
-  if (oversize !== undefined) throw new Error(oversize)
+  const fault = inexactNumberIn(line) ?? oversizeText(entity)
+  if (fault !== undefined) throw new Error(fault)
   return entity
 }
 
@@ -60,11 +77,15 @@ function parse(line: string): unknown {
 
 async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
   const { entityLineBytesMax } = CONTROL_LIMITS
-  const [plain, lines] = [new PlainBytes(), new LineReader(entityLineBytesMax, decodeText)]
+  const bytesMax = Math.min(entityLineBytesMax, parsableLengthMax())
+  const [plain, lines] = [new PlainBytes(), new LineReader(bytesMax, decodeText)]
   function* split(bytes: Buffer) {
     lines.push(bytes)
     for (let line = lines.next(); line !== undefined; line = lines.next()) yield line
-    if (lines.isTooLong) throw new Error(`it is longer than ${entityLineBytesMax} bytes`)
+    if (lines.isTooLong)
+      throw new Error(
+        bytesMax < entityLineBytesMax ? TOO_LARGE : `it is longer than ${entityLineBytesMax} bytes`,
+      )
   }
   for await (const chunk of input) yield* split(plain.push(chunk))
   yield* split(Buffer.concat([plain.end(), Buffer.from('\n')]))

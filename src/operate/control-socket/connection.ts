@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net'
 import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../core/model/model.js'
+import { fitsHeap, inexactNumberIn, tooLargeForHeap } from '../../options/json-text.js'
 import { answer, answerEntities, answerUnits, type Controlled } from './commands.js'
 import { SocketEventFeed } from './event-feed.js'
 import type { ServerLimits } from './limits.js'
@@ -106,6 +107,7 @@ export class ControlConnection {
   }
 
   #handleLine(line: string): void {
+    if (!fitsHeap(line)) return this.refuse('ERR_REQUEST_TOO_LONG', tooLargeForHeap('the node'))
     const request = parse(line)
     if (request === undefined) {
       return this.refuse('ERR_MALFORMED_REQUEST', 'expected a line such as {"v":1,"id":1,"cmd":"state"}')
@@ -114,6 +116,8 @@ export class ControlConnection {
       const advice = `this agent uses control protocol version ${CONTROL_VERSION}; use the skein command of the same release`
       return this.refuse('ERR_UNSUPPORTED_VERSION', advice)
     }
+    const inexact = request.cmd === 'entities' ? inexactNumberIn(line) : undefined
+    if (inexact !== undefined) return this.refuse('ERR_MALFORMED_REQUEST', inexact)
     if (request.cmd === 'watch') this.#startWatch(request.id, request.events === true)
     else if (request.cmd === 'record') this.#startRecording(request.id)
     else if (request.cmd === 'units') void this.#sendLater(answerUnits(this.#controlled, request))

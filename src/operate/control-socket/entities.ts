@@ -1,5 +1,5 @@
 /** The `entities` command. Lists and exports come in pages, so neither side holds more than one. */
-import { checkStoredEntity, type StoredEntity } from '../../cluster/entity-operator.js'
+import type { CheckingEntityOperator, ImportFinding, StoredEntity } from '../../cluster/entity-operator.js'
 import type { Operator } from '../../cluster/operator.js'
 import { oneOf } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -9,18 +9,29 @@ import { CONTROL_LIMITS } from './limits.js'
 export type EntityRequest = { readonly name: string } & (
   | { readonly action: 'list' | 'export'; readonly after?: string | undefined }
   | { readonly action: 'show' | 'delete'; readonly id: string }
-  | { readonly action: 'import'; readonly entities: readonly StoredEntity[] }
+  | { readonly action: 'check' | 'import'; readonly entities: readonly StoredEntity[] }
 )
 
 export interface EntityResult {
-  /** How many entities were returned, deleted or imported. */
+  /** How many entities were returned, checked, deleted or imported. */
   readonly count: number
   readonly entities?: readonly (StoredEntity & { readonly isRunning?: boolean })[]
   /** The `after` of the next page. Absent on the last one. */
   readonly next?: string
+  /** The running entities whose changes since their last snapshot are missing. */
+  readonly stale?: readonly string[]
+  /** The result of `check`. */
+  readonly findings?: readonly ImportFinding[]
 }
 
-const ARGUMENTS = { list: 'after', export: 'after', show: 'id', delete: 'id', import: 'entities' } as const
+const ARGUMENTS = {
+  list: 'after',
+  export: 'after',
+  show: 'id',
+  delete: 'id',
+  import: 'entities',
+  check: 'entities',
+} as const
 const actionCheck = oneOf(Object.keys(ARGUMENTS) as EntityRequest['action'][])
 
 /** Validates the request, which is untrusted. Rejects with a `SkeinError`. */
@@ -30,7 +41,14 @@ export async function executeEntityRequest(
 ): Promise<EntityResult> {
   // The reader rejects the fields of other actions.
   new Reader(request, '', ['action', 'name', ARGUMENTS[actionCheck(request?.action, 'action')]])
-  const stored = operator.entities(request.name)
+  const stored = operator.entities(request.name) as CheckingEntityOperator
+  const stale: string[] = []
+  stored.onStale = (id) => void stale.push(id)
+  const result = await execute(stored, request)
+  return stale.length === 0 ? result : { ...result, stale }
+}
+
+async function execute(stored: CheckingEntityOperator, request: EntityRequest): Promise<EntityResult> {
   switch (request.action) {
     case 'list':
     case 'export':
@@ -41,9 +59,11 @@ export async function executeEntityRequest(
     }
     case 'delete':
       return { count: Number(await stored.delete(request.id)) }
+    case 'check':
     case 'import':
       if (!Array.isArray(request.entities)) throw new InvalidOptionError('entities', '(not shown)', 'a list')
-      return { count: await stored.import(request.entities.map(checkStoredEntity)) }
+      if (request.action === 'import') return { count: await stored.import(request.entities) }
+      return { count: request.entities.length, findings: await stored.check(request.entities) }
   }
 }
 

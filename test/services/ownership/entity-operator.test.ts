@@ -146,3 +146,70 @@ test('what cannot be stored is refused', async () => {
   await expect(importing({ state: { at: new Map() } })).rejects.toThrow(/state.at/)
   await expect(importing({ state: 'x'.repeat(11 * 2 ** 20) })).rejects.toThrow(/at most/)
 })
+
+test('an export has the current states of running entities, and they survive a crash', async () => {
+  const { run, node, done, all } = await threeNodes()
+  const roomsOn = (host: Cluster) =>
+    host.sharded('rooms', {
+      shards: 1,
+      remember: true,
+      intervalMs: 3_600_000,
+      factory: (_id, _context, kept) => ({
+        handle: (bytes) => {
+          kept = bytes
+        },
+        snapshot: async () => kept ?? null,
+      }),
+    })
+  const rooms = roomsOn(run.nodes[1])
+  const expected = [...'abcde'].map((id) => ({ id, state: id.repeat(20_000) }))
+  for (const { id, state } of expected) await done(rooms.entity(id).request(JSON.stringify(state)))
+  await run.advance(1000)
+  const stored = node.operator.entities('rooms')
+  expect(await all(stored.export())).toEqual(expected)
+  roomsOn(await run.restart(run.nodes[1]))
+  expect(await all(stored.export())).toEqual(expected)
+})
+
+test('without autoSave, show waits for the current handler unless it hangs', async () => {
+  const { run, node, done } = await threeNodes()
+  const slow = node.sharded('slow', {
+    shards: 1,
+    state: { n: 0 },
+    autoSave: false,
+    handle: dispatch(
+      on(add, (n, state) => {
+        state.n += n
+        return run.sleep(n).then(() => n)
+      }),
+    ),
+  })
+  await done(slow.entity('a').request(add, 0))
+  for (const ms of [1000, 20_000]) {
+    slow.entity('a').send(add, ms)
+    expect(await done(node.operator.entities('slow').show('a'))).toMatchObject({ state: { n: 1000 } })
+  }
+  await run.advance(20_000)
+})
+
+test('a typed state of the wrong kind is refused before any write, unless migrate converts it', async () => {
+  const { node, done, all } = await threeNodes()
+  node.sharded('counts', { shards: 2, state: { n: 0 }, version: 1, migrate: (n) => ({ n }), handle() {} })
+  const stored = node.operator.entities('counts')
+  const wholeBatch = { id: 'a', state: { note: 'x'.repeat(2 ** 20) } }
+  for (const wrong of [
+    { state: null },
+    { state: '{}' },
+    { state: [] },
+    { base64: 'AA==' },
+    { state: 5, version: 2 },
+  ])
+    await expect(done(stored.import([wholeBatch, { id: 'b', version: 1, ...wrong }]))).rejects.toThrow(
+      /can load/,
+    )
+  await expect(done(stored.import(new Set([{ id: 'b', version: 1, state: 5 }])))).rejects.toThrow(
+    /kind Number/,
+  )
+  expect(await all(stored.list())).toEqual([])
+  expect(await done(stored.import([{ id: 'b', state: 5 }]))).toBe(1)
+})

@@ -6,26 +6,40 @@ export interface Row {
   readonly isRunning?: boolean | undefined
   /** The stored bytes in Base64. In a `replace`, undefined deletes the entity. */
   readonly record?: string | undefined
+  /** The entity runs, but its current state could not be collected. */
+  readonly isStale?: boolean | undefined
+  /** In the reply to `check`: see `ImportFinding`. */
+  readonly fault?: string | undefined
+  readonly migratesTo?: number | undefined
 }
 
 export type ShardCommand =
   | { readonly type: 'scan'; readonly after?: string | undefined; readonly withRecords: boolean }
   | { readonly type: 'show'; readonly id: string }
+  | { readonly type: 'check'; readonly rows: readonly Row[] }
   | { readonly type: 'replace'; readonly rows: readonly Row[] }
 
 export interface ShardReply {
-  /** For `replace`: the entities that had a saved state. */
+  /** For `replace`: the entities that had a saved state. For `check`: the findings, up to the first fault. */
   readonly rows: readonly Row[]
   readonly hasMore?: boolean | undefined
 }
 
 const ROWS = json.list(
-  json.object<Row>({ id: json.text, isRunning: json.optional(json.flag), record: json.optional(json.text) }),
+  json.object<Row>({
+    id: json.text,
+    isRunning: json.optional(json.flag),
+    record: json.optional(json.text),
+    isStale: json.optional(json.flag),
+    fault: json.optional(json.text),
+    migratesTo: json.optional(json.count),
+  }),
 )
 
 export const COMMAND = json.variants<ShardCommand>({
   scan: { after: json.optional(json.text), withRecords: json.flag },
   show: { id: json.text },
+  check: { rows: ROWS },
   replace: { rows: ROWS },
 })
 export const REPLY = json.object<ShardReply>({ rows: ROWS, hasMore: json.optional(json.flag) })

@@ -1,10 +1,12 @@
 /** Implements `cluster.operator.entities(name)` with commands to the shards. Its memory use is bounded. */
 import {
+  type CheckingEntityOperator,
   checkStoredEntity,
-  type EntityOperator,
   type EntityScanOptions,
   entityIdCheck,
+  type ImportFinding,
   type StoredEntity,
+  staleText,
 } from '../../../cluster/entity-operator.js'
 import { SkeinError } from '../../../errors.js'
 import { text } from '../../../options/checks.js'
@@ -31,7 +33,9 @@ import {
 import { OPERATOR_LIMITS as LIMITS } from './limits.js'
 import { entityOf, recordOf } from './stored-entity.js'
 
-export class LiveEntityOperator implements EntityOperator {
+export class LiveEntityOperator implements CheckingEntityOperator {
+  onStale = (id: string) => this.#logger.warn({ unit: this.#name }, staleText(id))
+  readonly #logger: UnitService['runtime']['logger']
   readonly #name: string
   readonly #sender: Pick<UnitSender, 'unit'>
   readonly #shards: number
@@ -41,10 +45,11 @@ export class LiveEntityOperator implements EntityOperator {
     name: string,
     sender: Pick<UnitSender, 'unit'>,
     directory: Directory,
-    units: Pick<UnitService, 'declared'>,
+    units: Pick<UnitService, 'declared' | 'runtime'>,
   ) {
     this.#name = text(UNIT_LIMITS.nameBytesMax)(name, 'name')
     this.#sender = sender
+    this.#logger = units.runtime.logger
     const own = [...units.declared].find(({ offer }) => offer.group === name && offer.placement === 'spread')
     const shards = recordedShardCount(directory, name) ?? own?.offer.shards
     if (shards === undefined)
@@ -62,12 +67,12 @@ export class LiveEntityOperator implements EntityOperator {
   }
 
   async *export(options?: EntityScanOptions) {
-    for await (const rows of this.#scan(true, options)) yield* entitiesIn(rows)
+    for await (const rows of this.#scan(true, options)) yield* this.#entitiesIn(rows)
   }
 
   async show(id: string): Promise<StoredEntity | undefined> {
     const { rows } = await this.#ask(this.#shardOf(id), { type: 'show', id })
-    return entitiesIn(rows)[0]
+    return [...this.#entitiesIn(rows)][0]
   }
 
   async delete(id: string): Promise<boolean> {
@@ -82,39 +87,67 @@ export class LiveEntityOperator implements EntityOperator {
         '(not shown)',
         'an array or another iterable, such as export()',
       )
-    // If an id is repeated, its last state wins.
-    const batch = new Map<string, Uint8Array>()
-    let [count, bytes] = [0, 0]
-    for await (const entity of entities) {
-      const record = recordOf(checkStoredEntity(entity))
-      batch.set(entity.id, record)
-      count += 1
-      bytes += rowBytes(entity.id, record.length)
-      if (bytes < LIMITS.batchBytes) continue
-      await this.#write(batch)
-      batch.clear()
-      bytes = 0
+    const isArray = Array.isArray(entities)
+    if (isArray) for await (const batch of batchesOf(entities)) await this.#admit(batch)
+    let count = 0
+    for await (const batch of batchesOf(entities)) {
+      if (!isArray) await this.#admit(batch)
+      await this.#sendAll(batch, (shard, rows) => this.#ask(shard, { type: 'replace', rows }))
+      count += batch.count
     }
-    await this.#write(batch)
     return count
   }
 
-  /** Settles only when no write is in flight, so that none overtakes the caller's next step. */
-  async #write(batch: ReadonlyMap<string, Uint8Array>): Promise<void> {
-    const messages = this.#messagesOf(batch)
-    while (messages.length > 0) {
-      const writes = messages
-        .splice(0, LIMITS.writesMax)
-        .map(({ shard, rows }) => this.#ask(shard, { type: 'replace', rows }))
-      await Promise.allSettled(writes)
-      await Promise.all(writes)
-    }
+  async check(entities: readonly StoredEntity[]): Promise<readonly ImportFinding[]> {
+    const findings: ImportFinding[] = []
+    for await (const batch of batchesOf(entities))
+      for (const { id, fault, migratesTo } of await this.#findingsOf(batch))
+        findings.push({ index: batch.entries.get(id)!.index, fault, migratesTo })
+    return findings.sort((a, b) => a.index - b.index)
   }
 
-  #messagesOf(batch: ReadonlyMap<string, Uint8Array>) {
+  /** An owner that runs 0.5.0 ignores the command, and so finds nothing. */
+  #findingsOf(batch: Batch): Promise<readonly Row[]> {
+    return this.#sendAll(batch, (shard, rows) => this.#request(shard, { type: 'check', rows }))
+  }
+
+  async #admit(batch: Batch): Promise<void> {
+    const findings = await this.#findingsOf(batch)
+    const refused = findings.find(({ fault }) => fault !== undefined)
+    if (refused !== undefined)
+      throw new InvalidOptionError(
+        'entity',
+        refused.id,
+        `a state that ${this.#name} can load (${refused.fault})`,
+      )
+    const version = findings[0]?.migratesTo
+    if (version === undefined) return
+    this.#logger.warn(
+      {
+        unit: this.#name,
+        count: findings.length,
+        ids: findings.slice(0, LIMITS.idsListed).map(({ id }) => id),
+      },
+      `imported states will be migrated to version ${version}; set that version on those that already have the current form`,
+    )
+  }
+
+  /** Settles only when no command is in flight, so that no write overtakes the caller's next step. */
+  async #sendAll(batch: Batch, send: (shard: number, rows: Row[]) => Promise<ShardReply | undefined>) {
+    const messages = this.#messagesOf(batch)
+    const replies: (ShardReply | undefined)[] = []
+    while (messages.length > 0) {
+      const sent = messages.splice(0, LIMITS.writesMax).map(({ shard, rows }) => send(shard, rows))
+      await Promise.allSettled(sent)
+      replies.push(...(await Promise.all(sent)))
+    }
+    return replies.flatMap((reply) => reply?.rows ?? [])
+  }
+
+  #messagesOf({ entries }: Batch) {
     const messages: { shard: number; rows: Row[]; bytes: number }[] = []
     const lastOfShard = new Map<number, (typeof messages)[number]>()
-    for (const [id, record] of batch) {
+    for (const [id, { record }] of entries) {
       const [shard, bytes] = [this.#shardOf(id), rowBytes(id, record.length)]
       let message = lastOfShard.get(shard)
       if (message === undefined || message.bytes + bytes > LIMITS.messageBytes) {
@@ -146,20 +179,50 @@ export class LiveEntityOperator implements EntityOperator {
     return shardNumberOf(entityIdCheck(id, 'id'), this.#shards)
   }
 
-  async #ask(shard: number, command: ShardCommand): Promise<ShardReply> {
-    const unit = shardOf(this.#name, shard)
+  /** Resolves with undefined if the owner does not know the command. */
+  async #request(shard: number, command: ShardCommand): Promise<ShardReply | undefined> {
+    const unit = this.#sender.unit(shardOf(this.#name, shard))
     const query = shardQuery(JSON.stringify(COMMAND.write(command)))
-    const reply = json.decode(REPLY, await this.#sender.unit(unit).request(query, { idempotent: true }))
+    return json.decode(REPLY, await unit.request(query, { idempotent: true }))
+  }
+
+  async #ask(shard: number, command: ShardCommand): Promise<ShardReply> {
+    const reply = await this.#request(shard, command)
     if (reply !== undefined) return reply
     throw new SkeinError(
       'ERR_SKEIN_REMOTE_ERROR',
-      `${unit} runs on a release before ${FEATURES.entityCommands.since}, which has ignored this command; repeat it when all nodes are upgraded`,
+      `${shardOf(this.#name, shard)} runs on a release before ${FEATURES.entityCommands.since}, which has ignored this command; repeat it when all nodes are upgraded`,
     )
+  }
+
+  *#entitiesIn(rows: readonly Row[]): Generator<StoredEntity> {
+    for (const { id, record, isStale } of rows) {
+      if (isStale === true) this.onStale(id)
+      if (record !== undefined) yield entityOf(id, Buffer.from(record, 'base64'))
+    }
   }
 }
 
-function entitiesIn(rows: readonly Row[]): StoredEntity[] {
-  return rows.flatMap(({ id, record }) =>
-    record === undefined ? [] : entityOf(id, Buffer.from(record, 'base64')),
-  )
+interface Batch {
+  /** By id. If an id is repeated, its last state wins. */
+  readonly entries: Map<string, { readonly index: number; readonly record: Uint8Array }>
+  count: number
+  bytes: number
+}
+
+async function* batchesOf(
+  entities: Iterable<StoredEntity> | AsyncIterable<StoredEntity>,
+): AsyncGenerator<Batch> {
+  const empty = (): Batch => ({ entries: new Map(), count: 0, bytes: 0 })
+  let [batch, index] = [empty(), 0]
+  for await (const entity of entities) {
+    const record = recordOf(checkStoredEntity(entity))
+    batch.entries.set(entity.id, { index: index++, record })
+    batch.count += 1
+    batch.bytes += rowBytes(entity.id, record.length)
+    if (batch.bytes < LIMITS.batchBytes) continue
+    yield batch
+    batch = empty()
+  }
+  yield batch
 }

@@ -2,6 +2,7 @@
 import type { ShellClock } from '../../../time/clock.js'
 import * as json from '../../../wire/json.js'
 import type { EntityInfo } from '../sharding/entity-list.js'
+import type { StateType } from '../state/state-type.js'
 import type { RefuseLate } from '../unit.js'
 import {
   base64Of,
@@ -12,16 +13,21 @@ import {
   type ShardCommand,
   type ShardReply,
 } from './commands.js'
+import { checkImport } from './import-check.js'
 import { OPERATOR_LIMITS as LIMITS } from './limits.js'
 
 export interface CommandPorts {
   readonly clock: ShellClock
   readonly isPersisted: boolean
+  readonly type?: StateType | undefined
   isHere(id: string): boolean
   all(): Iterable<EntityInfo>
   isRunning(id: string): boolean
   /** The latest record, which may not be saved yet. */
   peek(id: string): Uint8Array | undefined
+  /** Records the current states of running entities. `isStale` then tells where that has failed. */
+  refresh(ids: readonly string[]): Promise<void>
+  isStale(id: string): boolean
   read(id: string): Promise<Uint8Array | undefined>
   /** Resolves with true if the entity had a record. */
   replace(id: string, record: Uint8Array | undefined, refuseLate: RefuseLate): Promise<boolean>
@@ -45,11 +51,9 @@ export class ShardCommands {
     if (command.type === 'scan' && !command.withRecords) return this.#page(command.after, false)
     if (!ports.isPersisted)
       throw new Error('these entities have no saved state; declare them with state or remember')
-    if (command.type === 'show') return { rows: [await this.#read(command.id)] }
-    if (command.type === 'scan') {
-      const { rows, hasMore } = this.#page(command.after, true)
-      return { rows: await Promise.all(rows.map(({ id }) => this.#read(id))), hasMore }
-    }
+    if (command.type === 'show') return this.#readAll({ rows: [command] })
+    if (command.type === 'scan') return this.#readAll(this.#page(command.after, true))
+    if (command.type === 'check') return { rows: await this.#check(command.rows) }
     if (!command.rows.every(({ id }) => ports.isHere(id)))
       throw new Error('an entity is in another shard here; use the same number of shards on all members')
     const replace = ({ id, record }: Row) =>
@@ -58,9 +62,28 @@ export class ShardCommands {
     return { rows: command.rows.flatMap(({ id }, at) => (hadRecord[at] ? { id } : [])) }
   }
 
+  async #check(rows: readonly Row[]): Promise<Row[]> {
+    const { type } = this.ports
+    const findings: Row[] = []
+    for (const { id, record = '' } of rows) {
+      const finding = type && (await checkImport(type, id, Buffer.from(record, 'base64')))
+      if (finding !== undefined) findings.push(finding)
+      if (finding?.fault !== undefined) break
+    }
+    return findings
+  }
+
+  async #readAll(page: ShardReply): Promise<ShardReply> {
+    const ids = page.rows.map(({ id }) => id)
+    await this.ports.refresh(ids)
+    // The current states may be larger than the records by which the page was measured.
+    const { rows, hasMore = page.hasMore } = this.#fill(ids, 0, true)
+    return { rows: await Promise.all(rows.map(({ id }) => this.#read(id))), hasMore }
+  }
+
   async #read(id: string): Promise<Row> {
     const record = await this.ports.read(id)
-    return { id, record: record && base64Of(record) }
+    return { id, record: record && base64Of(record), isStale: this.ports.isStale(id) || undefined }
   }
 
   #page(after: string | undefined, withRecords: boolean): ShardReply {
@@ -72,15 +95,22 @@ export class ShardCommands {
         untilMs: nowMs + LIMITS.indexMs,
       }
     const { ids } = this.#index
+    const page = this.#fill(ids, indexAfter(ids, after ?? ''), withRecords)
+    if (page.hasMore !== true) this.#index = undefined
+    return page
+  }
+
+  /** The rows from `start` on that fit one message. */
+  #fill(ids: readonly string[], start: number, withRecords: boolean): ShardReply {
+    const { ports } = this
     const rows: Row[] = []
     let bytes = 0
-    for (let at = indexAfter(ids, after ?? ''); at < ids.length; at += 1) {
+    for (let at = start; at < ids.length; at += 1) {
       const id = ids[at]!
       bytes += rowBytes(id, withRecords ? (ports.peek(id)?.length ?? 0) : 0)
       if (bytes > LIMITS.messageBytes && rows.length > 0) return { rows, hasMore: true }
       rows.push({ id, isRunning: ports.isRunning(id) })
     }
-    this.#index = undefined
     return { rows }
   }
 }

@@ -25,6 +25,7 @@ import { ShardCommands } from '../operator/shard-commands.js'
 import type { IgnoredReason } from '../save.js'
 import { released, type TurnResult } from '../state/held-response.js'
 import { SaveGate } from '../state/save-gate.js'
+import type { StateType } from '../state/state-type.js'
 import { alarmOf } from '../state/stored-record.js'
 import type { TypedEntities } from '../state/typed-entity.js'
 import type { RefuseLate, SaveState, UnitContext } from '../unit.js'
@@ -43,6 +44,8 @@ class Resident {
   instance: EntityInstance | undefined
   /** True while a shard snapshot waits for this entity's state. */
   isAwaited = false
+  /** True if the last attempt to collect its state has failed. */
+  isStale = false
 
   constructor(
     readonly id: string,
@@ -58,6 +61,8 @@ class Resident {
 export interface EntityPorts {
   readonly clock: ShellClock
   readonly faults?: FaultTracker
+  /** Undefined for entities with hand-written snapshots. */
+  readonly type?: StateType | undefined
   readonly alarms?: AlarmHost
   /** Persists the shard. Undefined unless `remember` is true. */
   readonly saveState: SaveState | undefined
@@ -163,6 +168,20 @@ export class Entities {
     await this.#gate?.whenSaved(id)?.then(() => handlerTime(this.#ports.clock))
     if (this.#context.signal.aborted) throw new RequestDeclined()
     refuseLate()
+  }
+
+  /** Records the current states of the entities that run. */
+  async #refresh(ids: readonly string[]): Promise<void> {
+    const { signal } = this.#context
+    const collecting = await this.#beginAll(ids, (id) => {
+      const resident = this.#residents.get(id)
+      if (resident?.entity === undefined || signal.aborted) return undefined
+      // Each finished handler has recorded its changes, so a hung one need not delay the operator.
+      if (this.#ports.type?.autoSave === true && !resident.mailbox.isIdle) return undefined
+      return this.#collectState(resident, UNIT_LIMITS.entityTurnMs)
+    })
+    await Promise.all(collecting)
+    if (signal.aborted) throw new RequestDeclined()
   }
 
   /** Resolves with the entity's record, once that is saved. Starts no entity. */
@@ -460,6 +479,7 @@ export class Entities {
       if (pending !== undefined) return this.#collectInTurn(resident, turnMs, pending)
     } catch (error) {
       this.#touched?.add(resident)
+      resident.isStale = true
       this.#ports.failed(resident.id, error)
     }
     return undefined
@@ -479,6 +499,7 @@ export class Entities {
       await withTimeout(turn, this.#ports.clock, turnMs, late)
     } catch (error) {
       this.#touched?.add(resident)
+      resident.isStale = true
       this.#ports.failed(id, error)
     } finally {
       resident.isAwaited = false
@@ -488,11 +509,12 @@ export class Entities {
   /** Returns undefined if it was synchronous. An entity that changes without messages never counts as idle. */
   #takeSnapshot(resident: Resident): Promise<void> | undefined {
     const { instance } = resident
-    const keepPolling = () => {
+    const onCollected = () => {
+      resident.isStale = false
       if (instance?.entity && instance.state?.changesByItself && this.#ports.snapshotIdle !== false)
         this.#touched?.add(resident)
     }
-    return andThen(instance?.collect(), keepPolling) ?? undefined
+    return andThen(instance?.collect(), onCollected) ?? undefined
   }
 
   /** Passivates an entity whose idle time has expired. */
@@ -507,6 +529,8 @@ export class Entities {
       all: () => this.#all(),
       isRunning: (id) => this.#residents.get(id)?.entity !== undefined,
       peek: (id) => this.#states.of(id),
+      refresh: (ids) => this.#refresh(ids),
+      isStale: (id) => this.#residents.get(id)?.isStale === true,
       read: (id) => this.readStored(id),
       replace: (...change) => this.replaceStored(...change),
     })

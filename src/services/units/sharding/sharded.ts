@@ -128,6 +128,7 @@ export function sharded(
       const entities = new Entities(factory, context, states, {
         clock: units.clock,
         faults: units.faults,
+        type,
         alarms: units.alarmHost(name, context.name),
         saveState,
         copies: () => units.supervisor(context.name)?.copies(),

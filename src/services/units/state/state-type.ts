@@ -82,6 +82,16 @@ export class StateType {
     }
   }
 
+  /** The declared initial state. Undefined if a function computes it. */
+  get initial(): object | undefined {
+    return typeof this.#initial === 'function' ? undefined : this.#initial
+  }
+
+  /** True if `migrate` runs when a state of this version loads. */
+  migrates(version: number): boolean {
+    return this.#migrate !== undefined && version < this.version
+  }
+
   /** Rejects with `ERR_SKEIN_INVALID_STATE`. */
   async load(record: StoredRecord, owner: string): Promise<LoadedState> {
     const { format } = this
