@@ -2,7 +2,7 @@
  * Finds zod's `catch` and valibot's `fallback` in a schema. Standard Schema cannot tell a fallback from a valid
  * result that equals it, such as a list that a filter has emptied. The schema inside the fallback can.
  */
-import type { StandardSchema } from '../../../messaging/codecs/shape.js'
+import { schemaOf } from '../../../messaging/codecs/shape.js'
 import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
 import { type Fields, isObject } from './values.js'
 
@@ -44,7 +44,8 @@ function childOf(definition: Fields, key: string): unknown {
 }
 
 function parserOf(schema: unknown): Parser {
-  return (value) => andThen((schema as StandardSchema)['~standard'].validate(value), ifValid)
+  const standard = schemaOf(schema)
+  return (value) => andThen(standard!.validate(value), ifValid)
 }
 
 function strictParserOf(definition: Fields): Parser | undefined {
