@@ -66,13 +66,14 @@ export class FlowControl {
     const pooled = isPooled(key)
     const { windowMax } = FLOW_LIMITS
     const queued = { messages: 0, bytes: 0 }
-    const limit = { ...(loads[0]?.limit ?? windowMax) }
+    const limit = { ...(loads[0]?.limitFor(uid, nowMs) ?? windowMax) }
     let window = pooled && loads.length > 0 ? 0 : limit.messages
     for (const load of loads) {
+      const ownLimit = load.limitFor(uid, nowMs)
       for (const unit of ['messages', 'bytes'] as const) {
         const own = load.of(uid)?.[unit] ?? 0
         queued[unit] = pooled ? queued[unit] + own : Math.max(queued[unit], own)
-        limit[unit] = Math.min(limit[unit], load.limit[unit])
+        limit[unit] = Math.min(limit[unit], ownLimit[unit])
       }
       const own = load.window(nowMs, pooled)
       // A queue that is beyond its window takes no room from the others of its group.
@@ -89,7 +90,7 @@ export class FlowControl {
       if (sender.messages > level.messages || sender.bytes > level.bytes)
         sender.wakeAt = (sender.wakeAt ?? new Map()).set(key, level)
     }
-    return { queued, window, limit, hasLoop: loads.some(({ isLoop }) => isLoop) }
+    return { queued, window, limit, hasLoop: loads.some(({ loopBuffer }) => loopBuffer !== undefined) }
   }
 
   /** Returns undefined if the peer is gone, or this node is closing. */

@@ -10,13 +10,21 @@ export class SenderLoad {
   unreported = 0
   /** By flow, the level at which the sender wants a notice. */
   wakeAt: Map<string, Amount> | undefined
+  /** The time of the first query since one of its messages last arrived or finished. */
+  unchangedSinceMs: number | undefined
+  /** It may fill a loop's buffer. See `limitFor`. */
+  isExtended = false
 
   constructor(readonly uid: Uid) {}
 }
 
 export class QueueLoad {
-  isLoop = false
+  /** The buffer limits, if the consumer is a loop. */
+  loopBuffer: Amount | undefined
+  /** Some sender has been allowed to fill that buffer since it was last empty. */
+  isExtended = false
   messages = 0
+  bytes = 0
   private readonly senders = new Map<Uid, SenderLoad>()
   /** Speed: the sender that was last idle keeps its entry, so a consumer that keeps up allocates none. */
   private idle: SenderLoad | undefined
@@ -49,6 +57,8 @@ export class QueueLoad {
       this.senders.set(uid, sender)
     }
     this.messages += 1
+    this.bytes += bytes
+    sender.unchangedSinceMs = undefined
     sender.messages += 1
     sender.bytes += bytes
     if (!isDirect) return sender
@@ -62,13 +72,39 @@ export class QueueLoad {
 
   remove(sender: SenderLoad, bytes: number): void {
     this.messages -= 1
+    this.bytes -= bytes
+    if (this.messages === 0) this.isExtended = false
     this.finished += 1
+    sender.unchangedSinceMs = undefined
     sender.messages -= 1
     sender.bytes -= bytes
     if (sender.wakeAt !== undefined) this.wake(sender, sender.wakeAt)
+    if (sender.messages === 0) sender.isExtended = false
     if (sender.messages > 0 || sender === this.idle) return
     if (this.idle?.messages === 0) this.senders.delete(this.idle.uid)
     this.idle = sender
+  }
+
+  /**
+   * Returns how far a sender may be ahead. Liveness: if it waits at `limit` and a loop finishes nothing, the loop
+   * may be waiting for that sender. The sender then gets its part of the free buffer, until the loop catches up.
+   */
+  limitFor(uid: Uid, nowMs: number): Amount {
+    const { limit, loopBuffer, senders } = this
+    const sender = senders.get(uid)
+    if (loopBuffer === undefined || sender === undefined) return limit
+    sender.unchangedSinceMs ??= nowMs
+    const isAtLimit = sender.messages >= limit.messages || sender.bytes >= limit.bytes
+    sender.isExtended =
+      isAtLimit && (sender.isExtended || nowMs - sender.unchangedSinceMs >= FLOW_LIMITS.pollMs)
+    if (!sender.isExtended) return limit
+    this.isExtended = true
+    const extended = (unit: keyof Amount) => {
+      // The margin of `limit` covers the loop's current message, and the headers that only the sender counts.
+      const free = loopBuffer[unit] + limit[unit] - this[unit]
+      return Math.max(limit[unit], sender[unit] + Math.ceil(free / senders.size))
+    }
+    return { messages: extended('messages'), bytes: extended('bytes') }
   }
 
   /** One sender's part of what the consumer finishes in a period. A group's window can be small, for balance. */

@@ -102,11 +102,15 @@ export class TopicReader<Value> implements TopicMessages<Value> {
    * publisher, and not to direct messages, whose sender learns of the loop only when they pile up.
    */
   #isWithinShare({ from, isDirect }: Unread<Value>, count: number): boolean {
-    const memory = this.#bytes + count * MESSAGING_LIMITS.waitingFrameBytes
-    if (this.#load === undefined || memory > FLOW_LIMITS.queueBytesCeiling) return false
-    const { messages = 0, bytes = 0 } = this.#load.of(from.uid) ?? {}
+    if (this.#load === undefined) return false
     const { bufferMax, bufferBytesMax } = this.#owner
-    return isDirect || messages < FLOW_LIMITS.windowMin || (messages < bufferMax && bytes < bufferBytesMax)
+    // If back-pressure has let senders fill the buffer, the limits apply to what comes on top.
+    const [granted, grantedBytes] = this.#load.isExtended ? [bufferMax, bufferBytesMax] : [0, 0]
+    const memory = this.#bytes - grantedBytes + (count - granted) * MESSAGING_LIMITS.waitingFrameBytes
+    if (memory > FLOW_LIMITS.queueBytesCeiling) return false
+    const { messages = 0, bytes = 0 } = this.#load.of(from.uid) ?? {}
+    const fits = messages - granted < bufferMax && bytes - grantedBytes < bufferBytesMax
+    return isDirect || messages < FLOW_LIMITS.windowMin || fits
   }
 
   /** Stops accepting messages. Buffered ones can still be read. */

@@ -69,7 +69,7 @@ export class TopicReaders {
           messages: Math.min(messages, Math.ceil(bufferMax / 2)),
           bytes: Math.min(bytes, Math.ceil(bufferBytesMax / 2)),
         })
-        load.isLoop = true
+        load.loopBuffer = { messages: bufferMax, bytes: bufferBytesMax }
         stopPacing = release
         subscriber.load = load
         this.#inbox.announce(topic)

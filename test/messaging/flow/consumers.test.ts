@@ -71,6 +71,52 @@ describe.each(['subscriber', 'loop'])('a slow %s', (kind) => {
   })
 })
 
+describe.each([
+  ['messages', { bufferMax: 200 }],
+  ['bytes', { bufferBytesMax: 500 }],
+  ['messages, in a group', { bufferMax: 200, group: 'workers' }],
+])('a loop with a limit in %s', (_, options) => {
+  it.each(['its own', 'another'])(
+    'may wait for a publisher on %s node that fills its buffer',
+    async (where) => {
+      const { test, a, b } = await trio()
+      const publisher = (where === 'another' ? b : a).topic(job)
+      const heard: number[] = []
+      void (async () => {
+        for await (const id of a.topic(job).messages(options))
+          if (heard.push(id) === 1) await publishAll(publisher, 200)
+      })()
+      await test.advance(2000)
+      publisher.publish(-1)
+      await test.advanceUntil(() => heard.length === 201, { timeoutMs: 20_000 })
+      expect(heard).toEqual([-1, ...range(200)])
+    },
+  )
+
+  it('does not overflow in a long pause, if its publishers check for room after each batch', async () => {
+    const { test, a, b } = await trio()
+    let heard = 0
+    const loop = (async () => {
+      for await (const _ of a.topic(job).messages(options)) {
+        if (++heard === 1) await test.sleep(20_000)
+        if (heard === 1200) return
+      }
+    })()
+    const publish = async (topic: TypedTopic<number>) => {
+      for (const id of range(600)) {
+        topic.publish(id)
+        if (id % 30 === 0) await topic.drain()
+      }
+    }
+    for (const node of [b, a]) {
+      await test.advance(8000)
+      void publish(node.topic(job))
+    }
+    await test.advanceUntil(loop)
+    expect(heard).toBe(1200)
+  })
+})
+
 it('a loop still overflows if its publisher ignores back-pressure', async () => {
   const { test, a } = await trio()
   const loop = (async () => {
