@@ -1,0 +1,91 @@
+/** Injects faults at random times. They may overlap each other and a deployment. Each one ends by itself. */
+import { Deferred } from '../../src/time/deferred.js'
+import { CLIENT_ADDRESS, type Fleet, type Machine } from './fleet.js'
+import { FAULTS } from './plan.js'
+import type { Choices, World } from './world.js'
+
+/** These lie on both sides of the detection time, the lease time and the downing decision. */
+const DURATIONS_MS = [300, 2000, 6000, 12_000, 22_000, 40_000]
+/** After a fault, calls may fail for this long: downing, a lease and the longest back-off. */
+export const RECOVERY_MS = 75_000
+
+interface Fault {
+  readonly world: World
+  readonly fleet: Fleet
+  readonly choices: Choices
+  readonly victims: readonly Machine[]
+  readonly forMs: number
+}
+
+export async function injectFaults(world: World, fleet: Fleet, choices: Choices): Promise<void> {
+  const kinds = FAULTS.filter((kind) => world.has(kind))
+  const faults: Promise<void>[] = []
+  for (let left = kinds.length === 0 ? 0 : choices.between(2, 8); left > 0; left--) {
+    await world.test.sleep(choices.between(1, choices.oneOf([3000, 40_000])))
+    const machines = fleet.machines.filter(({ node }) => node !== undefined)
+    const [first, share] = [choices.oneOf(machines), choices.oneOf([0, 0, 0, 0.4, 1])]
+    const victims = machines.filter((machine) => machine === first || choices.chance(share))
+    const end = world.history.begin('fault')
+    const fault = { world, fleet, victims, choices: choices.fork(), forMs: choices.oneOf(DURATIONS_MS) }
+    faults.push(INJECTORS[choices.oneOf(kinds)](fault).then(() => end(RECOVERY_MS)))
+  }
+  await Promise.all(faults)
+}
+
+const onEachVictim = (inject: (machine: Machine, fault: Fault) => Promise<void>) => (fault: Fault) =>
+  Promise.all(fault.victims.map((machine) => inject(machine, fault)))
+
+const INJECTORS: Record<(typeof FAULTS)[number], (fault: Fault) => Promise<unknown>> = {
+  badDisks: onEachVictim(breakDisk),
+  crashes: onEachVictim(crash),
+  pauses: onEachVictim(pause),
+  partitions: partition,
+}
+
+/** The machine also loses its external store. */
+async function breakDisk(machine: Machine, { world: { test, history }, choices, forMs }: Fault) {
+  if (machine.hasBadDisk) return
+  const kind = choices.oneOf(['full', 'hung'] as const)
+  history.note(`the disk of node-${machine.index} is ${kind} for ${forMs} ms`)
+  machine.hasBadDisk = true
+  test.failDisk(machine.node, kind)
+  await test.sleep(forMs)
+  machine.hasBadDisk = false
+  test.repairDisk(machine.node)
+}
+
+function crash(machine: Machine, { world: { test }, fleet, forMs }: Fault) {
+  return fleet.control(machine, () => {
+    fleet.crash(machine)
+    return test.sleep(forMs)
+  })
+}
+
+function pause(machine: Machine, { world: { test, history }, fleet, forMs }: Fault) {
+  return fleet.control(machine, async () => {
+    const { process, node } = machine
+    const resumed = new Deferred<void>()
+    history.note(`${process.name} pauses for ${forMs} ms`)
+    process.paused = resumed.promise
+    test.pause(node)
+    await test.sleep(forMs)
+    test.resume(node)
+    process.paused = undefined
+    process.pauseEndsMs.push(test.nowMs)
+    resumed.resolve()
+  })
+}
+
+/** Cuts the victims off from all other processes, or from one. */
+async function partition({ world: { test, history }, choices, victims, forMs }: Fault) {
+  const here = victims.map(({ node }) => node.self.address)
+  const all = [...test.nodes.map(({ self }) => self.address), CLIENT_ADDRESS]
+  const others = all.filter(({ host }) => !here.some((address) => address.host === host))
+  const there = choices.chance(0.2) ? [choices.oneOf(others)] : others
+  const oneWay = choices.chance(0.2)
+  const [from, to] = [here, there].map((side) => side.map(({ host }) => host))
+  history.note(`${from} is cut ${oneWay ? 'one way ' : ''}from ${to} for ${forMs} ms`)
+  for (const a of here) for (const b of there) test.network.cut(a, b, { oneWay })
+  await test.sleep(forMs)
+  for (const a of here) for (const b of there) test.network.heal(a, b)
+}

@@ -1,0 +1,137 @@
+/** Everything that callers, handlers and listeners observe in one run. The checks read it afterwards. */
+import type { DeadLetter } from '../../src/index.js'
+import type { Process } from './process.js'
+
+export interface Call {
+  readonly id: number
+  readonly kind: 'request' | 'send' | 'publish' | 'session' | 'export'
+  readonly from: Process
+  /** The name of a ledger, or a topic. */
+  readonly to: string
+  readonly startMs: number
+  readonly handlings: { readonly by: Process; readonly atMs: number; readonly order: number }[]
+  idempotent?: boolean
+  timeoutMs?: number
+  /** The handler leaves a state that fails the schema. */
+  isInvalid?: boolean
+  /** How many handlers should receive a one-way message. */
+  copies: number
+  /** A durable session has confirmed that the message is on disk. */
+  isStored?: boolean
+  endMs?: number
+  error?: Error & { code?: string; maybeHandled?: boolean }
+}
+
+/**
+ * One change of a ledger. A state holds only the number of its last revision, so the revisions form a tree. A
+ * revision is lost if the final state does not descend from it.
+ */
+export interface Revision {
+  readonly parent: number
+  readonly depth: number
+  /** The change is invalid, or its handler threw with `undoOnError`. */
+  mustBeDiscarded?: boolean
+}
+
+/** The revision of every initial state. */
+export const INITIAL = 0
+
+/** A revision that became visible outside its ledger. */
+export interface Observation {
+  readonly by: 'response' | 'error' | 'alarm' | 'export'
+  readonly ledger: string
+  readonly revision: number
+  readonly startMs: number
+  readonly endMs: number
+}
+
+/** The conditions under which the manual allows some calls to fail. */
+export type Condition = 'fault' | 'deployment' | 'mixedVersions' | 'move' | 'slow'
+
+export class History {
+  readonly calls: Call[] = []
+  readonly revisions: Revision[] = [{ parent: INITIAL, depth: 0 }]
+  readonly observations: Observation[] = []
+  readonly deadLetters: (DeadLetter & { readonly on: Process })[] = []
+  readonly violations: { readonly rule: string; readonly detail: string }[] = []
+  /** The injected faults and deployments. */
+  readonly timeline: string[] = []
+  readonly #periods: { condition: Condition; startMs: number; endMs: number }[] = []
+  #handlings = 0
+
+  constructor(
+    private readonly nowMs: () => number,
+    private readonly print?: (line: string) => void,
+  ) {}
+
+  trace(text: string): void {
+    this.print?.(`${this.nowMs()} ${text}`)
+  }
+
+  note(text: string): void {
+    this.timeline.push(`${this.nowMs()} ms: ${text}`)
+    this.trace(`== ${text}`)
+  }
+
+  violate(rule: string, detail: string): void {
+    this.violations.push({ rule, detail })
+  }
+
+  /** Records a call and its outcome. Never rejects. */
+  async call(kind: Call['kind'], from: Process, to: string, perform: (call: Call) => unknown): Promise<Call> {
+    const call: Call = {
+      id: this.calls.length,
+      kind,
+      from,
+      to,
+      startMs: this.nowMs(),
+      handlings: [],
+      copies: 1,
+    }
+    this.calls.push(call)
+    this.trace(describeCall(call))
+    try {
+      await perform(call)
+    } catch (error) {
+      call.error = error as Error
+      this.trace(describeCall(call))
+    }
+    call.endMs = this.nowMs()
+    return call
+  }
+
+  handled(id: number, by: Process): void {
+    this.calls[id]!.handlings.push({ by, atMs: this.nowMs(), order: this.#handlings++ })
+    this.trace(`${by.name} handles #${id}`)
+  }
+
+  revise(parent: number): number {
+    return this.revisions.push({ parent, depth: this.revisions[parent]!.depth + 1 }) - 1
+  }
+
+  observe(by: Observation['by'], ledger: string, revision: number, startMs = this.nowMs()): void {
+    this.observations.push({ by, ledger, revision, startMs, endMs: this.nowMs() })
+    this.trace(`${by} shows revision ${revision} of ${ledger}`)
+  }
+
+  /** Returns a function that ends the condition, optionally after a time for recovery. */
+  begin(condition: Condition): (recoveryMs?: number) => void {
+    const period = { condition, startMs: this.nowMs(), endMs: Number.POSITIVE_INFINITY }
+    this.#periods.push(period)
+    return (recoveryMs = 0) => {
+      period.endMs = this.nowMs() + recoveryMs
+    }
+  }
+
+  /** True if one of the conditions held at some time in the interval. */
+  had(conditions: readonly Condition[], fromMs: number, toMs: number): boolean {
+    return this.#periods.some(
+      ({ condition, startMs, endMs }) => startMs <= toMs && endMs >= fromMs && conditions.includes(condition),
+    )
+  }
+}
+
+export function describeCall({ id, kind, from, to, startMs, error }: Call): string {
+  const failure = error === undefined ? '' : ` (${error.code}: ${error.message})`
+  return `${kind} #${id} from ${from.name} to ${to} at ${startMs} ms${failure}`
+}

@@ -1,0 +1,29 @@
+/** One process of the application: a member or the client. */
+import type { Cluster, ClusterClient, Router, Session, ShardedProxy } from '../../src/index.js'
+
+export interface Release {
+  readonly appVersion: number
+  readonly stateVersion: number
+}
+
+export class Process {
+  node: Cluster | undefined
+  client: ClusterClient | undefined
+  ledgers: (ShardedProxy & { readonly shardsHere?: number }) | undefined
+  router: Router | undefined
+  session: Session | undefined
+  /** It has joined, and has not begun to stop. */
+  isServing = false
+  isCrashed = false
+  endMs: number | undefined
+  /** Set during a pause, and resolved at its end. */
+  paused: Promise<void> | undefined
+  readonly pauseEndsMs: number[] = []
+
+  constructor(readonly name: string) {}
+
+  /** A test cluster cannot stop the application's code, so each step of a handler begins with this call. */
+  requireAlive(): void {
+    if (this.isCrashed) throw new Error('this process has crashed')
+  }
+}

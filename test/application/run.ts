@@ -1,0 +1,49 @@
+/** Runs one seed: calls, faults and deployments at once, then a quiet period, then the checks. */
+import { checkCalls } from './check-calls.js'
+import { checkFinalState } from './check-state.js'
+import { Deployer } from './deployments.js'
+import { injectFaults } from './faults.js'
+import { Fleet } from './fleet.js'
+import type { History } from './history.js'
+import type { Plan } from './plan.js'
+import { Workload } from './workload.js'
+import { World } from './world.js'
+
+const ACTIVE_MIN_MS = 90_000
+const ACTIVE_MAX_MS = 3_600_000
+const QUIET_MS = 15 * 60_000
+
+/** `print` receives a line for each call, handler and log message. */
+export async function runApplication(plan: Plan, print?: (line: string) => void): Promise<History> {
+  const world = new World(plan, print)
+  try {
+    await exercise(world)
+    await checkFinalState(world)
+    checkCalls(world.history)
+  } catch (error) {
+    world.history.violate('the run completes', (error as Error).stack ?? String(error))
+  }
+  for (const process of world.processes) process.isServing = false
+  await world.test.advanceUntil(Promise.all(world.processes.map(({ client }) => client?.close())))
+  await world.test.close()
+  return world.history
+}
+
+async function exercise(world: World): Promise<void> {
+  const [calls, faults, deployments] = [world.choices.fork(), world.choices.fork(), world.choices.fork()]
+  const fleet = new Fleet(world)
+  await fleet.form()
+  const { test, history } = world
+  const disturbances = Promise.all([
+    injectFaults(world, fleet, faults),
+    new Deployer(world, fleet, deployments).run(),
+    test.sleep(ACTIVE_MIN_MS),
+  ]).finally(() => {
+    world.isActive = false
+  })
+  await test.advanceUntil(Promise.all([disturbances, new Workload(world, calls).run()]), {
+    timeoutMs: ACTIVE_MAX_MS,
+  })
+  history.note('the quiet period begins')
+  await test.advance(QUIET_MS)
+}

@@ -1,0 +1,30 @@
+/** The stateless half of the application: the handlers behind routers, topics and sessions. */
+import { message } from '../../src/index.js'
+import type { Process } from './process.js'
+import { rejection, type World } from './world.js'
+
+/** Each message carries the id of its call. */
+export const work = message<number, number>('work')
+export const notice = message<number, number>('notice')
+export const news = message<number, number>('news')
+export const task = message<number, number>('task')
+export const job = message<number, number>('job')
+
+export function declareServices(world: World, process: Process): void {
+  const node = process.node!
+  const options = world.has('handlerQueues') ? { concurrency: 1 } : {}
+  const handle = (id: number) => {
+    process.requireAlive()
+    world.history.handled(id, process)
+    return world.afterQuery(process, () => {
+      if (world.shouldThrow(0.05)) throw rejection('the handler failed')
+      return id
+    })
+  }
+  for (const type of [work, notice, job]) node.handle(type, handle, options)
+  if (world.has('routers')) process.router = node.router({ includeSelf: true })
+  if (world.has('topics')) {
+    node.topic(news).subscribe(handle, options)
+    node.topic(task).subscribe(handle, { ...options, group: 'workers' })
+  }
+}

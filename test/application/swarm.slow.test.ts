@@ -1,0 +1,34 @@
+/** A whole application under random features and faults. See "The application test" in docs/contributing.md. */
+import { expect, test } from 'vitest'
+import { TEST_SEED } from '../support/seed.js'
+import type { History } from './history.js'
+import { describePlan, drawPlan, type Plan } from './plan.js'
+import { runApplication } from './run.js'
+
+const DEFAULT_COUNT = 24
+const { SKEIN_APP_SEEDS, SKEIN_APP_TRACE } = process.env
+
+function seeds(range = `${(TEST_SEED - 1) * DEFAULT_COUNT + 1}-${TEST_SEED * DEFAULT_COUNT}`): number[] {
+  const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? []
+  const length = Number(last) - Number(first) + 1
+  if (!(length > 0)) throw new Error(`SKEIN_APP_SEEDS is "${range}". Use a seed, or a range such as 1-300`)
+  return Array.from({ length }, (_, index) => Number(first) + index)
+}
+
+function report(plan: Plan, { violations, timeline }: History): string {
+  const rules = [...new Set(violations.map(({ rule }) => rule))].map((rule) => {
+    const all = violations.filter((one) => one.rule === rule)
+    return `Violated (${all.length}): ${rule}: ${all[0]!.detail}`
+  })
+  const repeat = `Repeat: SKEIN_APP_SEEDS=${plan.seed} SKEIN_APP_TRACE=1 npx vitest run test/application`
+  return [describePlan(plan), ...rules, repeat, ...timeline].join('\n')
+}
+
+test.each(seeds(SKEIN_APP_SEEDS))('the application keeps its guarantees with seed %i', async (seed) => {
+  const plan = drawPlan(seed)
+  const history = await runApplication(
+    plan,
+    SKEIN_APP_TRACE ? (line) => process.stdout.write(`${line}\n`) : undefined,
+  )
+  if (history.violations.length > 0) expect.fail(report(plan, history))
+})

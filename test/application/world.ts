@@ -1,0 +1,76 @@
+/** What the parts of one run share: the plan, the cluster, the history and the random choices. */
+import type { TestCluster } from '../../src/subpaths/testing.js'
+import { createRandom, forkRandom, type Random, randomInteger } from '../../src/time/random.js'
+import { History } from './history.js'
+import type { Feature, Plan } from './plan.js'
+import type { Process } from './process.js'
+
+/** A stream of random choices. Faults have their own, so that a change in the handlers does not shift them. */
+export class Choices {
+  constructor(readonly random: Random) {}
+
+  fork(): Choices {
+    return new Choices(forkRandom(this.random))
+  }
+
+  chance(probability: number): boolean {
+    return this.random() < probability
+  }
+
+  between(min: number, max: number): number {
+    return randomInteger(this.random, min, max)
+  }
+
+  oneOf<T>(items: readonly T[]): T {
+    return items[this.between(0, items.length - 1)]!
+  }
+}
+
+export class World {
+  /** The first node's `setup` sets it. */
+  test!: TestCluster
+  readonly history: History
+  readonly choices: Choices
+  readonly processes: Process[] = []
+  /** How long the application's database takes at present. */
+  databaseMs = 0
+  /** False once the quiet period has begun. */
+  isActive = true
+
+  constructor(
+    readonly plan: Plan,
+    print?: (line: string) => void,
+  ) {
+    this.history = new History(() => this.test?.nowMs ?? 0, print)
+    this.choices = new Choices(createRandom(plan.seed)).fork()
+  }
+
+  has(feature: Feature): boolean {
+    return this.plan.features.has(feature)
+  }
+
+  /** Runs `next` after a query of the database. It is synchronous unless handlers are slow. */
+  afterQuery<T>(process: Process, next: () => T): T | Promise<T> {
+    if (!this.has('slowHandlers')) return next()
+    return this.after(this.test.sleep(this.databaseMs), process, next)
+  }
+
+  /** Runs `next` after `work`, but not while the process is paused, nor once it has crashed. */
+  async after<T>(work: Promise<unknown>, process: Process, next: () => T): Promise<T> {
+    await work
+    while (process.paused !== undefined) await process.paused
+    process.requireAlive()
+    return next()
+  }
+
+  shouldThrow(probability: number): boolean {
+    return this.isActive && this.has('throwingHandlers') && this.choices.chance(probability)
+  }
+}
+
+/** The error of a handler that fails on purpose. */
+export const REJECTED = 'REJECTED'
+
+export function rejection(text: string): Error {
+  return Object.assign(new Error(text), { code: REJECTED })
+}
