@@ -24,11 +24,15 @@ async function slowSpell() {
   return { test, a, b, handle, handled, entity }
 }
 
-it.each(['remote', 'local', 'intercepted', 'large'])(
+it.each(['remote', 'local', 'relayed', 'intercepted', 'large'])(
   '%s sends to a unit outlast a slow spell',
   async (kind) => {
     const { test, a, b, handled, entity } = await slowSpell()
     if (kind === 'intercepted') for (const node of [a, b]) node.use((_, next) => next())
+    if (kind === 'relayed') {
+      test.cut(a, b)
+      await test.advanceUntil(entity.request('', { idempotent: true }))
+    }
     const unit = kind === 'local' ? b.unit('job') : entity
     for (const id of range(COUNT))
       unit.send(Buffer.alloc(kind === 'large' ? 150_000 : 1, id), { timeoutMs: 1000 })
