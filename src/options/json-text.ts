@@ -3,9 +3,13 @@ import { getHeapStatistics } from 'node:v8'
 
 const MIB = 1024 * 1024
 /** The estimated heap bytes for each part of a text that is parsed and encoded again. */
-const COST = { character: 5, container: 80, item: 24, field: 64 }
+const COST = { character: 5, container: 80, item: 24, newKey: 320 }
+/** Each distinct key can cost a hidden class. Beyond this many, every other key counts as new. */
+const KEYS_MAX = 4096
 /** This many significant digits identify any double. */
 const DOUBLE_DIGITS = 17
+/** One such character makes V8 store the whole string with two bytes per character. */
+const WIDE = /[\u0100-\uffff]|\\u(?!00)/
 const NUMBER = /\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/y
 
 /** Half of the old generation. V8's own figure includes the young one, which matters if the limit was lowered. */
@@ -28,13 +32,22 @@ export function tooLargeForHeap(who: string): string {
 export function fitsHeap(text: string): boolean {
   // Speed: any heap has room for a short text.
   if (text.length * COST.container < MIB) return true
-  let bytes = COST.character * text.length
+  const keys = new Set<string>()
+  let stringAt = 0
+  let bytes = COST.character * text.length * (WIDE.test(text) ? 2 : 1)
   for (let at = 0; at < text.length; at += 1) {
     const character = text[at]
-    if (character === '"') at = endOfString(text, at)
-    else if (character === '{' || character === '[') bytes += COST.container
+    if (character === '"') {
+      stringAt = at
+      at = endOfString(text, at)
+    } else if (character === '{' || character === '[') bytes += COST.container
     else if (character === ',') bytes += COST.item
-    else if (character === ':') bytes += COST.field
+    else if (character === ':') {
+      const key = text.slice(stringAt, at)
+      stringAt = at
+      if (!keys.has(key)) bytes += COST.newKey
+      if (keys.size < KEYS_MAX) keys.add(key)
+    }
   }
   return bytes <= heapBudgetBytes()
 }

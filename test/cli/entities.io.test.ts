@@ -126,6 +126,7 @@ test.each(Object.entries(SAVED_FORMS))('a file with %s reads like a clean one', 
 test.each([
   ['number', '{"n":9007199254740993}'],
   ['kind', '[]'],
+  ['heap', `{"note":"€${'x'.repeat(9_000_000)}"}`],
   ['heap', `{"list":[${'{},'.repeat(2_000_000)}{}]}`],
 ])('a line that is refused for its %s changes nothing', async (word, state) => {
   writeFileSync(file, `${JSON.stringify({ ...ENTITIES[1], id: 'new' })}\n\n{"id":"f","state":${state}}`)

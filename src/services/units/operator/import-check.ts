@@ -21,7 +21,7 @@ export async function checkImport(type: StateType, id: string, bytes: Uint8Array
 async function faultOf(type: StateType, id: string, record: StoredRecord): Promise<string | undefined> {
   const { body } = record
   const isJson = type.format.allowsTrailer && body[0] !== STRUCTURED_TAG
-  if (isJson && !fitsHeap(bufferOf(body).toString('latin1'))) return tooLargeForHeap('the node that owns it')
+  if (isJson && !fitsHeap(bufferOf(body).toString())) return tooLargeForHeap('the node that owns it')
   // A later version may have another codec, or another kind of object.
   const isLater = record.version > type.version
   const state = isLater
