@@ -120,11 +120,8 @@ export function sharded(
     start: async (context, snapshot, saveState) => {
       if (count !== undefined) await count.verify(context.name, context.fence)
       const number = Number(context.name.slice(name.length + SHARD_SIGN.length))
-      const states = await loadStates(
-        snapshot,
-        units.clock,
-        type && units.trackVersion(context, type.version),
-      )
+      const version = type && units.trackVersion(context, type.version)
+      const states = await loadStates(snapshot, units.clock, version)
       const entities = new Entities(factory, context, states, {
         clock: units.clock,
         faults: units.faults,
@@ -152,6 +149,10 @@ export function sharded(
       }
     },
   })
+  return handleOf(units, sender, name, shards)
+}
+
+function handleOf(units: UnitService, sender: UnitSender, name: string, shards: number): Sharded {
   return {
     ...proxyOf(sender, name, shards),
     get shardsHere() {
