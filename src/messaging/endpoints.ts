@@ -17,6 +17,7 @@ import type { ResolvedMessagingOptions } from './options.js'
 import type { PeerLink } from './peers/peer-link.js'
 import { markOf, passOn, takeUnsent } from './peers/unsent.js'
 import type { Sender } from './types.js'
+import { warmUpIfUnused } from './warm-up.js'
 
 export interface EndpointsPorts extends EndpointEnvironment {
   readonly transport: Pick<Transport, 'openLane'>
@@ -42,7 +43,11 @@ export class Endpoints {
    */
   private readonly sharing = new Map<Uid, 'released' | 'detoured'>()
 
-  constructor(options: ResolvedMessagingOptions, ports: EndpointsPorts, topics?: TopicTable) {
+  constructor(
+    options: ResolvedMessagingOptions,
+    private readonly ports: EndpointsPorts,
+    topics?: TopicTable,
+  ) {
     const { transport, emit } = ports
     const dialler = (isSystem: boolean): LaneDialler => ({
       ...ports.links(),
@@ -94,6 +99,8 @@ export class Endpoints {
       case 'laneFailed': {
         if (event.type === 'laneOpened' && this.sharing.get(event.peer.uid) === 'detoured')
           this.forget(event.peer.uid)
+        if (event.type === 'laneOpened' && event.lane === 'ordinary')
+          warmUpIfUnused(this.user, event.peer, this.ports)
         if (event.lane === 'ordinary' || event.lane === 'large') return deliver(this.user, event)
         return deliver(this.system, { ...event, lane: event.lane === 'system' ? 'ordinary' : 'large' })
       }

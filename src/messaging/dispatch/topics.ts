@@ -29,6 +29,8 @@ export const RELAY_TOPIC = FEATURES.relays.topic
 export const ASK_TOPIC = FEATURES.requestDelegates.topic
 /** Carries messages to units, which application code handles. */
 export const UNIT_TOPIC = 'skein:unit'
+/** The topic of the requests in `warm-up.ts`, which never leave the process. */
+export const WARM_UP_TOPIC = 'skein:warm-up'
 
 /** True for application topics and for the internal topics that interceptors see. */
 export function isApplicationTopic(topic: string): boolean {

@@ -11,7 +11,7 @@ import { type InternalRequestOptions, replaceHeaders } from '../call-options.js'
 import { invalidAnswer } from '../codecs/invalid-message.js'
 import { parseJson } from '../codecs/json.js'
 import { decodingIssues } from '../codecs/shape.js'
-import { RELAY_TOPIC, RESERVED_TOPICS, waitsInBacklog } from '../dispatch/topics.js'
+import { RELAY_TOPIC, RESERVED_TOPICS, WARM_UP_TOPIC, waitsInBacklog } from '../dispatch/topics.js'
 import {
   abortedError,
   about,
@@ -81,8 +81,9 @@ export class OutboundRequests {
   }
 
   ask(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {
-    // Relay queries are internal and routinely fail, so they are not traced.
-    if (requestChannel.hasSubscribers && topic !== RELAY_TOPIC) return this.askTraced(topic, bytes, options)
+    // Tracers see neither relay queries, which routinely fail, nor the warm-up.
+    if (requestChannel.hasSubscribers && topic !== RELAY_TOPIC && topic !== WARM_UP_TOPIC)
+      return this.askTraced(topic, bytes, options)
     return this.askNow(topic, bytes, options)
   }
 
