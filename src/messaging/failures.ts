@@ -2,6 +2,8 @@
 
 import { formatAddress } from '../core/model/address.js'
 import { isSkeinError, SkeinError } from '../errors.js'
+import { stackless } from '../platform/stackless.js'
+import { utf8BytesMax } from '../platform/utf8.js'
 import type { AssociationEnd } from '../transport/data/association.js'
 import { FAILURE_BYTES, FailureCode } from '../wire/data-frame.js'
 import { decodeIssues, encodeIssues, InvalidMessageError, refusedIssues } from './codecs/invalid-message.js'
@@ -153,9 +155,9 @@ export function remoteFailure(
     return new InvalidMessageError(what, decodeIssues(text), 'It was not handled; correct the value')
   }
   const cause = code === FailureCode.remoteError ? remoteCause(text, details) : undefined
-  return new SkeinError('ERR_SKEIN_REMOTE_ERROR', `${JSON.stringify(topic)} failed on ${who}: ${text}`, {
-    cause,
-  })
+  const message = `${JSON.stringify(topic)} failed on ${who}: ${text}`
+  // The stack would show only the code that decoded the frame.
+  return stackless(() => new SkeinError('ERR_SKEIN_REMOTE_ERROR', message, { cause }))
 }
 
 /** True for the failure codes that guarantee that the handler did not run. */
@@ -189,15 +191,14 @@ export function textOf(error: unknown): string {
   }
 }
 
-const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
 /** Encodes the body of a failure frame: a 16-bit code, then the text, truncated to `errorTextBytesMax`. */
 export function failureBody(code: FailureCode, why: string): Uint8Array {
-  const bytes = new Uint8Array(FAILURE_BYTES + MESSAGING_LIMITS.errorTextBytesMax)
+  const textBytesMax = Math.min(utf8BytesMax(why), MESSAGING_LIMITS.errorTextBytesMax)
+  const bytes = Buffer.allocUnsafe(FAILURE_BYTES + textBytesMax).fill(0, 0, FAILURE_BYTES)
   bytes[0] = code
-  const { written } = encoder.encodeInto(why, bytes.subarray(FAILURE_BYTES))
-  return bytes.subarray(0, FAILURE_BYTES + written)
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, FAILURE_BYTES + bytes.write(why, FAILURE_BYTES))
 }
 
 /** Decodes the body of a failure frame. An unknown code is read as `remoteError`. */

@@ -6,6 +6,7 @@
  * A handler that lets another handler's error through passes on that error's identity.
  */
 import { isSkeinError } from '../errors.js'
+import { stackless } from '../platform/stackless.js'
 import { encodeHeaders, type MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
 
@@ -64,22 +65,23 @@ function propertyAsJson(error: unknown, key: string, allowsObjects: boolean): st
 
 /** Rebuilds the handler's error, for the `cause` of `ERR_SKEIN_REMOTE_ERROR`. */
 export function remoteCause(text: string, headers: MessageHeaders | undefined): Error {
-  const { name, stack, message, ...rest } = parseDetails(headers?.[HEADER])
-  const cause = new Error(typeof message === 'string' ? message : text)
+  const details = parseDetails(headers?.[HEADER])
+  const { name, stack, message } = details
+  const cause = stackless(() => new Error(typeof message === 'string' ? message : text))
   remoteCauses.add(cause)
   if (typeof name === 'string') cause.name = name
   // The local stack would show only the code that decoded the frame.
   cause.stack = typeof stack === 'string' ? stack : `${cause.name}: ${cause.message}`
-  if (UNDELIVERED in rest) Object.defineProperty(cause, UNDELIVERED, { value: rest[UNDELIVERED] })
-  // Skip inherited names, such as `__proto__` and `toString`.
-  for (const [key, value] of Object.entries(rest)) if (!(key in cause)) Reflect.set(cause, key, value)
+  if (UNDELIVERED in details) Object.defineProperty(cause, UNDELIVERED, { value: details[UNDELIVERED] })
+  // Skip the properties above and inherited names, such as `__proto__` and `toString`.
+  for (const key of Object.keys(details)) if (!(key in cause)) Reflect.set(cause, key, details[key])
   return cause
 }
 
 function parseDetails(json: string | undefined): Record<string, unknown> {
   try {
     const details = JSON.parse(json ?? '{}')
-    return typeof details === 'object' ? { ...details } : {}
+    return typeof details === 'object' && details !== null ? details : {}
   } catch {
     return {}
   }

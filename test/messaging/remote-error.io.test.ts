@@ -42,6 +42,13 @@ it('requests, streams, entities and requestAll all carry the identity, and no mo
   }
 })
 
+it('a remote error has no stack frames, and other errors keep theirs', async () => {
+  const { a, b, to } = await ends('cluster')
+  b.handle('buy', failInWarehouse)
+  expect((await errorOf(() => a.request(to, 'buy', ''))).stack).toMatch(/no pears left\s*$/)
+  expect(new Error().stack).toContain('remote-error')
+})
+
 it('errorProperties adds the listed properties that fit and can be JSON', async () => {
   const { a, b, to } = await ends('cluster', { errorProperties: ['dump', 'count', 'status', 'stack'] })
   b.handle('buy', failInWarehouse)
