@@ -118,9 +118,15 @@ function callCase(
   if (typed === undefined || found === undefined)
     throw noHandlerError(typed?.name.slice(0, SHOWN_TOPIC_MAX), [...byTopic.keys()])
   const { type, handler } = found
-  const invoke =
-    args.length === 1 ? handler : (value: never) => handler(value, ...args.filter((_, at) => at !== bytesAt))
-  return encode(type, withInput(type, typed.rest, invoke as (value: unknown) => unknown))
+  // Speed: a typed state always has three arguments, which need no array.
+  const invoke = (value: never) =>
+    args.length === 3
+      ? handler(value, args[1 - bytesAt], args[2])
+      : handler(value, ...args.filter((_, at) => at !== bytesAt))
+  return encode(
+    type,
+    withInput(type, typed.rest, (args.length === 1 ? handler : invoke) as (value: unknown) => unknown),
+  )
 }
 
 /** Like `answerOf`, but JSON stays a string. */

@@ -2,7 +2,7 @@
 import type { CallMeter } from '../../../messaging/call-meter.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import type { Addressee } from '../unit-names.js'
-import { splitName } from './protocol.js'
+import { firstName, splitName } from './protocol.js'
 
 /** The type of a message that is plain bytes, or whose type no unit of this process handles. */
 const UNTYPED = '_BYTES'
@@ -29,7 +29,7 @@ export function typeLabel(unit: string, message: Uint8Array): string | undefined
 
 export function dispatchedTypeOf(payload: Uint8Array): string | undefined {
   // Speed: the second byte of a topic's length is 0, so most plain bytes need no decoding.
-  const name = payload[1] === 0 ? splitName(payload)?.name : undefined
+  const name = payload[1] === 0 ? firstName(payload) : undefined
   return name !== undefined && dispatched.has(name) ? name : undefined
 }
 

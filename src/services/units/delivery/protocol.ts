@@ -47,9 +47,18 @@ function concat(head: Payload, rest: Payload): Uint8Array {
 export function splitName(
   bytes: Uint8Array,
 ): { readonly name: string; readonly rest: Uint8Array } | undefined {
-  const end = 2 + ((bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8))
-  if (end === 2 || bytes.length < end) return undefined
-  return { name: readName(bytes, 2, end), rest: bytes.subarray(end) }
+  const name = firstName(bytes)
+  return name === undefined ? undefined : { name, rest: bytes.subarray(nameEnd(bytes)) }
+}
+
+/** Like `splitName`, without the cost of a view. */
+export function firstName(bytes: Uint8Array): string | undefined {
+  const end = nameEnd(bytes)
+  return end === 2 || bytes.length < end ? undefined : readName(bytes, 2, end)
+}
+
+function nameEnd(bytes: Uint8Array): number {
+  return 2 + ((bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8))
 }
 
 /** Encodes a query to the shard itself, which has an empty entity id. */

@@ -6,7 +6,7 @@
  * compared by identity.
  */
 import { inspect, isDeepStrictEqual, types } from 'node:util'
-import { type Fields, isCollection, isObject, isPlainObject, mutatorsOf } from './values.js'
+import { copyOf, type Fields, isCollection, isObject, isPlainObject, mutatorsOf } from './values.js'
 
 /** An accessor takes about 400 bytes, so a longer array gets none. */
 const ACCESSOR_ITEMS_MAX = 128
@@ -15,18 +15,46 @@ interface Field {
   readonly holder: Fields
   readonly key: string
   readonly value: unknown
-  readonly get?: () => unknown
+  readonly accessor: Accessor | undefined
 }
+
+/** The accessors of each object of an initial state, by key. */
+const sharedAccessors = new WeakMap<object, Map<string, Accessor>>()
+
+/** Up to Node.js 20, an object keeps its fast layout when its newest property is deleted. */
+const DELETES_LAST_IN_PLACE = Number.parseInt(process.versions.v8, 10) < 12
 
 export class AssignmentWatch {
   readonly #fields: Field[] = []
-  /** The objects that have got accessors or methods. */
-  readonly #modified = new Set<object>()
+  /** The objects that have got accessors or methods. Those from `watchCopyOf` have their number of fields. */
+  readonly #modified = new Map<object, number | undefined>()
   #hasSeenWrite = false
 
   /** Watches the parts of `state` that differ from `stored`. */
-  constructor(state: object, stored: unknown) {
+  watch(state: object, stored: unknown): void {
     this.#watch(state, stored, new Set())
+  }
+
+  /**
+   * Returns a watched copy of a constant that satisfies `isPlainTree`. Speed: all copies share their accessors
+   * and their layout, whereas V8 turns an object into a hash table when a field becomes an accessor.
+   */
+  watchCopyOf(template: Fields): Fields {
+    if (Array.isArray(template)) {
+      const items = copyOf(template)
+      if (items.length > 0) this.watch(items, undefined)
+      return items
+    }
+    const [holder, keys, accessors] = [{} as Fields, Object.keys(template), accessorsOf(template)]
+    for (const key of keys) {
+      const accessor = accessors.get(key)
+      const value = accessor === undefined ? this.watchCopyOf(template[key] as Fields) : undefined
+      if (accessor === undefined) defineField(holder, key, value)
+      else Object.defineProperty(holder, key, accessor.descriptor)
+      this.#fields.push({ holder, key, value, accessor })
+    }
+    if (accessors.size > 0) this.#addInspector(holder, keys.length)
+    return holder
   }
 
   get isAssigned(): boolean {
@@ -36,11 +64,12 @@ export class AssignmentWatch {
   /** Turns the state into plain data again. */
   end(): void {
     for (const field of this.#fields)
-      if (field.get !== undefined && isIntact(field)) defineField(field.holder, field.key, field.get())
-    for (const object of this.#modified) {
+      if (field.accessor !== undefined && isIntact(field))
+        defineField(field.holder, field.key, field.accessor.initial)
+    for (const [object, fields] of this.#modified) {
       for (const key of isCollection(object) ? mutatorsOf(object) : [inspect.custom])
         Reflect.deleteProperty(object, key)
-      leaveDictionaryMode(object)
+      if (!DELETES_LAST_IN_PLACE || Object.keys(object).length !== fields) leaveDictionaryMode(object)
     }
   }
 
@@ -66,32 +95,29 @@ export class AssignmentWatch {
       const { value, writable, configurable } = Object.getOwnPropertyDescriptor(holder, key)!
       if (!this.#watch(value, isObject(stored) ? stored[key] : undefined, seen) && isObject(stored)) continue
       isUnstored = true
-      if (isObject(value)) this.#fields.push({ holder, key, value })
+      if (isObject(value)) this.#fields.push({ holder, key, value, accessor: undefined })
       else if (allowsAccessors && writable && configurable) this.#addAccessor(holder, key, value)
     }
     return isUnstored
   }
 
   #addAccessor(holder: Fields, key: string, initial: unknown): void {
-    let value = initial
-    const get = () => value
-    const setSealed = (next: unknown) => {
-      value = next
-      this.#hasSeenWrite = true
-    }
-    // A library may have copied the accessor to another object, so the setter writes to its receiver.
-    function set(this: object, next: unknown) {
-      if (!defineField(this, key, next)) setSealed(next)
-    }
-    Object.defineProperty(holder, key, { get, set })
-    this.#fields.push({ holder, key, value: undefined, get })
-    if (inspect.custom in holder) return
-    defineMethod(holder, inspect.custom, withoutAccessors)
-    this.#modified.add(holder)
+    const accessor = new Accessor(key, initial)
+    Object.defineProperty(holder, key, accessor.descriptor)
+    this.#fields.push({ holder, key, value: undefined, accessor })
+    if (!(inspect.custom in holder)) this.#addInspector(holder)
+  }
+
+  #addInspector(holder: Fields, fields?: number): void {
+    // Each holder gets a function of its own; see `Accessor`.
+    defineMethod(holder, inspect.custom, function (this: Fields) {
+      return withoutAccessors(this)
+    })
+    this.#modified.set(holder, fields)
   }
 
   #watchMethods(collection: Map<unknown, unknown> | Set<unknown>): void {
-    this.#modified.add(collection)
+    this.#modified.set(collection, undefined)
     for (const name of mutatorsOf(collection))
       defineMethod(collection, name, (...values: unknown[]) => {
         this.#hasSeenWrite = true
@@ -100,15 +126,62 @@ export class AssignmentWatch {
   }
 }
 
+/** A field that an assignment turns into plain data. */
+class Accessor {
+  readonly descriptor: PropertyDescriptor
+  /** A sealed holder keeps the accessor, so its values are stored here. */
+  #assigned: WeakMap<object, unknown> | undefined
+
+  constructor(
+    key: string,
+    readonly initial: unknown,
+    private readonly isShared = false,
+  ) {
+    const accessor = this
+    this.descriptor = {
+      get() {
+        return accessor.isAssignedIn(this) ? accessor.#assigned!.get(accessor.#identityOf(this)) : initial
+      },
+      // A library may have copied the accessor to another object, so the setter writes to its receiver.
+      set(value) {
+        if (defineField(this, key, value)) return
+        accessor.#assigned ??= new WeakMap()
+        accessor.#assigned.set(accessor.#identityOf(this), value)
+      },
+      enumerable: true,
+      configurable: true,
+    }
+  }
+
+  isAssignedIn(receiver: object): boolean {
+    return this.#assigned?.has(this.#identityOf(receiver)) === true
+  }
+
+  /** The receiver may be a proxy of the holder. Both have the same inspection method. */
+  #identityOf(receiver: object): object {
+    return this.isShared ? (Object(receiver)[inspect.custom] ?? receiver) : this
+  }
+}
+
+function accessorsOf(template: Fields): Map<string, Accessor> {
+  const known = sharedAccessors.get(template)
+  if (known !== undefined) return known
+  const primitives = Object.entries(template).filter(([, value]) => !isObject(value))
+  const accessors = new Map(primitives.map(([key, value]) => [key, new Accessor(key, value, true)]))
+  sharedAccessors.set(template, accessors)
+  return accessors
+}
+
 /** The fields of a class with `toJSON` may include caches that a read fills. */
 function hasWatchableFields(value: object): boolean {
   if (Array.isArray(value) || isPlainObject(value)) return true
   return !('toJSON' in value) && Object.prototype.toString.call(value) === '[object Object]'
 }
 
-function isIntact({ holder, key, value, get }: Field): boolean {
+function isIntact({ holder, key, value, accessor }: Field): boolean {
   const current = Object.getOwnPropertyDescriptor(holder, key)
-  return current?.get === get && current?.value === value
+  if (accessor === undefined) return current?.value === value
+  return current?.get === accessor.descriptor.get && !accessor.isAssignedIn(holder)
 }
 
 function defineField(holder: object, key: string, value: unknown): boolean {
@@ -123,12 +196,13 @@ function defineMethod(holder: object, key: PropertyKey, value: unknown): void {
 const inspected = new WeakMap<object, Fields>()
 
 /** Lets `inspect` print values instead of `[Getter/Setter]`. */
-function withoutAccessors(this: Fields): object {
-  const copy = inspected.get(this) ?? (Array.isArray(this) ? [] : Object.create(Object.getPrototypeOf(this)))
-  inspected.set(this, copy)
+function withoutAccessors(holder: Fields): object {
+  const copy =
+    inspected.get(holder) ?? (Array.isArray(holder) ? [] : Object.create(Object.getPrototypeOf(holder)))
+  inspected.set(holder, copy)
   for (const key of Object.keys(copy)) delete copy[key]
-  if (Array.isArray(this)) copy.length = this.length
-  for (const key of Object.keys(this)) defineField(copy, key, this[key])
+  if (Array.isArray(holder)) copy.length = holder.length
+  for (const key of Object.keys(holder)) defineField(copy, key, holder[key])
   return copy
 }
 

@@ -8,6 +8,7 @@ import { andThen, type NowOrLater, whenDone } from '../../../platform/now-or-lat
 import type { UnitAnswer } from '../unit.js'
 import { AssignmentWatch } from './assignments.js'
 import { HeldResponse, type TurnResult } from './held-response.js'
+import { matchesOutline, type Outline, outlineOf } from './outline.js'
 import type { LoadedState, StateType } from './state-type.js'
 import { readRecord, type StoredRecord, writeRecord } from './stored-record.js'
 import { UndoPoint } from './undo-point.js'
@@ -32,8 +33,6 @@ interface Capture {
 }
 
 export class LiveState {
-  /** The object that user code modifies. */
-  value: object
   alarmAtMs: number | undefined
   isDeleted = false
   /** True if `run` shares the state with the handlers. */
@@ -43,6 +42,7 @@ export class LiveState {
   readonly #type: StateType
   readonly #owner: string
   readonly #slot: StateSlot
+  #value: object
   /** What the slot has. */
   #record: StoredRecord | undefined
   /** The encoding at the last capture. Until the first change, it can differ from the record's. */
@@ -57,6 +57,11 @@ export class LiveState {
   #isFilledIn: boolean
   /** Undefined once the record has all of the state. */
   #assignments: AssignmentWatch | undefined
+  /** Speed: the watch begins when user code first gets the state. Read-only handlers never do. */
+  #awaitsWatch: boolean
+  /** The handlers in a row that have left the state unchanged. From the second on, it has an outline. */
+  #unchangedCount = 0
+  #outline: Outline | undefined
   /** Counts the captures that have changed the slot. */
   #sequence = 0
   #isHandling = false
@@ -82,7 +87,7 @@ export class LiveState {
       return new LiveState(type, owner, slot, await type.load(record, owner), record)
     const state = new LiveState(type, owner, slot, await type.create(id), undefined)
     // Refuse an invalid initial state before any handler runs.
-    await type.format.check(state.value, state.#body, state.#body, owner)
+    await type.format.check(state.#value, state.#body, state.#body, owner)
     if (type.isComputed) await state.capture(true)
     return state
   }
@@ -97,7 +102,7 @@ export class LiveState {
     this.#type = type
     this.#owner = owner
     this.#slot = slot
-    this.value = value
+    this.#value = value
     this.alarmAtMs = record?.alarmAtMs
     this.#record = record
     this.#omitted = omitted
@@ -107,7 +112,20 @@ export class LiveState {
     const body = type.format.encode(value, owner)
     this.#body = record !== undefined && isSame(body, record.body) ? record.body : new Uint8Array(body)
     this.#isPlain = type.format.isPlain(value)
-    if (record !== undefined || !type.isComputed) this.#watchAssignments()
+    this.#awaitsWatch = record !== undefined || !type.isComputed
+  }
+
+  /** The object that user code modifies. */
+  get value(): object {
+    if (!this.#awaitsWatch) return this.#value
+    this.#awaitsWatch = false
+    const { template } = this.#type
+    if (this.#record !== undefined || template === undefined) this.#watchAssignments()
+    else {
+      this.#assignments = new AssignmentWatch()
+      this.#value = this.#assignments.watchCopyOf(template)
+    }
+    return this.#value
   }
 
   /** The bytes of the last capture. */
@@ -183,7 +201,7 @@ export class LiveState {
     }
     const answered = (answer: UnitAnswer) => {
       // The next message can modify these bytes while the response waits.
-      const kept = isBytes(answer) ? new Uint8Array(answer) : answer
+      const kept = typeof answer !== 'string' && isBytes(answer) ? new Uint8Array(answer) : answer
       return finish(() => kept, false)
     }
     this.#isHandling = true
@@ -221,12 +239,24 @@ export class LiveState {
       return this.#capturing.then(again, again)
     }
     if (this.isDeleted) return this.#captureDeletion()
-    const [type, { value, alarmAtMs }, record] = [this.#type, this, this.#record]
+    const isAssigned = this.#assignments?.isAssigned === true
+    if (isExplicit || isAssigned || this.hasNewMetadata || !this.#matchesOutline())
+      return this.#captureEncoded(isExplicit, isAssigned)
+    this.#mayDiffer = false
+  }
+
+  #matchesOutline(): boolean {
+    return this.#isPlain && this.#outline !== undefined && matchesOutline(this.#value, this.#outline)
+  }
+
+  #captureEncoded(isExplicit: boolean, isAssigned: boolean): NowOrLater<void> {
+    const [type, value, alarmAtMs, record] = [this.#type, this.#value, this.alarmAtMs, this.#record]
+    const followsHandler = this.#mayDiffer
     this.#mayDiffer = true
     const body = type.format.encode(value, this.#owner)
     const isChanged =
       !isSame(body, this.#body) ||
-      this.#assignments?.isAssigned === true ||
+      isAssigned ||
       (isExplicit && !this.#isSubset && (record?.version !== type.version || !isSame(body, record.body)))
     const deleted = type.deletedIn(value, record?.deleted)
     const replaces = isChanged ? this.#body : undefined
@@ -244,6 +274,9 @@ export class LiveState {
       } else if (hasNewAlarm) this.#put({ ...record!, alarmAtMs })
       this.#isPlain = isPlain
       this.#mayDiffer = false
+      // The check of such a state is synchronous, so `value` still equals `body`.
+      if (!isChanged && isPlain && followsHandler && ++this.#unchangedCount > 1)
+        this.#outline ??= outlineOf(value)
     })
     if (captured === undefined) return undefined
     this.#capturing = captured.finally(() => {
@@ -275,10 +308,15 @@ export class LiveState {
     const record = this.#record
     if (record !== undefined && isSame(record.body, this.#body)) return
     const stored = record && this.#type.format.contentOf(record.body, this.#owner)
-    this.#assignments = new AssignmentWatch(this.value, stored)
+    this.#assignments = new AssignmentWatch()
+    this.#assignments.watch(this.#value, stored)
   }
 
+  /** Ends the watch and drops the outline, which both describe the last capture. */
   #endWatch(): void {
+    this.#awaitsWatch = false
+    this.#outline = undefined
+    this.#unchangedCount = 0
     this.#assignments?.end()
     this.#assignments = undefined
   }
@@ -333,6 +371,7 @@ export class LiveState {
     this.#isSubset = isSubset
     this.#isDeletionCaptured = isDeletionCaptured
     this.#view = undefined
+    this.#outline = undefined
     return this.#restore()
   }
 
@@ -342,9 +381,9 @@ export class LiveState {
     this.alarmAtMs = this.#record?.alarmAtMs
     return andThen(format.restore(this.#body, this.#isPlain, this.#owner), (restored) => {
       this.#endWatch()
-      this.value = restoreInto(this.value, restored)
+      this.#value = restoreInto(this.#value, restored)
       // The schema may have reordered or transformed the fields, which is not a change by user code.
-      const body = format.encode(this.value, this.#owner)
+      const body = format.encode(this.#value, this.#owner)
       if (!isSame(body, this.#body)) this.#body = new Uint8Array(body)
       this.#mayDiffer = false
       this.#watchAssignments()

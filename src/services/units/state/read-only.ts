@@ -1,5 +1,5 @@
 /** Tells whether a message goes to a handler that was declared with `{ readOnly: true }`. */
-import { splitName } from '../delivery/protocol.js'
+import { firstName } from '../delivery/protocol.js'
 
 /** A value that cannot be modified at any depth. */
 export type DeepReadonly<T> = T extends
@@ -28,5 +28,5 @@ export function markReadOnly(handler: object, topics: readonly string[]): void {
 
 export function readOnlyTest(handler: object): (message: Uint8Array) => boolean {
   const topics = topicsByHandler.get(handler)
-  return (message) => topics?.has(splitName(message)?.name) === true
+  return (message) => topics?.has(firstName(message)) === true
 }

@@ -10,7 +10,7 @@ import { lossesBetween } from './losses.js'
 import type { StateOptions } from './options.js'
 import { invalidState, refusal, StateFormat } from './state-format.js'
 import type { StoredRecord } from './stored-record.js'
-import { adopt, copyOf, type Fields, isObject, isPlainObject, shareObjects } from './values.js'
+import { adopt, copyOf, type Fields, isObject, isPlainObject, isPlainTree, shareObjects } from './values.js'
 
 type Mismatch = EventOf<'stateMismatch'>
 
@@ -34,6 +34,8 @@ export class StateType {
   readonly version: number
   readonly autoSave: boolean
   readonly undoOnError: boolean
+  /** The initial state, if it is a constant that satisfies `isPlainTree`. */
+  readonly template: Fields | undefined
   readonly #initial: Fields | ((id: string) => unknown)
   /** The top-level fields of an initial state object. A function is never called for a stored state. */
   readonly #fields: readonly string[] | undefined
@@ -49,6 +51,7 @@ export class StateType {
   ) {
     this.#initial =
       typeof state === 'function' ? (state as (id: string) => unknown) : copyOf(checkState(state))
+    this.template = isPlainTree(this.#initial) ? (this.#initial as Fields) : undefined
     this.#fields = isPlainObject(state) ? Object.keys(state).filter((key) => has(state, key)) : undefined
     this.format = new StateFormat(
       name,
@@ -75,6 +78,7 @@ export class StateType {
   }
 
   async create(id: string): Promise<LoadedState> {
+    if (this.template !== undefined) return { value: copyOf(this.template), isFilledIn: true }
     const initial = this.#initial
     return {
       value: typeof initial === 'function' ? adopt(checkState(await initial(id))) : structuredClone(initial),

@@ -15,6 +15,16 @@ export function isPlainObject(value: unknown): value is Fields {
   return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
+/** True if `value` has only arrays, object literals and primitives that can be cloned, and no object twice. */
+export function isPlainTree(value: unknown, seen = new Set<object>()): boolean {
+  if (!isObject(value)) return typeof value !== 'function' && typeof value !== 'symbol'
+  const prototype = Array.isArray(value) ? Array.prototype : Object.prototype
+  if (seen.has(value) || Object.getPrototypeOf(value) !== prototype) return false
+  seen.add(value)
+  const hasSymbols = Object.getOwnPropertySymbols(value).length > 0
+  return !hasSymbols && Object.values(value).every((child) => isPlainTree(child, seen))
+}
+
 /** A deep copy. Unlike `structuredClone`, it keeps the instances of the application's classes as they are. */
 export function copyOf<T>(value: T, copies = new Map<unknown, unknown>()): T {
   if (!isObject(value)) return value

@@ -23,6 +23,23 @@ describe.each(['json', 'structured'] as const)('an entity that is not stored (%s
     for (const id of writes.keys()) expect(await read(`${id}`)).toEqual(initial())
   })
 
+  it('keeps a write to a sealed state to itself, also through a proxy', async () => {
+    const { call, read, stored } = await app({ state: { n: 0 }, encoding })
+    await call((state) => Object.seal(state), 'ben')
+    await call((state) => void Object.assign(new Proxy(Object.seal(state), {}), { n: 1 }))
+    expect([await read(), await call(({ n }) => n, 'ben'), await stored('ben')]).toEqual([
+      { n: 1 },
+      0,
+      undefined,
+    ])
+  })
+
+  it('keeps an object that the initial state has twice as one object', async () => {
+    const shared = { n: 0 }
+    const { call } = await app({ state: { a: shared, b: shared }, encoding })
+    expect(await call(({ a, b }) => a === b && a !== shared)).toBe(true)
+  })
+
   it('reads like plain data, and is plain data once it is stored', async () => {
     const { call, stored } = await app({ state: initial(), encoding })
     const look = (state: State) => [
