@@ -7,6 +7,7 @@
  */
 import { SkeinError } from '../../errors.js'
 import type { Cluster } from '../../node/skein-node.js'
+import { whenAborted } from '../../options/signals.js'
 import { receiveInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { decodeFrame, type EndFrame, VALUES_TOPIC, type ValueFrame } from './protocol.js'
@@ -22,6 +23,13 @@ let lastCall = 0
 
 /** A pool of controllers that never aborted. Creating one is a large share of the cost of a call. */
 const SPARE_CONTROLLERS: AbortController[] = []
+
+function reusableController(): AbortController {
+  const controller = new AbortController()
+  // Speed: this task keeps the signal's listener in place between calls.
+  whenAborted(controller.signal, () => {})
+  return controller
+}
 
 const INBOXES = new WeakMap<Cluster, { clients: number; readonly end: () => void }>()
 
@@ -48,7 +56,7 @@ export function receiveValues(cluster: Cluster, onError: (error: unknown) => voi
 export class OpenCall {
   readonly number = ++lastCall
   readonly #listener: CallListener
-  readonly #abort = SPARE_CONTROLLERS.pop() ?? new AbortController()
+  readonly #abort = SPARE_CONTROLLERS.pop() ?? reusableController()
   #received = 0
   /** Set if the final response overtook some values. The timer limits the wait for them. */
   #earlyEnd: { readonly end: EndFrame; readonly timer: NodeJS.Timeout } | undefined

@@ -7,6 +7,7 @@ import { Logger } from '@nestjs/common'
 import { ClientProxy, type ReadPacket, type WritePacket } from '@nestjs/microservices'
 import type { EventOf, ShellEventType } from '../../cluster/events/events.js'
 import { SkeinError } from '../../errors.js'
+import { isThenable } from '../../messaging/bytes.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { bindContext } from '../../platform/async-context.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
@@ -15,7 +16,7 @@ import { type ClusterEvents, NodeBinding, withinGrace } from './binding.js'
 import { OpenCall } from './calls.js'
 import { ServiceConnection } from './connection.js'
 import { type NestClientOptions, readClientOptions } from './options.js'
-import { type CallFrame, encodeFrame } from './protocol.js'
+import { type CallFrame, encodeFrame, withId } from './protocol.js'
 
 /**
  * A `ClientProxy`, and a `customClass` for `ClientsModule`. Throws `ERR_SKEIN_INVALID_OPTION`.
@@ -84,19 +85,20 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     })
     const call = new OpenCall({
       onPacket: (given, isLast) =>
-        deliver(async () => {
-          const { err, response } = await this.deserializer.deserialize(given)
-          return { err, response, isDisposed: isLast }
+        deliver(() => {
+          const read = this.deserializer.deserialize(given)
+          const complete = ({ err, response }: WritePacket) => ({ err, response, isDisposed: isLast })
+          return isThenable(read) ? read.then(complete) : complete(read)
         }),
       onError: (err) => deliver(() => ({ err })),
     })
     this.#calls.add(call)
     try {
-      const serialized = this.serializer.serialize({ ...packet, id: String(call.number) })
+      const serialized = this.serializer.serialize(withId(packet, String(call.number)))
       this.#requireConnection().call(
         call,
         this.normalizePattern(packet.pattern),
-        encodeFrame([call.number, serialized] satisfies CallFrame),
+        JSON.stringify([call.number, serialized] satisfies CallFrame),
       )
     } catch (error) {
       call.fail(error)

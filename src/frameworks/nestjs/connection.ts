@@ -107,12 +107,12 @@ export class ServiceConnection {
   }
 
   /** Throws `ERR_SKEIN_OUTBOX_FULL`. */
-  call(call: OpenCall, pattern: string, bytes: Uint8Array): void {
+  call(call: OpenCall, pattern: string, frame: string): void {
     let retriesLeft = LIMITS.queuedMsMax / LIMITS.callRetryMs
     const attempt = () => {
       if (!call.isOpen) return
       const options = { timeoutMs: this.#timeoutMs, signal: call.signal }
-      requestForFramework(this.#router, this.#callsTopic, bytes, options, { type: pattern, read: readEnd })
+      requestForFramework(this.#router, this.#callsTopic, frame, options, { type: pattern, read: readEnd })
         .then((end) => call.takeEnd(end))
         .catch((error) => {
           // After several attempts, the router wraps the last error.

@@ -5,6 +5,7 @@
  * node waits for it, and each end notices if the other is gone. The last packet is the response; earlier
  * packets are one-way messages. An event is a request that is answered on arrival.
  */
+import { readUtf8 } from '../../platform/utf8.js'
 
 /** A call: its number, unique in the client's process, and the NestJS packet. */
 export type CallFrame = readonly [call: number, packet: unknown]
@@ -35,6 +36,11 @@ export function failuresTopic(service: string): string {
   return `nestjs-failures/${service}`
 }
 
+/** Speed: adding a property to a spread copy is slow in V8. */
+export function withId<T extends object>(packet: T, id: string): T & { id: string } {
+  return Object.assign({}, packet, { id })
+}
+
 export function encodeFrame(frame: unknown): Buffer {
   return Buffer.from(JSON.stringify(frame))
 }
@@ -45,5 +51,5 @@ export function frameWithJson(numbers: readonly number[], packet: string): Buffe
 }
 
 export function decodeFrame<T>(bytes: Uint8Array): T {
-  return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()) as T
+  return JSON.parse(readUtf8(bytes, 0, bytes.length)) as T
 }

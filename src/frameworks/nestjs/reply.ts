@@ -6,6 +6,7 @@ import { isSkeinError, SkeinError } from '../../errors.js'
 import type { MessageContext } from '../../messaging/messaging.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { bindContext } from '../../platform/async-context.js'
+import { inMicrotask } from '../../time/microtasks.js'
 import { sendInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { type EndFrame, encodeFrame, frameWithJson, VALUES_TOPIC, type ValueFrame } from './protocol.js'
@@ -72,6 +73,12 @@ export class CallReply {
     })
     if (this.#isOver) return subscription.unsubscribe()
     this.#subscription = subscription
+    // Most Observables wrap a resolved promise, and so complete within a microtask.
+    inMicrotask(() => this.#watchSignal())
+  }
+
+  #watchSignal(): void {
+    if (this.#isOver) return
     // Creating the signal is expensive, so skip it for calls that finish within this loop iteration.
     setImmediate(() => {
       if (this.#isOver) return
@@ -104,7 +111,8 @@ export class CallReply {
     if (this.#isOver) return
     if (this.#heldFirst === undefined && this.#sentCount === 0 && this.#unsent.size === 0) {
       this.#heldFirst = packet
-      return queueMicrotask(() => {
+      return inMicrotask(() => {
+        if (this.#isOver) return
         this.#queueFirst()
         void this.#send()
       })
@@ -157,7 +165,7 @@ export class CallReply {
   #finishWithValue(value: WritePacket): void {
     this.#heldFirst = undefined
     try {
-      const json = JSON.stringify(this.#ports.serialize({ ...value, isDisposed: true }))
+      const json = JSON.stringify(this.#ports.serialize({ response: value.response, isDisposed: true }))
       if (json.length <= LIMITS.inlineResultLengthMax) return this.#respond(frameWithJson([0], json))
       this.#queueFrame(frameWithJson([this.#ports.call, 0], json))
       this.end({})

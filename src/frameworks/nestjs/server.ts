@@ -25,6 +25,7 @@ import {
   failuresTopic,
   NO_HANDLER,
   VALUES_TOPIC,
+  withId,
 } from './protocol.js'
 import { CallReply } from './reply.js'
 import { WildcardPatterns } from './wildcards.js'
@@ -191,7 +192,7 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
       cluster,
       call,
       message,
-      serialize: (answer) => this.serializer.serialize({ ...answer, id: packet.id }),
+      serialize: (answer) => this.serializer.serialize(withId(answer, packet.id)),
       onError: (error) => this.logger.error(error),
     })
     const context = contextOf(packet, message)

@@ -129,7 +129,7 @@ export function createRouter(
 export function requestForFramework<Out>(
   router: Router,
   topic: string,
-  bytes: Uint8Array,
+  bytes: Payload,
   options: RouterRequestOptions,
   call: FrameworkCall<Out>,
 ): Promise<Out> {
@@ -268,7 +268,7 @@ class RoleRouter implements Router {
     const topic = type?.topic ?? (given as string)
     this.#refuseIfClosed(topic)
     if (options !== NO_OPTIONS) checkRouterRequest(options, topic)
-    const payload = type === undefined ? bytesFor(topic, value) : payloadOf(type.input, value)
+    const payload = type === undefined ? checkPayload(topic, value) : payloadOf(type.input, value)
     const { timeoutMs = this.#ports.requestTimeoutMs, attemptTimeoutMs } = options
     const startedMs = this.#ports.nowMs()
     this.#counters.requests += 1
@@ -435,6 +435,11 @@ class RoleRouter implements Router {
     const why = `the router of ${which} is closed; nothing was sent`
     throw about(new SkeinError('ERR_SKEIN_CLOSED', why), undefined, topic, false)
   }
+}
+
+/** Speed: a string stays a string, which the outbox encodes in place. */
+function checkPayload(topic: string, value: unknown): Payload {
+  return typeof value === 'string' ? value : bytesFor(topic, value)
 }
 
 function lackedHandler({ error }: Attempt): boolean {
