@@ -76,9 +76,10 @@ export class TestProcess {
 
   /** Disconnects the node, then closes it, because its user code would otherwise keep running in the test. */
   crash(): void {
+    // A node that has closed can still have writes waiting for a hung disk.
+    this.isCrashed = true
     // A restarted process may already use the address.
     if (this.hasEnded) return
-    this.isCrashed = true
     this.#network.crash(this.machine.address)
     void this.close()
   }
