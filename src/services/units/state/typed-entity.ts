@@ -79,11 +79,11 @@ class TypedEntity implements RunningEntity, HandlerScope<StatefulEntityContext> 
     const dueAtMs = state.alarmAtMs
     const hook = () => start?.(state.value, context)
     if (dueAtMs === undefined || dueAtMs > dateMs()) await hook()
-    else {
-      const { alarmAtMs: atMs } = await this.#deferring(hook, dueAtMs)
-      if (atMs === undefined) state.alarmAtMs = undefined
-      else if (atMs !== dueAtMs) this.#successor = { dueAtMs, atMs }
-    }
+    else
+      await this.#deferring(hook, dueAtMs, ({ alarmAtMs: atMs }) => {
+        if (atMs === undefined) state.alarmAtMs = undefined
+        else if (atMs !== dueAtMs) this.#successor = { dueAtMs, atMs }
+      })
     await state.capture()
   }
 
@@ -98,11 +98,11 @@ class TypedEntity implements RunningEntity, HandlerScope<StatefulEntityContext> 
     // `start` or a timer may have changed it.
     if (state.isDeleted || dueAtMs === undefined || dueAtMs !== state.alarmAtMs || dueAtMs > dateMs()) return
     const nextAtMs = this.#successor?.dueAtMs === dueAtMs ? this.#successor.atMs : undefined
-    return state.respond(async () => {
-      const { alarmAtMs, isDeleted } = await this.#deferring(() => alarm?.(value, context), nextAtMs)
+    const apply = ({ alarmAtMs, isDeleted }: Deferred) => {
       state.alarmAtMs = alarmAtMs
       if (isDeleted) this.#delete()
-    }, false)
+    }
+    return state.respond(() => this.#deferring(() => alarm?.(value, context), nextAtMs, apply), false)
   }
 
   stop(): void | Promise<void> {
@@ -110,14 +110,16 @@ class TypedEntity implements RunningEntity, HandlerScope<StatefulEntityContext> 
     return stop?.(this.state.value, this.context)
   }
 
-  async #deferring(hook: () => unknown, alarmAtMs: number | undefined): Promise<Deferred> {
-    this.#deferred = { alarmAtMs, isDeleted: false }
+  /** Calls `apply` as the deferral ends. After another `await`, it could overwrite a call by background work. */
+  async #deferring(hook: () => unknown, alarmAtMs: number | undefined, apply: (result: Deferred) => void) {
+    const deferred = { alarmAtMs, isDeleted: false }
+    this.#deferred = deferred
     try {
       await hook()
-      return this.#deferred
     } finally {
       this.#deferred = undefined
     }
+    apply(deferred)
   }
 
   #delete(): void {

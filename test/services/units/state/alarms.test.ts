@@ -81,6 +81,24 @@ it('is retried with a backoff until its handler succeeds, which may set the next
   expect(alarm).toHaveBeenCalledTimes(3)
 })
 
+it('can be set by background work just as its handler ends', async () => {
+  const fired: string[] = []
+  const setLater: Handler = async (_, context) => {
+    for (let ticks = Number(context.id); ticks > 0; ticks -= 1) await undefined
+    context.setAlarm({ afterMs: 1000 })
+  }
+  const { call, test } = await app({
+    state: {},
+    alarm(state, context) {
+      fired.push(context.id)
+      void setLater(state, context)
+    },
+  })
+  for (const id of '1234') await call(dueIn(0), id)
+  await test.advance(1500)
+  expect(fired.sort().join('')).toBe('11223344')
+})
+
 it('outlasts a crash within its handler, and a release without one', async () => {
   const alarm = vi
     .fn<Handler>()
