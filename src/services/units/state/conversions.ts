@@ -6,7 +6,7 @@
 import { types } from 'node:util'
 import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import type { Fallback } from './declared-fallbacks.js'
-import { type Difference, differencesBetween, type Path, partAt, withPart } from './differences.js'
+import { type Difference, differencesBetween, type Path, partAt, partsLike, withPart } from './differences.js'
 import { isBlank } from './losses.js'
 import { isCollection, isObject, isPlainObject } from './values.js'
 
@@ -37,6 +37,8 @@ type Steps<T> = Generator<() => unknown, T, unknown>
 const PROBED_VALUES_MAX = 16
 /** Lower numbers are not the current Unix time, in seconds or milliseconds. */
 const CLOCK_MIN = 1e9
+/** A smaller relative change of a fraction is a floating-point error. */
+const ROUNDING_ERROR_MAX = 1e-12
 /** No type accepts both, and no coercion gives them the same result. */
 const INVALID_VALUES = [Number.NaN, Symbol('invalid')]
 
@@ -118,31 +120,41 @@ function* isIgnored({ loaded, input, load, canProbe }: Conversion, { path }: Dif
  */
 function* hasFallback(conversion: Conversion, { path, before, after }: Difference): Steps<boolean> {
   const { loaded, input, previous, load, fallbacks } = conversion
-  const earlier = partAt(yield previous, path)
-  const isNew = differencesBetween(earlier, partAt(input(), path)).length > 0
+  const [replaced, written] = [yield previous, partAt(input(), path)]
+  // Its item may have had another index.
+  const isNew = !partsLike(replaced, path).some((part) => isEqual(part, written))
   const isContainer = Array.isArray(before) || isPlainObject(before) || isCollection(before)
-  if (isNew && isContainer) return true
+  // An empty one may be the placeholder of a derived field.
+  if (isNew && isContainer && !isBlank(before)) return true
   // An initial value may be a placeholder that relies on its own fallback.
   const depthMax = isNew || isContainer ? path.length : path.length - 1
   for (let depth = 0; depth <= depthMax; depth += 1) {
-    const [part, result] = [input(), loaded].map((state) => partAt(state, path.slice(0, depth)))
-    for (const fallback of fallbacks) if (yield* replaces(fallback, part, result)) return true
+    const place = path.slice(0, depth)
+    const [part, result] = [input(), loaded].map((state) => partAt(state, place))
+    for (const fallback of fallbacksAt(fallbacks, place))
+      if (yield* replaces(fallback, part, result)) return true
   }
   if (!isNew) return false
+  const earlier = partAt(replaced, path)
   for (const other of typeof after === 'number' ? [earlier, after + 1, after - 1] : [earlier]) {
-    if (other === undefined || other === after) continue
+    if (other === undefined || isEqual(other, after)) continue
     const result = partAt(yield () => load(withPart(input(), path, other)), path)
     // The second load excludes a value that the clock has advanced.
-    if (result === other && partAt(yield () => load(input()), path) === after) return true
+    if (isEqual(result, other) && isEqual(partAt(yield () => load(input()), path), after)) return true
   }
   return false
+}
+
+/** Excludes the fallbacks of other fields. */
+function fallbacksAt(fallbacks: readonly Fallback[], path: Path): Fallback[] {
+  return fallbacks.filter(({ field }) => field === undefined || path.includes(field))
 }
 
 /** True if the fallback turns `part` into `result`, or into another valid value, as a random one would. */
 function* replaces({ parse, parseStrictly }: Fallback, part: unknown, result: unknown): Steps<boolean> {
   if (yield () => parseStrictly(part)) return false
   if (yield () => parseStrictly(result)) return true
-  return differencesBetween(result, partAt(yield () => parse(part), ['value'])).length === 0
+  return isEqual(result, partAt(yield () => parse(part), ['value']))
 }
 
 /** True if a list loads as empty, although one of its ends would load alone. A filter would keep that item. */
@@ -160,7 +172,7 @@ function* isValidResult({ input, fallbacks }: Conversion, { path, after }: Diffe
   const state = input()
   for (let depth = path.length; depth >= 0; depth -= 1) {
     const [part, rest] = [partAt(state, path.slice(0, depth)), path.slice(depth)]
-    for (const { parseStrictly: parse } of fallbacks) {
+    for (const { parseStrictly: parse } of fallbacksAt(fallbacks, path.slice(0, depth))) {
       const result = yield () => parse(part)
       if (!result || differencesBetween(after, partAt(result, ['value', ...rest])).length > 0) continue
       if ((yield () => parse(withPart(part, rest, INVALID_VALUES[0]))) === undefined) return true
@@ -182,7 +194,18 @@ function* changedAtEveryLoad({ loaded, input, load, reload }: Conversion): Steps
     [loaded, second, third, last]
       .map((state) => timeOf(partAt(state, path)))
       .every((time, i, times) => time >= (times[i - 1] ?? CLOCK_MIN))
-  return differencesBetween(second, third).find((change) => !isClock(change))?.path
+  return differencesBetween(second, third).find((change) => !isClock(change) && !isRoundingError(change))
+    ?.path
+}
+
+function isRoundingError({ before, after }: Difference): boolean {
+  if (typeof before !== 'number' || typeof after !== 'number') return false
+  if (Number.isInteger(before) && Number.isInteger(after)) return false
+  return Math.abs(after - before) < ROUNDING_ERROR_MAX * Math.abs(before)
+}
+
+function isEqual(a: unknown, b: unknown): boolean {
+  return differencesBetween(a, b).length === 0
 }
 
 function nameOf({ path }: Difference): string {

@@ -11,22 +11,37 @@ type Parser = (value: unknown) => NowOrLater<{ readonly value?: unknown } | unde
 
 /** A part of a schema, with and without its fallback. */
 export interface Fallback {
+  /** The name of the innermost field around it. Undefined for the whole state. */
+  readonly field: string | undefined
   readonly parse: Parser
   readonly parseStrictly: Parser
 }
 
+/** The properties in which zod and valibot keep the fields of an object. */
+const FIELD_TABLES = ['shape', 'entries']
 /** A recursive schema can create new parts without end. */
 const PARTS_MAX = 10_000
 const USED_FALLBACK = Symbol('fallback')
 
 export function fallbacksOf(schema: unknown): Fallback[] {
-  const [parts, fallbacks] = [new Set([schema]), [] as Fallback[]]
-  for (const part of parts) {
-    if (!isObject(part) || parts.size > PARTS_MAX) continue
+  const parts: [part: Fields, field: string | undefined][] = []
+  const seen = new Map<object, Set<string | undefined>>()
+  const add = (part: unknown, field: string | undefined) => {
+    if (!isObject(part) || parts.length >= PARTS_MAX || seen.get(part)?.has(field)) return
+    seen.set(part, (seen.get(part) ?? new Set<string | undefined>()).add(field))
+    parts.push([part, field])
+  }
+  const fallbacks: Fallback[] = []
+  add(schema, undefined)
+  for (const [part, field] of parts) {
     const definition = ((part['_zod'] as Fields | undefined)?.['def'] ?? part['_def'] ?? part) as Fields
     const parseStrictly = strictParserOf(definition)
-    if (parseStrictly !== undefined) fallbacks.push({ parse: parserOf(part), parseStrictly })
-    for (const key of Object.keys(definition)) parts.add(childOf(definition, key))
+    if (parseStrictly !== undefined) fallbacks.push({ field, parse: parserOf(part), parseStrictly })
+    for (const key of Object.keys(definition)) {
+      const child = childOf(definition, key)
+      if (!FIELD_TABLES.includes(key) || !isObject(child)) add(child, field)
+      else for (const name of Object.keys(child)) add(child[name], name)
+    }
   }
   return fallbacks
 }

@@ -46,6 +46,13 @@ export function partAt(value: unknown, path: Path): unknown {
   return path.reduce((part, key) => fieldsOf(part)?.[key], value)
 }
 
+/** Like `partAt`, but an index stands for every item of its list. */
+export function partsLike(value: unknown, path: Path): unknown[] {
+  const step = (parts: unknown[], key: string) =>
+    parts.map(fieldsOf).flatMap((fields) => (Array.isArray(fields) ? fields : [fields?.[key]]))
+  return path.reduce(step, [value])
+}
+
 /** Copies only the objects on the path. */
 export function withPart(value: unknown, [key, ...rest]: Path, part: unknown): unknown {
   const fields = fieldsOf(value)

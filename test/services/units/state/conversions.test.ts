@@ -19,6 +19,8 @@ const positive = (all: number[]) => all.filter((n) => n > 0)
 const sorted = (all: number[]) => all.sort()
 const cents = (euros: number) => euros * 100
 const clamped = z.number().transform((n) => Math.max(0, n))
+const shares = (all: number[]) => all.map((n) => n / all.reduce((sum, one) => sum + one))
+const quantity = count.catch(1)
 let serial = 0
 
 type Row = [name: string, shape: State, field: unknown]
@@ -33,6 +35,13 @@ const ERASED: Row[] = [
   ['null', zod(z.object({ a: count }).nullable().catch(null)), { a: 0 }],
   ['the whole state', zod(count).catch({ field: 1 }), 0],
   ['within another fallback', zod(count.catch(1)).catch({ field: 1 }), 0],
+  ['a schema of two fields', zod(z.object({ a: quantity, b: quantity })), { a: 2, b: 0 }],
+  ['an empty list', zod(numbers.min(1).catch([1])), []],
+  [
+    'a value that another field accepts',
+    zod(z.object({ a: quantity, b: z.number().transform(Math.abs).catch(0) })),
+    { a: -1, b: 2 },
+  ],
   ['a varying fallback', zod(count.catch(() => ++serial)), -1],
   ['an asynchronous schema', zod(count.catch(1)).refine(async () => true), 0],
   ['valibot', valibot(v.fallback(v.array(v.string()), [])), ['a', 0]],
@@ -69,6 +78,12 @@ const NORMALIZED: Row[] = [
   ['an asynchronous transform', zod(z.any().transform(async (text) => text.slice(0, 1))), 'ab'],
   ['a varying default', zod(clamped).extend({ id: z.number().default(() => ++serial) }), -5],
   ['a derived field', z.object({ n: count.catch(1) }).transform(({ n }) => ({ n, field: 2 * n })), 7],
+  [
+    'the placeholder of a derived field',
+    zod(z.object({ n: quantity }).transform(({ n }) => ({ n, total: 3 * n }))),
+    { n: 2, total: 0 },
+  ],
+  ['a floating-point error', zod(numbers.transform(shares)), Array(6).fill(1)],
   ['a field that is reset', codec(z.any().transform(() => false)), true],
   ['the time of the load', z.object({}).transform(() => ({ field: 2e12 + ++serial })), 7],
   ['a transient field', { ...codec(count.default(1)), encode: () => Buffer.from('{}') }, 5],
@@ -97,6 +112,19 @@ it('a placeholder and a stale derived list do not block other writes', async () 
     .transform((state) => ({ ...state, top: positive(state.all) }))
   const { call } = await app({ state: { n: 0, all: [], top: [] }, schema })
   for (const n of [1, 2]) expect(await call(({ all }) => all.push(n))).toBe(n)
+})
+
+it('an item with a derived list can be added, edited and moved', async () => {
+  const note = z.object({ text: z.string() }).transform(({ text }) => ({ text, words: text.split(' ') }))
+  const { call } = await app({ state: { field: [] }, schema: zod(z.array(note)) })
+  await call(({ field }) => field.push({ text: 'a', words: ['a'] }))
+  await call(({ field }) => Object.assign(field[0], { text: 'a b' }))
+  expect(await call(({ field }) => field.unshift({ text: 'c', words: [] }))).toBe(2)
+})
+
+it('a list cannot be emptied if the fallback of a codec would refill it', async () => {
+  const { call } = await app({ state: { field: [2] }, schema: codec(numbers.min(1).catch([1])) })
+  await expect(call(set({ field: [] }))).rejects.toThrow('fallback')
 })
 
 it('the checks enter maps and sets', async () => {
