@@ -90,7 +90,8 @@ Connection& ControlPlane::AddDial(const Endpoint& address, Uid expected, uint64_
   connection->remote = FormatEndpoint(address);
   const uint64_t timeout_us = uint64_t{options_.dial.connect_timeout_ms} * 1000;
   deadlines_.Set({DeadlineKind::kConnection, id}, now_us + timeout_us);
-  link == 0 ? effects_->Dial(id, address) : effects_->DialLane(id, address, link);
+  connection->looks_up = link != 0 && FindConnection(link)->looks_up;
+  link == 0 ? effects_->Dial(id, address) : effects_->DialLane(id, address, link, connection->looks_up);
   return *(connections_[id] = std::move(connection));
 }
 

@@ -61,6 +61,9 @@ void ControlPlane::LaneDialFailed(Connection& connection, GatedReason reason) {
   const std::unique_ptr<Endpoint> address = std::move(connection.lane_address);
   if (address == nullptr) return;
   --lane_dials_;
+  // Either the link's address or the name may be outdated, so the next dial tries the other.
+  const Pair* pair = FindPair(connection.expected);
+  if (Connection* link = pair == nullptr ? nullptr : LinkOf(*pair)) link->looks_up = !connection.looks_up;
   EmitLaneFailed(connection.expected, connection.lane, connection.rank.dial, LaneFailedReasonOf(reason),
                  LookupFailure(*address, reason));
 }

@@ -30,8 +30,11 @@ class Effects {
 
   // Begins to connect; answered by OnConnected or OnConnectFailed, unless destroyed before.
   virtual void Dial(ConnectionId id, const Endpoint& to) = 0;
-  // Like Dial, for a lane beside the control link `link`, whose remote address saves a lookup.
-  virtual void DialLane(ConnectionId id, const Endpoint& to, ConnectionId /*link*/) { Dial(id, to); }
+  // Like Dial, for a lane beside the control link `link`, whose remote address saves a lookup unless
+  // `looks_up` is set.
+  virtual void DialLane(ConnectionId id, const Endpoint& to, ConnectionId /*link*/, bool /*looks_up*/) {
+    Dial(id, to);
+  }
   virtual std::optional<DialProgress> ProgressOf(ConnectionId /*id*/) const { return std::nullopt; }
   // The error code of the last lookup of a host name, if it failed.
   virtual std::string_view LookupFailureOf(const std::string& /*host*/) const { return {}; }

@@ -63,6 +63,8 @@ struct Connection {
   Lane lane = Lane::kControl;
   // The address of an outbound lane. Cleared once a failure has been reported.
   std::unique_ptr<Endpoint> lane_address;
+  // For a lane: its dial looks the peer's name up. For a link: the next lane dial does.
+  bool looks_up = false;
   // Set during a handshake with secrets.
   std::unique_ptr<Admission> admission;
   // Dialler: the target (0 for a lane), and the expected incarnation (0 for any).

@@ -58,7 +58,7 @@ void Connector::Connect(const SocketAddress& to) { OnResolved({to}); }
 void Connector::Connect(const core::Endpoint& to, const Route& route) {
   // Literals never reach the resolver's threads.
   if (SocketAddress literal; ParseLiteral(to, &literal)) return Connect(literal);
-  if (route.same_name && route.link.has_value()) return Connect(*route.link);
+  if (route.skips_lookup && route.link.has_value()) return Connect(*route.link);
   to_ = to;
   route_ = route;
   progress_.looking_up = true;

@@ -20,8 +20,8 @@ struct Route {
   Resolver* resolver = nullptr;  // must outlive the Connector
   // For a lane: the remote address of its control link.
   std::optional<SocketAddress> link{};
-  // The link was dialled to the same name, so its address needs no lookup.
-  bool same_name = false;
+  // The link was dialled to the same name, and its address is not in doubt.
+  bool skips_lookup = false;
 };
 
 class Connector {

@@ -317,14 +317,14 @@ Socket* NodeHost::FindSocket(core::ConnectionId id) const {
 
 // ------------------------------------------------------------------ effects
 
-void NodeHost::Dial(core::ConnectionId id, const core::Endpoint& to) { DialLane(id, to, 0); }
+void NodeHost::Dial(core::ConnectionId id, const core::Endpoint& to) { DialLane(id, to, 0, true); }
 
-void NodeHost::DialLane(core::ConnectionId id, const core::Endpoint& to, core::ConnectionId link) {
+void NodeHost::DialLane(core::ConnectionId id, const core::Endpoint& to, core::ConnectionId link, bool looks_up) {
   if (resolver_ == nullptr) resolver_ = std::make_unique<Resolver>(thread_->Loop());
   Route route{.resolver = resolver_.get()};
   if (const Socket* linked = FindSocket(link)) {
     route.link = linked->RemoteAddress();
-    route.same_name = linked->DialledTo() == to;
+    route.skips_lookup = !looks_up && linked->DialledTo() == to;
   }
   auto socket = NewSocket(id, to.host);
   Socket* dialling = socket.get();

@@ -81,7 +81,7 @@ class NodeHost final : public core::Effects,
 
   // --- core::Effects
   void Dial(core::ConnectionId id, const core::Endpoint& to) override;
-  void DialLane(core::ConnectionId id, const core::Endpoint& to, core::ConnectionId link) override;
+  void DialLane(core::ConnectionId id, const core::Endpoint& to, core::ConnectionId link, bool looks_up) override;
   std::optional<core::DialProgress> ProgressOf(core::ConnectionId id) const override;
   std::string_view LookupFailureOf(const std::string& host) const override;
   uint64_t Write(core::ConnectionId id, core::Bytes head, core::Bytes body) override;

@@ -52,6 +52,8 @@ export class Connection {
   expected: Uid | undefined
   /** Dialler: the target of this dial. Undefined for lanes. */
   target: Target | undefined
+  /** For a lane: its dial looks the peer's name up. For a link: the next lane dial does. */
+  looksUp = false
 
   /** The bytes to authenticate, retained during a handshake with secrets. A dialler stores only its hello. */
   transcript: Transcript | undefined

@@ -64,12 +64,13 @@ export type Input =
   | { readonly type: 'deadline' }
 
 export type Effect =
-  /** A lane names its control `link`, whose remote address saves a lookup. */
+  /** A lane names its control `link`, whose remote address saves a lookup unless `looksUp` is set. */
   | {
       readonly type: 'dial'
       readonly connection: ConnectionId
       readonly address: Address
       readonly link?: ConnectionId
+      readonly looksUp?: true
     }
   /** Appends to the connection's stream. The adapter owns the bytes from here on. */
   | { readonly type: 'write'; readonly connection: ConnectionId; readonly bytes: Uint8Array }

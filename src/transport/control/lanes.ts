@@ -37,7 +37,9 @@ export class Lanes {
     const address = peer.address!
     const connection = this.connections.addLaneDial({ uid, lane, dial, address })
     this.dialing += 1
-    context.push({ type: 'dial', connection: connection.id, address, link: peer.link.id })
+    const { id: link, looksUp } = peer.link
+    connection.looksUp = looksUp
+    context.push({ type: 'dial', connection: connection.id, address, link, ...(looksUp && { looksUp }) })
   }
 
   /** Dialler: handles a validated ack. */
@@ -75,6 +77,9 @@ export class Lanes {
   /** Reports a failed dial. The caller has already closed or forgotten the connection. */
   onFailure(connection: Connection, reason: DialFailure | 'handshake'): void {
     this.dialing -= 1
+    // Either the link's address or the name may be outdated, so the next dial tries the other.
+    const link = this.peers.get(connection.expected!)?.link
+    if (link !== undefined) link.looksUp = !connection.looksUp
     const lookup = this.context.lookupOf(connection.address!, reason)
     this.raiseFailed(connection.expected!, connection.lane!, connection.dial, reason, lookup)
   }

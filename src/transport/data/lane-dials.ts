@@ -112,8 +112,10 @@ export class LaneDials<T, C> {
     if (association.opening === lane) association.opening = undefined
     association.lacksDescriptors = reason === 'noDescriptors'
     association.lookupFailure = lookupFailure
-    if (lane.socket === undefined) this.planReopen(association)
-    else this.openNext(association)
+    if (lane.socket === undefined) return this.planReopen(association)
+    // A lane that stays quiet is dialled again, because the peer's name may get a new address at any time.
+    lane.progress.owesRedial = true
+    this.openNext(association)
   }
 
   startUnreachableDeadline(association: Association<T, C>): void {

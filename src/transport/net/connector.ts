@@ -27,8 +27,8 @@ export interface Route {
   readonly resolver: Resolver
   /** For a lane: the remote IP address of its control link. */
   readonly linkIp?: string | undefined
-  /** The link was dialled to the same name, so its address needs no lookup. */
-  readonly isSameName?: boolean
+  /** The link was dialled to the same name, and its address is not in doubt. */
+  readonly skipsLookup?: boolean
 }
 
 export class Connector {
@@ -49,7 +49,7 @@ export class Connector {
   ) {
     const { host } = address
     if (isIP(host) !== 0) this.begin([withNamedZone(host)])
-    else if (route.isSameName === true && route.linkIp !== undefined) this.begin([route.linkIp])
+    else if (route.skipsLookup === true && route.linkIp !== undefined) this.begin([route.linkIp])
     else {
       this.progress.isLookingUp = true
       const runningMs = route.resolver.ask(host, this.endLookup)

@@ -172,10 +172,10 @@ class NetTransport extends EngineTransport {
     }
   }
 
-  private routeOf({ address, link }: Extract<SocketEffect, { type: 'dial' }>): Route {
+  private routeOf({ address, link, looksUp }: Extract<SocketEffect, { type: 'dial' }>): Route {
     const socket = link === undefined ? undefined : this.sockets.get(link)
     const isSameName = socket?.address !== undefined && sameAddress(socket.address, address)
-    return { resolver: this.resolver, linkIp: socket?.remoteIp, isSameName }
+    return { resolver: this.resolver, linkIp: socket?.remoteIp, skipsLookup: isSameName && looksUp !== true }
   }
 
   private handOver(connection: ConnectionId, unread: Uint8Array): LaneSocket | undefined {
