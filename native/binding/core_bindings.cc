@@ -208,6 +208,12 @@ Napi::Object Limits(Napi::Env env) {
   set("controlOutboxBytesMax", limits::kControlOutboxBytesMax);
   set("pendingHandshakesMax", limits::kPendingHandshakesMax);
   set("handshakeTimeoutMs", limits::kHandshakeTimeoutMs);
+  set("handshakeIdleMs", limits::kHandshakeIdleMs);
+  set("tlsStartsMax", limits::kTlsStartsMax);
+  set("tlsDialsPerAddressMax", limits::kTlsDialsPerAddressMax);
+  set("tlsQueueMaxMs", limits::kTlsQueueMaxMs);
+  set("tlsOldestEvery", limits::kTlsOldestEvery);
+  set("awaitedMs", limits::kAwaitedMs);
   set("quarantinedMax", limits::kQuarantinedMax);
   set("wantedPeersMax", limits::kWantedPeersMax);
   set("selfPauseMs", limits::kSelfPauseMs);

@@ -41,6 +41,7 @@ Napi::Function TransportWrap::Define(Napi::Env env) {
                          InstanceMethod<&TransportWrap::Probe>("probe"),
                          InstanceMethod<&TransportWrap::Quarantine>("quarantine"),
                          InstanceMethod<&TransportWrap::OpenLane>("openLane"),
+                         InstanceMethod<&TransportWrap::NoteAwaited>("noteAwaited"),
                          InstanceMethod<&TransportWrap::SetHeartbeat>("setHeartbeat"),
                          InstanceMethod<&TransportWrap::SetTls>("setTls"),
                          InstanceMethod<&TransportWrap::RecordBeats>("recordBeats"),
@@ -148,6 +149,10 @@ void TransportWrap::OpenLane(const Napi::CallbackInfo& info) {
   if (!attached_ || !info[1].IsNumber() || !info[2].IsNumber()) return;
   const auto lane = static_cast<core::Lane>(info[1].As<Napi::Number>().Uint32Value());
   host_->OpenLane(UidOf(info[0]), lane, info[2].As<Napi::Number>().Uint32Value());
+}
+
+void TransportWrap::NoteAwaited(const Napi::CallbackInfo& info) {
+  if (attached_) host_->NoteAwaited(EndpointOf(info[0], info[1]));
 }
 
 void TransportWrap::SetHeartbeat(const Napi::CallbackInfo& info) {

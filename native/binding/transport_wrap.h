@@ -37,6 +37,7 @@ class TransportWrap final : public Napi::ObjectWrap<TransportWrap> {
   void OpenLane(const Napi::CallbackInfo& info);
   // (handOver) -> index of a lane of this environment; -1 when its socket is gone.
   Napi::Value AdoptLane(const Napi::CallbackInfo& info);
+  void NoteAwaited(const Napi::CallbackInfo& info);
   void SetHeartbeat(const Napi::CallbackInfo& info);
   // (settings) -> undefined, or OpenSSL's error. To enable TLS, call it before `start`.
   Napi::Value SetTls(const Napi::CallbackInfo& info);

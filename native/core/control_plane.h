@@ -129,11 +129,14 @@ class ControlPlane {
   void RecordBeats(bool on) { record_beats_ = on; }
   // Dials a data lane beside the complete link to `uid`. One HandOver or one kLaneFailed follows.
   void OpenLane(Uid uid, Lane lane, uint32_t dial, uint64_t now_us);
+  // Messages wait for a connection to this address, for which Connect has been called.
+  void NoteAwaited(const Endpoint& address, uint64_t now_us);
   // Sends a goodbye on every link and drains. No event follows. Complete when Drained() is true.
   void Close(uint64_t now_us);
   bool Drained() const { return closing_ && connections_.empty(); }
 
   std::vector<PeerStatus> Peers(uint64_t now_us) const;
+  DialPriority PriorityOf(ConnectionId id, uint64_t now_us);
 
  private:
   // When a dial that has become necessary may begin.
@@ -187,6 +190,8 @@ class ControlPlane {
   void NoteHandshake(const Connection& connection, uint64_t now_us);
   // Returns the failed lookup, if that may explain why a dial failed.
   std::string_view LookupFailure(const Endpoint& address, GatedReason reason) const;
+  // Whether the dial to a watched peer waits for this process to start its TLS handshake.
+  bool IsDialQueued(Uid uid);
   void PlanDial(Target& target, uint64_t at_us);
   uint32_t NextDialNumber(const Connection& connection, const Target& target);
   void DialFailed(Connection& connection, GatedReason reason, uint64_t now_us);
@@ -203,6 +208,10 @@ class ControlPlane {
   void AbandonDial(Target& target, bool withdrawn, uint64_t now_us);
 
   // --- control_plane_handshake.cc
+  // Closes the oldest idle inbound handshake. Returns false if there is none.
+  bool EvictIdleHandshake(uint64_t now_us);
+  bool IsIdleHandshake(const Connection& connection, uint64_t now_us) const;
+  void SetHandshakeDeadline(ConnectionId id, uint64_t now_us);
   Hello OwnHello(const Connection& connection, const Endpoint& dialed);
   void WriteHello(Connection& connection, const Endpoint& dialed);
   void OnHello(Connection& connection, const FrameView& frame, uint64_t now_us);

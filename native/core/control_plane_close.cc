@@ -207,6 +207,7 @@ void ControlPlane::Fire(const DeadlineKey& key, uint64_t now_us) {
       if (Pair* pair = FindPair(key.id)) CheckSilence(*pair, now_us);
       return;
     case DeadlineKind::kWatchStart:
+      if (IsDialQueued(key.id)) return deadlines_.Set(key, now_us + uint64_t{limits::kTickMs} * 1000);
       // The grace period ended without a link, so start counting the peer's silence.
       if (Pair* pair = FindPair(key.id); pair != nullptr && pair->watched) StartDetector(*pair, now_us);
       return;

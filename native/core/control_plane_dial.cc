@@ -107,6 +107,31 @@ bool ControlPlane::ExtendDial(const Connection& connection, uint64_t now_us) {
   return due_us > now_us;
 }
 
+void ControlPlane::NoteAwaited(const Endpoint& address, uint64_t now_us) {
+  if (Target* target = FindTarget(address)) target->awaited_until_us = now_us + uint64_t{limits::kAwaitedMs} * 1000;
+}
+
+DialPriority ControlPlane::PriorityOf(ConnectionId id, uint64_t now_us) {
+  const Connection* dial = FindConnection(id);
+  if (dial == nullptr) return DialPriority::kBackground;
+  const bool is_lane = dial->lane_address != nullptr;
+  const Target* target = is_lane ? FindTarget(*dial->lane_address) : FindTarget(dial->target_id);
+  if (target == nullptr) return DialPriority::kBackground;
+  const bool awaited = now_us < target->awaited_until_us;
+  if (is_lane) return awaited ? DialPriority::kAwaitedLane : DialPriority::kBackground;
+  if (!target->watches.empty() || !target->probes.empty()) return DialPriority::kDetection;
+  if (dial->expected == 0) return DialPriority::kAnyIncarnation;
+  return awaited ? DialPriority::kAwaitedLink : DialPriority::kBackground;
+}
+
+bool ControlPlane::IsDialQueued(Uid uid) {
+  const Pair* pair = FindPair(uid);
+  const Target* target = pair == nullptr ? nullptr : FindTarget(pair->watch_target_id);
+  // Only the first attempt counts, so that a frozen peer is suspected even if the queue never empties.
+  if (target == nullptr || target->attempts != 0) return false;
+  return effects_->ProgressOf(target->dial).value_or(DialProgress()).queued;
+}
+
 void ControlPlane::NoteHandshake(const Connection& connection, uint64_t now_us) {
   const uint64_t took_us = now_us - std::min(now_us, connection.started_us);
   if (connection.dialled) timeouts_.OnHandshake(connection.remote, took_us);

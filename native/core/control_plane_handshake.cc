@@ -18,7 +18,7 @@ ConnectionId ControlPlane::OnAccepted(const std::string& remote, uint64_t now_us
   FreeRetired();
   counters_->Add(Counter::kAccepts);
   if (closing_) return 0;
-  if (pending_accepts_ >= limits::kPendingHandshakesMax) {
+  if (pending_accepts_ >= limits::kPendingHandshakesMax && !EvictIdleHandshake(now_us)) {
     counters_->Add(BadInputReason::kTooManyConnections);
     Event event{.type = EventType::kBadInput};
     event.reason = static_cast<uint8_t>(BadInputReason::kTooManyConnections);
@@ -35,9 +35,30 @@ ConnectionId ControlPlane::OnAccepted(const std::string& remote, uint64_t now_us
   connection->counts_as_pending = true;
   ++pending_accepts_;
   connections_[id] = std::move(connection);
-  const uint64_t timeout_us = uint64_t{limits::kHandshakeTimeoutMs} * 1000;
-  deadlines_.Set({DeadlineKind::kConnection, id}, now_us + timeout_us);
+  SetHandshakeDeadline(id, now_us);
   return id;
+}
+
+void ControlPlane::SetHandshakeDeadline(ConnectionId id, uint64_t now_us) {
+  const uint64_t timeout_ms = std::max(limits::kHandshakeTimeoutMs, options_.dial.connect_timeout_ms);
+  deadlines_.Set({DeadlineKind::kConnection, id}, now_us + timeout_ms * 1000);
+}
+
+// A peer sends its first message as soon as it has connected, so a connection without one is always idle.
+bool ControlPlane::IsIdleHandshake(const Connection& connection, uint64_t now_us) const {
+  constexpr uint64_t kIdleUs = uint64_t{limits::kHandshakeIdleMs} * 1000;
+  if (connection.phase == Phase::kAwaitReady) return now_us >= connection.hello_us + kIdleUs;
+  return connection.phase == Phase::kAwaitHello && effects_->TlsIdleUs(connection.id).value_or(kIdleUs) >= kIdleUs;
+}
+
+bool ControlPlane::EvictIdleHandshake(uint64_t now_us) {
+  const auto is_idle = [&](const auto& entry) { return IsIdleHandshake(*entry.second, now_us); };
+  const auto oldest = std::find_if(connections_.begin(), connections_.end(), is_idle);
+  if (oldest == connections_.end()) return false;
+  Connection& idle = *oldest->second;
+  BadInput(idle, BadInputReason::kTooManyConnections, now_us);
+  DestroyConnection(idle);
+  return true;
 }
 
 Hello ControlPlane::OwnHello(const Connection& connection, const Endpoint& dialed) {
@@ -107,8 +128,8 @@ void ControlPlane::OnHello(Connection& connection, const FrameView& frame, uint6
   const Endpoint dialed = hello->dialed;
   connection.peer = IdentityOf(std::move(*hello));
   WriteHelloAck(connection, dialed, frame.Body());
-  const uint64_t timeout_us = uint64_t{limits::kHandshakeTimeoutMs} * 1000;
-  deadlines_.Set({DeadlineKind::kConnection, connection.id}, now_us + timeout_us);
+  connection.hello_us = now_us;
+  SetHandshakeDeadline(connection.id, now_us);
 }
 
 // `rest` is what follows the hello and its nonce in `body`.

@@ -23,7 +23,8 @@ class DialTimeouts {
     const uint64_t timeout_us = Of(address);
     if (!progress.has_value()) return open ? timeout_us : base_us_;
     if (!progress->connect_us.has_value()) return progress->lookup_us + std::min(timeout_us, UnansweredMaxUs());
-    return progress->lookup_us + std::max(timeout_us, Bounded(limits::kDialMargin * *progress->connect_us));
+    return progress->lookup_us + progress->queued_us +
+           std::max(timeout_us, Bounded(limits::kDialMargin * *progress->connect_us));
   }
 
   void OnTimeout(const std::string& address, bool open, const std::optional<DialProgress>& progress) {

@@ -22,7 +22,12 @@ struct DialProgress {
   bool looking_up = false;
   uint64_t lookup_us = 0;
   std::optional<uint64_t> connect_us;  // the duration of the TCP connect, once it has succeeded
+  bool queued = false;                 // it waits for this process to start its TLS handshake
+  uint64_t queued_us = 0;              // the time lost in that queue, for which the peer is not to blame
 };
+
+// The order in which queued TLS dials start. See `DialPriority` in src/transport/control/io.ts.
+enum class DialPriority : uint8_t { kDetection, kAwaitedLane, kAnyIncarnation, kAwaitedLink, kBackground };
 
 class Effects {
  public:
@@ -53,6 +58,8 @@ class Effects {
   virtual void HandOver(ConnectionId id, const LaneHandOver& lane, Bytes unread) = 0;
   // Whether the peer's certificate is valid for `host`. Always true without TLS.
   virtual bool CertMatches(ConnectionId /*id*/, const std::string& /*host*/) const { return true; }
+  // How long an inbound TLS handshake has been waiting for its peer. Empty without a complete ClientHello.
+  virtual std::optional<uint64_t> TlsIdleUs(ConnectionId /*id*/) const { return std::nullopt; }
   // Whether local TLS handshakes are backlogged, so that timeouts should wait. True only for a bounded time.
   virtual bool HandshakesAreBehind(uint64_t /*now_us*/) { return false; }
 

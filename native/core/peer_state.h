@@ -59,6 +59,7 @@ struct Connection {
   Phase phase = Phase::kConnecting;
   bool dialled = false;
   uint64_t started_us = 0;  // when it was dialled or accepted
+  uint64_t hello_us = 0;    // acceptor: when the hello arrived
   // Whether this is a control link or a data lane.
   Lane lane = Lane::kControl;
   // The address of an outbound lane. Cleared once a failure has been reported.
@@ -149,6 +150,8 @@ struct Target {
   // When the current run of refused connections began, or 0.
   uint64_t first_refused_us = 0;
   uint64_t last_dial_us = 0;
+  // Until then, messages are presumed to wait for the dials to this address.
+  uint64_t awaited_until_us = 0;
   // The highest dial number reported by a `superseded` refusal from this address.
   uint32_t dial_highest = 0;
   // A final refusal by `blocked_by`: no dial until another incarnation is asked for.

@@ -108,6 +108,10 @@ void NodeHost::OpenLane(core::Uid uid, core::Lane lane, uint32_t dial) {
   Enqueue({.kind = CommandKind::kOpenLane, .uid = uid, .lane = lane, .dial = dial});
 }
 
+void NodeHost::NoteAwaited(const core::Endpoint& address) {
+  Enqueue({.kind = CommandKind::kNoteAwaited, .address = address});
+}
+
 void NodeHost::SetHeartbeat(const core::HeartbeatOptions& heartbeat) {
   Enqueue({.kind = CommandKind::kSetHeartbeat, .heartbeat = heartbeat});
 }
@@ -248,6 +252,9 @@ void NodeHost::Run(const Command& command, uint64_t now_us) {
         break;
       case CommandKind::kOpenLane:
         plane_->OpenLane(command.uid, command.lane, command.dial, now_us);
+        break;
+      case CommandKind::kNoteAwaited:
+        plane_->NoteAwaited(command.address, now_us);
         break;
       case CommandKind::kStart:
       case CommandKind::kClose:
@@ -402,6 +409,11 @@ bool NodeHost::CertMatches(core::ConnectionId id, const std::string& host) const
   return socket != nullptr && socket->CertMatches(host);
 }
 
+std::optional<uint64_t> NodeHost::TlsIdleUs(core::ConnectionId id) const {
+  const Socket* socket = FindSocket(id);
+  return socket == nullptr ? std::nullopt : socket->TlsIdleUs();
+}
+
 bool NodeHost::Emit(const core::Event& event) {
   // Allow sends before publishing the event, so that a linkUp handler can send.
   if (event.type == core::EventType::kLinkUp) {
@@ -465,6 +477,10 @@ void NodeHost::OnSocketEnd(Socket& socket, core::EndKind kind) {
 void NodeHost::OnSocketRejected(Socket& socket, core::BadInputReason reason) {
   const uint64_t now_us = Begin();
   plane_->OnRejected(socket.Id(), reason, now_us);
+}
+
+core::DialPriority NodeHost::PriorityOf(const Socket& socket) {
+  return plane_->PriorityOf(socket.Id(), uv_hrtime() / 1000);
 }
 
 void NodeHost::OnSocketDirty(Socket& socket) {

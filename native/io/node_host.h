@@ -53,6 +53,7 @@ class NodeHost final : public core::Effects,
   void Probe(core::Uid uid, const core::Endpoint& address);
   void Quarantine(core::Uid uid, core::QuarantineReason reason);
   void OpenLane(core::Uid uid, core::Lane lane, uint32_t dial);
+  void NoteAwaited(const core::Endpoint& address);
   void SetHeartbeat(const core::HeartbeatOptions& heartbeat);
   void RecordBeats(bool on);
   // Replaces the certificates for new connections. The transport must have started with TLS.
@@ -91,6 +92,7 @@ class NodeHost final : public core::Effects,
   void Destroy(core::ConnectionId id) override;
   void HandOver(core::ConnectionId id, const core::LaneHandOver& lane, core::Bytes unread) override;
   bool CertMatches(core::ConnectionId id, const std::string& host) const override;
+  std::optional<uint64_t> TlsIdleUs(core::ConnectionId id) const override;
   bool HandshakesAreBehind(uint64_t now_us) override { return pool_ != nullptr && pool_->IsBehind(now_us); }
   bool Emit(const core::Event& event) override;
   bool InboxFull() const override { return ring_.Full(); }
@@ -103,6 +105,7 @@ class NodeHost final : public core::Effects,
   void OnSocketRejected(Socket& socket, core::BadInputReason reason) override;
   void OnSocketDirty(Socket& socket) override;
   void OnSocketConnectFailed(Socket& socket, core::GatedReason reason) override;
+  core::DialPriority PriorityOf(const Socket& socket) override;
   uv_buf_t ReceiveBuffer() override { return thread_->ReceiveBuffer(); }
 
  private:
@@ -119,6 +122,7 @@ class NodeHost final : public core::Effects,
     kProbe,
     kQuarantine,
     kOpenLane,
+    kNoteAwaited,
     kSetHeartbeat,
     kRecordBeats,
     kClose,

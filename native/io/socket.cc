@@ -31,6 +31,9 @@ struct WriteInFlight {
 
 namespace {
 
+// The first byte of a TLS record that carries a handshake message.
+constexpr char kHandshakeRecord = 0x16;
+
 core::EndKind EndKindOf(ssize_t status) {
   if (status == UV_EOF) return core::EndKind::kEof;
   return status == UV_ECONNRESET || status == UV_EPIPE ? core::EndKind::kReset : core::EndKind::kError;
@@ -97,14 +100,32 @@ bool Socket::IsHttp() const {
 
 Connector& Socket::NewConnector() {
   connector_ = std::make_unique<Connector>(loop_, [this](Descriptor connected, core::GatedReason failure) {
-    progress_ = connector_->Progress();
-    connector_.reset();
-    if (!connected.IsOpen()) return owner_->OnSocketConnectFailed(*this, failure);
-    if (Open(std::move(connected)) != 0) return owner_->OnSocketConnectFailed(*this, core::GatedReason::kUnreachable);
-    dialled_ = true;
-    tls_ == nullptr ? owner_->OnSocketConnected(*this) : Handshake({});
+    OnConnectEnded(std::move(connected), failure);
   });
   return *connector_;
+}
+
+void Socket::OnConnectEnded(Descriptor connected, core::GatedReason failure) {
+  const bool is_reconnect = ticket_ != nullptr;
+  if (!is_reconnect) progress_ = connector_->Progress();
+  connector_.reset();
+  // A reconnect has no fresh lookup, so its refusal does not show that the process is gone.
+  if (is_reconnect && failure == core::GatedReason::kRefused) failure = core::GatedReason::kUnreachable;
+  if (!connected.IsOpen()) return owner_->OnSocketConnectFailed(*this, failure);
+  // A queued dial closes its connection, which would only occupy the acceptor until it times out.
+  if (tls_ != nullptr && !is_reconnect && JoinQueue(connected)) return;
+  if (Open(std::move(connected)) != 0) return owner_->OnSocketConnectFailed(*this, core::GatedReason::kUnreachable);
+  dialled_ = true;
+  if (tls_ == nullptr) return owner_->OnSocketConnected(*this);
+  is_reconnect ? MarkDirty() : Handshake({});
+}
+
+core::DialProgress Socket::Progress() const {
+  if (ticket_ == nullptr) return connector_ == nullptr ? progress_ : connector_->Progress();
+  core::DialProgress progress = progress_;
+  progress.queued = ticket_->IsWaiting();
+  progress.queued_us += ticket_->QueuedUs();
+  return progress;
 }
 
 int Socket::Open(Descriptor connected) {
@@ -312,22 +333,60 @@ CertificateFault Socket::Fault() const {
   return tls_ == nullptr || tls_->Session() == nullptr ? CertificateFault::kNone : tls_->Session()->Fault();
 }
 
+std::optional<uint64_t> Socket::TlsIdleUs() const {
+  if (tls_ != nullptr && tls_->InStep()) return 0;
+  return answered_us_ == 0 ? std::nullopt : std::optional(uv_hrtime() / 1000 - answered_us_);
+}
+
+bool Socket::JoinQueue(const Descriptor& connected) {
+  const std::optional<SocketAddress> remote = RemoteAddressOf(connected.Get());
+  // The peer has already reset the connection, which the first read reports.
+  if (!remote.has_value()) return false;
+  ticket_ = std::make_unique<HandshakeQueue::Ticket>(
+      tls_->DialQueue(), FormatSockaddr(remote->Get()), [this] { return owner_->PriorityOf(*this); },
+      [this] { Handshake({}); });
+  if (!ticket_->IsWaiting()) return false;
+  reconnect_to_ = std::make_unique<SocketAddress>(*remote);
+  progress_.queued_us = progress_.connect_us.value_or(0);
+  return true;
+}
+
 void Socket::OnSealed(core::Bytes sealed) {
   if (drops_input_) return;
+  if (tls_->InStep()) {
+    read_ahead_.assign(sealed.begin(), sealed.end());
+    uv_read_stop(handle_->Stream());
+    return;
+  }
   tls_->InHandshake() ? Handshake(sealed) : Unseal(sealed);
 }
 
-// Runs one handshake step on the pool. Reading is paused until it finishes.
+// Runs one handshake step on the pool. Reading is paused until it finishes, except after a ClientHello: if its
+// dialler gives up, the end of the connection cancels the step.
 void Socket::Handshake(core::Bytes sealed) {
-  uv_read_stop(handle_->Stream());
+  const bool is_client_hello = !dialled_ && answered_us_ == 0 && opening_.starts_with(kHandshakeRecord);
+  if (handle_ != nullptr && !is_client_hello) uv_read_stop(handle_->Stream());
   tls_->Handshake(sealed, [this](HandshakeStep& step) { AfterHandshakeStep(step); });
 }
 
 void Socket::AfterHandshakeStep(HandshakeStep& step) {
+  if (ticket_ != nullptr) ticket_->OnStarted();
+  if (const std::unique_ptr<SocketAddress> to = std::move(reconnect_to_)) {
+    pending_ = std::move(step.output);
+    return Connect(*to);
+  }
+  if (!step.output.empty()) answered_us_ = uv_hrtime() / 1000;
   if (open_) pending_.insert(pending_.end(), step.output.begin(), step.output.end());
   MarkDirty();
   StartReading();
-  if (tls_->InHandshake()) return;
+  if (tls_->InHandshake()) {
+    if (!read_ahead_.empty()) Handshake(std::exchange(read_ahead_, {}));
+    return;
+  }
+  if (ticket_ != nullptr) {
+    progress_ = Progress();
+    std::exchange(ticket_, nullptr)->OnAnswered();
+  }
   const Handle* handle = handle_;
   if (dialled_ && tls_->Session()->State() == TlsState::kOpen) owner_->OnSocketConnected(*this);
   // The owner may have deleted this object.

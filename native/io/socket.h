@@ -37,6 +37,7 @@ class SocketOwner {
   virtual void OnSocketDirty(Socket& socket) = 0;
   // May be called synchronously from Connect, so the owner must defer its reaction.
   virtual void OnSocketConnectFailed(Socket& socket, core::GatedReason reason) = 0;
+  virtual core::DialPriority PriorityOf(const Socket& socket) = 0;
   // Returns the shared read buffer. Its content is delivered before the next read.
   virtual uv_buf_t ReceiveBuffer() = 0;
 };
@@ -61,7 +62,9 @@ class Socket {
 
   void Connect(const core::Endpoint& to, const Route& route);
   void Connect(const SocketAddress& to);
-  const core::DialProgress& Progress() const { return connector_ == nullptr ? progress_ : connector_->Progress(); }
+  core::DialProgress Progress() const;
+  // See core::Effects::TlsIdleUs.
+  std::optional<uint64_t> TlsIdleUs() const;
   // The endpoint given to Connect. Empty for an accepted socket.
   const core::Endpoint& DialledTo() const { return dialled_to_; }
   std::optional<SocketAddress> RemoteAddress() const;
@@ -93,6 +96,7 @@ class Socket {
   void OpenHandle();
   void CloseHandle();
   Connector& NewConnector();
+  void OnConnectEnded(Descriptor connected, core::GatedReason failure);
   void StartReading();
   void MarkDirty();
   // Whether data is waiting. With TLS, encrypts the next chunk once the previous one is written.
@@ -102,6 +106,8 @@ class Socket {
   void QueueWrite();
   void Broken();
 
+  // Takes a ticket for the handshake of a dial. Returns true if the handshake must wait.
+  bool JoinQueue(const Descriptor& connected);
   void OnSealed(core::Bytes sealed);
   void Handshake(core::Bytes sealed);
   void AfterHandshakeStep(HandshakeStep& step);
@@ -116,6 +122,10 @@ class Socket {
   core::Endpoint dialled_to_;
   std::string opening_;  // the first four bytes from the peer
   std::unique_ptr<TlsChannel> tls_;
+  std::unique_ptr<HandshakeQueue::Ticket> ticket_;  // a dial's, until its TLS handshake ends
+  std::unique_ptr<SocketAddress> reconnect_to_;     // of a queued dial, until it connects again
+  std::vector<uint8_t> read_ahead_;                 // arrived during a handshake step
+  uint64_t answered_us_ = 0;                        // when a handshake step last produced output
   bool dialled_ = false;
   bool name_mismatch_ = false;
   bool drops_input_ = false;  // the TLS session has ended

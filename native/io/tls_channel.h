@@ -22,6 +22,8 @@ class TlsChannel {
   // Null during a handshake step, and after GiveUp.
   TlsSession* Session() const { return session_.get(); }
   std::unique_ptr<TlsSession> TakeSession() { return std::move(session_); }
+  HandshakeQueue* DialQueue() const { return pool_->Queue(); }
+  bool InStep() const { return step_ != nullptr; }
   bool InHandshake() const {
     return step_ != nullptr || (session_ && session_->State() == TlsState::kHandshake);
   }

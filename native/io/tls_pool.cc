@@ -2,7 +2,7 @@
 // 1. Handshakes in progress.
 // 2. Inbound handshakes, alternating between newest and oldest. The newest is least likely to have timed out,
 //    and the oldest must not starve.
-// 3. Outbound handshakes, in order.
+// 3. Outbound handshakes, in the order in which the HandshakeQueue starts them.
 #include "tls_pool.h"
 
 #include <openssl/crypto.h>
@@ -142,6 +142,7 @@ void HandshakePool::OnDone() {
   for (const std::shared_ptr<HandshakeStep>& step : done) {
     if (const auto on_done = std::exchange(step->on_done, nullptr)) on_done(*step);
   }
+  queue_.StartNext();
 }
 
 }  // namespace skein::io

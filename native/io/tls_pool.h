@@ -12,6 +12,7 @@
 #include <mutex>
 #include <vector>
 
+#include "handshake_queue.h"
 #include "tls_session.h"
 
 namespace skein::io {
@@ -34,6 +35,8 @@ class HandshakePool : public std::enable_shared_from_this<HandshakePool> {
   // Waits for running steps. Must not be called from `on_done`.
   ~HandshakePool();
 
+  // A dial needs a ticket of this queue before its first step.
+  HandshakeQueue* Queue() { return &queue_; }
   void Run(std::shared_ptr<HandshakeStep> step);
   // Suppresses the step's `on_done`, and dequeues it unless it is already running.
   void Cancel(const std::shared_ptr<HandshakeStep>& step);
@@ -51,6 +54,7 @@ class HandshakePool : public std::enable_shared_from_this<HandshakePool> {
   void OnDone();
 
   uv_async_t* wake_ = nullptr;
+  HandshakeQueue queue_{[this] { uv_async_send(wake_); }};
   std::vector<uv_thread_t> threads_;
   size_t threads_max_ = 1;
 

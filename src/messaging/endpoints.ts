@@ -20,7 +20,7 @@ import type { Sender } from './types.js'
 import { warmUpIfUnused } from './warm-up.js'
 
 export interface EndpointsPorts extends EndpointEnvironment {
-  readonly transport: Pick<Transport, 'openLane'>
+  readonly transport: Pick<Transport, 'openLane'> & Pick<LaneDialler, 'noteAwaited'>
   /** Returns a new, independent claim on the transport's control links. */
   links(): Pick<Transport, 'connect' | 'disconnect'>
   emit(event: MessagingEvent): void
@@ -51,6 +51,7 @@ export class Endpoints {
     const { transport, emit } = ports
     const dialler = (isSystem: boolean): LaneDialler => ({
       ...ports.links(),
+      noteAwaited: (address) => transport.noteAwaited?.(address),
       openLane: (uid, lane, dial) => transport.openLane(uid, isSystem ? SYSTEM_LANES[lane] : lane, dial),
     })
     const user = new LiveEndpoint(options, ports, dialler(false), emit, topics)

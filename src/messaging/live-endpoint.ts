@@ -87,6 +87,7 @@ export class LiveEndpoint {
       disconnect: (address) => {
         if (!isSelf(address)) transport.disconnect(address)
       },
+      noteAwaited: (address) => transport.noteAwaited?.(address),
       openLane: (uid, lane, dial) => {
         const { self } = this.endpoint
         if (self === undefined || uid !== self.uid) return transport.openLane(uid, lane, dial)

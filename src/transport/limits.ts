@@ -14,8 +14,20 @@ export const TRANSPORT_LIMITS = {
   controlOutboxBytesMax: 16 * 1024 * 1024,
   /** Connections that have not completed a handshake, per listener. */
   pendingHandshakesMax: 256,
-  /** Time from accept to the hello, and again from the hello to `ready`. */
-  handshakeTimeoutMs: 2000,
+  /** Time from accept to the hello, and again from the hello to `ready`. As long as a dial may take. */
+  handshakeTimeoutMs: 10_000,
+  /** At `pendingHandshakesMax`, a handshake whose peer has been silent for this long makes room for a new one. */
+  handshakeIdleMs: 2000,
+  /** TLS handshakes that a process starts at once. The next ones start when their first messages are ready. */
+  tlsStartsMax: 8,
+  /** Incomplete TLS handshakes that a process has dialled to one IP address and port. */
+  tlsDialsPerAddressMax: 8,
+  /** The longest wait for those two limits that does not count towards a dial's timeout. */
+  tlsQueueMaxMs: 30_000,
+  /** One in this many queued handshakes is chosen by age instead of priority, so that none starves. */
+  tlsOldestEvery: 8,
+  /** How long the dials to an address keep their priority after a message has begun to wait for them. */
+  awaitedMs: 10_000,
   /** Quarantined incarnations retained. The oldest is evicted first. */
   quarantinedMax: 65_536,
   /** Addresses with a connect, watch or probe. */
@@ -105,6 +117,8 @@ export const NET_LIMITS = {
   laneUnsentBytesMax: 512 * 1024,
   /** Idle time before TCP keepalive probes on a lane. A dead lane closes about 10 s later. */
   laneKeepAliveMs: 20_000,
+  /** How long a queued TLS dial counts towards `tlsStartsMax` while it connects again. */
+  reconnectHoldMs: 10,
 } as const
 
 /** Limits for moving lanes to Unix sockets. */
@@ -177,6 +191,8 @@ export const DATA_LIMITS = {
   /** The same for a lane that is kept open without pending work. */
   keptRetryMinMs: 250,
   keptRetryMaxMs: 30_000,
+  /** The shortest time between two reports to the transport that messages wait for a peer. */
+  awaitedRepeatMs: 1000,
   /** Timer lag from which this process counts as overloaded or paused. */
   lateMs: 100,
   /** At this many associations, a new one evicts the longest idle, or is refused if all are busy. */

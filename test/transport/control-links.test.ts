@@ -98,7 +98,7 @@ describe('a requested link', () => {
     expect(rig.eventsOf('linkDown')).toEqual([{ type: 'linkDown', uid: PEER_UID, session: 1, reason }])
     expect(rig.until(() => rig.dials.length > 0)).toBe(afterMs)
     rig.disconnect()
-    rig.pass(3000)
+    rig.pass(TRANSPORT_LIMITS.handshakeTimeoutMs + TRANSPORT_LIMITS.drainTimeoutMs)
     expect(rig.plane.connectionCount).toBe(0)
     expect(rig.plane.counters()).toMatchObject({ linksUp: 1, linksDown: 1 })
   })
@@ -159,7 +159,7 @@ describe('a link that is replaced', () => {
 
   it.each([
     [0, 1000],
-    [1700, 300],
+    [TRANSPORT_LIMITS.handshakeTimeoutMs - 300, 300],
   ])('is held for the last of its successors, %i ms old, for %i ms', (ageMs, heldMs) => {
     const first = rig.acceptHello(PEER_UID, 2)
     rig.connect()

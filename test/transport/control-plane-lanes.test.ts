@@ -39,6 +39,15 @@ describe('an outbound lane', () => {
     expect(decodeHello(hello!.body)).toMatchObject({ lane: 'ordinary', dial: 7, dialed: PEER_ADDRESS })
   })
 
+  it('alternates between the address of its link and a lookup while dials fail', () => {
+    const { rig } = dialling()
+    for (const dial of [8, 9, 10]) {
+      rig.input({ type: 'failed', connection: rig.dials.at(-1)!.connection, reason: 'timeout' })
+      rig.input({ type: 'openLane', uid: PEER_UID, lane: 'ordinary', dial })
+    }
+    expect(rig.dials.map(({ looksUp }) => looksUp === true)).toEqual([false, true, false, true])
+  })
+
   it('is handed over after ready, with the bytes that followed the ack', () => {
     const { rig, connection } = dialling()
     rig.input({ type: 'opened', connection })
@@ -205,6 +214,24 @@ describe('an inbound lane', () => {
     rig.data(lanes[0]!, ready)
     rig.acceptHello(PEER_UID, 1, { lane: 'ordinary' })
     expect(rig.eventsOf('badInput')).toHaveLength(1)
+  })
+
+  it('makes room at the limit only after its peer has been silent for a while', () => {
+    const rig = new PlaneRig()
+    const accept = () => rig.acceptHello(PEER_UID, 1, { lane: 'ordinary' })
+    const [oldest] = Array.from({ length: TRANSPORT_LIMITS.pendingHandshakesMax }, accept)
+    expect(rig.kindsTo(accept())).toEqual([])
+    rig.pass(TRANSPORT_LIMITS.handshakeIdleMs)
+    expect(rig.kindsTo(accept())).toEqual(['helloAck'])
+    expect(rig.effects).toContainEqual({ type: 'destroy', connection: oldest })
+  })
+
+  it('waits for ready as long as a dial may take', () => {
+    const rig = new PlaneRig()
+    const connection = rig.acceptHello(PEER_UID, 1, { lane: 'ordinary' })
+    rig.pass(CONTROL_LINK_LIMITS.dialTimeoutMaxMs - 1)
+    rig.data(connection, ready)
+    expect(rig.effects.at(-1)).toMatchObject({ type: 'handOver', connection })
   })
 
   it('times out without ready', () => {

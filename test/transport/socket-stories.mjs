@@ -105,7 +105,7 @@ async function names() {
   assert.equal(await who(caller, 'partly:7004'), partly.uid)
 }
 
-/** Resolves every name to 127.0.0.1 after `delayMs`, or never if that is undefined. */
+/** Resolves every name to `ip` after `delayMs`, or never if that is undefined. */
 async function nameServer() {
   hosts(
     {},
@@ -114,10 +114,10 @@ async function nameServer() {
       'resolv.conf': 'nameserver 127.0.0.1\noptions timeout:3 attempts:1\n',
     },
   )
-  const state = { delayMs: 0, asked: 0 }
+  const state = { delayMs: 0, asked: 0, ip: '127.0.0.1' }
   const server = createSocket('udp4', (bytes, from) => {
     const { id, questions } = packet.decode(bytes)
-    const answers = questions.filter(({ type }) => type === 'A').map((one) => ({ ...one, data: '127.0.0.1' }))
+    const answers = questions.filter(({ type }) => type === 'A').map((one) => ({ ...one, data: state.ip }))
     const reply = packet.encode({
       type: 'response',
       id,
@@ -157,6 +157,27 @@ async function lookups() {
   assert.equal(await who(caller, 'n7002.test:7002'), successor.uid)
   await assert.rejects(who(caller, 'new.test:7004'), { message: /DNS lookup of new.test failed/ })
   assert.match(gated.at(-1).lookupFailure, /^(EAI_AGAIN|ETIMEOUT)$/)
+}
+
+async function moved() {
+  const dns = await nameServer()
+  const advertise = 'service.test:7002'
+  const caller = await start('127.0.0.1:7001', { dial: {}, unixSockets: false })
+  const [old, next] = [
+    await start('127.0.0.2:7002', { advertise }),
+    await start('127.0.0.3:7002', { advertise }),
+  ]
+  dns.ip = '127.0.0.2'
+  assert.equal(await who(caller, advertise), old.uid)
+
+  filter('ip daddr 127.0.0.2 drop\nip saddr 127.0.0.2 drop\ntcp dport 7001 drop')
+  dns.asked = 0
+  const lost = assert.rejects(who(caller, advertise), { maybeHandled: true })
+  await until(() => dns.asked >= 2, 'a lookup, which still finds the old address')
+  assert.equal(caller.counters().linksDown, 0, 'the lookup does not wait for the link to time out')
+  dns.ip = '127.0.0.3'
+  await lost
+  assert.equal(await who(caller, advertise), next.uid)
 }
 
 async function slowPath() {
@@ -293,5 +314,5 @@ async function descriptors() {
   for (const { address, uid } of callees) assert.equal(await who(caller, address), uid)
 }
 
-await { names, lookups, slowPath, ipv6, ownNames, reboot, vanish, descriptors }[story]()
+await { names, lookups, moved, slowPath, ipv6, ownNames, reboot, vanish, descriptors }[story]()
 process.exit(0)

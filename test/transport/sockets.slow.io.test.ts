@@ -20,6 +20,7 @@ describe.skipIf(noHostNetwork() !== undefined).each(TRANSPORTS)('sockets of %s',
   it.for([
     ['names', 'a name is reached past silent and refusing addresses, and at a slow one'],
     ['lookups', 'a slow name server is waited for, and a silent one is survived and named'],
+    ['moved', 'a caller follows a name that changes some time after its machine has vanished'],
     ['slowPath', 'the connect timeout adapts to a slow proxy, and an HTTP request is named'],
     ['ipv6', 'a cluster forms on IPv6 alone, on both families, and with zones'],
     ['ownNames', 'a node knows itself under each of its names'],

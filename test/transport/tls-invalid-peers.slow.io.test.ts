@@ -145,7 +145,7 @@ describe.each(KINDS)('an incomplete TLS handshake, on %s', (kind) => {
     await expectUndisturbed(harness, a, b)
   })
 
-  it('counts as pending, and is not started beyond the limit', async () => {
+  it('counts as pending, and makes room for a peer at the limit', async () => {
     const [a, b] = await linked()
     // Freeze the clock, because on a busy machine the first handshake would time out before the last starts.
     const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now())
@@ -153,18 +153,9 @@ describe.each(KINDS)('an incomplete TLS handshake, on %s', (kind) => {
     const pending = Array.from({ length: TRANSPORT_LIMITS.pendingHandshakesMax }, () => plainTo(a.address))
     for (const socket of pending) socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1]))
     await harness.waitFor(() => counter(a, 'accepts') >= pending.length, 'all of them')
-    const excess = plainTo(a.address)
-    await harness.waitFor(() => excess.isOver, 'the excess to be closed')
-    await harness.waitFor(() => badInputs(a).length > 0, 'the excess to be told')
-    expect(badInputs(a)).toEqual(['tooManyConnections'])
-    for (const socket of pending) socket.destroy()
-    // A client that disconnects frees a slot, and is not bad input.
-    const dials = () => eventsOf(b, 'laneOpened').length + eventsOf(b, 'laneFailed').length
-    for (let dial = 1; dial <= 50 && eventsOf(b, 'laneOpened').length === 0; dial += 1) {
-      b.transport.openLane(a.uid, 'ordinary', dial)
-      await harness.waitFor(() => dials() === dial, 'the outcome')
-    }
-    expect(eventsOf(b, 'laneOpened')).toHaveLength(1)
+    b.transport.openLane(a.uid, 'ordinary', 1)
+    await harness.waitFor(() => eventsOf(a, 'laneOpened').length === 1, 'the lane')
+    await harness.waitFor(() => pending.some(({ isOver }) => isOver), 'an idle connection to be closed')
     expect(new Set(badInputs(a))).toEqual(new Set(['tooManyConnections']))
   })
 

@@ -60,8 +60,7 @@ export class ConnectionTable {
   addAccepted(id: ConnectionId, remote: string): Connection {
     const connection = this.add(id, remote, 'awaitHello')
     connection.pendingInbound = true
-    const { deadlines, nowMs } = this.context
-    deadlines.set(connection.deadline, nowMs + TRANSPORT_LIMITS.handshakeTimeoutMs)
+    this.context.setHandshakeDeadline(connection)
     return connection
   }
 
@@ -103,6 +102,18 @@ export class ConnectionTable {
     let pending = 0
     for (const connection of this.connections.values()) if (connection.pendingInbound) pending += 1
     return pending
+  }
+
+  /** A peer sends its first message as soon as it has connected, so a connection without one is always idle. */
+  oldestIdleHandshake(): Connection | undefined {
+    const { nowMs, options } = this.context
+    for (const connection of this.connections.values()) {
+      const { id, phase, helloMs } = connection
+      if (phase !== 'awaitHello' && phase !== 'awaitReady') continue
+      const idleMs = phase === 'awaitReady' ? nowMs - helloMs : options.tlsIdleMsOf?.(id)
+      if (idleMs === undefined || idleMs >= TRANSPORT_LIMITS.handshakeIdleMs) return connection
+    }
+    return undefined
   }
 
   /** Whether an inbound control handshake with `uid` is waiting for its `ready` frame. */

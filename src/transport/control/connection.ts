@@ -32,6 +32,8 @@ export class Connection {
   readonly deadline: Deadline
   /** When it was dialled or accepted. */
   startedMs = 0
+  /** Acceptor: when the hello arrived. */
+  helloMs = 0
   /**
    * Connections of one pair are ranked by dial number, then by the dialler's uid. Both ends keep the highest
    * as their control link, so they agree even if they dial at the same time.

@@ -16,7 +16,7 @@ import { ControlLinks } from './control-links.js'
 import { Dialler } from './dialler.js'
 import { type ControlEngine, checkMessage } from './engine.js'
 import { Handshake } from './handshake.js'
-import type { ConnectionId, Effect, Input } from './io.js'
+import { type ConnectionId, DialPriority, type Effect, type Input } from './io.js'
 import { Lanes } from './lanes.js'
 import { type PeerRecord, PeerTable } from './peers.js'
 import { type ControlPlaneOptions, PlaneContext } from './plane-context.js'
@@ -158,6 +158,18 @@ export class ControlPlane implements ControlEngine {
 
   noteRemoved(uid: Uid): void {
     this.peerTable.noteRemoved(uid)
+  }
+
+  /** Messages wait for a connection to this address, for which `connect` has been called. */
+  noteAwaited(address: Address): void {
+    const target = this.dialler.get(address)
+    if (target !== undefined) target.awaitedUntilMs = this.context.nowMs + TRANSPORT_LIMITS.awaitedMs
+  }
+
+  /** Returns the current `DialPriority` of a dial. */
+  priorityOf(id: ConnectionId): number {
+    const dial = this.connections.get(id)
+    return dial === undefined ? DialPriority.background : this.dialler.priorityOf(dial)
   }
 
   noteDelivered(): void {

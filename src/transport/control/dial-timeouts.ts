@@ -20,9 +20,9 @@ export class DialTimeouts {
   allowedMs(address: string, isOpen: boolean, progress: DialProgress | undefined): number {
     const timeoutMs = this.raisedTimeouts.get(address) ?? this.baseMs
     if (progress === undefined) return isOpen ? timeoutMs : this.baseMs
-    const { lookupMs, connectMs } = progress
+    const { lookupMs, connectMs, queuedMs = 0 } = progress
     if (connectMs === undefined) return lookupMs + Math.min(timeoutMs, this.unansweredMaxMs)
-    return lookupMs + Math.max(timeoutMs, this.bounded(dialMargin * connectMs))
+    return lookupMs + queuedMs + Math.max(timeoutMs, this.bounded(dialMargin * connectMs))
   }
 
   onTimeout(address: string, isOpen: boolean, progress: DialProgress | undefined): void {

@@ -10,7 +10,7 @@ import { type Address, formatAddress, type Uid } from '../../core/model/address.
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { Connection } from './connection.js'
 import type { ConnectionTable } from './connection-table.js'
-import type { DialFailure } from './io.js'
+import { type DialFailure, DialPriority } from './io.js'
 import type { PeerRecord, PeerTable } from './peers.js'
 import type { PlaneContext } from './plane-context.js'
 import { type Probe, Target } from './targets.js'
@@ -179,6 +179,16 @@ export class Dialler {
     const uid = connection.expected ?? target.lastUid
     const known = (uid === undefined ? undefined : this.peers.get(uid)) ?? this.peers.linkedAt(target.key)
     return Math.max(known?.dialMax ?? 0, target.dialMax)
+  }
+
+  priorityOf({ remote, lane, expected }: Connection): number {
+    const target = this.targets.get(remote)
+    if (target === undefined) return DialPriority.background
+    const isAwaited = this.context.nowMs < target.awaitedUntilMs
+    if (lane !== undefined) return isAwaited ? DialPriority.awaitedLane : DialPriority.background
+    if (target.watches.size > 0 || target.probes.size > 0) return DialPriority.detection
+    if (expected === undefined) return DialPriority.anyIncarnation
+    return isAwaited ? DialPriority.awaitedLink : DialPriority.background
   }
 
   /** Records a failed dial and schedules the retry. */

@@ -31,12 +31,7 @@ import {
   type Hello,
   hasHelloMagic,
 } from '../../wire/hello.js'
-import {
-  CONTROL_LINK_LIMITS,
-  PROTOCOL_VERSION_MAX,
-  PROTOCOL_VERSION_MIN,
-  TRANSPORT_LIMITS,
-} from '../limits.js'
+import { CONTROL_LINK_LIMITS, PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from '../limits.js'
 import type { BadInputReason, RefusalReason as RefusalName, Stranger } from '../transport.js'
 import { type Connection, identityOf, peerHello } from './connection.js'
 import type { ControlLinks } from './control-links.js'
@@ -110,7 +105,8 @@ export class Handshake {
     connection.dial = hello.dial
     connection.dialUid = hello.uid
     connection.phase = 'awaitReady'
-    this.context.deadlines.set(connection.deadline, this.context.nowMs + TRANSPORT_LIMITS.handshakeTimeoutMs)
+    connection.helloMs = this.context.nowMs
+    this.context.setHandshakeDeadline(connection)
     this.acknowledge(connection, frame.body, hello)
   }
 

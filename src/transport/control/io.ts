@@ -24,7 +24,24 @@ export interface DialProgress {
   readonly lookupMs: number
   /** The duration of the TCP connect, once it has succeeded. */
   readonly connectMs: number | undefined
+  /** The dial waits for this process to start its TLS handshake. */
+  readonly isQueued?: boolean
+  /** The time lost in that queue, for which the peer is not to blame. */
+  readonly queuedMs?: number
 }
+
+/** The order in which queued TLS dials start, lowest first. */
+export const DialPriority = {
+  /** The link for a watch or probe. Its delay could cause a false suspicion. */
+  detection: 0,
+  /** The last handshake that a waiting message needs. */
+  awaitedLane: 1,
+  /** A link that accepts any incarnation, as to a seed or contact. After a restart, only these can succeed. */
+  anyIncarnation: 2,
+  /** The link for a waiting message. */
+  awaitedLink: 3,
+  background: 4,
+} as const
 
 export type Input =
   /** The listener is bound; until then nothing is dialled. */

@@ -38,6 +38,8 @@ export interface ControlPlaneOptions extends TransportOptions {
   /** Whether a connection began with an HTTP request. */
   readonly isHttp?: (connection: ConnectionId) => boolean
   readonly progressOf?: (connection: ConnectionId) => DialProgress | undefined
+  /** How long an inbound TLS handshake has been waiting for its peer. Undefined without a ClientHello. */
+  readonly tlsIdleMsOf?: (connection: ConnectionId) => number | undefined
   /** The error code of the last lookup of a host name, if it failed. */
   readonly lookupFailureOf?: (host: string) => string | undefined
   /** An inbound connection has become the link to a node that advertises this address. */
@@ -117,6 +119,12 @@ export class PlaneContext {
     this.counters.framesOut += 1
     this.counters.bytesOut += bytes.length
     this.effects.push({ type: 'write', connection: connection.id, bytes })
+  }
+
+  /** Gives the peer of an inbound connection as much time for its next frame as a dial may take. */
+  setHandshakeDeadline({ deadline }: Connection): void {
+    const timeoutMs = Math.max(TRANSPORT_LIMITS.handshakeTimeoutMs, this.options.dial.connectTimeoutMs)
+    this.deadlines.set(deadline, this.nowMs + timeoutMs)
   }
 
   /** Half-closes and drains the socket. `phase` decides whether incoming messages are still delivered. */

@@ -45,13 +45,24 @@ export class SocketInputs {
   onAccepted(id: ConnectionId, remote: string): void {
     const { context } = this
     context.counters.accepts += 1
-    // Draining connections count too, so that a flood of refused handshakes is also bounded.
-    if (context.closing || this.connections.countPendingInbound() >= TRANSPORT_LIMITS.pendingHandshakesMax) {
+    if (context.closing || !this.makeRoom()) {
       if (!context.closing) context.countBadInput({ id, remote }, 'tooManyConnections')
       context.push({ type: 'destroy', connection: id })
       return
     }
     this.connections.addAccepted(id, remote)
+  }
+
+  /** At the limit of pending handshakes, closes the oldest idle one. Returns false if there is none. */
+  private makeRoom(): boolean {
+    // Draining connections count too, so that a flood of refused handshakes is also bounded.
+    if (this.connections.countPendingInbound() < TRANSPORT_LIMITS.pendingHandshakesMax) return true
+    const idle = this.connections.oldestIdleHandshake()
+    if (idle === undefined) return false
+    this.context.countBadInput(idle, 'tooManyConnections')
+    this.connections.destroy(idle)
+    if (idle.hello !== undefined) this.links.releaseHeld(idle.hello.uid)
+    return true
   }
 
   onSocket(input: SocketInput): void {

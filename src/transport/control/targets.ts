@@ -28,6 +28,8 @@ export class Target {
   attempts = 0
   notBeforeMs = Number.NEGATIVE_INFINITY
   lastDialMs = Number.NEGATIVE_INFINITY
+  /** Until then, messages are presumed to wait for the dials to this address. */
+  awaitedUntilMs = 0
   /** When the current run of refused connections began. */
   firstRefusedMs: number | undefined
   supersededInRow = 0

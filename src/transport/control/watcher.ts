@@ -181,12 +181,19 @@ export class Watcher {
     else deadlines.set(watch.deadline, this.suspectAtMs(watch, watch.detector!) + pausedMs)
   }
 
+  /** Starts to count the silence of a peer without a link, unless this process has yet to contact it. */
+  private endGracePeriod(watch: Watch): void {
+    const { deadlines, nowMs, options } = this.context
+    const { dialing, attempts } = watch.target
+    // Only the first attempt counts, so that a frozen peer is suspected even if the queue never empties.
+    if (dialing !== undefined && attempts === 0 && options.progressOf?.(dialing.id)?.isQueued === true)
+      deadlines.set(watch.deadline, nowMs + CONTROL_LINK_LIMITS.tickMs)
+    else this.startDetector(watch)
+  }
+
   private onDeadline(watch: Watch): void {
     const { detector } = watch
-    if (detector === undefined) {
-      this.startDetector(watch)
-      return
-    }
+    if (detector === undefined) return this.endGracePeriod(watch)
     const { context } = this
     // Postpone the suspicion if the timeout has grown, or once if most other peers are late too.
     const hasTimeoutGrown = this.suspectAtMs(watch, detector) > context.detectorMs + ROUNDING_MS

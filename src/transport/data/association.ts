@@ -29,6 +29,8 @@ export class Association<T, C> {
   hasLinkFailed = false
   /** The data plane has requested a control link. */
   wanted = false
+  /** When the transport was last told that messages wait for this peer. */
+  awaitedAtMs: number | undefined
   /** The relay monitor is tracking this peer. */
   isWatched = false
   /** The lanes are relayed through other members, so a lane without a socket will soon get one. */

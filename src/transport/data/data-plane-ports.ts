@@ -1,6 +1,6 @@
 /** The data plane's options, and its interfaces to the runtime and the messaging layer. */
 
-import type { Uid } from '../../core/model/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import type { EventLoop } from '../../time/clock.js'
 import type { LaneSocket } from '../lane-socket.js'
 import type { DataLane, Transport } from '../transport.js'
@@ -88,4 +88,6 @@ export interface RelayMonitor<C> {
 /** The transport methods that the data plane uses. In a cluster, it shares links with membership. */
 export type LaneDialler = Pick<Transport, 'connect' | 'disconnect'> & {
   openLane(uid: Uid, lane: DataLane, dial: number): void
+  /** A hint after `connect` that messages wait for this address. Its TLS handshakes then go before others. */
+  noteAwaited?(address: Address): void
 }

@@ -70,6 +70,10 @@ export class LaneDials<T, C> {
     if (association.ended !== undefined) return
     this.startUnreachableDeadline(association)
     this.dial(association, lane)
+    const { awaitedAtMs = Number.NEGATIVE_INFINITY } = association
+    if (!lane.isNeeded || this.ports.turnMs() < awaitedAtMs + DATA_LIMITS.awaitedRepeatMs) return
+    association.awaitedAtMs = this.ports.turnMs()
+    this.transport.noteAwaited?.(association.address)
   }
 
   /** Like `requestSocket`, but the association does not time out. */
@@ -139,6 +143,7 @@ export class LaneDials<T, C> {
   releaseLink(association: Association<T, C>): void {
     if (!association.wanted) return
     association.wanted = false
+    association.awaitedAtMs = undefined
     const name = addressKey(association.address)
     this.transport.disconnect(association.address)
     for (const other of this.ports.associations()) {

@@ -53,6 +53,7 @@ export interface NativeHandle {
   probe(uid: string, host: string, port: number): void
   quarantine(uid: string, reason: number): void
   openLane(uid: string, lane: number, dial: number): void
+  noteAwaited(host: string, port: number): void
   setHeartbeat(heartbeat: HeartbeatOptions): void
   /** Sets certificates for new connections. Call it first before `start`. Returns OpenSSL's error, if any. */
   setTls(tls: NativeTls): string | undefined

@@ -122,6 +122,11 @@ class NativeTransport implements Transport {
     this.command(() => this.native.openLane(uid, code, dial))
   }
 
+  /** See `LaneDialler.noteAwaited`. */
+  noteAwaited({ host, port }: Address): void {
+    if (this.options.tls !== undefined) this.command(() => this.native.noteAwaited(host, port))
+  }
+
   quarantine(uid: Uid, reason: QuarantineReason): void {
     this.mover.quarantine(uid)
     this.quarantined.add(uid)

@@ -8,9 +8,10 @@ import { type Address, formatAddress } from '../../core/model/address.js'
 import type { DialFailure, DialProgress } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
 import type { CertificateFault } from '../transport.js'
-import { Connector, type Route } from './connector.js'
+import { Connector, type ConnectorEvents, type Route } from './connector.js'
 import { type MutualTls, namesHost } from './mutual-tls.js'
 import { NetLaneSocket } from './net-lane-socket.js'
+import { QueuedAccept, QueuedDial } from './queued-tls.js'
 import { certificateFault, dialFailure, isReset, type TlsFault, tlsFault } from './socket-errors.js'
 
 export interface SocketEvents {
@@ -53,16 +54,16 @@ type State =
 export class NetSocket {
   /** Why the peer's certificate was rejected. */
   certificateFault: CertificateFault | undefined
-  /** For a dial: its address, and how far it has come. */
+  /** For a dial: its address. */
   address: Address | undefined
-  progress: DialProgress | undefined
   /** The first bytes from the peer, as Latin-1. */
   private firstBytes = ''
   private isHttpOnTls = false
   private queue: Uint8Array[] = []
   private queuedBytes = 0
   private flushPosted = false
-  private connector: Connector | undefined
+  private connector: Connector | QueuedDial | undefined
+  private queuedAccept: QueuedAccept | undefined
   private fault: TlsFault | undefined
   private failure: NodeJS.ErrnoException | undefined
 
@@ -83,6 +84,7 @@ export class NetSocket {
     route: Route,
     events: SocketEvents,
     tls: MutualTls | undefined,
+    priority: () => number,
   ): NetSocket | undefined {
     // `connect` would throw for the port, and treat an empty host as localhost.
     if (address.host === '' || address.port < 1 || address.port > PORT_MAX) {
@@ -91,12 +93,15 @@ export class NetSocket {
     }
     // Use a placeholder socket until one of the connector's attempts wins.
     const dialling = new NetSocket(new Socket(), events, true, 'connecting')
-    dialling.connector = new Connector(address, route, {
+    const outcomes: ConnectorEvents = {
       onConnected: (socket) => dialling.adopt(tls?.dial(address, socket.setNoDelay(true)) ?? socket),
       onFailed: (reason) => events.onFailed(reason),
-    })
+    }
+    dialling.connector =
+      tls === undefined
+        ? new Connector(address, route, outcomes)
+        : new QueuedDial(address, route, outcomes, priority)
     dialling.address = address
-    dialling.progress = dialling.connector.progress
     return dialling
   }
 
@@ -107,6 +112,10 @@ export class NetSocket {
 
   /** Runs the server side of the TLS handshake. Nothing is read or written until it completes. */
   secure(tls: MutualTls): void {
+    this.queuedAccept = new QueuedAccept(this.socket, remoteOf(this.socket), () => this.startTls(tls))
+  }
+
+  private startTls(tls: MutualTls): void {
     tls.accept(this.socket, {
       onSecure: (socket) => {
         this.unlisten()
@@ -124,6 +133,14 @@ export class NetSocket {
         this.isHttpOnTls = error.code === 'ERR_SSL_HTTP_REQUEST'
       },
     })
+  }
+
+  get progress(): DialProgress | undefined {
+    return this.connector?.progress
+  }
+
+  get tlsIdleMs(): number | undefined {
+    return this.queuedAccept?.idleMs
   }
 
   get isHttp(): boolean {
@@ -165,6 +182,7 @@ export class NetSocket {
 
   /** Closes at once; no event follows. */
   destroy(): void {
+    this.connector?.stop()
     this.queue = []
     this.unlisten()
     this.socket.destroy()
@@ -172,6 +190,7 @@ export class NetSocket {
 
   /** Like `destroy`, but sends RST. A TLS socket does not support that, and is just closed. */
   reset(): void {
+    this.connector?.stop()
     this.queue = []
     this.unlisten()
     if (this.socket instanceof TLSSocket) this.socket.destroy()
@@ -202,8 +221,6 @@ export class NetSocket {
   }
 
   private unlisten(): void {
-    this.connector?.stop()
-    this.connector = undefined
     this.socket
       .off('close', this.onClose)
       .off('data', this.onData)
@@ -239,6 +256,7 @@ export class NetSocket {
   }
 
   private readonly onOpened = (): void => {
+    this.connector?.stop(true)
     this.state = 'open'
     this.events.onOpened()
   }
@@ -263,6 +281,7 @@ export class NetSocket {
   }
 
   private readonly onClose = (): void => {
+    this.connector?.stop()
     const { dialled, events, failure, state } = this
     if (state === 'securing') {
       if (this.socket instanceof TLSSocket) this.certificateFault = certificateFault(this.socket)

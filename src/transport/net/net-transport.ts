@@ -40,6 +40,7 @@ class NetTransport extends EngineTransport {
   readonly kind = 'net'
   readonly reportsStalls = false
   protected readonly driver: ControlDriver
+  private readonly engine: ControlPlane
   private readonly sockets = new Map<ConnectionId, NetSocket>()
   private readonly resolver = new Resolver()
   private readonly timer: LoopTimer
@@ -64,13 +65,14 @@ class NetTransport extends EngineTransport {
     this.mover = new LaneMover(options, {
       adopt: (socket) => new NetLaneSocket(socket, new Uint8Array(0), true),
     })
-    const engine = new ControlPlane({
+    this.engine = new ControlPlane({
       ...options,
       random,
       auth: nodeAuth,
       hostTag: this.mover.hostTag,
       isHttp: (connection) => this.sockets.get(connection)?.isHttp === true,
       progressOf: (connection) => this.sockets.get(connection)?.progress,
+      tlsIdleMsOf: (connection) => this.sockets.get(connection)?.tlsIdleMs,
       lookupFailureOf: (host) => this.resolver.failureOf(host),
       onLinkAccepted: (connection, { host }) => {
         const ip = this.sockets.get(connection)?.remoteIp
@@ -78,7 +80,7 @@ class NetTransport extends EngineTransport {
       },
       ...(tls === undefined ? {} : { authorize, certificateFaultOf }),
     })
-    this.driver = new ControlDriver(options.identity.uid, engine, {
+    this.driver = new ControlDriver(options.identity.uid, this.engine, {
       nowMs: () => performance.now(),
       arm: (atMs) => this.timer.arm(atMs),
       apply: (effect) => this.apply(effect),
@@ -92,6 +94,11 @@ class NetTransport extends EngineTransport {
     const checked = checkTls(tls)
     this.tls.replace(checked)
     this.ownCertificate.use(checked)
+  }
+
+  /** See `LaneDialler.noteAwaited`. */
+  noteAwaited(address: Address): void {
+    this.engine.noteAwaited(address)
   }
 
   override quarantine(uid: Uid, reason: QuarantineReason): void {
@@ -155,6 +162,7 @@ class NetTransport extends EngineTransport {
         this.routeOf(effect),
         this.eventsOf(effect.connection),
         this.tls,
+        () => this.engine.priorityOf(effect.connection),
       )
       if (dialled !== undefined) this.sockets.set(effect.connection, dialled)
       return

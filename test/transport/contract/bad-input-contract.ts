@@ -198,7 +198,7 @@ export function badInputContract(context: ContractContext): void {
       await expectUndisturbed(harness, a, b)
     })
 
-    it('a connection beyond the limit of pending handshakes is closed immediately', async () => {
+    it('idle connections at the limit of pending handshakes make room for a peer', async () => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)
       const streams = Array.from({ length: TRANSPORT_LIMITS.pendingHandshakesMax + 3 }, () =>
@@ -207,10 +207,10 @@ export function badInputContract(context: ContractContext): void {
       await harness.waitFor(() => badInputs(a).length >= 3, 'the excess to be closed')
       expect(badInputs(a).slice(0, 3)).toEqual(Array(3).fill('tooManyConnections'))
       await harness.waitFor(() => streams.filter((s) => s.ended || s.closed).length >= 3, 'their ends')
+      const peer = await FakePeer.dial(harness, a.address)
+      await harness.waitFor(() => isLinked(a, peer.uid), 'a new link')
       for (const stream of streams) stream.destroy()
       await expectUndisturbed(harness, a, b)
-      const peer = await FakePeer.dial(harness, a.address)
-      await harness.waitFor(() => isLinked(a, peer.uid), 'a new link once there is room')
     })
 
     it('frames may arrive in any chunks', async () => {

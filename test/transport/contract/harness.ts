@@ -57,7 +57,7 @@ export interface Harness {
   dispose(): Promise<void>
 }
 
-export const WAIT_MS_MAX = 10_000
+export const WAIT_MS_MAX = 20_000
 
 /** A started transport and its recorded events. */
 export interface Node {

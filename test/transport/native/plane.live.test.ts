@@ -77,19 +77,20 @@ describe.skipIf(NATIVE_MISSING)('the C++ control plane without sockets', () => {
     expect(typesOf(plane.handle({ type: 'deadline' }, nowMs))).toEqual(['badInput', 'closeGracefully'])
   })
 
-  it('destroys a connection beyond the limit of pending handshakes', () => {
+  it('destroys the oldest idle connection at the limit of pending handshakes', () => {
     const plane = makePlane()
     plane.handle(START, 0)
     const acceptNext = () => {
       const connection = plane.newConnectionId()
       return { connection, effects: plane.handle({ type: 'accepted', connection, remote: 'peer:1' }, 0) }
     }
-    for (let index = 0; index < TRANSPORT_LIMITS.pendingHandshakesMax; index += 1) {
+    const { connection } = acceptNext()
+    for (let index = 1; index < TRANSPORT_LIMITS.pendingHandshakesMax; index += 1) {
       expect(acceptNext().effects).toEqual([])
     }
-    const { connection, effects } = acceptNext()
-    expect(typesOf(effects)).toEqual(['badInput', 'destroy'])
-    expect(effects[1]).toMatchObject({ connection })
+    const { effects } = acceptNext()
+    expect(typesOf(effects)).toEqual(['badInput', 'closeGracefully', 'destroy'])
+    expect(effects[2]).toMatchObject({ connection })
     expect(plane.connectionCount).toBe(TRANSPORT_LIMITS.pendingHandshakesMax)
   })
 

@@ -1,0 +1,150 @@
+/** Holds TCP connections back until it is their turn to start a TLS handshake. */
+import type { Socket } from 'node:net'
+import { type Address, formatAddress } from '../../core/model/address.js'
+import { DialPriority, type DialProgress } from '../control/io.js'
+import { NET_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
+import { Connector, type ConnectorEvents, type Route } from './connector.js'
+import { HandshakeQueue, type Ticket } from './handshake-queue.js'
+
+/** All transports of this thread share the queues. There are two, so that neither direction starves the other. */
+const dials = new HandshakeQueue()
+const accepts = new HandshakeQueue()
+const backlogMs = () => dials.backlogMs + accepts.backlogMs
+
+/** A TLS record begins with its type, two bytes of version and two bytes of length. */
+const HANDSHAKE_RECORD = 0x16
+const RECORD_HEAD_BYTES = 5
+const RECORD_BODY_BYTES_MAX = 16 * 1024
+
+/** Node.js passes bytes that were put back into a socket on to its TLS layer. Other runtimes may not. */
+const CAN_READ_AHEAD = !('bun' in process.versions || 'deno' in process.versions)
+
+/** Like `Connector`, but reports the connection only when its TLS handshake may start. */
+export class QueuedDial {
+  private readonly first: Connector
+  private second: Connector | undefined
+  private ticket: Ticket | undefined
+  private backlogAtTurnMs: number | undefined
+  private timer: NodeJS.Timeout | undefined
+
+  constructor(
+    private readonly address: Address,
+    private readonly route: Route,
+    private readonly events: ConnectorEvents,
+    private readonly priority: () => number,
+  ) {
+    this.first = new Connector(address, route, { ...events, onConnected: (socket) => this.enter(socket) })
+  }
+
+  get progress(): DialProgress {
+    const { ticket } = this
+    const { progress } = this.first
+    if (ticket === undefined) return progress
+    const repeatedMs = this.second === undefined ? 0 : progress.connectMs!
+    // A backlog also slows the handshakes that have started, because they share the event loop with it.
+    const slowedMs = backlogMs() - (this.backlogAtTurnMs ?? backlogMs())
+    const queuedMs = Math.min(dials.queuedMs(ticket) + repeatedMs + slowedMs, TRANSPORT_LIMITS.tlsQueueMaxMs)
+    return { ...progress, isQueued: ticket.state === 'waiting', queuedMs }
+  }
+
+  /** Must be called when the handshake ends or is abandoned. No callback follows. */
+  stop(isAnswered = false): void {
+    this.first.stop()
+    this.second?.stop()
+    clearTimeout(this.timer)
+    if (this.ticket !== undefined) dials.leave(this.ticket, isAnswered)
+  }
+
+  private enter(socket: Socket): void {
+    const remote = { host: socket.remoteAddress ?? this.address.host, port: this.address.port }
+    const { priority } = this
+    this.ticket = dials.enter({
+      address: formatAddress(remote),
+      priority,
+      onTurn: () => this.reconnect(remote),
+    })
+    // The connection would only occupy the acceptor until it times out.
+    if (this.ticket.state === 'waiting') socket.destroy()
+    else this.start(socket)
+  }
+
+  private reconnect(remote: Address): void {
+    this.backlogAtTurnMs = backlogMs()
+    this.timer = setTimeout(() => dials.onStarted(this.ticket!), NET_LIMITS.reconnectHoldMs)
+    this.second = new Connector(remote, this.route, {
+      onConnected: (socket) => this.start(socket),
+      onFailed: (reason) => {
+        this.stop()
+        // Without a fresh lookup, a refusal does not show that the process is gone.
+        this.events.onFailed(reason === 'refused' ? 'unreachable' : reason)
+      },
+    })
+  }
+
+  private start(socket: Socket): void {
+    this.backlogAtTurnMs ??= backlogMs()
+    dials.onStarted(this.ticket!)
+    this.events.onConnected(socket)
+  }
+}
+
+/** Reads the ClientHello of an accepted socket, and calls `onTurn` unless the dialler gives up first. */
+export class QueuedAccept {
+  private received = Buffer.alloc(0)
+  private hasHello = false
+  private startedMs: number | undefined
+  private ticket: Ticket | undefined
+
+  constructor(
+    private readonly socket: Socket,
+    private readonly remote: string,
+    private readonly onTurn: () => void,
+  ) {
+    if (CAN_READ_AHEAD) socket.on('data', this.onData).once('close', () => this.leave())
+    else {
+      this.startedMs = performance.now()
+      onTurn()
+    }
+  }
+
+  /** How long the handshake has been waiting for its peer. Undefined without a ClientHello. */
+  get idleMs(): number | undefined {
+    if (this.startedMs !== undefined) return performance.now() - this.startedMs
+    return this.hasHello ? 0 : undefined
+  }
+
+  private readonly onData = (chunk: Buffer): void => {
+    const received = Buffer.concat([this.received, chunk])
+    this.received = received
+    if (this.hasHello) return void this.socket.pause()
+    if (received.length < RECORD_HEAD_BYTES) return
+    const bodyBytes = received.readUInt16BE(3)
+    // The TLS layer rejects anything else at little cost, and names the fault.
+    if (received[0] !== HANDSHAKE_RECORD || bodyBytes > RECORD_BODY_BYTES_MAX) return this.start()
+    if (received.length < RECORD_HEAD_BYTES + bodyBytes) return
+    this.hasHello = true
+    // The event loop reads a FIN one turn after the data that precedes it.
+    setImmediate(() => setImmediate(() => this.enter()))
+  }
+
+  private enter(): void {
+    if (!this.socket.readable) return
+    // The purpose of a connection is still unknown, so all have the same priority.
+    const priority = () => DialPriority.detection
+    this.ticket = accepts.enter({ address: this.remote, priority, onTurn: () => this.start() })
+    if (this.ticket.state !== 'waiting') this.start()
+  }
+
+  private start(): void {
+    this.leave()
+    if (!this.socket.readable) return
+    this.socket.off('data', this.onData).pause().unshift(this.received)
+    this.received = Buffer.alloc(0)
+    this.startedMs = performance.now()
+    this.onTurn()
+  }
+
+  private leave(): void {
+    if (this.ticket !== undefined) accepts.leave(this.ticket)
+  }
+}
