@@ -18,7 +18,7 @@ interface Field {
   readonly accessor: Accessor | undefined
 }
 
-/** The accessors of each object of an initial state, by key. */
+/** The top-level accessors of each initial state, by key. */
 const sharedAccessors = new WeakMap<object, Map<string, Accessor>>()
 
 /** Up to Node.js 20, an object keeps its fast layout when its newest property is deleted. */
@@ -32,12 +32,12 @@ export class AssignmentWatch {
 
   /** Watches the parts of `state` that differ from `stored`. */
   watch(state: object, stored: unknown): void {
-    this.#watch(state, stored, new Set())
+    if (this.#watch(state, stored, new Set()) && isPlainObject(state)) this.#addInspector(state)
   }
 
   /**
-   * Returns a watched copy of a constant that satisfies `isPlainTree`. Speed: all copies share their accessors
-   * and their layout, whereas V8 turns an object into a hash table when a field becomes an accessor.
+   * Returns a watched copy of a constant that satisfies `isPlainTree`. Speed: all copies share their top-level
+   * accessors and layout, whereas V8 turns an object into a hash table when a field becomes an accessor.
    */
   watchCopyOf(template: Fields): Fields {
     if (Array.isArray(template)) {
@@ -48,12 +48,13 @@ export class AssignmentWatch {
     const [holder, keys, accessors] = [{} as Fields, Object.keys(template), accessorsOf(template)]
     for (const key of keys) {
       const accessor = accessors.get(key)
-      const value = accessor === undefined ? this.watchCopyOf(template[key] as Fields) : undefined
+      const value = accessor === undefined ? copyOf(template[key]) : undefined
+      if (isObject(value)) this.#watch(value, undefined, new Set())
       if (accessor === undefined) defineField(holder, key, value)
       else Object.defineProperty(holder, key, accessor.descriptor)
       this.#fields.push({ holder, key, value, accessor })
     }
-    if (accessors.size > 0) this.#addInspector(holder, keys.length)
+    if (keys.length > 0) this.#addInspector(holder, keys.length)
     return holder
   }
 
@@ -105,10 +106,13 @@ export class AssignmentWatch {
     const accessor = new Accessor(key, initial)
     Object.defineProperty(holder, key, accessor.descriptor)
     this.#fields.push({ holder, key, value: undefined, accessor })
-    if (!(inspect.custom in holder)) this.#addInspector(holder)
+    // A nested plain object gets no hidden key, because the record schemas of zod 4.1 would refuse it.
+    if (isPlainObject(holder)) this.#modified.set(holder, undefined)
+    else this.#addInspector(holder)
   }
 
   #addInspector(holder: Fields, fields?: number): void {
+    if (inspect.custom in holder) return
     // Each holder gets a function of its own; see `Accessor`.
     defineMethod(holder, inspect.custom, function (this: Fields) {
       return withoutAccessors(this)
@@ -202,7 +206,8 @@ function withoutAccessors(holder: Fields): object {
   inspected.set(holder, copy)
   for (const key of Object.keys(copy)) delete copy[key]
   if (Array.isArray(holder)) copy.length = holder.length
-  for (const key of Object.keys(holder)) defineField(copy, key, holder[key])
+  for (const key of Object.keys(holder))
+    defineField(copy, key, copyOf(holder[key], new Map([[holder, copy]])))
   return copy
 }
 

@@ -5,6 +5,7 @@ import { textOf } from '../../../messaging/failures.js'
 import { callable, flag, integer, oneOf } from '../../../options/checks.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import type { Reader } from '../../../options/reader.js'
+import type { Logger } from '../../../options/types.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { lossesBetween } from './losses.js'
 import type { StateOptions } from './options.js'
@@ -42,12 +43,14 @@ export class StateType {
   readonly #migrate: StateOptions<object>['migrate']
   readonly #publish: (event: Mismatch) => void
   readonly #warned = new Set<string>()
+  #hasWarnedOfSharing = false
 
   constructor(
-    name: string,
+    private readonly name: string,
     { state, schema, migrate }: StateOptions<object>,
     reader: Reader,
     publish: (event: Mismatch) => void,
+    private readonly logger: Logger,
   ) {
     this.#initial =
       typeof state === 'function' ? (state as (id: string) => unknown) : copyOf(checkState(state))
@@ -80,10 +83,17 @@ export class StateType {
   async create(id: string): Promise<LoadedState> {
     if (this.template !== undefined) return { value: copyOf(this.template), isFilledIn: true }
     const initial = this.#initial
-    return {
-      value: typeof initial === 'function' ? adopt(checkState(await initial(id))) : structuredClone(initial),
-      isFilledIn: true,
-    }
+    if (typeof initial !== 'function') return { value: structuredClone(initial), isFilledIn: true }
+    return { value: adopt(checkState(await initial(id)), () => this.#warnOfSharing()), isFilledIn: true }
+  }
+
+  #warnOfSharing(): void {
+    if (this.#hasWarnedOfSharing) return
+    this.#hasWarnedOfSharing = true
+    this.logger.warn(
+      { unit: this.name },
+      `the state function of ${this.name} has returned the same object twice. The first instance modifies that object, and later ones get a copy of its original content. Return a new object each time, or freeze it`,
+    )
   }
 
   /** The declared initial state. Undefined if a function computes it. */

@@ -47,10 +47,11 @@ const adopted = new WeakMap<object, object>()
 /**
  * Makes the result of a `state` function a live state. It keeps its identity, because a timer may refer to it.
  * Its nested objects may belong to a template, so copies replace them. A frozen result is copied, and so is one
- * that another instance has got.
+ * that another instance has got, after a call of `onShared`.
  */
-export function adopt(state: object): object {
+export function adopt(state: object, onShared: () => void): object {
   const original = adopted.get(state)
+  if (original !== undefined) onShared()
   if (original !== undefined || Object.isFrozen(state)) return copyOf(original ?? state)
   const copy = copyOf(state)
   if (copy === state) return state

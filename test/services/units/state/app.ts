@@ -24,7 +24,9 @@ const [write, read] = [
 ]
 
 export async function app(first: Options, kind: (typeof KINDS)[number] = 'sharded') {
-  const test = await testCluster({ nodes: 1, snapshots: 'replicated' })
+  const warnings: string[] = []
+  const logger = { debug() {}, info() {}, error() {}, warn: (_: object, text: string) => warnings.push(text) }
+  const test = await testCluster({ nodes: 1, logger, snapshots: 'replicated' })
   onTestFinished(() => test.close())
   const [handlers, events]: [Handler[], string[]] = [[], []]
   const handle = dispatch<[State, Uint8Array, StatefulEntityContext]>(
@@ -50,6 +52,7 @@ export async function app(first: Options, kind: (typeof KINDS)[number] = 'sharde
   return {
     test,
     events,
+    warnings,
     begin,
     snapshot,
     call: (handler: Handler, id?: string) => test.advanceUntil(begin(handler, id)),

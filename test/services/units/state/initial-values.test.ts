@@ -46,6 +46,7 @@ describe.each(['json', 'structured'] as const)('an entity that is not stored (%s
       structuredClone(state),
       isDeepStrictEqual(state, initial()),
       [inspect(state), inspect(state.list), JSON.stringify(state)],
+      Reflect.ownKeys(state.nested),
       Object.assign(Object.create(state), { isOn: true }).isOn,
       state,
     ]
@@ -133,6 +134,13 @@ describe('the result of a state function', () => {
     await call(() => {})
     made.nested.n = 7
     expect(await call((state) => [state === made, state.nested.n])).toEqual([true, 7])
+  })
+
+  it('causes one warning if it is a constant that is not frozen', async () => {
+    const constant = initial()
+    const { read, warnings } = await app({ state: () => constant })
+    for (const id of ['anna', 'ben', 'carl']) await read(id)
+    expect(warnings.filter((text) => text.includes('the same object twice'))).toHaveLength(1)
   })
 
   it.each([initial(), Object.freeze(initial())])('is not shared if it is a constant (%#)', async (made) => {
