@@ -54,6 +54,8 @@ export function receiveValues(cluster: Cluster, onError: (error: unknown) => voi
 }
 
 export class OpenCall {
+  previous: OpenCall | undefined
+  next: OpenCall | undefined
   readonly number = ++lastCall
   readonly #listener: CallListener
   readonly #abort = SPARE_CONTROLLERS.pop() ?? reusableController()

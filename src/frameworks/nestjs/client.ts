@@ -10,6 +10,7 @@ import { SkeinError } from '../../errors.js'
 import { isThenable } from '../../messaging/bytes.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { bindContext } from '../../platform/async-context.js'
+import { LinkedList } from '../../platform/linked-list.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { checkFramework } from '../versions.js'
 import { type ClusterEvents, NodeBinding, withinGrace } from './binding.js'
@@ -29,7 +30,7 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
   readonly #logger = new Logger('SkeinClient')
   readonly #settings: ReturnType<typeof readClientOptions>
   readonly #binding: NodeBinding
-  readonly #calls = new Set<OpenCall>()
+  readonly #calls = new LinkedList<OpenCall>()
   readonly #eventsInFlight = new Set<Promise<unknown>>()
   #connection: ServiceConnection | undefined
   #loggedAtMs = Number.NEGATIVE_INFINITY
@@ -60,7 +61,7 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     // An event emitted just before this call is still waiting for `connect`.
     await new Promise(setImmediate)
     await withinGrace(Promise.allSettled(this.#eventsInFlight), LIMITS.gracePeriodMs)
-    for (const call of [...this.#calls]) call.fail(this.#closedError())
+    for (const call of this.#calls.toArray()) call.fail(this.#closedError())
     this.#connection = undefined
     this.#binding.close()
   }

@@ -30,6 +30,8 @@ export interface ReplyPorts {
 export const INTERNAL_ERROR = { status: 'error', message: 'Internal server error' }
 
 export class CallReply {
+  previous: CallReply | undefined
+  next: CallReply | undefined
   /** Never rejects. */
   readonly answer: Promise<Uint8Array>
   readonly #ports: ReplyPorts

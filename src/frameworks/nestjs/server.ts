@@ -12,6 +12,7 @@ import { SkeinError } from '../../errors.js'
 import type { DeadLetter, MessageContext } from '../../messaging/messaging.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { LinkedList } from '../../platform/linked-list.js'
 import { checkFramework } from '../versions.js'
 import { type ClusterEvents, NodeBinding, type TransportStatus, withinGrace } from './binding.js'
 import { SkeinContext } from './context.js'
@@ -49,7 +50,7 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
   readonly #concurrency: number | undefined
   readonly #binding: NodeBinding
   readonly #wildcards: WildcardPatterns
-  readonly #replies = new Set<CallReply>()
+  readonly #replies = new LinkedList<CallReply>()
   readonly #events = new Set<Promise<unknown>>()
 
   constructor(options: NestServerOptions) {
@@ -80,10 +81,10 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
    */
   async close(): Promise<void> {
     this.#binding.close()
-    const running = [this.#finishEvents(), ...[...this.#replies].map(({ answer }) => answer)]
+    const running = [this.#finishEvents(), ...this.#replies.toArray().map(({ answer }) => answer)]
     await withinGrace(Promise.all(running), this.#gracePeriodMs)
     const why = `an instance of ${JSON.stringify(this.#service)} has closed before a call had ended; call again`
-    for (const reply of this.#replies) reply.fail(new SkeinError('ERR_SKEIN_CLOSED', why))
+    for (const reply of this.#replies.toArray()) reply.fail(new SkeinError('ERR_SKEIN_CLOSED', why))
   }
 
   /** Adds a listener for a cluster event. It is active while this server listens. */
@@ -133,7 +134,7 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
   }
 
   #giveUp(client: Uid, calls?: ReadonlySet<number>): void {
-    for (const reply of this.#replies) if (reply.isFor(client, calls)) reply.giveUp()
+    for (const reply of this.#replies.toArray()) if (reply.isFor(client, calls)) reply.giveUp()
   }
 
   /** Responds once the event's handlers are known. With `concurrency`, it responds when they have finished. */

@@ -2,6 +2,7 @@
 import type { UnitFault } from '../../../cluster/diagnostics/unit-faults.js'
 import { textOf } from '../../../messaging/failures.js'
 import { inCleanContext } from '../../../platform/async-context.js'
+import { LinkedList } from '../../../platform/linked-list.js'
 import type { ShellClock } from '../../../time/clock.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import { dispatchedTypeOf, unitLabel } from '../delivery/call-labels.js'
@@ -19,6 +20,8 @@ export type Activity = Uint8Array | '(start)' | '(alarm)'
 
 /** A class, so that V8 does not pretenure it: see "Allocation" in docs/internals/data-lanes.md. */
 class Tracked {
+  previous: Tracked | undefined
+  next: Tracked | undefined
   detail: string | undefined
   untilMs = Number.POSITIVE_INFINITY
 
@@ -38,7 +41,7 @@ export class FaultTracker {
   /** Called when there is a fault to list. Handlers are tracked only while it is set. */
   onFault: (() => void) | undefined
   /** Both are ordered by age. */
-  readonly #running = new Set<Tracked>()
+  readonly #running = new LinkedList<Tracked>()
   readonly #failedStarts = new Map<string, Tracked>()
   #timer: { cancel(): void } | undefined
 
@@ -74,7 +77,7 @@ export class FaultTracker {
 
   /** The unit has left this node. */
   forget(unit: string): void {
-    for (const one of this.#running) if (one.unit === unit) this.#running.delete(one)
+    for (const one of this.#running.toArray()) if (one.unit === unit) this.#running.delete(one)
     for (const [path, one] of this.#failedStarts) if (one.unit === unit) this.#failedStarts.delete(path)
   }
 
@@ -97,12 +100,12 @@ export class FaultTracker {
     for (const [path, one] of this.#failedStarts)
       if (nowMs < one.untilMs) add('load', one)
       else this.#failedStarts.delete(path)
-    for (const one of this.#running) if (nowMs - one.sinceMs >= LIMITS.hangMs) add('hang', one)
+    for (const one of this.#running.toArray()) if (nowMs - one.sinceMs >= LIMITS.hangMs) add('hang', one)
     return [...rows.values()]
   }
 
   #checkOldest(): void {
-    const [oldest] = this.#running
+    const oldest = this.#running.first
     this.#timer = undefined
     if (oldest === undefined) return
     const leftMs = Math.ceil(oldest.sinceMs + LIMITS.hangMs - this.clock.nowMs())
