@@ -19,8 +19,8 @@ import { resolveRouterOptions } from './routing/router-options.js'
 
 /** A lane that has carried nothing for this long was opened in advance. */
 const UNUSED_MS = 20
-/** The first request declares the topic, and later ones take the fast path. */
-const REQUESTS = 4
+/** V8 gives a function its inline caches only after several calls. */
+const REQUESTS = 24
 
 /** All nodes of a thread share the compiled code. */
 let hasStarted = false
@@ -66,8 +66,10 @@ async function warmUp(self: PeerHello, { clock, defer }: EndpointEnvironment): P
       handlerOf(type, async (value) => value),
     )
     const router = routerToSelf(endpoint, self)
-    for (let count = 0; count < REQUESTS; count++)
+    for (let count = 0; count < REQUESTS; count++) {
       await router.request(type, { count }, { timeoutMs: 10_000 })
+      await new Promise<void>((resolve) => clock.loop!.nextTurn(resolve))
+    }
   } finally {
     endpoint.plane.stop()
   }

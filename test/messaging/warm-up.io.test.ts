@@ -11,7 +11,7 @@ async function run(mode: string): Promise<unknown> {
 }
 
 it('routers that connect in advance run the request path once per process, unobserved', async () => {
-  expect(await run('real')).toEqual({ routed: 4, answered: 4, observed: [] })
+  expect(await run('real')).toEqual({ routed: 24, answered: 24, observed: [] })
 }, 60_000)
 
 it('a test cluster has no warm-up', async () => {
