@@ -224,3 +224,19 @@ it('the budget pauses streams, which continue when their peer reads', async () =
   peer.thaw()
   await world.until(() => received === 20 * LARGE.length, 'all streams')
 })
+
+it('a sender with a backlog stays idle until a new socket has resumed', async () => {
+  const { world, sender, peers } = await frozen(1)
+  const { link, node, received } = peers[0]!
+  for (let count = 0; count < 20; count++) link.send('t', LARGE)
+  await world.pass(10)
+  const { sockets } = world.join(sender.node, node, 'large', 100)
+  sockets[0].setReading(false)
+  await world.pass(1)
+  link.send('t', LARGE)
+  const before = world.clock.eventCount
+  world.clock.runUntil(() => world.clock.eventCount - before >= 100, 10)
+  expect(world.clock.eventCount - before).toBeLessThan(100)
+  sockets[0].setReading(true)
+  await world.until(() => received.length === 21, 'all messages')
+})

@@ -308,9 +308,9 @@ export class Lane<T> implements LaneSocketHandler {
     } else this.blocked = !outbox.flush(socket, this.streamAllowed)
   }
 
-  /** Wakes blocked senders after a complete flush. */
+  /** Wakes blocked senders after a complete flush. Before the peer's `resume`, they would flush without end. */
   roomAfterFlush(): void {
-    this.owner.onRoom(this)
+    if (this.outbox.unsentBytes === 0) this.owner.onRoom(this)
   }
 
   /**
