@@ -77,6 +77,8 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
   refuses: 'none' | 'others' | 'all' = 'none'
   /** Set by the owner of the certificates. */
   certificateNote: CertificateNote | undefined
+  /** Called when a lane stalls or recovers. */
+  onStallChanged: (() => void) | undefined
   /** Resolves the relay topic. Each endpoint has its own relay, and shares all other handlers. */
   readonly relayTopics: TopicTable
   readonly backlog: Backlog
@@ -229,6 +231,7 @@ export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<
     { sender: peer }: PeerLink,
     { name: lane, progress: { stall: cause } }: Lane<Topic>,
   ): void {
+    this.onStallChanged?.()
     const about = { peer, lane, ...(this.isSystem && { isSystem: true as const }) }
     this.emit(
       cause === undefined ? { type: 'laneRecovered', ...about } : { type: 'laneStalled', ...about, cause },

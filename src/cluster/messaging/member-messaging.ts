@@ -128,6 +128,7 @@ export class MemberMessaging implements Reach {
     this.#endpoints = endpoints
     this.#self = self
     this.#changes = this.version + 1
+    endpoints.user.onStallChanged = this.routing.pools.onReachChanged
     this.#stalls = new StallReach(endpoints.user.plane.health)
     this.#linksByName.clear()
     for (const relayed of this.#relayedPeers) relayed.close()
@@ -216,6 +217,7 @@ export class MemberMessaging implements Reach {
       log: new RouteLog(this.#logger),
       changed: () => {
         this.#changes += 1
+        this.routing.pools.onReachChanged()
       },
     }
     const endpoints = this.#endpoints

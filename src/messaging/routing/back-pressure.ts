@@ -4,13 +4,15 @@
  */
 import type { Uid } from '../../core/model/address.js'
 import type { Peer } from '../messaging.js'
+import { DISTANCE, type Distance } from '../peers/local-reachability.js'
 import type { Routee } from './routee.js'
 
 /** Returns the link to a member, if there is one. It never connects. */
 export type ExistingLink = (uid: Uid) => Pick<Peer, 'writableNeedDrain' | 'drain'> | undefined
 
 export class BackPressure {
-  readonly #congested = new Set<Routee>()
+  /** The members that have pushed back, each with its distance at that time. */
+  readonly #congested = new Map<Routee, Distance>()
 
   constructor(
     private readonly candidates: () => readonly Routee[],
@@ -19,9 +21,8 @@ export class BackPressure {
 
   /** Records that a call has found the queue to this member long or full. */
   note(routee: Routee): void {
-    if (this.#congested.has(routee)) return
-    this.#prune()
-    this.#congested.add(routee)
+    if (!this.#congested.has(routee)) this.#prune()
+    this.#congested.set(routee, routee.distance)
   }
 
   get needsDrain(): boolean {
@@ -29,18 +30,18 @@ export class BackPressure {
     return this.#congested.size > 0
   }
 
-  /** While it waits, it keeps a listener in `watchers`. Call that when the members or `isClosed` change. */
+  /** While it waits, it keeps a listener in `watchers`. Call that when members, routes or `isClosed` change. */
   drain(watchers: Set<() => void>, isClosed: () => boolean): Promise<void> {
     if (isClosed() || !this.needsDrain) return Promise.resolve()
-    const awaited = new Set(this.#congested)
+    const awaited = new Map(this.#congested)
     return new Promise((resolve) => {
       const check = () => {
-        if (!isClosed() && [...awaited].some((routee) => this.#isNeeded(routee))) return
+        if (!isClosed() && [...awaited].some((entry) => this.#isNeeded(...entry))) return
         watchers.delete(check)
         resolve()
       }
       watchers.add(check)
-      for (const routee of awaited)
+      for (const routee of awaited.keys())
         void this.linkOf(routee.member.uid)!
           .drain()
           .then(() => {
@@ -51,14 +52,17 @@ export class BackPressure {
   }
 
   #prune(): void {
-    for (const routee of this.#congested)
-      if (this.linkOf(routee.member.uid)?.writableNeedDrain !== true || !this.#isNeeded(routee))
+    for (const [routee, distance] of this.#congested)
+      if (this.linkOf(routee.member.uid)?.writableNeedDrain !== true || !this.#isNeeded(routee, distance))
         this.#congested.delete(routee)
   }
 
   /** Without any candidate, the next call would fail, so the producer waits for the member to recover. */
-  #isNeeded(routee: Routee): boolean {
+  #isNeeded(routee: Routee, formerDistance: Distance): boolean {
     const candidates = this.candidates()
-    return candidates.length === 0 || candidates.includes(routee)
+    if (!candidates.includes(routee)) return candidates.length === 0
+    // Routers prefer others to a silent member. If a key still chooses it, that call pushes back again.
+    const hasBecomeSilent = formerDistance < DISTANCE.silent && routee.distance >= DISTANCE.silent
+    return !hasBecomeSilent || candidates.every(({ distance }) => distance >= DISTANCE.silent)
   }
 }

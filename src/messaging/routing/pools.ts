@@ -4,6 +4,7 @@
  */
 import type { Uid } from '../../core/model/address.js'
 import { canServe } from '../../core/model/serving.js'
+import { inMicrotask } from '../../time/microtasks.js'
 import type { Reach } from '../peers/local-reachability.js'
 import type { AvoidReason } from './avoidances.js'
 import { BackPressure, type ExistingLink } from './back-pressure.js'
@@ -163,6 +164,11 @@ export class Pools {
   readonly onMembersChanged = (): void => {
     this.warm?.onMembersChanged()
     this.checkDrains()
+  }
+
+  /** The check is deferred, because reading a distance can send a probe. */
+  readonly onReachChanged = (): void => {
+    if (this.drains.size > 0) inMicrotask(() => this.checkDrains())
   }
 
   checkDrains(): void {

@@ -32,6 +32,7 @@ export function routerPorts({ endpoint, linkTo, state, random, reach }: RoutingN
     new WarmMembers(() => endpoint().plane),
   )
   endpoint().topics.reports.listener = pools.onHandlerReport
+  endpoint().onStallChanged = pools.onReachChanged
   return {
     state,
     random,

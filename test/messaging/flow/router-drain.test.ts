@@ -9,8 +9,8 @@ describe.each([
   ['role', (node: Cluster) => node.router('store')],
   ['registry', (node: Cluster) => node.registry.router('store')],
 ])('a %s router', (_, routerOf) => {
-  async function start(nodes = 3) {
-    const test = await testCluster({ nodes, roles: ['store'], downing: manual() })
+  async function start(nodes = 3, relay = true) {
+    const test = await testCluster({ nodes, roles: ['store'], downing: manual(), messaging: { relay } })
     const [producer, ...workers] = test.nodes as [Cluster, Cluster, ...Cluster[]]
     const handled = { count: 0 }
     for (const [index, worker] of workers.entries()) {
@@ -21,8 +21,8 @@ describe.each([
     }
     const router = routerOf(producer)
     await test.advanceUntil(() => router.members().length === workers.length)
-    const blockOnFirstWorker = () => {
-      test.cut(workers[0])
+    const blockOnFirstWorker = (from?: Cluster) => {
+      test.cut(workers[0], from)
       while (!producer.peer(workers[0].self).writableNeedDrain) router.send('row', ROW)
     }
     return {
@@ -58,6 +58,18 @@ describe.each([
     expect(run.producer.peer(run.workers[0].self).writableNeedDrain).toBe(true)
   })
 
+  it('stops waiting for a member that only this node cannot reach', async () => {
+    await using run = await start(5, false)
+    run.blockOnFirstWorker(run.producer)
+    let isDrained = false
+    void run.router.drain().then(() => {
+      isDrained = true
+    })
+    await run.test.advanceUntil(() => run.router.members().length === 3)
+    await run.test.advance(1)
+    expect([isDrained, run.router.writableNeedDrain]).toEqual([true, false])
+  })
+
   it.each(['router', 'producer'] as const)('waits for its only member until the %s closes', async (what) => {
     await using run = await start(2)
     run.blockOnFirstWorker()
@@ -71,4 +83,29 @@ describe.each([
     await run.test.advance(1)
     expect([isDrained, run.router.writableNeedDrain]).toEqual([true, false])
   })
+})
+
+it('a rendezvous router keeps its producer waiting for the silent member of a key', async () => {
+  await using test = await testCluster({ nodes: 3, roles: ['store'], downing: manual() })
+  const [producer, ...workers] = test.nodes
+  let owner: Cluster | undefined
+  for (const worker of workers)
+    worker.handle('row', () => {
+      owner = worker
+    })
+  const router = producer.router('store', { strategy: 'rendezvous' })
+  await test.advanceUntil(router.request('row', ROW, { key: 'k' }))
+  test.pause(owner!)
+  let sent = 0
+  const produce = async () => {
+    for (; sent < 1000; sent++) if (!router.send('row', ROW, { key: 'k' })) await router.drain()
+  }
+  while (router.send('row', ROW, { key: 'k' }));
+  const produced = produce()
+  await test.advance(300)
+  const before = sent
+  await test.advance(700)
+  expect(sent - before).toBeLessThan(3)
+  test.resume(owner!)
+  await test.advanceUntil(produced)
 })
