@@ -87,6 +87,19 @@ describe('a large message for several peers', () => {
     expect((publish(20) - inFlight) / (20 * LARGE.length)).toBeCloseTo(1.05, 1)
   })
 
+  it('is not copied for peers that have become silent, even if their sockets have room', async () => {
+    const { world, budget, peers } = await frozen(4)
+    for (const { sockets } of world.openLanes) sockets[0].capacityBytes = 8 * MIB
+    for (let count = 0; count < 20; count++) {
+      renewed(LARGE)
+      for (const { link } of peers) link.send('t', LARGE)
+      await world.pass(50)
+    }
+    expect(budget.usedBytes).toBeLessThan(20 * LARGE.length + peers.length * 1.5 * MIB)
+    for (const peer of peers) peer.thaw()
+    await world.until(() => peers.every(({ received }) => received.length === 20), 'all messages', 100)
+  })
+
   it.each([1, 2, 3, 4])('arrives as it was at each send, with seed %i', async (seed) => {
     const { world, budget, peers } = await frozen(3, { seed })
     const below = (limit: number) => Math.floor(world.random() * limit)

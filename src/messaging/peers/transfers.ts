@@ -26,6 +26,9 @@ import { OutgoingBody } from './outgoing-body.js'
  * Unsent bytes to keep in the outbox: enough to keep the lane busy, while new messages can still interleave.
  */
 const OUTBOX_TARGET_BYTES = 8 * DATA_LIMITS.frameBodyBytesMax
+/** A peer is silent if it has this much to acknowledge, and has sent no ack for this long. */
+const SILENT_BYTES = 4 * DATA_LIMITS.ackEveryBytes
+const SILENT_MS = 4 * DATA_LIMITS.ackDelayMs
 /**
  * Total size of the transfers in progress. It is well below the receiver's limit. A larger message is sent
  * alone.
@@ -96,6 +99,8 @@ export class Transfers {
   /** Messages queued while the peer was disconnected. Cleared once the lane writes past `unsentAt`. */
   private unsent: (Omit<Queued, 'bytes'> & Pick<Outgoing, 'id' | 'body'>)[] = []
   private unsentAt = 0
+  private acksSeen = 0
+  private quietSinceMs = 0
   private roundRobinIndex = 0
   private nextId = 1
   private readonly incoming = new Map<number, Incoming>()
@@ -143,7 +148,7 @@ export class Transfers {
     try {
       // A pump may flush, which makes room for the next one.
       do this.pump()
-      while (body.sent < body.length && lane.outbox.unsentBytes === 0)
+      while (body.sent < body.length && lane.outbox.unsentBytes === 0 && !this.isPeerSilent())
     } finally {
       body.stage(blocks, lane.outbox)
     }
@@ -155,6 +160,8 @@ export class Transfers {
     this.forgetSent()
     if (this.awaitingAck.length > 0) this.forgetAcknowledged(lane.outbox.ackedPosition)
     if (this.active.length === 0 && this.waiting.length === 0) return
+    // The outbox would copy the chunks for this peer, whereas all peers share those that wait.
+    if (this.isPeerSilent()) return
     while (lane.outbox.unsentBytes < OUTBOX_TARGET_BYTES) {
       this.startWaiting()
       if (this.active.length === 0) break
@@ -165,6 +172,14 @@ export class Transfers {
       else this.onLastChunkQueued(message, lane.outbox.endPosition)
     }
     this.link.queued(lane)
+  }
+
+  private isPeerSilent(): boolean {
+    const { outbox, progress, isOpen } = this.link.lane('large')
+    const nowMs = this.link.endpoint.plane.nowMs()
+    if (progress.acks !== this.acksSeen || !outbox.awaitsAck) this.quietSinceMs = nowMs
+    this.acksSeen = progress.acks
+    return isOpen && outbox.unackedBytes >= SILENT_BYTES && nowMs - this.quietSinceMs >= SILENT_MS
   }
 
   /**

@@ -12,6 +12,8 @@ export class LaneProgress {
   stall: StallCause | undefined
   /** The ticks for which data has waited since the last ack frame. */
   quietTicks = 0
+  /** The `ack` and `resume` frames received, including repeated ones. */
+  acks = 0
   /** Whether the peer has answered promptly on a new socket during those ticks. */
   private hasResumedPromptly = false
   /** The ticks for which the lane has waited for that answer. */

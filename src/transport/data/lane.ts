@@ -496,6 +496,7 @@ export class Lane<T> implements LaneSocketHandler {
   }
 
   private handleResumeOrAck(kind: number, view: DataView, at: number, end: number): LaneFault | undefined {
+    this.progress.acks += 1
     if (kind === RESUME && !this.hasPeerResumed) {
       this.hasPeerResumed = true
       this.owner.onResumed(this)
