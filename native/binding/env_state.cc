@@ -48,6 +48,8 @@ void EnvState::AbandonAtExit() {
 }
 
 void EnvState::AbandonAll() {
+  // Peers should get the last messages before they see the control links close.
+  lanes_.Table()->EndPhase();
   while (!open_.empty()) open_.begin()->second->Abandon();
 }
 

@@ -67,7 +67,7 @@ Napi::Object LaneBindings::Define() {
   const std::pair<const char*, napi_callback> functions[] = {
       {"start", Start},   {"setBuffer", SetBuffer},   {"attach", Attach},     {"write", Write},
       {"writev", Writev}, {"setReading", SetReading}, {"shutdown", Shutdown}, {"destroy", Destroy},
-      {"spin", Spin}};
+      {"spin", Spin},     {"sendCount", SendCount}};
   for (const auto& [name, callback] : functions) {
     napi_value function = nullptr;
     napi_create_function(env, name, NAPI_AUTO_LENGTH, callback, this, &function);
@@ -160,10 +160,12 @@ napi_value LaneBindings::Attach(napi_env env, napi_callback_info info) {
 }
 
 napi_value LaneBindings::Write(napi_env env, napi_callback_info info) {
-  const Arguments<4> arguments(env, info);
-  const auto& [index, bytes, from, to] = arguments.values;
+  const Arguments<5> arguments(env, info);
+  const auto& [index, bytes, from, to, batch] = arguments.values;
+  bool is_batch = false;
+  napi_get_value_bool(env, batch, &is_batch);
   const core::Bytes range = RangeOf(env, bytes, from, to);
-  const size_t taken = arguments.lanes->table_.Write(IndexOf(env, index), {&range, 1});
+  const size_t taken = arguments.lanes->table_.Write(IndexOf(env, index), {&range, 1}, is_batch);
   napi_value result = nullptr;
   napi_create_uint32(env, static_cast<uint32_t>(taken), &result);
   return result;
@@ -183,6 +185,13 @@ napi_value LaneBindings::Writev(napi_env env, napi_callback_info info) {
   const size_t taken = arguments.lanes->table_.Write(IndexOf(env, index), {parts.data(), count});
   napi_value result = nullptr;
   napi_create_uint32(env, static_cast<uint32_t>(taken), &result);
+  return result;
+}
+
+napi_value LaneBindings::SendCount(napi_env env, napi_callback_info info) {
+  const Arguments<1> arguments(env, info);
+  napi_value result = nullptr;
+  napi_create_uint32(env, arguments.lanes->table_.SendCount(), &result);
   return result;
 }
 

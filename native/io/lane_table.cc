@@ -22,9 +22,13 @@ constexpr uint32_t kGenerations = 1u << (31 - kSlotBits);
 // A lane that fills the receive buffer is read again. All lanes share this time in each turn of the event loop.
 constexpr uint64_t kReadBurstNs = 2'000'000;
 
-#ifndef MSG_NOSIGNAL
-constexpr int MSG_NOSIGNAL = 0;
-#endif
+// This many small writes to a lane in one phase of the event loop start a burst, or extend it by kWriteBurstNs.
+constexpr uint32_t kBurstWritesMin = 3;
+constexpr uint64_t kWriteBurstNs = 5'000'000;
+constexpr size_t kSmallWriteBytesMax = 8 * 1024;
+// A lane sends its held bytes at this size or age, so that the peer can work during a long phase.
+constexpr size_t kHeldBytesMax = 32 * 1024;
+constexpr uint64_t kHoldNs = 1'000'000;
 
 LaneEvent EndOf(int error) {
   return error == ECONNRESET || error == EPIPE ? LaneEvent::kReset : LaneEvent::kError;
@@ -44,7 +48,11 @@ struct LaneTable::Lane {
   Descriptor socket;
   KeptBytes kept;
   std::unique_ptr<TlsSession> tls;
-  std::vector<uint8_t> unsent;  // ciphertext that the kernel has not accepted yet
+  std::vector<uint8_t> unsent;  // ciphertext or formerly held bytes that the kernel has not accepted yet
+  uint64_t burst_until_ns = 0;
+  uint64_t held_since_ns = 0;
+  size_t held_bytes = 0;  // not 0 while HeldWrites may use the socket; `unsent` is then empty
+  uint32_t phase_writes = 0;
   int32_t index = -1;
   int armed = 0;  // events that libuv polls for
   bool attached = false;
@@ -69,9 +77,12 @@ int LaneTable::Start(uv_loop_t* loop, BufferOf buffer_of, uint32_t buffer_bytes,
   const int status = uv_idle_init(loop, &idle_);
   if (status != 0) return status;
   uv_prepare_init(loop, &prepare_);
-  handles_ += 2;
+  uv_check_init(loop, &check_);
+  handles_ += 3;
   idle_.data = this;
   prepare_.data = this;
+  check_.data = this;
+  uv_unref(reinterpret_cast<uv_handle_t*>(&check_));
   uv_unref(reinterpret_cast<uv_handle_t*>(&prepare_));
   uv_unref(reinterpret_cast<uv_handle_t*>(&idle_));
   loop_ = loop;
@@ -94,6 +105,7 @@ void LaneTable::Close(void (*on_closed)(void* data), void* data) {
   const auto closed = [](uv_handle_t* handle) { static_cast<LaneTable*>(handle->data)->OnHandleClosed(); };
   uv_close(reinterpret_cast<uv_handle_t*>(&idle_), closed);
   uv_close(reinterpret_cast<uv_handle_t*>(&prepare_), closed);
+  uv_close(reinterpret_cast<uv_handle_t*>(&check_), closed);
 }
 
 void LaneTable::OnHandleClosed() {
@@ -152,12 +164,23 @@ void LaneTable::Attach(int32_t index) {
   Arm(lane);
 }
 
-size_t LaneTable::Write(int32_t index, Parts parts) {
+size_t LaneTable::Write(int32_t index, Parts parts, bool is_batch) {
   Lane* lane = Find(index);
   size_t total = 0;
   for (const core::Bytes part : parts) total += part.size();
   if (lane == nullptr || lane->write_closed || total == 0) return 0;
-  const size_t taken = lane->tls == nullptr ? Send(lane, parts) : SealAndSend(lane, parts);
+  if (!is_batch && total <= kSmallWriteBytesMax && lane->unsent.empty() && !lane->write_blocked) {
+    const uint64_t now_ns = uv_hrtime();
+    if (JoinsBurst(lane, now_ns) && held_.Start()) {
+      Hold(lane, parts, total, now_ns);
+      return total;
+    }
+  }
+  SendHeld(lane);
+  size_t taken = 0;
+  if (lane->unsent.empty() && !lane->write_closed) {
+    taken = lane->tls == nullptr ? Send(lane, parts) : SealAndSend(lane, parts);
+  }
   if (taken < total && !lane->write_closed && !lane->write_blocked) {
     lane->write_blocked = true;
     Arm(lane);
@@ -165,18 +188,60 @@ size_t LaneTable::Write(int32_t index, Parts parts) {
   return taken;
 }
 
+bool LaneTable::JoinsBurst(Lane* lane, uint64_t now_ns) {
+  if (written_.empty()) {
+    RunBeforeSleep();
+    uv_check_start(&check_, [](uv_check_t* check) { static_cast<LaneTable*>(check->data)->EndPhase(); });
+  }
+  if (lane->phase_writes++ == 0) written_.push_back(lane->index);
+  if (lane->phase_writes >= kBurstWritesMin) lane->burst_until_ns = now_ns + kWriteBurstNs;
+  return now_ns < lane->burst_until_ns;
+}
+
+void LaneTable::Hold(Lane* lane, Parts parts, size_t total, uint64_t now_ns) {
+  if (lane->tls == nullptr) {
+    held_.Add(lane->socket.Get(), parts);
+  } else {
+    // Encrypt now, so that only this thread uses the session.
+    const auto seal = [&](core::Bytes part) { return part.empty() || lane->tls->Seal(part, &sealed_); };
+    const bool is_sealed = std::all_of(parts.begin(), parts.end(), seal);
+    const core::Bytes records = sealed_;
+    is_sealed ? held_.Add(lane->socket.Get(), {&records, 1}) : BreakWrites(lane, LaneEvent::kError);
+    sealed_.clear();
+  }
+  if (lane->held_bytes == 0) lane->held_since_ns = now_ns;
+  lane->held_bytes += total;
+  if (lane->held_bytes >= kHeldBytesMax || now_ns - lane->held_since_ns >= kHoldNs) SendHeld(lane);
+}
+
+void LaneTable::SendHeld(Lane* lane) {
+  if (std::exchange(lane->held_bytes, 0) != 0) SendOrQueue(lane, held_.Take(lane->socket.Get()));
+}
+
+void LaneTable::EndPhase() {
+  if (written_.empty()) return;
+  for (const int32_t index : written_) {
+    Lane* lane = Find(index);
+    if (lane == nullptr) continue;
+    lane->phase_writes = 0;
+    SendHeld(lane);
+  }
+  written_.clear();
+  uv_check_stop(&check_);
+}
+
 size_t LaneTable::Send(Lane* lane, Parts parts) {
+  ++send_count_;
   iovec vectors[kPartsMax];
   msghdr message{};
   message.msg_iov = vectors;
   for (const core::Bytes part : parts) {
     vectors[message.msg_iovlen++] = {const_cast<uint8_t*>(part.data()), part.size()};
   }
-  constexpr int flags = MSG_NOSIGNAL | MSG_DONTWAIT;
   ssize_t count;
   do {
-    count = parts.size() == 1 ? send(lane->socket.Get(), parts[0].data(), parts[0].size(), flags)
-                              : sendmsg(lane->socket.Get(), &message, flags);
+    count = parts.size() == 1 ? send(lane->socket.Get(), parts[0].data(), parts[0].size(), kSendFlags)
+                              : sendmsg(lane->socket.Get(), &message, kSendFlags);
   } while (count < 0 && errno == EINTR);
   if (count < 0 && !WouldBlock(errno)) BreakWrites(lane, EndOf(errno));
   return count < 0 ? 0 : static_cast<size_t>(count);
@@ -214,12 +279,17 @@ size_t LaneTable::SealAndSend(Lane* lane, Parts parts) {
   return taken;
 }
 
-void LaneTable::SendSealed(Lane* lane) {
-  const size_t sent = lane->unsent.empty() && !sealed_.empty() ? Send(lane, sealed_) : 0;
-  if (sent < sealed_.size() && lane->failure == LaneEvent::kEnded) {
-    lane->unsent.insert(lane->unsent.end(), sealed_.begin() + static_cast<ptrdiff_t>(sent), sealed_.end());
+void LaneTable::SendOrQueue(Lane* lane, core::Bytes bytes) {
+  const size_t sent = lane->unsent.empty() && !bytes.empty() ? Send(lane, bytes) : 0;
+  if (sent < bytes.size() && lane->failure == LaneEvent::kEnded) {
+    lane->unsent.insert(lane->unsent.end(), bytes.begin() + static_cast<ptrdiff_t>(sent), bytes.end());
     Arm(lane);
   }
+}
+
+void LaneTable::SendSealed(Lane* lane) {
+  SendHeld(lane);
+  SendOrQueue(lane, sealed_);
   sealed_.clear();
 }
 
@@ -244,6 +314,7 @@ void LaneTable::SetReading(int32_t index, bool on) {
 void LaneTable::Shutdown(int32_t index) {
   Lane* lane = Find(index);
   if (lane == nullptr || lane->write_closed) return;
+  SendHeld(lane);
   lane->write_closed = true;
   lane->write_blocked = false;
   if (lane->tls != nullptr) {
@@ -259,10 +330,12 @@ void LaneTable::Shutdown(int32_t index) {
 void LaneTable::Destroy(int32_t index) {
   Lane* lane = Find(index);
   if (lane == nullptr) return;
+  SendHeld(lane);
   const uint32_t at = static_cast<uint32_t>(index) & kSlotMask;
   slots_[at].lane = nullptr;
   slots_[at].generation = (slots_[at].generation + 1) % kGenerations;
   free_slots_.push_back(at);
+  if (free_slots_.size() == slots_.size()) held_.Stop();
   Discard(lane);
 }
 
@@ -435,6 +508,7 @@ void LaneTable::RunBeforeSleep() {
 }
 
 void LaneTable::BeforeSleep() {
+  EndPhase();
   read_until_ns_ = 0;
   // The loop's descriptor is also ready when only this lane is. So read the lane only right after nothing was
   // ready, and otherwise leave it to the loop, which serves all sockets.
@@ -443,6 +517,7 @@ void LaneTable::BeforeSleep() {
     if (uv_hrtime() >= spin_until_ns_) {
       spinning_ = false;
       on_event_(data_, spin_index_, LaneEvent::kSpinEnded, 0);
+      EndPhase();
       if (!spinning_) break;
     }
     uv_update_time(loop_);
@@ -454,6 +529,7 @@ void LaneTable::BeforeSleep() {
     if (!is_quiet) {
       if (!was_quiet || polled[1].revents == 0) return;
       OnPoll(lane, 0, UV_READABLE);
+      EndPhase();
     }
     was_quiet = is_quiet;
   }

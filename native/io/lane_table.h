@@ -12,6 +12,7 @@
 
 #include "../core/bytes.h"
 #include "descriptor.h"
+#include "held_writes.h"
 #include "tls_session.h"
 
 namespace skein::io {
@@ -64,8 +65,13 @@ class LaneTable {
 
   void Attach(int32_t index);
   // Returns the bytes accepted. With TLS, up to kSealBytesMax of them may still be buffered here. kWritable
-  // or an end event follows a partial write.
-  size_t Write(int32_t index, Parts parts);
+  // or an end event follows a partial write. In a burst, small writes are held and sent together: see "Shared
+  // writes" in docs/internals/data-lanes.md. A write that is a batch already is never held.
+  size_t Write(int32_t index, Parts parts, bool is_batch = false);
+  // Sends the held bytes of all lanes. It runs before and after the event loop polls for I/O.
+  void EndPhase();
+  // The system calls that this thread has made to send, for tests.
+  uint32_t SendCount() const { return send_count_; }
   // Resuming redelivers the unconsumed bytes.
   void SetReading(int32_t index, bool on);
   // Polls instead of sleeping, until any lane has delivered data or `micros` have passed, and then reports kSpinEnded
@@ -91,12 +97,17 @@ class LaneTable {
   void RunBeforeSleep();
   void BeforeSleep();
   bool MayReadAgain();
+  // Counts a write, and returns true if it belongs to a burst.
+  bool JoinsBurst(Lane* lane, uint64_t now_ns);
+  void Hold(Lane* lane, Parts parts, size_t total, uint64_t now_ns);
+  void SendHeld(Lane* lane);
   // How many bytes the kernel took.
   size_t Send(Lane* lane, Parts parts);
   size_t Send(Lane* lane, core::Bytes bytes) { return Send(lane, Parts(&bytes, 1)); }
   void BreakWrites(Lane* lane, LaneEvent failure);
   size_t SealAndSend(Lane* lane, Parts parts);
-  // Sends `sealed_`, queuing it after `unsent` if the kernel does not accept it.
+  // Appends to `unsent` what the kernel does not accept.
+  void SendOrQueue(Lane* lane, core::Bytes bytes);
   void SendSealed(Lane* lane);
   void SendUnsent(Lane* lane);
   void EndIfTlsHas(Lane* lane);
@@ -125,6 +136,12 @@ class LaneTable {
   // Lanes whose kept bytes are delivered in the next turn.
   std::vector<int32_t> deferred_;
   uv_idle_t idle_{};
+
+  HeldWrites held_;
+  // Lanes that have had a small write in this phase of the event loop.
+  std::vector<int32_t> written_;
+  uv_check_t check_{};
+  uint32_t send_count_ = 0;
 
   uv_prepare_t prepare_{};
   uint64_t read_until_ns_ = 0;  // 0 until a lane is read again in this turn

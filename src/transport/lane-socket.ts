@@ -39,13 +39,17 @@ export interface LaneSocket {
   readonly hasUnwritten: boolean
   /** True if `write` copies the accepted bytes, so that the caller may change them at once. */
   readonly copiesWrites?: boolean
+  /** Whether accepted bytes wait for the next immediate, even if the event loop is blocked until then. */
+  readonly waitsForTurn?: boolean
   /** Starts reading. Bytes received with the handshake are delivered first, asynchronously. */
   attach(handler: LaneSocketHandler): void
   /**
    * Writes `bytes[from..to)` and returns the number accepted, which is 0 after the end. `onWritable` follows
    * a partial write. Accepted bytes must not change until they are acknowledged or the socket is destroyed.
+   * In a burst, the socket may hold them, so that the writes of one event loop turn share a system call.
+   * `isBatch` says that they belong to a flush of many frames, which gains little from that.
    */
-  write(bytes: Uint8Array, from: number, to: number): number
+  write(bytes: Uint8Array, from: number, to: number, isBatch?: boolean): number
   /** Like `write`, for several arrays in one system call. */
   writev?(parts: readonly Uint8Array[]): number
   /** Pauses or resumes reading. `onEnd` is deferred while reading is paused. */

@@ -115,6 +115,14 @@ export const NATIVE_LIMITS = {
 export const NET_LIMITS = {
   /** Bytes that a lane socket queues, by reference, beyond the kernel's buffer. */
   laneUnsentBytesMax: 512 * 1024,
+  /** A burst is a turn of the event loop in which this many tasks write to one lane. */
+  burstTasksMin: 4,
+  /** Each burst adds its tasks to the lane's score, but at most this many. */
+  burstScoreMax: 64,
+  /** A lane holds writes from this score on. The score falls by as much each second, and is at most twice as high. */
+  sustainedScore: 256,
+  /** A write is held only this soon after another. It releases the bytes that have been held for longer. */
+  holdMs: 1,
   /** Idle time before TCP keepalive probes on a lane. A dead lane closes about 10 s later. */
   laneKeepAliveMs: 20_000,
   /** How long a queued TLS dial counts towards `tlsStartsMax` while it connects again. */
@@ -159,6 +167,8 @@ export const DATA_LIMITS = {
   ackCheckMinMs: 10,
   /** This many unsent bytes are flushed immediately, instead of at the end of the task. */
   flushBytes: 256 * 1024,
+  /** A flush of this many new frames is worth its own system call. */
+  batchFramesMin: 8,
   /** A lane's socket is replaced if its acks make no progress for one to two times this period. */
   ackTimeoutMs: 15_000,
   /** The interval at which lanes that wait for an ack are checked. */

@@ -163,7 +163,7 @@ export class OutboundRequests {
 
   /**
    * Requests are normally written when the current synchronous code (the task) ends. If it blocks the event
-   * loop, their deadlines are postponed by that time.
+   * loop, their deadlines are postponed by that time. The same applies to a turn for which the socket holds them.
    */
   private watchTask(nowMs: number): void {
     const { endpoint, association } = this.link
@@ -180,6 +180,12 @@ export class OutboundRequests {
   }
 
   private onTaskEnd(): void {
+    const { association, endpoint } = this.link
+    if (association.ordinary?.socket?.waitsForTurn === true) endpoint.loop!.nextTurn(() => this.onWritten())
+    else this.onWritten()
+  }
+
+  private onWritten(): void {
     const lagMs = this.link.endpoint.backlog.clock.nowMs() - this.taskAtMs!
     if (lagMs >= MESSAGING_LIMITS.lagMs) this.table.postpone(this.task, lagMs)
     this.task = (this.task + 1) & 0xfff_ffff

@@ -43,6 +43,9 @@ export class Outbox {
   windowBytes: number = DATA_LIMITS.unackedBytesMax
   /** The number of frames appended in this epoch. */
   frames = 0
+  /** The value of `frames` at the latest flush, and whether that flush had many new frames. */
+  private flushedFrames = 0
+  private isBatch = false
   /** The position of the last frame. */
   private lastAt = 0
   private segments: Segment[] = []
@@ -271,6 +274,7 @@ export class Outbox {
 
   /** Writes pending data. Returns false if the socket buffer or the send window is full. */
   flush(socket: LaneSocket, streamAllowed: boolean): boolean {
+    this.beginFlush()
     // The ordinary lane does not gather, so that its receiver works on one segment while the next is written.
     const gathers = this.lane === Lane.large && streamAllowed && socket.writev !== undefined
     while (gathers && this.hasSeveralParts) if (!this.gather(socket)) return false
@@ -304,6 +308,7 @@ export class Outbox {
    * `isPeerWaiting`: the peer would notice if this ack did not arrive, and so if the frames before it did not.
    */
   flushWithAck(socket: LaneSocket, ack: Ack, isPeerWaiting: boolean): boolean {
+    this.beginFlush()
     const segment = this.current!
     const { bytes, end } = segment
     const from = this.sent - segment.base
@@ -318,8 +323,8 @@ export class Outbox {
     writeAck(segment.view, end, this.lane, ack, isUnawaited ? DataFlag.lateAcks : DataFlag.none)
     const taken =
       socket.copiesWrites === true
-        ? socket.write(bytes, from, to)
-        : socket.write(copyOf(bytes, from, to), 0, to - from)
+        ? socket.write(bytes, from, to, this.isBatch)
+        : socket.write(copyOf(bytes, from, to), 0, to - from, this.isBatch)
     const ackTaken = from + taken - end
     this.sendIndex = this.segments.length - 1
     this.sent += ackTaken < 0 ? taken : end - from
@@ -432,8 +437,13 @@ export class Outbox {
     }
   }
 
+  private beginFlush(): void {
+    this.isBatch = this.frames - this.flushedFrames >= DATA_LIMITS.batchFramesMin
+    this.flushedFrames = this.frames
+  }
+
   private write(socket: LaneSocket, segment: Segment, from: number, to: number): boolean {
-    const taken = socket.write(segment.bytes, from, to)
+    const taken = socket.write(segment.bytes, from, to, this.isBatch)
     this.sent += taken
     if (this.sent > this.highestSent) this.highestSent = this.sent
     return taken === to - from

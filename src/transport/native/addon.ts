@@ -84,10 +84,12 @@ export interface NativeLanes {
   /** Replaces the buffer. While the buffer is detached, a lane that has data ends with an error. */
   setBuffer(buffer: ArrayBuffer): void
   attach(index: number): void
-  /** How many bytes of `bytes[from..to)` the kernel took. */
-  write(index: number, bytes: Uint8Array, from: number, to: number): number
+  /** How many bytes of `bytes[from..to)` the lane accepted. */
+  write(index: number, bytes: Uint8Array, from: number, to: number, isBatch?: boolean): number
   /** Like `write`, for up to `gatherPartsMax` whole arrays. */
   writev(index: number, parts: readonly Uint8Array[]): number
+  /** The system calls that this thread has made to send, for tests. */
+  sendCount(): number
   setReading(index: number, on: boolean): void
   /** Polls instead of sleeping. One event reports that a lane has had data, or that `micros` have passed. */
   spin(index: number, micros: number): void

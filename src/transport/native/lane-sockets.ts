@@ -29,7 +29,7 @@ class NativeLaneSocket implements LaneSocket {
     readonly isUnix: boolean,
   ) {}
 
-  /** Always false, because `write` goes straight to the kernel. */
+  /** Always false, because `write` copies the bytes. */
   get hasUnwritten(): boolean {
     return false
   }
@@ -43,8 +43,8 @@ class NativeLaneSocket implements LaneSocket {
     this.table.lanes.attach(this.index)
   }
 
-  write(bytes: Uint8Array, from: number, to: number): number {
-    return this.table.lanes.write(this.index, bytes, from, to)
+  write(bytes: Uint8Array, from: number, to: number, isBatch = false): number {
+    return this.table.lanes.write(this.index, bytes, from, to, isBatch)
   }
 
   writev(parts: readonly Uint8Array[]): number {

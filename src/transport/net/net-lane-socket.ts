@@ -1,12 +1,19 @@
 /**
- * A lane socket on `node:net`, with or without TLS. Reads are copied only for frames that span chunks. The
- * writes of one task are sent in one system call, without a copy.
+ * A lane socket on `node:net`, with or without TLS. Reads are copied only for frames that span chunks. Writes
+ * are not copied, and `TurnCork` decides which of them share a system call.
  */
 import type { Socket } from 'node:net'
 import type { LaneEnd, LaneSocket, LaneSocketHandler, TcpEnds } from '../lane-socket.js'
 import { NET_LIMITS } from '../limits.js'
 import { HeldBytes } from './held-bytes.js'
 import { isReset } from './socket-errors.js'
+import { TurnCork, type TurnCorkPorts } from './turn-cork.js'
+
+/** Bound early, so that fake timers that a test installs later cannot keep a socket corked. */
+const REAL_LOOP: TurnCorkPorts = {
+  nowMs: performance.now.bind(performance),
+  nextTurn: setImmediate.bind(globalThis),
+}
 
 export class NetLaneSocket implements LaneSocket {
   private handler: LaneSocketHandler | undefined
@@ -16,7 +23,7 @@ export class NetLaneSocket implements LaneSocket {
   private readonly held = new HeldBytes()
   private redeliveryPosted = false
   private readonly unsentBytesMax: number
-  private isCorked = false
+  private readonly cork: TurnCork
   /** A write was partial, so `onWritable` must follow. */
   private wantsRoom = false
   private isWriteEnded = false
@@ -32,6 +39,7 @@ export class NetLaneSocket implements LaneSocket {
     unread: Uint8Array,
     readonly isUnix = false,
   ) {
+    this.cork = new TurnCork(socket, REAL_LOOP)
     this.held.append(unread, 0, unread.length)
     // Node emits `drain` only if its own high-water mark was reached.
     this.unsentBytesMax = Math.max(NET_LIMITS.laneUnsentBytesMax, socket.writableHighWaterMark)
@@ -54,6 +62,10 @@ export class NetLaneSocket implements LaneSocket {
     return this.socket.writableLength > 0
   }
 
+  get waitsForTurn(): boolean {
+    return this.cork.isHolding
+  }
+
   ends(): TcpEnds | undefined {
     const { localAddress, localPort = 0, remoteAddress, remotePort = 0 } = this.socket
     if (localAddress === undefined || remoteAddress === undefined) return undefined
@@ -74,7 +86,7 @@ export class NetLaneSocket implements LaneSocket {
     const count = Math.min(to - from, this.unsentBytesMax - socket.writableLength)
     if (count < to - from) this.wantsRoom = true
     if (count <= 0) return 0
-    if (!this.isCorked) this.cork()
+    this.cork.beforeWrite()
     socket.write(Buffer.from(bytes.buffer, bytes.byteOffset + from, count))
     return count
   }
@@ -101,6 +113,7 @@ export class NetLaneSocket implements LaneSocket {
     this.isClosed = true
     this.handler = undefined
     this.held.clear()
+    this.cork.release()
     this.socket.destroy()
   }
 
@@ -140,6 +153,7 @@ export class NetLaneSocket implements LaneSocket {
   private receive(chunk: Uint8Array): void {
     // A destroyed TLS socket still emits data that it had decrypted.
     if (this.isClosed) return
+    this.cork.onRead()
     const { held } = this
     let from = 0
     if (held.length > 0) {
@@ -176,16 +190,6 @@ export class NetLaneSocket implements LaneSocket {
     setImmediate(() => {
       this.redeliveryPosted = false
       if (!this.isClosed && this.reading) this.redeliver()
-    })
-  }
-
-  /** Batches writes until the next microtask. */
-  private cork(): void {
-    this.isCorked = true
-    this.socket.cork()
-    queueMicrotask(() => {
-      this.isCorked = false
-      this.socket.uncork()
     })
   }
 

@@ -41,6 +41,10 @@ export class TcpLeg implements LaneSocket {
     return this.socket.hasUnwritten
   }
 
+  get waitsForTurn(): boolean {
+    return this.socket.waitsForTurn === true
+  }
+
   /** Sends a message. False means that the connection has ended, because a new one always has room. */
   send(message: MoveMessage): boolean {
     const bytes = encodeMove(message)
@@ -64,8 +68,8 @@ export class TcpLeg implements LaneSocket {
     if (this.owesWritable) setImmediate(() => this.owner?.onWritable())
   }
 
-  write(bytes: Uint8Array, from: number, to: number): number {
-    return this.socket.write(bytes, from, to)
+  write(bytes: Uint8Array, from: number, to: number, isBatch = false): number {
+    return this.socket.write(bytes, from, to, isBatch)
   }
 
   setReading(on: boolean): void {
