@@ -64,7 +64,9 @@ export class JsonLines {
   #partial = ''
   #queued = ''
 
-  constructor(socket, onFrame) {
+  /** `defer` schedules the write of the queued frames. */
+  constructor(socket, onFrame, defer = process.nextTick) {
+    this.defer = defer
     this.socket = socket.setNoDelay().setEncoding('utf8')
     socket.on('error', () => socket.destroy())
     socket.on('data', (chunk) => {
@@ -75,7 +77,7 @@ export class JsonLines {
   }
 
   send(frame) {
-    if (this.#queued === '') process.nextTick(() => this.#flush())
+    if (this.#queued === '') this.defer(() => this.#flush())
     this.#queued += `${JSON.stringify(frame)}\n`
   }
 

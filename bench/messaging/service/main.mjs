@@ -1,20 +1,22 @@
 // Measures the latency of a service at ordinary rates: a gateway calls three workers. It covers the first calls
-// of new processes, one call at a time, and an open loop from 50 calls per second to saturation.
+// of new processes, one call at a time, and an open loop from 50 calls per second to saturation. The `http`
+// suite measures the rate of the same service behind an HTTP server.
 import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { list, number, readFlags } from '../../lib/flags.mjs'
+import { list, number, readFlags, usageError } from '../../lib/flags.mjs'
 import { install } from '../../lib/install.mjs'
 import { spread } from '../../lib/statistics.mjs'
 import { certificates } from '../transport/certificates.mjs'
 import { quantiles, startService } from './service.mjs'
-import { closedTable, openTable } from './tables.mjs'
+import { closedTable, httpTable, openTable } from './tables.mjs'
 
 const CASES = {
   skein: { name: 'skein', stack: 'skein' },
   'skein-tls': { name: 'skein, TLS', stack: 'skein', tls: true },
   net: { name: 'node:net', stack: 'net' },
+  'net-turn': { name: 'node:net, one write per turn', stack: 'netPerTurn', isHttpOnly: true },
   nats: { name: 'nats.js', stack: 'nats' },
   grpc: { name: 'grpc-js', stack: 'grpc' },
   undici: { name: 'undici', stack: 'undici' },
@@ -22,18 +24,20 @@ const CASES = {
 const HELP = `usage: npm run bench -- service [options]
 
   --only <list>      ${Object.keys(CASES).join(', ')} (default: all)
+  --suites <list>    latency, http (default: both)
   --checkout <path>  measure the skein of this built checkout
   --rounds <n>       interleaved rounds (default: 3)
   --turn-ms <ms>     duration of a stack's turn at a high rate; all other turns scale with it (default: 800)
   --json <file>      write all rows as JSON
   --plot <file>      write the plot as SVG
 
-It needs nats-server and openssl on the PATH.
+It needs nats-server and openssl on the PATH, and wrk for the http suite.
 `
 const flags = readFlags(
   process.argv.slice(2),
   {
     only: { type: 'string', default: Object.keys(CASES).join() },
+    suites: { type: 'string', default: 'latency,http' },
     checkout: { type: 'string', default: fileURLToPath(new URL('../../..', import.meta.url)) },
     rounds: { type: 'string', default: '3' },
     'turn-ms': { type: 'string', default: '800' },
@@ -43,6 +47,8 @@ const flags = readFlags(
   HELP,
 )
 const cases = list('only', flags.only, Object.keys(CASES)).map((key) => CASES[key])
+const suites = list('suites', flags.suites, ['latency', 'http'])
+if (flags.plot && !suites.includes('latency')) usageError('--plot needs the latency suite')
 const rounds = number('rounds', flags.rounds, 1, 100, true)
 const turnMs = number('turn-ms', flags['turn-ms'], 10, 60_000)
 
@@ -59,6 +65,7 @@ const TURNS_AT = { 50: 4, 200: 2 }
 /** A stack is saturated once its median exceeds this, or more than 1% of its calls fail. */
 const SATURATED_MICROS = 50_000
 const SETTLE_MS = 500
+const HTTP_CONNECTIONS = [4, 128]
 
 const samples = []
 async function measure(name, service, pace) {
@@ -69,7 +76,7 @@ async function measure(name, service, pace) {
 async function measureNewProcesses() {
   const services = new Map()
   for (let round = 1; round <= rounds; round++)
-    for (const { name, ...settings } of cases) {
+    for (const { name, ...settings } of cases.filter(({ isHttpOnly }) => !isHttpOnly)) {
       const service = await startService({ ...settings, checkout: resolve(flags.checkout) })
       await sleep(SETTLE_MS)
       for (const pace of ['firstCalls', 'cold']) await measure(name, service, pace)
@@ -115,14 +122,47 @@ function summaryOf(name, pace) {
   return own.length === 0 ? [] : { name, pace, ...Object.fromEntries(fields) }
 }
 
+async function measureLatency() {
+  const services = await measureNewProcesses()
+  await measureSingleCalls(services)
+  const open = await measureRates(services)
+  await Promise.all([...services.values()].map((service) => service.stop()))
+  const closed = cases.flatMap(({ name }) => Object.keys(PACES).flatMap((pace) => summaryOf(name, pace)))
+  console.log(`${closedTable({ closed })}\n\n${openTable({ open })}\n`)
+  return { closed, open }
+}
+
+async function measureHttp() {
+  // wrk accepts only whole seconds.
+  const secondsOf = (turns) => Math.ceil((turns * turnMs) / 1000)
+  const services = new Map()
+  for (const { name, ...settings } of cases) {
+    const service = await startService({ ...settings, checkout: resolve(flags.checkout), databaseMs: 1 })
+    await service.httpLoad(32, secondsOf(8))
+    services.set(name, service)
+  }
+  const http = []
+  for (const connections of HTTP_CONNECTIONS) {
+    const turns = new Map(cases.map(({ name }) => [name, []]))
+    for (let round = 0; round < rounds; round++)
+      for (const [name, service] of services)
+        turns.get(name).push(await service.httpLoad(connections, secondsOf(1)))
+    for (const [name, all] of turns) {
+      const [perSecond, cpu] = ['perSecond', 'cpu'].map((field) => spread(all.map((turn) => turn[field])))
+      http.push({ name, connections, perSecond, cpu })
+    }
+  }
+  await Promise.all([...services.values()].map((service) => service.stop()))
+  console.log(httpTable({ http }))
+  return { http }
+}
+
 install()
 if (cases.some(({ tls }) => tls)) certificates()
-const services = await measureNewProcesses()
-await measureSingleCalls(services)
-const open = await measureRates(services)
-await Promise.all([...services.values()].map((service) => service.stop()))
-const closed = cases.flatMap(({ name }) => Object.keys(PACES).flatMap((pace) => summaryOf(name, pace)))
-const result = { rounds, closed, open }
-console.log(`${closedTable(result)}\n\n${openTable(result)}`)
+const result = {
+  rounds,
+  ...(suites.includes('latency') && (await measureLatency())),
+  ...(suites.includes('http') && (await measureHttp())),
+}
 if (flags.json) writeFileSync(flags.json, JSON.stringify(result))
 if (flags.plot) writeFileSync(flags.plot, (await import('./plot.mjs')).plot(result))

@@ -3,6 +3,7 @@ import { exactCpuUsOf } from '../../lib/cpu.mjs'
 import { startRemote, terminate } from '../../lib/launch.mjs'
 import { percentile } from '../../lib/statistics.mjs'
 import { writeArrivals } from './arrivals.mjs'
+import { wrk } from './wrk.mjs'
 
 const PROGRAM = new URL('./worker.mjs', import.meta.url)
 const WORKERS = 3
@@ -23,6 +24,7 @@ export async function startService(settings) {
   const processes = [gateway, ...workers]
   const pids = [...processes.map(({ pid }) => pid), ...children]
   const cpuMicros = () => pids.reduce((sum, pid) => sum + exactCpuUsOf(pid), 0)
+  let httpAddress
   return {
     async closedLoop(pace) {
       const before = cpuMicros()
@@ -35,6 +37,12 @@ export async function startService(settings) {
       await gateway.call('expectArrivals', count, rate * BACKLOG_SECONDS_MAX)
       await writeArrivals(gateway.stdin, rate, count)
       return (await gateway.call('latencies')).map((micros) => micros ?? Infinity)
+    },
+    async httpLoad(connections, seconds) {
+      httpAddress ??= await gateway.call('serveHttp')
+      const before = cpuMicros()
+      const { count, perSecond } = await wrk(httpAddress, connections, seconds)
+      return { perSecond, cpu: (cpuMicros() - before) / count }
     },
     stop: () => Promise.all(processes.map((child) => terminate(child, 'SIGTERM'))),
   }

@@ -1,16 +1,14 @@
-// The stacks under comparison. `serve(settings)` starts a worker and resolves with its `address`.
+// The stacks under comparison. `serve(settings, handle)` starts a worker and resolves with its `address`.
 // `connect(settings)` resolves with a function that calls one of the workers at `settings.addresses`.
 // Every stack carries JSON over TCP, has an async handler, and gives each call a timeout.
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
 import { connect, createServer } from 'node:net'
-import { decode, encode, JsonLines, join, quoteOf } from '../rpc/stacks.mjs'
+import { decode, encode, JsonLines, join } from '../rpc/stacks.mjs'
 import { certificates } from '../transport/certificates.mjs'
 import { listening } from '../transport/peers/net.mjs'
 
 const TIMEOUT_MS = 5000
-
-const handle = async (order) => quoteOf(order)
 
 /** Connects to each worker, and calls them in turn. */
 async function roundRobin(addresses, connectTo) {
@@ -29,7 +27,7 @@ function member(settings, roles) {
 }
 
 const skein = {
-  async serve(settings) {
+  async serve(settings, handle) {
     const { cluster, quote } = await member(settings, ['pricing'])
     cluster.handle(quote, handle)
     return { address: cluster.self.address }
@@ -41,10 +39,10 @@ const skein = {
   },
 }
 
-const net = {
-  serve() {
+const net = (defer) => ({
+  serve(_, handle) {
     const respond = async ([id, order], lines) => lines.send([id, await handle(order)])
-    return listening(createServer((socket) => new JsonLines(socket, respond)))
+    return listening(createServer((socket) => new JsonLines(socket, respond, defer)))
   },
   connect: ({ addresses }) =>
     roundRobin(addresses, async (address) => {
@@ -52,26 +50,27 @@ const net = {
       await once(socket, 'connect')
       const pending = new Map()
       let lastId = 0
-      const lines = new JsonLines(socket, ([id, quote]) => {
+      const onQuote = ([id, quote]) => {
         const { resolve, timer } = pending.get(id)
         pending.delete(id)
         clearTimeout(timer)
         resolve(quote)
-      })
+      }
+      const lines = new JsonLines(socket, onQuote, defer)
       return (order) =>
         new Promise((resolve, reject) => {
           pending.set(++lastId, { resolve, timer: setTimeout(reject, TIMEOUT_MS, 'timeout') })
           lines.send([lastId, order])
         })
     }),
-}
+})
 
 /** Without `noAsyncTraces`, nats.js captures a stack trace for each request. */
 const natsAt = async (servers) => (await import('nats')).connect({ servers, noAsyncTraces: true })
 
 const nats = {
   /** The first worker starts the broker. */
-  async serve({ addresses: [known] }) {
+  async serve({ addresses: [known] }, handle) {
     const broker = known
       ? { address: known }
       : await (await import('../transport/peers/nats.mjs')).startBroker()
@@ -103,7 +102,7 @@ const fromCallback = (start) =>
   new Promise((resolve, reject) => start((error, value) => (error ? reject(error) : resolve(value))))
 
 const grpc = {
-  async serve() {
+  async serve(_, handle) {
     const { Server, ServerCredentials } = (await import('@grpc/grpc-js')).default
     const server = new Server(GRPC_OPTIONS)
     server.addService(GRPC_SERVICE, {
@@ -130,7 +129,7 @@ const grpc = {
 }
 
 const undici = {
-  serve: () =>
+  serve: (_, handle) =>
     listening(
       createHttpServer({ keepAliveTimeout: 600_000 }, (request, response) => {
         const chunks = []
@@ -154,4 +153,4 @@ const undici = {
   },
 }
 
-export const STACKS = { skein, net, nats, grpc, undici }
+export const STACKS = { skein, net: net(process.nextTick), netPerTurn: net(setImmediate), nats, grpc, undici }

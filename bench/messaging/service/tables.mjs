@@ -29,6 +29,21 @@ export function closedTable({ closed }) {
   )
 }
 
+export function httpTable({ http }) {
+  const head = distinct(http, 'connections').flatMap((count) => [
+    `Requests/s, ${count} connections`,
+    'CPU time, µs',
+  ])
+  const cells = (name) =>
+    http
+      .filter((row) => row.name === name)
+      .flatMap(({ perSecond, cpu }) => [range(perSecond), figure(cpu.median)])
+  return table(
+    ['', ...head],
+    distinct(http, 'name').map((name) => [name, ...cells(name)]),
+  )
+}
+
 export function openTable({ open }, names = distinct(open, 'name'), rates = distinct(open, 'rate')) {
   const cell = (name, rate) => {
     const row = open.find((row) => row.name === name && row.rate === rate && !row.isSaturated)

@@ -1,7 +1,9 @@
 // One process of a measured stack: a worker, or the gateway that calls the workers.
+import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { serve } from '../../lib/serve.mjs'
-import { orderOf } from '../rpc/stacks.mjs'
+import { orderOf, quoteOf } from '../rpc/stacks.mjs'
+import { listening } from '../transport/peers/net.mjs'
 import { nowMicros, readArrivals } from './arrivals.mjs'
 import { STACKS } from './stacks.mjs'
 
@@ -10,6 +12,11 @@ const SAMPLES_MAX = 20_000
 
 const settings = JSON.parse(process.argv[2])
 const stack = STACKS[settings.stack]
+
+async function handle(order) {
+  if (settings.databaseMs) await sleep(settings.databaseMs)
+  return quoteOf(order)
+}
 
 function check({ total }) {
   if (total !== 1350) throw new Error('wrong response')
@@ -55,6 +62,17 @@ function openLoop(request, count, inFlightMax) {
   return { onArrival, result }
 }
 
+/** Answers each HTTP request with the response to one call. Returns the server's address. */
+async function serveHttp(request) {
+  let count = 0
+  const server = createServer(async (_, response) => {
+    const quote = await request(orderOf(count++))
+    check(quote)
+    response.end(JSON.stringify(quote))
+  })
+  return (await listening(server)).address
+}
+
 // Run the exit handlers, one of which stops nats-server.
 process.on('SIGTERM', () => process.exit())
 
@@ -67,6 +85,7 @@ if (settings.isGateway) {
     expectArrivals(count, inFlightMax) {
       open = openLoop(request, count, inFlightMax)
     },
+    serveHttp: () => serveHttp(request),
     latencies: () => open.result,
   })
-} else serve({}, await stack.serve(settings))
+} else serve({}, await stack.serve(settings, handle))

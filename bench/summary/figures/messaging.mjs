@@ -1,14 +1,14 @@
 // The sections on messaging.
 import { install } from '../../lib/install.mjs'
-import { medians, range, table } from '../../lib/markdown.mjs'
+import { figure, medians, range, table } from '../../lib/markdown.mjs'
 import { spread } from '../../lib/statistics.mjs'
-import { closedTable, openTable } from '../../messaging/service/tables.mjs'
+import { closedTable, httpTable, openTable } from '../../messaging/service/tables.mjs'
 
 const page = 'docs/reference/performance.md'
 
 export const service = {
   page,
-  command: 'bench service --rounds 3 --turn-ms 800',
+  command: 'bench service --suites latency --rounds 3 --turn-ms 800',
   smoke: '--rounds 1 --turn-ms 100',
   seconds: 300,
   needs: ['nats-server', 'openssl'],
@@ -25,6 +25,29 @@ export const service = {
         { path: 'docs/images/service.svg', text: plot(result) },
         { path: 'README.md', block: 'service', text: `\n\n${caption}\n\n${summary}\n\n` },
       ],
+    }
+  },
+}
+
+export const gateway = {
+  page,
+  command: 'bench service --suites http --rounds 5',
+  smoke: '--rounds 1 --turn-ms 100',
+  seconds: 135,
+  needs: ['nats-server', 'openssl', 'wrk'],
+  output: 'file',
+  format([result]) {
+    const names = ['skein', 'node:net', 'nats.js', 'grpc-js', 'undici']
+    const rateOf = (name) =>
+      figure(result.http.find((row) => row.name === name && row.connections === 128).perSecond.median)
+    const summary = table(
+      ['[Behind an HTTP server](docs/reference/performance.md#http-gateway)', ...names],
+      [['Requests/s, 128 connections', ...names.map(rateOf)]],
+    )
+    return {
+      text: httpTable(result),
+      method: medians(result.rounds),
+      files: [{ path: 'README.md', block: 'gateway', text: `\n\n${summary}\n\n` }],
     }
   },
 }

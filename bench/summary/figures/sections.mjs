@@ -11,7 +11,16 @@
 
 import { DILATED, load, loadPartition, loadShop } from './load.mjs'
 import { accuracy, detection, realAgents, serf, simulator } from './membership.mjs'
-import { frameworks, overload, rpc, service, tlsFormation, transport, workloads } from './messaging.mjs'
+import {
+  frameworks,
+  gateway,
+  overload,
+  rpc,
+  service,
+  tlsFormation,
+  transport,
+  workloads,
+} from './messaging.mjs'
 import { locks, saves, savesMillion } from './services.mjs'
 
 export const SECTIONS = {
@@ -23,6 +32,7 @@ export const SECTIONS = {
   simulator,
   accuracy,
   service,
+  gateway,
   workloads,
   overload,
   rpc,
