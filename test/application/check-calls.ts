@@ -19,6 +19,16 @@ export function checkCalls(history: History): void {
     checkOrder(history, calls)
     checkLosses(history, calls)
   }
+  checkRefusals(history)
+}
+
+/** Even during a fault, an owner refuses a send before its handler only if the recipient cannot start. */
+function checkRefusals(history: History): void {
+  for (const { topic, reason, maybeDelivered, on, atMs } of history.deadLetters) {
+    if (!topic.startsWith('skein:unit/') || reason !== 'refused' || maybeDelivered) continue
+    if (!history.had(['unitFailure'], atMs - 2 * SEND_MS, atMs))
+      history.violate('no send is shed', `from ${on.name} to ${topic} at ${atMs} ms`)
+  }
 }
 
 function brokenRule(history: History, call: Call): string | undefined {

@@ -9,7 +9,7 @@ import { declareLedgers, GROUP } from './ledgers.js'
 import { Process, type Release } from './process.js'
 import { declareServices } from './services.js'
 import { ExternalStore } from './store.js'
-import type { World } from './world.js'
+import { REJECTED, type World } from './world.js'
 
 export class Machine {
   /** The latest process, and the latest node that has reached `setup`. */
@@ -120,8 +120,11 @@ export class Fleet {
   #listen(machine: Machine): void {
     const { history, test } = this.world
     const { node, process } = machine
-    node.on('deadLetter', (letter) => history.deadLetters.push({ ...letter, on: process }))
+    node.on('deadLetter', (letter) => history.deadLetters.push({ ...letter, on: process, atMs: test.nowMs }))
     for (const type of ['unitStarted', 'unitStopped'] as const) node.on(type, () => history.begin('move')())
+    node.on('unitFailed', ({ error }) => {
+      if ((error as { code?: string }).code !== REJECTED) history.begin('unitFailure')()
+    })
     node.on('closed', ({ reason }) => {
       const isUnexpected = process.isServing
       this.#onEnded(process)
@@ -174,7 +177,9 @@ export class Fleet {
       },
     )
     processes.push(process)
-    client.on('deadLetter', (letter) => history.deadLetters.push({ ...letter, on: process }))
+    client.on('deadLetter', (letter) =>
+      history.deadLetters.push({ ...letter, on: process, atMs: test.nowMs }),
+    )
     process.client = client
     process.ledgers = await client.shardedProxy(GROUP)
     if (this.world.has('routers')) process.router = client.router()

@@ -46,13 +46,13 @@ export interface Observation {
 }
 
 /** The conditions under which the manual allows some calls to fail. */
-export type Condition = 'fault' | 'deployment' | 'mixedVersions' | 'move' | 'slow'
+export type Condition = 'fault' | 'deployment' | 'mixedVersions' | 'move' | 'slow' | 'unitFailure'
 
 export class History {
   readonly calls: Call[] = []
   readonly revisions: Revision[] = [{ parent: INITIAL, depth: 0 }]
   readonly observations: Observation[] = []
-  readonly deadLetters: (DeadLetter & { readonly on: Process })[] = []
+  readonly deadLetters: (DeadLetter & { readonly on: Process; readonly atMs: number })[] = []
   readonly violations: { readonly rule: string; readonly detail: string }[] = []
   /** The injected faults and deployments. */
   readonly timeline: string[] = []

@@ -25,7 +25,7 @@ const BUSY_MS = 180_000
 type Action = (isInBurst: boolean) => unknown
 
 export class Workload {
-  #burstsLeft = 5
+  #burstsLeft = 4
 
   constructor(
     private readonly world: World,
@@ -48,9 +48,9 @@ export class Workload {
       await world.test.sleep(choices.between(BACKLOG_MS, 50_000))
       if (!world.isActive) return
       const [end, forMs] = [world.history.begin('slow'), choices.oneOf([6000, 20_000, SLOW_MAX_MS])]
-      world.databaseMs = choices.oneOf([100, 700, 3000])
+      world.databaseMs = choices.oneOf([100, 1000, 1500, 2000])
       world.history.note(`a query takes ${world.databaseMs} ms for ${forMs} ms`)
-      for (let bursts = choices.between(0, 2); bursts > 0; bursts--) this.#burst()
+      for (let bursts = choices.between(1, 2); bursts > 0; bursts--) this.#burst()
       await world.test.sleep(forMs)
       world.databaseMs = 0
       end(BACKLOG_MS)
@@ -70,10 +70,12 @@ export class Workload {
   #burst(): void {
     const { world, choices } = this
     if (!world.has('bursts') || this.#burstsLeft-- <= 0) return
-    const [action, count] = [this.#drawAction(choices.oneOf(ledgerNames(world))), choices.between(30, 200)]
+    const [ledger, count] = [choices.oneOf(ledgerNames(world)), choices.between(100, 400)]
+    // Either one caller repeats an action, or all kinds of calls compete for the same queues.
+    const repeated = choices.chance(0.3) ? this.#drawAction(ledger) : undefined
     world.history.note(`a burst of ${count} calls`)
     world.history.begin('slow')(BACKLOG_MS)
-    for (let index = 0; index < count; index++) action?.(true)
+    for (let index = 0; index < count; index++) (repeated ?? this.#drawAction(ledger))?.(true)
   }
 
   #drawAction(ledger: string): Action | undefined {
