@@ -30,6 +30,7 @@ describe.each(CASES)('%s over %s', (transport, carrier) => {
     const notes: string[] = []
     const all = gate<string[]>()
     node.handle('ping', () => '')
+    node.handle('hang', () => new Promise<never>(() => {}))
     node.handle('note', (bytes) => {
       if (notes.push(`${Buffer.from(bytes)}`) === NOTES.length) all.open(notes)
     })
@@ -72,6 +73,10 @@ describe.each(CASES)('%s over %s', (transport, carrier) => {
 
   it.runIf(carrier === 'tcp')('a callback that blocks does not make held requests time out', async () => {
     expect(await (await start('deadline')).result).toBe(NOTES.length)
+  })
+
+  it.runIf(carrier === 'tcp')('nor does it extend the timeout of a later request in its turn', async () => {
+    expect(await (await start('afterBlock')).result).toBe(100)
   })
 })
 

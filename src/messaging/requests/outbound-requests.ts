@@ -133,6 +133,7 @@ export class OutboundRequests {
     const signal = options?.signal ?? undefined
     if (signal?.aborted === true) throw abortedError(topic)
     const pending = new PendingRequest(topic, deadlineMs, this.task, isJson, resolve, reject, signal)
+    pending.timeoutMs = timeoutMs
     pending.isOneWay = options?.isOneWay
     const correlation = this.table.add(pending)
     if (correlation === undefined) throw tooManyRequests(this.link.sender)
@@ -163,7 +164,7 @@ export class OutboundRequests {
 
   /**
    * Requests are normally written when the current synchronous code (the task) ends. If it blocks the event
-   * loop, their deadlines are postponed by that time. The same applies to a turn for which the socket holds them.
+   * loop, their timeouts start again at its end. The same applies to a turn for which the socket holds them.
    */
   private watchTask(nowMs: number): void {
     const { endpoint, association } = this.link
@@ -186,8 +187,8 @@ export class OutboundRequests {
   }
 
   private onWritten(): void {
-    const lagMs = this.link.endpoint.backlog.clock.nowMs() - this.taskAtMs!
-    if (lagMs >= MESSAGING_LIMITS.lagMs) this.table.postpone(this.task, lagMs)
+    const nowMs = this.link.endpoint.backlog.clock.nowMs()
+    if (nowMs - this.taskAtMs! >= MESSAGING_LIMITS.lagMs) this.table.restartTimeouts(this.task, nowMs)
     this.task = (this.task + 1) & 0xfff_ffff
     this.taskAtMs = undefined
   }

@@ -31,6 +31,7 @@ export class PendingRequest {
   isLarge = false
   /** Defined for calls to units. See `marksOneWay`. */
   isOneWay: boolean | undefined
+  timeoutMs = 0
 
   constructor(
     readonly topic: string,
@@ -81,9 +82,10 @@ export class RequestTable {
     return this.generations[slot] === correlation >>> SLOT_BITS ? this.slots[slot] : undefined
   }
 
-  /** Postpones the deadlines of the requests that one task has made. */
-  postpone(task: number, byMs: number): void {
-    for (const request of this.slots) if (request?.task === task) request.deadlineMs += byMs
+  /** Restarts the timeouts of the requests that one task has made. */
+  restartTimeouts(task: number, nowMs: number): void {
+    for (const request of this.slots)
+      if (request?.task === task) request.deadlineMs = nowMs + request.timeoutMs
   }
 
   /** Removes and returns the request with this correlation id, if it is still pending. */
