@@ -49,12 +49,11 @@ describe.each(WAYS)('%s', (way) => {
 
   it('lends views to a synchronous handler beside an async one', async () => {
     const { a, b, to } = await pair()
-    const offsets: number[] = []
+    const areViews: boolean[] = []
     b.handle('later', async () => {})
-    b.handle('now', (bytes) => void offsets.push(bytes.byteOffset))
+    b.handle('now', (bytes) => void areViews.push(bytes.buffer.byteLength > bytes.length))
     for (const topic of ['now', 'later', 'now', 'later', 'now']) await a.request(to, topic, 'x')
-    // A view starts behind its frame header.
-    expect(offsets.map((offset) => offset > 0)).toEqual([false, true, true])
+    expect(areViews).toEqual([false, true, true])
   })
 
   it('does not transfer the buffer of a message or a small response', async () => {
