@@ -3,6 +3,7 @@
 import { sameAddress } from '../core/model/address.js'
 import { inCleanContext } from '../platform/async-context.js'
 import { memoryLimitBytes } from '../platform/memory-limit.js'
+import { keepTickShape } from '../platform/tick-shape.js'
 import { OneTimer, type ShellClock, systemClock } from '../time/clock.js'
 import type { LaneDialler } from '../transport/data/data-plane.js'
 import { LoopSocket } from '../transport/data/loop-socket.js'
@@ -12,6 +13,9 @@ import { BusyPoll } from './busy-poll.js'
 import type { TopicTable } from './dispatch/topics.js'
 import { MessagingEndpoint, type MessagingEvent } from './endpoint.js'
 import type { ResolvedMessagingOptions } from './options.js'
+
+// The application may load skein long before it starts a node.
+keepTickShape()
 
 export interface EndpointEnvironment {
   readonly clock: ShellClock
