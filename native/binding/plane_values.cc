@@ -79,6 +79,7 @@ core::HeartbeatOptions HeartbeatOf(const Napi::Object& object) {
   heartbeat.min_std_deviation_ms = CountOf(object, "minStdDeviationMs");
   heartbeat.window_size = CountOf(object, "windowSize");
   heartbeat.stalled_after_ms = CountOf(object, "stalledAfterMs");
+  heartbeat.freeze_tolerance_ms = CountOf(object, "freezeToleranceMs");
   const Napi::Value without = FieldOf(object, "without");
   if (without.IsArray()) {
     const auto parts = without.As<Napi::Array>();

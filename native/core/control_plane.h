@@ -41,6 +41,7 @@ struct HeartbeatOptions {
   uint32_t min_std_deviation_ms = 20;
   uint32_t window_size = 200;
   uint32_t stalled_after_ms = 2000;
+  uint32_t freeze_tolerance_ms = 0;
   uint8_t without = 0;  // DetectionPart
 };
 
@@ -186,6 +187,8 @@ class ControlPlane {
   Connection& AddDial(const Endpoint& address, Uid expected, uint64_t now_us, ConnectionId link = 0);
   // Called at a dial's deadline. Sets a later one and returns true if the dial is entitled to more time.
   bool ExtendDial(const Connection& connection, uint64_t now_us);
+  // Whether a dial's TCP connect has succeeded. With TLS, that is before its phase changes.
+  bool IsAccepted(const Connection& dial) const;
   // Adapts the timeout of later dials to a handshake that has just completed.
   void NoteHandshake(const Connection& connection, uint64_t now_us);
   // Returns the failed lookup, if that may explain why a dial failed.
@@ -298,11 +301,24 @@ class ControlPlane {
   void EndSuspicion(Pair& pair, uint64_t now_us);
   void EmitBeat(const Connection& connection, const FrameView& frame, const HeartbeatBody& body,
                 uint64_t now_us);
+  // The next step if a silence lasts: a freeze check, or else the timeout.
+  struct SilenceStep {
+    double silent_ms;
+    bool is_freeze_check;
+  };
+  SilenceStep NextStep(const Pair& pair, uint64_t now_us) const;
   void PlanSilence(const Pair& pair, uint64_t now_us);
   void CheckSilence(Pair& pair, uint64_t now_us);
+  bool MayExcuse(const Pair& pair, double silent_ms) const;
+  double FreezeCheckMs() const;
+  void StartFreezeCheck(Pair& pair, double silent_ms, uint64_t now_us);
+  // Ends a freeze check. If the peer is frozen, reports it as stalled and returns true.
+  bool ToleratesFreeze(Pair& pair, double silent_ms, uint64_t now_us);
+  void Excuse(Pair& pair, double silent_ms, uint64_t now_us);
   void RaiseGone(Pair& pair, uint64_t now_us);
   void EmitSuspicion(const Pair& pair, bool suspected, SuspicionCause cause, uint64_t now_us);
   void NoteLoopAge(Pair& pair, uint32_t loop_age_ms, uint64_t now_us);
+  void ReportStall(Pair& pair, bool stalled, uint32_t loop_age_ms, uint64_t now_us);
   double DetectorMs(uint64_t now_us) const;
 
   // --- deadlines

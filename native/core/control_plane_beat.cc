@@ -1,5 +1,8 @@
 // Failure detection: sends and receives heartbeats, discounts local pauses, and reports peers as silent,
 // gone, stalled or recovered.
+//
+// With `freeze_tolerance_ms`, a freeze check dials a silent peer shortly before its timeout. The kernel of a
+// frozen process accepts the connection, and a dead machine does not. Each success excuses one more timeout.
 #include <algorithm>
 
 #include "control_plane.h"
@@ -130,6 +133,7 @@ void ControlPlane::StopWatching(Pair& pair, uint64_t now_us) {
   pair.detector.reset();
   // A later watch starts with a clean slate and a new detector.
   pair.silent = pair.gone = pair.gone_raised = pair.stalled = pair.redial = pair.extended = false;
+  pair.ForgetFreeze();
   deadlines_.Clear({DeadlineKind::kSilence, pair.uid});
   deadlines_.Clear({DeadlineKind::kWatchStart, pair.uid});
   Target* target = FindTarget(pair.watch_target_id);
@@ -176,16 +180,20 @@ void ControlPlane::OnHeartbeat(Connection& connection, const FrameView& frame, u
   const double sent_ms = static_cast<double>(body.sent_us) / 1000;
   PhiAccrual& detector = *pair->detector;
   const double silent_ms = detector.SilentMs(now_ms);
-  pair->tally.NoteSilence(silent_ms, detector.MeanMs(), detector.SuspectAfterMs());
   const bool suspected = pair->Suspected();
+  const bool outage = suspected || pair->frozen;
+  // A tolerated freeze would be no false positive with another timeout either.
+  const double tallied_ms = pair->frozen && !suspected ? detector.MeanMs() : silent_ms;
+  pair->tally.NoteSilence(tallied_ms, detector.MeanMs(), detector.SuspectAfterMs());
   const bool was_silent = pair->silent;
   if (suspected) EndSuspicion(*pair, now_us);
   if (was_silent) RedialSilentPeers(now_us);
   // Do not sample an interval that includes an outage or a dial.
-  detector.Heartbeat(now_ms, sent_ms, !suspected && !pair->awaits_first_beat);
+  detector.Heartbeat(now_ms, sent_ms, !outage && !pair->awaits_first_beat);
   // The peer sent on time, so the delay was in the network or in this node.
-  if (suspected && detector.SentGapMs() * 2 < silent_ms) health_.NoteDelayed(pair->uid, now_ms);
+  if (outage && detector.SentGapMs() * 2 < silent_ms) health_.NoteDelayed(pair->uid, now_ms);
   pair->awaits_first_beat = pair->extended = false;
+  pair->ForgetFreeze();
   if (pair->redial) {
     pair->redial = false;
     if (Target* target = FindTarget(pair->watch_target_id)) {
@@ -229,11 +237,17 @@ void ControlPlane::AnswerEcho(Connection& connection, const FrameView& frame, co
   counters_->Add(Counter::kEchoesOut);
 }
 
+ControlPlane::SilenceStep ControlPlane::NextStep(const Pair& pair, uint64_t now_us) const {
+  const double extra_ms = pair.extended ? options_.heartbeat.interval_ms : 0;
+  const double timeout_ms =
+      std::max(pair.detector->SuspectAfterMs(HealthMultiplier(pair, now_us)) + extra_ms, pair.excused_ms);
+  if (pair.checking_freeze || !MayExcuse(pair, timeout_ms)) return {timeout_ms, false};
+  return {timeout_ms - FreezeCheckMs(), true};
+}
+
 void ControlPlane::PlanSilence(const Pair& pair, uint64_t now_us) {
   if (pair.silent || !pair.detector.has_value()) return;
-  const double extra_ms = pair.extended ? options_.heartbeat.interval_ms : 0;
-  const double left_ms = pair.detector->SuspectAfterMs(HealthMultiplier(pair, now_us)) + extra_ms -
-                         pair.detector->SilentMs(DetectorMs(now_us));
+  const double left_ms = NextStep(pair, now_us).silent_ms - pair.detector->SilentMs(DetectorMs(now_us));
   // Add 1 ms, so that the deadline fires neither before phi reaches the threshold nor twice in one turn.
   const auto left_us = static_cast<uint64_t>(std::max(left_ms, 0.0) * 1000) + 1000;
   deadlines_.Set({DeadlineKind::kSilence, pair.uid}, now_us + left_us);
@@ -242,11 +256,11 @@ void ControlPlane::PlanSilence(const Pair& pair, uint64_t now_us) {
 void ControlPlane::CheckSilence(Pair& pair, uint64_t now_us) {
   if (!pair.watched || pair.silent || !pair.detector.has_value()) return;
   const double silent_ms = pair.detector->SilentMs(DetectorMs(now_us));
-  const double extra_ms = pair.extended ? options_.heartbeat.interval_ms : 0;
+  const SilenceStep step = NextStep(pair, now_us);
   // Reschedule if a local pause was discounted or the timeout has grown.
-  if (silent_ms < pair.detector->SuspectAfterMs(HealthMultiplier(pair, now_us)) + extra_ms) {
-    return PlanSilence(pair, now_us);
-  }
+  if (silent_ms < step.silent_ms) return PlanSilence(pair, now_us);
+  if (step.is_freeze_check) return StartFreezeCheck(pair, silent_ms, now_us);
+  if (ToleratesFreeze(pair, silent_ms, now_us)) return;
   if (!pair.extended && Uses(kSharedLateness) && MostAreLate(now_us)) {
     pair.extended = true;
     return PlanSilence(pair, now_us);
@@ -260,13 +274,58 @@ void ControlPlane::CheckSilence(Pair& pair, uint64_t now_us) {
     Reschedule(*target, DialTime::kUnlessPlanned, now_us);
 }
 
+// A frozen process keeps its link open. Without one, the listener may belong to another process.
+bool ControlPlane::MayExcuse(const Pair& pair, double silent_ms) const {
+  return silent_ms < options_.heartbeat.freeze_tolerance_ms && pair.link != 0 && !pair.Suspected();
+}
+
+// The duration of a freeze check. It is short enough that a punctual peer is never dialled.
+double ControlPlane::FreezeCheckMs() const {
+  return std::min(options_.heartbeat.acceptable_pause_ms, options_.dial.connect_timeout_ms) / 2.0;
+}
+
+void ControlPlane::StartFreezeCheck(Pair& pair, double silent_ms, uint64_t now_us) {
+  pair.checking_freeze = pair.redial = true;
+  // The dial gets its full time even if the timeout has shrunk.
+  Excuse(pair, silent_ms + FreezeCheckMs(), now_us);
+  Target* target = FindTarget(pair.watch_target_id);
+  if (target == nullptr) return;
+  // Replace a dial in flight, whose connect says nothing about the present.
+  if (Connection* dial = FindConnection(target->dial)) {
+    target->dial = 0;
+    counters_->Add(Counter::kDialsAbandoned);
+    if (dial->phase != Phase::kConnecting) effects_->Reset(dial->id);
+    DestroyConnection(*dial);
+  }
+  target->accepted = false;
+  Reschedule(*target, DialTime::kNow, now_us);
+}
+
+bool ControlPlane::ToleratesFreeze(Pair& pair, double silent_ms, uint64_t now_us) {
+  const Target* target = FindTarget(pair.watch_target_id);
+  if (!pair.checking_freeze || !MayExcuse(pair, silent_ms) || target == nullptr) return false;
+  const Connection* dial = FindConnection(target->dial);
+  if (!target->accepted && (dial == nullptr || !IsAccepted(*dial))) return false;
+  pair.checking_freeze = false;
+  pair.frozen = true;
+  if (!pair.stalled) ReportStall(pair, true, static_cast<uint32_t>(silent_ms), now_us);
+  // Count from the start of the check, so that a power loss during a freeze is detected within one timeout.
+  Excuse(pair, silent_ms - FreezeCheckMs() + pair.detector->SuspectAfterMs(), now_us);
+  return true;
+}
+
+void ControlPlane::Excuse(Pair& pair, double silent_ms, uint64_t now_us) {
+  pair.excused_ms = std::min<double>(silent_ms, options_.heartbeat.freeze_tolerance_ms);
+  PlanSilence(pair, now_us);
+}
+
 bool ControlPlane::MostAreLate(uint64_t now_us) const {
   const double now_ms = DetectorMs(now_us);
   uint32_t trusted = 0;
   uint32_t late = 0;
   for (const auto& [uid, owned] : pairs_) {
     const Pair& pair = *owned;
-    if (!pair.watched || pair.Suspected() || !pair.detector.has_value()) continue;
+    if (!pair.watched || pair.Suspected() || pair.frozen || !pair.detector.has_value()) continue;
     ++trusted;
     if (pair.detector->SilentMs(now_ms) * 2 > pair.detector->SuspectAfterMs()) ++late;
   }
@@ -302,13 +361,17 @@ void ControlPlane::NoteLoopAge(Pair& pair, uint32_t loop_age_ms, uint64_t now_us
   const bool earlier = stalled && turned_ms + kStallCorrectionMs <= pair.stalled_since_ms;
   // Report only changes, and only for watched peers.
   if (!pair.watched || (stalled == pair.stalled && !earlier)) return;
+  ReportStall(pair, stalled, loop_age_ms, now_us);
+}
+
+void ControlPlane::ReportStall(Pair& pair, bool stalled, uint32_t loop_age_ms, uint64_t now_us) {
   Event event{.type = EventType::kStalled, .on = stalled};
   event.uid = pair.uid;
   event.ms = loop_age_ms;
-  // If the inbox is full, keep the old state, so that the next heartbeat retries the event.
+  // If the inbox is full, keep the old state, so that the next heartbeat or freeze check retries the event.
   if (!Emit(event)) return;
   pair.stalled = stalled;
-  pair.stalled_since_ms = turned_ms;
+  pair.stalled_since_ms = static_cast<int64_t>(now_us / 1000) - static_cast<int64_t>(loop_age_ms);
 }
 
 }  // namespace skein::core

@@ -98,6 +98,7 @@ Connection& ControlPlane::AddDial(const Endpoint& address, Uid expected, uint64_
 bool ControlPlane::ExtendDial(const Connection& connection, uint64_t now_us) {
   const std::optional<DialProgress> progress = effects_->ProgressOf(connection.id);
   const bool open = connection.phase != Phase::kConnecting;
+  if (Target* target = FindTarget(connection.target_id)) target->accepted |= IsAccepted(connection);
   // The I/O layer bounds the lookup.
   const uint64_t due_us = progress.has_value() && progress->looking_up
                               ? now_us + uint64_t{limits::kTickMs} * 1000
@@ -105,6 +106,11 @@ bool ControlPlane::ExtendDial(const Connection& connection, uint64_t now_us) {
   due_us > now_us ? deadlines_.Set({DeadlineKind::kConnection, connection.id}, due_us)
                   : timeouts_.OnTimeout(connection.remote, open, progress);
   return due_us > now_us;
+}
+
+bool ControlPlane::IsAccepted(const Connection& dial) const {
+  return dial.phase != Phase::kConnecting ||
+         effects_->ProgressOf(dial.id).value_or(DialProgress()).connect_us.has_value();
 }
 
 void ControlPlane::NoteAwaited(const Endpoint& address, uint64_t now_us) {

@@ -279,6 +279,7 @@ void ControlPlane::BecomeLink(Connection& connection, Pair& pair, uint64_t now_u
     Target* target = FindTarget(id);
     // Reset the backoff, whichever side dialled.
     target->attempts = 0;
+    target->accepted = true;
     target->superseded_retries = 0;
     target->first_refused_us = 0;
     target->backoff.Reset();

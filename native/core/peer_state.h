@@ -116,6 +116,9 @@ struct Pair {
   bool gone_raised = false;       // `gone` was reported since the link was last established
   bool awaits_first_beat = true;  // the session's first gap includes the dial, and is not sampled
   bool redial = false;       // linked but silent, so dial a second socket
+  bool checking_freeze = false;  // a dial tests whether the silent peer's kernel accepts connections
+  bool frozen = false;           // a freeze check has succeeded since the last heartbeat
+  double excused_ms = 0;         // the length of silence that freeze checks have excused so far
   bool stalled = false;
   int64_t stalled_since_ms = 0;  // start of the stall, as last reported
   uint32_t loop_age_ms = 0;
@@ -124,6 +127,10 @@ struct Pair {
 
   bool Suspected() const { return silent || gone; }
   bool WantsDial() const { return link == 0 || redial; }
+  void ForgetFreeze() {
+    checking_freeze = frozen = false;
+    excused_ms = 0;
+  }
 };
 
 // A probe that waits for the outcome of a dial to its address.
@@ -147,6 +154,8 @@ struct Target {
   ConnectionId dial = 0;
   uint32_t attempts = 0;
   uint32_t superseded_retries = 0;
+  // Since the last freeze check began, a dial was connected at its deadline, or a link has come up.
+  bool accepted = false;
   // When the current run of refused connections began, or 0.
   uint64_t first_refused_us = 0;
   uint64_t last_dial_us = 0;
@@ -167,7 +176,7 @@ enum class DeadlineKind : uint8_t {
   kConnection,  // connect and handshake, handshake, or drain: whatever the phase waits for
   kDial,        // next dial of a target
   kBeat,        // next beat on a connection
-  kSilence,     // when the detector of a pair would cross its threshold
+  kSilence,     // when the detector of a pair would cross its threshold, or a freeze check is due
   kWatchStart,  // a watched pair without a link gets its detector
 };
 

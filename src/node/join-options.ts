@@ -87,8 +87,15 @@ const snapshotStore: Check<SnapshotStore> = (value, path) => {
   throw new InvalidOptionError(path, value, 'a store of skein/snapshots, such as diskSnapshots(folder)')
 }
 
-function checkFailover({ failoverAfterMs, downing, arbiter }: JoinOptions): void {
-  integer(FAILOVER_MS_MIN, FAILOVER_MS_MAX)(failoverAfterMs, 'failoverAfterMs')
+function checkFailover({ failoverAfterMs, downing, arbiter, heartbeat }: JoinOptions): void {
+  const leaseMs = integer(FAILOVER_MS_MIN, FAILOVER_MS_MAX)(failoverAfterMs, 'failoverAfterMs')
+  const toleranceMs = heartbeat?.freezeToleranceMs
+  if (typeof toleranceMs === 'number' && toleranceMs > leaseMs)
+    throw new InvalidOptionError(
+      'heartbeat.freezeToleranceMs',
+      toleranceMs,
+      `at most failoverAfterMs (${leaseMs}): the work of a frozen member cannot move while its freeze is tolerated`,
+    )
   if (arbiter !== undefined || (downing !== undefined && quorumRuleOf(downingStrategy(downing, 'downing'))))
     return
   throw new InvalidOptionError(

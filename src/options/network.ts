@@ -87,6 +87,7 @@ export function readHeartbeat(parent: Reader, onLoop: boolean): HeartbeatOptions
     minStdDeviationMs: reader.optional('minStdDeviationMs', integer(1, 60_000), deviationMs, deviationOrigin),
     windowSize: reader.optional('windowSize', integer(2, 10_000), defaults.windowSize),
     stalledAfterMs: reader.optional('stalledAfterMs', integer(20, 600_000), stalledAfterMs, stalledOrigin),
+    freezeToleranceMs: reader.optional('freezeToleranceMs', integer(0, 600_000), 0),
     without: reader.optional('without', listOf(oneOf(DETECTION_PARTS), 0, 7, String), []),
   }
 }

@@ -9,6 +9,7 @@ export const HEARTBEAT_DEFAULTS: HeartbeatOptions = {
   minStdDeviationMs: 20,
   windowSize: 200,
   stalledAfterMs: 2000,
+  freezeToleranceMs: 0,
 }
 
 /** TCP retransmits after 200 ms, so even with short intervals packet loss must not look like a crash. */

@@ -163,6 +163,11 @@ export interface HeartbeatOptions {
   readonly windowSize: number
   /** A peer is reported as stalled once its event loop has been blocked this long. Default 2000. */
   readonly stalledAfterMs: number
+  /**
+   * A silent peer whose machine still accepts connections is reported as stalled, and is suspected only after
+   * this much silence. At most 600_000. Default 0, which disables it.
+   */
+  readonly freezeToleranceMs?: number
   /** Detection features to disable, for comparisons. Default: none. */
   readonly without?: readonly DetectionPart[]
 }
@@ -306,7 +311,7 @@ export type TransportEvent =
       readonly phi: number
       readonly silentMs: number
     }
-  /** A watched peer sends heartbeats but its event loop has been blocked for `loopAgeMs`, or it recovered. */
+  /** A watched peer's event loop has been blocked, or its process frozen, for `loopAgeMs`; or it recovered. */
   | { readonly type: 'stalled'; readonly uid: Uid; readonly stalled: boolean; readonly loopAgeMs: number }
   /** A dial meant for `expected` was answered by another incarnation. */
   | {

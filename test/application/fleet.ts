@@ -96,6 +96,8 @@ export class Fleet {
     const { world } = this
     const { appVersion, stateVersion } = machine.release
     const process = new Process(`node-${machine.index}.${++machine.starts}`)
+    const failoverAfterMs = world.has('fastFailover') ? 7000 : undefined
+    const freezeToleranceMs = machine.index < world.plan.freezeTolerant ? (failoverAfterMs ?? 15_000) : 0
     machine.process = process
     world.processes.push(process)
     return {
@@ -104,7 +106,8 @@ export class Fleet {
       snapshots: world.has('externalStore')
         ? this.#store.connect(process, () => machine.hasBadDisk)
         : 'replicated',
-      failoverAfterMs: world.has('fastFailover') ? 7000 : undefined,
+      failoverAfterMs,
+      heartbeat: { freezeToleranceMs },
       rejoin: world.has('rejoin'),
       logger: this.#loggerOf(process),
       setup: (node, test) => {

@@ -39,6 +39,8 @@ export interface Plan {
   readonly shards: number
   readonly entities: number
   readonly latencyMs: number
+  /** The first this many machines set `heartbeat.freezeToleranceMs`. */
+  readonly freezeTolerant: number
 }
 
 export function drawPlan(seed: number): Plan {
@@ -62,10 +64,19 @@ export function drawPlan(seed: number): Plan {
     shards: pick(random, [2, 7, 12]),
     entities: pick(random, [3, 8, 20]),
     latencyMs: pick(random, [0.5, 5, 25]),
+    freezeTolerant: pick(random, [0, 0, 2, Number.POSITIVE_INFINITY]),
   }
 }
 
-export function describePlan({ seed, features, nodes, shards, entities, latencyMs }: Plan): string {
-  return `Seed ${seed}: ${nodes} nodes, ${shards} shards, ${entities} entities, latency up to ${latencyMs} ms
+export function describePlan({
+  seed,
+  features,
+  nodes,
+  shards,
+  entities,
+  latencyMs,
+  freezeTolerant,
+}: Plan): string {
+  return `Seed ${seed}: ${nodes} nodes (${Math.min(nodes, freezeTolerant)} tolerate freezes), ${shards} shards, ${entities} entities, latency up to ${latencyMs} ms
 Features: ${[...features].join(', ')}`
 }

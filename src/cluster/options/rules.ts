@@ -11,6 +11,8 @@ interface Rule {
   readonly expectation: (o: ResolvedOptions) => string
 }
 
+const freezeToleranceOf = (o: ResolvedOptions): number => o.heartbeat.freezeToleranceMs ?? 0
+
 /** Ordered by subsystem: failure detection, dialling, joining, downing. */
 const RULES: readonly Rule[] = [
   {
@@ -33,6 +35,20 @@ const RULES: readonly Rule[] = [
     holds: (o) => o.maxLoopStallMs > o.heartbeat.stalledAfterMs,
     expectation: (o) =>
       `more than heartbeat.stalledAfterMs (${o.heartbeat.stalledAfterMs}): a member must be reported as stalled before it becomes unreachable`,
+  },
+  {
+    path: 'heartbeat.freezeToleranceMs',
+    value: freezeToleranceOf,
+    holds: (o) => o.detection === undefined || freezeToleranceOf(o) <= o.detection.targets.detectWithinMs,
+    expectation: (o) =>
+      `at most detection.detectWithinMs (${o.detection?.targets.detectWithinMs}): a frozen member would be detected too late. Set only one of the two`,
+  },
+  {
+    path: 'heartbeat.freezeToleranceMs',
+    value: freezeToleranceOf,
+    holds: (o) => freezeToleranceOf(o) <= o.maxLoopStallMs,
+    expectation: (o) =>
+      `at most maxLoopStallMs (${o.maxLoopStallMs}): any stalled member becomes unreachable after that time`,
   },
   {
     path: 'dial.backoffWatchedMaxMs',

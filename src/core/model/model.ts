@@ -26,7 +26,8 @@ export const DOWN_REASONS = ['none', 'operator', 'strategy', 'replaced'] as cons
 export type DownReason = (typeof DOWN_REASONS)[number]
 
 /**
- * A member's reachability. `stalled` means that its process sends heartbeats but its event loop is blocked.
+ * A member's reachability. `stalled` means that its process is alive but its event loop is blocked, or that
+ * it is frozen within `heartbeat.freezeToleranceMs`.
  */
 export const ROW_STATUSES = ['reachable', 'stalled', 'unreachable'] as const
 export type RowStatus = (typeof ROW_STATUSES)[number]
@@ -296,7 +297,7 @@ export interface ClusterState {
   readonly members: readonly Member[]
   /** Members that cannot be reached now; they are still members. */
   readonly unreachable: readonly Member[]
-  /** Members whose process sends heartbeats but whose event loop is blocked. */
+  /** Members whose event loop is blocked, or whose process is frozen within `heartbeat.freezeToleranceMs`. */
   readonly stalled: readonly Member[]
   readonly leader: Member | undefined
   /** For each role, the leader among the members that have it. */

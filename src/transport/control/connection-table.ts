@@ -70,6 +70,7 @@ export class ConnectionTable {
     const { remote, startedMs } = connection
     const progress = options.progressOf?.(connection.id)
     const isOpen = connection.phase !== 'connecting'
+    if (connection.target !== undefined && this.isAccepted(connection)) connection.target.hasAccepted = true
     // The adapter bounds the lookup.
     const dueMs = progress?.isLookingUp
       ? nowMs + CONTROL_LINK_LIMITS.tickMs
@@ -77,6 +78,11 @@ export class ConnectionTable {
     if (dueMs > nowMs) deadlines.set(connection.deadline, dueMs)
     else timeouts.onTimeout(remote, isOpen, progress)
     return dueMs > nowMs
+  }
+
+  /** Whether a dial's TCP connect has succeeded. With TLS, that is before its phase changes. */
+  isAccepted({ id, phase }: Connection): boolean {
+    return phase !== 'connecting' || this.context.options.progressOf?.(id)?.connectMs !== undefined
   }
 
   /** Closes immediately, discarding unsent data. */

@@ -50,11 +50,7 @@ export class ControlPlane implements ControlEngine {
     this.dialler = new Dialler(context, this.peerTable, this.connections, (watch) =>
       this.watcher.onGone(watch),
     )
-    this.watcher = new Watcher(
-      context,
-      (target) => this.dialler.schedule(target),
-      () => this.dialler.redialSilentPeers(),
-    )
+    this.watcher = new Watcher(context, this.dialler)
     this.links = new ControlLinks(
       context,
       this.peerTable,

@@ -169,6 +169,19 @@ export class Dialler {
     }
   }
 
+  /** Dials now. Replaces a dial in flight, whose connect says nothing about the present. */
+  startFreezeCheck(target: Target): void {
+    if (target.dialing !== undefined) this.abandon(target, target.dialing)
+    target.hasAccepted = false
+    target.notBeforeMs = Number.NEGATIVE_INFINITY
+    this.schedule(target)
+  }
+
+  /** Whether the address has accepted a connection since `startFreezeCheck`, and has not closed it. */
+  hasAccepted({ hasAccepted, dialing }: Target): boolean {
+    return hasAccepted || (dialing !== undefined && this.connections.isAccepted(dialing))
+  }
+
   scheduleAll(): void {
     for (const target of this.targets.values()) this.schedule(target)
   }
@@ -286,6 +299,7 @@ export class Dialler {
     for (const target of this.targets.values()) {
       if (!target.refersTo(peer.uid, key)) continue
       target.attempts = 0
+      target.hasAccepted = true
       target.backoffMs = this.context.options.dial.backoffMinMs
       target.supersededInRow = 0
       target.firstRefusedMs = undefined
@@ -319,7 +333,8 @@ export class Dialler {
   private abandon(target: Target, connection: Connection): void {
     target.dialing = undefined
     this.context.counters.dialsAbandoned += 1
-    this.connections.destroy(connection)
+    if (connection.phase === 'connecting') this.connections.destroy(connection)
+    else this.connections.reset(connection)
   }
 
   /** Cancels a dial in mid-handshake if it is no longer needed. */

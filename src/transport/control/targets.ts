@@ -32,6 +32,8 @@ export class Target {
   awaitedUntilMs = 0
   /** When the current run of refused connections began. */
   firstRefusedMs: number | undefined
+  /** Since the last freeze check began, a dial was connected at its deadline, or a link has come up. */
+  hasAccepted = false
   supersededInRow = 0
   /** The incarnation that last completed a dial to this address. */
   lastUid: Uid | undefined

@@ -24,10 +24,16 @@ export class Watch {
   redial = false
   /** This session has had no heartbeat yet. The first gap includes the dial, so it is not sampled. */
   awaitsFirstBeat = true
+  /** A freeze check is running: a dial that shows whether the silent peer's kernel accepts connections. */
+  isCheckingFreeze = false
+  /** A freeze check has succeeded since the last heartbeat. */
+  isFrozen = false
+  /** The length of silence that freeze checks have excused so far. */
+  excusedMs = 0
   stalled = false
   /** When the peer's event loop last ran, according to the last `stalled` event. */
   stalledSinceMs = 0
-  /** Fires to start the detector, and later when phi reaches the threshold. */
+  /** Fires to start the detector, and later for a freeze check or when phi reaches the threshold. */
   readonly deadline: Deadline
 
   constructor(

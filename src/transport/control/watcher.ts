@@ -2,12 +2,16 @@
  * The observing side of failure detection. Requests heartbeats from watched peers, feeds their phi accrual
  * detectors, and emits an event when a suspicion or stall starts or ends. The detectors' clock excludes local
  * pauses.
+ *
+ * With `freezeToleranceMs`, a *freeze check* dials a silent peer shortly before its timeout. The kernel of a
+ * frozen process accepts the connection, and a dead machine does not. Each success excuses one more timeout.
  */
 import type { Uid } from '../../core/model/address.js'
 import { DetectionTally } from '../../detectors/detection-tally.js'
 import { PhiSentDetector, type PhiSentOptions } from '../../detectors/phi-sent.js'
 import { encodeWatch } from '../../wire/frame.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
+import type { Dialler } from './dialler.js'
 import type { PeerRecord } from './peers.js'
 import type { PlaneContext } from './plane-context.js'
 import type { Target } from './targets.js'
@@ -22,14 +26,9 @@ const STALL_CORRECTION_MS = 1000
 export class Watcher {
   private readonly watches = new Map<Uid, Watch>()
 
-  /**
-   * `reschedule` is called when a target's need for a dial changes. `onRecovered` is called when a silent
-   * peer recovers.
-   */
   constructor(
     private readonly context: PlaneContext,
-    private readonly reschedule: (target: Target) => void,
-    private readonly onRecovered: () => void,
+    private readonly dialler: Dialler,
   ) {}
 
   get(uid: Uid): Watch | undefined {
@@ -79,20 +78,26 @@ export class Watcher {
       context.emit({ type: 'beat', uid, session, sequence, sentMs, arrivedMs: context.nowMs })
     }
     const silentMs = detector.silentMs(detectorMs)
-    watch.tally.noteSilence(silentMs, detector.meanMs, detector.suspectAfterMs())
     const wasSuspected = watch.suspected
+    const wasOutage = wasSuspected || watch.isFrozen
+    // A tolerated freeze would be no false positive with another timeout either.
+    const talliedMs = watch.isFrozen && !wasSuspected ? detector.meanMs : silentMs
+    watch.tally.noteSilence(talliedMs, detector.meanMs, detector.suspectAfterMs())
     const wasSilent = watch.suspectedSilent
     if (wasSuspected) this.endSuspicion(watch, detector)
-    if (wasSilent) this.onRecovered()
-    detector.heartbeat(detectorMs, sequence, sentMs, !wasSuspected && !watch.awaitsFirstBeat)
+    if (wasSilent) this.dialler.redialSilentPeers()
+    detector.heartbeat(detectorMs, sequence, sentMs, !wasOutage && !watch.awaitsFirstBeat)
     // The peer sent on time, so the delay was in the network or in this node.
-    if (wasSuspected && detector.sentGapMs * 2 < silentMs) context.health.noteDelayed(watch.uid, detectorMs)
+    if (wasOutage && detector.sentGapMs * 2 < silentMs) context.health.noteDelayed(watch.uid, detectorMs)
     watch.awaitsFirstBeat = false
     watch.hasExtraInterval = false
+    watch.isCheckingFreeze = false
+    watch.isFrozen = false
+    watch.excusedMs = 0
     // The existing link works again, so cancel the parallel dial.
     if (watch.redial) {
       watch.redial = false
-      this.reschedule(watch.target)
+      this.dialler.schedule(watch.target)
     }
     this.rearm(watch)
   }
@@ -111,8 +116,12 @@ export class Watcher {
     // The first heartbeat after a silence may be old, and understate the stall. Later ones correct it.
     const beganEarlier = stalled && sinceMs + STALL_CORRECTION_MS <= watch.stalledSinceMs
     if (stalled === watch.stalled && !beganEarlier) return
+    this.reportStall(watch, stalled, loopAgeMs)
+  }
+
+  private reportStall(watch: Watch, stalled: boolean, loopAgeMs: number): void {
     watch.stalled = stalled
-    watch.stalledSinceMs = sinceMs
+    watch.stalledSinceMs = this.context.nowMs - loopAgeMs
     this.context.emit({ type: 'stalled', uid: watch.uid, stalled, loopAgeMs })
   }
 
@@ -164,21 +173,66 @@ export class Watcher {
     this.rearm(watch)
   }
 
-  /** When silence becomes suspicious, on the detectors' clock. */
-  private suspectAtMs(watch: Watch, detector: PhiSentDetector): number {
+  /** The next step if the silence lasts, on the detectors' clock: a freeze check, or else the timeout. */
+  private nextStep(watch: Watch, detector: PhiSentDetector): { atMs: number; isFreezeCheck: boolean } {
     const { detectorMs, heartbeat } = this.context
     const multiplier = this.context.healthMultiplier(detector)
     const lastBeatMs = detectorMs - detector.silentMs(detectorMs)
-    return (
-      lastBeatMs + detector.suspectAfterMs(multiplier) + (watch.hasExtraInterval ? heartbeat.intervalMs : 0)
+    const timeoutAtMs = Math.max(
+      lastBeatMs + detector.suspectAfterMs(multiplier) + (watch.hasExtraInterval ? heartbeat.intervalMs : 0),
+      lastBeatMs + watch.excusedMs,
     )
+    const isFreezeCheck = !watch.isCheckingFreeze && this.mayExcuse(watch, timeoutAtMs - lastBeatMs)
+    return { atMs: isFreezeCheck ? timeoutAtMs - this.freezeCheckMs : timeoutAtMs, isFreezeCheck }
+  }
+
+  /** A frozen process keeps its link open. Without one, the listener may belong to another process. */
+  private mayExcuse(watch: Watch, silentMs: number): boolean {
+    const { freezeToleranceMs = 0 } = this.context.heartbeat
+    return silentMs + ROUNDING_MS < freezeToleranceMs && watch.peer.link !== undefined && !watch.suspected
+  }
+
+  /** The duration of a freeze check. It is short enough that a punctual peer is never dialled. */
+  private get freezeCheckMs(): number {
+    const { heartbeat, options } = this.context
+    return Math.min(heartbeat.acceptablePauseMs, options.dial.connectTimeoutMs) / 2
+  }
+
+  private startFreezeCheck(watch: Watch, detector: PhiSentDetector): void {
+    watch.isCheckingFreeze = true
+    watch.redial = true
+    // The dial gets its full time even if the timeout has shrunk.
+    this.excuse(watch, detector.silentMs(this.context.detectorMs) + this.freezeCheckMs)
+    this.dialler.startFreezeCheck(watch.target)
+  }
+
+  /** Ends a freeze check. If the peer is frozen, reports it as stalled and returns true. */
+  private toleratesFreeze(watch: Watch, detector: PhiSentDetector): boolean {
+    const silentMs = detector.silentMs(this.context.detectorMs)
+    if (
+      !watch.isCheckingFreeze ||
+      !this.mayExcuse(watch, silentMs) ||
+      !this.dialler.hasAccepted(watch.target)
+    )
+      return false
+    watch.isCheckingFreeze = false
+    watch.isFrozen = true
+    if (!watch.stalled) this.reportStall(watch, true, Math.floor(silentMs))
+    // Count from the start of the check, so that a power loss during a freeze is detected within one timeout.
+    this.excuse(watch, silentMs - this.freezeCheckMs + detector.suspectAfterMs())
+    return true
+  }
+
+  private excuse(watch: Watch, silentMs: number): void {
+    watch.excusedMs = Math.min(silentMs, this.context.heartbeat.freezeToleranceMs ?? 0)
+    this.rearm(watch)
   }
 
   private rearm(watch: Watch): void {
     const { deadlines, pausedMs } = this.context
     // Set one deadline for when phi will cross the threshold, instead of polling phi.
     if (watch.suspectedSilent) deadlines.clear(watch.deadline)
-    else deadlines.set(watch.deadline, this.suspectAtMs(watch, watch.detector!) + pausedMs)
+    else deadlines.set(watch.deadline, this.nextStep(watch, watch.detector!).atMs + pausedMs)
   }
 
   /** Starts to count the silence of a peer without a link, unless this process has yet to contact it. */
@@ -195,20 +249,20 @@ export class Watcher {
     const { detector } = watch
     if (detector === undefined) return this.endGracePeriod(watch)
     const { context } = this
-    // Postpone the suspicion if the timeout has grown, or once if most other peers are late too.
-    const hasTimeoutGrown = this.suspectAtMs(watch, detector) > context.detectorMs + ROUNDING_MS
-    if (
-      hasTimeoutGrown ||
-      (!watch.hasExtraInterval && context.uses('sharedLateness') && this.mostAreLate())
-    ) {
-      watch.hasExtraInterval ||= !hasTimeoutGrown
-      this.rearm(watch)
-      return
+    const { atMs, isFreezeCheck } = this.nextStep(watch, detector)
+    // The timeout may have grown since the deadline was set.
+    if (atMs > context.detectorMs + ROUNDING_MS) return this.rearm(watch)
+    if (isFreezeCheck) return this.startFreezeCheck(watch, detector)
+    if (this.toleratesFreeze(watch, detector)) return
+    // Postpone the suspicion once if most other peers are late too.
+    if (!watch.hasExtraInterval && context.uses('sharedLateness') && this.mostAreLate()) {
+      watch.hasExtraInterval = true
+      return this.rearm(watch)
     }
     watch.suspectedSilent = true
     this.raiseSuspicion(watch, 'silence')
     if (watch.peer.link !== undefined) watch.redial = true
-    this.reschedule(watch.target)
+    this.dialler.schedule(watch.target)
   }
 
   /** Whether most unsuspected peers are late, which suggests a local fault. */
@@ -216,8 +270,8 @@ export class Watcher {
     const { detectorMs } = this.context
     let unsuspected = 0
     let late = 0
-    for (const { detector, suspected } of this.watches.values()) {
-      if (suspected || detector === undefined) continue
+    for (const { detector, suspected, isFrozen } of this.watches.values()) {
+      if (suspected || isFrozen || detector === undefined) continue
       unsuspected += 1
       if (detector.silentMs(detectorMs) * 2 > detector.suspectAfterMs()) late += 1
     }
