@@ -3,6 +3,7 @@
  * and their series appear with the first call. OpenTelemetry has its own conventions: see `rpc-durations.ts`.
  */
 import type { CallReport } from '../../cluster/diagnostics/call-report.js'
+import type { SkeinErrorCode } from '../../errors.js'
 
 export interface CallSample {
   /** Follows the metric's name, for the parts of a histogram. */
@@ -17,6 +18,29 @@ export interface CallMetric {
   readonly labels: readonly string[]
   readonly help: string
   read(report: CallReport): readonly CallSample[]
+}
+
+type ErrorCounts = Readonly<Partial<Record<SkeinErrorCode, number>>>
+
+const HANDLER_ERRORS: ErrorCounts = { ERR_SKEIN_REMOTE_ERROR: 0, ERR_SKEIN_INVALID_MESSAGE: 0 }
+
+/** Each code that a call can fail with starts at 0, because `rate()` ignores the first sample of a series. */
+const NO_ERRORS: Readonly<Record<'in' | 'out', ErrorCounts>> = {
+  in: HANDLER_ERRORS,
+  out: {
+    ...HANDLER_ERRORS,
+    ERR_SKEIN_TIMEOUT: 0,
+    ERR_SKEIN_UNREACHABLE: 0,
+    ERR_SKEIN_BUSY: 0,
+    ERR_SKEIN_OUTBOX_FULL: 0,
+    ERR_SKEIN_NO_HANDLER: 0,
+    ERR_SKEIN_NOT_MEMBER: 0,
+    ERR_SKEIN_QUARANTINED: 0,
+    ERR_SKEIN_FRAME_TOO_LARGE: 0,
+    ERR_SKEIN_INVALID_OPTION: 0,
+    ERR_SKEIN_ABORTED: 0,
+    ERR_SKEIN_CLOSED: 0,
+  },
 }
 
 export const CALL_METRICS: readonly CallMetric[] = [
@@ -52,8 +76,7 @@ export const CALL_METRICS: readonly CallMetric[] = [
     help: 'Calls that failed, by the error code that a caller gets',
     read: ({ types }) =>
       types.flatMap(({ direction, type, unit, errors }) =>
-        // One series always exists, so that the error ratio of a healthy type is 0 instead of absent.
-        Object.entries({ ERR_SKEIN_REMOTE_ERROR: 0, ...errors }).map(([code, value]) => ({
+        Object.entries({ ...NO_ERRORS[direction], ...errors }).map(([code, value]) => ({
           labels: { direction, type, unit, code },
           value,
         })),

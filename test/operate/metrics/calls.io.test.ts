@@ -47,7 +47,9 @@ test('both ends count calls, errors and latency by type, also for entities', asy
     for (const unit of ['', 'carts']) {
       const labels = { direction, unit, type: 'price' }
       expect(figure(samples, COUNT, labels)).toBe(4)
-      expect(figure(samples, 'skein_call_errors_total', labels)).toBe(1)
+      expect(figure(samples, 'skein_call_errors_total', { ...labels, code: 'ERR_SKEIN_REMOTE_ERROR' })).toBe(
+        1,
+      )
       const below = (le: string) => figure(samples, 'skein_call_duration_seconds_bucket', { ...labels, le })
       expect(['0.025', '0.05', '+Inf'].map(below)).toEqual([0, 4, 4])
     }
@@ -77,6 +79,26 @@ test('generated topics and payloads do not become labels without bound', async (
   expect(figure(samples, 'skein_call_errors_total', { type: '_OTHER', code: 'ERR_SKEIN_NO_HANDLER' })).toBe(
     173,
   )
+})
+
+test('an error counter is 0 before its first error', async () => {
+  const cluster = await nodesOf(2)
+  const [a, b] = cluster.nodes
+  const { registry } = collectCluster(a)
+  b.handle('quote', (bytes) => (bytes.length === 0 ? '' : new Promise(() => {})))
+  const call = (text: string, signal?: AbortSignal) =>
+    cluster.advanceUntil(a.request(b.self, 'quote', text, { timeoutMs: 100, signal }).catch(() => {}))
+  const errors = async () => (await scrape(registry)).filter(({ name }) => name === 'skein_call_errors_total')
+  await call('')
+  const before = await errors()
+  await call('hang')
+  await call('', AbortSignal.abort())
+  cluster.crash(b)
+  await cluster.advance(5000)
+  await call('')
+  const after = await errors()
+  expect(after.filter(({ value }) => value > 0)).toHaveLength(3)
+  expect(after.map((sample) => ({ ...sample, value: 0 }))).toEqual(before)
 })
 
 test('the management server shows calls from its start, and whom routers avoid', async () => {
