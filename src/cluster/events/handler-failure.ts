@@ -1,5 +1,7 @@
 /** Attributes errors to the user's topic when several handlers share one internal topic. */
 
+import { isAnswered } from '../../messaging/answered-failures.js'
+import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import type { MessagingEvent } from '../../messaging/endpoint.js'
 import { textOf } from '../../messaging/failures.js'
 import { UNDELIVERED } from '../../messaging/remote-error.js'
@@ -36,4 +38,9 @@ export function withOwnTopic(event: MessagingEvent): MessagingEvent {
   if (event.type !== 'handlerFailed' || !(event.error instanceof HandlerFailure)) return event
   const { topic, thrown } = event.error
   return { ...event, topic, error: thrown }
+}
+
+/** Whether a caller may get the error of this `handlerFailed` event. A unit cannot tell a send from a request. */
+export function mayHaveCaller(event: { readonly topic: string }): boolean {
+  return isAnswered(event) || event.topic.startsWith(`${UNIT_TOPIC}/`)
 }

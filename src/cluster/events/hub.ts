@@ -17,6 +17,7 @@ import { inCleanContext } from '../../platform/async-context.js'
 import { type ShellClock, systemClock } from '../../time/clock.js'
 import { type EventText, eventText } from '../text/events.js'
 import type { DiagnosticsMessage, EventOf, ShellEvent, ShellEventType } from './events.js'
+import { mayHaveCaller } from './handler-failure.js'
 import { RepeatSummary } from './repeats.js'
 import { EventStream } from './stream.js'
 
@@ -176,7 +177,9 @@ export class EventHub {
     if (this.#owner.logger === silent) return
     const { level, text } = eventText(event)
     const facts = event.type === 'handlerFailed' ? { event, err: event.error } : { event }
-    this.log({ level: this.#repeats.absorbs(event) ? 'debug' : level, text }, facts)
+    // The log is the only record of an error that no caller gets.
+    const isRepeat = (event.type !== 'handlerFailed' || mayHaveCaller(event)) && this.#repeats.absorbs(event)
+    this.log({ level: isRepeat ? 'debug' : level, text }, facts)
   }
 
   /** Writes a log line with the node's identity. Errors of the logger are rethrown in a later task. */
