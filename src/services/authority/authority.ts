@@ -17,6 +17,7 @@ import type { SyncedDirectory } from '../directory/directory.js'
 import { type Register, registerIn, type Storage } from '../storage/storage.js'
 import { ArbiterClient, type ArbiterObserver } from './arbiter-client.js'
 import { decodeMessage, decodeState, encodeState, isStamp } from './codec.js'
+import { DisklessWarning } from './diskless-warning.js'
 import { AuthorityDriver } from './driver.js'
 import { withoutRecord } from './protocol/acceptor.js'
 import type { Protection } from './protocol/follower.js'
@@ -75,6 +76,7 @@ export class Authority {
   readonly #register: Register | undefined
   readonly #index: QuorumIndex | undefined
   readonly #notice: WaitNotice
+  readonly #disklessWarning: DisklessWarning
   #leaseUser: LeaseUser | undefined
   #loadedState: VoterState | undefined
   #driver: AuthorityDriver | undefined
@@ -90,6 +92,7 @@ export class Authority {
     this.#rule = quorumRuleOf(downing) ?? (arbiter && MAJORITY)
     this.#register = storage && registerIn(storage, 'authority')
     this.#notice = new WaitNotice(runtime)
+    this.#disklessWarning = new DisklessWarning(runtime, downing, () => this.committed?.voters ?? [])
     cluster.on('rejoining', () => {
       this.#hasIncarnationEnded = this.#isRetiring = this.#isReleased = false
       this.#driver?.resume()
@@ -281,6 +284,7 @@ export class Authority {
     if (this.#hasIncarnationEnded) return
     this.#hasIncarnationEnded = true
     this.#driver?.suspend()
+    this.#disklessWarning.cancel()
     this.staleStart?.incarnationEnded()
     for (const resolve of this.#exitWaiters.splice(0)) resolve()
   }
@@ -364,6 +368,7 @@ export class Authority {
   #onCommitted(record: AuthorityRecord): void {
     const { history, term, version, voters } = record
     this.#options.onCommitted?.(record)
+    this.#disklessWarning.check()
     // Only the first record of a history is announced.
     if (term !== history.term || version > 0) return
     const started = { history: history.id, reason: history.reason, voters: voters.length }
