@@ -131,3 +131,62 @@ groups:
             the topic. For unreachable, quarantined or peerReset, check the peer. For outboxFull or refused,
             the sender is too fast and should await `drain()`. The reasons unhandled, expired and replaced
             mean that a reliable session abandoned the message.
+
+      # In the next three alerts, the range bridges restarts and moves of a unit, which reset its metric.
+      - alert: SkeinWorkWaiting
+        expr: max by (skein_cluster) (max_over_time(skein_work_wait_seconds{reason!="holder"}[1m])) > 5
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Shards, singletons or locks of {{ $labels.skein_cluster }} have been unavailable for minutes'
+          runbook: >-
+            Their calls wait or time out. `skein explain` names them under "waiting", with the cause: for
+            example an owner that does not answer, saved state that is missing, code that fails to start, or no
+            member that declares them.
+
+      - alert: SkeinSavesFailing
+        expr: max by (skein_cluster, name) (max_over_time(skein_saves_failing[1m])) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The state of {{ $labels.name }} in {{ $labels.skein_cluster }} cannot be saved'
+          runbook: >-
+            Requests that need a save fail or wait, and a crash loses the unsaved changes. `skein explain` gives
+            the node and the error under "unit faults". Repair the disks or the snapshot store. If it names
+            entities, fix the code that makes their state invalid.
+
+      - alert: SkeinAlarmsFailing
+        expr: max by (skein_cluster, name) (max_over_time(skein_alarms_failing[1m])) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Alarms of {{ $labels.name }} in {{ $labels.skein_cluster }} keep failing'
+          runbook: >-
+            `skein explain` gives the entities and the error under "unit faults". Repair the service that the
+            `alarm` handler calls, or deploy a fix. The alarms stay saved, and skein retries each within 30 s.
+
+      # A node remembers a failed start for five minutes. `for` is longer, so that one passing failure is not enough.
+      - alert: SkeinEntitiesUnloadable
+        expr: max by (skein_cluster, name) (skein_entities_unloadable) > 0
+        for: 6m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Entities of {{ $labels.name }} in {{ $labels.skein_cluster }} cannot load'
+          runbook: >-
+            Their requests fail, and their stored state is intact. `skein explain` gives the entities and the
+            error under "unit faults". Fix the schema, `migrate` or `start`, or repair the state with `skein
+            entities`.
+
+      - alert: SkeinHandlersHung
+        expr: max by (skein_cluster, handler) (skein_handler_hang_seconds) > 60
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The handler {{ $labels.handler }} in {{ $labels.skein_cluster }} has run for {{ $value | humanizeDuration }}'
+          runbook: >-
+            Later messages to the same entity or unit wait. `skein explain` names it under "unit faults". Give
+            each call that the handler awaits a timeout, and look for entities that call each other.

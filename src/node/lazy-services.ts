@@ -20,6 +20,8 @@ export class LazyServices {
     directory: Directory & OwnerDirectory,
     /** Why units wait for a quorum, if they do. */
     private readonly waitText?: () => string | undefined,
+    /** A message has waited for this unit until its deadline. */
+    private readonly onExpired?: (unit: string) => void,
   ) {
     this.#runtime = runtime
     this.#directory = directory
@@ -45,7 +47,7 @@ export class LazyServices {
   }
 
   get #messages(): UnitMessages {
-    this.#units ??= new UnitMessages(this.#runtime, this.#directory, this.waitText)
+    this.#units ??= new UnitMessages(this.#runtime, this.#directory, this.waitText, this.onExpired)
     return this.#units
   }
 

@@ -278,7 +278,12 @@ export class SkeinNode extends MemberNode implements Cluster {
     const { messageBytesMax } = options.messaging
     const topicOf = (name: string) => this.topics.ofMessages(name)
     this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, rejoins: options.rejoin })
-    this.#lazyServices = new LazyServices(runtime, this.directory, () => this.#services.authority.waitText)
+    this.#lazyServices = new LazyServices(
+      runtime,
+      this.directory,
+      () => this.#services.authority.waitText,
+      (unit) => this.#waits.callExpired(unit),
+    )
     this.#shortages = gauges && this.#watchShortages(gauges)
     this.#allClosed = this.#closeAll()
   }

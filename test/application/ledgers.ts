@@ -143,7 +143,7 @@ class Handlers {
           `${context.id} at ${world.test.nowMs} ms, due at ${dueMs} ms`,
         )
       return world.afterQuery(process, () => {
-        if (world.shouldThrow(0.3)) {
+        if (world.areAlarmsBroken || world.shouldThrow(0.3)) {
           // The run ends before this time, so only a retry completes the alarm.
           if (world.choices.chance(0.3)) context.setAlarm({ afterMs: HOUR_MS })
           throw rejection('the alarm failed')

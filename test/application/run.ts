@@ -1,5 +1,6 @@
 /** Runs one seed: calls, faults and deployments at once, then a quiet period, then the checks. */
 import { checkCalls } from './check-calls.js'
+import { checkReports } from './check-reports.js'
 import { checkFinalState } from './check-state.js'
 import { Deployer } from './deployments.js'
 import { injectFaults } from './faults.js'
@@ -20,6 +21,7 @@ export async function runApplication(plan: Plan, print?: (line: string) => void)
     await exercise(world)
     await checkFinalState(world)
     checkCalls(world.history)
+    await checkReports(world)
   } catch (error) {
     world.history.violate('the run completes', (error as Error).stack ?? String(error))
   }

@@ -36,6 +36,8 @@ export class World {
   databaseMs = 0
   /** False once the quiet period has begun. */
   isActive = true
+  /** While true, every alarm throws. */
+  areAlarmsBroken = false
 
   constructor(
     readonly plan: Plan,

@@ -73,7 +73,9 @@ test('the API, the dashboard and both kinds of metrics show the missing voters u
   const view = new ClusterView()
   view.apply({ type: 'snapshot', state: node.state }, 0)
   view.explain(node.explain(), 0)
-  expect(headline(view, 0).text).toBe('Units, locks and elections are waiting for node-0, node-1')
+  expect(headline(view, 0).text).toMatch(
+    /^Units, locks and elections are waiting for node-0, node-1\. Waiting for .*: unit job$/,
+  )
   expect(findings(view)[0]).toMatchObject({ severity: 'alarm', why: remedy })
 
   const peers = node.operator.authority()!.wait!.missing.map(({ address }) => address)

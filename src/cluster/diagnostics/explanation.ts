@@ -79,7 +79,7 @@ export interface ClusterExplanation {
   readonly authority?: AuthorityFacts
   /** The units and locks that wait, on any reachable member. Absent if there are none. */
   readonly waits?: WorkWaits
-  /** Entities that cannot load and handlers that hang: up to 100 entries, this node's first. Absent if there are none. */
+  /** Hung handlers, and failing starts, alarms and saves: up to 100 entries, this node's first. Absent if there are none. */
   readonly faults?: readonly UnitFault[]
   /** The first 16 reachable members whose disk fails. Absent if there are none. */
   readonly badDisks?: readonly BadDisk[]

@@ -1,20 +1,22 @@
-/** The faults of application code in units that are running. */
+/** The faults of units that are running. */
 
-/** The entities or handlers of one name and message type that have the same fault on one node. */
+/** The entities, units or handlers of one name and message type that have the same fault on one node. */
 export interface UnitFault {
   /**
    * - `load`: the last start of these entities failed, for example because the schema rejects their state.
    * - `hang`: these handlers have run for 5 s or more. Later messages to them wait.
+   * - `alarm`: the alarms of these entities have failed at every attempt for 5 s or more.
+   * - `save`: the last save of these units or entities failed, or a periodic save has run for 5 s or more.
    */
-  readonly reason: 'load' | 'hang'
+  readonly reason: 'load' | 'hang' | 'alarm' | 'save'
   /** The name of the sharded type, singleton or job. */
   readonly name: string
   readonly nodeId: string
   /** For `hang`: the topic of the `message()` type, or `(bytes)`, `(start)` or `(alarm)`. */
   readonly messageType?: string | undefined
-  /** How many have this fault. A node counts up to 10,000 entities that cannot load. */
+  /** How many have this fault. A node counts up to 10,000 failures for each reason. */
   readonly count: number
-  /** The ids of the first five entities. Empty for a singleton or job. */
+  /** The ids of the first five entities. Empty for a singleton, a job or whole shards. */
   readonly ids: readonly string[]
   /** For how long the first has had the fault. */
   readonly forMs: number

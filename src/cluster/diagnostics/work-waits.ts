@@ -10,6 +10,7 @@
  * - `state`: the unit's owner cannot claim its saved state.
  * - `start`: the unit has an owner, but its code has failed or has not started.
  * - `stop`: the unit has not stopped on its owner, so it cannot move.
+ * - `host`: calls to the unit have timed out because it has no owner. Usually no member declares it.
  */
 export type WorkWaitReason =
   | 'lease'
@@ -21,6 +22,7 @@ export type WorkWaitReason =
   | 'state'
   | 'start'
   | 'stop'
+  | 'host'
 
 export interface WorkWait {
   readonly kind: 'unit' | 'lock'

@@ -1,13 +1,15 @@
-/** The sentences about entities that cannot load and handlers that hang. */
+/** The sentences about the faults of units and entities. */
 import type { UnitFault } from '../diagnostics/unit-faults.js'
 import { durationText } from './duration.js'
 
-/** `detail` is the error of the first entity that cannot load. */
+/** `detail` is the latest error of the first unit or entity. */
 export function unitFaultText(fault: Omit<UnitFault, 'why'>, detail = ''): string {
   const { reason, nodeId, messageType = '', count, forMs } = fault
   const subject = `${subjectText(fault)} on ${nodeId} ${count === 1 ? 'has' : 'have'}`
   const time = `${count === 1 ? '' : 'up to '}${durationText(forMs)}`
-  if (reason === 'load') return `${subject} been unable to load for ${time}: ${detail}`
+  if (reason === 'alarm')
+    return `the ${count === 1 ? 'alarm' : 'alarms'} of ${subject} been failing for ${time}: ${detail}`
+  if (reason !== 'hang') return `${subject} been unable to ${reason} for ${time}: ${detail}`
   const activity = ACTIVITIES.get(messageType) ?? `handling ${JSON.stringify(messageType)}`
   return `${subject} been ${activity} for ${time}, and later messages wait. Check what that code awaits`
 }
@@ -18,7 +20,9 @@ const ACTIVITIES = new Map([
   ['(bytes)', 'handling a message'],
 ])
 
-function subjectText({ name, ids, count }: Omit<UnitFault, 'why'>): string {
+function subjectText({ reason, name, ids, count }: Omit<UnitFault, 'why'>): string {
+  if (ids.length === 0 && reason === 'save' && count > 1)
+    return `${count} shards of unit ${JSON.stringify(name)}`
   if (ids.length === 0) return `unit ${JSON.stringify(name)}`
   const listed = ids.map((id) => JSON.stringify(id)).join(', ')
   const rest = count > ids.length ? ` and ${count - ids.length} more` : ''

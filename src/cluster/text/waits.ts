@@ -37,6 +37,8 @@ function causeText({ kind, reason, nodes }: Described): string {
       return `to start on ${names}`
     case 'stop':
       return `to stop on ${names}`
+    case 'host':
+      return 'for an owner, and calls time out. Check that a running member declares this name'
   }
 }
 

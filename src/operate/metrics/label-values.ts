@@ -50,6 +50,7 @@ export const WORK_WAIT_REASONS = all<WorkWaitReason>({
   state: 0,
   start: 0,
   stop: 0,
+  host: 0,
 })
 
 export const DROP_REASONS = all<DropReason>({

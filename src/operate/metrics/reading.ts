@@ -25,7 +25,7 @@ export interface Live {
   readonly troubles: Troubles
   readonly authority: AuthorityFacts | undefined
   readonly waits: WorkWaits
-  /** The faults on this node, by label. Those that have ended have a count of 0, as in `missingPeers`. */
+  /** The faults on this node, by reason and label. Those that have ended have a count of 0, as in `missingPeers`. */
   readonly faults: ReadonlyMap<string, UnitFault>
   /** By address: 1 if exclusive work waits for that node, 0 if it did earlier. */
   readonly missingPeers: Readonly<Record<string, number>>
@@ -39,6 +39,10 @@ export interface Live {
 export interface Reading {
   readonly counters: Counters
   readonly live: Live | undefined
+}
+
+export function faultLabel({ name, messageType }: UnitFault): string {
+  return messageType ? `${name}#${messageType}` : name
 }
 
 /** A node whose metrics are collected. */
@@ -91,10 +95,13 @@ export class MeteredNode {
   private faults(): Live['faults'] {
     const { operator, self } = this.cluster
     const own = operator.faults().filter(({ nodeId }) => nodeId === self.nodeId)
-    const labelOf = ({ name, messageType }: UnitFault) => (messageType ? `${name}#${messageType}` : name)
-    const all = new Map(own.map((fault) => [labelOf(fault), fault]))
-    for (const [label, fault] of this.lastFaults)
-      if (!all.has(label)) all.set(label, { ...fault, count: 0, forMs: 0 })
+    const all = new Map<string, UnitFault>()
+    for (const fault of own) {
+      const key = `${fault.reason} ${faultLabel(fault)}`
+      all.set(key, { ...fault, count: fault.count + (all.get(key)?.count ?? 0) })
+    }
+    for (const [key, fault] of this.lastFaults)
+      if (!all.has(key)) all.set(key, { ...fault, count: 0, forMs: 0 })
     this.lastFaults = new Map([...all].slice(0, FAULT_LABELS_MAX))
     return this.lastFaults
   }

@@ -1,13 +1,13 @@
-/** The metrics of this node's entities that cannot load and handlers that hang. No label holds an entity id. */
+/** The metrics of the faults of this node's units and entities. No label holds an entity id. */
 import type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
 import { gauge, type Metric } from './metric.js'
-import type { Live } from './reading.js'
+import { faultLabel, type Live } from './reading.js'
 
 const valuesOf =
   (reason: UnitFault['reason'], value: (fault: UnitFault) => number) =>
   ({ faults }: Live) =>
     Object.fromEntries(
-      [...faults].flatMap(([label, one]) => (one.reason === reason ? [[label, value(one)]] : [])),
+      [...faults.values()].flatMap((one) => (one.reason === reason ? [[faultLabel(one), value(one)]] : [])),
     )
 
 export const UNIT_FAULTS: readonly Metric[] = [
@@ -35,5 +35,21 @@ export const UNIT_FAULTS: readonly Metric[] = [
       help: 'How long the oldest hung handler has run, by name#type; absent before the first',
     },
     valuesOf('hang', ({ forMs }) => forMs / 1000),
+  ),
+  gauge(
+    'alarms_failing',
+    {
+      label: 'name',
+      help: 'Entities on this node whose alarm has failed at every attempt for 5 s or more; absent before the first',
+    },
+    valuesOf('alarm', ({ count }) => count),
+  ),
+  gauge(
+    'saves_failing',
+    {
+      label: 'name',
+      help: 'Units, shards and entities on this node whose last save failed or hangs; absent before the first',
+    },
+    valuesOf('save', ({ count }) => count),
   ),
 ]

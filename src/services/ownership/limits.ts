@@ -17,6 +17,9 @@ export const OWNERSHIP_LIMITS = {
   /** The waits that a node lists, and the absent members whose time of departure it remembers. */
   waitsMax: 100,
   awayMax: 1024,
+  /** The units without an owner that a caller remembers, and for how long after its last failed call. */
+  ownerlessMax: 4096,
+  ownerlessMs: 90_000,
   /** A shorter wait is normal, and is not listed. */
   briefWaitMs: 1000,
   /** The waits that a node reports to the other members, and how often it may change that report. */

@@ -15,7 +15,7 @@ import type { LocalFault } from '../units/operator/fault-tracker.js'
 import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
 
 const PREFIX = 'waits/'
-const REASONS = ['lease', 'owner', 'reports', 'standby', 'coordinator', 'state', 'start', 'stop']
+const REASONS = ['lease', 'owner', 'reports', 'standby', 'coordinator', 'state', 'start', 'stop', 'host']
 
 /** `sinceMs` is on this node's clock. In a record it is relative to the write, so no clocks are compared. */
 export type Wait = Omit<WorkWait, 'why' | 'forMs'> & {
@@ -30,17 +30,15 @@ export interface WaitReport {
   readonly disk?: { readonly fault: string; readonly sinceMs: number } | undefined
 }
 
-const FAULTS = json.list(
-  json.object<LocalFault>({
-    reason: json.oneOf('load', 'hang'),
-    name: json.text,
-    messageType: json.optional(json.text),
-    count: json.count,
-    ids: json.list(json.text),
-    sinceMs: json.finite,
-    detail: json.optional(json.text),
-  }),
-)
+const FAULT = json.object<LocalFault>({
+  reason: json.oneOf('load', 'hang', 'alarm', 'save'),
+  name: json.text,
+  messageType: json.optional(json.text),
+  count: json.count,
+  ids: json.list(json.text),
+  sinceMs: json.finite,
+  detail: json.optional(json.text),
+})
 
 export class SharedWaits {
   readonly #runtime: ServiceRuntime
@@ -92,11 +90,13 @@ export class SharedWaits {
     return this.#directory.list(PREFIX).flatMap((record) => {
       const author = memberByUid(members, uidOf(record) ?? '')
       if (author?.reachability !== 'reachable' || author.uid === self.uid) return []
-      const { waits, omitted, faults, disk } = record.value as unknown as WaitReport
+      const { waits, omitted, faults, moreFaults, disk } = record.value as unknown as ReturnType<
+        typeof recordOf
+      >
       const report = {
         waits: Array.isArray(waits) ? waits.filter(isWait) : [],
         omitted: Number.isSafeInteger(omitted) ? omitted : 0,
-        faults: json.read(FAULTS, faults) ?? [],
+        faults: [moreFaults, faults].flat().flatMap((fault) => json.read(FAULT, fault) ?? []),
         disk: typeof disk?.fault === 'string' && Number.isFinite(disk.sinceMs) ? disk : undefined,
       }
       return { nodeId: author.nodeId, ...shifted(report, this.#arrivals.get(record.key) ?? nowMs) }
@@ -117,7 +117,7 @@ export class SharedWaits {
       : JSON.stringify({ uid, ...report }, (key, value) => (key === 'sinceMs' ? undefined : value))
     if (content === this.#writtenContent) return
     this.#writtenContent = content
-    this.#write(PREFIX + nodeId, isEmpty ? undefined : JSON.parse(JSON.stringify({ uid, ...report })))
+    this.#write(PREFIX + nodeId, isEmpty ? undefined : JSON.parse(JSON.stringify(recordOf(uid, report))))
   }
 
   #write(key: string, value?: JsonValue): void {
@@ -127,6 +127,17 @@ export class SharedWaits {
     } catch (err) {
       this.#runtime.logger.debug({ err }, 'the waits of a node were not recorded in the directory')
     }
+  }
+}
+
+/** Release 0.5.0 discards all `faults` if one has a reason that it does not know, so those have their own key. */
+function recordOf(uid: string, { faults, ...rest }: WaitReport) {
+  const isKnownToAll = ({ reason }: LocalFault) => reason === 'load' || reason === 'hang'
+  return {
+    uid,
+    ...rest,
+    faults: faults.filter(isKnownToAll),
+    moreFaults: faults.filter((one) => !isKnownToAll(one)),
   }
 }
 

@@ -10,6 +10,7 @@ import { internal } from '../../cluster/events/hub.js'
 import { unitFaultText } from '../../cluster/text/unit-faults.js'
 import { workWaitText } from '../../cluster/text/waits.js'
 import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
+import { OwnerlessUnits } from './ownerless-units.js'
 import { SharedWaits, type Wait, type WaitReport } from './shared-waits.js'
 import { WaitList, type WaitSources } from './wait-list.js'
 
@@ -30,6 +31,7 @@ export class Waits {
   readonly #sources: WaitSources
   readonly #diskFault: () => string | undefined
   readonly #own: WaitList
+  readonly #ownerless: OwnerlessUnits
   readonly #shared: SharedWaits
   #diskSinceMs: number | undefined
 
@@ -38,6 +40,7 @@ export class Waits {
     this.#sources = sources
     this.#diskFault = diskFault
     this.#own = new WaitList(sources)
+    this.#ownerless = new OwnerlessUnits(runtime, directory)
     this.#shared = new SharedWaits(runtime, directory, () => this.#report())
     const isInUse = () => locks.isCoordinator || coordination.usesLocks || [...units.declared].length > 0
     for (const type of WAIT_EVENTS)
@@ -57,11 +60,17 @@ export class Waits {
     this.#shared.watch()
   }
 
+  /** Call it when a message has waited for its unit until the deadline. */
+  callExpired(unit: string): void {
+    this.#ownerless.callExpired(unit)
+    this.watch()
+  }
+
   /** Its cost follows the number of units and of lock claims. */
   list(): WorkWaits {
     const nowMs = this.#sources.runtime.clock.nowMs()
     const reports = this.#shared.others()
-    const known = [...this.#own.ofThisNode(), ...reports.flatMap(({ waits }) => waits)]
+    const known = [...this.#ofThisNode(), ...reports.flatMap(({ waits }) => waits)]
     const all = merged(withoutGuesses([...known, ...this.#own.ofOtherUnits()])).filter(
       ({ reason, sinceMs }) => reason === 'owner' || nowMs - sinceMs >= LIMITS.briefWaitMs,
     )
@@ -99,8 +108,12 @@ export class Waits {
       .slice(0, LIMITS.waitersMax)
   }
 
+  #ofThisNode(): Wait[] {
+    return [...this.#own.ofThisNode(), ...this.#ownerless.list()]
+  }
+
   #report(): WaitReport {
-    const waits = merged(this.#own.ofThisNode().filter(({ reason }) => reason !== 'holder'))
+    const waits = merged(this.#ofThisNode().filter(({ reason }) => reason !== 'holder'))
     return { waits, omitted: 0, faults: this.#sources.units.faults.list(), disk: this.#refreshDiskFault() }
   }
 
@@ -115,13 +128,16 @@ export class Waits {
 /** Drops what a node has inferred, where the lock table or the unit's owner has given the real cause. */
 function withoutGuesses(waits: readonly Wait[]): Wait[] {
   const lostLocks = new Set<string>()
+  const explained = new Set<string>()
   const assigned = new Map<string, number>()
   for (const { kind, name, reason, count } of waits) {
     if (kind === 'lock' && reason === 'owner') lostLocks.add(name)
+    if (kind === 'unit' && reason !== 'host') explained.add(name)
     if (reason === 'state' || reason === 'start') assigned.set(name, (assigned.get(name) ?? 0) + count)
   }
   return waits.filter(({ kind, name, reason }) => {
     if (kind === 'lock') return reason !== 'holder' || !lostLocks.has(name)
+    if (reason === 'host') return !explained.has(name)
     const left = assigned.get(name) ?? 0
     if (reason !== 'coordinator' || left === 0) return true
     assigned.set(name, left - 1)
@@ -135,7 +151,10 @@ function merged(waits: readonly Wait[]): Wait[] {
   for (const wait of waits) {
     const key = JSON.stringify([wait.kind, wait.name, wait.reason, wait.nodes])
     const row = rows.get(key)
-    const sum = row && { count: row.count + wait.count, sinceMs: Math.min(row.sinceMs, wait.sinceMs) }
+    const earlier = row?.count ?? 0
+    // Several callers report the same shards without a host.
+    const count = wait.reason === 'host' ? Math.max(earlier, wait.count) : earlier + wait.count
+    const sum = row && { count, sinceMs: Math.min(row.sinceMs, wait.sinceMs) }
     rows.set(key, { ...(row ?? wait), ...sum })
   }
   const rank = ({ reason, count }: Wait) => (reason === 'holder' ? 2 : Number(count === 0))

@@ -62,6 +62,31 @@ const CASES: readonly (readonly [what: string, Course, minutes: number, firing: 
     8,
     ['SkeinMessagesLost'],
   ],
+  ['a failover', { a: { 'work_wait_seconds reason="owner"': '0 24 0x9' } }, 2, []],
+  ['a busy lock', { a: { 'work_wait_seconds reason="holder"': '0+60x9' } }, 9, []],
+  ['a crash loop', { a: { 'work_wait_seconds reason="start"': '9 20 7 28 12' } }, 4, ['SkeinWorkWaiting']],
+  ['one failed save', { a: { 'saves_failing name="carts"': '_ 1 0x9' } }, 2, []],
+  ['one failed start', { a: { 'entities_unloadable name="carts"': '1x5 0' } }, 5, []],
+  ['slow handlers', { a: { 'handler_hang_seconds handler="carts#pay"': '8x9' } }, 9, []],
+  [
+    'a failing alarm that moves',
+    { a: { 'alarms_failing name="carts"': '1 0x9' }, b: { 'alarms_failing name="carts"': '_ 1x9' } },
+    2,
+    ['SkeinAlarmsFailing'],
+  ],
+  ...Object.entries({
+    SkeinWorkWaiting: 'work_wait_seconds reason="state"',
+    SkeinSavesFailing: 'saves_failing name="carts"',
+    SkeinAlarmsFailing: 'alarms_failing name="carts"',
+    SkeinEntitiesUnloadable: 'entities_unloadable name="carts"',
+    SkeinHandlersHung: 'handler_hang_seconds handler="carts#pay"',
+  }).flatMap(([alert, metric]) => {
+    const node = { [metric]: '10+60x7 0x3' }
+    return [
+      [`${alert} on two nodes`, { a: node, b: node }, 7, [alert]],
+      [`the end of ${alert}`, { a: node, b: node }, 9, []],
+    ] as const
+  }),
 ]
 
 /** Every node is scraped by two jobs. */

@@ -16,7 +16,8 @@ async function twoNodes() {
 
 function metricsOf(node: Cluster) {
   const metered = new MeteredNode(node, '_')
-  return () => UNIT_FAULTS.map(({ read }) => read(metered.read()))
+  return () =>
+    UNIT_FAULTS.filter(({ name }) => !name.endsWith('_failing')).map(({ read }) => read(metered.read()))
 }
 
 test('every member names two entities that wait for each other, until they give up', async () => {

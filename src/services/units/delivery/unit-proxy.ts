@@ -206,6 +206,8 @@ export class UnitMessages {
     directory: OwnerDirectory,
     /** Why units wait for a quorum, if they do. */
     private readonly waitText?: () => string | undefined,
+    /** A message has waited for this unit until its deadline. */
+    private readonly onExpired?: (unit: string) => void,
   ) {
     this.#runtime = runtime
     this.#directory = directory
@@ -434,6 +436,7 @@ export class UnitMessages {
       case 'broken':
         return this.#fail(pending, (to, { lastError }) => broken(to, lastError))
       case 'expired':
+        this.onExpired?.(pending.to.unit)
         return this.#fail(pending, (to, { lastError, maybeHandled }) => {
           const failure = failureOf(this.#directory, this.#runtime.cluster.state.members, to.unit)
           const owner = this.#ownerOf(to.unit)?.nodeId ?? ''

@@ -38,6 +38,7 @@ export class StateWriter {
   /** The revision that is persisted. */
   #savedRevision = 0
   #hasWritten = false
+  #hasTried = false
   /** The queued write that has not started yet. */
   #queuedWrite: Write | undefined
   #lastWrite: Promise<unknown> = Promise.resolve()
@@ -106,7 +107,10 @@ export class StateWriter {
     const { revision } = state
     const isChanged = revision !== this.#savedRevision
     const requirement = this.#claim.requirement(this.stopping?.aborted === true)
-    if (!isChanged && (this.#hasWritten || !isExplicit) && requirement !== 'rewrite') return undefined
+    // Periodic saves retry a failed first write, so that its report lasts exactly as long as the fault.
+    const isWanted = isExplicit || (this.#hasTried && this.stopping?.aborted !== true)
+    if (!isChanged && (this.#hasWritten || !isWanted) && requirement !== 'rewrite') return undefined
+    this.#hasTried = true
     const version = await this.#claim.save(() =>
       requirement === 'none' ? state.checkpoint() : { ...state.checkpoint(), change: undefined },
     )

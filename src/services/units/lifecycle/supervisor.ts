@@ -224,7 +224,7 @@ export class UnitSupervisor {
         // Start the write before the next message can modify the bytes. A slow snapshot must not replace a
         // later one.
         if (incarnation.newest === undefined || sequence > incarnation.newest.sequence)
-          incarnation.newest = { sequence, written: this.#stopIfFenced(writer.saveBytes(bytes, kind)) }
+          incarnation.newest = { sequence, written: this.#stopIfFenced(writer.saveBytes(bytes, kind), kind) }
         const { newest } = incarnation
         // The later one may have been an automatic save that wrote nothing.
         const orAgain = (version: number | undefined) =>
@@ -237,12 +237,18 @@ export class UnitSupervisor {
     return written
   }
 
-  /** Stops the unit at once if a write shows that it is fenced. */
-  async #stopIfFenced(write: Promise<number | undefined>): Promise<number | undefined> {
+  /** Stops the unit at once if a write shows that it is fenced. Reports other failures to operators. */
+  async #stopIfFenced(write: Promise<number | undefined>, kind?: SaveKind): Promise<number | undefined> {
+    // A periodic write queues behind a hung one, so only periodic writes need to be timed.
+    if (kind === 'automatic' && this.isRunning)
+      this.#ports.faults?.watch(this.name, undefined, '(save)', write)
     try {
-      return await write
+      const version = await write
+      this.#ports.faults?.recovered('save', this.name)
+      return version
     } catch (error) {
       if (isCode(error, 'ERR_SKEIN_FENCED')) this.stop('fenced')
+      else if (!this.#hasEnded) this.#ports.faults?.failed('save', this.name, undefined, error)
       throw error
     }
   }
@@ -375,7 +381,7 @@ export class UnitSupervisor {
       writer &&
       (async (state: UnitState, kind?: SaveKind) => {
         refuseIfLost()
-        return this.#stopIfFenced(writer.save(state, kind))
+        return this.#stopIfFenced(writer.save(state, kind), kind)
       })
     const begun = this.#startProgram(context, claim?.snapshot, saveState)
     const unit = await (this.#program.mayRunInStart === true ? Promise.race([begun, turnEnds(loop)]) : begun)
@@ -493,7 +499,10 @@ export class UnitSupervisor {
       } catch (error) {
         if (isCode(error, 'ERR_SKEIN_STORAGE') || isCode(error, 'ERR_SKEIN_TIMEOUT'))
           this.#warn(error, 'the snapshot failed; the previous one remains')
-        else return reject(error)
+        else {
+          if (this.isRunning) this.#ports.faults?.failed('save', this.name, undefined, error)
+          return reject(error)
+        }
       }
       const takesMs = Math.max(DURATION_DECAY * tookMs, clock.nowMs() - dueMs)
       // Start early enough to finish within the interval, even if the write takes twice as long as before.

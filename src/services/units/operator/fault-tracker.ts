@@ -1,10 +1,9 @@
-/** Tracks a node's entities that cannot load and its handlers that hang. A synchronous handler costs nothing. */
+/** Tracks a node's hung handlers, and its failing starts, alarms and saves. A synchronous handler costs nothing. */
 import type { UnitFault } from '../../../cluster/diagnostics/unit-faults.js'
 import { textOf } from '../../../messaging/failures.js'
 import { inCleanContext } from '../../../platform/async-context.js'
 import { LinkedList } from '../../../platform/linked-list.js'
 import type { ShellClock } from '../../../time/clock.js'
-import { SHARD_SIGN } from '../allocation/offer.js'
 import { dispatchedTypeOf, unitLabel } from '../delivery/call-labels.js'
 import { isCode } from '../lifecycle/errors.js'
 import { pathOf } from '../unit-names.js'
@@ -15,15 +14,27 @@ export type LocalFault = Pick<UnitFault, 'reason' | 'name' | 'messageType' | 'co
   readonly detail?: string | undefined
 }
 
-/** A message, or the hook that runs instead of a handler. */
-export type Activity = Uint8Array | '(start)' | '(alarm)'
+/** A message, the hook that runs instead of a handler, or a periodic write. */
+export type Activity = Uint8Array | '(start)' | '(alarm)' | '(save)'
+
+const STEPS = ['save', 'load', 'alarm'] as const
+type Step = (typeof STEPS)[number]
+
+const UNFINISHED_WRITE = 'a write has not finished. Check the disks or the snapshot store'
+
+interface Failure {
+  readonly unit: string
+  readonly entity: string | undefined
+  readonly sinceMs: number
+  readonly detail: string
+  readonly untilMs: number
+  readonly isListed: boolean
+}
 
 /** A class, so that V8 does not pretenure it: see "Allocation" in docs/internals/data-lanes.md. */
 class Tracked {
   previous: Tracked | undefined
   next: Tracked | undefined
-  detail: string | undefined
-  untilMs = Number.POSITIVE_INFINITY
 
   constructor(
     readonly unit: string,
@@ -40,9 +51,13 @@ function messageTypeOf(activity: Activity): string {
 export class FaultTracker {
   /** Called when there is a fault to list. Handlers are tracked only while it is set. */
   onFault: (() => void) | undefined
-  /** Both are ordered by age. */
+  /** All are ordered by age. */
   readonly #running = new LinkedList<Tracked>()
-  readonly #failedStarts = new Map<string, Tracked>()
+  readonly #failures: Record<Step, Map<string, Failure>> = {
+    save: new Map(),
+    load: new Map(),
+    alarm: new Map(),
+  }
   #timer: { cancel(): void } | undefined
 
   constructor(private readonly clock: ShellClock) {}
@@ -58,27 +73,31 @@ export class FaultTracker {
     return result
   }
 
-  startFailed(unit: string, entity: string, error: unknown): void {
-    const [path, nowMs] = [pathOf({ unit, entity }), this.clock.nowMs()]
-    const known = this.#failedStarts.get(path)
-    if (known === undefined && this.#failedStarts.size >= LIMITS.failedStartsMax) return
-    const tracked = known ?? new Tracked(unit, entity, nowMs)
-    tracked.detail = textOf(error).slice(0, LIMITS.errorCharactersMax)
-    // An invalid state stays invalid, even if no further message proves it.
-    if (!isCode(error, 'ERR_SKEIN_INVALID_STATE')) tracked.untilMs = nowMs + LIMITS.failedStartMs
-    this.#failedStarts.set(path, tracked)
-    this.onFault?.()
+  /** Without `entity`, the step of the whole unit has failed. */
+  failed(step: Step, unit: string, entity: string | undefined, error: unknown): void {
+    const [failures, path, nowMs] = [this.#failures[step], pathOf({ unit, entity }), this.clock.nowMs()]
+    if (!failures.has(path) && failures.size >= LIMITS.failuresMax) return
+    const sinceMs = failures.get(path)?.sinceMs ?? nowMs
+    const detail = textOf(error).slice(0, LIMITS.errorCharactersMax)
+    // Only a message retries a start. An invalid state stays invalid, even if no further message proves it.
+    const expires = step === 'load' && !isCode(error, 'ERR_SKEIN_INVALID_STATE')
+    const untilMs = expires ? nowMs + LIMITS.failedStartMs : Number.POSITIVE_INFINITY
+    const isListed = step !== 'alarm' || nowMs - sinceMs >= LIMITS.alarmFailingMs
+    failures.set(path, { unit, entity, sinceMs, detail, untilMs, isListed })
+    if (isListed) this.onFault?.()
   }
 
-  /** The entity has started, or its state was replaced. */
-  recovered(unit: string, entity: string): void {
-    if (this.#failedStarts.size > 0) this.#failedStarts.delete(pathOf({ unit, entity }))
+  /** The step has succeeded, or is no longer needed. */
+  recovered(step: Step, unit: string, entity?: string): void {
+    const failures = this.#failures[step]
+    if (failures.size > 0) failures.delete(pathOf({ unit, entity }))
   }
 
   /** The unit has left this node. */
   forget(unit: string): void {
     for (const one of this.#running.toArray()) if (one.unit === unit) this.#running.delete(one)
-    for (const [path, one] of this.#failedStarts) if (one.unit === unit) this.#failedStarts.delete(path)
+    for (const failures of Object.values(this.#failures))
+      for (const [path, one] of failures) if (one.unit === unit) failures.delete(path)
   }
 
   close(): void {
@@ -89,18 +108,28 @@ export class FaultTracker {
   list(): LocalFault[] {
     const nowMs = this.clock.nowMs()
     const rows = new Map<string, LocalFault & { count: number; ids: string[] }>()
-    const add = (reason: LocalFault['reason'], { unit, entity, messageType, sinceMs, detail }: Tracked) => {
+    const add = (
+      reason: LocalFault['reason'],
+      { unit, entity, sinceMs }: Tracked | Failure,
+      { messageType, detail }: Pick<LocalFault, 'messageType' | 'detail'>,
+    ) => {
       const name = unitLabel(unit)
-      const key = name + SHARD_SIGN + (messageType ?? '')
+      // A row counts either entities or whole units.
+      const key = `${reason} ${entity === undefined} ${name}\0${messageType}`
       const row = rows.get(key) ?? { reason, name, messageType, count: 0, ids: [], sinceMs, detail }
       rows.set(key, row)
       row.count += 1
       if (entity !== undefined && row.ids.length < LIMITS.idsListed) row.ids.push(entity)
     }
-    for (const [path, one] of this.#failedStarts)
-      if (nowMs < one.untilMs) add('load', one)
-      else this.#failedStarts.delete(path)
-    for (const one of this.#running.toArray()) if (nowMs - one.sinceMs >= LIMITS.hangMs) add('hang', one)
+    for (const step of STEPS)
+      for (const [path, one] of this.#failures[step])
+        if (nowMs >= one.untilMs) this.#failures[step].delete(path)
+        else if (one.isListed) add(step, one, one)
+    for (const one of this.#running.toArray()) {
+      if (nowMs - one.sinceMs < LIMITS.hangMs) break
+      if (one.messageType !== '(save)') add('hang', one, one)
+      else if (!this.#failures.save.has(one.unit)) add('save', one, { detail: UNFINISHED_WRITE })
+    }
     return [...rows.values()]
   }
 

@@ -1,9 +1,12 @@
 /** The limits of what operators see of entities, and do to them. Times are in milliseconds. */
 export const OPERATOR_LIMITS = {
-  /** A handler that has run for this long is reported. */
+  /** A handler or periodic write that has run for this long is reported. */
   hangMs: 5000,
-  /** Failed starts that a node remembers, and how long it remembers one whose cause may have passed. */
-  failedStartsMax: 10_000,
+  /** An alarm is reported if it fails again this long after its first failure. */
+  alarmFailingMs: 5000,
+  /** A node remembers this many failed starts, and as many alarms and saves. */
+  failuresMax: 10_000,
+  /** How long it remembers a failed start whose cause may have passed. */
   failedStartMs: 300_000,
   idsListed: 5,
   errorCharactersMax: 300,

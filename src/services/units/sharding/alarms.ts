@@ -26,6 +26,8 @@ export interface AlarmPorts extends AlarmHost {
   /** See `SaveGate.whenSaved`. */
   whenSaved(id: string): Promise<unknown> | undefined
   failed(id: string, error: unknown): void
+  /** An alarm that had failed has succeeded, or is no longer due on this node. */
+  recovered(id: string): void
 }
 
 interface Alarm {
@@ -50,6 +52,7 @@ export class Alarms {
     if (known !== undefined && known.timer === undefined) known.atMs = atMs
     else {
       known?.timer?.cancel()
+      if (known !== undefined) this.#clearFailures(known)
       this.#arm({ id, atMs, failures: 0, timer: undefined })
     }
   }
@@ -59,8 +62,16 @@ export class Alarms {
   }
 
   #end(): void {
-    for (const { timer } of this.#alarms.values()) timer?.cancel()
+    for (const alarm of this.#alarms.values()) {
+      alarm.timer?.cancel()
+      this.#clearFailures(alarm)
+    }
     this.#alarms.clear()
+  }
+
+  #clearFailures(alarm: Alarm): void {
+    if (alarm.failures > 0) this.ports.recovered(alarm.id)
+    alarm.failures = 0
   }
 
   #arm(alarm: Alarm, pauseMs = 1): void {
@@ -89,7 +100,7 @@ export class Alarms {
     } catch (error) {
       return this.#retry(alarm, error)
     }
-    alarm.failures = 0
+    this.#clearFailures(alarm)
     this.#arm(alarm)
   }
 
@@ -102,6 +113,8 @@ export class Alarms {
       alarm.failures += 1
       failed(alarm.id, error instanceof HandlerFailure ? error.thrown : error)
     }
+    // A message may have removed or postponed the alarm during this attempt.
+    if (!this.isDue(alarm.id)) this.ports.recovered(alarm.id)
     this.#arm(alarm, Math.ceil(pauseMs * (1 + random())))
   }
 }

@@ -18,7 +18,7 @@ import { withHeaders } from '../delivery/current-message.js'
 import { inPlaceOf } from '../delivery/in-place.js'
 import { Mailbox } from '../delivery/mailbox.js'
 import { readEntityMessage } from '../delivery/protocol.js'
-import { abandoned } from '../lifecycle/errors.js'
+import { abandoned, isCode } from '../lifecycle/errors.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { Activity, FaultTracker } from '../operator/fault-tracker.js'
 import { ShardCommands } from '../operator/shard-commands.js'
@@ -131,7 +131,11 @@ export class Entities {
       this.#alarms = new Alarms({
         ...alarms,
         clock,
-        failed,
+        failed: (id, error) => {
+          ports.faults?.failed('alarm', context.name, id, error)
+          failed(id, error)
+        },
+        recovered: (id) => ports.faults?.recovered('alarm', context.name, id),
         signal: context.signal,
         whenSaved: (id) => gate?.whenSaved(id),
       })
@@ -200,7 +204,7 @@ export class Entities {
       await resident.instance?.stop('passivating').catch((error) => this.#ports.failed(id, error))
       const last = this.#states.of(id)
       if (this.#gate !== undefined) this.#states.put(id, copy, true)
-      this.#ports.faults?.recovered(this.#context.name, id)
+      this.#ports.faults?.recovered('load', this.#context.name, id)
       return last
     })
     await this.#gate?.whenSaved(id)
@@ -427,6 +431,7 @@ export class Entities {
     const mailbox = new Mailbox(() => {
       if (resident.entity !== undefined) return this.#idle.add(resident)
       this.#residents.delete(id)
+      this.#clearStale(resident)
       this.#touched?.delete(resident)
     }, this.#ports.clock)
     const resident: Resident = new Resident(id, mailbox)
@@ -456,13 +461,13 @@ export class Entities {
       if (typeof made?.handle !== 'function')
         throw new InvalidOptionError('factory', made, `to return an entity for ${id}, with a method handle`)
       instance.started(made)
-      this.#ports.faults?.recovered(this.#context.name, id)
+      this.#ports.faults?.recovered('load', this.#context.name, id)
       resident.instance = instance
       this.#touched?.add(resident)
       return made
     } catch (error) {
       void instance.stop()
-      if (!this.#context.signal.aborted) this.#ports.faults?.startFailed(this.#context.name, id, error)
+      if (!this.#context.signal.aborted) this.#ports.faults?.failed('load', this.#context.name, id, error)
       throw error
     }
   }
@@ -478,9 +483,7 @@ export class Entities {
       const pending = this.#takeSnapshot(resident)
       if (pending !== undefined) return this.#collectInTurn(resident, turnMs, pending)
     } catch (error) {
-      this.#touched?.add(resident)
-      resident.isStale = true
-      this.#ports.failed(resident.id, error)
+      this.#markStale(resident, error)
     }
     return undefined
   }
@@ -498,19 +501,31 @@ export class Entities {
       const turn = mailbox.turn(() => pending ?? this.#takeSnapshot(resident), true)
       await withTimeout(turn, this.#ports.clock, turnMs, late)
     } catch (error) {
-      this.#touched?.add(resident)
-      resident.isStale = true
-      this.#ports.failed(id, error)
+      this.#markStale(resident, error)
     } finally {
       resident.isAwaited = false
     }
+  }
+
+  #markStale(resident: Resident, error: unknown): void {
+    this.#touched?.add(resident)
+    resident.isStale = true
+    this.#ports.failed(resident.id, error)
+    // A handler that delays the snapshot is reported as hung.
+    if (resident.entity !== undefined && !this.#context.signal.aborted && !isCode(error, 'ERR_SKEIN_TIMEOUT'))
+      this.#ports.faults?.failed('save', this.#context.name, resident.id, error)
+  }
+
+  #clearStale(resident: Resident): void {
+    if (resident.isStale) this.#ports.faults?.recovered('save', this.#context.name, resident.id)
+    resident.isStale = false
   }
 
   /** Returns undefined if it was synchronous. An entity that changes without messages never counts as idle. */
   #takeSnapshot(resident: Resident): Promise<void> | undefined {
     const { instance } = resident
     const onCollected = () => {
-      resident.isStale = false
+      this.#clearStale(resident)
       if (instance?.entity && instance.state?.changesByItself && this.#ports.snapshotIdle !== false)
         this.#touched?.add(resident)
     }

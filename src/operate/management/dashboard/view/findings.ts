@@ -58,7 +58,9 @@ function ofWork({ authority, waits, faults = [], badDisks = [] }: ClusterExplana
   return [
     ...entries('alarm', 'Authority', authority?.wait === undefined ? [] : [authority.why]),
     ...entries('alarm', 'Waiting', lines),
+    ...entries('alarm', 'Cannot save', linesOf('save')),
     ...entries('alarm', 'Cannot load', linesOf('load')),
+    ...entries('alarm', 'Failing alarm', linesOf('alarm')),
     ...entries('warning', 'Hung handler', linesOf('hang')),
     ...entries(lines.length > 0 ? 'alarm' : 'warning', 'Authority', pending),
     ...entries(

@@ -1,4 +1,4 @@
-/** Summarises the cluster in one sentence, which names the first problem found, in a fixed order. */
+/** Summarises the cluster in one line: the first problem of its members, and then each kind of failing work. */
 
 import { zonesText } from '../../../../cluster/text/zones.js'
 import type { Member } from '../../../../core/model/model.js'
@@ -31,18 +31,26 @@ export function headline(view: ClusterView, nowMs: number): Headline {
       'alarm',
       'This node was paused or has no quorum; its work is suspended until its membership is confirmed',
     )
-  return (
+  const ofWork = [waitingWork(view), ...unitFaults(view)]
+  const ofMembers =
     splitBrain(view) ??
     unreachableMembers(view, nowMs) ??
     authorityWait(view) ??
     resourceProblem(view) ??
     stalledOrDown(view, nowMs) ??
-    waitingWork(view) ??
-    unitFaults(view) ??
-    remoteOutage(view) ??
-    changing(view) ??
-    allUp(view)
-  )
+    failingDisks(view)
+  return joined([ofMembers, ...ofWork]) ?? remoteOutage(view) ?? changing(view) ?? allUp(view)
+}
+
+/** Each problem is an alarm or a warning. */
+function joined(problems: readonly (Headline | undefined)[]): Headline | undefined {
+  const found = problems.filter((problem) => problem !== undefined)
+  if (found.length === 0) return undefined
+  return {
+    severity: found.some(({ severity }) => severity === 'alarm') ? 'alarm' : 'warning',
+    text: found.map(({ text }) => text).join('. '),
+    spoken: found.map(({ spoken }) => spoken).join('. '),
+  }
 }
 
 /** Keeps the first sentence. The event list has the remedy. */
@@ -139,25 +147,35 @@ function stalledOrDown(view: ClusterView, nowMs: number): Headline | undefined {
   return undefined
 }
 
-/** Work can wait, and a disk can fail, after the membership has settled. */
+function failingDisks({ explanation }: ClusterView): Headline | undefined {
+  const { badDisks = [] } = explanation ?? {}
+  return badDisks.length === 0 ? undefined : plain('warning', `Failing disks: ${names(badDisks)}`)
+}
+
 function waitingWork({ explanation }: ClusterView): Headline | undefined {
-  const { waits, badDisks = [] } = explanation ?? {}
-  const listed = waits?.listed.filter(({ reason }) => reason !== 'holder') ?? []
-  if (listed.length === 0)
-    return badDisks.length === 0 ? undefined : plain('warning', `Failing disks: ${names(badDisks)}`)
+  const listed = explanation?.waits?.listed.filter(({ reason }) => reason !== 'holder') ?? []
+  if (listed.length === 0) return undefined
   const all = [...new Set(listed.map(({ kind, name }) => `${kind} ${name}`))]
   const who = names(all.map((nodeId) => ({ nodeId })))
   const longestMs = Math.max(...listed.map(({ forMs }) => forMs))
   return { severity: 'alarm', text: `Waiting for ${seconds(longestMs)}: ${who}`, spoken: `Waiting: ${who}` }
 }
 
-function unitFaults({ explanation }: ClusterView): Headline | undefined {
+const FAULT_HEADINGS = [
+  ['save', 'alarm', 'Failing saves'],
+  ['load', 'alarm', 'Entities cannot load'],
+  ['alarm', 'alarm', 'Failing alarms'],
+  ['hang', 'warning', 'Hung handlers'],
+] as const
+
+function unitFaults({ explanation }: ClusterView): Headline[] {
   const { faults = [] } = explanation ?? {}
-  const unloadable = faults.filter(({ reason }) => reason === 'load')
-  const who = (some: typeof faults) =>
-    names([...new Set(some.map(({ name }) => name))].map((nodeId) => ({ nodeId })))
-  if (unloadable.length > 0) return plain('alarm', `Entities cannot load: ${who(unloadable)}`)
-  return faults.length === 0 ? undefined : plain('warning', `Hung handlers: ${who(faults)}`)
+  return FAULT_HEADINGS.flatMap(([reason, severity, heading]) => {
+    const all = new Set(faults.filter((fault) => fault.reason === reason).map(({ name }) => name))
+    return all.size === 0
+      ? []
+      : plain(severity, `${heading}: ${names([...all].map((nodeId) => ({ nodeId })))}`)
+  })
 }
 
 function remoteOutage({ explanation }: ClusterView): Headline | undefined {
