@@ -100,25 +100,30 @@ export class WorkPermit {
   }
 
   /** Safety: a write is acknowledged only if the permit is valid after it, so before any successor reads. */
-  async guard<T>(unit: string, write: () => Promise<T>, isOver: () => boolean): Promise<T> {
+  guard<T>(unit: string, write: () => Promise<T>, isOver: () => boolean): Promise<T> {
     const revocations = this.#revocations
     const isLost = () => isOver() || revocations !== this.#revocations
-    await this.require(unit, isLost)
-    const result = await this.#unlessRevoked(unit, write()).catch(async (error) => {
-      // A store also fails a node that was removed. That node must not be told to try again.
-      if (isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE') await this.require(unit, isLost)
-      throw error
-    })
-    await this.require(unit, isLost)
-    return result
-  }
-
-  /** A unit cannot stop while it waits for a write, and in a partition a write takes long to fail. */
-  #unlessRevoked<T>(unit: string, write: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
+      const whenValid = (next: () => void) => {
+        if (!isLost() && this.isValid) next()
+        else this.require(unit, isLost).then(next).catch(reject)
+      }
+      // A unit cannot stop while it waits for a write, and in a partition a write takes long to fail.
       const giveUp = () => reject(this.#fenced(unit))
-      this.#writes.add(giveUp)
-      void write.then(resolve, reject).finally(() => this.#writes.delete(giveUp))
+      const onWritten = (result: T) => {
+        this.#writes.delete(giveUp)
+        whenValid(() => resolve(result))
+      }
+      const onFailed = (error: unknown) => {
+        this.#writes.delete(giveUp)
+        // A store also fails a node that was removed. That node must not be told to try again.
+        if (isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE') whenValid(() => reject(error))
+        else reject(error)
+      }
+      whenValid(() => {
+        write().then(onWritten, onFailed)
+        this.#writes.add(giveUp)
+      })
     })
   }
 

@@ -3,6 +3,5 @@ import { SNAPSHOT_LIMITS } from './limits.js'
 
 /** Evicts the entry that was inserted first if the map exceeds `unitsKnownMax`. */
 export function evictOldest(units: Map<string, unknown>): void {
-  const [first] = units.keys()
-  if (first !== undefined && units.size > SNAPSHOT_LIMITS.unitsKnownMax) units.delete(first)
+  if (units.size > SNAPSHOT_LIMITS.unitsKnownMax) units.delete(units.keys().next().value!)
 }

@@ -230,11 +230,7 @@ export class FencedClaim implements SnapshotClaim {
   }
 
   save(bytes: Uint8Array): Promise<number> {
-    return this.#exclusively(async () => {
-      const meta = this.#nextMeta(bytes.length)
-      this.#throwIfFenced(await this.#backend.write(this.#unit, meta, bytes))
-      return meta.version
-    })
+    return this.#exclusively(() => this.#backend.write(this.#unit, this.#nextMeta(bytes.length), bytes))
   }
 
   /**
@@ -242,16 +238,15 @@ export class FencedClaim implements SnapshotClaim {
    * leaves no gap between changes.
    */
   saveChange(takeCheckpoint: () => Checkpoint): Promise<number> {
-    return this.#exclusively(async () => {
+    return this.#exclusively(() => {
       const [backend, unit, checkpoint] = [this.#backend, this.#unit, takeCheckpoint()]
       // Safety: this checkpoint is refused below, so the next change would have no base.
       if (checkpoint.size > SNAPSHOT_LIMITS.snapshotBytesMax) this.#backlog.clear()
       const meta = this.#nextMeta(checkpoint.size)
-      const written =
+      return (
         backend.update?.(unit, meta, this.#backlog.add(meta.version, checkpoint)) ??
-        backend.write(unit, meta, await checkpoint.bytes())
-      this.#throwIfFenced(await written)
-      return meta.version
+        checkpoint.bytes().then((bytes) => backend.write(unit, meta, bytes))
+      )
     })
   }
 
@@ -272,30 +267,38 @@ export class FencedClaim implements SnapshotClaim {
     }
   }
 
-  discard(): Promise<void> {
-    return this.#exclusively(async () => {
+  async discard(): Promise<void> {
+    await this.#exclusively(() => {
       this.#backlog.clear()
       const { fence, owner } = this.#claim
       const history = this.#backend.branchAfter?.(undefined)?.history
       // A failed discard may also leave its tombstone behind, so later saves carry it in any case.
       this.#claim = { ...this.#claim, discarded: { fence, owner, version: this.#versions.version, history } }
-      this.#throwIfFenced(await this.#backend.discard(this.#unit, this.#claim))
+      return this.#backend.discard(this.#unit, this.#claim)
     })
   }
 
-  async #exclusively<T>(task: () => Promise<T>): Promise<T> {
+  /** Resolves with the version that `write` has taken, unless a later claim has fenced it. */
+  #exclusively(write: () => Promise<ClaimMeta | undefined>): Promise<number> {
     if (this.#isBusy)
-      throw new InvalidOptionError('save', this.#unit, 'one call at a time: await the previous save')
+      return Promise.reject(
+        new InvalidOptionError('save', this.#unit, 'one call at a time: await the previous save'),
+      )
     this.#isBusy = true
-    try {
-      return await task()
-    } finally {
+    const fail = (error: unknown) => {
       this.#isBusy = false
+      return Promise.reject(error)
     }
-  }
-
-  #throwIfFenced(later: ClaimMeta | undefined): void {
-    if (later !== undefined) throw fencedError(this.#unit, later)
+    try {
+      const [written, { version }] = [write(), this.#versions]
+      return written.then((later) => {
+        this.#isBusy = false
+        if (later !== undefined) throw fencedError(this.#unit, later)
+        return version
+      }, fail)
+    } catch (error) {
+      return fail(error)
+    }
   }
 }
 

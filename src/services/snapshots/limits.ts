@@ -27,6 +27,8 @@ export const SNAPSHOT_LIMITS = {
   failedRecordsMax: 65_536,
   /** A unit's changes are compacted once they exceed both its state and this size. */
   compactBytesMin: 256 * 1024,
+  /** A disk raises that size by up to this share, so that equal units do not compact at once. */
+  compactSpread: 0.5,
   /** At this multiple of that size, only a full snapshot is accepted. */
   logFactorMax: 4,
   /** Redis also compacts after this many changes, because it deletes them in one script. */

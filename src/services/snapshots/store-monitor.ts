@@ -75,12 +75,12 @@ export class StoreMonitor {
   }
 
   /** Reports the first failure, and no other until all failing units have saved again. */
-  async #monitor<T>(unit: string, save: Promise<T>): Promise<T> {
-    try {
-      const version = await save
+  #monitor(unit: string, save: Promise<number>): Promise<number> {
+    const onSaved = (version: number) => {
       this.#failing.delete(unit)
       return version
-    } catch (error) {
+    }
+    return Promise.resolve(save).then(onSaved, (error) => {
       if (isSkeinError(error) && error.code === 'ERR_SKEIN_FENCED') throw error
       const isFirst = this.#failing.size === 0
       const reason = reasonOf(error)
@@ -90,7 +90,7 @@ export class StoreMonitor {
       if (isFirst)
         this.#report(`the state of ${unit} cannot be written, and the previous snapshot remains: ${reason}`)
       throw error
-    }
+    })
   }
 
   #report(fault: string): void {

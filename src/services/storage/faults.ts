@@ -83,3 +83,7 @@ export class FaultFeed {
     this.#buffered = []
   }
 }
+
+export function isStorageError(error: unknown): error is SkeinError {
+  return isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE'
+}

@@ -176,3 +176,12 @@ test('the wait ends on time even if nothing wakes the permit', async () => {
   await node.pass(10_000)
   expect(await outcome(required)).toMatchObject(FENCED)
 })
+
+test.each(['before', 'during'])('a write is fenced if the membership ends %s it', async (when) => {
+  let isOver = when === 'before'
+  const write = vi.fn(async () => {
+    isOver = true
+  })
+  await expect(owner().permit.guard('job', write, () => isOver)).rejects.toMatchObject(FENCED)
+  expect(write).toHaveBeenCalledTimes(when === 'before' ? 0 : 1)
+})

@@ -77,3 +77,21 @@ test('an unchanged state is written by the first explicit save, and by no other'
   await next()
   expect([await both, await writer.save(state), written]).toEqual([[undefined, undefined], undefined, ['0']])
 })
+
+test('no write begins during another, and the writer settles after the last', async () => {
+  const { writer, next } = storeOf()
+  const [state, log] = [stateOf(), [] as string[]]
+  const checkpoint = () => {
+    log.push('begun')
+    return state.checkpoint()
+  }
+  for (const revision of [1, 2]) {
+    void writer.save({ revision, checkpoint }).then(() => log.push('saved'))
+    await new Promise(setImmediate)
+  }
+  const settled = writer.settled.then(() => log.push('settled'))
+  await next()
+  await next()
+  await settled
+  expect(log).toEqual(['begun', 'saved', 'begun', 'saved', 'settled'])
+})

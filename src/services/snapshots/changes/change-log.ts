@@ -3,29 +3,30 @@
  * that LevelDB rarely has to merge new records with old ones. Rule numbers refer to docs/internals/rules.md.
  */
 import { SkeinError } from '../../../errors.js'
-import type { EventLoop } from '../../../time/clock.js'
 import { getAll, type Storage, type StoragePart } from '../../storage/storage.js'
 import { type ChangeRecord, RecordReader } from '../format/change-record.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Link } from './chains.js'
-import { RecordGroups } from './record-groups.js'
 
 export const CHANGES_PART = 'changes'
+
+export interface LogEntry {
+  readonly record: ChangeRecord
+  readonly bytes: Uint8Array
+}
 
 export class ChangeLog {
   readonly reader = new RecordReader()
   readonly #storage: Storage
   readonly #part: StoragePart
-  readonly #groups: RecordGroups<number>
   #nextSequence = 0
   #releaseBarrier: Promise<void> | undefined
   /** The sequence numbers of failed appends. The records may exist, so the next deletion includes them. */
   readonly #failed = new Set<number>()
 
-  constructor(storage: Storage, loop: EventLoop | undefined) {
+  constructor(storage: Storage) {
     this.#storage = storage
     this.#part = storage.part(CHANGES_PART)
-    this.#groups = new RecordGroups(loop, (records) => this.#commit(records), true)
   }
 
   /** Yields the metadata of all stored records. Call it first, because it finds the next sequence number. */
@@ -40,11 +41,6 @@ export class ChangeLog {
       this.#nextSequence = Math.max(this.#nextSequence, sequence + 1)
       yield linkOf(record, sequence, bytes)
     }
-  }
-
-  /** Resolves when the record is synced. */
-  append(record: ChangeRecord, bytes: Uint8Array): Promise<Link> {
-    return this.#groups.add(bytes).then((sequence) => linkOf(record, sequence, bytes))
   }
 
   /** Returns the changes, up to the first one that is missing. */
@@ -84,21 +80,24 @@ export class ChangeLog {
     await this.#storage.barEarlierReleases?.(false)
   }
 
-  async #commit(records: readonly Uint8Array[]): Promise<readonly number[]> {
+  /** Resolves when the records are synced. */
+  async append(entries: readonly LogEntry[]): Promise<readonly Link[]> {
     // Safety: an earlier release would ignore the log, and start from the last full snapshots (P5).
     this.#releaseBarrier ??= this.#storage.barEarlierReleases?.(true).catch((error) => {
       this.#releaseBarrier = undefined
       throw error
     })
     await this.#releaseBarrier
-    const sequences = records.map(() => this.#nextSequence++)
+    const links = entries.map(({ record, bytes }) => linkOf(record, this.#nextSequence++, bytes))
     try {
-      await this.#part.write(records.map((value, i) => ({ key: keyOf(sequences[i]!), value })))
-      return sequences
+      await this.#part.write(
+        entries.map(({ bytes }, i) => ({ key: keyOf(links[i]!.sequence), value: bytes })),
+      )
+      return links
     } catch (error) {
       // Any further ones are harmless, and the next start finds them.
       if (this.#failed.size < SNAPSHOT_LIMITS.failedRecordsMax)
-        for (const one of sequences) this.#failed.add(one)
+        for (const { sequence } of links) this.#failed.add(sequence)
       throw error
     }
   }

@@ -5,6 +5,7 @@
  * numbers refer to docs/internals/rules.md.
  */
 import { SkeinError } from '../../../errors.js'
+import { hashText } from '../../../messaging/routing/hash.js'
 import type { ShellClock } from '../../../time/clock.js'
 import { type OnFault, reasonOf } from '../../storage/faults.js'
 import type { Storage } from '../../storage/storage.js'
@@ -31,7 +32,8 @@ import {
   retainedIn,
   retainedLinks,
 } from './chains.js'
-import { ChangeLog } from './change-log.js'
+import { ChangeLog, type LogEntry } from './change-log.js'
+import { RecordGroups } from './record-groups.js'
 import { atOnce, inSlices } from './slices.js'
 import { SuspectUnits } from './suspect-units.js'
 
@@ -55,14 +57,21 @@ interface Layout extends UnitRecord {
 interface Tail {
   readonly claim: ClaimMeta | undefined
   readonly root: SnapshotMeta
+  /** Scales the size at which this chain is compacted. */
+  readonly compactFactor: number
   version: number
   bytes: number
+}
+
+interface Accepted extends LogEntry {
+  readonly tail: Tail
 }
 
 export class LoggedBackend implements LoggedDisk {
   readonly #parts: LoggedParts
   readonly #files: FileStore
   readonly #log: ChangeLog
+  readonly #groups: RecordGroups<Accepted, Appended>
   readonly #suspects: SuspectUnits
   /** Safety: it orders a unit's appends and claims. Reads and compactions do their long work outside it. */
   readonly #queue = new UnitQueue()
@@ -87,7 +96,8 @@ export class LoggedBackend implements LoggedDisk {
   constructor(parts: LoggedParts) {
     this.#parts = parts
     this.#files = parts.files
-    this.#log = new ChangeLog(parts.storage, parts.clock.loop)
+    this.#log = new ChangeLog(parts.storage)
+    this.#groups = new RecordGroups(parts.clock.loop, (group) => this.#commit(group))
     this.#suspects = new SuspectUnits(parts.storage)
   }
 
@@ -147,13 +157,24 @@ export class LoggedBackend implements LoggedDisk {
   append(bytes: Uint8Array): Promise<Appended> {
     const record = this.#log.reader.read(bytes)
     if (record === undefined) return Promise.reject(new Error('malformed change of a unit'))
-    return this.#queue.take(record.header.unit, () => this.#append(record, bytes))
+    const { unit } = record.header
+    const tail = this.#tails.get(unit)
+    if (tail === undefined || this.#isClosed || !this.#queue.isIdle(unit))
+      return this.#queue.take(unit, async () => this.#append(record, bytes, await this.#tailOf(unit)))
+    const answer = Promise.resolve(this.#append(record, bytes, tail))
+    this.#queue.hold(unit, answer)
+    return answer
   }
 
-  async read(unit: string, meta: SnapshotMeta): Promise<Uint8Array | undefined> {
+  read(unit: string, meta: SnapshotMeta): Promise<Uint8Array | undefined> {
+    return this.#read(unit, meta)
+  }
+
+  /** The first attempt uses the `known` layout. */
+  async #read(unit: string, meta: SnapshotMeta, known?: Layout): Promise<Uint8Array | undefined> {
     let tried: Chain | undefined
     for (;;) {
-      const { chains, snapshots, unwritten } = await this.#layoutOf(unit)
+      const { chains, snapshots, unwritten } = (!tried && known) || (await this.#layoutOf(unit))
       if (unwritten !== undefined && newestFirst(snapshots[0]!, meta) === 0) return unwritten
       const path = pathTo(chains, meta)
       // A compaction may have replaced the path during the attempt.
@@ -212,42 +233,59 @@ export class LoggedBackend implements LoggedDisk {
   }
 
   /** The reply `{ has }` asks the owner for the changes since that version, or with 0 for the full state. */
-  async #append(record: ChangeRecord, bytes: Uint8Array): Promise<Appended> {
-    const { header, version, base, size } = record
-    const { unit } = header
-    const { storage, compactBytesMin = SNAPSHOT_LIMITS.compactBytesMin } = this.#parts
-    if (this.#isClosed)
-      throw new SkeinError('ERR_SKEIN_CLOSED', `${storage.dataDir} is closed; nothing was changed`)
-    const tail = this.#tails.get(unit) ?? (await this.#findTail(unit))
+  #append(record: ChangeRecord, bytes: Uint8Array, tail: Tail | undefined): Appended | Promise<Appended> {
+    const { header, version, base } = record
     const later = forbids(tail?.claim, header)
     if (later !== undefined) return { later }
     if (tail === undefined || compareClaims(tail.root, header) !== 0) return { has: 0 }
     if (tail.version >= version) return {}
-    const compactAboveBytes = Math.max(size, compactBytesMin)
     // A full snapshot does the work of a compaction that fails or falls behind.
-    if (this.#compactionFailed.has(unit) || tail.bytes > SNAPSHOT_LIMITS.logFactorMax * compactAboveBytes)
-      return { has: 0 }
+    const isLogFull = tail.bytes > SNAPSHOT_LIMITS.logFactorMax * this.#compactAboveBytes(record)
+    if (isLogFull || this.#compactionFailed.has(header.unit)) return { has: 0 }
     if (tail.version < base) return { has: tail.version }
+    return this.#groups.add({ record, bytes, tail }, bytes.length)
+  }
+
+  async #commit(group: readonly Accepted[]): Promise<Appended> {
     try {
-      this.#addLink(await this.#log.append(record, bytes))
+      for (const link of await this.#log.append(group)) this.#addLink(link)
       this.#appendFault = undefined
     } catch (error) {
       this.#appendFault = reasonOf(error)
       throw error
     }
-    tail.version = version
-    tail.bytes += bytes.length
-    if (tail.bytes > compactAboveBytes) this.#compactSoon(unit)
+    for (const { record, bytes, tail } of group) {
+      tail.version = record.version
+      tail.bytes += bytes.length
+      if (tail.bytes > tail.compactFactor * this.#compactAboveBytes(record))
+        this.#compactSoon(record.header.unit)
+    }
     return {}
   }
 
-  async #findTail(unit: string): Promise<Tail | undefined> {
+  #compactAboveBytes({ size }: ChangeRecord): number {
+    return Math.max(size, this.#parts.compactBytesMin ?? SNAPSHOT_LIMITS.compactBytesMin)
+  }
+
+  async #tailOf(unit: string): Promise<Tail | undefined> {
+    if (this.#isClosed)
+      throw new SkeinError(
+        'ERR_SKEIN_CLOSED',
+        `${this.#parts.storage.dataDir} is closed; nothing was changed`,
+      )
+    if (this.#tails.has(unit)) return this.#tails.get(unit)
     const { claim, chains } = await this.#deriveLayout(unit)
-    const [chain] = chains
-    if (chain === undefined) return undefined
+    if (chains[0] === undefined) return undefined
     await this.#files.syncFiles(unit)
-    const bytes = chain.links.reduce((sum, link) => sum + link.bytes, 0)
-    const tail = { claim, root: chain.root, version: headOf(chain), bytes }
+    return this.#setTail(unit, claim, chains[0])
+  }
+
+  /** Safety: the chain's file must be synced. */
+  #setTail(unit: string, claim: ClaimMeta | undefined, chain: Chain): Tail {
+    const { root, links } = chain
+    const bytes = links.reduce((sum, link) => sum + link.bytes, 0)
+    const compactFactor = 1 + (SNAPSHOT_LIMITS.compactSpread * (hashText(unit, root.version) & 0xff)) / 0x100
+    const tail = { claim, root, compactFactor, version: headOf(chain), bytes }
     this.#tails.set(unit, tail)
     return tail
   }
@@ -271,26 +309,40 @@ export class LoggedBackend implements LoggedDisk {
   }
 
   #changeFiles<T>(unit: string, change: () => Promise<T>): Promise<T> {
-    return this.#exclusively(unit, async () => {
+    const task = async () => {
       this.#tails.delete(unit)
       const result = await change()
       // This only finds garbage, which the next call would also do.
       if (this.#links.has(unit) || this.#orphans.has(unit)) await this.#deriveLayout(unit).catch(() => {})
       return result
-    })
-  }
-
-  #layoutOf(unit: string): Promise<Layout> {
-    return this.#exclusively(unit, () => this.#deriveLayout(unit))
-  }
-
-  #exclusively<T>(unit: string, task: () => Promise<T>): Promise<T> {
+    }
     return this.#fileQueue.take(unit, () => this.#queue.take(unit, task))
   }
 
+  /** `synced` is a file that was just written. Appends can build on it without another sync. */
+  #layoutOf(unit: string, synced?: SnapshotMeta): Promise<Layout> {
+    return this.#fileQueue.take(unit, async () => {
+      // Appends to a known tail change no file, so they continue during the listing.
+      const listed = this.#tails.has(unit) ? await this.#files.look(unit) : undefined
+      return this.#queue.take(unit, async () => {
+        const layout = await this.#deriveLayout(unit, listed)
+        const [chain] = layout.chains
+        if (synced && chain && newestFirst(chain.root, synced) === 0) this.#setTail(unit, layout.claim, chain)
+        return layout
+      })
+    })
+  }
+
+  /** The layout of the newest chain alone, if it has changes and is known without a listing. */
+  #tailLayout(unit: string): Layout | undefined {
+    const tail = this.#tails.get(unit)
+    const { chains } = chainsOf(tail ? [tail.root] : [], this.#links.get(unit) ?? [])
+    return chains[0]?.links.length ? { claim: tail?.claim, chains, snapshots: retainedIn(chains) } : undefined
+  }
+
   /** Matches the links with the current files, and drops those that no retained version needs. */
-  async #deriveLayout(unit: string, mayWriteOrphan = true): Promise<Layout> {
-    const { claim, snapshots: files, incomplete: damaged } = await this.#files.look(unit)
+  async #deriveLayout(unit: string, listed?: UnitRecord, mayWriteOrphan = true): Promise<Layout> {
+    const { claim, snapshots: files, incomplete: damaged } = listed ?? (await this.#files.look(unit))
     const knownOrphans = this.#orphans.get(unit) ?? []
     const all = knownOrphans.concat(this.#links.get(unit) ?? [])
     const { chains, loose } = chainsOf(files, all)
@@ -307,7 +359,7 @@ export class LoggedBackend implements LoggedDisk {
     const last = orphans.at(-1)
     const orphanState = last && (await this.#wholeStateIn(last))
     if (last && orphanState && mayWriteOrphan && (await this.#writeOrphanAsFile(last, orphanState)))
-      return this.#deriveLayout(unit, false)
+      return this.#deriveLayout(unit, undefined, false)
     if (last && !orphanState && !knownOrphans.includes(last)) this.#reportLoss(last)
     if (last) this.#orphans.set(unit, orphans)
     else this.#orphans.delete(unit)
@@ -364,13 +416,14 @@ export class LoggedBackend implements LoggedDisk {
    * Writes the oldest retained version of the newest chain as a full snapshot. Later ones then build on it.
    */
   async #compact(unit: string): Promise<void> {
-    const { chains, snapshots } = await this.#layoutOf(unit)
+    const layout = this.#tailLayout(unit) ?? (await this.#layoutOf(unit))
+    const { chains, snapshots } = layout
     const chain = chains.find(({ links }) => links.length > 0)
     const meta = chain && retainedLinks(chain, snapshots).at(-1)
-    const bytes = meta && (await this.read(unit, meta))
+    const bytes = meta && (await this.#read(unit, meta, layout))
     if (meta === undefined) return
     if (bytes !== undefined) await this.#fileQueue.take(unit, () => this.#files.add(unit, meta, bytes))
-    if (pathTo((await this.#layoutOf(unit)).chains, meta)?.links.length)
+    if (pathTo((await this.#layoutOf(unit, bytes && meta)).chains, meta)?.links.length)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
         `snapshot ${meta.version} of unit ${unit} cannot be compacted`,

@@ -1,48 +1,51 @@
-/** Combines the records of one event loop turn into bounded groups, each for one write or one message. */
+/** Combines records into bounded groups, each for one write or one message, and with one completion. */
 import type { EventLoop } from '../../../time/clock.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import { turnEnds } from './slices.js'
 
-interface Group<Result> {
-  readonly records: Uint8Array[]
+interface Group<Item, Result> {
+  readonly items: Item[]
   bytes: number
-  readonly results: Promise<readonly Result[]>
+  readonly result: Promise<Result>
 }
 
-export class RecordGroups<Result> {
-  #open: Group<Result> | undefined
+export class RecordGroups<Item, Result> {
+  #open: Group<Item, Result> | undefined
   #committing: Promise<unknown> | undefined
 
   /**
-   * `commit` resolves with the result of each record. Its calls may overlap. If the target `isSerial`, as a
-   * disk is, a group stays open until the running commit has ended.
+   * A group is committed in a microtask. If another commit is running, the group stays open until the end of the
+   * event loop turn in which that commit ends.
    */
   constructor(
     private readonly loop: EventLoop | undefined,
-    private readonly commit: (records: readonly Uint8Array[]) => Promise<readonly Result[]>,
-    private readonly isSerial = false,
+    private readonly commit: (items: readonly Item[]) => Promise<Result>,
   ) {}
 
-  add(record: Uint8Array): Promise<Result> {
+  /** Returns the same promise for all items of a group. */
+  add(item: Item, bytes: number): Promise<Result> {
     const { groupBytesMax, groupRecordsMax } = SNAPSHOT_LIMITS
     const open = this.#open
-    const fits = open && open.bytes + record.length <= groupBytesMax && open.records.length < groupRecordsMax
+    const fits = open && open.bytes + bytes <= groupBytesMax && open.items.length < groupRecordsMax
     const group = fits ? open : this.#openGroup()
-    const at = group.records.push(record) - 1
-    group.bytes += record.length
-    return group.results.then((results) => results[at]!)
+    group.items.push(item)
+    group.bytes += bytes
+    return group.result
   }
 
-  #openGroup(): Group<Result> {
-    const records: Uint8Array[] = []
+  #openGroup(): Group<Item, Result> {
+    const items: Item[] = []
     const nextTurn = () => turnEnds(this.loop)
-    const results = (this.#committing?.then(nextTurn, nextTurn) ?? nextTurn()).then(() => {
-      if (this.#open?.records === records) this.#open = undefined
-      const commit = this.commit(records)
-      if (this.isSerial) this.#committing = commit
-      return commit
+    const result = (this.#committing?.then(nextTurn, nextTurn) ?? Promise.resolve()).then(async () => {
+      if (this.#open?.items === items) this.#open = undefined
+      this.#committing = result
+      try {
+        return await this.commit(items)
+      } finally {
+        if (this.#committing === result) this.#committing = undefined
+      }
     })
-    this.#open = { records, bytes: 0, results }
+    this.#open = { items, bytes: 0, result }
     return this.#open
   }
 }

@@ -179,7 +179,7 @@ export interface FileStore extends LocalDisk {
 
 /** A `FileStore` and its change log, as replication sees them. */
 export interface LoggedDisk extends LocalDisk {
-  /** Stores a change record. */
+  /** Stores a change record. The records that share a write get the same promise. */
   append(record: Uint8Array): Promise<Appended>
   /** A change record from the version `base` of the same claim to `meta`, if the log has all of it. */
   recordSince(unit: string, meta: SnapshotMeta, base: number): Promise<Uint8Array | undefined>

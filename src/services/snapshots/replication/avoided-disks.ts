@@ -1,5 +1,5 @@
 /**
- * The members, this one included, whose disks have failed or delayed this node's saves. `writeReplicas`
+ * The members, this one included, whose disks have failed or delayed this node's saves. `Committer`
  * prefers other disks. After each back-off it also sends an avoided disk a trial: a write that the save
  * normally does not wait for. One write that succeeds in time ends the avoidance.
  */

@@ -151,7 +151,7 @@ export class HolderIndex {
 
   /** True if the index already has this claim and these holders, or this tombstone. */
   has(unit: string, position: Indexed, at: readonly string[]): boolean {
-    const [entry, tombstone] = [this.of(unit), this.tombstoneOf(unit)]
+    const [entry, tombstone] = [this.of(unit), at.length === 0 ? this.tombstoneOf(unit) : undefined]
     if (at.length === 0) return tombstone !== undefined && newestFirst(position, tombstone) === 0
     // Safety: no reader waits for the holders of a discarded snapshot, so the next save needs a new entry.
     if (entry === undefined || isDiscarded(entry, position.discarded)) return false

@@ -357,7 +357,7 @@ export class ReplicaRepair {
     const { disk, peers } = this.#parts
     if (theirs === undefined || compareClaims(theirs, meta) !== 0) return false
     const record = await disk.recordSince(unit, meta, theirs.version)
-    const answer = record && (await peers.append(member, record))
+    const answer = record && (await peers.append(member, [record]))[0]
     return answer !== undefined && answer.has === undefined && answer.later === undefined
   }
 

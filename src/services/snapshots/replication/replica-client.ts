@@ -11,7 +11,6 @@ import type { Member, MemberStatus } from '../../../core/model/model.js'
 import { isSkeinError, type SkeinError } from '../../../errors.js'
 import { sleep } from '../../../time/delays.js'
 import type { Stamp } from '../../authority/protocol/record.js'
-import { RecordGroups } from '../changes/record-groups.js'
 import { encodeBatch } from '../format/change-record.js'
 import { isClaim, isSnapshotMeta, readRecord } from '../format/metadata.js'
 import { readSnapshot, snapshotHeader } from '../format/snapshot-file.js'
@@ -47,7 +46,6 @@ export class ReplicaClient {
   readonly #refusing = new Set<string>()
   /** Incarnations that accept no changes, such as those of earlier releases. */
   readonly #fullOnly = new Set<Uid>()
-  readonly #appendGroups = new Map<Uid, RecordGroups<Appended | undefined>>()
   /** The pending streams, with their targets. */
   readonly #streams = new Map<AbortController, Uid>()
   /** Aborts all requests to a member. */
@@ -65,7 +63,6 @@ export class ReplicaClient {
       this.#diskless.delete(uid)
       this.#refusing.delete(uid)
       this.#fullOnly.delete(uid)
-      this.#appendGroups.delete(uid)
       this.#requestAborts.delete(uid)
     })
   }
@@ -237,18 +234,9 @@ export class ReplicaClient {
       : (decodeReply(answer) as Verdict | undefined)
   }
 
-  /** Sends a change record, together with the others of this turn. Returns undefined if the member fails. */
-  append({ uid }: Member, record: Uint8Array): Promise<Appended | undefined> {
-    if (this.#fullOnly.has(uid)) return Promise.resolve({ has: 0 })
-    let groups = this.#appendGroups.get(uid)
-    if (groups === undefined) {
-      groups = new RecordGroups(this.#clock.loop, (records) => this.#appendAll(uid, records))
-      if (this.#isReachable(uid)) this.#appendGroups.set(uid, groups)
-    }
-    return groups.add(record)
-  }
-
-  async #appendAll(uid: Uid, records: readonly Uint8Array[]): Promise<readonly (Appended | undefined)[]> {
+  /** Sends change records as one message. A record has no answer if the member or its disk fails. */
+  async append({ uid }: Member, records: readonly Uint8Array[]): Promise<(Appended | undefined)[]> {
+    if (this.#fullOnly.has(uid)) return records.map(() => ({ has: 0 }))
     if (!this.#isReachable(uid)) return []
     const batch = encodeBatch(records)
     const timeoutMs = transferTimeoutFor(batch.length)

@@ -183,10 +183,13 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
   })
 }
 
-function appendAll(disk: LoggedDisk, batch: Uint8Array): Promise<readonly (Appended | undefined)[]> {
+async function appendAll(disk: LoggedDisk, batch: Uint8Array): Promise<readonly (Appended | undefined)[]> {
   const records = decodeBatch(batch)
   if (records === undefined) throw new Error('the changes arrived damaged')
-  return Promise.all(records.map((record) => disk.append(record).catch(ignoreStorageError)))
+  const appends = records.map((record) => disk.append(record))
+  const distinct = [...new Set(appends)]
+  const answers = await Promise.all(distinct.map((append) => append.catch(ignoreStorageError)))
+  return appends.map((append) => answers[distinct.indexOf(append)])
 }
 
 /** Serves the index on a member that stores no snapshots, but still counts towards the quorum. */

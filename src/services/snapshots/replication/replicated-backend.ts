@@ -9,8 +9,8 @@
  */
 
 import type { Member } from '../../../core/model/model.js'
-import { isSkeinError, SkeinError } from '../../../errors.js'
-import type { ShellClock } from '../../../time/clock.js'
+import { SkeinError } from '../../../errors.js'
+import { isStorageError } from '../../storage/faults.js'
 import { evictOldest } from '../cache-limit.js'
 import { isClaim, readRecord } from '../format/metadata.js'
 import type {
@@ -34,23 +34,17 @@ import {
   type IndexFinding,
   type RestoreChoice,
 } from '../model/restore-choice.js'
-import type { AvoidedDisks } from './avoided-disks.js'
+import { Committer, type CommitterParts } from './committer.js'
 import type { HolderIndex, Indexed } from './holder-index.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { Verdict } from './replica-server.js'
-import { writeReplicas } from './replica-writes.js'
-import { type Disks, type Transfers, UpdateSender } from './update-sender.js'
 import { namesOf, type Scope, type Witnesses, witnessReportOf } from './witnesses.js'
 
-export interface ReplicatedParts {
+export interface ReplicatedParts extends CommitterParts {
   readonly local: LoggedDisk
   readonly peers: ReplicaClient
   readonly holders: HolderIndex
   readonly witnesses: Witnesses
-  readonly avoided: AvoidedDisks
-  readonly clock: ShellClock
-  /** The number of replicas on other members. */
-  readonly copies: number
   readonly affiliationOf: AffiliationOf
   self(): Member
   /** The history of this node's lease. */
@@ -78,11 +72,12 @@ export class ReplicatedBackend implements SnapshotBackend {
   readonly #begun = new Map<string, SnapshotPosition>()
   /** The members that answered the lookup. If one is silent during the read, it may still have the data. */
   readonly #foundAmong = new WeakMap<SnapshotMeta, readonly Member[]>()
-  readonly #transfers: Transfers = new Map()
+  readonly #committer: Committer
   #counts: CopyCounts = { elsewhere: 0, uncopied: 0 }
 
   constructor(parts: ReplicatedParts) {
     this.#parts = parts
+    this.#committer = new Committer(parts)
   }
 
   get counts(): CopyCounts {
@@ -258,54 +253,26 @@ export class ReplicatedBackend implements SnapshotBackend {
     return this.update(unit, meta, { size: bytes.length, since: () => undefined, bytes: async () => bytes })
   }
 
-  async update(unit: string, meta: SnapshotMeta, update: Update): Promise<ClaimMeta | undefined> {
-    const { local, peers, avoided, clock, copies } = this.#parts
+  update(unit: string, meta: SnapshotMeta, update: Update): Promise<ClaimMeta | undefined> {
+    const { local, peers, witnesses, copies, self } = this.#parts
     this.#begun.delete(unit)
     this.#begun.set(unit, meta)
     evictOldest(this.#begun)
-    const self = this.#parts.self()
-    const members = [self, ...peers.placesFor(unit)]
-    let ownError: unknown
-    const ownFailed = (error: unknown): undefined => {
-      if (!isStorageError(error)) throw error
-      ownError = error
-    }
-    const disks: Disks = {
-      append: (member, record) =>
-        member === self ? local.append(record).catch(ownFailed) : peers.append(member, record),
-      write: (member, [header, bytes]) =>
-        member === self
-          ? local.write(unit, meta, bytes, header).then((later) => ({ later }), ownFailed)
-          : peers.write(member, 'keep', [header, bytes]),
-    }
-    const sender = new UpdateSender(unit, meta, update, disks, this.#transfers)
-    const written = await writeReplicas({
-      members,
-      wanted: copies + 1,
-      bytes: () => sender.bytes,
-      clock,
-      avoided,
-      write: (member) => sender.sendTo(member),
+    const members = [self(), ...peers.placesFor(unit)]
+    return this.#committer.commit(unit, meta, update, members).then((decision) => {
+      if (decision.action === 'fence') {
+        const { later, isKnownLocally } = decision
+        return isKnownLocally ? later : orStorageError(local.claim(unit, later)).then(() => later)
+      }
+      const { holders, hasLocalCopy } = decision
+      const acknowledge = (): undefined => {
+        const others = holders.length - Number(hasLocalCopy)
+        this.#countDegradedSave(!hasLocalCopy, others)
+        if (others < Math.min(copies, members.length - 1)) this.#parts.refused?.()
+      }
+      if (witnesses.isAtQuorum(unit, meta, holders)) return acknowledge()
+      return this.#writeIndexEntry(unit, meta, holders).then((next) => next ?? acknowledge())
     })
-    if (written.length === 0) throw ownError
-    const own = written.find(({ member }) => member === self)
-    if (own?.later !== undefined) return own.later
-    const fencedBy = written.map((one) => one.later).filter(isClaim)
-    if (fencedBy.length > 0) {
-      const last = fencedBy.reduce(later)
-      await orStorageError(local.claim(unit, last))
-      return last
-    }
-    const next = await this.#writeIndexEntry(
-      unit,
-      meta,
-      written.map(({ member }) => member.nodeId),
-    )
-    if (next !== undefined) return next
-    const others = written.length - (own === undefined ? 0 : 1)
-    this.#countDegradedSave(own === undefined, others)
-    if (others < Math.min(copies, members.length - 1)) this.#parts.refused?.()
-    return undefined
   }
 
   async read(unit: string, meta: SnapshotMeta): Promise<Uint8Array | undefined> {
@@ -381,10 +348,6 @@ function diskIn(one: Answer): MemberDisk | readonly [] {
 
 function later(a: ClaimMeta, b: ClaimMeta): ClaimMeta {
   return compareClaims(a, b) >= 0 ? a : b
-}
-
-function isStorageError(error: unknown): error is SkeinError {
-  return isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE'
 }
 
 /** Returns a storage error instead of throwing it, so that other members can stand in for a failed disk. */

@@ -258,7 +258,7 @@ export class Witnesses {
    */
   async writeQuorum(unit: string, position: Indexed, holderNodeIds: readonly string[]): Promise<void> {
     const holders = this.#holders
-    if (holders.has(unit, position, holderNodeIds) && this.#isEntryAtQuorum(unit)) return
+    if (this.isAtQuorum(unit, position, holderNodeIds)) return
     const what = holderNodeIds.length === 0 ? 'the deletion' : `snapshot ${position.version}`
     await this.#retryUntil(`${what} of unit ${unit} is not acknowledged`, async () => {
       // Write no entry without a reachable quorum: the next owner would wait for an unacknowledged save.
@@ -291,7 +291,9 @@ export class Witnesses {
     evictOldest(this.#versionAtQuorum)
   }
 
-  #isEntryAtQuorum(unit: string): boolean {
+  /** True if the unit's entry names this claim and these holders, and a quorum has it. */
+  isAtQuorum(unit: string, position: Indexed, holderNodeIds: readonly string[]): boolean {
+    if (!this.#holders.has(unit, position, holderNodeIds)) return false
     return (
       this.#versionAtQuorum.get(unit) === this.#holders.versionOf(unit) ||
       this.#relayedEntryIds.get(unit) === this.#entryId(unit)

@@ -7,7 +7,7 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
 import type { Snapshot } from '../../snapshots/snapshot-store.js'
-import type { UnitClaim } from '../../snapshots/unit-claim.js'
+import type { UnitClaim, WriteGuard } from '../../snapshots/unit-claim.js'
 
 export interface LateSnapshotPorts {
   /** Whether the member has a snapshot of the unit, newer than `after` if that is given. Never rejects. */
@@ -78,7 +78,7 @@ export class LateSnapshotCheck {
     this.#phase = 'unsaved'
     for (const member of arrived) this.came(member)
     let isSaved = false
-    return claim.addGuard(async (write) => {
+    const guardFirst: WriteGuard = async (write) => {
       while (this.isPending) await this.answers()
       this.throwIfFound()
       this.#phase = 'over'
@@ -89,7 +89,8 @@ export class LateSnapshotCheck {
       } finally {
         if (!isSaved) this.#phase = 'unsaved'
       }
-    })
+    }
+    return claim.addGuard((write) => (isSaved ? write() : guardFirst(write)))
   }
 
   async answers(): Promise<void> {

@@ -7,7 +7,9 @@
  * it.
  */
 import { inCleanContext } from '../../../platform/async-context.js'
+import { whenDone } from '../../../platform/now-or-later.js'
 import type { EventLoop } from '../../../time/clock.js'
+import { Deferred } from '../../../time/deferred.js'
 import { type Checkpoint, wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
 import { turnEnds } from '../../snapshots/changes/slices.js'
 import type { UnitClaim } from '../../snapshots/unit-claim.js'
@@ -22,17 +24,38 @@ export interface UnitState {
 /** An `explicit` save is acknowledged to user code. An `automatic` one is periodic, or precedes a handoff. */
 export type SaveKind = 'explicit' | 'automatic'
 
+export interface WriteObserver {
+  /** A periodic write queues behind a hung one, so only periodic writes need to be timed. */
+  watch(automaticWrite: Promise<unknown>): void
+  saved(): void
+  failed(error: unknown): void
+}
+
 interface Write {
   state: UnitState
   /** The revision at the latest save request. */
   revision: number
   isExplicit: boolean
-  readonly done: Promise<number | undefined>
+  readonly done: Deferred<number | undefined>
+}
+
+/** Runs a task at the end of the event loop turn. */
+export type WriteTurn = (begin: () => void) => void
+
+/** The writers of a node share one. It begins their writes in one loop, so that the store gets them as a batch. */
+export function writeTurnOn(loop: EventLoop | undefined): WriteTurn {
+  const due: (() => void)[] = []
+  const beginAll = () => {
+    // One write serves several callers, so the store must not see the async context of the first.
+    for (const begin of due.splice(0)) inCleanContext(begin)
+  }
+  return (begin) => {
+    if (due.push(begin) === 1) void turnEnds(loop).then(beginAll)
+  }
 }
 
 export class StateWriter {
   readonly #claim: UnitClaim
-  readonly #loop: EventLoop | undefined
   /** The last state passed to `saveBytes`. */
   #lastBytes: { readonly revision: number; readonly bytes: Uint8Array } | undefined
   /** The revision that is persisted. */
@@ -41,22 +64,22 @@ export class StateWriter {
   #hasTried = false
   /** The queued write that has not started yet. */
   #queuedWrite: Write | undefined
-  #lastWrite: Promise<unknown> = Promise.resolve()
+  #runningWrite: Write | undefined
 
   /** The claim's snapshot is the revision 0. `stopping` aborts when the unit must stop. */
   constructor(
     claim: UnitClaim,
-    loop?: EventLoop,
+    private readonly atTurnEnd = writeTurnOn(undefined),
     private readonly stopping?: AbortSignal,
+    private readonly observer?: WriteObserver,
   ) {
-    this.#loop = loop
     this.#claim = claim
     if (claim.snapshot !== undefined) this.#lastBytes = { revision: 0, bytes: claim.snapshot.bytes }
   }
 
   /** Resolves when all requested writes have succeeded or failed. */
   get settled(): Promise<unknown> {
-    return this.#lastWrite
+    return Promise.allSettled([(this.#queuedWrite ?? this.#runningWrite)?.done.promise])
   }
 
   /** Copies the bytes, because the unit may modify them afterwards. */
@@ -78,45 +101,62 @@ export class StateWriter {
    */
   save(state: UnitState, kind: SaveKind = 'explicit'): Promise<number | undefined> {
     const next = this.#queuedWrite
-    if (next === undefined) return this.#queueWrite(state, kind)
+    const saved = next === undefined ? this.#queueWrite(state, kind) : this.#joinWrite(next, state, kind)
+    if (kind === 'automatic') this.observer?.watch(saved)
+    return saved
+  }
+
+  #joinWrite(next: Write, state: UnitState, kind: SaveKind): Promise<number | undefined> {
     const { revision } = state
     const isNew = revision !== next.revision
     next.state = state
     next.revision = revision
     next.isExplicit ||= kind === 'explicit'
     // Each caller waits for the same number of steps, so they resume in order.
-    return next.done.then((version) => (isNew ? version : undefined))
+    return next.done.promise.then((version) => (isNew ? version : undefined))
   }
 
   #queueWrite(state: UnitState, kind: SaveKind): Promise<number | undefined> {
-    // Wait for the end of the turn, so that a batch of messages shares one write.
-    const done = this.#lastWrite
-      .then(() => turnEnds(this.#loop))
-      .then(() => {
-        this.#queuedWrite = undefined
-        // One write serves several callers, so the store must not see the async context of the first.
-        return inCleanContext(() => this.#saveIfNeeded(next))
-      })
-    const next: Write = { state, revision: state.revision, isExplicit: kind === 'explicit', done }
-    this.#queuedWrite = next
-    this.#lastWrite = done.catch(() => {})
-    return done
+    const done = new Deferred<number | undefined>()
+    this.#queuedWrite = { state, revision: state.revision, isExplicit: kind === 'explicit', done }
+    if (this.#runningWrite === undefined) this.atTurnEnd(this.#begin)
+    return done.promise
   }
 
-  async #saveIfNeeded({ state, isExplicit }: Write): Promise<number | undefined> {
+  readonly #begin = (): void => {
+    const { state, isExplicit, done } = this.#queuedWrite!
+    this.#runningWrite = this.#queuedWrite
+    this.#queuedWrite = undefined
     const { revision } = state
     const isChanged = revision !== this.#savedRevision
-    const requirement = this.#claim.requirement(this.stopping?.aborted === true)
     // Periodic saves retry a failed first write, so that its report lasts exactly as long as the fault.
     const isWanted = isExplicit || (this.#hasTried && this.stopping?.aborted !== true)
-    if (!isChanged && (this.#hasWritten || !isWanted) && requirement !== 'rewrite') return undefined
-    this.#hasTried = true
-    const version = await this.#claim.save(() =>
-      requirement === 'none' ? state.checkpoint() : { ...state.checkpoint(), change: undefined },
-    )
-    this.#savedRevision = revision
-    this.#hasWritten = true
-    return isChanged ? version : undefined
+    let isNeeded = isChanged || (isWanted && !this.#hasWritten)
+    const write = () => {
+      const requirement = this.#claim.requirement(this.stopping?.aborted === true)
+      isNeeded ||= requirement === 'rewrite'
+      this.#hasTried ||= isNeeded
+      const take = () =>
+        requirement === 'none' ? state.checkpoint() : { ...state.checkpoint(), change: undefined }
+      return isNeeded ? this.#claim.save(take) : undefined
+    }
+    const onSaved = (version: number | undefined) => {
+      this.observer?.saved()
+      this.#savedRevision = revision
+      this.#hasWritten ||= isNeeded
+      this.#end()
+      done.resolve(isChanged ? version : undefined)
+    }
+    void whenDone(write, onSaved, (error) => {
+      this.#end()
+      done.reject(error)
+      this.observer?.failed(error)
+    })
+  }
+
+  #end(): void {
+    this.#runningWrite = undefined
+    if (this.#queuedWrite !== undefined) this.atTurnEnd(this.#begin)
   }
 }
 

@@ -33,11 +33,12 @@ import type { RefuseLate, RunningUnit, SaveState, UnitAnswer, UnitContext, UnitP
 import { topicOf } from '../unit-names.js'
 import { abandoned, isCode, responseWithheld, STARTING, saveFenced } from './errors.js'
 import { LateSnapshotCheck } from './late-snapshots.js'
-import { type SaveKind, StateWriter, type UnitState } from './state-writer.js'
+import { type SaveKind, StateWriter, type UnitState, type WriteObserver, type WriteTurn, writeTurnOn } from './state-writer.js'
 
 export interface UnitPorts {
   readonly runtime: ServiceRuntime
   readonly faults?: FaultTracker
+  readonly writeTurn?: WriteTurn
   /** Claims the unit's snapshots. Resolves with undefined if the unit is not persisted. */
   claim(fence: number): Promise<UnitClaim | undefined>
   /** Other members that have its last snapshot. */
@@ -224,11 +225,10 @@ export class UnitSupervisor {
         // Start the write before the next message can modify the bytes. A slow snapshot must not replace a
         // later one.
         if (incarnation.newest === undefined || sequence > incarnation.newest.sequence)
-          incarnation.newest = { sequence, written: this.#stopIfFenced(writer.saveBytes(bytes, kind), kind) }
+          incarnation.newest = { sequence, written: writer.saveBytes(bytes, kind) }
         const { newest } = incarnation
         // The later one may have been an automatic save that wrote nothing.
-        const orAgain = (version: number | undefined) =>
-          version ?? this.#stopIfFenced(writer.saveLastBytes(kind))
+        const orAgain = (version: number | undefined) => version ?? writer.saveLastBytes(kind)
         written = newest.sequence === sequence ? newest.written : newest.written.then(orAgain)
       })
     } finally {
@@ -238,19 +238,13 @@ export class UnitSupervisor {
   }
 
   /** Stops the unit at once if a write shows that it is fenced. Reports other failures to operators. */
-  async #stopIfFenced(write: Promise<number | undefined>, kind?: SaveKind): Promise<number | undefined> {
-    // A periodic write queues behind a hung one, so only periodic writes need to be timed.
-    if (kind === 'automatic' && this.isRunning)
-      this.#ports.faults?.watch(this.name, undefined, '(save)', write)
-    try {
-      const version = await write
-      this.#ports.faults?.recovered('save', this.name)
-      return version
-    } catch (error) {
+  readonly #writeObserver: WriteObserver = {
+    watch: (write) => this.isRunning && this.#ports.faults?.watch(this.name, undefined, '(save)', write),
+    saved: () => this.#ports.faults?.recovered('save', this.name),
+    failed: (error) => {
       if (isCode(error, 'ERR_SKEIN_FENCED')) this.stop('fenced')
       else if (!this.#hasEnded) this.#ports.faults?.failed('save', this.name, undefined, error)
-      throw error
-    }
+    },
   }
 
   /**
@@ -348,19 +342,17 @@ export class UnitSupervisor {
     const lateSnapshots = this.#lateSnapshots
     const ready = () => this.#ready(signal, lateSnapshots)
     // A unit may save during a graceful handoff, but not once it has failed, closed or been fenced.
-    const refuseIfLost = () => {
-      const isLost =
-        signal !== this.#abortController.signal ||
-        this.#stopReason === 'closed' ||
-        this.#stopReason === 'fenced'
-      if ((isLost || this.#hasEnded) && claim !== undefined) throw saveFenced(this.name, signal.reason)
-    }
+    const isLost = () =>
+      signal !== this.#abortController.signal ||
+      this.#stopReason === 'closed' ||
+      this.#stopReason === 'fenced' ||
+      this.#hasEnded
     let incarnation: Incarnation | undefined
     // Bypasses the mailbox, because the current handler may await the save.
     const save = async () => {
       // `run` may call this before `start` has returned.
       if (incarnation === undefined) await turnEnds(loop)
-      refuseIfLost()
+      if (claim !== undefined && isLost()) throw saveFenced(this.name, signal.reason)
       // The next message could modify the snapshot before it is copied.
       this.#mailbox.deferNext()
       if (claim !== undefined && incarnation !== undefined)
@@ -376,13 +368,12 @@ export class UnitSupervisor {
       ready,
       save: withReceipt(save, () => this.copies()),
     }
-    const writer = claim && new StateWriter(claim, loop, signal)
+    const { writeTurn = writeTurnOn(loop) } = this.#ports
+    const writer = claim && new StateWriter(claim, writeTurn, signal, this.#writeObserver)
     const saveState =
       writer &&
-      (async (state: UnitState, kind?: SaveKind) => {
-        refuseIfLost()
-        return this.#stopIfFenced(writer.save(state, kind), kind)
-      })
+      ((state: UnitState, kind?: SaveKind) =>
+        isLost() ? Promise.reject(saveFenced(this.name, signal.reason)) : writer.save(state, kind))
     const begun = this.#startProgram(context, claim?.snapshot, saveState)
     const unit = await (this.#program.mayRunInStart === true ? Promise.race([begun, turnEnds(loop)]) : begun)
     incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer }

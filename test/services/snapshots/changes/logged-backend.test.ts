@@ -1,17 +1,19 @@
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { SkeinError } from '../../../../src/errors.js'
 import {
   MemoryBackend,
   type MemorySnapshots,
 } from '../../../../src/services/snapshots/disk/memory-backend.js'
 import { FencedStore } from '../../../../src/services/snapshots/fenced-store.js'
+import { replacementBy } from '../../../../src/services/snapshots/format/change.js'
+import { encodeRecord } from '../../../../src/services/snapshots/format/change-record.js'
 import type { SnapshotStore } from '../../../../src/services/snapshots/snapshot-store.js'
 import { StoreMonitor } from '../../../../src/services/snapshots/store-monitor.js'
 import { UnitClaim } from '../../../../src/services/snapshots/unit-claim.js'
 import type { Storage } from '../../../../src/services/storage/storage.js'
 import { StateWriter } from '../../../../src/services/units/lifecycle/state-writer.js'
 import { Deferred } from '../../../../src/time/deferred.js'
-import { ownerOf } from '../backends.js'
+import { markOf, ownerOf } from '../backends.js'
 import { storeOn } from './one-disk.js'
 import { type Contents, contentsOf, Workload } from './workload.js'
 
@@ -280,4 +282,83 @@ test("compaction ends if a unit's only record is missing", async () => {
   expect(platter.log.size).toBe(1)
   platter.log.clear()
   expect(await disk.compactAll(1000)).toBe(true)
+})
+
+/** A disk that has version 2 of each unit, and knows that without a listing. */
+async function withTails(units: string) {
+  const platter = new Platter()
+  const { disk } = await platter.open()
+  const change = replacementBy(Uint8Array.of(1))!
+  const append = (unit: string, version: number) =>
+    disk.append(encodeRecord(unit, markOf('a', 1, version), { base: version - 1, size: 1, change }))
+  for (const unit of units) {
+    await disk.write(unit, markOf('a'), Uint8Array.of(0))
+    await append(unit, 2)
+  }
+  return { platter, disk, append }
+}
+
+function spyOnFiles<Method extends 'look' | 'syncFiles'>(method: Method) {
+  const spy = vi.spyOn(MemoryBackend.prototype, method as 'look' | 'syncFiles')
+  onTestFinished(() => spy.mockRestore())
+  return spy
+}
+
+test('a change waits for the write of the previous one', async () => {
+  const { append } = await withTails('x')
+  expect(await Promise.all([append('x', 3), append('x', 4)])).toEqual([{}, {}])
+})
+
+test('a lookup waits for a change that the disk has accepted', async () => {
+  const { disk, append } = await withTails('xy')
+  const [, , x, y] = await Promise.all([append('x', 3), append('y', 3), disk.look('x'), disk.look('y')])
+  expect([x.snapshots[0]?.version, y.snapshots[0]?.version]).toEqual([3, 3])
+})
+
+test('a change waits for a claim of its unit, and delays no other unit', async () => {
+  const { platter, disk, append } = await withTails('xy')
+  const written = new Deferred<void>()
+  platter.slowFiles = written.promise
+  void disk.claim('x', markOf('b', 2))
+  await nextTurn()
+  const fenced = append('x', 3)
+  expect(await append('y', 3)).toEqual({})
+  written.resolve()
+  expect(await fenced).toMatchObject({ later: { fence: 2 } })
+})
+
+test('a failed write advances no unit of its group', async () => {
+  const { platter, append } = await withTails('xy')
+  platter.fails = () => true
+  await Promise.allSettled([append('x', 3), append('y', 3)])
+  expect(await Promise.all([append('x', 4), append('y', 4)])).toEqual([{ has: 2 }, { has: 2 }])
+})
+
+test('a closed disk refuses changes', async () => {
+  const { disk, append } = await withTails('x')
+  await disk.close()
+  await expect(append('x', 3)).rejects.toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
+})
+
+test('a change syncs a file that a lookup has only found', async () => {
+  const { platter, disk, append } = await withTails('x')
+  await new MemoryBackend(platter.files, HEALTHY).add('x', markOf('a', 1, 3), Uint8Array.of(0))
+  await disk.look('x')
+  spyOnFiles('syncFiles').mockRejectedValue(new Error('no sync'))
+  await expect(append('x', 4)).rejects.toThrow('no sync')
+})
+
+test('equal units compact at different times, each with one lookup of its files', async () => {
+  const units = 'stuvwxyz'
+  const { platter, append } = await withTails(units)
+  const look = spyOnFiles('look')
+  const compactedAt = new Set<number>()
+  for (const unit of units) {
+    let version = 2
+    while (platter.files.get(unit)!.stored.length === 1) await append(unit, ++version)
+    await append(unit, version + 1)
+    compactedAt.add(version)
+  }
+  expect(compactedAt.size).toBeGreaterThan(2)
+  expect(look).toHaveBeenCalledTimes(units.length)
 })

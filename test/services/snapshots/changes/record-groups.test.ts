@@ -4,22 +4,28 @@ import { expect, test } from 'vitest'
 import { RecordGroups } from '../../../../src/services/snapshots/changes/record-groups.js'
 import { Deferred } from '../../../../src/time/deferred.js'
 
-test.each([
-  { isSerial: true, sizes: [1, 2] },
-  { isSerial: false, sizes: [1, 1, 1] },
-])('records that arrive during a failing commit: %j', async ({ isSerial, sizes }) => {
+test('records that arrive during a failing commit share the next', async () => {
   const first = new Deferred<never>()
-  const committed: number[] = []
-  const commit = async (records: readonly Uint8Array[]) =>
-    committed.push(records.length) === 1 ? first.promise : records.map(([byte]) => byte)
-  const groups = new RecordGroups(undefined, commit, isSerial)
+  const groups = new RecordGroups(undefined, async (items) => (items[0] === 1 ? first.promise : items.join()))
   const results = []
-  for (const byte of [1, 2, 3]) {
-    results.push(groups.add(Uint8Array.of(byte)).catch(() => 'failed'))
+  for (const item of [1, 2, 3]) {
+    results.push(groups.add(item, 1).catch(() => 'failed'))
     await setImmediate()
     await setImmediate()
   }
   first.reject(new Error('full'))
-  expect(await Promise.all(results)).toEqual(['failed', 2, 3])
-  expect(committed).toEqual(sizes)
+  expect(await Promise.all(results)).toEqual(['failed', '2,3', '2,3'])
+})
+
+test('a lone record waits for no turn of the event loop', async () => {
+  const groups = new RecordGroups({ nextTurn: () => expect.fail('it waits') }, async (items) => items)
+  for (const item of [1, 2]) expect(await groups.add(item, 1)).toEqual([item])
+})
+
+test.each([
+  [300, 1, [256, 44]],
+  [3, 400_000, [2, 1]],
+])('%i records of %i bytes form groups of %j', async (count, bytes, sizes) => {
+  const groups = new RecordGroups(undefined, async ({ length }) => length)
+  expect(await Promise.all(new Set(Array.from({ length: count }, () => groups.add(0, bytes))))).toEqual(sizes)
 })

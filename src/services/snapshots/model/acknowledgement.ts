@@ -1,0 +1,47 @@
+/** The pure decision whether the disks' answers acknowledge a save (P1 and P2 in docs/internals/rules.md). */
+import type { ClaimMeta } from './backend.js'
+import { compareClaims } from './order.js'
+
+/** The write of one save to one disk. */
+export interface DiskWrite {
+  readonly member: { readonly nodeId: string }
+  readonly isLocal: boolean
+  /** A `trial` tests an avoided disk. Like a `late` write, it delays a save only while too few disks have answered. */
+  readonly status: 'awaited' | 'trial' | 'late' | 'answered' | 'failed'
+  /** The claim for which the disk has refused the save. */
+  readonly later: ClaimMeta | undefined
+}
+
+export type Decision =
+  | { readonly action: 'fail' }
+  | { readonly action: 'fence'; readonly later: ClaimMeta; readonly isKnownLocally: boolean }
+  /** The index must name these holders first. */
+  | { readonly action: 'acknowledge'; readonly holders: readonly string[]; readonly hasLocalCopy: boolean }
+
+/** Safety: no disk counts as late until this many have answered. If the rest fail, fewer suffice. */
+export function disksMin(wanted: number): number {
+  return Math.min(2, wanted)
+}
+
+export function isPending({ status }: DiskWrite): boolean {
+  return status !== 'answered' && status !== 'failed'
+}
+
+export function countOf(writes: readonly DiskWrite[], status: DiskWrite['status']): number {
+  return writes.reduce((count, write) => count + Number(write.status === status), 0)
+}
+
+/** Returns undefined while the save must wait. `wanted` disks should store it. */
+export function decideSave(writes: readonly DiskWrite[], wanted: number): Decision | undefined {
+  if (countOf(writes, 'awaited') > 0) return undefined
+  const answered = writes.filter(({ status }) => status === 'answered')
+  if (answered.length < disksMin(wanted) && writes.some(isPending)) return undefined
+  if (answered.length === 0) return { action: 'fail' }
+  const local = answered.find(({ isLocal }) => isLocal)
+  if (local?.later !== undefined) return { action: 'fence', later: local.later, isKnownLocally: true }
+  let latest: ClaimMeta | undefined
+  for (const { later } of answered) if (later && (!latest || compareClaims(later, latest) > 0)) latest = later
+  if (latest !== undefined) return { action: 'fence', later: latest, isKnownLocally: false }
+  const holders = answered.map(({ member }) => member.nodeId)
+  return { action: 'acknowledge', holders, hasLocalCopy: local !== undefined }
+}

@@ -1,0 +1,24 @@
+/** The work per replicated save, as a count that does not depend on the machine. */
+import { promiseHooks } from 'node:v8'
+import { expect, onTestFinished, test } from 'vitest'
+import { dispatch, message, on } from '../../../../src/index.js'
+import { testCluster } from '../../../support/test-cluster.js'
+
+const add = message<void, number>('add')
+
+test('a call and its save in a full batch create at most 30 promises on all three nodes', async () => {
+  const cluster = await testCluster({ nodes: 3, snapshots: 'replicated' })
+  onTestFinished(() => cluster.close())
+  const [carts] = cluster.nodes.map((node) =>
+    node.sharded('carts', { state: { count: 0 }, handle: dispatch(on(add, (_, cart) => ++cart.count)) }),
+  )
+  const entities = Array.from({ length: 64 }, (_, i) => carts!.entity(`cart-${i}`))
+  const saveAll = () => cluster.advanceUntil(Promise.all(entities.map((entity) => entity.request(add))))
+  // The first saves write full snapshots, and the first changes read the disks.
+  for (let i = 0; i < 3; i += 1) await saveAll()
+  let promises = 0
+  const stopCounting = promiseHooks.onInit(() => void promises++)
+  const counts = await saveAll().finally(() => stopCounting())
+  expect(counts).toEqual(entities.map(() => 4))
+  expect(promises / entities.length).toBeLessThanOrEqual(30)
+})
