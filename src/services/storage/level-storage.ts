@@ -159,8 +159,9 @@ export class LevelStorage implements Storage {
     await Promise.resolve()
     while (this.#waiting.length > 0) {
       const group = this.#nextGroup()
+      const operations = group.length === 1 ? group[0]!.operations : group.flatMap((one) => one.operations)
       try {
-        await this.#writes.over(() => this.#database.write(group.flatMap(({ operations }) => operations)))
+        await this.#writes.over(() => this.#database.write(operations))
         for (const write of group) write.resolve()
       } catch (error) {
         const refused = storageError(`${this.dataDir} cannot be written; its earlier data is intact`, error)

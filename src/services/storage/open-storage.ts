@@ -5,6 +5,7 @@ import { makeFolder } from './durable-file.js'
 import { type OnFault, storageError } from './faults.js'
 import { loadLevel, lockFolder } from './folder-lock.js'
 import { LevelStorage } from './level-storage.js'
+import { STORAGE_LIMITS } from './limits.js'
 import type { Storage } from './storage.js'
 
 /** Creates the folder if needed. Rejects with `ERR_SKEIN_STORAGE` if it is locked or the disk fails. */
@@ -22,6 +23,7 @@ export async function openStorage(dataDir: string, onFault: OnFault): Promise<St
         valueEncoding: 'view',
         // The integrity check cannot decompress tables.
         compression: false,
+        writeBufferSize: STORAGE_LIMITS.logBytes,
       })
       await level.open()
       return level
