@@ -170,11 +170,11 @@ export class LoggedBackend implements LoggedDisk {
     return this.#read(unit, meta)
   }
 
-  /** The first attempt uses the `known` layout. */
+  /** With a `known` layout, it makes only one attempt. */
   async #read(unit: string, meta: SnapshotMeta, known?: Layout): Promise<Uint8Array | undefined> {
     let tried: Chain | undefined
     for (;;) {
-      const { chains, snapshots, unwritten } = (!tried && known) || (await this.#layoutOf(unit))
+      const { chains, snapshots, unwritten } = known ?? (await this.#layoutOf(unit))
       if (unwritten !== undefined && newestFirst(snapshots[0]!, meta) === 0) return unwritten
       const path = pathTo(chains, meta)
       // A compaction may have replaced the path during the attempt.
