@@ -185,3 +185,16 @@ test.each(['before', 'during'])('a write is fenced if the membership ends %s it'
   await expect(owner().permit.guard('job', write, () => isOver)).rejects.toMatchObject(FENCED)
   expect(write).toHaveBeenCalledTimes(when === 'before' ? 0 : 1)
 })
+
+test.each(['before', 'during'])('a write is not acknowledged if the permit lapses %s it', async (when) => {
+  const { node, permit } = owner()
+  node.fenced = when === 'before'
+  const write = vi.fn(async () => {
+    node.fenced = true
+  })
+  const guarded = permit.guard('job', write, () => false)
+  expect(await outcome(guarded)).toBe('pending')
+  await node.pass(UNIT_LIMITS.turnMs)
+  expect(await outcome(guarded)).toMatchObject(FENCED)
+  expect(write).toHaveBeenCalledTimes(when === 'before' ? 0 : 1)
+})

@@ -132,6 +132,21 @@ describe('a write', () => {
     await expect(claim.save(BYTES)).rejects.toMatchObject(fencedBy(latest))
   })
 
+  test('stores the later claim of a holder on the local disk', async () => {
+    const { a, b } = linked('ab')
+    const claim = await a.claim()
+    await b.disk.claim('job', markOf('f', 7))
+    await expect(claim.save(BYTES)).rejects.toMatchObject(fencedBy('f'))
+    expect((await a.disk.look('job')).claim?.fence).toBe(7)
+  })
+
+  test('is refused while another of its claim runs', async () => {
+    const claim = await linked('a').a.claim()
+    const first = claim.save(BYTES)
+    await expect(claim.save(BYTES)).rejects.toThrow('one call at a time')
+    expect(await first).toBe(1)
+  })
+
   test('is refused where only the directory knows a later owner', async () => {
     const { a } = linked('a')
     const claim = await a.claim()

@@ -1,9 +1,10 @@
 /** Batching of concurrent saves. */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, test } from 'vitest'
 import { wholeCheckpoint } from '../../../src/services/snapshots/changes/checkpoint.js'
 import type { SnapshotClaim } from '../../../src/services/snapshots/snapshot-store.js'
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
-import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
+import { StateWriter, writeTurnOn } from '../../../src/services/units/lifecycle/state-writer.js'
 
 /** A store that writes when the test says so. */
 function storeOf() {
@@ -94,4 +95,11 @@ test('no write begins during another, and the writer settles after the last', as
   await next()
   await settled
   expect(log).toEqual(['begun', 'saved', 'begun', 'saved', 'settled'])
+})
+
+test('a write does not see the async context of its caller', async () => {
+  const [tenant, atTurnEnd] = [new AsyncLocalStorage<string>(), writeTurnOn(undefined)]
+  const seen = await new Promise((resolve) => tenant.run('a', atTurnEnd, () => resolve(tenant.getStore())))
+  tenant.disable()
+  expect(seen).toBeUndefined()
 })

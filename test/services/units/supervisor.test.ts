@@ -290,6 +290,14 @@ describe('a unit with a backlog', () => {
     expect(kept).toEqual([2])
   })
 
+  test('rejects a queued save once it is closed', async () => {
+    const { supervisor, gates, kept } = await busy()
+    const saved = supervisor.save().catch((error) => error.code)
+    supervisor.stop('closed')
+    gates[0].open()
+    expect([await saved, kept]).toEqual(['ERR_SKEIN_FENCED', []])
+  })
+
   test('does not write a snapshot that has timed out', async () => {
     const { node, supervisor, gates, kept } = await busy()
     const saved = supervisor.save().catch((error) => error.code)
@@ -320,4 +328,17 @@ test('a unit whose claim fails gives the reason, and is not announced', async ()
   const { supervisor, log } = await live(() => ({}), { claim: fail })
   await expect(ask(supervisor, snapshot())).rejects.toThrow(/could not be claimed: .*boom/)
   expect(log).toEqual([])
+})
+
+test('a slow snapshot is not written after its save has timed out', async () => {
+  const slow = gate<Uint8Array>()
+  const take = vi.fn(() => gate<Uint8Array>().passed).mockReturnValueOnce(slow.passed)
+  const { node, supervisor, log } = await live(() => ({ snapshot: take }))
+  const saved = supervisor.save().catch((error) => error)
+  await node.pass(UNIT_LIMITS.turnMs)
+  expect(await saved).toMatchObject({ code: 'ERR_SKEIN_TIMEOUT' })
+  slow.open(snapshot())
+  await node.pass(1)
+  await settled()
+  expect(log).toEqual(['started 5'])
 })

@@ -1,6 +1,6 @@
 /** Batches of saves, on disks that answer when the test says so. */
 import { expect, test, vi } from 'vitest'
-import type { Appended } from '../../../../src/services/snapshots/model/backend.js'
+import type { Appended, Update } from '../../../../src/services/snapshots/model/backend.js'
 import { AvoidedDisks } from '../../../../src/services/snapshots/replication/avoided-disks.js'
 import { Committer } from '../../../../src/services/snapshots/replication/committer.js'
 import { Deferred } from '../../../../src/time/deferred.js'
@@ -8,6 +8,7 @@ import { failure, member, outcome, ScriptedNode, settled } from '../../units/scr
 import { BYTES, markOf } from '../backends.js'
 
 const later = markOf('f', 7)
+const IN_FULL = { since: () => undefined }
 const heldBy = (nodeIds: string) => ({ action: 'acknowledge', holders: [...nodeIds] })
 
 /** Node a saves the units x and y. */
@@ -32,8 +33,8 @@ async function batch(nodeIds = 'abc', localAnswer = async (): Promise<Appended> 
   })
   const members = [...nodeIds].map((nodeId) => member(nodeId))
   const update = { size: 1, since: () => BYTES, bytes: async () => BYTES }
-  const save = (unit: string) =>
-    committer.commit(unit, markOf('a', 1, 5), update, members).catch((error) => error)
+  const save = (unit: string, given: Partial<Update> = {}) =>
+    committer.commit(unit, markOf('a', 1, 5), { ...update, ...given }, members).catch((error) => error)
   const saves = [save('x'), save('y')]
   const outcomes = () => Promise.all(saves.map((one) => outcome(one)))
   const reply = async (nodeId: string, ...answers: (Appended | undefined)[]) => {
@@ -42,7 +43,7 @@ async function batch(nodeIds = 'abc', localAnswer = async (): Promise<Appended> 
     return outcomes()
   }
   await settled()
-  return { node, clock, avoided, sent, save, reply, outcomes }
+  return { replies, node, clock, avoided, sent, save, reply, outcomes }
 }
 
 test('saves share one message per holder and one timer, and wait for all copies', async () => {
@@ -114,4 +115,79 @@ test('any other error of the local disk fails the saves at once', async () => {
   const closed = failure('ERR_SKEIN_CLOSED')
   const { outcomes } = await batch('ab', () => Promise.reject(closed))
   expect(await outcomes()).toEqual([closed, closed])
+})
+
+test('the local disk fences a save', async () => {
+  const { reply } = await batch('ab', async () => ({ later }))
+  expect((await reply('b', {}, {}))[0]).toEqual({ action: 'fence', later, isKnownLocally: true })
+})
+
+test('a message does not wait for the reply to the previous one', async () => {
+  const { sent, save } = await batch('ab')
+  void save('z')
+  await settled()
+  expect(sent).toEqual(['b 2', 'b 1'])
+})
+
+test('a change waits for the last of two full snapshots in flight', async () => {
+  const { sent, save, replies } = await batch('ab')
+  void save('z', IN_FULL)
+  await settled()
+  const first = replies.get('b')!
+  void save('z', IN_FULL)
+  first.resolve([{}])
+  await settled()
+  void save('z')
+  await settled()
+  expect(sent).toEqual(['b 2', 'b full', 'b full'])
+})
+
+test.each([{ has: 0 }, { later: {} }])(
+  'the malformed reply %j neither repeats nor fences a full snapshot',
+  async (answer) => {
+    const { save, reply } = await batch('ab')
+    const saved = save('z', IN_FULL)
+    await settled()
+    await reply('b', answer as Appended)
+    expect(await outcome(saved)).toMatchObject({ action: 'acknowledge' })
+  },
+)
+
+test('a late reply does not end the avoidance of its disk', async () => {
+  const { node, avoided, reply } = await batch()
+  await reply('b', {}, {})
+  await node.pass(1000)
+  await reply('c', {}, {})
+  expect(avoided.has(member('c'))).toBe(true)
+})
+
+test('an acknowledged save asks no further disk', async () => {
+  const { node, avoided, sent, reply } = await batch('abcd')
+  await reply('b', {}, {})
+  await node.pass(500)
+  avoided.failed(member('d'), false)
+  await node.pass(500)
+  avoided.succeeded(member('d'))
+  await reply('c')
+  expect(sent).toEqual(['b 2', 'c 2'])
+})
+
+test('a disk that catches up in time is not late', async () => {
+  const { node, avoided, reply } = await batch()
+  await reply('b', {}, {})
+  await reply('c', { has: 2 }, {})
+  await reply('c', {})
+  await node.pass(2000)
+  expect(avoided.has(member('c'))).toBe(false)
+})
+
+test('the third disk gets another second for 5 MB', async () => {
+  const { node, save, reply } = await batch()
+  const saved = save('z', { ...IN_FULL, size: 5_000_000 })
+  await settled()
+  await reply('b', {})
+  await node.pass(1900)
+  expect(await outcome(saved)).toBe('pending')
+  await node.pass(100)
+  expect(await outcome(saved)).toMatchObject(heldBy('ab'))
 })

@@ -288,8 +288,7 @@ test("compaction ends if a unit's only record is missing", async () => {
 async function withTails(units: string) {
   const platter = new Platter()
   const { disk } = await platter.open()
-  const change = replacementBy(Uint8Array.of(1))!
-  const append = (unit: string, version: number) =>
+  const append = (unit: string, version: number, change = replacementBy(Uint8Array.of(1))!) =>
     disk.append(encodeRecord(unit, markOf('a', 1, version), { base: version - 1, size: 1, change }))
   for (const unit of units) {
     await disk.write(unit, markOf('a'), Uint8Array.of(0))
@@ -361,4 +360,43 @@ test('equal units compact at different times, each with one lookup of its files'
   }
   expect(compactedAt.size).toBeGreaterThan(2)
   expect(look).toHaveBeenCalledTimes(units.length)
+})
+
+test.each([
+  [3, Uint8Array.of(0)],
+  [2, undefined],
+])('a change syncs the file of version %i that a compaction has only found', async (version, root) => {
+  const { platter, append } = await withTails('x')
+  const read = vi.spyOn(MemoryBackend.prototype, 'read').mockImplementationOnce(async () => {
+    await new MemoryBackend(platter.files, HEALTHY).add('x', markOf('a', 1, version), Uint8Array.of(0))
+    return root
+  })
+  onTestFinished(() => read.mockRestore())
+  const sync = spyOnFiles('syncFiles').mockRejectedValue(new Error('no sync'))
+  await append('x', 3, replacementBy(new Uint8Array(2000)))
+  while (sync.mock.calls.length === 0) await nextTurn()
+  await expect(append('x', 4)).rejects.toThrow('no sync')
+})
+
+test('a change passes a slow lookup only if it needs no file', async () => {
+  const { platter, disk, append } = await withTails('x')
+  await disk.write('y', markOf('a'), Uint8Array.of(0))
+  const listed = new Deferred<void>()
+  const slow = new MemoryBackend(platter.files, { ...HEALTHY, read: () => listed.promise })
+  const look = slow.look.bind(slow)
+  spyOnFiles('look').mockImplementationOnce(look).mockImplementationOnce(look)
+  const lookups = Promise.all([disk.look('x'), disk.look('y')])
+  await nextTurn()
+  const waiting = append('y', 2)
+  await append('x', 3)
+  listed.resolve()
+  expect((await lookups).map(({ snapshots }) => snapshots[0]?.version)).toEqual([3, 1])
+  await waiting
+})
+
+test('a closing disk compacts the changes before its newest file', async () => {
+  const { disk, append } = await withTails('x')
+  await disk.write('x', markOf('a', 1, 3), Uint8Array.of(0))
+  await append('x', 3)
+  expect(await disk.compactAll(10_000)).toBe(true)
 })

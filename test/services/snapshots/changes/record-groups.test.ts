@@ -29,3 +29,14 @@ test.each([
   const groups = new RecordGroups(undefined, async ({ length }) => length)
   expect(await Promise.all(new Set(Array.from({ length: count }, () => groups.add(0, bytes))))).toEqual(sizes)
 })
+
+test('a group stays open until the later of two running commits ends', async () => {
+  const slow = new Deferred<string>()
+  const groups = new RecordGroups(undefined, async (items) => (items[0] === 2 ? slow.promise : items.join()))
+  await Promise.race([groups.add(1, 1_000_000), groups.add(2, 1_000_000)])
+  const next = groups.add(3, 1)
+  await setImmediate()
+  void groups.add(4, 1)
+  slow.resolve('')
+  expect(await next).toBe('3,4')
+})
