@@ -62,6 +62,9 @@ export const UNIT_LIMITS = {
   turnMs: 10_000,
   /** How long a periodic snapshot waits for an entity's handler. */
   entityTurnMs: 5000,
+  /** After a batch of this many writes, the next one waits until one of them has ended, or for this time. */
+  busyBatchWrites: 3,
+  batchWaitMs: 20,
   /** Entities that a shard starts, serializes or stops without a pause. */
   sliceEntities: 128,
   /** Idle entities with a typed state that the shards of one name together serialize per interval, by default. */

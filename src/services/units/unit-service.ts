@@ -29,8 +29,8 @@ import { AllocationInbox } from './io/inbox.js'
 import { type TermDisk, TermStore } from './io/term-store.js'
 import { type Intake, intakeOf } from './lifecycle/intake.js'
 import { onMemberArrival } from './lifecycle/late-snapshots.js'
-import { type WriteTurn, writeTurnOn } from './lifecycle/state-writer.js'
 import { UnitSupervisor } from './lifecycle/supervisor.js'
+import { WriteBatches } from './lifecycle/write-batches.js'
 import { UNIT_LIMITS } from './limits.js'
 import { MayRun } from './may-run.js'
 import { FaultTracker } from './operator/fault-tracker.js'
@@ -95,7 +95,7 @@ export class UnitService {
   readonly #terms: TermStore | undefined
   readonly #permit: WorkPermit
   readonly #groups = new Map<string, Group>()
-  readonly #writeTurn: WriteTurn
+  readonly #batches: WriteBatches
   readonly #supervisors = new Map<string, UnitSupervisor>()
   readonly #alarmQueue: AlarmQueue
   readonly #records: OwnerRecords
@@ -112,7 +112,7 @@ export class UnitService {
   constructor(given: UnitServiceParts, self: NodeIdentity) {
     const { cluster, clock } = given.runtime
     this.#parts = given
-    this.#writeTurn = writeTurnOn(clock.loop)
+    this.#batches = new WriteBatches(clock)
     this.#self = self
     this.faults = new FaultTracker(clock)
     this.#alarmQueue = new AlarmQueue(clock)
@@ -546,7 +546,7 @@ export class UnitService {
         this.#completeWithdrawals()
       },
       ready: (signal) => this.#permit.ready(signal),
-      writeTurn: this.#writeTurn,
+      batches: this.#batches,
     })
   }
 

@@ -4,7 +4,9 @@ import { expect, test } from 'vitest'
 import { wholeCheckpoint } from '../../../src/services/snapshots/changes/checkpoint.js'
 import type { SnapshotClaim } from '../../../src/services/snapshots/snapshot-store.js'
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
-import { StateWriter, writeTurnOn } from '../../../src/services/units/lifecycle/state-writer.js'
+import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
+import { WriteBatches } from '../../../src/services/units/lifecycle/write-batches.js'
+import { systemClock } from '../../../src/time/clock.js'
 
 /** A store that writes when the test says so. */
 function storeOf() {
@@ -98,8 +100,14 @@ test('no write begins during another, and the writer settles after the last', as
 })
 
 test('a write does not see the async context of its caller', async () => {
-  const [tenant, atTurnEnd] = [new AsyncLocalStorage<string>(), writeTurnOn(undefined)]
-  const seen = await new Promise((resolve) => tenant.run('a', atTurnEnd, () => resolve(tenant.getStore())))
+  const [tenant, batches] = [new AsyncLocalStorage<string>(), new WriteBatches(systemClock)]
+  const seen = await new Promise((resolve) => {
+    const begin = () => {
+      resolve(tenant.getStore())
+      return false
+    }
+    tenant.run('a', () => batches.add(begin))
+  })
   tenant.disable()
   expect(seen).toBeUndefined()
 })

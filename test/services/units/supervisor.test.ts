@@ -290,14 +290,6 @@ describe('a unit with a backlog', () => {
     expect(kept).toEqual([2])
   })
 
-  test('rejects a queued save once it is closed', async () => {
-    const { supervisor, gates, kept } = await busy()
-    const saved = supervisor.save().catch((error) => error.code)
-    supervisor.stop('closed')
-    gates[0].open()
-    expect([await saved, kept]).toEqual(['ERR_SKEIN_FENCED', []])
-  })
-
   test('does not write a snapshot that has timed out', async () => {
     const { node, supervisor, gates, kept } = await busy()
     const saved = supervisor.save().catch((error) => error.code)

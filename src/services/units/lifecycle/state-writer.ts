@@ -6,13 +6,12 @@
  * owner may be on a disk that is unavailable, and only a snapshot with this owner's fencing token outranks
  * it.
  */
-import { inCleanContext } from '../../../platform/async-context.js'
 import { whenDone } from '../../../platform/now-or-later.js'
-import type { EventLoop } from '../../../time/clock.js'
+import { systemClock } from '../../../time/clock.js'
 import { Deferred } from '../../../time/deferred.js'
 import { type Checkpoint, wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
-import { turnEnds } from '../../snapshots/changes/slices.js'
 import type { UnitClaim } from '../../snapshots/unit-claim.js'
+import { type BeginWrite, WriteBatches } from './write-batches.js'
 
 /** A state that is read when its write begins. */
 export interface UnitState {
@@ -39,21 +38,6 @@ interface Write {
   readonly done: Deferred<number | undefined>
 }
 
-/** Runs a task at the end of the event loop turn. */
-export type WriteTurn = (begin: () => void) => void
-
-/** The writers of a node share one. It begins their writes in one loop, so that the store gets them as a batch. */
-export function writeTurnOn(loop: EventLoop | undefined): WriteTurn {
-  const due: (() => void)[] = []
-  const beginAll = () => {
-    // One write serves several callers, so the store must not see the async context of the first.
-    for (const begin of due.splice(0)) inCleanContext(begin)
-  }
-  return (begin) => {
-    if (due.push(begin) === 1) void turnEnds(loop).then(beginAll)
-  }
-}
-
 export class StateWriter {
   readonly #claim: UnitClaim
   /** The last state passed to `saveBytes`. */
@@ -69,7 +53,7 @@ export class StateWriter {
   /** The claim's snapshot is the revision 0. `stopping` aborts when the unit must stop. */
   constructor(
     claim: UnitClaim,
-    private readonly atTurnEnd = writeTurnOn(undefined),
+    private readonly batches = new WriteBatches(systemClock),
     private readonly stopping?: AbortSignal,
     private readonly observer?: WriteObserver,
   ) {
@@ -119,11 +103,11 @@ export class StateWriter {
   #queueWrite(state: UnitState, kind: SaveKind): Promise<number | undefined> {
     const done = new Deferred<number | undefined>()
     this.#queuedWrite = { state, revision: state.revision, isExplicit: kind === 'explicit', done }
-    if (this.#runningWrite === undefined) this.atTurnEnd(this.#begin)
+    if (this.#runningWrite === undefined) this.batches.add(this.#begin)
     return done.promise
   }
 
-  readonly #begin = (): void => {
+  readonly #begin: BeginWrite = (onEnd) => {
     const { state, isExplicit, done } = this.#queuedWrite!
     this.#runningWrite = this.#queuedWrite
     this.#queuedWrite = undefined
@@ -144,19 +128,21 @@ export class StateWriter {
       this.observer?.saved()
       this.#savedRevision = revision
       this.#hasWritten ||= isNeeded
-      this.#end()
+      this.#end(onEnd)
       done.resolve(isChanged ? version : undefined)
     }
-    void whenDone(write, onSaved, (error) => {
-      this.#end()
+    const writing = whenDone(write, onSaved, (error) => {
+      this.#end(onEnd)
       done.reject(error)
       this.observer?.failed(error)
     })
+    return writing !== undefined
   }
 
-  #end(): void {
+  #end(onEnd: () => void): void {
+    onEnd()
     this.#runningWrite = undefined
-    if (this.#queuedWrite !== undefined) this.atTurnEnd(this.#begin)
+    if (this.#queuedWrite !== undefined) this.batches.add(this.#begin)
   }
 }
 

@@ -33,12 +33,13 @@ import type { RefuseLate, RunningUnit, SaveState, UnitAnswer, UnitContext, UnitP
 import { topicOf } from '../unit-names.js'
 import { abandoned, isCode, responseWithheld, STARTING, saveFenced } from './errors.js'
 import { LateSnapshotCheck } from './late-snapshots.js'
-import { type SaveKind, StateWriter, type UnitState, type WriteObserver, type WriteTurn, writeTurnOn } from './state-writer.js'
+import { type SaveKind, StateWriter, type UnitState, type WriteObserver } from './state-writer.js'
+import { WriteBatches } from './write-batches.js'
 
 export interface UnitPorts {
   readonly runtime: ServiceRuntime
   readonly faults?: FaultTracker
-  readonly writeTurn?: WriteTurn
+  readonly batches?: WriteBatches
   /** Claims the unit's snapshots. Resolves with undefined if the unit is not persisted. */
   claim(fence: number): Promise<UnitClaim | undefined>
   /** Other members that have its last snapshot. */
@@ -368,8 +369,8 @@ export class UnitSupervisor {
       ready,
       save: withReceipt(save, () => this.copies()),
     }
-    const { writeTurn = writeTurnOn(loop) } = this.#ports
-    const writer = claim && new StateWriter(claim, writeTurn, signal, this.#writeObserver)
+    const { batches = new WriteBatches(this.#ports.runtime.clock) } = this.#ports
+    const writer = claim && new StateWriter(claim, batches, signal, this.#writeObserver)
     const saveState =
       writer &&
       ((state: UnitState, kind?: SaveKind) =>

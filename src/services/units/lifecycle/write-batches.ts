@@ -1,0 +1,42 @@
+/**
+ * Begins the writes of all units on a node in one loop, at the end of an event loop turn, so that the store gets
+ * them as a batch. Under load, the next batch grows while the previous one is in flight.
+ */
+import { inCleanContext } from '../../../platform/async-context.js'
+import type { ShellClock } from '../../../time/clock.js'
+import { turnEnds } from '../../snapshots/changes/slices.js'
+import { UNIT_LIMITS } from '../limits.js'
+
+/** Returns true if a write is now in flight. It must then call `onEnd` when that write has ended. */
+export type BeginWrite = (onEnd: () => void) => boolean
+
+export class WriteBatches {
+  readonly #due: BeginWrite[] = []
+  /** Set while the next batch waits for the previous one. */
+  #timer: { cancel(): void } | undefined
+
+  constructor(private readonly clock: ShellClock) {}
+
+  add(begin: BeginWrite): void {
+    if (this.#due.push(begin) === 1 && this.#timer === undefined) this.#beginSoon()
+  }
+
+  #beginSoon(): void {
+    void turnEnds(this.clock.loop).then(() => this.#beginAll())
+  }
+
+  #beginAll(): void {
+    let timer: { cancel(): void } | undefined
+    // Liveness: the first write that ends releases the next batch, so a slow unit delays no other.
+    const release = () => {
+      if (timer === undefined || timer !== this.#timer) return
+      timer.cancel()
+      this.#timer = undefined
+      if (this.#due.length > 0) this.#beginSoon()
+    }
+    // One write serves several callers, so the store must not see the async context of the first.
+    const inFlight = this.#due.splice(0).filter((begin) => inCleanContext(() => begin(release)))
+    if (inFlight.length < UNIT_LIMITS.busyBatchWrites || this.#due.length > 0) return
+    timer = this.#timer = this.clock.schedule(UNIT_LIMITS.batchWaitMs, release)
+  }
+}

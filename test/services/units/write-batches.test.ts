@@ -1,0 +1,47 @@
+/** Which writes of a node begin together. */
+import { expect, test } from 'vitest'
+import { WriteBatches } from '../../../src/services/units/lifecycle/write-batches.js'
+import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
+import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { settled } from './scripted-node.js'
+
+function batchesOf() {
+  const clock = new VirtualClock()
+  const batches = new WriteBatches(clock)
+  const ends = new Map<string, () => void>()
+  /** Adds a write for each letter, and returns those that have begun. A capital has nothing to write. */
+  const add = async (names: string) => {
+    for (const name of names)
+      batches.add((onEnd) => {
+        ends.set(name, onEnd)
+        return name >= 'a'
+      })
+    await settled()
+    return [...ends.keys()].join('')
+  }
+  return { clock, add, end: (name: string) => ends.get(name)!() }
+}
+
+test('a few slow writes delay no other', async () => {
+  const { add, clock } = batchesOf()
+  await add('abXY')
+  expect([await add('c'), clock.nextEventMs()]).toEqual(['abXYc', undefined])
+})
+
+test('after a larger batch, the next waits for its first write that ends', async () => {
+  const { add, end } = batchesOf()
+  await add('abc')
+  expect([await add('d'), await add('ef')]).toEqual(['abc', 'abc'])
+  end('b')
+  expect(await add('')).toBe('abcdef')
+  end('a')
+  expect(await add('g')).toBe('abcdef')
+})
+
+test('a batch that hangs delays the next only briefly', async () => {
+  const { add, clock } = batchesOf()
+  await add('abc')
+  await add('d')
+  clock.runFor(UNIT_LIMITS.batchWaitMs)
+  expect(await add('')).toBe('abcd')
+})
