@@ -29,6 +29,8 @@ export const SNAPSHOT_LIMITS = {
   compactBytesMin: 256 * 1024,
   /** A disk raises that size by up to this share, so that equal units do not compact at once. */
   compactSpread: 0.5,
+  /** The latest changes that a disk keeps in memory for its compactions. */
+  recentBytesMax: 32 * 1024 * 1024,
   /** At this multiple of that size, only a full snapshot is accepted. */
   logFactorMax: 4,
   /** Redis also compacts after this many changes, because it deletes them in one script. */

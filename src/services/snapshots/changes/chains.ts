@@ -9,6 +9,8 @@ import { compareClaims, newestFirst, obsoleteSnapshots } from '../model/order.js
 export interface Link extends Omit<ChangeRecord, 'change'> {
   readonly sequence: number
   readonly bytes: number
+  /** The position of its change in `RecentChanges`. */
+  readonly recentAt?: number | undefined
 }
 
 /** A full snapshot, and the changes that follow it without a gap. */
@@ -43,7 +45,8 @@ function chainFor<C extends Chain>(
   claim: SnapshotPosition,
   version: number,
 ): C | undefined {
-  return chains.find(({ root }) => compareClaims(root, claim) === 0 && root.version <= version)
+  for (const chain of chains)
+    if (chain.root.version <= version && compareClaims(chain.root, claim) === 0) return chain
 }
 
 /** The versions that the disk would retain if each were a full snapshot, newest first. */

@@ -7,6 +7,7 @@ import { getAll, type Storage, type StoragePart } from '../../storage/storage.js
 import { type ChangeRecord, RecordReader } from '../format/change-record.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Link } from './chains.js'
+import { RecentChanges } from './recent-changes.js'
 
 export const CHANGES_PART = 'changes'
 
@@ -19,6 +20,7 @@ export class ChangeLog {
   readonly reader = new RecordReader()
   readonly #storage: Storage
   readonly #part: StoragePart
+  readonly #recent = new RecentChanges()
   #nextSequence = 0
   #releaseBarrier: Promise<void> | undefined
   /** The sequence numbers of failed appends. The records may exist, so the next deletion includes them. */
@@ -64,6 +66,19 @@ export class ChangeLog {
     return changes
   }
 
+  /** Like `read`, but takes from memory what is still there. */
+  async recall(links: readonly Link[]): Promise<readonly Uint8Array[]> {
+    const recent = links.map(({ recentAt }) =>
+      recentAt === undefined ? undefined : this.#recent.get(recentAt),
+    )
+    const stored = (await this.read(links.filter((_, i) => recent[i] === undefined))).values()
+    const changes = recent.map((change) => change ?? stored.next().value)
+    return changes.slice(
+      0,
+      changes.includes(undefined) ? changes.indexOf(undefined) : undefined,
+    ) as Uint8Array[]
+  }
+
   async delete(links: readonly Link[]): Promise<void> {
     const { groupRecordsMax } = SNAPSHOT_LIMITS
     const all = [...this.#failed, ...links.map(({ sequence }) => sequence)]
@@ -72,6 +87,7 @@ export class ChangeLog {
       await this.#part.write(batch.map((sequence) => ({ key: keyOf(sequence), value: undefined })))
       for (const sequence of batch) this.#failed.delete(sequence)
     }
+    for (const { recentAt } of links) if (recentAt !== undefined) this.#recent.release(recentAt)
   }
 
   /** Admits earlier releases again. Call it last, once no version needs a record. */
@@ -88,29 +104,34 @@ export class ChangeLog {
       throw error
     })
     await this.#releaseBarrier
-    const links = entries.map(({ record, bytes }) => linkOf(record, this.#nextSequence++, bytes))
+    const first = this.#nextSequence
+    this.#nextSequence += entries.length
     try {
-      await this.#part.write(
-        entries.map(({ bytes }, i) => ({ key: keyOf(links[i]!.sequence), value: bytes })),
+      await this.#part.write(entries.map(({ bytes }, i) => ({ key: keyOf(first + i), value: bytes })))
+      return entries.map(({ record, bytes }, i) =>
+        linkOf(record, first + i, bytes, this.#recent.add(record.change)),
       )
-      return links
     } catch (error) {
       // Any further ones are harmless, and the next start finds them.
       if (this.#failed.size < SNAPSHOT_LIMITS.failedRecordsMax)
-        for (const { sequence } of links) this.#failed.add(sequence)
+        for (const i of entries.keys()) this.#failed.add(first + i)
       throw error
     }
   }
 }
 
+const ZEROS = Array.from({ length: 15 }, (_, length) => '0'.repeat(14 - length))
+
 function keyOf(sequence: number): string {
-  return sequence.toString(16).padStart(14, '0')
+  const digits = sequence.toString(16)
+  return ZEROS[digits.length] + digits
 }
 
 function linkOf(
   { header, version, base, savedAtMs, size }: ChangeRecord,
   sequence: number,
   bytes: Uint8Array,
+  recentAt?: number,
 ): Link {
-  return { header, version, base, savedAtMs, size, sequence, bytes: bytes.length }
+  return { header, version, base, savedAtMs, size, sequence, bytes: bytes.length, recentAt }
 }

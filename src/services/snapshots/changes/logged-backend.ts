@@ -61,6 +61,8 @@ interface Tail {
   readonly compactFactor: number
   version: number
   bytes: number
+  /** The write of the record that continues this chain. */
+  appending: Promise<Appended> | undefined
 }
 
 interface Accepted extends LogEntry {
@@ -77,7 +79,7 @@ export class LoggedBackend implements LoggedDisk {
   readonly #queue = new UnitQueue()
   /** Taken before `#queue`, so that a call that waits for a large file does not hold up appends. */
   readonly #fileQueue = new UnitQueue()
-  /** Each unit's links: the metadata of its log records. The changes themselves stay on disk. */
+  /** Each unit's links: the metadata of its log records. */
   readonly #links = new Map<string, Link[]>()
   /**
    * Links of the latest versions that have lost their base. A copy of that base makes them readable again.
@@ -159,18 +161,22 @@ export class LoggedBackend implements LoggedDisk {
     if (record === undefined) return Promise.reject(new Error('malformed change of a unit'))
     const { unit } = record.header
     const tail = this.#tails.get(unit)
-    if (tail === undefined || this.#isClosed || !this.#queue.isIdle(unit))
-      return this.#queue.take(unit, async () => this.#append(record, bytes, await this.#tailOf(unit)))
-    const answer = Promise.resolve(this.#append(record, bytes, tail))
-    this.#queue.hold(unit, answer)
-    return answer
+    if (tail !== undefined && tail.appending === undefined && !this.#isClosed && this.#queue.isIdle(unit))
+      return Promise.resolve(this.#append(record, bytes, tail))
+    return this.#inOrder(unit, async () => this.#append(record, bytes, await this.#tailOf(unit)))
+  }
+
+  /** Safety: the append of an idle unit bypasses the queue, so a later task waits for both. */
+  #inOrder<T>(unit: string, task: () => Promise<T>): Promise<T> {
+    const appending = this.#tails.get(unit)?.appending
+    return this.#queue.take(unit, appending === undefined ? task : () => appending.then(task, task))
   }
 
   read(unit: string, meta: SnapshotMeta): Promise<Uint8Array | undefined> {
     return this.#read(unit, meta)
   }
 
-  /** With a `known` layout, it makes only one attempt. */
+  /** A compaction passes the `known` layout. It makes only one attempt, and need not verify the log. */
   async #read(unit: string, meta: SnapshotMeta, known?: Layout): Promise<Uint8Array | undefined> {
     let tried: Chain | undefined
     for (;;) {
@@ -180,7 +186,7 @@ export class LoggedBackend implements LoggedDisk {
       // A compaction may have replaced the path during the attempt.
       if (path === undefined || path.root.version === tried?.root.version) return undefined
       const snapshot = await this.#fileQueue.take(unit, () => this.#files.read(unit, path.root))
-      const changes = snapshot && (await this.#log.read(path.links))
+      const changes = snapshot && (await (known ? this.#log.recall(path.links) : this.#log.read(path.links)))
       if (snapshot !== undefined && changes?.length === path.links.length)
         return inSlices(applyChanges(snapshot, changes), this.#parts.clock)
       if (changes !== undefined) await this.#dropLink(unit, path.links[changes.length]!)
@@ -207,6 +213,7 @@ export class LoggedBackend implements LoggedDisk {
     const { clock } = this.#parts
     const endMs = clock.nowMs() + limitMs
     this.#isClosed = true
+    await Promise.allSettled([...this.#tails.values()].map(({ appending }) => appending))
     await this.#fileQueue.settled()
     await this.#queue.settled()
     await this.#background
@@ -243,7 +250,8 @@ export class LoggedBackend implements LoggedDisk {
     const isLogFull = tail.bytes > SNAPSHOT_LIMITS.logFactorMax * this.#compactAboveBytes(record)
     if (isLogFull || this.#compactionFailed.has(header.unit)) return { has: 0 }
     if (tail.version < base) return { has: tail.version }
-    return this.#groups.add({ record, bytes, tail }, bytes.length)
+    tail.appending = this.#groups.add({ record, bytes, tail }, bytes.length)
+    return tail.appending
   }
 
   async #commit(group: readonly Accepted[]): Promise<Appended> {
@@ -253,6 +261,8 @@ export class LoggedBackend implements LoggedDisk {
     } catch (error) {
       this.#appendFault = reasonOf(error)
       throw error
+    } finally {
+      for (const { tail } of group) tail.appending = undefined
     }
     for (const { record, bytes, tail } of group) {
       tail.version = record.version
@@ -285,7 +295,7 @@ export class LoggedBackend implements LoggedDisk {
     const { root, links } = chain
     const bytes = links.reduce((sum, link) => sum + link.bytes, 0)
     const compactFactor = 1 + (SNAPSHOT_LIMITS.compactSpread * (hashText(unit, root.version) & 0xff)) / 0x100
-    const tail = { claim, root, compactFactor, version: headOf(chain), bytes }
+    const tail = { claim, root, compactFactor, version: headOf(chain), bytes, appending: undefined }
     this.#tails.set(unit, tail)
     return tail
   }
@@ -298,7 +308,7 @@ export class LoggedBackend implements LoggedDisk {
 
   /** Forgets a record that the log does not have. */
   #dropLink(unit: string, missing: Link): Promise<void> {
-    return this.#queue.take(unit, async () => {
+    return this.#inOrder(unit, async () => {
       const links = this.#links.get(unit) ?? []
       if (!links.includes(missing)) return
       links.splice(links.indexOf(missing), 1)
@@ -316,7 +326,7 @@ export class LoggedBackend implements LoggedDisk {
       if (this.#links.has(unit) || this.#orphans.has(unit)) await this.#deriveLayout(unit).catch(() => {})
       return result
     }
-    return this.#fileQueue.take(unit, () => this.#queue.take(unit, task))
+    return this.#fileQueue.take(unit, () => this.#inOrder(unit, task))
   }
 
   /** `synced` is a file that was just written. Appends can build on it without another sync. */
@@ -324,7 +334,7 @@ export class LoggedBackend implements LoggedDisk {
     return this.#fileQueue.take(unit, async () => {
       // Appends to a known tail change no file, so they continue during the listing.
       const listed = this.#tails.has(unit) ? await this.#files.look(unit) : undefined
-      return this.#queue.take(unit, async () => {
+      return this.#inOrder(unit, async () => {
         const layout = await this.#deriveLayout(unit, listed)
         const [chain] = layout.chains
         if (synced && chain && newestFirst(chain.root, synced) === 0) this.#setTail(unit, layout.claim, chain)

@@ -400,3 +400,10 @@ test('a closing disk compacts the changes before its newest file', async () => {
   await append('x', 3)
   expect(await disk.compactAll(10_000)).toBe(true)
 })
+
+test('a compaction reads no record that this process has just written', async () => {
+  const { platter, append } = await withTails('x')
+  const get = vi.spyOn(platter.log, 'get')
+  for (let version = 3; platter.files.get('x')!.stored.length === 1; version++) await append('x', version)
+  expect(get).not.toHaveBeenCalled()
+})

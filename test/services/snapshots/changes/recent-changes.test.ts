@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest'
+import { RecentChanges } from '../../../../src/services/snapshots/changes/recent-changes.js'
+import { SNAPSHOT_LIMITS } from '../../../../src/services/snapshots/limits.js'
+import { lower } from '../../units/scripted-node.js'
+
+test('the latest changes are kept within the limit, and no position gives other bytes', () => {
+  lower(SNAPSHOT_LIMITS, { recentBytesMax: 256 * 1024 })
+  const recent = new RecentChanges()
+  const changes = Array.from({ length: 300 }, (_, i) => Buffer.alloc((i * 977) % 9000, i))
+  const found = changes.map((change) => recent.add(change)!).map((position) => recent.get(position))
+  const kept = found.slice(found.lastIndexOf(undefined) + 1) as Uint8Array[]
+  expect(kept.every((change, i) => changes.at(i - kept.length)!.equals(change))).toBe(true)
+  expect(found.filter(Boolean)).toHaveLength(kept.length)
+  expect(Math.ceil(Buffer.concat(kept).length / 2 ** 17)).toBe(2)
+})
+
+test('memory is freed with its last change', () => {
+  const recent = new RecentChanges()
+  const [a, b] = [recent.add(Uint8Array.of(1))!, recent.add(Uint8Array.of(2))!]
+  recent.release(a)
+  expect(recent.get(b)).toEqual(Buffer.of(2))
+  recent.release(b)
+  const c = recent.add(Uint8Array.of(3))!
+  expect([recent.get(b), recent.get(c)]).toEqual([undefined, Buffer.of(3)])
+})
+
+test('a large change is not kept', () => {
+  expect(new RecentChanges().add(new Uint8Array(70_000))).toBeUndefined()
+})
