@@ -15,16 +15,17 @@ export type Operation =
   | { readonly type: 'del'; readonly key: string }
 
 /**
- * Optimisation: `batch` builds each operation from a copy of its options. That is three times as fast if they
- * already have all its fields.
+ * Makes `batch` call the implementation directly, which halves its cost. The generic method copies and encodes
+ * each operation, but ours have LevelDB's own formats already.
  */
-const SYNCED = {
-  type: 'put',
-  key: '',
-  value: undefined,
-  keyEncoding: 'utf8',
-  valueEncoding: 'view',
-  sync: true,
+export function withDirectBatches(level: Level): Level {
+  const { batch, _batch } = level as unknown as Record<
+    'batch' | '_batch',
+    (...given: unknown[]) => Promise<void>
+  >
+  // Safety: only the generic method refuses a closed database.
+  const direct = (...given: unknown[]) => (level.status === 'open' ? _batch : batch).apply(level, given)
+  return Object.assign(level, { batch: direct })
 }
 
 export class Database {
@@ -49,7 +50,7 @@ export class Database {
   async write(operations: readonly Operation[]): Promise<void> {
     if (this.#rollback !== undefined) await this.#reopen(this.#rollback)
     try {
-      await this.#level.batch([...operations], SYNCED)
+      await this.#level.batch([...operations], { sync: true })
     } catch (error) {
       // If the old values cannot be read, skip the rollback, but still reopen to protect later writes.
       this.#rollback = await this.#rollbackFor(operations.map(({ key }) => key)).catch(() => [])

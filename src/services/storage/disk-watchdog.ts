@@ -58,7 +58,9 @@ export class DiskWatchdog {
       this.#pending.add(pending)
       if (call.isWrite) this.#pendingWrites += 1
       this.#timer ??= this.#clock.schedule(TICK_MS, this.#tick)
-      void task.finally(() => this.#ended(pending)).then(resolve, reject)
+      const end = () => this.#ended(pending)
+      task.then(end, end)
+      task.then(resolve, reject)
     })
   }
 

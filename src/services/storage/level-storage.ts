@@ -197,6 +197,8 @@ function operationOf(prefix: string, { key, value }: Change): Operation {
 }
 
 function checkKey(key: string): string {
-  if (Buffer.byteLength(key) <= STORAGE_LIMITS.keyBytesMax && !LONE_SURROGATE.test(key)) return key
+  const { keyBytesMax } = STORAGE_LIMITS
+  const fits = 3 * key.length <= keyBytesMax || Buffer.byteLength(key) <= keyBytesMax
+  if (fits && !LONE_SURROGATE.test(key)) return key
   throw new InvalidOptionError('key', key, `at most ${STORAGE_LIMITS.keyBytesMax} bytes of UTF-8`)
 }

@@ -1,6 +1,6 @@
 /** Locks, checks and opens the LevelDB in a node's `dataDir`. */
 import { join, resolve } from 'node:path'
-import { Database, type Level } from './database.js'
+import { Database, type Level, withDirectBatches } from './database.js'
 import { makeFolder } from './durable-file.js'
 import { type OnFault, storageError } from './faults.js'
 import { loadLevel, lockFolder } from './folder-lock.js'
@@ -24,9 +24,10 @@ export async function openStorage(dataDir: string, onFault: OnFault): Promise<St
         // The integrity check cannot decompress tables.
         compression: false,
         writeBufferSize: STORAGE_LIMITS.logBytes,
+        blockSize: STORAGE_LIMITS.blockBytes,
       })
       await level.open()
-      return level
+      return withDirectBatches(level)
     }
     const path = join(folder, 'store')
     await recover(path, openLevel, onFault)

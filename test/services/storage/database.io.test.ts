@@ -1,7 +1,12 @@
 /** Recovery and accounting after a failed write. */
 import { ClassicLevel } from 'classic-level'
 import { expect, onTestFinished, test } from 'vitest'
-import { Database, type Level, type Operation } from '../../../src/services/storage/database.js'
+import {
+  Database,
+  type Level,
+  type Operation,
+  withDirectBatches,
+} from '../../../src/services/storage/database.js'
 import { LevelStorage } from '../../../src/services/storage/level-storage.js'
 import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
 import { folderForTest } from '../../support/folders.js'
@@ -16,7 +21,7 @@ async function makeDatabase(fails: () => boolean) {
     opened += 1
     const level: Level = new ClassicLevel(folder, { keyEncoding: 'utf8', valueEncoding: 'view' })
     await level.open()
-    const write = level.batch.bind(level) as (...given: unknown[]) => Promise<void>
+    const write = withDirectBatches(level).batch.bind(level) as (...given: unknown[]) => Promise<void>
     const batch = async (...given: unknown[]) => {
       if (!fails()) return write(...given)
       const shown = new Map(await level.iterator().all())
@@ -31,6 +36,12 @@ async function makeDatabase(fails: () => boolean) {
   const read = async () => (await database.level.getMany(['a', 'b', 'c'])).map((value) => value?.[0])
   return { database, read, opened: () => opened }
 }
+
+test('a closed database refuses a write', async () => {
+  const { database } = await makeDatabase(() => false)
+  await database.level.close()
+  await expect(database.write([put('a', 1)])).rejects.toMatchObject({ code: 'LEVEL_DATABASE_NOT_OPEN' })
+})
 
 test('a write whose sync failed is rolled back before the next one', async () => {
   let isFailing = false
