@@ -9,6 +9,7 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
+import { type Linked, LinkedList } from '../../platform/linked-list.js'
 import type { Authority } from '../authority/authority.js'
 import { askMembership, serveMembership } from './membership-question.js'
 import { PauseCheck } from './pause-check.js'
@@ -18,13 +19,17 @@ export const PAUSE_ALLOWANCE_MS = 5000
 /** How long a reply or a save waits for the permit. */
 const WAIT_MS = 10_000
 
+interface RunningWrite extends Linked<RunningWrite> {
+  readonly unit: string
+  reject(error: SkeinError): void
+}
+
 export class WorkPermit {
   readonly #pauses: PauseCheck
   #isInUse = false
   #revocations = 0
   readonly #waiters: (() => void)[] = []
-  /** Each rejects one write that is in flight. */
-  readonly #writes = new Set<() => void>()
+  readonly #writes = new LinkedList<RunningWrite>()
 
   /** `marginMs`: the removal margin. `onRevoked` must stop all exclusive work. */
   constructor(
@@ -69,7 +74,8 @@ export class WorkPermit {
   revoke(): void {
     this.#revocations += 1
     this.onRevoked()
-    for (const reject of this.#writes) reject()
+    // A unit cannot stop while it waits for a write, and in a partition a write takes long to fail.
+    for (const { unit, reject } of this.#writes.toArray()) reject(this.#fenced(unit))
     this.#wake()
   }
 
@@ -108,21 +114,20 @@ export class WorkPermit {
         if (!isLost() && this.isValid) next()
         else this.require(unit, isLost).then(next).catch(reject)
       }
-      // A unit cannot stop while it waits for a write, and in a partition a write takes long to fail.
-      const giveUp = () => reject(this.#fenced(unit))
+      const running: RunningWrite = { unit, reject, previous: undefined, next: undefined }
       const onWritten = (result: T) => {
-        this.#writes.delete(giveUp)
+        this.#writes.delete(running)
         whenValid(() => resolve(result))
       }
       const onFailed = (error: unknown) => {
-        this.#writes.delete(giveUp)
+        this.#writes.delete(running)
         // A store also fails a node that was removed. That node must not be told to try again.
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE') whenValid(() => reject(error))
         else reject(error)
       }
       whenValid(() => {
         write().then(onWritten, onFailed)
-        this.#writes.add(giveUp)
+        this.#writes.add(running)
       })
     })
   }

@@ -239,7 +239,9 @@ export class FencedClaim implements SnapshotClaim {
    */
   saveChange(takeCheckpoint: () => Checkpoint): Promise<number> {
     return this.#exclusively(() => {
-      const [backend, unit, checkpoint] = [this.#backend, this.#unit, takeCheckpoint()]
+      const backend = this.#backend
+      const unit = this.#unit
+      const checkpoint = takeCheckpoint()
       // Safety: this checkpoint is refused below, so the next change would have no base.
       if (checkpoint.size > SNAPSHOT_LIMITS.snapshotBytesMax) this.#backlog.clear()
       const meta = this.#nextMeta(checkpoint.size)
@@ -290,7 +292,8 @@ export class FencedClaim implements SnapshotClaim {
       return Promise.reject(error)
     }
     try {
-      const [written, { version }] = [write(), this.#versions]
+      const written = write()
+      const { version } = this.#versions
       return written.then((later) => {
         this.#isBusy = false
         if (later !== undefined) throw fencedError(this.#unit, later)

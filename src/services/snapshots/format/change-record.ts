@@ -13,6 +13,7 @@ import { bufferOf } from './entity-table.js'
 import { bareMeta, META_FIELDS } from './metadata.js'
 
 const [BASE_AT, SAVED_AT, SIZE_AT, HEADER_LENGTH_AT, HEADER_AT] = [8, 16, 24, 28, 30]
+const { isSafeInteger } = Number
 
 /** What the saves of one claim have in common. Its `version` and `savedAtMs` are 0. */
 export interface ChangeHeader extends SnapshotMeta {
@@ -88,7 +89,8 @@ export class RecordReader {
     const base = bytes.readDoubleLE(BASE_AT)
     const savedAtMs = bytes.readDoubleLE(SAVED_AT)
     const change = bytes.subarray(changeAt)
-    const areCounts = [version, base, savedAtMs].every(Number.isSafeInteger) && savedAtMs >= 0
+    const areCounts =
+      isSafeInteger(version) && isSafeInteger(base) && isSafeInteger(savedAtMs) && savedAtMs >= 0
     if (header === undefined || !areCounts || base < 1 || base >= version || !isChange(change))
       return undefined
     return { header, version, base, savedAtMs, size: bytes.readUInt32LE(SIZE_AT), change }

@@ -19,6 +19,8 @@ import {
 /** `REPLACE` has an empty id, and the whole state of a unit. */
 const [RUNNING, PASSIVATED, DELETE, REPLACE] = [0, 1, 2, 3]
 
+type Operation = { readonly kind: number; readonly entry: Entry }
+
 /**
  * Encodes the current entries of `ids`, of which the absent ones are deleted. Returns undefined if a full
  * snapshot of `size` bytes should be written instead.
@@ -30,12 +32,12 @@ export function changeOf(
 ): Uint8Array | undefined {
   const { smallChangeBytes, changeBytesMax } = SNAPSHOT_LIMITS
   const lengthMax = Math.min(changeBytesMax, Math.max(smallChangeBytes, size / 2))
-  const operations: (readonly [kind: number, entry: Entry])[] = []
+  const operations: Operation[] = []
   let length = 0
   for (const id of ids) {
     const found = entries.get(id)
     const entry = found ?? { id, state: undefined, isPassivated: false }
-    operations.push([found === undefined ? DELETE : found.isPassivated ? PASSIVATED : RUNNING, entry])
+    operations.push({ kind: found === undefined ? DELETE : found.isPassivated ? PASSIVATED : RUNNING, entry })
     length += 1 + entryBytes(entry)
     if (length > lengthMax) return undefined
   }
@@ -46,13 +48,13 @@ export function changeOf(
 export function replacementBy(state: Uint8Array): Uint8Array | undefined {
   if (state.length > SNAPSHOT_LIMITS.smallChangeBytes) return undefined
   const entry = { id: '', state, isPassivated: false }
-  return encode([[REPLACE, entry]], 1 + entryBytes(entry))
+  return encode([{ kind: REPLACE, entry }], 1 + entryBytes(entry))
 }
 
-function encode(operations: readonly (readonly [number, Entry])[], length: number): Uint8Array {
+function encode(operations: readonly Operation[], length: number): Uint8Array {
   const bytes = Buffer.allocUnsafe(length)
   let at = 0
-  for (const [kind, entry] of operations) at = writeEntry(bytes, bytes.writeUInt8(kind, at), entry)
+  for (const { kind, entry } of operations) at = writeEntry(bytes, bytes.writeUInt8(kind, at), entry)
   return bytes
 }
 

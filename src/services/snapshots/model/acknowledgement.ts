@@ -28,7 +28,9 @@ export function isPending({ status }: DiskWrite): boolean {
 }
 
 export function countOf(writes: readonly DiskWrite[], status: DiskWrite['status']): number {
-  return writes.reduce((count, write) => count + Number(write.status === status), 0)
+  let count = 0
+  for (const write of writes) if (write.status === status) count += 1
+  return count
 }
 
 /** Returns undefined while the save must wait. `wanted` disks should store it. */

@@ -64,12 +64,12 @@ interface Write extends DiskWrite {
   later: ClaimMeta | undefined
   /** Undefined if the disk needs the full state. */
   record: Uint8Array | undefined
-  deadline?: Deadline
+  deadline: Deadline | undefined
 }
 
 /** One timer for writes that have fallen behind the other disks at the same moment. */
 interface Deadline {
-  readonly writes: Set<Write>
+  pending: number
   readonly timer: { cancel(): void }
 }
 
@@ -110,8 +110,19 @@ export class Committer {
   }
 
   #ask(save: Save, member: Member, status: 'awaited' | 'trial'): void {
-    const [isLocal, isTrial, record] = [member === save.members[0], status === 'trial', save.latest]
-    const write: Write = { save, member, isLocal, isTrial, status, later: undefined, record }
+    const isLocal = member === save.members[0]
+    const isTrial = status === 'trial'
+    const record = save.latest
+    const write: Write = {
+      save,
+      member,
+      isLocal,
+      isTrial,
+      status,
+      record,
+      later: undefined,
+      deadline: undefined,
+    }
     save.writes.push(write)
     // Wait for a full snapshot in flight to this disk. Without that base, it would ask for another one.
     const base = record && this.#transfers.size > 0 && this.#transfers.get(member.uid + save.unit)
@@ -193,7 +204,7 @@ export class Committer {
     else if (write.status !== 'late') this.parts.avoided.succeeded(member)
     write.status = verdict ? 'answered' : 'failed'
     if (verdict?.later && (write.isLocal || isClaim(verdict.later))) write.later = verdict.later
-    if (deadline?.writes.delete(write) && deadline.writes.size === 0) deadline.timer.cancel()
+    if (deadline !== undefined && --deadline.pending === 0) deadline.timer.cancel()
   }
 
   /** Starts the writes that these saves still need, and settles the saves that need not wait. */
@@ -223,10 +234,10 @@ export class Committer {
     )
   }
 
-  #setDeadline(pending: readonly Write[], delayMs: number, onMissed: (write: Write) => void): void {
-    const writes = new Set(pending)
-    const deadline = { writes, timer: this.parts.clock.schedule(delayMs, () => writes.forEach(onMissed)) }
-    for (const write of pending) write.deadline = deadline
+  #setDeadline(writes: readonly Write[], delayMs: number, onMissed: (write: Write) => void): void {
+    const timer = this.parts.clock.schedule(delayMs, () => writes.filter(isPending).forEach(onMissed))
+    const deadline = { pending: writes.length, timer }
+    for (const write of writes) write.deadline = deadline
   }
 }
 

@@ -14,6 +14,7 @@ import { contextNeutral } from '../../../platform/async-context.js'
 import { HOLDERS_PREFIX } from '../../authority/quorum-index.js'
 import type { Directory, DirectoryRecord, SyncedDirectory } from '../../directory/directory.js'
 import { UNIT } from '../../directory/known-node.js'
+import { evictOldest } from '../cache-limit.js'
 import { isPosition } from '../format/metadata.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { HistoryPosition, Holding, SnapshotMeta, SnapshotPosition } from '../model/backend.js'
@@ -43,6 +44,8 @@ export class HolderIndex {
   readonly #history: () => string | undefined
   /** Each unit's latest entry, except that one of another history does not replace one of this history. */
   readonly #ownHistoryEntries = new Map<string, Holding>()
+  /** Speed: each save reads its unit's entry, and a new string would have to be hashed. */
+  readonly #keys = new Map<string, string>()
   #sweptAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -75,7 +78,7 @@ export class HolderIndex {
   }
 
   of(unit: string): Holding | undefined {
-    return holdingIn(this.#directory.get(KEPT + unit))
+    return holdingIn(this.#recordOf(unit))
   }
 
   all(): ReadonlyMap<string, Holding> {
@@ -84,7 +87,7 @@ export class HolderIndex {
 
   /** The last discarded snapshot, unless the unit has been saved since. */
   tombstoneOf(unit: string): HistoryPosition | undefined {
-    return tombstoneIn(this.#directory.get(KEPT + unit))?.discarded
+    return tombstoneIn(this.#recordOf(unit))?.discarded
   }
 
   /** Scans the entries loaded from disk, which emit no change. Call it once this node is up. */
@@ -100,7 +103,7 @@ export class HolderIndex {
 
   /** The unit's entry, if another history has written it. */
   foreign(unit: string): Holding | undefined {
-    const entry = entryIn(this.#directory.get(KEPT + unit))
+    const entry = entryIn(this.#recordOf(unit))
     return isOfOtherHistory(entry, this.#history()) ? entry : undefined
   }
 
@@ -151,12 +154,18 @@ export class HolderIndex {
 
   /** True if the index already has this claim and these holders, or this tombstone. */
   has(unit: string, position: Indexed, at: readonly string[]): boolean {
-    const [entry, tombstone] = [this.of(unit), at.length === 0 ? this.tombstoneOf(unit) : undefined]
-    if (at.length === 0) return tombstone !== undefined && newestFirst(position, tombstone) === 0
+    if (at.length === 0) {
+      const tombstone = this.tombstoneOf(unit)
+      return tombstone !== undefined && newestFirst(position, tombstone) === 0
+    }
+    const entry = this.of(unit)
     // Safety: no reader waits for the holders of a discarded snapshot, so the next save needs a new entry.
     if (entry === undefined || isDiscarded(entry, position.discarded)) return false
     if (isOfOtherHistory(entry, position.branch?.history)) return false
-    return compareClaims(position, entry) === 0 && entry.at.join() === holderList(at).join()
+    const wanted = at.length > SNAPSHOT_LIMITS.holdersMax ? holderList(at) : at
+    const isSame =
+      wanted.every((one) => entry.at.includes(one)) && entry.at.every((one) => wanted.includes(one))
+    return isSame && compareClaims(position, entry) === 0
   }
 
   /** The entry of a later owner, if there is one. */
@@ -173,7 +182,7 @@ export class HolderIndex {
 
   /** Changes whenever the entry changes. */
   versionOf(unit: string): number | undefined {
-    return this.#directory.get(KEPT + unit)?.version
+    return this.#recordOf(unit)?.version
   }
 
   /** Encodes the entry for `learn` on another member. */
@@ -205,6 +214,11 @@ export class HolderIndex {
     const all = [...others, ...at].slice(-SNAPSHOT_LIMITS.holdersMax)
     if (all.length > 0) this.note(unit, position, all)
     return true
+  }
+
+  #recordOf(unit: string): DirectoryRecord | undefined {
+    if (!this.#keys.has(unit)) evictOldest(this.#keys.set(unit, KEPT + unit))
+    return this.#directory.get(this.#keys.get(unit)!)
   }
 
   #positionOf(unit: string): SnapshotPosition | undefined {

@@ -96,7 +96,9 @@ export class ReplicaClient {
     const { members, self } = this.#cluster.state
     if (this.#placementCache?.members !== members) this.#placementCache = { members, byUnit: new Map() }
     const { byUnit } = this.#placementCache
-    const places = byUnit.get(unit) ?? inOrder(unit, this.places, [self])
+    const known = byUnit.get(unit)
+    if (known !== undefined) return known
+    const places = inOrder(unit, this.places, [self])
     byUnit.set(unit, places)
     if (byUnit.size * members.length > SNAPSHOT_LIMITS.placesKnownMax) byUnit.clear()
     return places

@@ -13,6 +13,7 @@ import { SkeinError } from '../../../errors.js'
 import { isStorageError } from '../../storage/faults.js'
 import { evictOldest } from '../cache-limit.js'
 import { isClaim, readRecord } from '../format/metadata.js'
+import { SNAPSHOT_LIMITS } from '../limits.js'
 import type {
   Branch,
   ClaimMeta,
@@ -255,7 +256,8 @@ export class ReplicatedBackend implements SnapshotBackend {
 
   update(unit: string, meta: SnapshotMeta, update: Update): Promise<ClaimMeta | undefined> {
     const { local, peers, witnesses, copies, self } = this.#parts
-    this.#begun.delete(unit)
+    // The order of the entries matters only once they are evicted.
+    if (2 * this.#begun.size > SNAPSHOT_LIMITS.unitsKnownMax) this.#begun.delete(unit)
     this.#begun.set(unit, meta)
     evictOldest(this.#begun)
     const members = [self(), ...peers.placesFor(unit)]

@@ -223,7 +223,8 @@ export class LiveState {
 
   /** Captures the state between messages. */
   poll(): NowOrLater<void> {
-    const [body, isExpected] = [this.#body, this.#mayDiffer]
+    const body = this.#body
+    const isExpected = this.#mayDiffer
     return andThen(this.capture(), () => {
       this.changesByItself ||= !isExpected && this.#body !== body
     })
@@ -250,7 +251,10 @@ export class LiveState {
   }
 
   #captureEncoded(isExplicit: boolean, isAssigned: boolean): NowOrLater<void> {
-    const [type, value, alarmAtMs, record] = [this.#type, this.#value, this.alarmAtMs, this.#record]
+    const type = this.#type
+    const value = this.#value
+    const record = this.#record
+    const { alarmAtMs } = this
     const followsHandler = this.#mayDiffer
     this.#mayDiffer = true
     const body = type.format.encode(value, this.#owner)
