@@ -228,6 +228,7 @@ export type {
 } from './services/units/singleton.js'
 export type {
   AlarmTime,
+  ClockedEntityContext,
   StatefulEntityContext,
   StatefulHostOptions,
   StatefulShardedOptions,

@@ -60,6 +60,7 @@ import {
   singleton,
 } from '../services/units/singleton.js'
 import type {
+  ClockedEntityContext,
   StatefulHostOptions,
   StatefulShardedOptions,
   StatefulSingletonOptions,
@@ -142,7 +143,13 @@ export interface Cluster extends TopicSource, Membership {
   /** Distributes entities whose persistent `state` has the type of their `schema`. */
   sharded<State extends object>(
     name: string,
-    options: WithSchema<State, StatefulShardedOptions<Fixed<State>>>,
+    options: WithSchema<State, StatefulShardedOptions<Fixed<State>, ClockedEntityContext>>,
+  ): Sharded
+  /** Not callable: this overload only gives advice if the options are missing. */
+  sharded<State extends object>(
+    name: 'pass options to host entities, or use await shardedProxy(name) to call them',
+    // Empty in a call. It accepts any parameters when an implementation is compared with this interface.
+    ...none: unknown extends State ? never[] : []
   ): Sharded
   /**
    * Distributes entities over the nodes that declare this name, one instance per id. Give them a persistent,
@@ -159,7 +166,7 @@ export interface Cluster extends TopicSource, Membership {
   sharded<State extends object>(
     name: string,
     options:
-      | (StatefulShardedOptions<State> & { factory?: never; remember?: never })
+      | (StatefulShardedOptions<State, ClockedEntityContext> & { factory?: never; remember?: never })
       | (ShardedOptions & { state?: never }),
   ): Sharded
   /**
@@ -351,7 +358,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     return Object.assign(handle, { request: forward('request'), send: forward('send') })
   }
 
-  sharded(name: string, given: object): Sharded {
+  sharded(name: string, given?: object): Sharded {
     this.refuseIfEnded()
     const options = given as ShardedOptions | StatefulShardedOptions<object>
     const { directory, snapshots } = this.#services

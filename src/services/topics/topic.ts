@@ -7,6 +7,7 @@ import type { Shape } from '../../messaging/codecs/shape.js'
 import type { HandleOptions } from '../../messaging/flow/handle-options.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
 import type { Registration } from '../../messaging/registration.js'
+import type { Hint } from '../../options/hint.js'
 import type { TopicHandler } from './subscribers.js'
 
 /** The options of `publish`. */
@@ -70,6 +71,11 @@ export interface TypedTopic<Value, Given = Value> {
 
 /** A topic of bytes. Strings are published as UTF-8. */
 export interface Topic extends TypedTopic<Uint8Array, Payload> {
+  /** Like `TypedTopic.publish`. To publish other values, pass a `message()` type to `topic`. */
+  publish(
+    value: string | (Hint<'for other values, use topic(message<Value>(name))'> & Uint8Array),
+    options?: PublishOptions,
+  ): number
   /** Like `TypedTopic.subscribe`. A synchronous `handler` only borrows its bytes; see `BorrowedBytes`. */
   subscribe(handler: TopicHandler, options?: SubscribeOptions): Registration
 }
@@ -86,6 +92,8 @@ export interface TopicSource {
     name: string,
     messageTypeOrSchema: Shape<Value, Given> | MessageType<Value, unknown, Given, never>,
   ): TypedTopic<Value, Given>
+  /** Not callable: this overload only gives advice for `topic<Value>(name)`. */
+  topic<Value>(name: 'a topic of values needs a type: use topic(message<Value>(name))'): TypedTopic<Value>
   /** Returns a topic of bytes and strings. Throws `ERR_SKEIN_INVALID_OPTION`. */
   topic(name: string): Topic
 }

@@ -3,7 +3,7 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
-import { bytesOfText, isBytes } from '../../messaging/bytes.js'
+import { isBytes, notBytes, PAYLOAD } from '../../messaging/bytes.js'
 import { type AnyMessageType, isMessageType, typeOf } from '../../messaging/codecs/message-type.js'
 import type { Coding } from '../../messaging/codecs/shape.js'
 import { codingOf, type Shape } from '../../messaging/codecs/shape.js'
@@ -224,7 +224,14 @@ function resolveTopic(given: string | AnyMessageType, shape: Shape<unknown> | un
 }
 
 function bytesToPublish(topic: string, value: unknown): Uint8Array {
-  return isBytes(value) ? value : bytesOfText(value, `the value published to ${JSON.stringify(topic)}`)
+  if (isBytes(value)) return value
+  if (typeof value === 'string') return Buffer.from(value)
+  const name = JSON.stringify(topic)
+  throw notBytes(
+    value,
+    `the value published to ${name}`,
+    `${PAYLOAD}. For other values, use topic(message(${name}))`,
+  )
 }
 
 function decodingHandler(

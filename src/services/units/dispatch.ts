@@ -13,6 +13,7 @@ import {
 import { payloadOf } from '../../messaging/codecs/shape.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { callable, flag } from '../../options/checks.js'
+import type { Hint } from '../../options/hint.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import type { NowOrLater } from '../../platform/now-or-later.js'
@@ -39,6 +40,11 @@ type HandlerArguments<Given extends unknown[], ReadOnly> = [ReadOnly] extends [t
     : Given
   : Given
 
+/** Outside the options of a unit, the compiler cannot infer `Given`, and allows only the value as a parameter. */
+type StateHint<Given> = Given extends []
+  ? Hint<'to receive a state, call dispatch(on(type, handler)) inside the options that declare it'>
+  : unknown
+
 /**
  * Pairs a message type with a handler, for `dispatch`. The handler's result is the response. It receives
  * `(value, state, context)` wherever there is a state, and `(value, context)` in a `{ run, handle }`
@@ -46,15 +52,17 @@ type HandlerArguments<Given extends unknown[], ReadOnly> = [ReadOnly] extends [t
  */
 export function on<In, Answered, Given extends unknown[] = []>(
   type: Handleable<In, Answered>,
-  handler: (value: In, ...given: Fixed<Given>) => Fixed<Answered> | Promise<Fixed<Answered>>,
+  handler: StateHint<Given> &
+    ((value: In, ...given: Fixed<Given>) => Fixed<Answered> | Promise<Fixed<Answered>>),
 ): MessageCase<Given>
 /** With `readOnly: true`, the handler gets a frozen copy of the saved state, and nothing is serialized. */
 export function on<In, Answered, Given extends unknown[] = [], ReadOnly extends boolean = false>(
   type: Handleable<In, Answered>,
-  handler: (
-    value: In,
-    ...given: Fixed<HandlerArguments<Given, ReadOnly>>
-  ) => Fixed<Answered | DeepReadonly<Answered>> | Promise<Fixed<Answered | DeepReadonly<Answered>>>,
+  handler: StateHint<Given> &
+    ((
+      value: In,
+      ...given: Fixed<HandlerArguments<Given, ReadOnly>>
+    ) => Fixed<Answered | DeepReadonly<Answered>> | Promise<Fixed<Answered | DeepReadonly<Answered>>>),
   options: { readonly readOnly?: ReadOnly | undefined },
 ): MessageCase<Given>
 export function on(

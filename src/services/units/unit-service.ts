@@ -205,12 +205,7 @@ export class UnitService {
       throw new InvalidOptionError('name', group, `no more than ${UNIT_LIMITS.offersMax} names on one node`)
     if (this.#groups.has(group))
       throw new InvalidOptionError('name', group, 'a name that this node has not declared yet')
-    if (program.isPersisted && this.#parts.snapshots === undefined)
-      throw new InvalidOptionError(
-        'snapshot',
-        group,
-        'storage for its state: pass dataDir or snapshots to joinCluster(). With an arbiter, snapshots is required',
-      )
+    if (program.isPersisted && this.#parts.snapshots === undefined) throw noStorageError(group)
     const intake = this.#intakeOf(group, program)
     this.#groups.set(group, { offer, program, intake, sinceMs: this.clock.nowMs(), onWithdrawn: [] })
     this.#activate()
@@ -572,4 +567,14 @@ export class UnitService {
 function offerInput({ offer, intake }: Pick<Group, 'offer' | 'intake'>): AllocationInput {
   if (intake === 'paused') return { type: 'offer', offer: { ...offer, isPaused: true } }
   return { type: 'offer', offer, isWithheld: intake === 'closed' }
+}
+
+/** Programs identify this error by its `path` and `value`. The message omits the path, which most units lack. */
+function noStorageError(name: string): InvalidOptionError {
+  const need =
+    'storage for its state: pass dataDir or snapshots to joinCluster(). With an arbiter, snapshots is required'
+  const error = new InvalidOptionError('snapshot', name, need)
+  error.message = `${JSON.stringify(name)} needs ${need}`
+  Error.captureStackTrace(error, noStorageError)
+  return error
 }

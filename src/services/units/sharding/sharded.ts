@@ -1,6 +1,7 @@
 /** `sharded`: distributes entities over the nodes that declare them, and routes messages by entity id. */
 
 import { callable, flag, integer } from '../../../options/checks.js'
+import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { namesOf, Reader } from '../../../options/reader.js'
 import { type ShellClock, TIMER_DELAY_MAX_MS } from '../../../time/clock.js'
 import { inSlices } from '../../snapshots/changes/slices.js'
@@ -73,6 +74,8 @@ const KEYS = namesOf<ShardedOptions>({
   snapshotIdle: true,
   abandonAfterMs: true,
 })
+const FORMS =
+  'pass { state, handle } or { factory } to host entities. On a node that only calls them, use await shardedProxy(name)'
 const interval = integer(10, 86_400_000)
 const delayCheck = integer(1, TIMER_DELAY_MAX_MS)
 
@@ -171,6 +174,10 @@ async function loadStates(snapshot: Uint8Array | undefined, clock: ShellClock, v
 }
 
 function readFactory(options: unknown) {
+  if (typeof options !== 'object' || options === null)
+    throw new InvalidOptionError('options', options, `an object: ${FORMS}`)
   const reader = new Reader(options, '', KEYS)
+  if ((options as Partial<ShardedOptions>).factory === undefined)
+    throw new InvalidOptionError('factory', undefined, `a function: ${FORMS}`)
   return { reader, type: undefined, factory: reader.required('factory', callable<EntityFactory>()) }
 }

@@ -59,8 +59,17 @@ export interface StatefulEntityContext extends EntityContext {
   getAlarm(): Date | null
 }
 
-/** Defines entities with a persistent, typed state. */
-export interface StatefulShardedOptions<State extends object>
+/** The context that skein passes to an entity with a `state`. A test's fake context may lack the clock. */
+export interface ClockedEntityContext extends StatefulEntityContext {
+  /**
+   * The time that alarms follow, in milliseconds since the epoch. It is the owner's `Date.now()`, or virtual
+   * time in a test cluster.
+   */
+  now(): number
+}
+
+/** Defines entities with a persistent, typed state. For `context.now()`, set `Context` to `ClockedEntityContext`. */
+export interface StatefulShardedOptions<State extends object, Context = StatefulEntityContext>
   extends StateOptions<State>,
     Omit<ShardedOptions, 'factory' | 'remember' | 'snapshotIdle'> {
   /**
@@ -69,21 +78,17 @@ export interface StatefulShardedOptions<State extends object>
    */
   readonly snapshotIdle?: boolean | undefined
   /** Called each time the entity starts on a node, before its first message. If it throws, the start fails. */
-  readonly start?: ((state: State, context: StatefulEntityContext) => unknown) | undefined
+  readonly start?: ((state: State, context: Context) => unknown) | undefined
   /**
    * Handles the alarm of `context.setAlarm()`, between messages and at least once. It wakes a passivated entity.
    * If it throws, the node emits `unitFailed` and retries with a backoff. Its own `setAlarm()` and `delete()`
    * take effect only when it succeeds.
    */
-  readonly alarm?: ((state: State, context: StatefulEntityContext) => unknown) | undefined
+  readonly alarm?: ((state: State, context: Context) => unknown) | undefined
   /** Handles one message at a time: `dispatch(on(type, (value, state, context) => response))`. */
-  readonly handle: (
-    state: State,
-    bytes: Uint8Array,
-    context: StatefulEntityContext,
-  ) => UnitAnswer | Promise<UnitAnswer>
+  readonly handle: (state: State, bytes: Uint8Array, context: Context) => UnitAnswer | Promise<UnitAnswer>
   /** Called when the entity stops on this node, after its last message. */
-  readonly stop?: ((state: State, context: StatefulEntityContext) => void | Promise<void>) | undefined
+  readonly stop?: ((state: State, context: Context) => void | Promise<void>) | undefined
 }
 
 /** Defines a singleton with a persistent, typed state. */

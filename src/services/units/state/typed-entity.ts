@@ -4,7 +4,7 @@ import { InvalidOptionError } from '../../../options/invalid-option.js'
 import type { EntityInstance, RunningEntity } from '../sharding/entity-instance.js'
 import type { TurnResult } from './held-response.js'
 import { LiveState } from './live-state.js'
-import type { AlarmTime, StatefulEntityContext, StatefulShardedOptions } from './options.js'
+import type { AlarmTime, ClockedEntityContext, StatefulShardedOptions } from './options.js'
 import type { StateType } from './state-type.js'
 import { type HandlerScope, typedHandler } from './typed-handler.js'
 
@@ -49,9 +49,9 @@ export function typedEntities(
   }
 }
 
-class TypedEntity implements RunningEntity, HandlerScope<StatefulEntityContext> {
+class TypedEntity implements RunningEntity, HandlerScope<ClockedEntityContext> {
   readonly handle: RunningEntity['handle']
-  readonly context: StatefulEntityContext
+  readonly context: ClockedEntityContext
   /** Defined while `alarm` runs, or `start` with a due alarm. */
   #deferred: Deferred | undefined
   /** The alarm that `start` has set. It follows the one that was due. */
@@ -66,6 +66,7 @@ class TypedEntity implements RunningEntity, HandlerScope<StatefulEntityContext> 
     // The shard sets the headers on the instance's context, so this must be the same object.
     this.context = Object.assign(instance.context, {
       id: instance.id,
+      now: declaration.dateMs,
       delete: () => this.#delete(),
       setAlarm: (when: AlarmTime | null) => this.#setAlarm(when),
       getAlarm: () => this.#getAlarm(),

@@ -16,7 +16,11 @@ export function typedHandler<Context>(
   handle: (state: object, bytes: Uint8Array, context: Context) => NowOrLater<UnitAnswer>,
 ): (bytes: Uint8Array) => NowOrLater<TurnResult> {
   if (typeof handle !== 'function')
-    throw new InvalidOptionError('handle', handle, 'dispatch(on(type, (value, state) => response), ...)')
+    throw new InvalidOptionError(
+      'handle',
+      handle,
+      'dispatch(on(type, (value, state) => response), ...), in the same options as state',
+    )
   const readsOnly = readOnlyTest(handle)
   return wrapHandler(
     handle,

@@ -45,6 +45,27 @@ it.each(['one node', 'all nodes'])(
   },
 )
 
+it.each([undefined, Date.UTC(2030, 0)])(
+  'follows context.now(), with the start date %s',
+  async (startDateMs) => {
+    await using test = await testCluster({ nodes: 1, startDateMs })
+    const times: number[] = []
+    const lots = test.nodes[0].sharded('lots', {
+      shards: 1,
+      state: {},
+      handle(_state, _bytes, context) {
+        context.setAlarm({ afterMs: 5000 })
+        times.push(context.now() + 5000, Number(context.getAlarm()))
+      },
+      alarm: (_, context) => times.push(context.now()),
+    })
+    lots.entity('a').send('')
+    await test.advanceUntil(() => times.length === 3)
+    expect(times[1]).toBe(times[0])
+    expect(Math.floor((times[2]! - times[0]!) / 1000)).toBe(0)
+  },
+)
+
 it('follows virtual time in a test cluster that has the real date', async () => {
   await using test = await testCluster({ nodes: 1, startDateMs: undefined })
   const alarm = vi.fn()
