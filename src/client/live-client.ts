@@ -41,6 +41,7 @@ import { inCleanContext } from '../platform/async-context.js'
 import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 import type { ShellClock } from '../time/clock.js'
 import { Deadline } from '../time/deadlines.js'
+import { nextTick, throwLater } from '../time/unfaked.js'
 import type { CertificateOptions, PeerStatus, TlsOptions, TransportEvent } from '../transport/transport.js'
 import type { ClientEvent, ClusterClient } from './client.js'
 import { ContactLinks } from './contact-links.js'
@@ -103,7 +104,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     const { zone, host, tls, clock, random } = settings
     const { transport, messaging, dial, identity } = parts
     this.#links = new ContactLinks(transport, contacts)
-    const environment = { clock, random, defer: (run: () => void) => process.nextTick(run) }
+    const environment = { clock, random, defer: nextTick }
     this.#environment = settings
     this.#parts = parts
     this.#exceptions = new ExceptionWarnings(identity.nodeId)
@@ -431,9 +432,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       try {
         inCleanContext(() => listener(event))
       } catch (error) {
-        setImmediate(() => {
-          throw error
-        })
+        throwLater(error)
       }
     }
   }

@@ -11,6 +11,7 @@ import { inCleanContext } from '../platform/async-context.js'
 import type { ShellClock } from '../time/clock.js'
 import { systemClock } from '../time/clock.js'
 import { Deferred } from '../time/deferred.js'
+import { nextTick } from '../time/unfaked.js'
 import { type AddonLoader, chooseTransport } from '../transport/choice.js'
 import { loadAddon } from '../transport/native/load.js'
 import { decodeMessage, encodeMessage } from '../wire/messages.js'
@@ -93,7 +94,7 @@ export async function startMember<Node extends MemberNode>(
     clock: environment.clock ?? cleanClock,
     codec: wireCodec,
     transport: createTransport(uid, options),
-    defer: (run) => process.nextTick(run),
+    defer: nextTick,
     random,
     dateMs,
     alarmDateMs,

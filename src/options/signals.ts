@@ -3,6 +3,7 @@
  * calls, and Node warns about a leak above ten listeners. The signal's listener limit is left unchanged.
  */
 import { setMaxListeners } from 'node:events'
+import { nextTick } from '../time/unfaked.js'
 
 const waiting = new WeakMap<AbortSignal, Set<() => void>>()
 
@@ -40,7 +41,7 @@ function fire(this: AbortSignal): void {
       task()
     } catch (error) {
       // Rethrow later, as `EventTarget` does, so that the remaining tasks run.
-      process.nextTick(() => {
+      nextTick(() => {
         throw error
       })
     }

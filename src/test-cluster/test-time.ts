@@ -2,9 +2,8 @@
  * The virtual clock of a test cluster. It fast-forwards on request, and otherwise follows real time, so that
  * a plain `await` also completes. The event loop runs once after each timer, as with real timers.
  */
-// Import the timers, because the fake timers of test runners replace the globals.
-import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import { SkeinError } from '../errors.js'
+import { inNextTurn, realDelay } from '../time/unfaked.js'
 import { type Clock, type Timer, VirtualClock } from '../time/virtual-clock.js'
 
 /** A fixed step: a busy machine slows virtual time down, and does not cause virtual timeouts. */
@@ -28,8 +27,8 @@ export class TestTime implements Clock {
   readonly #goals = new Set<Goal>()
   #isRunning = false
   #isStopped = false
-  /** Keeps the process alive while something is scheduled, as the timers of real nodes do. */
-  #realTimer: NodeJS.Timeout | undefined
+  /** The real delay keeps the process alive while something is scheduled, as the timers of real nodes do. */
+  #isInRealDelay = false
 
   nowMs(): number {
     return this.#clock.nowMs()
@@ -62,7 +61,6 @@ export class TestTime implements Clock {
   /** Stops all timers permanently. */
   stop(): void {
     this.#isStopped = true
-    clearTimeout(this.#realTimer)
     for (const goal of this.#goals) goal.reject(disposedError())
     this.#goals.clear()
   }
@@ -71,21 +69,22 @@ export class TestTime implements Clock {
     this.#goals.add(goal)
     if (this.#isRunning) return
     this.#isRunning = true
-    setImmediate(this.#turn)
+    inNextTurn(this.#turn)
   }
 
   #followRealTime(): void {
-    if (this.#isRunning || this.#isStopped || this.#realTimer !== undefined) return
-    this.#realTimer = setTimeout(() => {
-      this.#realTimer = undefined
-      if (this.#isRunning) return
+    if (this.#isRunning || this.#isStopped || this.#isInRealDelay) return
+    this.#isInRealDelay = true
+    void realDelay(REAL_TIME_STEP_MS).then(() => {
+      this.#isInRealDelay = false
+      if (this.#isRunning || this.#isStopped) return
       this.#addGoal({
         untilMs: this.nowMs() + REAL_TIME_STEP_MS,
         isReached: never,
         resolve: () => {},
         reject: () => {},
       })
-    }, REAL_TIME_STEP_MS)
+    })
   }
 
   /** A timer's error becomes an uncaught exception, and the clock keeps running. */
@@ -95,7 +94,7 @@ export class TestTime implements Clock {
       if (!this.#settleReachedGoals()) this.#step()
     } finally {
       this.#isRunning = this.#goals.size > 0
-      if (this.#isRunning) setImmediate(this.#turn)
+      if (this.#isRunning) inNextTurn(this.#turn)
       else if (this.#clock.nextEventMs() !== undefined) this.#followRealTime()
     }
   }

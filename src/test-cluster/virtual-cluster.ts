@@ -1,5 +1,5 @@
 /** Implements `TestCluster`: manages simulated machines and processes, and injects faults. */
-import { seededSources, systemSources } from '../cluster/lifecycle/sources.js'
+import { seededSources } from '../cluster/lifecycle/sources.js'
 import type { Address } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
@@ -9,6 +9,7 @@ import { InvalidOptionError } from '../options/invalid-option.js'
 import { createRandom, forkRandom } from '../time/random.js'
 import type { WayOptions } from '../transport/memory/link-faults.js'
 import { advanceUntil } from './advance-until.js'
+import { hostSources } from './host-sources.js'
 import { BucketInMemory, DiskInMemory } from './memory-storage.js'
 import { duration, nodeOptions, TEST_LIMITS, type TestPlan } from './options.js'
 import type { AdvanceOptions, DiskFault, TestCluster, TestNodeOptions, TestSide } from './test-cluster.js'
@@ -32,10 +33,9 @@ export class VirtualCluster implements TestCluster {
     this.#plan = plan
     this.network = testNetwork({ ...plan.network, clock: this.#time })
     const { startDateMs } = plan
-    const createdAtMs = systemSources.dateMs()
     const sources =
       startDateMs === undefined
-        ? { ...systemSources, alarmDateMs: () => createdAtMs + this.nowMs }
+        ? hostSources(() => this.nowMs)
         : seededSources(forkRandom(createRandom(plan.network.seed)), () => startDateMs + this.nowMs)
     this.#world = {
       test: this,

@@ -19,3 +19,18 @@ export function codeOf(task: Promise<unknown>): Promise<string> {
     (error) => error.code ?? Promise.reject(error),
   )
 }
+
+/** Runs `task`, and resolves with the next `count` uncaught exceptions, which the test runner does not see. */
+export async function uncaughtErrorsOf(task: () => unknown, count = 1): Promise<unknown[]> {
+  const errors: unknown[] = []
+  const caught = new Promise<void>((resolve) =>
+    process.setUncaughtExceptionCaptureCallback((error) => void (errors.push(error) === count && resolve())),
+  )
+  try {
+    await task()
+    await caught
+    return errors
+  } finally {
+    process.setUncaughtExceptionCaptureCallback(null)
+  }
+}

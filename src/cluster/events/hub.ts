@@ -15,6 +15,7 @@ import { forgetAbort, whenAborted } from '../../options/signals.js'
 import type { Logger } from '../../options/types.js'
 import { inCleanContext } from '../../platform/async-context.js'
 import { type ShellClock, systemClock } from '../../time/clock.js'
+import { throwLater } from '../../time/unfaked.js'
 import { type EventText, eventText } from '../text/events.js'
 import type { DiagnosticsMessage, EventOf, ShellEvent, ShellEventType } from './events.js'
 import { mayHaveCaller } from './handler-failure.js'
@@ -212,9 +213,7 @@ export class EventHub {
   /** Rethrows from a new task, so that the error does not unwind the state machine's call stack. */
   #rethrowLater(error: unknown): void {
     this.#listenerErrors += 1
-    setImmediate(() => {
-      throw error
-    })
+    throwLater(error)
   }
 }
 

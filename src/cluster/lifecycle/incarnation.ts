@@ -16,6 +16,7 @@ import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import type { CertificateNote } from '../../messaging/ports.js'
 import type { ShellClock } from '../../time/clock.js'
 import { Deferred } from '../../time/deferred.js'
+import { throwLater } from '../../time/unfaked.js'
 import type { Transport, TransportCounters, TransportEvent } from '../../transport/transport.js'
 import { DetectionController } from '../detection/controller.js'
 import { assignCounters } from '../diagnostics/counter-sums.js'
@@ -445,9 +446,7 @@ export class Incarnation {
       'an internal invariant was violated; the node closes',
     )
     this.end({ reason: 'closed', detail: `internal fault: ${String(error)}`, error, isFault: true }, 0)
-    setImmediate(() => {
-      throw error
-    })
+    throwLater(error)
   }
 
   /** Input limits should make this unreachable. The machine treats it as a failed send. */

@@ -3,6 +3,7 @@
  * socket.
  */
 import type { Uid } from '../../core/model/address.js'
+import { queueMicrotask } from '../../time/unfaked.js'
 import type { LaneSocket, LaneSocketHandler } from '../../transport/lane-socket.js'
 import { RELAY_LIMITS } from './limits.js'
 

@@ -10,6 +10,7 @@ import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../core/model/address.js'
 import type { ClusterState } from '../../core/model/model.js'
 import type { Troubles } from '../../core/view/troubles.js'
+import { queueMicrotask } from '../../time/unfaked.js'
 import type { PeerStatus } from '../../transport/transport.js'
 
 /** How many addresses `missingPeers` remembers. */

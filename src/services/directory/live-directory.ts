@@ -10,6 +10,7 @@ import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { inCleanContext, isContextNeutral } from '../../platform/async-context.js'
 import { OneTimer } from '../../time/clock.js'
+import { throwLater } from '../../time/unfaked.js'
 import type { Storage } from '../storage/storage.js'
 import { decodeMessage, encodeMessage, plainRecord, readRecord } from './codec.js'
 import type { DirectoryRecord, JsonValue, SyncedDirectory } from './directory.js'
@@ -302,9 +303,7 @@ export class LiveDirectory implements SyncedDirectory {
         { err, key: record.key },
         'a directory listener threw an error; the directory is unaffected',
       )
-      setImmediate(() => {
-        throw err
-      })
+      throwLater(err)
     }
   }
 

@@ -7,6 +7,7 @@ import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import type { Handler } from '../../messaging/messaging.js'
 import { DeadLetterBox } from '../../messaging/peers/dead-letters.js'
+import { nextTick } from '../../time/unfaked.js'
 import { FEATURES } from '../../wire/features.js'
 import type { Storage } from '../storage/storage.js'
 import { type HandledTopic, SESSION_TOPIC, type SessionPorts } from './ports.js'
@@ -79,7 +80,7 @@ function portsOf(runtime: ServiceRuntime, topicOf: SessionRuntime['topicOf']): O
       const { nodeId, address } = cluster.self
       return nodeId === formatAddress(address) || nodeId.startsWith(`${address.host}/`) ? undefined : nodeId
     },
-    defer: (run) => process.nextTick(run),
+    defer: nextTick,
     send: (uid, frame) => {
       try {
         cluster.send({ uid }, SESSION_TOPIC, frame)

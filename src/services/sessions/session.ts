@@ -13,6 +13,7 @@ import type { Sender } from '../../messaging/messaging.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { inCleanContext } from '../../platform/async-context.js'
 import { Deadline } from '../../time/deadlines.js'
+import { throwLater } from '../../time/unfaked.js'
 import { copiedError, endedError } from './end-errors.js'
 import { ENTRY_OVERHEAD_BYTES } from './entries.js'
 import { SESSION_LIMITS } from './limits.js'
@@ -358,9 +359,7 @@ export class ReliableSession implements Session, StoreOwner {
         inCleanContext(() => onUndelivered(message))
       } catch (error) {
         // Rethrow the user's error in a separate task, so that the session's state stays consistent.
-        setImmediate(() => {
-          throw error
-        })
+        throwLater(error)
       }
     }
   }

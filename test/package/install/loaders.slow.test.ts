@@ -3,6 +3,7 @@ import { cpSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
+import { MOMENTS, suiteOf } from '../../cluster/fake-timers/suite.js'
 import {
   attempt,
   INSTALL_FLAGS,
@@ -68,6 +69,10 @@ test.each([
 ] as const)('a service runs under Jest in a .%s file', (extension, flags) => {
   const body = `test('serves', () => expect(serve('data-${extension}')).resolves.toBe('${SERVED}'))`
   expectJestToPass(`service.test.${extension}`, [IMPORTS[extension], SERVICE, body].join('\n'), ...flags)
+})
+
+test.each(MOMENTS)("a test cluster runs with Jest's fake timers installed %s skein loads", (moment) => {
+  expectJestToPass(`${moment}.test.cjs`, suiteOf(moment, 'jest.useFakeTimers()', 'require'))
 })
 
 test('under Jest, the sub-paths have all their exports and share one instance', () => {

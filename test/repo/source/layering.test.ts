@@ -14,14 +14,14 @@ const PAGE = 'page lab/report npm:@observablehq/plot'
  */
 const LAYERS: Readonly<Record<string, string>> = {
   errors: '',
-  time: '',
+  time: 'node:',
   core: '',
   detectors: '',
   page: '',
   platform: 'node:',
   wire: 'core transport/transport transport/limits npm:flatbuffers',
   transport: 'errors platform time core/model detectors wire node:',
-  options: 'errors core/model transport node:',
+  options: 'errors time core/model transport node:',
   messaging: `${BASE} wire transport node: npm:flatbuffers`,
   cluster: `${BASE} core detectors wire transport messaging node:`,
   client: `${BASE} wire/data-frame wire/json transport messaging cluster services/directory services/units node:`,

@@ -5,6 +5,7 @@ import { decodeMessage, encodeMessage } from '../../../src/services/directory/co
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
 import { RecordMap } from '../../../src/services/directory/record-map.js'
 import type { DirectoryMessage } from '../../../src/services/directory/replica-io.js'
+import { uncaughtErrorsOf } from '../../support/errors.js'
 import { uidOf } from '../../support/members.js'
 import { isSettled, turnstile } from '../sessions/promises.js'
 import { MemoryStorage } from '../sessions/world.js'
@@ -182,14 +183,12 @@ describe('listeners', () => {
     expect(heard.join('')).toBe('abbccd')
   })
 
-  it('are notified even if one throws, whose error is logged and rethrown', () => {
+  it('are notified even if one throws, whose error is logged and rethrown', async () => {
     const { directory, logger } = staged()
     const [err, listener] = [new Error('no'), vi.fn()]
     directory.onChange(throwing(err))
     directory.onChange(listener)
-    const apart = vi.spyOn(globalThis, 'setImmediate').mockReturnValue(undefined as never)
-    directory.put('k', 1)
-    expect(apart.mock.calls[0]![0]).toThrow(err)
+    expect(await uncaughtErrorsOf(() => directory.put('k', 1))).toEqual([err])
     expect([listener.mock.calls.length, logger.error.mock.calls[0]![0]]).toEqual([1, { err, key: 'k' }])
   })
 })

@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { addAck, helloFrame, shortFrame } from '../../../src/services/sessions/frames.js'
 import { resolveSessionOptions } from '../../../src/services/sessions/options.js'
+import { uncaughtErrorsOf } from '../../support/errors.js'
 import { ackOf, batchOf, limitTo, loneNode, opened, SESSION, senderOf } from './lone-node.js'
 import { isSettled } from './promises.js'
 
@@ -153,9 +154,8 @@ describe('the end', () => {
     })
     send()
     send()
-    const apart = vi.spyOn(globalThis, 'setImmediate').mockReturnValue(undefined as never)
-    await session[Symbol.asyncDispose]()
-    expect(apart.mock.calls[1]![0]).toThrow('of 2')
+    const errors = await uncaughtErrorsOf(() => session[Symbol.asyncDispose](), 2)
+    expect(errors).toEqual([new Error('of 1'), new Error('of 2')])
   })
 
   it('of the node is reported only to the listener, and prevents new sessions', async () => {

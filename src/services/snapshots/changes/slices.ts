@@ -2,6 +2,7 @@
 
 import { inCleanContext } from '../../../platform/async-context.js'
 import type { EventLoop, ShellClock } from '../../../time/clock.js'
+import { inNextTurn } from '../../../time/unfaked.js'
 
 /** In each turn, slices get half the time that other work has taken, within these bounds. */
 const SHARE_MIN_MS = 2
@@ -12,7 +13,7 @@ export type Sliced<T> = Generator<void, T, void>
 
 /** Resolves after the current event loop turn and its microtasks. */
 export function turnEnds(loop: EventLoop | undefined): Promise<void> {
-  return new Promise((resolve) => void (loop === undefined ? setImmediate(resolve) : loop.nextTurn(resolve)))
+  return new Promise((resolve) => void (loop === undefined ? inNextTurn(resolve) : loop.nextTurn(resolve)))
 }
 
 /**

@@ -3,8 +3,8 @@
  * payload. The header has the payload's length and CRC-32, which detect truncation and corruption.
  */
 
-import { setImmediate } from 'node:timers/promises'
 import zlib from 'node:zlib'
+import { nextTurn } from '../../../time/unfaked.js'
 import * as json from '../../../wire/json.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotMeta } from '../model/backend.js'
@@ -69,7 +69,7 @@ export async function readSnapshot(file: Buffer): Promise<Uint8Array | undefined
 async function crc32InSlices(bytes: Uint8Array): Promise<number> {
   let sum = 0
   for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
-    if (at > 0) await setImmediate()
+    if (at > 0) await nextTurn()
     sum = zlib.crc32(bytes.subarray(at, at + SLICE_BYTES), sum)
   }
   return sum
