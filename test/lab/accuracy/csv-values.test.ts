@@ -126,6 +126,40 @@ describe('round-trip CSV', () => {
     expect(() => decode(header, ...lines)).toThrow(cause)
   })
 
+  const timed = (seconds: readonly number[], format: (ms: number) => unknown) =>
+    decode('time,rtt_ms', ...seconds.map((s) => `${format(START_MS + 1000 * s)},7`))
+  const every = (seconds: number) => Array.from({ length: 200 }, (_, i) => 0.4 + i * seconds)
+  const wholeSeconds = (ms: number) => Math.floor(ms / 1000)
+  const lossesOf = ({ links }: ReturnType<typeof decode>) =>
+    links[0]!.arrivedMs.filter((ms) => ms === LOST).length
+
+  it.each<[number, (ms: number) => unknown]>([
+    [1.06, wholeSeconds],
+    [1.6, wholeSeconds],
+    [2.2, (ms) => new Date(ms).toISOString().slice(0, 19)],
+    [0.13, (ms) => (ms / 1000).toFixed(1)],
+  ])('sees neither losses nor jitter in the rounded times of probes %d s apart', (seconds, format) => {
+    const trace = timed(every(seconds), format)
+    const { sentMs } = trace.links[0]!
+    expect([lossesOf(trace), trace.assumptions]).toEqual([0, [expect.stringContaining('resolution')]])
+    for (let i = 1; i < sentMs.length; i++)
+      expect((sentMs[i]! - sentMs[i - 1]!) / 1000 / seconds).toBeCloseTo(1, 1)
+  })
+
+  it('counts the missing rows that rounding cannot explain', () => {
+    expect(lossesOf(timed(every(1.06).toSpliced(100, 4), wholeSeconds))).toBe(4)
+    expect(lossesOf(timed(every(1).toSpliced(100, 1), (ms) => `${wholeSeconds(ms)}.000`))).toBe(1)
+  })
+
+  it.each([120, 30 * 86_400])('closes a break of %i s between recordings', (breakSeconds) => {
+    const { links, assumptions } = timed(
+      every(1).map((s, i) => (i < 80 ? s : s + breakSeconds)),
+      String,
+    )
+    expect(links).toEqual(timed(every(1), String).links)
+    expect(assumptions).toEqual([expect.stringContaining('breaks')])
+  })
+
   it('reads three decimals as a fraction if the only integers mark losses', () => {
     const { links } = decode('timestamp;rtt_ms', ...probes((i) => `${i};${i < 30 ? -1 : '1,250'}`))
     expect(links[0]!.arrivedMs.at(-1)).toBe(30_001.25)

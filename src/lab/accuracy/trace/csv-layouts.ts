@@ -5,6 +5,7 @@ import { type CsvNumbers, quoted } from './csv-numbers.js'
 /** Spellings of a missing value in R, pandas, databases and probing tools. */
 export const NO_VALUE = /^(?:|-|na|n\/a|#n\/a|nan|null|none|\\n|lost|timeout)$/i
 const SCIENTIFIC = /^-?\d(?:[.,]\d+)?e[+-]?0?\d$/i
+const DATE_LIKE = /\d[-/:]\d/
 const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:[.,](\d+))? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/
 
 export interface CsvLayout {
@@ -14,6 +15,8 @@ export interface CsvLayout {
   /** Whether the name of the time column, or of the round-trip column, states no unit. */
   readonly lacksTimeUnit?: boolean
   readonly lacksRttUnit?: boolean
+  /** For round trips: the value of the last digit of a time that `read` has accepted. */
+  resolutionUs?(time: string, numbers: CsvNumbers): number
   /** Converts the cells of `columns` to sequence number, send time and arrival time (NaN if lost). */
   read(
     cells: readonly string[],
@@ -61,8 +64,12 @@ function roundTrips([column, unitUs]: Column, [rttColumn, rttUnitUs]: Column): C
     isRoundTrip: true,
     lacksTimeUnit: unitUs === undefined,
     lacksRttUnit: rttUnitUs === undefined,
+    resolutionUs: (time, numbers) =>
+      DATE_LIKE.test(time)
+        ? 1e6 / 10 ** (ISO_TIME.exec(time)?.[3]?.length ?? 0)
+        : (unitUs ?? unitUsOf(numbers.parse(time))) / 10 ** numbers.decimalPlaces(time),
     read([time = '', rtt = ''], numbers, rowIndex) {
-      const sentUs = /\d[-/:]\d/.test(time)
+      const sentUs = DATE_LIKE.test(time)
         ? isoTimeUs(time, column)
         : numericTimeUs(numbers.decimal(time, column), unitUs)
       const rttUs = (rttUnitUs ?? 1e3) * roundTrip(rtt, rttColumn, numbers)
@@ -78,8 +85,12 @@ function roundTrip(cell: string, column: string, numbers: CsvNumbers): number {
 }
 
 /** Without a unit, the magnitude tells Unix time in seconds, milliseconds, microseconds and nanoseconds apart. */
+function unitUsOf(time: number): number {
+  return [1e6, 1e3, 1].find((unit) => time * unit < 1e17) ?? 1e-3
+}
+
 function numericTimeUs(time: number, unitUs: number | undefined): number {
-  return Math.round(time * (unitUs ?? [1e6, 1e3, 1].find((unit) => time * unit < 1e17) ?? 1e-3))
+  return Math.round(time * (unitUs ?? unitUsOf(time)))
 }
 
 /** A time without a zone is read as UTC, so that results do not depend on the machine. */

@@ -2,6 +2,7 @@
 import { BadText } from '../../../options/text-file.js'
 import type { CsvLayout } from './csv-layouts.js'
 import { TRACE_LIMITS } from './limits.js'
+import { placeProbes } from './probe-gaps.js'
 import { LinkBuilder, type LinkTrace } from './trace.js'
 
 const LOST = Number.POSITIVE_INFINITY
@@ -55,7 +56,12 @@ export function checkInterval({ intervalMs, sentMs }: LinkTrace): void {
 }
 
 /** Orders probes by time and numbers them, so that a gap of several intervals counts as lost probes. */
-export function numberProbes(links: readonly LinkTrace[], layout: CsvLayout): LinkTrace[] {
+export function numberProbes(
+  links: readonly LinkTrace[],
+  layout: CsvLayout,
+  resolutionMs: number,
+  assumptions: Set<string>,
+): LinkTrace[] {
   const column = layout.columns[0]!
   let total = 0
   return links.map((link) => {
@@ -71,17 +77,9 @@ export function numberProbes(links: readonly LinkTrace[], layout: CsvLayout): Li
         `the unit of ${column} is unclear. Name the column ${column}_s, ${column}_ms or ${column}_us, or use ISO 8601`,
       )
     const builder = new LinkBuilder({ ...link, intervalMs: 0 })
-    let sequence = 0
-    sentMs.forEach((ms, i) => {
-      const gapMs = i === 0 ? undefined : ms - sentMs[i - 1]!
-      if (gapMs === 0)
-        throw new BadText(
-          'two probes have the same timestamp. Record fractions of a second, or tell targets apart by a column named subject',
-        )
-      sequence += gapMs === undefined ? 1 : Math.max(1, Math.round(gapMs / intervalMs))
-      builder.add(sequence, ms, link.arrivedMs[order[i]!]!)
-    })
-    total += sequence
+    for (const [i, sequence, shiftMs] of placeProbes(sentMs, intervalMs, resolutionMs, assumptions))
+      builder.add(sequence, sentMs[i]! + shiftMs, link.arrivedMs[order[i]!]! + shiftMs)
+    total += builder.span
     if (total > TRACE_LIMITS.beatsMax)
       throw new BadText(`the timestamps span more than ${TRACE_LIMITS.beatsMax} probes. Check for an outlier`)
     return builder.finish()

@@ -80,7 +80,13 @@ export class CsvNumbers {
     )
   }
 
-  private parse(cell: string): number {
+  /** The number of digits after the decimal mark of a valid cell. */
+  decimalPlaces(cell: string): number {
+    return cell.split(this.decimalMark ?? '.')[1]?.length ?? 0
+  }
+
+  /** Returns NaN unless the cell is a number with the known decimal mark. Learns nothing from it. */
+  parse(cell: string): number {
     if (INTEGER.test(cell)) return Number(cell)
     const mark = this.decimalMark ?? '.'
     if (!FORMS[mark].test(cell)) return Number.NaN

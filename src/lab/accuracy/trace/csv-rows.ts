@@ -1,6 +1,6 @@
 /** Reads trace CSV from programs and spreadsheets, with any common separator, quoting and column order. */
 import { BadText, decodeText } from '../../../options/text-file.js'
-import { CSV_LAYOUTS, type CsvLayout, NO_VALUE, ONE_WAY } from './csv-layouts.js'
+import { CSV_LAYOUTS, type CsvLayout, NO_VALUE, ONE_WAY, RTT_ASSUMPTION } from './csv-layouts.js'
 import { checkInterval, numberProbes, withLossMarkers } from './csv-links.js'
 import { CsvNumbers, quoted } from './csv-numbers.js'
 import { TRACE_LIMITS } from './limits.js'
@@ -32,6 +32,8 @@ export interface CsvLink {
 export class CsvRows {
   /** The link of the last row read. */
   link: CsvLink = { link: '', observer: '', subject: '', intervalMs: 0 }
+  /** What the reader had to assume about the file. Complete after `finish`. */
+  readonly assumptions = new Set<string>()
   readonly #separator: string
   /** The index of each of the layout's columns. */
   readonly #columnIndexes: readonly number[]
@@ -46,6 +48,8 @@ export class CsvRows {
   readonly #links = new Map<string, { rows: number; intervalMs: number }>()
   readonly #summary = new SummaryRows()
   #previousWidth: number | undefined
+  /** The finest resolution of any timestamp, because programs omit trailing zeros. */
+  #resolutionUs = Number.POSITIVE_INFINITY
 
   private constructor(
     readonly layout: CsvLayout,
@@ -119,7 +123,9 @@ export class CsvRows {
   /** Applies the rules that need all rows. `links` are in order of their first row. Throws `BadText`. */
   finish(links: readonly LinkTrace[]): LinkTrace[] {
     this.#numbers.finish()
-    if (this.layout.isRoundTrip) return numberProbes(links, this.layout)
+    if (this.layout.lacksRttUnit === true) this.assumptions.add(RTT_ASSUMPTION)
+    if (this.layout.isRoundTrip)
+      return numberProbes(links, this.layout, this.#resolutionUs / 1000, this.assumptions)
     for (const [i, { intervalMs }] of [...this.#links.values()].entries())
       if (intervalMs > 0) checkInterval(links[i]!)
     return links.map(withLossMarkers)
@@ -151,6 +157,10 @@ export class CsvRows {
       )
     this.#links.set(key, seen)
     row.set(this.layout.read(values, this.#numbers, seen.rows++))
+    this.#resolutionUs = Math.min(
+      this.#resolutionUs,
+      this.layout.resolutionUs?.(values[0]!, this.#numbers) ?? 1,
+    )
     this.link = { link, observer, subject, intervalMs }
     return true
   }

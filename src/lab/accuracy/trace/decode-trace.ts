@@ -4,7 +4,6 @@
  */
 import { SkeinError } from '../../../errors.js'
 import { afterMark, BadText, decodeText, PlainBytes } from '../../../options/text-file.js'
-import { RTT_ASSUMPTION } from './csv-layouts.js'
 import { quoted } from './csv-numbers.js'
 import { CSV_HEADING, type CsvLink, CsvRows } from './csv-rows.js'
 import { TRACE_FORMAT, TRACE_VERSION } from './encode-trace.js'
@@ -83,7 +82,8 @@ export class TraceDecoder {
         title: '',
         links: withCommonIntervals(this.csv?.finish(links) ?? links),
         ...(timing && { timing }),
-        ...(this.csv?.layout.lacksRttUnit === true && { assumptions: [RTT_ASSUMPTION] }),
+        ...(this.csv !== undefined &&
+          this.csv.assumptions.size > 0 && { assumptions: [...this.csv.assumptions] }),
       }
     } catch (error) {
       throw error instanceof BadText ? traceError(error.message) : error
