@@ -35,7 +35,8 @@ export const detection = {
 /** The README's titles for rows of the table at equal detection time. */
 const ACCURACY_ROWS = {
   'Quiet; process killed': 'A process is killed',
-  'Freezes*; power loss': 'Power loss, while others freeze for 1 to 8 s',
+  'Freezes*; power loss': 'Power loss, while other processes freeze for 1 to 8 s',
+  'VM pauses*; power loss': 'Power loss, while other VMs pause for 1 to 8 s',
   'App blocks*; app hangs': 'An application hangs, while others block for 1 to 8 s',
   'Packets/s per node': 'Cost: packets/s per node',
 }
@@ -47,8 +48,7 @@ function accuracyExcerpt(text) {
     const line = lines.find((line) => line.startsWith(label))
     if (line === undefined)
       throw new Error(`the output has no row "${label}". Update the excerpt, then use --reuse`)
-    // The last column is a variant of skein.
-    return line.trim().split(/ {2,}/).slice(1, -1)
+    return line.trim().split(/ {2,}/).slice(1)
   }
   return table(
     ['Detection time, s / false positives in 10 runs', ...cellsOf(heading)],
@@ -78,6 +78,12 @@ export const realAgents = {
     text: comparisonTable(rows),
     method: `Means of ${rows[0].runs} runs, and their total of false positives.`,
   }),
+}
+
+export const realFreezes = {
+  ...realAgents,
+  command: 'bench real-agents --tuned --runs 3 --conditions power-loss,process-pauses',
+  seconds: 400,
 }
 
 const SERF_ROWS = {

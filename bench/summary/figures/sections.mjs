@@ -10,7 +10,7 @@
 //   format(outputs) -> {text, method?, headline?, files?}; `headline` is a phrase in the README
 
 import { DILATED, load, loadPartition, loadShop } from './load.mjs'
-import { accuracy, detection, realAgents, serf, simulator } from './membership.mjs'
+import { accuracy, detection, realAgents, realFreezes, serf, simulator } from './membership.mjs'
 import {
   frameworks,
   gateway,
@@ -43,6 +43,7 @@ export const SECTIONS = {
   'load-shop': loadShop,
   'load-partition': loadPartition,
   'real-agents': realAgents,
+  'real-freezes': realFreezes,
   ...DILATED,
 }
 

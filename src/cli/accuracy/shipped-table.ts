@@ -20,6 +20,7 @@ const CONDITIONS: Readonly<Record<ShippedCondition, readonly [heading: string, p
   'packet loss': ['10% loss; power loss', 'packet loss'],
   'broken link': ['Broken link; power loss', 'a broken link'],
   'process pauses': ['Freezes*; power loss', 'freezes'],
+  'machine pauses': ['VM pauses*; power loss', 'VM pauses'],
   'blocked application': ['App blocks*; app hangs', 'hung apps'],
 }
 
@@ -52,7 +53,10 @@ export function shippedLines(results: readonly AccuracyResult[], paint: Paint): 
         systems: [skein, ...others.filter(isShown)],
       }),
     )
-  const defaults = skeinBeside(({ isDefault }) => isDefault === true)
+  // With its defaults, no system tells a VM pause from a freeze, so that row would only repeat another.
+  const defaults = skeinBeside(({ isDefault }) => isDefault === true).filter(
+    ({ heading }) => rows.length === 1 || heading !== CONDITIONS['machine pauses'][0],
+  )
   const tuned = skeinBeside(({ isDefault, detector }) => isDefault !== true && detector !== 'skein')
   const withVariant = tuned.map(
     (row, i): Row => ({ ...row, systems: [...row.systems, ...rows[i]!.systems.filter(isSkeinVariant)] }),
@@ -73,8 +77,9 @@ export function shippedLines(results: readonly AccuracyResult[], paint: Paint): 
     `False positives: how often in ${own[0]!.replicates} runs the majority reported a live node as failed.`,
     '',
     ...tableLines(padded[0]!, padded.slice(1)),
-    '* Three nodes per run, for 1 to 8 s; each counts at most once. A freeze stops all threads.',
-    'Packets include TCP acknowledgements. missed: not within 40 s. skein-3: with observersMax: 3.',
+    '* Three nodes per run, for 1 to 8 s; each counted once. A freeze stops a process, not its kernel.',
+    'Packets include TCP acknowledgements. missed: not within 40 s. skein-3: with observersMax: 3 and',
+    'heartbeat.freezeToleranceMs: 10000. It reports a frozen node as stalled, so routers still avoid it.',
     '',
     ...wrapText(choiceOf(tuned)).map((line) => paint('bold', line)),
     ...(losses.length === 0 ? [] : wrapText(`Where skein loses: ${losses.join('; ')}.`)),

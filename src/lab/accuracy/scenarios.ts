@@ -175,6 +175,7 @@ export const SHIPPED = {
     'packet loss',
     'broken link',
     'process pauses',
+    'machine pauses',
     'blocked application',
   ],
 } as const

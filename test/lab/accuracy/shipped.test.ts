@@ -54,6 +54,14 @@ describe('the models', () => {
     expect(Math.max(...simulated('akka', 'process pauses', { runs: 5 }).mistakesByRun!)).toBe(3)
   })
 
+  it('show that tuned skein tolerates a frozen process, but not a paused machine', () => {
+    expect(simulated('skein', 'process pauses', AT_EQUAL_TIME['skein'])).toMatchObject({
+      mistakes: 0,
+      undetected: 0,
+    })
+    expect(simulated('skein', 'machine pauses', AT_EQUAL_TIME['skein']).mistakes).toBeGreaterThan(0)
+  })
+
   it('do not wait for a node that Rapid has removed', () => {
     const { mistakes, undetected } = simulated('rapid', 'process pauses', AT_EQUAL_TIME['rapid'])
     expect(mistakes).toBeGreaterThan(0)

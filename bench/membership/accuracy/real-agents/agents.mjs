@@ -12,8 +12,9 @@ import { readMemberEvent } from '../../vs-serf/views.mjs'
 
 const LOG_POLL_MS = 300
 
-export async function startSkein({ node, listen, seeds, wrap, onChange }) {
-  const options = { nodeId: `${node}`, listen, seeds: [seeds[0]] }
+export async function startSkein({ node, listen, seeds, wrap, onChange }, tuning = {}) {
+  const { observersMax = MACHINE_DEFAULTS.observersMax, ...heartbeat } = tuning
+  const options = { nodeId: `${node}`, listen, seeds: [seeds[0]], observersMax, heartbeat }
   const child = await startRemote(new URL('./skein-agent.mjs', import.meta.url), options, { wrap })
   child.on('message', (message) => 'subject' in message && onChange(message))
   return {
@@ -23,7 +24,7 @@ export async function startSkein({ node, listen, seeds, wrap, onChange }) {
     blockLoop: (forMs) => child.call('blockLoop', forMs),
     async subjects() {
       const members = (await child.call('members')).sort((a, b) => (a.uid < b.uid ? -1 : 1))
-      const rings = new RingTopology(uidIndexOf(members.map(({ uid }) => uid)), MACHINE_DEFAULTS.observersMax)
+      const rings = new RingTopology(uidIndexOf(members.map(({ uid }) => uid)), observersMax)
       const nodes = members.map(({ nodeId }) => Number(nodeId))
       return Array.from(rings.subjectsOf(nodes.indexOf(node)), (slot) => nodes[slot])
     },

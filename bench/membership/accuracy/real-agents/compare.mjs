@@ -5,10 +5,10 @@ import { EXPERIMENTS, simulate } from './simulated.mjs'
 const sum = (values) => values.reduce((total, value) => total + value, 0)
 const mean = (values) => sum(values) / values.length
 
-export function compare({ name, model }, condition, realRuns) {
+export function compare({ name, model, tuning }, condition, realRuns) {
   const runs = realRuns.map((run) => ({ ...run, ...evaluate(run.log) }))
   const all = (field) => runs.map((run) => run[field])
-  const simulated = simulate(EXPERIMENTS[condition], model, runs.length)
+  const simulated = simulate(EXPERIMENTS[condition], model, runs.length, tuning)
   return {
     system: name,
     condition,

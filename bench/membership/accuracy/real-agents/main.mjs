@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { getPriority } from 'node:os'
+import { AT_EQUAL_TIME } from '../../../../dist/lab/accuracy/protocols/protocols.js'
 import { SHIPPED } from '../../../../dist/lab/accuracy/scenarios.js'
 import { HostNetwork, noHostNetwork } from '../../../../dist/lab/live/host-network.js'
 import { list, number, readFlags, usageError } from '../../../lib/flags.mjs'
@@ -11,8 +12,10 @@ import { RealCluster, runReal } from './real.mjs'
 import { EXPERIMENTS, faultsByRun } from './simulated.mjs'
 import { comparisonTable } from './table.mjs'
 
+const { tuning } = AT_EQUAL_TIME.skein
 const SYSTEMS = [
   { name: 'skein', model: 'skein', start: startSkein },
+  { name: 'skein-3', model: 'skein', tuning, start: (agent) => startSkein(agent, tuning) },
   // A Serf agent contains no application.
   { name: 'Serf', model: 'memberlist', start: startSerf, skips: 'blocked application' },
 ]
@@ -21,6 +24,7 @@ const CONDITIONS = Object.keys(EXPERIMENTS).map((name) => name.replace(' ', '-')
 const HELP = `npm run bench -- real-agents [options]
   --runs N          runs per condition, of about a minute each, default 3
   --conditions a,b  default ${CONDITIONS}
+  --tuned           run skein-3, with three observers and a freeze tolerance, instead of the defaults
   --nice=N          the niceness of the agents, for a busy machine; below 0 it needs root
   --reuse           compare the simulation with the last real runs, in bench/results
   --json            one line of JSON for each system and condition instead of the table
@@ -32,6 +36,7 @@ const flags = readFlags(
     runs: { type: 'string', default: '3' },
     conditions: { type: 'string', default: CONDITIONS.join() },
     nice: { type: 'string', default: `${getPriority()}` },
+    tuned: { type: 'boolean' },
     reuse: { type: 'boolean' },
     json: { type: 'boolean' },
   },
@@ -40,6 +45,7 @@ const flags = readFlags(
 const runs = number('runs', flags.runs, 1, 60, true)
 const nice = number('nice', flags.nice, -20, 19, true)
 const conditions = list('conditions', flags.conditions, CONDITIONS).map((name) => name.replace('-', ' '))
+const measured = SYSTEMS.filter(({ name }) => name !== (flags.tuned ? 'skein' : 'skein-3'))
 
 if (!flags.reuse) await measure()
 else if (!existsSync(LOGS)) usageError('there are no real runs yet: run it without --reuse')
@@ -63,7 +69,7 @@ async function measure() {
   mkdirSync(new URL('.', LOGS), { recursive: true })
   writeFileSync(LOGS, '')
   const faults = new Map(conditions.map((name) => [name, faultsByRun(EXPERIMENTS[name], runs)]))
-  const networks = await Promise.all(SYSTEMS.map(() => HostNetwork.open(SHIPPED.nodes)))
+  const networks = await Promise.all(measured.map(() => HostNetwork.open(SHIPPED.nodes)))
   for (let run = 0; run < runs; run++)
     for (const condition of conditions) {
       console.error(`bench: run ${run + 1} of ${runs}, ${condition}`)
@@ -74,7 +80,7 @@ async function measure() {
 
 /** The systems run at the same time, on separate networks. No agent starts or stops during a measurement. */
 async function measureRun(networks, condition, faults) {
-  const systems = SYSTEMS.filter(({ skips }) => skips !== condition)
+  const systems = measured.filter(({ skips }) => skips !== condition)
   const clusters = systems.map((_, i) => new RealCluster(networks[i]))
   await Promise.all(clusters.map((cluster, i) => cluster.start(systems[i].start, nice)))
   // skein forms last, because its detector depends on the age of the cluster.

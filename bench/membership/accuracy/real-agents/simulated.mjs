@@ -6,7 +6,10 @@ import { ALL } from '../../../../dist/lab/accuracy/protocols/testbed.js'
 
 const SEED = 1
 const FAULTS = ['crash', 'freeze', 'blockLoop', 'cut', 'lose']
-const TABLE = Object.fromEntries(shipped(true).map((one) => [one.parameters.condition, one]))
+// The real side cannot pause a kernel.
+const { 'machine pauses': _, ...TABLE } = Object.fromEntries(
+  shipped(true).map((one) => [one.parameters.condition, one]),
+)
 
 /** The conditions of `skein accuracy --quick`, and one that shows the limits of the simulated TCP. */
 export const EXPERIMENTS = {
@@ -20,9 +23,14 @@ export const EXPERIMENTS = {
   },
 }
 
-export function simulate(experiment, model, runs) {
+export function simulate(experiment, model, runs, tuning) {
   const protocol = SHIPPED_SYSTEMS.find(({ name }) => name === model)
-  return runExperiment(experiment, { protocol, intervalMs: protocol.intervalMs, runs }, SEED, () => {})[0]
+  return runExperiment(
+    experiment,
+    { protocol, intervalMs: protocol.intervalMs, runs, tuning },
+    SEED,
+    () => {},
+  )[0]
 }
 
 /** Lists the faults of each run as `{atMs, name, args}`. The last one is the failure. All models get the same. */

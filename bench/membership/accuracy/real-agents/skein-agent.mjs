@@ -1,4 +1,4 @@
-// One skein node with default options. It reports each change of its view with the time of the change.
+// One skein node. It reports each change of its view with the time of the change.
 import { joinCluster, manual } from '../../../../dist/entries/index.js'
 import { serve } from '../../../lib/serve.mjs'
 

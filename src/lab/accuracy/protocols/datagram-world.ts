@@ -84,6 +84,11 @@ export class DatagramWorld<M> implements Testbed {
     this.clock.schedule(forMs, () => this.hosts[node]!.thaw())
   }
 
+  /** The models open no connections. In their favour, the hypervisor is assumed to queue all packets. */
+  pauseMachine(node: number, forMs: number): void {
+    this.freeze(node, forMs)
+  }
+
   block(node: number, forMs: number): void {
     this.hosts[node]!.blocked = true
     this.clock.schedule(forMs, () => this.hosts[node]!.unblock())

@@ -110,12 +110,12 @@ export const SHIPPED_SYSTEMS: readonly Protocol[] = [
 
 /**
  * The settings with which each shipped system detects a power loss as fast as skein's defaults do.
- * skein's own entry has fewer observers instead.
+ * skein's own entry has fewer observers instead, and tolerates freezes.
  */
 export const AT_EQUAL_TIME: Readonly<
   Record<string, { readonly intervalMs: number; readonly tuning?: Tuning }>
 > = {
-  skein: { intervalMs: 1000, tuning: { observersMax: 3 } },
+  skein: { intervalMs: 1000, tuning: { observersMax: 3, freezeToleranceMs: 10_000 } },
   akka: { intervalMs: 1000, tuning: { acceptablePauseMs: 1500, tickMs: 200 } },
   memberlist: { intervalMs: 360 },
   rapid: { intervalMs: 920, tuning: { failedMax: 2 } },

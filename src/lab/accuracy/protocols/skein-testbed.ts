@@ -89,6 +89,12 @@ export class SkeinTestbed implements Testbed {
     this.clock.schedule(forMs, () => this.sim.resume(this.nodeOf(node)))
   }
 
+  pauseMachine(node: number, forMs: number): void {
+    this.cut(ALL, node)
+    this.clock.schedule(forMs, () => this.heal(ALL, node))
+    this.freeze(node, forMs)
+  }
+
   blockLoop(node: number, forMs: number): void {
     this.sim.blockLoop(this.nodeOf(node))
     this.clock.schedule(forMs, () => this.sim.unblockLoop(this.nodeOf(node)))

@@ -49,6 +49,8 @@ export interface Testbed {
   subjectsOf(observer: number): readonly number[]
   /** Pauses the whole process. Messages and timers queue up until it resumes. */
   freeze(node: number, forMs: number): void
+  /** Like `freeze`, but the kernel stops too, so it accepts no connection. */
+  pauseMachine(node: number, forMs: number): void
   /** Blocks only the application. Equals `freeze` for protocols without a separate thread. */
   blockLoop(node: number, forMs: number): void
   /** Blocks sending and receiving while timers keep running, as in the Lifeguard paper's experiments. */

@@ -32,15 +32,8 @@ const CONDITIONS: Readonly<Record<ShippedCondition, Condition>> = {
       testbed.cut(subject, 0)
     },
   },
-  'process pauses': {
-    disturb: stalls('freeze'),
-    fail: (testbed) => {
-      // Rapid removes a node that it reports, so that node cannot be expected to detect the failure.
-      for (let node = 0; node < STALLS.count; node++)
-        if (testbed.meter.isReported(node)) testbed.meter.impair(node)
-      losePower(testbed)
-    },
-  },
+  'process pauses': { disturb: stalls('freeze'), fail: losePowerAfterStalls },
+  'machine pauses': { disturb: stalls('pauseMachine'), fail: losePowerAfterStalls },
   'blocked application': {
     disturb: stalls('blockLoop'),
     fail: (testbed) => {
@@ -72,8 +65,15 @@ function losePower(testbed: Testbed): void {
   testbed.crash(FAILING_NODE, 'silent')
 }
 
+function losePowerAfterStalls(testbed: Testbed): void {
+  // Rapid removes a node that it reports, so that node cannot be expected to detect the failure.
+  for (let node = 0; node < STALLS.count; node++)
+    if (testbed.meter.isReported(node)) testbed.meter.impair(node)
+  losePower(testbed)
+}
+
 /** Stalls different nodes, one at a time. */
-function stalls(how: 'freeze' | 'blockLoop'): NonNullable<Condition['disturb']> {
+function stalls(how: 'freeze' | 'pauseMachine' | 'blockLoop'): NonNullable<Condition['disturb']> {
   const { count, everyMs, minMs, maxMs } = STALLS
   return (testbed, random) => {
     for (let node = 0; node < count; node++) {
