@@ -6,6 +6,8 @@ import type { ProgramNode, ProgramStep } from '../../../subpaths/load.js'
 import { checkFlows, type Flow, flowOfProgram, readFlow } from '../work/flows.js'
 import type { NodeSetup } from './node-setup.js'
 
+const TYPESCRIPT_FILE = /\.[cm]?tsx?$/
+
 export type Options = Readonly<Record<string, unknown>>
 
 export interface UserModules {
@@ -57,8 +59,21 @@ async function load(path: string): Promise<Options> {
   try {
     return await import(pathToFileURL(path).href)
   } catch (cause) {
-    throw new Error(`${path} cannot be loaded: ${String(cause)}`, { cause })
+    throw new Error(`${path} cannot be loaded: ${String(cause)}${typeScriptRemedy(path, cause)}`, { cause })
   }
+}
+
+/** Returns an empty string if TypeScript is not the likely cause. */
+function typeScriptRemedy(path: string, cause: unknown): string {
+  const code = String((cause as NodeJS.ErrnoException | null)?.code)
+  const remedy = 'Compile it and pass the JavaScript file, or install tsx and set NODE_OPTIONS="--import tsx"'
+  if (code === 'ERR_UNKNOWN_FILE_EXTENSION' && TYPESCRIPT_FILE.test(String(cause)))
+    return `. Node.js ${process.versions.node} does not load this TypeScript file. ${remedy}`
+  // Node.js only strips types. It compiles no enums or decorators, and does not resolve `./a.js` to `./a.ts`.
+  const mayNeedCompiler = cause instanceof SyntaxError || /MODULE_NOT_FOUND|DIR_IMPORT/.test(code)
+  if (/TYPESCRIPT|TYPE_STRIPPING/.test(code) || (mayNeedCompiler && TYPESCRIPT_FILE.test(path)))
+    return `. Node.js loads only a subset of TypeScript. ${remedy}`
+  return ''
 }
 
 function checkProgram(path: string, { setup, default: run, traffic }: Options): void {
