@@ -74,10 +74,11 @@ export function flap(test: LoadTest, scenario: Of<'flap'>): Promise<ViewResult> 
  * Partitions the cluster, and times convergence from healing. Each side must have detected all of the other
  * before then, and downed nodes must rejoin.
  */
-export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<ViewResult> {
+export async function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<ViewResult> {
   const { cluster } = test
   const { environment } = test.parts
-  return test.measure(async (): Promise<ActionOutcome> => {
+  let detectedMs: number | null = null
+  const result = await test.measure(async (): Promise<ActionOutcome> => {
     const otherSideOf = ({ side }: LoadHost): readonly Uid[] =>
       uidsOf(cluster.hosts.filter((host) => host.side !== side))
     await cluster.expect((host) => withUnreachable(cluster.uids, otherSideOf(host)))
@@ -85,6 +86,7 @@ export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<V
     await environment.cut()
     const wasDetected = await cluster.agree(partitionedAtMs + forMs)
     const seenMs = cluster.time.nowMs()
+    if (wasDetected) detectedMs = Math.round(seenMs - partitionedAtMs)
     await test.sleep(Math.max(0, partitionedAtMs + forMs - seenMs))
     await cluster.expect((host) => allUp(cluster.uids, otherSideOf(host)))
     await environment.heal()
@@ -93,6 +95,7 @@ export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<V
       : `the sides did not fully detect the partition within ${seconds(forMs)}`
     return { atMs: cluster.time.nowMs(), remark, hasFailed: !wasDetected }
   })
+  return { ...result, line: { ...result.line, detectedMs } }
 }
 
 /** Drops a share of the packets. No member should become unreachable. */

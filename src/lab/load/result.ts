@@ -16,6 +16,8 @@ export interface LoadLine {
   readonly p50Ms: number | null
   readonly p99Ms: number | null
   readonly lastMs: number | null
+  /** Only for `partition`: the time until every node saw the whole other side as unreachable. Null if one never did. */
+  readonly detectedMs?: number | null
   /** The number of distinct views seen on any node. */
   readonly views: number
   /** `unreachable` events about healthy members, summed over the nodes that the scenario did not pause. */
