@@ -26,7 +26,14 @@ import { wrapText } from '../wrap-text.js'
 import { endingOf } from './ending.js'
 import type { LoadConfig } from './flags.js'
 import { LoadProgress } from './progress.js'
-import { growthLine, hostLine, overloadLines, resultLines, setupLines, verdictLines } from './result-lines.js'
+import {
+  growthLines,
+  hostLine,
+  overloadLines,
+  resultLines,
+  setupLines,
+  verdictLines,
+} from './result-lines.js'
 
 export interface LoadOutput {
   readonly json: boolean
@@ -70,7 +77,7 @@ class LoadRunner {
     const measured = this.measured(failure?.message.split('\n')[0])
     const { growth, verdicts, results } = measured
     const summary = summaryOf(measured)
-    if (growth !== undefined) this.print([json ? JSON.stringify({ growth }) : growthLine(growth)])
+    if (growth !== undefined) this.print(json ? [JSON.stringify({ growth })] : growthLines(growth))
     if (results.length > 0 || exit !== EXIT.notBegun) {
       if (!json)
         this.print([...overloadLines(results, this.paint), ...verdictLines(verdicts, summary, this.paint)])

@@ -8,9 +8,11 @@ import { bothTimesText, nodeCpuText } from '../../lab/load/verdicts/dilation.js'
 import {
   countsText,
   downedText,
+  growthSentences,
   namesText,
   outcomeText,
   settingsText,
+  trafficText,
   unitsText,
   valueText,
   wholeText,
@@ -48,7 +50,7 @@ export function resultLines(result: LoadResult, paint: Paint, details: boolean):
   const verdict = paint(ok ? 'green' : 'red', outcomeText(result))
   const falsePositives = `${falseUnreachable} false unreachables, ${flaps} flaps`
   const cost = [
-    `${line.bytesPerNodeSecond} bytes/s`,
+    `${line.traffic?.bytesPerNodeSecond ?? line.bytesPerNodeSecond} bytes/s`,
     `${line.cpuMsPerNodeSecond} ms CPU/s`,
     `${line.rssKiBPerNode} KiB`,
     `${line.fdsPerNode} file descriptors (peak ${fdsMaxPerNode})`,
@@ -59,6 +61,7 @@ export function resultLines(result: LoadResult, paint: Paint, details: boolean):
     ...(Number.isFinite(line.rssKiBPerNode)
       ? [`  per node: ${cost.join(', ')}`, `  event loop lag: ${line.loopLagP99Ms} ms (p99)`]
       : []),
+    ...trafficLines(result),
     ...(line.dilation === undefined ? [] : [`  ${bothTimesText(line)}`]),
     ...(line.busiestNode === undefined ? [] : [`  busiest node: ${nodeCpuText(line.busiestNode)}`]),
     ...(result.atRest?.busiestNode === undefined
@@ -74,6 +77,16 @@ export function resultLines(result: LoadResult, paint: Paint, details: boolean):
     ...(remark === '' ? [] : [`  ${remark}`]),
     ...consequenceLines(result, paint).map((text) => `  ${text}`),
   ]
+}
+
+/** Omits a phase without messages. */
+function trafficLines({ line, atRest }: LoadResult): string[] {
+  return Object.entries({ traffic: line.traffic, 'traffic afterwards': atRest?.traffic }).flatMap(
+    ([label, traffic]) =>
+      traffic === undefined || Object.keys(traffic.byType).length === 0
+        ? []
+        : `  ${label}: ${trafficText(traffic)}`,
+  )
 }
 
 /** Warns once for all scenarios with event loop lag, and gives the advice of the worst. */
@@ -150,7 +163,6 @@ export function verdictLines(
   ]
 }
 
-export function growthLine({ nodes, exponents: { cpu, bytes, memory } }: Growth): string {
-  const sizes = `${nodes.slice(0, -1).join(', ')} and ${nodes.at(-1)}`
-  return `Growth exponent of the cost per node at ${sizes} nodes: CPU ${cpu}, bytes ${bytes}, memory ${memory}`
+export function growthLines(growth: Growth): string[] {
+  return ['', ...growthSentences(growth).flatMap((sentence) => wrapText(sentence, '  '))]
 }

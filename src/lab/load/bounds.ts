@@ -5,6 +5,8 @@ export const LOAD_BOUNDS = {
   flowsMax: 64,
   /** Distinct `context.count` names. */
   countsMax: 256,
+  /** Distinct message types in a measurement. Further types count as `_OTHER`. */
+  typesMax: 256,
   callsPerSecondMax: 200_000,
   /** Open calls per process. Further calls fail with `tooManyOpen`. */
   openCallsMax: 200_000,

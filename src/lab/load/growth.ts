@@ -5,14 +5,30 @@ export interface Growth {
   /** The cluster sizes compared. */
   readonly nodes: readonly number[]
   /** Cost per node ~ size ^ exponent. 0 is constant; 1 makes the total cost quadratic. */
-  readonly exponents: Readonly<Record<CostName, number>>
+  readonly exponents: Readonly<Partial<Record<CostName, number>>>
+  /** The message type whose bytes per node grow fastest, with its rate in the largest cluster. */
+  readonly fastestType?: TypeGrowth | undefined
 }
 
+interface TypeGrowth {
+  readonly type: string
+  readonly exponent: number
+  readonly bytesPerNodeSecond: number
+}
+
+/** A message type with a smaller share of the traffic is too rare for a reliable fit. */
+const TYPE_SHARE_MIN = 0.01
+
+/** A cost is undefined if the test has not measured it. */
 export const COSTS = {
   cpu: ({ line }) => line.cpuMsPerNodeSecond,
   bytes: ({ line }) => line.bytesPerNodeSecond,
   memory: ({ marginalRssKiBPerNode }) => marginalRssKiBPerNode,
-} as const satisfies Record<string, (result: LoadResult) => number>
+  traffic: ({ line }) => line.traffic?.bytesPerNodeSecond,
+  busiestTraffic: ({ line }) => line.traffic?.busiestBytesPerSecond,
+} as const satisfies Record<string, Cost>
+
+type Cost = (result: LoadResult) => number | undefined
 
 export type CostName = keyof typeof COSTS
 
@@ -24,17 +40,31 @@ export function comparableRuns(results: readonly LoadResult[]): LoadResult[] {
 
 /** `results` has one result of the same scenario per cluster size. */
 export function growthOf(results: readonly LoadResult[]): Growth {
-  const nodes = results.map(({ line }) => line.nodes)
-  const exponentOf = (cost: (result: LoadResult) => number): number =>
-    Math.round(100 * slope(nodes.map(Math.log), results.map(cost).map(Math.log))) / 100
+  const measured = Object.entries(COSTS).filter(([, cost]) => results.every((one) => cost(one) !== undefined))
   return {
-    nodes,
-    exponents: {
-      cpu: exponentOf(COSTS.cpu),
-      bytes: exponentOf(COSTS.bytes),
-      memory: exponentOf(COSTS.memory),
-    },
+    nodes: results.map(({ line }) => line.nodes),
+    exponents: Object.fromEntries(measured.map(([name, cost]) => [name, exponentOf(results, cost)])),
+    fastestType: fastestTypeOf(results),
   }
+}
+
+function fastestTypeOf(results: readonly LoadResult[]): TypeGrowth | undefined {
+  const { traffic } = results.toSorted((a, b) => b.line.nodes - a.line.nodes)[0]!.line
+  if (traffic === undefined) return undefined
+  return Object.entries(traffic.byType)
+    .filter(([, rate]) => rate >= TYPE_SHARE_MIN * traffic.bytesPerNodeSecond)
+    .map(([type, bytesPerNodeSecond]) => {
+      const rateOf: Cost = ({ line }) => line.traffic?.byType[type]
+      return { type, exponent: exponentOf(results.filter(rateOf), rateOf), bytesPerNodeSecond }
+    })
+    .filter(({ exponent }) => Number.isFinite(exponent))
+    .sort((a, b) => b.exponent - a.exponent)[0]
+}
+
+function exponentOf(results: readonly LoadResult[], cost: Cost): number {
+  const sizes = results.map(({ line }) => Math.log(line.nodes))
+  const costs = results.map((result) => Math.log(cost(result)!))
+  return Math.round(100 * slope(sizes, costs)) / 100
 }
 
 /** Returns the least-squares slope. */

@@ -6,6 +6,7 @@ import { sharedClockMs } from '../live/shared-clock.js'
 import { sumWork, workBetween } from '../report/work-per-node.js'
 import type { CpuAccounts } from './dilation/cpu-accounts.js'
 import type { HostCosts, NodeTraffic, Pulse } from './host-protocol.js'
+import { MessageMeter } from './message-meter.js'
 
 /** Sampling interval for lag. At 10 ms sampling costs as much as three nodes; at 50 ms, a third of one. */
 const LAG_RESOLUTION_MS = { many: 50, few: 250 }
@@ -25,12 +26,15 @@ export class CostMeter {
   private descriptorsMax = 0
   private atStart = new Map<Membership, Counters>()
   private readonly messages = new WeakMap<Membership, number>()
+  private readonly messageMeter = new MessageMeter()
   private pulses = 0
 
   constructor(
     private readonly nodes: ReadonlySet<Membership>,
     private readonly accounts: CpuAccounts | undefined,
-  ) {}
+  ) {
+    this.messageMeter.install()
+  }
 
   /** Starts measuring event loop lag, at a finer resolution if the process has many nodes. */
   watchLoop(hasMany: boolean): void {
@@ -44,6 +48,7 @@ export class CostMeter {
     this.startedMs = sharedClockMs()
     this.cpuAtStartMs = cpuMs()
     this.accounts?.begin()
+    this.messageMeter.begin()
     this.lag?.reset()
     this.descriptorsMax = 0
     this.atStart = new Map([...this.nodes].map((node) => [node, node.counters()]))
@@ -56,7 +61,9 @@ export class CostMeter {
 
   costs(): HostCosts {
     this.sample()
-    const readings = [...this.nodes].map((node) => [this.atStart.get(node) ?? {}, node.counters()] as const)
+    const readings = [...this.nodes].map(
+      (node) => [this.atStart.get(node) ?? {}, node.counters(), node.self.nodeId] as const,
+    )
     return {
       elapsedMs: sharedClockMs() - this.startedMs,
       cpuMs: cpuMs() - this.cpuAtStartMs,
@@ -65,7 +72,8 @@ export class CostMeter {
       descriptors: openDescriptors() - BASELINE_DESCRIPTORS,
       descriptorsMax: this.descriptorsMax,
       loopLagP99Ms: this.loopLagP99Ms(),
-      nodes: readings.map(([before, after]) => trafficBetween(before, after)),
+      nodes: readings.map(([before, after, nodeId]) => ({ nodeId, ...trafficBetween(before, after) })),
+      messageBytes: this.messageMeter.bytes(),
       work: sumWork(readings.map(([before, after]) => workBetween(before, after))),
       busiestNode: this.accounts?.busiest(),
     }
@@ -112,7 +120,7 @@ function openDescriptors(): number {
 }
 
 /** `framesOut` covers the control links: heartbeats, gossip and handshakes. */
-function trafficBetween(before: Counters, after: Counters): NodeTraffic {
+function trafficBetween(before: Counters, after: Counters): Omit<NodeTraffic, 'nodeId'> {
   const increaseOf = (name: string): number => (after[name] ?? 0) - (before[name] ?? 0)
   return {
     bytes: increaseOf('bytesOut'),

@@ -4,6 +4,7 @@ import type { WorkCounters } from '../../core/work-counts.js'
 import type { Expectation, Observed } from './observer.js'
 import type { NodeCpu } from './result.js'
 import type { NodeSetup, SetupFacts } from './setup/node-setup.js'
+import type { NamedSum } from './sums.js'
 import type { Notes } from './work/journal.js'
 
 export interface NodePlace {
@@ -109,12 +110,21 @@ export interface HostCosts {
   readonly loopLagP99Ms: number
   /** The traffic of each local node. */
   readonly nodes: readonly NodeTraffic[]
+  readonly messageBytes: MessageBytes
   /** The total membership work of those nodes. */
   readonly work: WorkCounters
   readonly busiestNode?: NodeCpu | undefined
 }
 
+/** The bytes that the nodes of one process have sent on data lanes. */
+export interface MessageBytes {
+  readonly byType: readonly NamedSum[]
+  /** A message counts for its sender and for its receiver, which may be in another process. */
+  readonly byNode: readonly NamedSum[]
+}
+
 export interface NodeTraffic {
+  readonly nodeId: string
   readonly bytes: number
   readonly messages: number
   readonly beats: number

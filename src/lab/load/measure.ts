@@ -10,7 +10,8 @@ import {
   type SizeSeen,
   type Suspicion,
 } from './observer.js'
-import type { Spread, Suspected, ViewResult } from './result.js'
+import type { Spread, Suspected, TrafficFigures, ViewResult } from './result.js'
+import { Sums } from './sums.js'
 
 export interface Outcome {
   readonly scenario: string
@@ -69,6 +70,7 @@ export function resultOf(
       falseUnreachable: sum(suspected, ({ reports }) => reports),
       flaps: sum(observed, ({ flaps }) => flaps),
       bytesPerNodeSecond: Math.round(bytes.mean),
+      traffic: trafficOf(costs, bytes.mean),
       cpuMsPerNodeSecond: rounded(cpuMsPerSecond / measuredNodes),
       rssKiBPerNode: Math.round(sum(costs, ({ rssKiB }) => rssKiB) / measuredNodes),
       fdsPerNode: rounded(sum(costs, ({ descriptors }) => descriptors) / measuredNodes),
@@ -112,6 +114,29 @@ export function withLaterPhases(result: ViewResult, later: readonly ViewResult[]
   const busiestNode = busiestOf(all.map(({ line }) => line.busiestNode))
   const line = { ...result.line, falseUnreachable, loopLagP99Ms, overloaded, busiestNode }
   return { ...result, line, suspected, coresUsed: mostLagged.coresUsed }
+}
+
+function trafficOf(
+  costs: readonly HostCosts[],
+  controlBytesPerNodeSecond: number,
+): TrafficFigures | undefined {
+  const count = sum(costs, ({ nodes }) => nodes.length)
+  if (count === 0) return undefined
+  const [byType, byNode] = [Sums.ofTypes(), new Sums()]
+  for (const { nodes, messageBytes, elapsedMs } of costs) {
+    const seconds = elapsedMs / 1000
+    for (const { nodeId, bytes } of nodes) byNode.add(nodeId, bytes / seconds)
+    for (const [nodeId, bytes] of messageBytes.byNode) byNode.add(nodeId, bytes / seconds)
+    for (const [type, bytes] of messageBytes.byType) byType.add(type, bytes / seconds / count)
+  }
+  const types = byType.descending()
+  const [busiestNodeId, busiestRate] = byNode.descending()[0]!
+  return {
+    bytesPerNodeSecond: Math.round(controlBytesPerNodeSecond + sum(types, ([, rate]) => rate)),
+    byType: Object.fromEntries(types.map(([type, rate]) => [type, rounded(rate)])),
+    busiestNodeId,
+    busiestBytesPerSecond: Math.round(busiestRate),
+  }
 }
 
 function messageKindsOf(costs: readonly Collected['costs'][]): ViewResult['messageKinds'] {

@@ -49,6 +49,7 @@ export class Phases {
       bytesPerNodeSecond,
       fdsPerNode,
       loopLagP99Ms,
+      traffic: rest.line.traffic,
       busiestNode: rest.line.busiestNode,
     }
     return { ...withLaterPhases(result, [recovery, rest]), ...consequences, atRest }

@@ -26,6 +26,8 @@ export interface LoadLine {
   readonly flaps: number
   /** Bytes sent on control links, excluding TCP and IP headers. Application messages do not count. */
   readonly bytesPerNodeSecond: number
+  /** All traffic, including messages. Absent if no node was measured. */
+  readonly traffic?: TrafficFigures | undefined
   readonly cpuMsPerNodeSecond: number
   /** The resident memory of all processes, divided by the node count. */
   readonly rssKiBPerNode: number
@@ -45,6 +47,17 @@ export interface LoadLine {
   /** The same duration in real time. */
   readonly realMs?: number
   readonly busiestNode?: NodeCpu | undefined
+}
+
+/** Traffic between nodes, excluding TCP and IP headers. */
+export interface TrafficFigures {
+  /** The mean that a node sends, on control links and as messages. */
+  readonly bytesPerNodeSecond: number
+  /** The share of each message type in that mean, including responses. */
+  readonly byType: Readonly<Record<string, number>>
+  readonly busiestNodeId: string
+  /** All that this node sends, and the messages that it receives. */
+  readonly busiestBytesPerSecond: number
 }
 
 /** The CPU time of one node on its event loop, per second of cluster time. 1,000 is a whole core. */
@@ -146,6 +159,7 @@ export type Costs = Pick<
   | 'cpuMsPerNodeSecond'
   | 'rssKiBPerNode'
   | 'bytesPerNodeSecond'
+  | 'traffic'
   | 'fdsPerNode'
   | 'loopLagP99Ms'
   | 'busiestNode'

@@ -21,3 +21,20 @@ it('compares only the successful runs of the last scenario', () => {
     run('quiet', true),
   ])
 })
+
+it('fits the busiest node, and names the fastest type among those that matter', () => {
+  const withTraffic = (nodes: number): LoadResult => {
+    const byType = { steady: 9000, presence: 10 * nodes, rare: nodes ** 2 / 1000, [`only-${nodes}`]: 500 }
+    const traffic = {
+      bytesPerNodeSecond: 10_000,
+      byType,
+      busiestNodeId: 'node-0',
+      busiestBytesPerSecond: nodes,
+    }
+    return { ...result(nodes), line: { ...result(nodes).line, traffic } }
+  }
+  expect(growthOf([100, 10].map(withTraffic))).toMatchObject({
+    exponents: { traffic: 0, busiestTraffic: 1 },
+    fastestType: { type: 'presence', exponent: 1, bytesPerNodeSecond: 1000 },
+  })
+})

@@ -13,7 +13,14 @@ function hostReport(
       ...{ ...counts, agreedMs: [0], falseReports: [], views: [], sizes: [] },
       suspicions: suspicions.map(([uid, firstMs]) => ({ uid, nodeId: uid[0]!, firstMs, reports: 2 })),
     },
-    costs: { ...sizes, elapsedMs: 1000, cpuMs: 1, loopLagP99Ms: 0, nodes: [] },
+    costs: {
+      ...sizes,
+      elapsedMs: 1000,
+      cpuMs: 1,
+      loopLagP99Ms: 0,
+      nodes: [],
+      messageBytes: { byType: [], byNode: [] },
+    },
     isVictim: false,
   }
 }

@@ -3,13 +3,19 @@ import { liveWorkPerNode } from '../../report/work-per-node.js'
 import type { CallFigures, Costs, LoadLine, LoadResult, UnitFigures } from '../result.js'
 
 /** This and the following records list metric names. Their types make the compiler reject a missing name. */
-const LINE: Readonly<Record<Exclude<keyof LoadLine, 'scenario' | 'work' | 'busiestNode'>, true>> = {
-  ...{ nodes: true, ok: true, firstMs: true, p50Ms: true, p99Ms: true, lastMs: true, views: true },
-  ...{ falseUnreachable: true, flaps: true, bytesPerNodeSecond: true, cpuMsPerNodeSecond: true },
-  ...{ rssKiBPerNode: true, fdsPerNode: true, timeWait: true, loopLagP99Ms: true, overloaded: true },
-  ...{ dilation: true, clusterMs: true, realMs: true, detectedMs: true },
-}
-const BUSIEST_NODE = ['busiestNode.cpuMsPerSecond', 'busiestNode.peakCpuMsPerSecond']
+const LINE: Readonly<Record<Exclude<keyof LoadLine, 'scenario' | 'work' | 'busiestNode' | 'traffic'>, true>> =
+  {
+    ...{ nodes: true, ok: true, firstMs: true, p50Ms: true, p99Ms: true, lastMs: true, views: true },
+    ...{ falseUnreachable: true, flaps: true, bytesPerNodeSecond: true, cpuMsPerNodeSecond: true },
+    ...{ rssKiBPerNode: true, fdsPerNode: true, timeWait: true, loopLagP99Ms: true, overloaded: true },
+    ...{ dilation: true, clusterMs: true, realMs: true, detectedMs: true },
+  }
+const NESTED_COSTS = [
+  'traffic.bytesPerNodeSecond',
+  'traffic.busiestBytesPerSecond',
+  'busiestNode.cpuMsPerSecond',
+  'busiestNode.peakCpuMsPerSecond',
+]
 const CALLS: Readonly<Record<Exclude<keyof CallFigures, 'why'>, true>> = {
   ...{
     calls: true,
@@ -22,7 +28,7 @@ const CALLS: Readonly<Record<Exclude<keyof CallFigures, 'why'>, true>> = {
   },
   ...{ p50Ms: true, p90Ms: true, p99Ms: true, p999Ms: true, maxMs: true },
 }
-const COSTS: Readonly<Record<Exclude<keyof Costs, 'busiestNode'>, true>> = {
+const COSTS: Readonly<Record<Exclude<keyof Costs, 'busiestNode' | 'traffic'>, true>> = {
   ...{
     cpuMsPerNodeSecond: true,
     rssKiBPerNode: true,
@@ -43,7 +49,7 @@ export const PHASE_PATHS = ['before', 'during', 'after'].flatMap((phase) =>
 /** The metrics of every test. */
 export const PLAIN_PATHS = [
   ...Object.keys(LINE),
-  ...BUSIEST_NODE,
+  ...NESTED_COSTS,
   'downed',
   ...pathsOf('work', liveWorkPerNode({}, 0)),
 ]
@@ -53,7 +59,7 @@ export const CALL_PATHS = [
   'noticedMs',
   'stoodStillMs',
   ...PHASE_PATHS,
-  ...[...Object.keys(COSTS), ...BUSIEST_NODE].map((name) => `atRest.${name}`),
+  ...[...Object.keys(COSTS), ...NESTED_COSTS].map((name) => `atRest.${name}`),
   ...Object.keys(UNITS).map((name) => `units.${name}`),
 ]
 

@@ -1,8 +1,11 @@
 /** Formats load test results for both the terminal and the HTML report. */
 import { timeText } from '../../../page/format.js'
-import type { CallFigures, Downed, LoadResult, UnitFigures, Verdict } from '../result.js'
+import type { Growth } from '../growth.js'
+import type { CallFigures, Downed, LoadResult, TrafficFigures, UnitFigures, Verdict } from '../result.js'
 
 const NAMES_MAX = 4
+/** From this growth exponent of a cost per node, the total is called quadratic. */
+const QUADRATIC_FROM = 0.8
 
 export function wholeText(count: number): string {
   return Math.round(count).toLocaleString('en')
@@ -83,4 +86,35 @@ export function settingText(value: unknown): string {
 export function outcomeText({ line, isTimedOut }: LoadResult): string {
   if (isTimedOut === true) return 'timed out'
   return line.ok ? 'converged' : 'did not converge'
+}
+
+/** Names the message type with the most bytes. Empty if there were no messages. */
+export function largestTypeText({ byType }: TrafficFigures): string {
+  const [largest] = Object.entries(byType).sort(([, a], [, b]) => b - a)
+  return largest === undefined ? '' : `${wholeText(largest[1])} for "${largest[0]}"`
+}
+
+export function trafficText(traffic: TrafficFigures): string {
+  const largest = largestTypeText(traffic)
+  const mean = `${wholeText(traffic.bytesPerNodeSecond)} bytes/s per node${largest && ` (${largest})`}`
+  return `${mean}; busiest ${traffic.busiestNodeId}, ${wholeText(traffic.busiestBytesPerSecond)} in and out`
+}
+
+export function growthSentences({ nodes, exponents, fastestType }: Growth): string[] {
+  const { cpu, bytes, traffic = bytes, memory, busiestTraffic } = exponents
+  const sizes = `${nodes.slice(0, -1).join(', ')} and ${nodes.at(-1)}`
+  const sentences = [
+    `Growth exponent of the cost per node at ${sizes} nodes: CPU ${cpu}, bytes ${traffic}, memory ${memory}.`,
+  ]
+  if (busiestTraffic !== undefined) {
+    sentences.push(`Growth exponent of the busiest node: bytes ${busiestTraffic}.`)
+  }
+  if (fastestType !== undefined) {
+    const { type, exponent, bytesPerNodeSecond } = fastestType
+    const total = exponent >= QUADRATIC_FROM ? ' Its total traffic is quadratic or worse.' : ''
+    sentences.push(
+      `Message type "${type}" grows fastest: exponent ${exponent}, to ${wholeText(bytesPerNodeSecond)} bytes/s per node.${total}`,
+    )
+  }
+  return sentences
 }

@@ -4,7 +4,16 @@ import { busiestOf } from '../dilation/cpu-accounts.js'
 import type { Answer, Measured, Summary } from '../report/report-data.js'
 import type { Costs, LoadResult } from '../result.js'
 import { factorsOf, nodeCpuText } from './dilation.js'
-import { counted, downedText, impactText, namesText, unitsText, wholeText } from './format.js'
+import {
+  counted,
+  downedText,
+  growthSentences,
+  impactText,
+  namesText,
+  trafficText,
+  unitsText,
+  wholeText,
+} from './format.js'
 import { headlineOf, type NameOf } from './headline.js'
 
 /** Lines per summary card. The report's tables have the rest. */
@@ -106,6 +115,7 @@ function costCard(all: readonly LoadResult[], nameOf: NameOf): Answer {
       ? `in ${nameOf(baseline)}`
       : `after ${nameOf(baseline)}, including calls and the load generator`,
     `${wholeText(costs.bytesPerNodeSecond)} bytes/s of heartbeats and gossip, ${countText(costs.fdsPerNode)} file descriptors`,
+    ...(costs.traffic === undefined ? [] : [`all traffic: ${trafficText(costs.traffic)}`]),
     ...(costliest.line.cpuMsPerNodeSecond > costs.cpuMsPerNodeSecond
       ? [`peak ${shareOf(costliest.line)}, in ${nameOf(costliest)}`]
       : []),
@@ -139,11 +149,8 @@ function scalingLimitCard({ results, verdicts, growth }: Measured): Answer {
       ...(limits.size === 0 ? [] : [`failed limits: ${namesText([...limits])}`]),
     ].map((problem) => `At ${wholeText(size)} nodes: ${problem}`)
   }
-  const { cpu, bytes, memory } = growth?.exponents ?? {}
   const trend =
-    growth === undefined
-      ? 'One size was measured; --sweep compares several.'
-      : `Growth exponent of the cost per node: CPU ${cpu}, bytes ${bytes}, memory ${memory}.`
+    growth === undefined ? ['One size was measured; --sweep compares several.'] : growthSentences(growth)
   const limit = sizes.find((size) =>
     results.some((result) => result.size === size && result.advice?.isCpuBound),
   )
@@ -153,10 +160,10 @@ function scalingLimitCard({ results, verdicts, growth }: Measured): Answer {
       return {
         question,
         answer: `Not reached at ${wholeText(Math.max(...sizes, ...results.map(({ line }) => line.nodes)))} nodes`,
-        details: [trend],
+        details: trend,
         isBad: false,
       }
-    const details = ['Nothing shows that the nodes used up the CPU.', ...problems, trend]
+    const details = ['Nothing shows that the nodes used up the CPU.', ...problems, ...trend]
     return { question, answer: 'Not determined', details, isBad: false }
   }
   const largestGoodSize = sizes.findLast((size) => size < limit && problemsAt(size).length === 0)
@@ -164,7 +171,7 @@ function scalingLimitCard({ results, verdicts, growth }: Measured): Answer {
     largestGoodSize === undefined
       ? `${wholeText(limit)} nodes or fewer`
       : `Between ${wholeText(largestGoodSize)} and ${wholeText(limit)} nodes`
-  return { question, answer, details: [...problemsAt(limit), trend], isBad: true }
+  return { question, answer, details: [...problemsAt(limit), ...trend], isBad: true }
 }
 
 function truncateDetails(details: readonly string[]): readonly string[] {

@@ -43,7 +43,7 @@ export function main(): void {
   function costs(): Drawing[] {
     if (growth === undefined) return []
     const last = comparableRuns(results)
-    return (Object.keys(COSTS) as CostName[]).map((name) => ({
+    return (Object.keys(growth.exponents) as CostName[]).map((name) => ({
       title: COST_LABELS[name],
       text: `growth exponent ${growth.exponents[name]}`,
       cases: [{ name, draw: (width) => drawCost(name, last.map(pointOf(name)), width) }],
@@ -51,7 +51,7 @@ export function main(): void {
   }
 
   function pointOf(name: CostName): (result: LoadResult) => { nodes: number; cost: number } {
-    return (result) => ({ nodes: result.line.nodes, cost: COSTS[name](result) })
+    return (result) => ({ nodes: result.line.nodes, cost: COSTS[name](result)! })
   }
 
   fillPage(run, {

@@ -68,7 +68,9 @@ export function drawAgreement(results: readonly LoadResult[], width: number): El
 
 export const COST_LABELS = {
   cpu: 'CPU ms/s',
-  bytes: 'bytes/s',
+  bytes: 'bytes/s of heartbeats and gossip',
+  traffic: 'bytes/s of all traffic',
+  busiestTraffic: 'bytes/s of the busiest node',
   memory: 'KiB of memory',
 } as const satisfies Record<CostName, string>
 

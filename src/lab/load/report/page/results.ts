@@ -5,7 +5,7 @@ import { countText, timeText } from '../../../../page/format.js'
 import type { Column } from '../../../report/page/sortable-table.js'
 import type { HostFacts, LoadLine, LoadResult } from '../../result.js'
 import { dilationNote, factorsOf, hasVaried } from '../../verdicts/dilation.js'
-import { outcomeText, settingText } from '../../verdicts/format.js'
+import { largestTypeText, outcomeText, settingText } from '../../verdicts/format.js'
 import type { LoadReport } from '../report-data.js'
 import { numbers, table } from './table.js'
 
@@ -46,7 +46,12 @@ export function resultsTable(results: readonly LoadResult[]): HTMLElement[] {
 export function costsTable(results: readonly LoadResult[]): HTMLElement[] {
   return table('Cost per node', results, [
     ...LABEL_COLUMNS,
-    metricColumn('Bytes/s', 'bytesPerNodeSecond', countText, 'sent on control links'),
+    numbers('Bytes/s', ({ line }) => line.traffic?.bytesPerNodeSecond ?? null, countText),
+    metricColumn('Of which control', 'bytesPerNodeSecond', countText, 'heartbeats, gossip and handshakes'),
+    {
+      heading: 'Largest message type',
+      text: ({ line }) => (line.traffic ? largestTypeText(line.traffic) : ''),
+    },
     metricColumn('CPU ms/s', 'cpuMsPerNodeSecond', countText, 'per node'),
     metricColumn('KiB', 'rssKiBPerNode', countText, 'resident memory per node, including process overhead'),
     metricColumn('Descriptors', 'fdsPerNode', countText, 'per node'),
