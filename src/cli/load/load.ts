@@ -83,7 +83,7 @@ class LoadRunner {
         this.print([...overloadLines(results, this.paint), ...verdictLines(verdicts, summary, this.paint)])
       else if (verdicts.length > 0) this.print([JSON.stringify({ verdicts })])
       if (json && failure === undefined && (!summary.hasPassed || summary.hasWarnings))
-        this.printToStderr(summary.verdict)
+        this.printToStderr([...summary.notes, summary.verdict].join('\n'))
     }
     writeOutputFiles({ ...measured, summary }, this.output)
     if (failure !== undefined) printCodedFailure(failure)
@@ -118,9 +118,13 @@ class LoadRunner {
         dilation: dilation === undefined ? undefined : { min: dilation, max: dilation },
       })
     const first = this.results.length
-    await runAtFittingFactor(plan, run, ({ line, advice }) => {
+    await runAtFittingFactor(plan, run, ({ line, advice, sustained }, { max }) => {
       this.results.length = first
-      const note = `At ${line.dilation}x, ${line.scenario} overloaded the machine (${line.loopLagP99Ms} ms of event loop lag), so the test started again at ${advice!.dilation}x.`
+      const sign =
+        advice === undefined
+          ? `${sustained!.nodeId} filled its event loop`
+          : `${line.loopLagP99Ms} ms of event loop lag`
+      const note = `At ${line.dilation}x, ${line.scenario} overloaded the machine (${sign}), so the test started again at ${max}x.`
       this.restarts.push(note)
       this.announce(note)
     }).finally(() => {

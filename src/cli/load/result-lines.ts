@@ -147,7 +147,7 @@ function callLines({ flows }: UserFigures): string[] {
 
 export function verdictLines(
   verdicts: readonly Verdict[],
-  { hasPassed, hasWarnings, verdict }: Summary,
+  { hasPassed, hasWarnings, verdict, notes }: Summary,
   paint: Paint,
 ): string[] {
   const rows = verdicts.map((each) => [
@@ -158,6 +158,7 @@ export function verdictLines(
     column === 0 ? paint(verdicts[row]!.holds ? 'green' : 'red', text) : text
   return [
     '',
+    ...notes.flatMap((note) => [...wrapText(`Note: ${note}`, '  '), '']),
     ...(rows.length === 0 ? [] : tableLines(['', 'limit', 'scenario', 'nodes', 'measured'], rows, colour)),
     ...wrapText(verdict).map((line) => paint(hasPassed ? (hasWarnings ? 'yellow' : 'green') : 'red', line)),
   ]

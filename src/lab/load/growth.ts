@@ -26,6 +26,7 @@ export const COSTS = {
   memory: ({ marginalRssKiBPerNode }) => marginalRssKiBPerNode,
   traffic: ({ line }) => line.traffic?.bytesPerNodeSecond,
   busiestTraffic: ({ line }) => line.traffic?.busiestBytesPerSecond,
+  busiestCpu: ({ sustained }) => sustained?.cpuMsPerSecond,
 } as const satisfies Record<string, Cost>
 
 type Cost = (result: LoadResult) => number | undefined

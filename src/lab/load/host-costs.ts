@@ -76,6 +76,7 @@ export class CostMeter {
       messageBytes: this.messageMeter.bytes(),
       work: sumWork(readings.map(([before, after]) => workBetween(before, after))),
       busiestNode: this.accounts?.busiest(),
+      sustained: this.accounts?.sustained(),
     }
   }
 

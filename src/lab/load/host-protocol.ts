@@ -2,7 +2,7 @@
 import type { Uid } from '../../core/model/address.js'
 import type { WorkCounters } from '../../core/work-counts.js'
 import type { Expectation, Observed } from './observer.js'
-import type { NodeCpu } from './result.js'
+import type { NodeCpu, SustainedCpu } from './result.js'
 import type { NodeSetup, SetupFacts } from './setup/node-setup.js'
 import type { NamedSum } from './sums.js'
 import type { Notes } from './work/journal.js'
@@ -33,7 +33,12 @@ export type HostCommand =
   /** Loads and validates the user's modules. Sent to a process that does nothing else. */
   | { readonly cmd: 'describe'; readonly terms: ProcessConfig }
   /** Loads the user's modules. Must precede all commands below. */
-  | { readonly cmd: 'prepare'; readonly nodes: readonly NodePlace[]; readonly terms: ProcessConfig }
+  | {
+      readonly cmd: 'prepare'
+      readonly nodes: readonly NodePlace[]
+      readonly terms: ProcessConfig
+      readonly stalledAfterMs: number
+    }
   /** Starts nodes. Replies with their incarnations once they listen, without waiting for them to join. */
   | { readonly cmd: 'start'; readonly nodes: readonly NodePlace[] }
   /** Resets the measurements. `offsetMs` is the test clock minus this machine's clock. */
@@ -114,6 +119,7 @@ export interface HostCosts {
   /** The total membership work of those nodes. */
   readonly work: WorkCounters
   readonly busiestNode?: NodeCpu | undefined
+  readonly sustained?: SustainedCpu | undefined
 }
 
 /** The bytes that the nodes of one process have sent on data lanes. */

@@ -8,7 +8,9 @@ import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { forwardWarnings, serveCommands } from '../live/serve-commands.js'
 import type { CpuAccounts } from './dilation/cpu-accounts.js'
+import { trackHandlerCpu } from './dilation/handler-cpu.js'
 import { trackNodeCpu } from './dilation/node-cpu.js'
+import { watchOutsideUse } from './dilation/outside-use.js'
 import { CostMeter } from './host-costs.js'
 import { HostNodes } from './host-nodes.js'
 import type { HostAnswer, HostCommand, ProcessConfig } from './host-protocol.js'
@@ -47,14 +49,14 @@ serveCommands<HostCommand, HostAnswer>(answer, (command) => {
 })
 
 async function answer(command: HostCommand): Promise<HostAnswer> {
-  accounts?.enter(accounts.overhead)
+  accounts?.startTask(accounts.overhead)
   switch (command.cmd) {
     case 'describe': {
       const { terms } = command
       return { facts: await describeSetup(terms, await loadUserModules(terms.setup, terms.nodes)) }
     }
     case 'prepare': {
-      const digest = await prepare(command.terms)
+      const digest = await prepare(command.terms, command.stalledAfterMs)
       return { prepared: { digest, folders: work.foldersOf(command.nodes) } }
     }
     case 'start':
@@ -79,11 +81,16 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
   }
 }
 
-async function prepare(terms: ProcessConfig): Promise<string> {
+async function prepare(terms: ProcessConfig, stalledAfterMs: number): Promise<string> {
+  const { findings } = journal
+  if (terms.dilation !== undefined) watchOutsideUse((what) => findings.usedOutside(what))
   const modules = await loadUserModules(terms.setup, terms.nodes)
   // Import now, so that loading is not measured as part of formation.
   if (needsServices(terms.setup)) await importSkein()
-  if (terms.dilation !== undefined) accounts = trackNodeCpu()
+  if (terms.dilation !== undefined) {
+    accounts = trackNodeCpu(stalledAfterMs, (stall) => findings.stalled(stall))
+    trackHandlerCpu(accounts, findings)
+  }
   work = new HostWork(terms, modules, journal, accounts)
   nodes = new HostNodes(work)
   meter = new CostMeter(nodes.members, accounts)

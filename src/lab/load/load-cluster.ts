@@ -52,7 +52,7 @@ export class LoadCluster {
   /** The time since `begin`. */
   elapsed: () => Elapsed
   readonly #processConfig: Omit<ProcessConfig, 'host' | 'process'>
-  readonly #digest: string
+  readonly #facts: SetupFacts
   readonly #environment: Environment
   readonly #hosts = new Set<LoadHost>()
   /** Rejects if a process exits unexpectedly, a machine is lost, or the test times out or is interrupted. */
@@ -60,6 +60,8 @@ export class LoadCluster {
   readonly #journalTimer: NodeJS.Timeout | undefined
   /** Processes with a pending journal request. */
   readonly #pendingDrains = new Set<LoadHost>()
+  /** Processes that were paused since their journal was last drained. */
+  readonly #resumed = new Set<LoadHost>()
   #expectation: ((host: LoadHost) => Expectation) | undefined
   #processes = 0
   /** The latest measurements of each process since `begin`. */
@@ -83,7 +85,7 @@ export class LoadCluster {
     this.elapsed = time.stopwatch()
     this.#processConfig = terms
     this.members = terms.nodes
-    this.#digest = facts.digest
+    this.#facts = facts
     this.#environment = environment
     this.ledger = new Ledger(facts.flows)
     this.#aborted.promise.catch(() => {})
@@ -110,8 +112,9 @@ export class LoadCluster {
     const process = this.#environment.start(spec.name, spec)
     const host: LoadHost = { ...spec, process, uids: [], isStopped: false }
     const terms = { ...this.#processConfig, host: spec.host, process: ++this.#processes }
-    const { prepared } = await this.ask(host, { cmd: 'prepare', nodes: spec.places, terms })
-    if (prepared!.digest !== this.#digest)
+    const { digest, stalledAfterMs } = this.#facts
+    const { prepared } = await this.ask(host, { cmd: 'prepare', nodes: spec.places, terms, stalledAfterMs })
+    if (prepared!.digest !== digest)
       throw new LiveFailure(`${process.name} has a different program or settings module`, 'host')
     this.#hosts.add(host)
     void process.ended.then(() => {
@@ -223,6 +226,7 @@ export class LoadCluster {
   resume(host: LoadHost): void {
     this.ledger.signalled('wentOn', host.uids, this.time.nowMs())
     host.process.signal('SIGCONT')
+    this.#resumed.add(host)
     host.isStopped = false
   }
 
@@ -293,7 +297,7 @@ export class LoadCluster {
       offsetMs: this.#environment.offsetMs(host.host),
       isLast,
     })
-    this.ledger.add(notes!)
+    this.ledger.add(notes!, this.#resumed.delete(host))
   }
 
   #drainInBackground(): void {

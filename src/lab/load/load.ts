@@ -110,12 +110,12 @@ export async function runLoad(plan: LoadPlan, run: LoadRun): Promise<void> {
         listener.result(completed({ ...result, size: plan.nodes }, scenario, elapsed(), run))
       cluster.deadline.start(name, plannedMs(scenario))
       const result = await phases
-        .around(() => (isFirst ? start(test, hosts) : runScenario(test, scenario)), isFirst)
+        .around(() => (isFirst ? start(test, hosts) : runScenario(test, scenario)), scenario)
         .catch((error: unknown) => {
           if (error instanceof LoadTimeout) {
             const toMs = cluster.time.nowMs()
             const consequences = cluster.ledger.close({ beforeMs: undefined, fromMs, toMs, endMs: toMs })
-            report({ ...test.timedOut(error), ...consequences })
+            report({ ...test.timedOut(error), ...consequences, sustained: undefined })
           }
           throw error
         })

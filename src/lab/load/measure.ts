@@ -2,6 +2,7 @@
 import type { Uid } from '../../core/model/address.js'
 import { type LiveWorkPerNode, liveWorkPerNode, sumWork } from '../report/work-per-node.js'
 import { busiestOf } from './dilation/cpu-accounts.js'
+import { heaviestOf } from './dilation/saturation.js'
 import type { Collected, HostCosts, NodeTraffic } from './host-protocol.js'
 import {
   FALSE_REPORTS_MAX,
@@ -100,6 +101,7 @@ export function resultOf(
     bytes,
     messages: spreadOf(costs, (node) => node.messages),
     messageKinds: messageKindsOf(costs),
+    sustained: heaviestOf(costs.map((host) => host.sustained)),
     coresUsed: rounded(cpuMsPerSecond / 1000 / (outcome.meanFactor ?? 1)),
   }
 }

@@ -62,7 +62,7 @@ export class MessageMeter {
     this.add(link, type, DATA_OVERHEAD_BYTES + Buffer.byteLength(payload))
   }
 
-  private add({ endpoint: { self }, association: peer }: Link, type: string, bytes: number): void {
+  private add({ endpoint: { self }, sender: peer }: Link, type: string, bytes: number): void {
     if (self === undefined || self.uid === peer.uid || type === WARM_UP_TOPIC) return
     this.byType.add(type, bytes)
     this.byNode.add(self.nodeId, bytes)

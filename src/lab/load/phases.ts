@@ -1,7 +1,9 @@
 /** Measures calls before, during and after a scenario. One scenario's `after` is the next one's `before`. */
+import { heaviestOf } from './dilation/saturation.js'
 import type { LoadTest } from './load-test.js'
 import { withLaterPhases } from './measure.js'
 import type { Consequences, ViewResult } from './result.js'
+import type { Scenario } from './scenarios.js'
 
 const POLL_MS = 250
 
@@ -16,11 +18,16 @@ export class Phases {
    * Runs a scenario. `during` lasts until its calls have been answered; for `form` it includes their cold
    * start.
    */
-  async around(runScenario: () => Promise<ViewResult>, isFirst: boolean): Promise<ViewResult & Consequences> {
+  async around(
+    runScenario: () => Promise<ViewResult>,
+    { kind }: Scenario,
+  ): Promise<ViewResult & Consequences> {
     const { test, restMs } = this
     const { ledger, time } = test.cluster
     const fromMs = time.nowMs()
-    const result = await runScenario()
+    const isFirst = kind === 'form'
+    const measured = await runScenario()
+    const result = kind === 'quiet' || kind === 'traffic' ? measured : { ...measured, sustained: undefined }
     if (restMs === undefined || (isFirst && !result.line.ok)) {
       await test.cluster.takeNotes()
       const nowMs = time.nowMs()
@@ -52,7 +59,8 @@ export class Phases {
       traffic: rest.line.traffic,
       busiestNode: rest.line.busiestNode,
     }
-    return { ...withLaterPhases(result, [recovery, rest]), ...consequences, atRest }
+    const sustained = heaviestOf([result.sustained, rest.sustained])
+    return { ...withLaterPhases(result, [recovery, rest]), ...consequences, atRest, sustained }
   }
 
   /** Starts calls only in processes that are never killed or paused, which keeps the rate constant. */

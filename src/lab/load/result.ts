@@ -68,6 +68,46 @@ export interface NodeCpu {
   readonly peakCpuMsPerSecond: number
 }
 
+/** The node with the highest mean CPU use in a phase. */
+export interface SustainedCpu {
+  readonly nodeId: string
+  readonly cpuMsPerSecond: number
+  /** The message type whose handler used over half of that time. */
+  readonly type?: string | undefined
+  /** The share of the time for which this node, and other busy nodes of its process, occupied the event loop. */
+  readonly loopShare: number
+}
+
+/** Measurements of what the outcomes of a dilated test would hide. */
+export interface Findings {
+  readonly handlers: readonly HandlerCpu[]
+  /** The longest stall of each node. */
+  readonly stalls: readonly Stall[]
+  /** Descriptions of the sockets, child processes and worker threads that the program opened. */
+  readonly outside: readonly string[]
+}
+
+/** The handled requests of one message type. */
+export interface HandlerCpu {
+  readonly type: string
+  readonly requests: number
+  /** Requests whose own CPU time exceeded their timeout. */
+  readonly tooSlow: number
+  /** Other requests that would use up their timeout, or nearly, after the earlier work of their node. */
+  readonly atRisk: number
+  /** This and `timeoutMs` describe the request that used the largest share of its timeout. */
+  readonly cpuMs: number
+  readonly timeoutMs: number
+}
+
+/** A node has blocked its event loop for at least `heartbeat.stalledAfterMs`. */
+export interface Stall {
+  readonly nodeId: string
+  /** The message type, if a handler was running. */
+  readonly type?: string | undefined
+  readonly blockedMs: number
+}
+
 /** The distribution over nodes of a mean rate per second. */
 export interface Spread {
   readonly mean: number
@@ -115,6 +155,8 @@ export interface ViewResult {
   readonly messageKinds: Readonly<Record<'beats' | 'gossip' | 'sent' | 'received', number>>
   /** The CPU use of all nodes, in cores of this machine. */
   readonly coresUsed: number
+  /** Set with `--dilate`. In a `LoadResult`, it covers only the time at rest: `after`, `quiet` and `traffic`. */
+  readonly sustained?: SustainedCpu | undefined
 }
 
 export interface Suspected {
@@ -148,6 +190,8 @@ export interface Consequences {
   readonly units?: UnitFigures | undefined
   /** The longest time for which a call waited or a unit had no owner. */
   readonly stoodStillMs?: number | undefined
+  /** Only with `--dilate`. */
+  readonly findings?: Findings | undefined
   /** Counts of dead letters by reason, and of other error events. */
   readonly troubles: Readonly<Record<string, number>>
   /** The program's `context.count` totals. */

@@ -9,13 +9,14 @@ import { UNIX_LIMITS } from '../limits.js'
 
 /** `sun_path` on Linux. */
 const PATH_BYTES = 108
+export const PATH_PREFIX = '\0skein-lane-'
 
 /**
  * Pads the name to fill `sun_path`. Node.js 20 pads with zeros and later versions do not, so a shorter name
  * would differ between them.
  */
 export function pathOf(name: Uint8Array): string {
-  return `\0skein-lane-${Buffer.from(name).toString('hex')}`.padEnd(PATH_BYTES, '-')
+  return `${PATH_PREFIX}${Buffer.from(name).toString('hex')}`.padEnd(PATH_BYTES, '-')
 }
 
 export interface RendezvousEvents {

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import type { LoadLine } from '../../../src/lab/load/result.js'
+import type { Findings, LoadLine } from '../../../src/lab/load/result.js'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
 import { SkeinProcess } from '../../cli/process.js'
 import { folderForFile } from '../../support/folders.js'
@@ -54,6 +54,59 @@ describe.runIf(process.platform === 'linux' && nativeAvailable())(
       // A host that ran in real time, or a wrong clock offset, would put convergence outside the scenario.
       expect(form.lastMs).toBeLessThan(form.clusterMs)
       expect(form.lastMs).toBeGreaterThan(0)
+    })
+
+    it('fails queued handlers and entities that compute for longer than their timeout', async () => {
+      const slow = program(
+        'slow.mjs',
+        `const pages = new WeakMap()
+      const handle = async () => { await new Promise(setImmediate); burn(150); return new Uint8Array(1) }
+      export function setup(cluster) {
+        cluster.handle('render', handle, { concurrency: 1 })
+        cluster.handle('quick', () => new Promise((resolve) => setTimeout(resolve, 20)))
+        pages.set(cluster, cluster.sharded('pages', { shards: 2, factory: () => ({ handle }) }))
+      }
+      const args = [new Uint8Array(1), { timeoutMs: 96 }]
+      const call = async (cluster) => {
+        await Promise.allSettled([cluster.request('node-1', 'quick', ...args), cluster.request('node-2', 'render', ...args)])
+        await pages.get(cluster).entity('home').request(...args)
+      }
+      export const traffic = { page: { perSecond: 3, call } }`,
+      )
+      const run = new SkeinProcess([...FLAGS, '--dilate', '6', '--program', slow])
+      expect(await run.ended, run.stderr.join('\n')).toBe(1)
+      const { handlers, outside } = run.json[0]!['findings'] as Findings
+      const tooSlow = handlers.filter((handler) => handler.tooSlow > 0).map(({ type }) => type)
+      expect(tooSlow.sort()).toEqual(['render', 'skein:unit/pages'])
+      expect(handlers).toContainEqual(expect.objectContaining({ type: 'render', timeoutMs: 96 }))
+      expect(outside).toEqual([])
+    })
+
+    it('reports a blocking wait, outside services and the traffic of a receiver', async () => {
+      const [port] = await reservePorts(1)
+      const mixed = program(
+        'mixed.mjs',
+        `import { execSync } from 'node:child_process'
+      import { Socket } from 'node:net'
+      new Socket().on('error', () => {}).connect(${port}, '127.0.0.1')
+      export const options = { transport: 'net' }
+      export function setup(cluster, { index }) {
+        cluster.handle('log', () => {})
+        if (index === 0) execSync('true')
+        if (index === 1) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2200)
+      }
+      export const traffic = { log: { perSecond: 30, call: (cluster) => cluster.send('node-2', 'log', 'x'.repeat(9000)) } }`,
+      )
+      const run = new SkeinProcess([...FLAGS, '--dilate', '2', '--program', mixed])
+      expect(await run.ended, run.stderr.join('\n')).toBe(0)
+      expect(run.json[0]).toMatchObject({
+        findings: {
+          stalls: [{ nodeId: 'node-1' }],
+          outside: [`a socket to 127.0.0.1:${port}`, 'a child process'],
+        },
+        atRest: { traffic: { busiestNodeId: 'node-2', byType: { log: expect.any(Number) } } },
+      })
+      expect(run.stderr.at(-1)).toMatch(/node-1 blocked its event loop.*the program uses a child process/)
     })
 
     it('starts an overloaded test again, and warns of the node that needs more than a core', async () => {

@@ -56,7 +56,11 @@ it('starts again only while that reduces the lag, and at most twice', () => {
 
 it('finds the node with the busiest second, and ignores the work of the test', () => {
   let [cpuMs, nowMs] = [0, 0]
-  const accounts = new CpuAccounts({ cpuMs: () => cpuMs, nowMs: () => nowMs })
+  const accounts = new CpuAccounts(
+    { cpuMs: () => cpuMs, nowMs: () => nowMs, idleMs: () => nowMs },
+    2000,
+    () => {},
+  )
   const work = (nodeId: string, ms: number) => {
     accounts.enter(accounts.of(nodeId))
     cpuMs += ms
@@ -68,6 +72,7 @@ it('finds the node with the busiest second, and ignores the work of the test', (
     if (nowMs >= 3000) work('bursty', 900)
   }
   expect(accounts.busiest()).toEqual({ nodeId: 'bursty', cpuMsPerSecond: 450, peakCpuMsPerSecond: 1800 })
+  expect(accounts.sustained()).toMatchObject({ nodeId: 'steady', cpuMsPerSecond: 800 })
   accounts.begin()
   work('steady', 10)
   expect(accounts.busiest()).toEqual({ nodeId: 'steady', cpuMsPerSecond: 10, peakCpuMsPerSecond: 10 })

@@ -3,11 +3,15 @@ import { coresOf } from '../capacity.js'
 import { largestSize } from '../layout.js'
 import { type LoadPlan, type LoadRun, runLoad } from '../load.js'
 import type { LoadResult } from '../result.js'
-import { estimatedDilation } from './factor.js'
+import type { Dilation } from './cluster-time.js'
+import { estimatedDilation, fittingFactor } from './factor.js'
+import { mayBeSaturated } from './saturation.js'
 
 const RESTARTS_MAX = 2
 /** A restart must reduce the lag to this share. Code that blocks until a given time never improves. */
 const IMPROVED_SHARE = 0.8
+/** A full event loop does not show how much more its nodes need, so assume this multiple. */
+const FULL_LOOP_EXCESS = 2
 
 class Overloaded extends Error {
   constructor(readonly result: LoadResult) {
@@ -19,7 +23,7 @@ class Overloaded extends Error {
 export async function runAtFittingFactor(
   plan: LoadPlan,
   run: LoadRun,
-  restarting: (overloaded: LoadResult) => void,
+  restarting: (overloaded: LoadResult, next: Dilation) => void,
 ): Promise<void> {
   let dilation = estimatedDilation(largestSize(plan), coresOf(run.machines.distinct()))
   const overloads: LoadResult[] = []
@@ -33,16 +37,27 @@ export async function runAtFittingFactor(
     } catch (error) {
       if (!(error instanceof Overloaded)) throw error
       overloads.push(error.result)
-      const max = error.result.advice!.dilation
-      dilation = { min: Math.min(2 * dilation.min, max), max }
-      restarting(error.result)
+      dilation = raised(dilation, error.result)
+      restarting(error.result, dilation)
     }
   }
 }
 
-export function isWorthRestarting({ line, advice }: LoadResult, earlier: readonly LoadResult[]): boolean {
-  if (advice === undefined || advice.dilation === line.dilation || earlier.length >= RESTARTS_MAX)
-    return false
+function raised({ min, max }: Dilation, { advice, sustained }: LoadResult): Dilation {
+  const highest = advice?.dilation ?? max
+  if (!mayBeSaturated(sustained)) return { min: Math.min(2 * min, highest), max: highest }
+  // Short handlers fill an event loop without lag, so the pacer would stay at the lower bound.
+  const lowest = fittingFactor(min, FULL_LOOP_EXCESS)
+  return { min: lowest, max: Math.max(lowest, highest) }
+}
+
+export function isWorthRestarting(
+  { line, advice, sustained }: LoadResult,
+  earlier: readonly LoadResult[],
+): boolean {
+  if (earlier.length >= RESTARTS_MAX) return false
+  if (mayBeSaturated(sustained)) return true
+  if (advice === undefined || advice.dilation === line.dilation) return false
   const last = earlier.at(-1)?.line
   return last?.scenario !== line.scenario || line.loopLagP99Ms < IMPROVED_SHARE * last.loopLagP99Ms
 }

@@ -1,77 +1,174 @@
-/** Divides the CPU time of one thread among the nodes that take turns on it. */
-import type { NodeCpu } from '../result.js'
-
-export interface CpuAccount {
-  totalMs: number
-  /** The second of cluster time in which the node last ran, and its CPU time in that second. */
-  second: number
-  secondMs: number
-  peakMs: number
-}
+/** Divides the time of one thread among the nodes that take turns on it, and among their handlers. */
+import type { NodeCpu, Stall, SustainedCpu } from '../result.js'
+import { Sums } from '../sums.js'
 
 export interface CpuClocks {
   cpuMs(): number
   nowMs(): number
+  /** The cluster time for which the event loop has waited for events. */
+  idleMs(): number
 }
 
-const EMPTY: Readonly<CpuAccount> = { totalMs: 0, second: 0, secondMs: 0, peakMs: 0 }
+/** One call of a handler, including the callbacks that it registers. */
+export interface HandlerCall {
+  readonly type: string
+  cpuMs: number
+  isFinished: boolean
+}
+
+/** A node that occupies less of the event loop is not the reason why the loop is full. */
+const HEAVY_SHARE = 0.1
+
+/** The use of one node since the measurement began. */
+class Usage {
+  cpuMs = 0
+  /** The cluster time for which the node has occupied the event loop. */
+  busyMs = 0
+  /** The second of cluster time in which the node last ran, and its CPU time in that second. */
+  second = 0
+  secondMs = 0
+  peakMs = 0
+  readonly byType = Sums.ofTypes()
+
+  add(cpuMs: number, busyMs: number, second: number, type: string | undefined): void {
+    this.cpuMs += cpuMs
+    this.busyMs += busyMs
+    this.secondMs = cpuMs + (second === this.second ? this.secondMs : 0)
+    this.second = second
+    this.peakMs = Math.max(this.peakMs, this.secondMs)
+    if (type !== undefined) this.byType.add(type, cpuMs)
+  }
+}
+
+export class CpuAccount {
+  usage = new Usage()
+  /** When the node would finish its work so far, if it had one core in real time. */
+  freeAtMs = 0
+  /** The task in which the node last ran, and its times in that task. */
+  task = -1
+  taskCpuMs = 0
+  taskBusyMs = 0
+
+  constructor(readonly nodeId: string) {}
+}
 
 export class CpuAccounts {
   /** The work of the test itself. */
-  readonly overhead: CpuAccount = { ...EMPTY }
+  readonly overhead = new CpuAccount('')
   current = this.overhead
+  call: HandlerCall | undefined
   private readonly byNode = new Map<string, CpuAccount>()
-  private chargedCpuMs: number
-  private beganMs: number
+  private charged = { cpuMs: 0, nowMs: 0, idleMs: 0 }
+  private beganMs = 0
+  private task = 0
+  /** The nodes that have stalled the current task, each with the handler that ran at the threshold. */
+  private readonly stalled = new Map<CpuAccount, string | undefined>()
 
-  constructor(private readonly clocks: CpuClocks) {
-    this.chargedCpuMs = clocks.cpuMs()
-    this.beganMs = clocks.nowMs()
+  constructor(
+    private readonly clocks: CpuClocks,
+    private readonly stalledAfterMs: number,
+    private readonly onStall: (stall: Stall) => void,
+  ) {
+    this.begin()
+  }
+
+  /** How far the current node would be behind with its work, if it had one core in real time. */
+  get behindMs(): number {
+    return Math.max(0, this.current.freeAtMs - this.charged.nowMs)
   }
 
   of(nodeId: string): CpuAccount {
-    const account = this.byNode.get(nodeId) ?? { ...EMPTY }
+    const account = this.byNode.get(nodeId) ?? new CpuAccount(nodeId)
     this.byNode.set(nodeId, account)
     return account
   }
 
-  /** Charges the CPU time from now on to `account`. */
-  enter(account: CpuAccount): void {
-    if (account === this.current) return
+  /** Charges the time from now on to `account`, and to `call` unless that has finished. */
+  enter(account: CpuAccount, call?: HandlerCall): void {
+    const running = call?.isFinished === false ? call : undefined
+    if (account === this.current && running === this.call) return
     this.charge()
     this.current = account
+    this.call = running
+  }
+
+  /** Like `enter`, at a point where the event loop could turn. A *task* lasts until the next such point. */
+  startTask(account: CpuAccount, call?: HandlerCall): void {
+    this.charge()
+    this.current = account
+    this.call = call?.isFinished === false ? call : undefined
+    this.task += 1
+    if (this.stalled.size > 0) this.reportStalls()
   }
 
   begin(): void {
     this.charge()
-    this.beganMs = this.clocks.nowMs()
-    for (const account of this.byNode.values()) Object.assign(account, EMPTY)
+    this.beganMs = this.charged.nowMs
+    for (const account of this.byNode.values()) account.usage = new Usage()
   }
 
   /** Returns the node that has had the busiest second since `begin`. */
   busiest(): NodeCpu | undefined {
-    this.charge()
-    // A short measurement must not turn one callback into a high rate.
-    const seconds = Math.max(1, (this.clocks.nowMs() - this.beganMs) / 1000)
+    const seconds = this.chargedSeconds()
     return busiestOf(
-      [...this.byNode].map(([nodeId, { totalMs, peakMs }]) => ({
+      [...this.byNode].map(([nodeId, { usage }]) => ({
         nodeId,
-        cpuMsPerSecond: Math.round(totalMs / seconds),
+        cpuMsPerSecond: Math.round(usage.cpuMs / seconds),
         // The last second is incomplete, so the mean can exceed every sum.
-        peakCpuMsPerSecond: Math.round(Math.max(peakMs, totalMs / seconds)),
+        peakCpuMsPerSecond: Math.round(Math.max(usage.peakMs, usage.cpuMs / seconds)),
       })),
     )
   }
 
+  /** Returns the node that has used the most CPU time since `begin`. */
+  sustained(): SustainedCpu | undefined {
+    const seconds = this.chargedSeconds()
+    const accounts = [...this.byNode.values()].sort((a, b) => b.usage.cpuMs - a.usage.cpuMs)
+    if (accounts.length === 0) return undefined
+    const { nodeId, usage } = accounts[0]!
+    const loopShare = accounts
+      .map((account) => account.usage.busyMs / 1000 / seconds)
+      .reduce((sum, share) => (share < HEAVY_SHARE ? sum : sum + share), 0)
+    return {
+      nodeId,
+      cpuMsPerSecond: Math.round((100 * usage.cpuMs) / seconds) / 100,
+      type: usage.byType.descending().find(([, cpuMs]) => cpuMs > usage.cpuMs / 2)?.[0],
+      loopShare: Math.round(100 * loopShare) / 100,
+    }
+  }
+
+  private chargedSeconds(): number {
+    this.charge()
+    // A short measurement must not turn one callback into a high rate.
+    return Math.max(1, (this.charged.nowMs - this.beganMs) / 1000)
+  }
+
   private charge(): void {
-    const { current: account, clocks } = this
-    const usedMs = clocks.cpuMs() - this.chargedCpuMs
-    this.chargedCpuMs += usedMs
-    const second = Math.floor((clocks.nowMs() - this.beganMs) / 1000)
-    account.totalMs += usedMs
-    account.secondMs = usedMs + (second === account.second ? account.secondMs : 0)
-    account.second = second
-    account.peakMs = Math.max(account.peakMs, account.secondMs)
+    const { current: account, call, clocks, charged: from } = this
+    const to = { cpuMs: clocks.cpuMs(), nowMs: clocks.nowMs(), idleMs: clocks.idleMs() }
+    this.charged = to
+    if (account === this.overhead) return
+    const cpuMs = to.cpuMs - from.cpuMs
+    const busyMs = to.nowMs - from.nowMs - (to.idleMs - from.idleMs)
+    account.usage.add(cpuMs, busyMs, Math.floor((to.nowMs - this.beganMs) / 1000), call?.type)
+    account.freeAtMs = Math.max(account.freeAtMs, from.nowMs) + cpuMs
+    if (call !== undefined) call.cpuMs += cpuMs
+    const isSameTask = account.task === this.task
+    account.task = this.task
+    account.taskCpuMs = cpuMs + (isSameTask ? account.taskCpuMs : 0)
+    account.taskBusyMs = busyMs + (isSameTask ? account.taskBusyMs : 0)
+    if (Math.max(account.taskCpuMs, account.taskBusyMs) >= this.stalledAfterMs && !this.stalled.has(account))
+      this.stalled.set(account, call?.type)
+  }
+
+  private reportStalls(): void {
+    for (const [{ nodeId, taskCpuMs, taskBusyMs }, type] of this.stalled) {
+      // Either time can be too long: the CPU time if code spins on the clock, the other if the machine is busy.
+      const timesMs = [taskCpuMs, taskBusyMs].filter((ms) => ms >= this.stalledAfterMs)
+      const blockedMs = Math.round(Math.min(...timesMs))
+      this.onStall({ nodeId, type, blockedMs })
+    }
+    this.stalled.clear()
   }
 }
 

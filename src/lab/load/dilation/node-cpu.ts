@@ -3,25 +3,44 @@
  * show that for timers, promises and Node.js sockets. The addon and the handlers' backlog call back without
  * them, so this module wraps those two. Production nodes therefore need no instrumentation.
  */
-import { createHook, executionAsyncResource } from 'node:async_hooks'
+
+import { AsyncResource, createHook, executionAsyncResource } from 'node:async_hooks'
+import { performance } from 'node:perf_hooks'
 import { Backlog, type Work } from '../../../messaging/dispatch/backlog.js'
 import type { Addon } from '../../../transport/native/addon.js'
 import { loadAddon } from '../../../transport/native/load.js'
-import { type CpuAccount, CpuAccounts } from './cpu-accounts.js'
+import type { Stall } from '../result.js'
+import { type CpuAccount, CpuAccounts, type HandlerCall } from './cpu-accounts.js'
 
 const ACCOUNT = Symbol('account')
-type Owned = { [ACCOUNT]?: CpuAccount }
+const CALL = Symbol('call')
+const IS_TASK = Symbol('isTask')
+type Owned = { [ACCOUNT]?: CpuAccount; [CALL]?: HandlerCall | undefined; [IS_TASK]?: boolean }
 
 /** Must be called before the first node starts, and only once in a process. */
-export function trackNodeCpu(): CpuAccounts {
+export function trackNodeCpu(stalledAfterMs: number, onStall: (stall: Stall) => void): CpuAccounts {
   const addon = loadAddon()
-  const accounts = new CpuAccounts({ cpuMs: addon.threadCpuMs, nowMs: () => performance.now() })
+  const { nodeTiming } = performance
+  const clocks = {
+    cpuMs: addon.threadCpuMs,
+    nowMs: () => performance.now(),
+    idleMs: () => nodeTiming.idleTime,
+  }
+  const accounts = new CpuAccounts(clocks, stalledAfterMs, onStall)
   createHook({
-    init(_id, _type, _trigger, resource: Owned) {
+    init(_id, type, _trigger, resource: Owned) {
       resource[ACCOUNT] = accounts.current
+      if (accounts.call !== undefined) resource[CALL] = accounts.call
+      // The event loop does not turn before microtasks, ticks and nested scopes.
+      const continuesTask = type === 'PROMISE' || type === 'TickObject' || resource instanceof AsyncResource
+      if (!continuesTask) resource[IS_TASK] = true
     },
     before() {
-      accounts.enter((executionAsyncResource() as Owned)[ACCOUNT] ?? accounts.current)
+      const resource = executionAsyncResource() as Owned
+      const account = resource[ACCOUNT]
+      if (account === undefined) return
+      if (resource[IS_TASK]) accounts.startTask(account, resource[CALL])
+      else accounts.enter(account, resource[CALL])
     },
   }).enable()
   trackAddon(addon, accounts)
@@ -32,7 +51,7 @@ export function trackNodeCpu(): CpuAccounts {
 function bound(accounts: CpuAccounts, task: () => void): () => void {
   const account = accounts.current
   return () => {
-    accounts.enter(account)
+    accounts.startTask(account)
     task()
   }
 }

@@ -27,13 +27,15 @@ export interface LoadReport extends Measured {
 /** The conclusion of a test. */
 export interface Summary {
   /**
-   * True if the test was not aborted, every scenario converged, every flow had a successful call, and every
-   * limit was met.
+   * True if the test was not aborted, every scenario converged, every flow had a successful call, every
+   * limit was met, and no node or handler needs more CPU time than real machines would give it.
    */
   readonly hasPassed: boolean
   /** Something went wrong that does not fail the test by itself, such as some failed calls. */
   readonly hasWarnings: boolean
   readonly verdict: string
+  /** Explanations and remedies. A note alone is no warning. */
+  readonly notes: readonly string[]
   readonly answers: readonly Answer[]
 }
 

@@ -68,19 +68,18 @@ export async function describeSetup(config: ProcessConfig, modules: UserModules)
     const place = { nodeId: `node-${index}`, listen: config.seeds[0]! }
     const effective = describeOptions(nodeOptions(place, config, modules))
     const given = givenOptions(place, config, modules)
-    return {
-      given,
-      settings: shownSettings(effective, given),
-      intervalMs: effective['heartbeat.intervalMs']!.value as number,
-    }
+    return { given, effective, settings: shownSettings(effective, given) }
   })
+  const leastOf = (path: string): number =>
+    nodes.reduce(
+      (least, { effective }) => Math.min(least, effective[path]!.value as number),
+      Number.POSITIVE_INFINITY,
+    )
   return {
     settings: mergeSettings(nodes.map(({ settings }) => settings)),
     replaced: ASSIGNED_OPTIONS.filter((name) => nodes.some(({ given }) => given[name] !== undefined)),
-    beatIntervalMs: nodes.reduce(
-      (least, { intervalMs }) => Math.min(least, intervalMs),
-      Number.POSITIVE_INFINITY,
-    ),
+    beatIntervalMs: leastOf('heartbeat.intervalMs'),
+    stalledAfterMs: leastOf('heartbeat.stalledAfterMs'),
     flows: modules.flows,
     digest: modules.digest,
   }

@@ -39,6 +39,7 @@ export interface SetupFacts {
   /** User-supplied options that the test overrides. */
   readonly replaced: readonly string[]
   readonly beatIntervalMs: number
+  readonly stalledAfterMs: number
   readonly flows: readonly Flow[]
   /** A hash of the user's modules, which must match on all machines. */
   readonly digest: string

@@ -51,6 +51,7 @@ export const PLAIN_PATHS = [
   ...Object.keys(LINE),
   ...NESTED_COSTS,
   'downed',
+  'sustained.cpuMsPerSecond',
   ...pathsOf('work', liveWorkPerNode({}, 0)),
 ]
 
@@ -77,6 +78,8 @@ export function figuresOf({
   troubles,
   counts,
   atRest,
+  sustained,
+  findings,
 }: LoadResult): object {
   const { noticedMs, before, during, after, flows } = users ?? {}
   return {
@@ -92,6 +95,8 @@ export function figuresOf({
     units,
     troubles,
     counts,
+    sustained,
+    findings,
   }
 }
 

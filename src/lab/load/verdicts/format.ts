@@ -3,6 +3,8 @@ import { timeText } from '../../../page/format.js'
 import type { Growth } from '../growth.js'
 import type { CallFigures, Downed, LoadResult, TrafficFigures, UnitFigures, Verdict } from '../result.js'
 
+export type NameOf = (result: LoadResult) => string
+
 const NAMES_MAX = 4
 /** From this growth exponent of a cost per node, the total is called quadratic. */
 const QUADRATIC_FROM = 0.8
@@ -101,13 +103,14 @@ export function trafficText(traffic: TrafficFigures): string {
 }
 
 export function growthSentences({ nodes, exponents, fastestType }: Growth): string[] {
-  const { cpu, bytes, traffic = bytes, memory, busiestTraffic } = exponents
+  const { cpu, bytes, traffic = bytes, memory, busiestTraffic, busiestCpu } = exponents
   const sizes = `${nodes.slice(0, -1).join(', ')} and ${nodes.at(-1)}`
   const sentences = [
     `Growth exponent of the cost per node at ${sizes} nodes: CPU ${cpu}, bytes ${traffic}, memory ${memory}.`,
   ]
   if (busiestTraffic !== undefined) {
-    sentences.push(`Growth exponent of the busiest node: bytes ${busiestTraffic}.`)
+    const ofCpu = busiestCpu ?? 'not measured without --dilate'
+    sentences.push(`Growth exponent of the busiest node: bytes ${busiestTraffic}, CPU ${ofCpu}.`)
   }
   if (fastestType !== undefined) {
     const { type, exponent, bytesPerNodeSecond } = fastestType

@@ -2,9 +2,8 @@
 import type { Measured, Summary } from '../report/report-data.js'
 import type { CallFigures, LoadResult, Phases } from '../result.js'
 import { dilationWarnings, factorsOf, hasVaried } from './dilation.js'
-import { counted, namesText, wholeText } from './format.js'
-
-export type NameOf = (result: LoadResult) => string
+import { counted, type NameOf, namesText, wholeText } from './format.js'
+import { judgeForRealMachines } from './real-machines.js'
 
 export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'answers'> {
   const { results, verdicts, breakdown } = measured
@@ -14,13 +13,17 @@ export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'a
   }
   const broken = verdicts.filter(({ holds }) => !holds).length
   const checks = counted(verdicts.length, 'limit check')
+  const judgements = judgeForRealMachines(results, nameOf)
+  const notes = judgements.flatMap(({ note }) => note ?? [])
   const failures = [
     ...(breakdown === undefined ? [] : [`the test was aborted: ${breakdown}`]),
     ...where('no convergence', ({ line, isTimedOut }) => !line.ok && isTimedOut !== true),
+    ...judgements.flatMap(({ failure }) => failure ?? []),
     ...flowsWithoutSuccess(measured),
     ...(broken === 0 ? [] : [`${broken} of ${checks} failed`]),
   ]
   const warnings = [
+    ...judgements.flatMap(({ warning }) => warning ?? []),
     ...callWarnings(results),
     ...where('a handler or unit threw', ({ troubles }) =>
       Object.keys(troubles).some((name) => /^(handler|unit)Failed/.test(name)),
@@ -34,7 +37,7 @@ export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'a
       ({ line, advice }) => line.overloaded || advice !== undefined,
       'during',
     ),
-    ...dilationWarnings(measured, nameOf),
+    ...dilationWarnings(measured),
   ]
   const factors = factorsOf(results).map((factor) => `${factor}x`)
   const bound = results.some(({ line }) => hasVaried(line)) ? 'up to ' : ''
@@ -44,13 +47,14 @@ export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'a
     return {
       hasPassed: false,
       hasWarnings,
+      notes,
       verdict: `Failed${time}: ${[...failures, ...warnings].join('; ')}`,
     }
   const limits = verdicts.length === 0 ? 'no limits were set' : `${checks} passed`
   const verdict = hasWarnings
     ? `Passed with warnings${time}: ${[...warnings, limits].join('; ')}`
     : `Passed${time}: every scenario converged, and ${limits}`
-  return { hasPassed: true, hasWarnings, verdict }
+  return { hasPassed: true, hasWarnings, notes, verdict }
 }
 
 /** Judges each cluster of a sweep separately, over all its scenarios. */

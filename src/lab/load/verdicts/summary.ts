@@ -1,6 +1,7 @@
 /** Summarises a load test: the verdict, impact on calls, false positives, cost per node and scaling limit. */
 import { countText, timeText } from '../../../page/format.js'
 import { busiestOf } from '../dilation/cpu-accounts.js'
+import { heaviestOf, isSaturated } from '../dilation/saturation.js'
 import type { Answer, Measured, Summary } from '../report/report-data.js'
 import type { Costs, LoadResult } from '../result.js'
 import { factorsOf, nodeCpuText } from './dilation.js'
@@ -9,12 +10,14 @@ import {
   downedText,
   growthSentences,
   impactText,
+  type NameOf,
   namesText,
   trafficText,
   unitsText,
   wholeText,
 } from './format.js'
-import { headlineOf, type NameOf } from './headline.js'
+import { headlineOf } from './headline.js'
+import { saturationText } from './real-machines.js'
 
 /** Lines per summary card. The report's tables have the rest. */
 const DETAILS_MAX = 5
@@ -65,12 +68,20 @@ function callImpactCard(results: readonly LoadResult[], nameOf: NameOf): Answer 
     (result.units?.ownersMax ?? 0) > 1 ? `${nameOf(result)}: ${unitsText(result.units!)}` : [],
   )
   const { noticedMs } = worst.users!
-  const answer = noticedMs === 0 ? 'None' : `${timeText(noticedMs)}, in ${nameOf(worst)}`
+  const hidden = called
+    .flatMap(({ findings }) => findings?.handlers ?? [])
+    .reduce((sum, { tooSlow, atRisk }) => sum + tooSlow + atRisk, 0)
+  const none = factorsOf(called).length > 0 ? 'None in dilated time' : 'None'
+  const answer = noticedMs === 0 ? none : `${timeText(noticedMs)}, in ${nameOf(worst)}`
   return {
     question,
     answer,
-    details: [...twoOwnerDetails, ...details],
-    isBad: noticedMs + twoOwnerDetails.length > 0,
+    details: [
+      ...twoOwnerDetails,
+      ...(hidden === 0 ? [] : [`${counted(hidden, 'request')} may time out on real machines`]),
+      ...details,
+    ],
+    isBad: noticedMs + hidden + twoOwnerDetails.length > 0,
   }
 }
 
@@ -125,7 +136,7 @@ function costCard(all: readonly LoadResult[], nameOf: NameOf): Answer {
   return { question, answer, details, isBad: false }
 }
 
-/** Finds the smallest cluster whose nodes used up the CPU. Any other failure may be unrelated to its size. */
+/** Finds the smallest cluster that used up the CPU, or one node's core. Any other failure may be unrelated to its size. */
 function scalingLimitCard({ results, verdicts, growth }: Measured): Answer {
   const question = 'Scaling limit'
   const sizes = [...new Set(results.map(({ size }) => size))].sort((a, b) => a - b)
@@ -135,6 +146,7 @@ function scalingLimitCard({ results, verdicts, growth }: Measured): Answer {
       .toSorted((a, b) => b.line.loopLagP99Ms - a.line.loopLagP99Ms)
       .flatMap((result) => result.advice ?? [])
     const advice = lagging.find(({ isCpuBound }) => isCpuBound) ?? lagging[0]
+    const heaviest = heaviestOf(own.map(({ sustained }) => sustained))
     // A limit that already fails in the smallest cluster is unrelated to scale.
     const heldBefore = (limit: string): boolean =>
       verdicts.every((each) => each.limit !== limit || each.size !== sizes[0] || each.holds)
@@ -144,6 +156,7 @@ function scalingLimitCard({ results, verdicts, growth }: Measured): Answer {
       ),
     )
     return [
+      ...(isSaturated(heaviest) ? [saturationText(heaviest!)] : []),
       ...(advice === undefined ? [] : [advice.text]),
       ...own.flatMap(({ line }) => (line.ok ? [] : `${line.scenario} did not complete`)),
       ...(limits.size === 0 ? [] : [`failed limits: ${namesText([...limits])}`]),
@@ -152,7 +165,9 @@ function scalingLimitCard({ results, verdicts, growth }: Measured): Answer {
   const trend =
     growth === undefined ? ['One size was measured; --sweep compares several.'] : growthSentences(growth)
   const limit = sizes.find((size) =>
-    results.some((result) => result.size === size && result.advice?.isCpuBound),
+    results.some(
+      (result) => result.size === size && (result.advice?.isCpuBound || isSaturated(result.sustained)),
+    ),
   )
   if (limit === undefined) {
     const problems = sizes.flatMap(problemsAt)

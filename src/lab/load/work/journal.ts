@@ -4,6 +4,8 @@
  */
 import type { Uid } from '../../../core/model/address.js'
 import { LOAD_BOUNDS } from '../bounds.js'
+import { FindingsLog } from '../dilation/findings-log.js'
+import type { Findings } from '../result.js'
 import { checkedName } from './flows.js'
 import { addCounts, type Latencies, noteLatency } from './latencies.js'
 
@@ -55,6 +57,7 @@ export type NodeEvent = OfNode &
 export interface Notes {
   readonly calls: readonly Calls[]
   readonly events: readonly NodeEvent[]
+  readonly findings?: Findings | undefined
   /** Counts of dead letters by reason, and of other error events. */
   readonly troubles: Readonly<Record<string, number>>
   /** The program's `context.count` sums since the last `take`. */
@@ -77,6 +80,7 @@ export function noCalls(flow: string, slot: number): Calls {
 }
 
 export class Journal {
+  readonly findings = new FindingsLog()
   private calls = new Map<string, Calls>()
   private events: NodeEvent[] = []
   private troubles: Record<string, number> = {}
@@ -150,7 +154,7 @@ export class Journal {
     this.events = []
     this.troubles = {}
     this.counts = {}
-    return { calls: [...calls.values()], events, troubles, counts }
+    return { calls: [...calls.values()], events, troubles, counts, findings: this.findings.take() }
   }
 
   private countersAt(flow: string, dueMs: number): Calls {

@@ -1,5 +1,6 @@
 /** Merges the journals of all processes and derives the effects of each scenario. */
 import type { Uid } from '../../../core/model/address.js'
+import { FindingsLog } from '../dilation/findings-log.js'
 import type { Consequences } from '../result.js'
 import { CallStats, type Spans } from './call-stats.js'
 import { downingsIn, downingsSince } from './downings.js'
@@ -12,6 +13,7 @@ export class Ledger {
   readonly calls: CallStats
   private readonly events: NodeEvent[] = []
   private readonly signals: ProcessSignal[] = []
+  private readonly findings = new FindingsLog()
   private troubles: Record<string, number> = {}
   private counts: Record<string, number> = {}
 
@@ -19,7 +21,9 @@ export class Ledger {
     this.calls = new CallStats(flows)
   }
 
-  add({ calls, events, troubles, counts }: Notes): void {
+  add({ calls, events, troubles, counts, findings }: Notes, wasPaused = false): void {
+    // A pause that the test injects during a callback looks like a stall.
+    if (findings !== undefined) this.findings.add(wasPaused ? { ...findings, stalls: [] } : findings)
     for (const some of calls) this.calls.add(some)
     for (const event of events) this.events.push(event)
     addCounts(this.troubles, troubles)
@@ -46,6 +50,7 @@ export class Ledger {
     this.counts = Object.fromEntries(Object.keys(counts).map((name) => [name, 0]))
     const waitsMs = [users?.during.maxMs, users?.after.maxMs, units?.ownerlessMs].flatMap((ms) => ms ?? [])
     const stoodStillMs = waitsMs.length === 0 ? undefined : Math.round(Math.max(...waitsMs))
-    return { ...downingsSince(this.events, fromMs), users, units, stoodStillMs, troubles, counts }
+    const findings = this.findings.take()
+    return { ...downingsSince(this.events, fromMs), users, units, stoodStillMs, troubles, counts, findings }
   }
 }

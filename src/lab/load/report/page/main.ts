@@ -1,4 +1,5 @@
 /** The entry point of the load report. Fills the sections of `body.html`. */
+import { element } from '../../../../page/element.js'
 import { type Drawing, show } from '../../../report/page/drawing.js'
 import { embeddedData } from '../../../report/page/embedded-data.js'
 import { fillPage } from '../../../report/page/fill-page.js'
@@ -56,6 +57,7 @@ export function main(): void {
 
   fillPage(run, {
     '#verdict': [verdictText(summary)],
+    '#verdict-notes': summary.notes.map((note) => element('p', {}, note)),
     '#answers': answerCards(summary),
     '#dilation': dilationSection(results),
     '#limits': limitsTable(report.verdicts),

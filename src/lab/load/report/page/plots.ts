@@ -71,6 +71,7 @@ export const COST_LABELS = {
   bytes: 'bytes/s of heartbeats and gossip',
   traffic: 'bytes/s of all traffic',
   busiestTraffic: 'bytes/s of the busiest node',
+  busiestCpu: 'CPU ms/s of the busiest node',
   memory: 'KiB of memory',
 } as const satisfies Record<CostName, string>
 

@@ -1,0 +1,68 @@
+/**
+ * Compares the CPU time of each request with its caller's timeout, because dilation stretches only the timeout.
+ * Like `node-cpu.ts`, it wraps methods, so that production nodes need no instrumentation.
+ */
+import { isThenable } from '../../../messaging/bytes.js'
+import { LaneInbox } from '../../../messaging/dispatch/lane-inbox.js'
+import { deadlineOf } from '../../../messaging/dispatch/message-context.js'
+import { isApplicationTopic, TopicTable } from '../../../messaging/dispatch/topics.js'
+import { InboundRequests } from '../../../messaging/requests/inbound-requests.js'
+import type { Handler, MessageContext } from '../../../messaging/types.js'
+import { decodeTimeout } from '../../../wire/data-frame.js'
+import { messageTypeOf } from '../message-meter.js'
+import type { CpuAccounts } from './cpu-accounts.js'
+import type { FindingsLog } from './findings-log.js'
+
+/** The whole timeout of each request. Its remaining time would include the wait behind other nodes. */
+const timeoutsMs = new WeakMap<MessageContext, number>()
+
+/** Must be called before the first node starts, and only once in a process. */
+export function trackHandlerCpu(accounts: CpuAccounts, findings: FindingsLog): void {
+  trackTimeouts()
+  const wrapped = TopicTable.prototype['wrapped']
+  TopicTable.prototype['wrapped'] = function (topic, handler) {
+    const inner = wrapped.call(this, topic, handler)
+    return isApplicationTopic(topic) ? measured(inner, accounts, findings) : inner
+  }
+}
+
+function trackTimeouts(): void {
+  const dispatch = LaneInbox.prototype['dispatch']
+  const begin = InboundRequests.prototype['begin']
+  let timeoutCode = 0
+  LaneInbox.prototype['dispatch'] = function (kind, flags, ...others) {
+    timeoutCode = flags
+    dispatch.call(this, kind, flags, ...others)
+  }
+  InboundRequests.prototype['begin'] = function (handler, correlation, context, ...others) {
+    timeoutsMs.set(context, decodeTimeout(timeoutCode))
+    return begin.call(this, handler, correlation, context, ...others)
+  }
+}
+
+function measured(handler: Handler, accounts: CpuAccounts, findings: FindingsLog): Handler {
+  return (bytes, context) => {
+    const { current: account, call: outer } = accounts
+    const call = { type: messageTypeOf(context.topic, bytes), cpuMs: 0, isFinished: false }
+    // A delegated `requestAll` has only a deadline.
+    const timeoutMs = timeoutsMs.get(context) ?? Math.ceil(deadlineOf(context) - performance.now())
+    // In real time, the backlog lets the event loop turn between slow handlers.
+    accounts.startTask(account, call)
+    const { behindMs } = accounts
+    const finish = (): void => {
+      call.isFinished = true
+      if (Number.isFinite(timeoutMs)) findings.handled(call, timeoutMs, behindMs)
+    }
+    let promise: Promise<unknown> | undefined
+    try {
+      const result = handler(bytes, context)
+      // Adopt it once, because the `then` of a query builder runs its query each time.
+      if (isThenable(result)) promise = Promise.resolve(result)
+      return (promise ?? result) as ReturnType<Handler>
+    } finally {
+      accounts.enter(account, outer)
+      if (promise === undefined) finish()
+      else promise.then(finish, finish)
+    }
+  }
+}
