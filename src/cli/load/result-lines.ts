@@ -9,10 +9,11 @@ import {
   countsText,
   downedText,
   growthSentences,
+  largestTypeOf,
   namesText,
   outcomeText,
   settingsText,
-  trafficText,
+  trafficTexts,
   unitsText,
   valueText,
   wholeText,
@@ -81,12 +82,12 @@ export function resultLines(result: LoadResult, paint: Paint, details: boolean):
 
 /** Omits a phase without messages. */
 function trafficLines({ line, atRest }: LoadResult): string[] {
-  return Object.entries({ traffic: line.traffic, 'traffic afterwards': atRest?.traffic }).flatMap(
-    ([label, traffic]) =>
-      traffic === undefined || Object.keys(traffic.byType).length === 0
-        ? []
-        : `  ${label}: ${trafficText(traffic)}`,
-  )
+  const phases = Object.entries({ traffic: line.traffic, 'traffic afterwards': atRest?.traffic })
+  return phases.flatMap(([label, traffic]) => {
+    if (traffic === undefined || largestTypeOf(traffic) === undefined) return []
+    const [mean, busiest] = trafficTexts(traffic)
+    return [`  ${label}: ${mean}`, `    ${busiest}`]
+  })
 }
 
 /** Warns once for all scenarios with event loop lag, and gives the advice of the worst. */

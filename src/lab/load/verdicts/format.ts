@@ -90,16 +90,19 @@ export function outcomeText({ line, isTimedOut }: LoadResult): string {
   return line.ok ? 'converged' : 'did not converge'
 }
 
-/** Names the message type with the most bytes. Empty if there were no messages. */
-export function largestTypeText({ byType }: TrafficFigures): string {
-  const [largest] = Object.entries(byType).sort(([, a], [, b]) => b - a)
-  return largest === undefined ? '' : `${wholeText(largest[1])} for "${largest[0]}"`
+/** Returns the message type with the most bytes, if there were any messages. */
+export function largestTypeOf({ byType }: TrafficFigures): string | undefined {
+  return Object.entries(byType).sort(([, a], [, b]) => b - a)[0]?.[0]
 }
 
-export function trafficText(traffic: TrafficFigures): string {
-  const largest = largestTypeText(traffic)
-  const mean = `${wholeText(traffic.bytesPerNodeSecond)} bytes/s per node${largest && ` (${largest})`}`
-  return `${mean}; busiest ${traffic.busiestNodeId}, ${wholeText(traffic.busiestBytesPerSecond)} in and out`
+export function trafficTexts(traffic: TrafficFigures): [mean: string, busiest: string] {
+  const { bytesPerNodeSecond, byType, busiestNodeId, busiestBytesPerSecond } = traffic
+  const type = largestTypeOf(traffic)
+  const part = type === undefined ? '' : `, of which ${wholeText(byType[type]!)} for "${type}"`
+  return [
+    `${wholeText(bytesPerNodeSecond)} bytes/s per node${part}`,
+    `${busiestNodeId} sends and receives the most, ${wholeText(busiestBytesPerSecond)} bytes/s`,
+  ]
 }
 
 export function growthSentences({ nodes, exponents, fastestType }: Growth): string[] {

@@ -12,7 +12,7 @@ import {
   impactText,
   type NameOf,
   namesText,
-  trafficText,
+  trafficTexts,
   unitsText,
   wholeText,
 } from './format.js'
@@ -126,7 +126,7 @@ function costCard(all: readonly LoadResult[], nameOf: NameOf): Answer {
       ? `in ${nameOf(baseline)}`
       : `after ${nameOf(baseline)}, including calls and the load generator`,
     `${wholeText(costs.bytesPerNodeSecond)} bytes/s of heartbeats and gossip, ${countText(costs.fdsPerNode)} file descriptors`,
-    ...(costs.traffic === undefined ? [] : [`all traffic: ${trafficText(costs.traffic)}`]),
+    ...(costs.traffic === undefined ? [] : [`all traffic: ${trafficTexts(costs.traffic).join('; ')}`]),
     ...(costliest.line.cpuMsPerNodeSecond > costs.cpuMsPerNodeSecond
       ? [`peak ${shareOf(costliest.line)}, in ${nameOf(costliest)}`]
       : []),

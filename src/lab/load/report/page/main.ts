@@ -5,6 +5,7 @@ import { embeddedData } from '../../../report/page/embedded-data.js'
 import { fillPage } from '../../../report/page/fill-page.js'
 import { COSTS, type CostName, comparableRuns } from '../../growth.js'
 import type { LoadResult } from '../../result.js'
+import { growthSentences } from '../../verdicts/format.js'
 import type { LoadReport } from '../report-data.js'
 import { COST_LABELS, drawAgreement, drawCost, drawSizes } from './plots.js'
 import { costsTable, dilationSection, resultsTable, setupTables } from './results.js'
@@ -68,6 +69,7 @@ export function main(): void {
     '#sizes .panels': sizes.map(show),
     '#agreement .panels': agreement.map(show),
     '#growth .panels': costs().map(show),
+    '#growth': growth === undefined ? [] : [element('p', {}, growthSentences(growth).join(' '))],
     '#work': workTables(results),
     '#results': [...resultsTable(results), ...costsTable(results)],
     '#setup': setupTables(report),

@@ -5,7 +5,7 @@ import { countText, timeText } from '../../../../page/format.js'
 import type { Column } from '../../../report/page/sortable-table.js'
 import type { HostFacts, LoadLine, LoadResult } from '../../result.js'
 import { dilationNote, factorsOf, hasVaried } from '../../verdicts/dilation.js'
-import { largestTypeText, outcomeText, settingText } from '../../verdicts/format.js'
+import { largestTypeOf, outcomeText, settingText } from '../../verdicts/format.js'
 import type { LoadReport } from '../report-data.js'
 import { numbers, table } from './table.js'
 
@@ -50,7 +50,7 @@ export function costsTable(results: readonly LoadResult[]): HTMLElement[] {
     metricColumn('Of which control', 'bytesPerNodeSecond', countText, 'heartbeats, gossip and handshakes'),
     {
       heading: 'Largest message type',
-      text: ({ line }) => (line.traffic ? largestTypeText(line.traffic) : ''),
+      text: ({ line }) => (line.traffic && largestTypeOf(line.traffic)) ?? '',
     },
     metricColumn('CPU ms/s', 'cpuMsPerNodeSecond', countText, 'per node'),
     metricColumn('KiB', 'rssKiBPerNode', countText, 'resident memory per node, including process overhead'),
