@@ -6,6 +6,7 @@ const LOAD_TEST = { page: 'docs/reference/load-test.md', showsFailures: true }
 
 /** The line of a scenario in each run. It is undefined for a run that was aborted earlier. */
 const linesOf = (runs, kind) => runs.map((lines) => lines.find(({ scenario }) => scenario?.startsWith(kind)))
+const detectionSecondsOf = (line) => (line?.detectedMs ?? Number.POSITIVE_INFINITY) / 1000
 const secondsOf = (line) => (line?.lastMs ?? Number.POSITIVE_INFINITY) / 1000
 
 /** A row that summarizes one field over the runs that have it. */
@@ -29,9 +30,9 @@ function scenarioTable(runs, kinds, rows) {
   )
 }
 
-function timeText(lines) {
+function timeText(lines, of = secondsOf) {
   return lines.every((line) => line?.ok)
-    ? `${median(lines.map(secondsOf)).toFixed(1)} s`
+    ? `${median(lines.map(of)).toFixed(1)} s`
     : `fails in ${lines.filter((line) => !line?.ok).length} of ${lines.length} runs`
 }
 
@@ -80,6 +81,10 @@ const CALLS = {
   'Most owners of one shard': measured((line) => line.units?.ownersMax),
 }
 
+const DETECTION = {
+  'Each half has detected the other, s': (lines) => range(spread(lines.map(detectionSecondsOf))),
+}
+
 const DILATION = {
   'Highest factor': measured((line) => line.dilation),
   'Cluster time, s': measured((line) => line.clusterMs / 1000),
@@ -116,6 +121,7 @@ export const loadPartition = section({
   smoke: "--nodes 8 --scenario 'partition:4|4:6s'",
   seconds: 170,
   kinds: ['partition'],
+  rows: DETECTION,
 })
 
 export const DILATED = {
@@ -143,8 +149,9 @@ export const DILATED = {
     runs: 3,
     seconds: 900,
     kinds: ['partition'],
-    rows: DILATION,
-    headline: (runs) => timeText(linesOf(runs, 'partition')),
+    rows: { ...DETECTION, ...DILATION },
+    headline: (runs) =>
+      [detectionSecondsOf, secondsOf].map((of) => timeText(linesOf(runs, 'partition'), of)).join('; '),
   }),
   'dilated-growth': section({
     command: `skein load --nodes 11 ${SHOP} --scenario add:989 --dilate auto`,
