@@ -6,7 +6,7 @@ import { basename, join, relative } from 'node:path'
 const DETAILED_FAILURES_MAX = 20
 const LINES_PER_FAILURE = 6
 /** Twice the guideline for a quick file, because files share the cores. */
-const QUICK_FILE_MS_MAX = 10_000
+const QUICK_FILE_MS_MAX = 5000
 
 const folder = process.argv[2]
 const counts = { passed: 0, skipped: 0, known: 0 }

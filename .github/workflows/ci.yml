@@ -90,4 +90,8 @@ jobs:
       # On macOS, the tests that need /proc or further loopback addresses skip themselves.
       - run: env -u CI npm test
       # These slow tests depend on the platform.
-      - run: npm run test:built -- contract/native.slow transport/tls.slow cluster/join.slow
+      - run: >-
+          npm run test:built -- contract/native.slow transport/tls.slow cluster/join.slow
+          native/bursts.slow unix-lanes.slow net-transport.slow cluster/messaging.slow client/restart.slow
+          storage/storage.slow storage/released.slow changes/damage.slow control-socket/server.slow
+          management/http.slow management/tls.slow bootstrap/tls.slow

@@ -358,25 +358,6 @@ describe('requests to a peer that cannot answer', () => {
 })
 
 describe('requests at their limits', () => {
-  it('are limited in number while pending', async () => {
-    const { a, b } = pair()
-    const { requestsInFlightMax } = MESSAGING_LIMITS
-    const asked: Promise<unknown>[] = []
-    for (let index = 0; index < requestsInFlightMax; index += 1)
-      asked.push(
-        a
-          .to(b)
-          .request('t', NO_BYTES)
-          .catch(() => {}),
-      )
-    expect(await errorOf(a.to(b).request('t', NO_BYTES))).toMatchObject({
-      code: 'ERR_SKEIN_OUTBOX_FULL',
-      retryable: true,
-    })
-    a.endpoint.plane.end(a.to(b).association, 'left')
-    await Promise.all(asked)
-  })
-
   it('are refused as busy above the per-peer handler limit', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)

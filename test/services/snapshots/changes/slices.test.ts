@@ -7,6 +7,8 @@ test('later slices do not see the async context of a caller', async () => {
   const [storage, seen] = [new AsyncLocalStorage<string>(), [] as unknown[]]
   const work = visitAll('ab', 1, () => seen.push(storage.getStore()))
   await storage.run('request', () => inSlices(work, systemClock))
+  // On Node.js 20, an enabled storage slows down every promise in this worker's later files.
+  storage.disable()
   expect(seen).toEqual(['request', undefined])
 })
 
