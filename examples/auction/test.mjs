@@ -1,4 +1,4 @@
-/** Tests the auction in virtual time: `node --test examples/auction/lots.test.mjs`. */
+/** Tests the auction in virtual time: `node --test examples/auction/test.mjs`. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { keepMajority } from 'skein'
