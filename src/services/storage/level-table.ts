@@ -8,6 +8,10 @@ const FOOTER_BYTES = 48
 const MAGIC = Buffer.from('57fb808b247547db', 'hex')
 /** Each block is followed by its compression type and checksum. */
 const TRAILER_BYTES = 5
+/** The suffix of a key in a table: the sequence number, with the operation in the lowest byte. */
+export const KEY_TRAILER_BYTES = 8
+/** No intact block exceeds these. They bound the work on a damaged one. */
+const [KEY_BYTES_MAX, RESTARTS_MAX] = [2048, 1024]
 
 interface BlockHandle {
   readonly offset: number
@@ -16,6 +20,8 @@ interface BlockHandle {
 
 export interface TableContents {
   readonly entries: readonly Entry[]
+  /** What the damaged blocks seem to contain. Any byte of these entries may be wrong. */
+  readonly salvaged: readonly Entry[]
   readonly isDamaged: boolean
 }
 
@@ -27,18 +33,19 @@ export interface Entry {
 
 /** Returns the entries of all intact blocks, or none if the index is damaged. */
 export function readTable(table: Buffer): TableContents {
-  const lost = { entries: [], isDamaged: true }
+  const lost = { entries: [], salvaged: [], isDamaged: true }
   if (table.length < FOOTER_BYTES || !table.subarray(-MAGIC.length).equals(MAGIC)) return lost
   const footer = new TableReader(table, table.length - FOOTER_BYTES)
   const [filters, index] = [footer.place(), footer.place()]
   if (!isBlockIntact(table, index)) return lost
   const blocks = handlesIn(table, index)
-  const intact = blocks.filter((block) => isBlockIntact(table, block))
+  const damaged = new Set(blocks.filter((block) => !isBlockIntact(table, block)))
   const areFiltersIntact =
     isBlockIntact(table, filters) && handlesIn(table, filters).every((block) => isBlockIntact(table, block))
   return {
-    entries: intact.flatMap((block) => entriesOf(table, block)),
-    isDamaged: intact.length < blocks.length || !areFiltersIntact,
+    entries: blocks.flatMap((block) => (damaged.has(block) ? [] : entriesOf(table, block))),
+    salvaged: [...damaged].flatMap(({ offset, length }) => salvage(table.subarray(offset, offset + length))),
+    isDamaged: damaged.size > 0 || !areFiltersIntact,
   }
 }
 
@@ -53,19 +60,35 @@ function handlesIn(table: Buffer, block: BlockHandle): readonly BlockHandle[] {
   return entriesOf(table, block).map(({ value }) => new TableReader(value, 0).place())
 }
 
-/**
- * Decodes an intact block. An entry has three lengths (shared key prefix, key suffix and value), followed by
- * the suffix and the value.
- */
+/** Decodes an intact block. It ends with the offsets of its restart points, and their count. */
 function entriesOf(table: Buffer, { offset, length }: BlockHandle): readonly Entry[] {
   const end = offset + length
   const restarts = table.readUInt32LE(end - 4)
-  const reader = new TableReader(table, offset)
+  return decodeEntries(table.subarray(offset, end - 4 - 4 * restarts), 0)
+}
+
+/** Every 16th entry is a restart point with a complete key, so decoding can resume there after the damage. */
+function salvage(block: Buffer): readonly Entry[] {
+  const starts = [0]
+  const count = block.length < 4 ? 0 : Math.min(block.readUInt32LE(block.length - 4), RESTARTS_MAX)
+  for (let at = block.length - 8; at >= 0 && starts.length <= count; at -= 4)
+    starts.push(block.readUInt32LE(at))
+  starts.sort((a, b) => a - b)
+  return starts.flatMap((start, i) => decodeEntries(block.subarray(start, starts[i + 1]), KEY_TRAILER_BYTES))
+}
+
+/**
+ * An entry has three lengths (shared key prefix, key suffix and value), followed by the suffix and the value.
+ * Stops at a key of an impossible length.
+ */
+function decodeEntries(bytes: Buffer, keyBytesMin: number): readonly Entry[] {
+  const reader = new TableReader(bytes, 0)
   const entries: Entry[] = []
   let key = Buffer.alloc(0)
-  while (reader.at < end - 4 - 4 * restarts) {
+  while (reader.at < bytes.length) {
     const [shared, suffixBytes, valueBytes] = [reader.number(), reader.number(), reader.number()]
     key = Buffer.concat([key.subarray(0, shared), reader.take(suffixBytes)])
+    if (key.length < keyBytesMin || key.length > KEY_BYTES_MAX) break
     entries.push({ key, value: reader.take(valueBytes) })
   }
   return entries

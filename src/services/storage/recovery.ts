@@ -12,7 +12,7 @@ import type { OnFault } from './faults.js'
 import { type LoggedWrite, readBatch } from './level-batch.js'
 import { readLog, withoutTornEnd } from './level-log.js'
 import { type LiveFiles, liveFilesOf } from './level-manifest.js'
-import { type Entry, readTable } from './level-table.js'
+import { type Entry, KEY_TRAILER_BYTES, readTable } from './level-table.js'
 import { BARRIER, setBarrier } from './release-barrier.js'
 import { RECOVERY } from './storage.js'
 
@@ -20,9 +20,9 @@ const LOG = /^\d+\.log$/
 const TABLE = /^\d+\.(ldb|sst)$/
 /** The content of the file `CURRENT`, including the newline. */
 const CURRENT = /^(MANIFEST-\d+)\n$/
-/** The suffix of a key in a table: the sequence number, with the operation in the lowest byte. */
-const KEY_TRAILER_BYTES = 8
 const PUT = 1n
+/** Safety: a value's checksum does not cover its sequence number, so every intact write outranks a salvaged one. */
+const SALVAGED_OFFSET = -(2n ** 56n)
 const SET_ASIDE = '.damaged-'
 
 export async function recover(
@@ -87,7 +87,8 @@ async function readAll(path: string, files: readonly string[]): Promise<readonly
   for (const name of files)
     for (const write of (await readWrites(join(path, name))).writes) {
       const key = write.key.toString()
-      if ((newest.get(key)?.number ?? -1n) < write.number) newest.set(key, write)
+      const known = newest.get(key)
+      if (known === undefined || known.number < write.number) newest.set(key, write)
     }
   return [...newest].flatMap(([key, { value }]) =>
     value === undefined || verifyChecksum(key, value) === undefined ? [] : { type: 'put', key, value },
@@ -98,8 +99,11 @@ async function readAll(path: string, files: readonly string[]): Promise<readonly
 async function readWrites(path: string): Promise<{ writes: readonly LoggedWrite[]; isDamaged: boolean }> {
   const file = await readFile(path)
   if (!LOG.test(basename(path))) {
-    const { entries, isDamaged } = readTable(file)
-    return { writes: entries.map(writeOf), isDamaged }
+    const { entries, salvaged, isDamaged } = readTable(file)
+    const outranked = salvaged
+      .map(writeOf)
+      .map((write) => ({ ...write, number: write.number + SALVAGED_OFFSET }))
+    return { writes: entries.map(writeOf).concat(outranked), isDamaged }
   }
   const { records, isDamaged } = readLog(file, true)
   const batches = records.map(readBatch)

@@ -1,5 +1,5 @@
 /** Detection of a damaged database, and what is recovered from it. */
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { addChecksum } from '../../../src/services/storage/checksummed-value.js'
@@ -143,4 +143,34 @@ test('a folder whose holder has left no name is in use all the same', async () =
     cause: expect.any(Error),
     message: expect.stringContaining('an unknown process'),
   })
+})
+
+test('a damaged block supplies only intact values, and overrides no intact write', async () => {
+  const block = [written('a', 9), written('b', 9), written('c', 9, 0), written('d', 9), written('e', 9, 0)]
+  const table = tableOf([
+    [...block, written('e', 8), written('f', 9), written('f', 8)].flatMap((one) => [...one]),
+  ])
+  const { run, kept } = await storeOf({
+    '1.log': logRecord(loggedBatch(1, 'b', 'c', '-d')),
+    '2.ldb': changedAt(table, block[0]!.length - 1),
+  })
+  await run()
+  expect(kept()).toEqual(['b1', 'c1', 'f9'])
+})
+
+test.each([0, 255])('a sector of bytes %i in a table loses only the entries near it', async (byte) => {
+  const folder = folderForTest()
+  const storage = await openStorage(folder, () => {})
+  await storage
+    .part('p')
+    .write(Array.from({ length: 200 }, (_, i) => ({ key: `${i}`, value: Buffer.alloc(120, 1) })))
+  await storage.close()
+  // The next start turns the log into a table.
+  await (await openStorage(folder, () => {})).close()
+  const name = (await readdir(join(folder, 'store'))).find((one) => one.endsWith('.ldb'))!
+  const table = await readFile(join(folder, 'store', name))
+  const { run, kept } = await storeOf({ [name]: table.fill(byte, 8192, 8192 + 512) })
+  await run()
+  expect(kept().length).toBeGreaterThanOrEqual(200 - 2 * 16)
+  expect(kept().length).toBeLessThan(200)
 })
