@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { StorageFault } from '../../../src/services/storage/faults.js'
 import { readLog } from '../../../src/services/storage/level-log.js'
+import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
 import { openStorage } from '../../../src/services/storage/open-storage.js'
 import { folderForTest } from '../../support/folders.js'
 
@@ -143,7 +144,8 @@ test('a manifest with an unfinished last record is not damaged', async () => {
   const isLog = (name: string) => name.endsWith('.log')
   // This much data makes LevelDB write a table, update the manifest and delete the log.
   for (let round = 0; round < 7; round += 1) {
-    await storage.part('p').write([{ key: `k${round}`, value: new Uint8Array(1_000_000).fill(round) }])
+    const value = new Uint8Array(Math.floor(STORAGE_LIMITS.logBytes / 4.2)).fill(round)
+    await storage.part('p').write([{ key: `k${round}`, value }])
     const log = (await readdir(store)).find(isLog)!
     if (round === 4) await cp(join(store, log), join(folder, log))
   }
