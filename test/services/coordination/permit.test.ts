@@ -198,3 +198,21 @@ test.each(['before', 'during'])('a write is not acknowledged if the permit lapse
   expect(await outcome(guarded)).toMatchObject(FENCED)
   expect(write).toHaveBeenCalledTimes(when === 'before' ? 0 : 1)
 })
+
+test('a revocation rejects every write in flight', async () => {
+  const { permit } = owner()
+  const gates = [gate(), gate(), gate()]
+  const writes = gates.map(({ passed }) =>
+    permit
+      .guard(
+        'job',
+        () => passed,
+        () => false,
+      )
+      .catch((error) => error),
+  )
+  gates[1]!.open()
+  await settled()
+  permit.revoke()
+  expect(await Promise.all(writes.map((write) => outcome(write)))).toMatchObject([FENCED, undefined, FENCED])
+})

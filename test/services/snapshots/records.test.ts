@@ -66,6 +66,15 @@ describe('holders', () => {
     expect([holders.versionOf('job'), directory.lastRank]).toEqual([2, 600])
   })
 
+  test('match only the same set under the same claim', () => {
+    const { holders } = noted()
+    holders.note('job', MARK, [...'abc'])
+    expect(['cab', 'ab', 'abcd', 'abd'].filter((at) => holders.has('job', MARK, [...at]))).toEqual(['cab'])
+    expect(holders.has('job', markOf('a', 2), [...'abc'])).toBe(false)
+    lower(SNAPSHOT_LIMITS, { holdersMax: 3 })
+    expect(holders.has('job', MARK, [...'dcba'])).toBe(true)
+  })
+
   test('are added only under the same claim, and displace absent ones', () => {
     lower(SNAPSHOT_LIMITS, { holdersMax: 3 })
     const { holders } = noted()

@@ -59,3 +59,9 @@ test('no call starts until all hung ones have ended', async () => {
     undefined,
   ])
 })
+
+test('a call that fails does not count as hung', async () => {
+  const { node, watchdog } = watched()
+  await expect(watchdog.run(WRITE, () => Promise.reject(new Error('full')))).rejects.toThrow('full')
+  expect(node.waitMs).toBeUndefined()
+})

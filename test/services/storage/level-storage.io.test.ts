@@ -116,7 +116,7 @@ test('an empty value has a checksum, and shorter data is invalid', () => {
 
 test('a key is checked for a removal and for reading too', async () => {
   const { part } = await makeStorage()
-  for (const key of ['ü'.repeat(513), '\ud800'])
+  for (const key of ['ü'.repeat(513), '€'.repeat(342), '\ud800'])
     for (const use of [async () => part.get(key), () => part.write([{ key, value: undefined }])])
       await expect(use()).rejects.toMatchObject({ path: 'key' })
 })

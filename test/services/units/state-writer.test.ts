@@ -1,15 +1,17 @@
 /** Batching of concurrent saves. */
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { wholeCheckpoint } from '../../../src/services/snapshots/changes/checkpoint.js'
 import type { SnapshotClaim } from '../../../src/services/snapshots/snapshot-store.js'
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import { WriteBatches } from '../../../src/services/units/lifecycle/write-batches.js'
 import { systemClock } from '../../../src/time/clock.js'
+import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { settled } from './scripted-node.js'
 
 /** A store that writes when the test says so. */
-function storeOf() {
+function storeOf(batches?: WriteBatches, stopping?: AbortSignal) {
   const written: string[] = []
   const waiting: ((error?: Error) => void)[] = []
   const save = (bytes: Uint8Array) =>
@@ -21,7 +23,9 @@ function storeOf() {
     while (waiting.length === 0) await new Promise(setImmediate)
     waiting.shift()!(error)
   }
-  return { written, writer: new StateWriter(new UnitClaim(claim)), next }
+  const observer = { watch: vi.fn(), saved: vi.fn(), failed: vi.fn() }
+  const writer = new StateWriter(new UnitClaim(claim), batches, stopping, observer)
+  return { written, waiting, observer, writer, next }
 }
 
 /** One state that changes, as that of a shard does. */
@@ -92,10 +96,10 @@ test('no write begins during another, and the writer settles after the last', as
     void writer.save({ revision, checkpoint }).then(() => log.push('saved'))
     await new Promise(setImmediate)
   }
-  const settled = writer.settled.then(() => log.push('settled'))
+  const ended = writer.settled.then(() => log.push('settled'))
   await next()
   await next()
-  await settled
+  await ended
   expect(log).toEqual(['begun', 'saved', 'begun', 'saved', 'settled'])
 })
 
@@ -111,3 +115,42 @@ test('a write does not see the async context of its caller', async () => {
   tenant.disable()
   expect(seen).toBeUndefined()
 })
+
+test.each([undefined, new Error('no room')])(
+  'a write that ends with %s releases the next batch',
+  async (error) => {
+    const batches = new WriteBatches(new VirtualClock())
+    const [busy, other] = [[1, 2, 3].map(() => storeOf(batches)), storeOf(batches)]
+    // These write nothing, so no batch waits for them.
+    await Promise.all(busy.map(({ writer }) => writer.save(stateOf(), 'automatic')))
+    for (const { writer } of busy) writer.save(stateOf()).catch(() => {})
+    await settled()
+    void other.writer.save(stateOf())
+    await settled()
+    expect([busy[0]!.waiting.length, other.waiting.length]).toEqual([1, 0])
+    await busy[0]!.next(error)
+    await settled()
+    await settled()
+    expect(other.waiting).toHaveLength(1)
+  },
+)
+
+test('the observer sees each outcome, and times only automatic saves', async () => {
+  const { writer, observer, next } = storeOf()
+  const counts = () => [observer.watch, observer.failed, observer.saved].map(({ mock }) => mock.calls.length)
+  await Promise.allSettled([writer.saveBytes(Uint8Array.of(1)), next(new Error('no room'))])
+  expect(counts()).toEqual([0, 1, 0])
+  await Promise.all([writer.saveLastBytes('automatic'), next()])
+  expect(counts()).toEqual([1, 1, 1])
+})
+
+test.each([false, true])(
+  'an automatic save repeats a failed first write, unless the unit stops (%s)',
+  async (stops) => {
+    const { writer, waiting, next } = storeOf(undefined, stops ? AbortSignal.abort() : undefined)
+    await Promise.allSettled([writer.save(stateOf()), next(new Error('no room'))])
+    void writer.save(stateOf(), 'automatic')
+    await settled()
+    expect(waiting).toHaveLength(stops ? 0 : 1)
+  },
+)

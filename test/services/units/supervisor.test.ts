@@ -5,6 +5,8 @@ import { wholeCheckpoint } from '../../../src/services/snapshots/changes/checkpo
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { type UnitPorts, UnitSupervisor } from '../../../src/services/units/lifecycle/supervisor.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
+import { FaultTracker } from '../../../src/services/units/operator/fault-tracker.js'
+import { OPERATOR_LIMITS } from '../../../src/services/units/operator/limits.js'
 import type { RunningUnit, UnitContext, UnitProgram } from '../../../src/services/units/unit.js'
 import { failure, gate, outcome, ScriptedNode, settled } from './scripted-node.js'
 
@@ -333,4 +335,19 @@ test('a slow snapshot is not written after its save has timed out', async () => 
   await node.pass(1)
   await settled()
   expect(log).toEqual(['started 5'])
+})
+
+test('the final write of an abandoned unit is reported neither as hung nor as failed', async () => {
+  const [tracking, write] = [new ScriptedNode(), gate<number>()]
+  const faults = Object.assign(new FaultTracker(tracking.clock), { onFault: () => {} })
+  const { supervisor, disk } = await live(() => ({ snapshot }), { faults })
+  disk.save = () => write.passed
+  supervisor.stop('handedOver')
+  await settled()
+  await tracking.pass(OPERATOR_LIMITS.hangMs)
+  expect(faults.list()).toEqual([])
+  supervisor.abandon('stop')
+  write.fail(boom)
+  await settled()
+  expect(faults.list()).toEqual([])
 })

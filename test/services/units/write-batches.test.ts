@@ -19,12 +19,13 @@ function batchesOf() {
     await settled()
     return [...ends.keys()].join('')
   }
-  return { clock, add, end: (name: string) => ends.get(name)!() }
+  return { clock, batches, add, end: (name: string) => ends.get(name)!() }
 }
 
 test('a few slow writes delay no other', async () => {
-  const { add, clock } = batchesOf()
+  const { add, end, clock } = batchesOf()
   await add('abXY')
+  end('X')
   expect([await add('c'), clock.nextEventMs()]).toEqual(['abXYc', undefined])
 })
 
@@ -44,4 +45,21 @@ test('a batch that hangs delays the next only briefly', async () => {
   await add('d')
   clock.runFor(UNIT_LIMITS.batchWaitMs)
   expect(await add('')).toBe('abcd')
+})
+
+test('a batch that has ended leaves no timer', async () => {
+  const { add, end, clock } = batchesOf()
+  await add('abc')
+  end('a')
+  expect(clock.nextEventMs()).toBeUndefined()
+})
+
+test('a batch sets no timer if the next one is already due', async () => {
+  const { add, batches, clock } = batchesOf()
+  batches.add(() => {
+    void add('d')
+    return false
+  })
+  await add('abc')
+  expect([await add(''), clock.nextEventMs()]).toEqual(['abcd', undefined])
 })

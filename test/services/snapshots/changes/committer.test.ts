@@ -191,3 +191,20 @@ test('the third disk gets another second for 5 MB', async () => {
   await node.pass(100)
   expect(await outcome(saved)).toMatchObject(heldBy('ab'))
 })
+
+test('a shared timer ends with its last write', async () => {
+  const { node, reply } = await batch()
+  await reply('b', {}, {})
+  await reply('c', {}, {})
+  expect(node.waitMs).toBeUndefined()
+})
+
+test('a write that has ended is not late when its shared timer fires', async () => {
+  const { node, avoided, reply } = await batch()
+  await reply('b', {}, {})
+  await reply('c', { has: 2 }, {})
+  await node.pass(600)
+  await reply('c', {})
+  await node.pass(600)
+  expect(avoided.has(member('c'))).toBe(false)
+})

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SkeinError } from '../../../../src/errors.js'
+import { ChangeLog } from '../../../../src/services/snapshots/changes/change-log.js'
 import {
   MemoryBackend,
   type MemorySnapshots,
@@ -39,7 +40,7 @@ class Platter {
     return new Platter(new Map(this.files), new Map(this.log), this.isBarred)
   }
 
-  open() {
+  parts() {
     const { log } = this
     const write = async (kind: 'file' | 'log' | 'barrier', effect = () => {}) => {
       await nextTurn()
@@ -65,6 +66,11 @@ class Platter {
       }),
     }
     const files = new MemoryBackend(this.files, { ...HEALTHY, write: () => write('file') })
+    return { files, storage }
+  }
+
+  open() {
+    const { files, storage } = this.parts()
     return storeOn(files, storage, ({ fault }) => this.faults.push(fault))
   }
 
@@ -277,9 +283,11 @@ test('a missing record is reported and never skipped, and the next save repairs 
 })
 
 test("compaction ends if a unit's only record is missing", async () => {
-  const { platter, work, claim, disk } = await begin(new Workload(1, 100))
+  const { platter, work, claim } = await begin(new Workload(1, 100))
   await work.save(claim)
   expect(platter.log.size).toBe(1)
+  // After a restart, the change is no longer in memory.
+  const { disk } = await platter.open()
   platter.log.clear()
   expect(await disk.compactAll(1000)).toBe(true)
 })
@@ -406,4 +414,54 @@ test('a compaction reads no record that this process has just written', async ()
   const get = vi.spyOn(platter.log, 'get')
   for (let version = 3; platter.files.get('x')!.stored.length === 1; version++) await append('x', version)
   expect(get).not.toHaveBeenCalled()
+})
+
+test('the log recalls changes from memory and disk in order, up to the first missing one', async () => {
+  const platter = new Platter()
+  const log = new ChangeLog(platter.parts().storage)
+  const entries = [1, 20_000, 2, 20_001, 3].map((size, i) => {
+    const change = replacementBy(new Uint8Array(size))!
+    const bytes = encodeRecord('x', markOf('a', 1, i + 2), { base: i + 1, size, change })
+    return { bytes, record: log.reader.read(bytes)! }
+  })
+  const [links, lengths] = [await log.append(entries), entries.map(({ record }) => record.change.length)]
+  const recall = async () => (await log.recall(links)).map(({ length }) => length)
+  expect(await recall()).toEqual(lengths)
+  platter.log.delete([...platter.log.keys()][3]!)
+  expect(await recall()).toEqual(lengths.slice(0, 3))
+  await log.delete(links)
+  expect(await recall()).toEqual([])
+})
+
+test.each([false, true])('a claim waits for the write of an accepted change; it fails: %s', async (fails) => {
+  const { platter, disk, append } = await withTails('xy')
+  const writes: string[] = []
+  platter.fails = (kind) => writes.push(kind) === 2 && fails
+  void append('y', 3)
+  // The next change waits for this group.
+  await Promise.resolve()
+  append('x', 3).catch(() => {})
+  await disk.claim('x', markOf('b', 2))
+  expect(writes).toEqual(['log', 'log', 'file'])
+})
+
+test('a closing disk compacts a change that it is still writing', async () => {
+  const { platter, disk, append } = await withTails('')
+  await disk.write('x', markOf('a', 1, 2), Uint8Array.of(0))
+  await append('x', 2)
+  await nextTurn()
+  expect(await Promise.all([append('x', 3), disk.compactAll()])).toEqual([{}, true])
+  expect((await platter.withoutLog().history('x'))[0]?.version).toBe(3)
+})
+
+test('a change does not overtake one that waits in the queue', async () => {
+  const { append } = await withTails('x')
+  const [first, second] = [append('x', 3), append('x', 4)]
+  expect(await Promise.all([second, first.then(() => append('x', 5))])).toEqual([{}, {}])
+})
+
+test('the changes of idle units share one completion', async () => {
+  const { append } = await withTails('xy')
+  await nextTurn()
+  expect(append('x', 3)).toBe(append('y', 3))
 })

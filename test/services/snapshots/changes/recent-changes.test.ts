@@ -27,3 +27,13 @@ test('memory is freed with its last change', () => {
 test('a large change is not kept', () => {
   expect(new RecentChanges().add(new Uint8Array(70_000))).toBeUndefined()
 })
+
+test('the release of old or evicted changes leaves later ones intact', () => {
+  lower(SNAPSHOT_LIMITS, { recentBytesMax: 128 * 1024 })
+  const recent = new RecentChanges()
+  const positions = Array.from({ length: 9 }, (_, i) => recent.add(Buffer.alloc(16_000, i))!)
+  const last = positions.pop()!
+  for (const position of positions) recent.release(position)
+  recent.add(Uint8Array.of(9))
+  expect(recent.get(last)?.[0]).toBe(8)
+})
