@@ -29,6 +29,7 @@ const KEYS = [
   'loopLagP99Ms',
   'overloaded',
   'work',
+  'traffic',
 ]
 
 const load = (scenarios: string, ...flags: string[]) =>
