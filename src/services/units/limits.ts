@@ -65,6 +65,9 @@ export const UNIT_LIMITS = {
   /** After a batch of this many writes, the next one waits until one of them has ended, or for this time. */
   busyBatchWrites: 3,
   batchWaitMs: 20,
+  /** With this many writes in both batches, it then gathers further ones for this time. */
+  gatherWrites: 8,
+  gatherMs: 1,
   /** Entities that a shard starts, serializes or stops without a pause. */
   sliceEntities: 128,
   /** Idle entities with a typed state that the shards of one name together serialize per interval, by default. */

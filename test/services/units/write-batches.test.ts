@@ -63,3 +63,13 @@ test('a batch sets no timer if the next one is already due', async () => {
   await add('abc')
   expect([await add(''), clock.nextEventMs()]).toEqual(['abcd', undefined])
 })
+
+test('under load, the next batch gathers the writes that follow the responses', async () => {
+  const { add, end, clock } = batchesOf()
+  await add('abcde')
+  await add('fgh')
+  for (const name of 'ab') end(name)
+  expect(await add('i')).toBe('abcde')
+  clock.runFor(UNIT_LIMITS.gatherMs)
+  expect(await add('')).toBe('abcdefghi')
+})

@@ -25,18 +25,25 @@ export class WriteBatches {
     void turnEnds(this.clock.loop).then(() => this.#beginAll())
   }
 
+  readonly #endWait = (): void => {
+    this.#timer = undefined
+    if (this.#due.length > 0) this.#beginSoon()
+  }
+
   #beginAll(): void {
+    const { busyBatchWrites, batchWaitMs, gatherWrites, gatherMs } = UNIT_LIMITS
     let timer: { cancel(): void } | undefined
     // Liveness: the first write that ends releases the next batch, so a slow unit delays no other.
     const release = () => {
       if (timer === undefined || timer !== this.#timer) return
       timer.cancel()
-      this.#timer = undefined
-      if (this.#due.length > 0) this.#beginSoon()
+      if (inFlight.length + this.#due.length >= gatherWrites)
+        this.#timer = this.clock.schedule(gatherMs, this.#endWait)
+      else this.#endWait()
     }
     // One write serves several callers, so the store must not see the async context of the first.
     const inFlight = this.#due.splice(0).filter((begin) => inCleanContext(() => begin(release)))
-    if (inFlight.length < UNIT_LIMITS.busyBatchWrites || this.#due.length > 0) return
-    timer = this.#timer = this.clock.schedule(UNIT_LIMITS.batchWaitMs, release)
+    if (inFlight.length < busyBatchWrites || this.#due.length > 0) return
+    timer = this.#timer = this.clock.schedule(batchWaitMs, this.#endWait)
   }
 }
