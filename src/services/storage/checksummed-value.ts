@@ -3,8 +3,12 @@ import zlib from 'node:zlib'
 
 const SUM_BYTES = 4
 
-export function addChecksum(key: string, value: Uint8Array): Uint8Array {
-  const checksummed = Buffer.allocUnsafe(SUM_BYTES + value.length)
+export function addChecksum(
+  key: string,
+  value: Uint8Array,
+  allocate: (length: number) => Buffer = Buffer.allocUnsafe,
+): Uint8Array {
+  const checksummed = allocate(SUM_BYTES + value.length)
   checksummed.set(value, SUM_BYTES)
   checksummed.writeUInt32LE(checksumOf(key, value), 0)
   return checksummed

@@ -14,18 +14,37 @@ export type Operation =
   | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: string }
 
+/** What classic-level implements for the generic chained batch of abstract-level. */
+interface NativeBatch {
+  _clear(): void
+  _put(key: string, value: Uint8Array): void
+  _del(key: string): void
+  _write(options: object): Promise<void>
+}
+
 /**
- * Makes `batch` call the implementation directly, which halves its cost. The generic method copies and encodes
- * each operation, but ours have LevelDB's own formats already.
+ * Makes `batch` fill one native batch directly, at a third of the cost. The generic method copies and encodes each
+ * operation, but ours have LevelDB's own formats already. `level` must be open.
  */
 export function withDirectBatches(level: Level): Level {
-  const { batch, _batch } = level as unknown as Record<
-    'batch' | '_batch',
-    (...given: unknown[]) => Promise<void>
-  >
-  // Safety: only the generic method refuses a closed database.
-  const direct = (...given: unknown[]) => (level.status === 'open' ? _batch : batch).apply(level, given)
-  return Object.assign(level, { batch: direct })
+  const generic = level.batch.bind(level)
+  const native = level.batch() as unknown as NativeBatch
+  let isWriting = false
+  const batch = async (operations: Operation[], options: object) => {
+    // Safety: only the generic method refuses a closed database, and allows calls to overlap.
+    if (level.status !== 'open' || isWriting) return generic(operations, options)
+    native._clear()
+    for (const operation of operations)
+      if (operation.type === 'put') native._put(operation.key, operation.value)
+      else native._del(operation.key)
+    isWriting = true
+    try {
+      await native._write(options)
+    } finally {
+      isWriting = false
+    }
+  }
+  return Object.assign(level, { batch })
 }
 
 export class Database {

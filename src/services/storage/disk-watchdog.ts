@@ -54,7 +54,7 @@ export class DiskWatchdog {
     if (this.#fault !== undefined) return Promise.reject(this.#error())
     return new Promise((resolve, reject) => {
       const task = start()
-      const pending = { reject, ...call }
+      const pending = { reject, isWrite: call.isWrite, bytes: call.bytes ?? 0, isLong: call.isLong ?? false }
       this.#pending.add(pending)
       if (call.isWrite) this.#pendingWrites += 1
       this.#timer ??= this.#clock.schedule(TICK_MS, this.#tick)

@@ -21,6 +21,7 @@ interface Write {
   reject(error: unknown): void
 }
 
+const STAGING_BYTES = 128 * 1024
 const LONE_SURROGATE = /\p{Surrogate}/u
 
 export class LevelStorage implements Storage {
@@ -31,6 +32,9 @@ export class LevelStorage implements Storage {
   readonly #release: () => Promise<void>
   readonly #parts = new Map<string, StoragePart>()
   readonly #waiting: Write[] = []
+  /** Speed: holds the values of queued writes. New buffers for all of them would cause full garbage collections. */
+  readonly #staging = Buffer.allocUnsafeSlow(STAGING_BYTES)
+  #stagedBytes = 0
   #waitingBytes = 0
   #writing: Promise<void> | undefined
   #closing: Promise<void> | undefined
@@ -60,7 +64,8 @@ export class LevelStorage implements Storage {
       get: (key) => this.#get(prefix + checkKey(key)),
       getMany: (keys) => this.#getMany(keys.map((key) => prefix + checkKey(key))),
       entries: (from = '') => this.#entries(prefix, from),
-      write: async (changes) => this.#write(changes.map((change) => operationOf(prefix, change))),
+      write: async (changes) =>
+        this.#write(changes.map((change) => operationOf(prefix, change, this.#allocate))),
     }
     this.#parts.set(name, part)
     return part
@@ -171,6 +176,13 @@ export class LevelStorage implements Storage {
     }
     // Reset synchronously after the last check, so that the next write starts a new loop.
     this.#writing = undefined
+    this.#stagedBytes = 0
+  }
+
+  readonly #allocate = (length: number): Buffer => {
+    if (this.#stagedBytes + length > STAGING_BYTES) return Buffer.allocUnsafe(length)
+    this.#stagedBytes += length
+    return this.#staging.subarray(this.#stagedBytes - length, this.#stagedBytes)
   }
 
   #nextGroup(): readonly Write[] {
@@ -188,12 +200,16 @@ export class LevelStorage implements Storage {
   }
 }
 
-function operationOf(prefix: string, { key, value }: Change): Operation {
+function operationOf(
+  prefix: string,
+  { key, value }: Change,
+  allocate: (length: number) => Buffer,
+): Operation {
   const full = prefix + checkKey(key)
   if (value === undefined) return { type: 'del', key: full }
   if (value.length > STORAGE_LIMITS.valueBytesMax)
     throw new InvalidOptionError('value', `${value.length} bytes`, `at most ${STORAGE_LIMITS.valueBytesMax}`)
-  return { type: 'put', key: full, value: addChecksum(full, value) }
+  return { type: 'put', key: full, value: addChecksum(full, value, allocate) }
 }
 
 function checkKey(key: string): string {

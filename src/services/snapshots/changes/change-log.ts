@@ -66,7 +66,7 @@ export class ChangeLog {
     return changes
   }
 
-  /** Like `read`, but takes from memory what is still there. */
+  /** Like `read`, but takes from memory what is still there. Safety: an `append` after a `delete` overwrites it. */
   async recall(links: readonly Link[]): Promise<readonly Uint8Array[]> {
     const recent = links.map(({ recentAt }) =>
       recentAt === undefined ? undefined : this.#recent.get(recentAt),
@@ -87,6 +87,10 @@ export class ChangeLog {
       await this.#part.write(batch.map((sequence) => ({ key: keyOf(sequence), value: undefined })))
       for (const sequence of batch) this.#failed.delete(sequence)
     }
+    this.#forget(links)
+  }
+
+  #forget(links: readonly Link[]): void {
     for (const { recentAt } of links) if (recentAt !== undefined) this.#recent.release(recentAt)
   }
 
@@ -133,5 +137,15 @@ function linkOf(
   bytes: Uint8Array,
   recentAt?: number,
 ): Link {
-  return { header, version, base, savedAtMs, size, sequence, bytes: bytes.length, recentAt }
+  // Speed: `trunc` lets V8 store a float that was read from bytes as a small integer.
+  return {
+    header,
+    version: Math.trunc(version),
+    base: Math.trunc(base),
+    savedAtMs,
+    size,
+    sequence,
+    bytes: bytes.length,
+    recentAt,
+  }
 }

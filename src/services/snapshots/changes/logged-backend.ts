@@ -91,6 +91,7 @@ export class LoggedBackend implements LoggedDisk {
   /** The units that wait for compaction, and those whose compaction has failed. */
   readonly #awaitingCompaction = new Set<string>()
   readonly #compactionFailed = new Set<string>()
+  /** Safety: no deletion overlaps a compaction while the disk accepts changes. See `ChangeLog.recall`. */
   #background: Promise<void> = Promise.resolve()
   #appendFault: string | undefined
   #isClosed = false

@@ -16,6 +16,8 @@ interface Chunk {
 export class RecentChanges {
   /** By their position divided by `CHUNK_BYTES`, oldest first. */
   readonly #chunks = new Map<number, Chunk>()
+  /** Speed: a stream of new long-lived buffers would cause full garbage collections. */
+  readonly #spare: Buffer[] = []
   #end = 0
 
   /** Copies the change, and returns its position. A large change is not kept. */
@@ -31,7 +33,7 @@ export class RecentChanges {
     return position
   }
 
-  /** Returns undefined if later changes have taken its place. */
+  /** The view is valid until the next `release`. Undefined if later changes have taken its place. */
   get(position: number): Uint8Array | undefined {
     const bytes = this.#chunks.get(indexOf(position))?.bytes
     const at = (position % CHUNK_BYTES) + LENGTH_BYTES
@@ -43,6 +45,7 @@ export class RecentChanges {
     const chunk = this.#chunks.get(index)
     if (chunk === undefined || --chunk.count > 0) return
     this.#chunks.delete(index)
+    this.#spare.push(chunk.bytes)
     // Safety: a new chunk with this index would give other bytes for the released positions.
     this.#end = Math.max(this.#end, (index + 1) * CHUNK_BYTES)
   }
@@ -50,7 +53,7 @@ export class RecentChanges {
   #addChunk(index: number): Chunk {
     if (this.#chunks.size * CHUNK_BYTES >= SNAPSHOT_LIMITS.recentBytesMax)
       this.#chunks.delete(this.#chunks.keys().next().value!)
-    const chunk = { bytes: Buffer.allocUnsafeSlow(CHUNK_BYTES), count: 0 }
+    const chunk = { bytes: this.#spare.pop() ?? Buffer.allocUnsafeSlow(CHUNK_BYTES), count: 0 }
     this.#chunks.set(index, chunk)
     return chunk
   }

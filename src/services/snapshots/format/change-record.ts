@@ -108,9 +108,11 @@ export class RecordReader {
   }
 }
 
-/** A message is the CRC-32 of the rest, and each record after its length (32 bits). */
-export function encodeBatch(records: readonly Uint8Array[]): Uint8Array {
-  const bytes = Buffer.allocUnsafe(records.reduce((sum, { length }) => sum + 4 + length, 4))
+/** A message is the CRC-32 of the rest, and each record after its length (32 bits). It uses `space` if it fits. */
+export function encodeBatch(records: readonly Uint8Array[], space?: Buffer): Uint8Array {
+  const size = records.reduce((sum, { length }) => sum + 4 + length, 4)
+  const bytes =
+    space !== undefined && size <= space.length ? space.subarray(0, size) : Buffer.allocUnsafe(size)
   let at = 4
   for (const record of records) {
     bytes.set(record, bytes.writeUInt32LE(record.length, at))

@@ -69,7 +69,7 @@ export function isChange(change: Buffer): boolean {
   return at === change.length
 }
 
-/** Returns the full state after the changes. */
+/** Returns the full state after the changes. It does not refer to their bytes. */
 export function* applyChanges(snapshot: Uint8Array, changes: readonly Uint8Array[]): Sliced<Uint8Array> {
   let whole = snapshot
   let entries: Map<string, Entry> | undefined
@@ -87,6 +87,7 @@ export function* applyChanges(snapshot: Uint8Array, changes: readonly Uint8Array
       if (++count % SNAPSHOT_LIMITS.sliceEntries === 0) yield
     }
   }
+  if (entries === undefined && whole !== snapshot) return new Uint8Array(whole)
   const { buffer, byteOffset, length } = entries === undefined ? whole : yield* writeTable(entries.values())
   return new Uint8Array(buffer, byteOffset, length)
 }

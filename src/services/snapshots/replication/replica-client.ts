@@ -32,6 +32,9 @@ const DEPARTING: ReadonlySet<MemberStatus> = new Set(['leaving', 'exiting', 'dow
 
 const UNAVAILABLE_EVENTS = ['unreachable', 'stalled'] as const
 
+const SPARE_BUFFERS_MAX = 4
+const SPARE_BYTES = 32 * 1024
+
 export interface Answer {
   readonly member: Member
   readonly answer: unknown
@@ -50,6 +53,8 @@ export class ReplicaClient {
   readonly #streams = new Map<AbortController, Uid>()
   /** Aborts all requests to a member. */
   readonly #requestAborts = new Map<Uid, AbortController>()
+  /** Speed: a batch reuses the buffer of one that has been answered. */
+  readonly #spareBuffers: Buffer[] = []
   /** Caches `placesFor`, until the members or their disks change. */
   #placementCache:
     | { readonly members: readonly Member[]; readonly byUnit: Map<string, readonly Member[]> }
@@ -240,7 +245,8 @@ export class ReplicaClient {
   async append({ uid }: Member, records: readonly Uint8Array[]): Promise<(Appended | undefined)[]> {
     if (this.#fullOnly.has(uid)) return records.map(() => ({ has: 0 }))
     if (!this.#isReachable(uid)) return []
-    const batch = encodeBatch(records)
+    const space = this.#spareBuffers.pop()
+    const batch = encodeBatch(records, space)
     const timeoutMs = transferTimeoutFor(batch.length)
     try {
       const reply = decodeReply(
@@ -248,6 +254,8 @@ export class ReplicaClient {
           ? this.#stream(uid, WIRE_TOPICS.appendLarge, [batch], timeoutMs)
           : this.#request(uid, WIRE_TOPICS.append, batch, timeoutMs)),
       )
+      if (this.#spareBuffers.length < SPARE_BUFFERS_MAX)
+        this.#spareBuffers.push(space ?? Buffer.allocUnsafeSlow(SPARE_BYTES))
       if (!Array.isArray(reply) || reply.length !== records.length) return []
       if (reply.includes(null)) this.#refusing.add(uid)
       else this.#refusing.delete(uid)

@@ -16,6 +16,7 @@ import {
 import { STRUCTURED_CODEC } from '../../../messaging/codecs/structured.js'
 import { textOf } from '../../../messaging/failures.js'
 import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
+import { utf8BytesMax, writeUtf8 } from '../../../platform/utf8.js'
 import { type Conversion, findHarm, type HarmfulConversion } from './conversions.js'
 import { type Fallback, fallbacksOf } from './declared-fallbacks.js'
 import { compareLoaded, type Loss, lostInJson } from './losses.js'
@@ -23,6 +24,8 @@ import { STRUCTURED_TAG } from './stored-record.js'
 import { copyOf } from './values.js'
 
 const NOT_SAVED = 'It was not saved; the last snapshot remains'
+const SCRATCH_BUFFER = new ArrayBuffer(64 * 1024)
+const SCRATCH = new Uint8Array(SCRATCH_BUFFER)
 
 export class StateFormat {
   readonly #encoding: 'json' | 'structured' | Codec<unknown>
@@ -53,11 +56,11 @@ export class StateFormat {
     return this.#schema !== undefined
   }
 
-  /** The result may be a view of a pooled buffer. `owner` names the unit or entity. */
+  /** Without a schema, the next call may overwrite the result. `owner` names the unit or entity. */
   encode(state: object, owner: string): Uint8Array {
     const encoding = this.#encoding
     try {
-      if (encoding === 'json') return Buffer.from(stringifyJson(state))
+      if (encoding === 'json') return this.#bytesOf(stringifyJson(state))
       const bytes = (encoding === 'structured' ? STRUCTURED_CODEC : encoding).encode(state)
       if (isBytes(bytes)) return bytes
       throw notBytes(bytes, 'the result of the codec')
@@ -66,6 +69,11 @@ export class StateFormat {
       const why = issueText({ message: textOf(error), path: field === undefined ? [] : [field] })
       throw invalidState(`the state of ${owner} cannot be serialized: ${why}. ${NOT_SAVED}`, error)
     }
+  }
+
+  #bytesOf(text: string): Uint8Array {
+    if (this.#schema !== undefined || utf8BytesMax(text) > SCRATCH.length) return Buffer.from(text)
+    return new Uint8Array(SCRATCH_BUFFER, 0, writeUtf8(SCRATCH, 0, text))
   }
 
   /** Does not apply the schema. Both encodings are read, so that the option can change once state is stored. */
