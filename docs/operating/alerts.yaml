@@ -93,11 +93,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The event loop of a member of {{ $labels.skein_cluster }} was blocked for {{ $value | humanizeDuration }}'
+          summary: 'A member of {{ $labels.skein_cluster }} was stalled for {{ $value | humanizeDuration }}'
           runbook: >-
             The process is alive but handles no messages. After `maxLoopStallMs` (30 s by default) it counts
             as unreachable. The `stalled` event in the log of any other member names it. Look for synchronous
-            work, garbage collection near the heap limit, or CPU throttling.
+            work, garbage collection near the heap limit, CPU throttling, or a frozen process.
 
       - alert: SkeinMembersDowned
         expr: max by (skein_cluster) (increase(skein_downing_decisions_total{decision!="downNothing"}[10m])) > 0

@@ -88,7 +88,7 @@ describe('an explanation', () => {
     expect(why({ reachability: 'unreachable', accusers: refusing })).toContain(
       'unreachable for 5.0 s: quarantined by n2, so it can return only as a new incarnation: restart its process, or enable `rejoin`',
     )
-    expect(why({ reachability: 'stalled' })).toContain('its event loop is blocked')
+    expect(why({ reachability: 'stalled' })).toContain('its event loop is blocked or the process is frozen')
     expect(why({ accusers })).toContain('reachable, though suspected by n2')
   })
 

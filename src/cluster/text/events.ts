@@ -460,7 +460,7 @@ function healthText(event: HealthEvent): EventText {
     case 'reachable':
       return info(`reachable again: ${nodesText(event.members)}`)
     case 'stalled':
-      return warn(`stalled (process alive, event loop blocked): ${nodesText(event.members)}`)
+      return warn(`stalled (process alive, event loop blocked or frozen): ${nodesText(event.members)}`)
     case 'recovered':
       return info(`no longer stalled: ${nodesText(event.members)}`)
     case 'linkDegraded':

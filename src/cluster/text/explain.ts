@@ -131,7 +131,7 @@ export class ExplainText {
     if (quarantinedBy.length > 0)
       return `${reachability} for ${since}: quarantined by ${this.#nameList(quarantinedBy)}, so ${this.#returnOf(member.uid, member.nodeId)}`
     if (reachability === 'stalled')
-      return `stalled for ${since}: its process is alive, but its event loop is blocked`
+      return `stalled for ${since}: its process is alive, but its event loop is blocked or the process is frozen`
     if (reachability === 'unreachable') {
       if (suspectedBy.length === 0)
         return `unreachable for ${since}: it has not answered the roll call, and no responding member can reach it`

@@ -264,7 +264,7 @@ export interface Blocker extends UniqueAddress {
   /**
    * Why it blocks convergence:
    * - `unreachable`: it must become reachable or be downed.
-   * - `stalled`: its event loop is blocked.
+   * - `stalled`: its event loop is blocked, or its process is frozen.
    * - `unseen`: it has not acknowledged the leader's latest state.
    * - `unconfirmed`: the roll call has not shown that it is alive.
    */

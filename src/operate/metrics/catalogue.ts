@@ -52,7 +52,7 @@ const MEMBERSHIP: readonly Metric[] = [
   ),
   gauge(
     'stalled_members',
-    { help: 'Members whose process responds but whose event loop is blocked' },
+    { help: 'Live members whose event loop is blocked or whose process is frozen' },
     ({ state }) => state.stalled.length,
   ),
   gauge(

@@ -48,7 +48,7 @@ const OBSTACLE_TEXTS: Readonly<Record<Obstacle, (waitCause: WaitCause) => string
   starting: ({ owner }) => `on its owner ${owner} ${STARTING}`,
   unreachable: ({ owner }) => `its owner ${owner} is unreachable, and keeps the unit until it is downed`,
   stalled: ({ owner }) =>
-    `its owner ${owner} is stalled: the process is alive, but its event loop is blocked`,
+    `its owner ${owner} is stalled: the process is alive, but its event loop is blocked or the process is frozen`,
   successor: ({ owner }) => `its owner ${owner} is gone, and no node has taken over yet; ${NO_OWNER_ADVICE}`,
   moving: ({ owner }) => `it has moved to ${owner}, and its former owner has not answered earlier messages`,
   refused: ({ owner, why }) =>

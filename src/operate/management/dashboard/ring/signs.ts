@@ -58,6 +58,6 @@ export const STATUS_HELP: Readonly<Record<Exclude<MemberStatus, 'removed'>, stri
 
 export const REACHABILITY_HELP: Readonly<Record<RowStatus, string>> = {
   reachable: 'sends heartbeats',
-  stalled: 'its process responds, but its event loop is blocked',
+  stalled: 'its event loop is blocked, or its process is frozen',
   unreachable: 'does not respond, but is still a member',
 }
