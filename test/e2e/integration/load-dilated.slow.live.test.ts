@@ -82,6 +82,18 @@ describe.runIf(process.platform === 'linux' && nativeAvailable())(
       expect(outside).toEqual([])
     })
 
+    it('does not take busy polling for work', async () => {
+      const polling = program(
+        'polling.mjs',
+        `export const options = ({ index }) => ({ messaging: { busyPollMicros: index === 2 ? 10000 : 0 } })
+      export const setup = (cluster) => void cluster.handle('log', () => {})
+      export const traffic = { log: { perSecond: 500, call: (cluster) => cluster.send('node-2', 'log', '') } }`,
+      )
+      const run = new SkeinProcess([...FLAGS, '--dilate', '4', '--program', polling])
+      expect(await run.ended, run.stderr.join('\n')).toBe(0)
+      expect(run.stderr.join('\n')).not.toContain('at rest')
+    })
+
     it('reports a blocking wait, outside services and the traffic of a receiver', async () => {
       const [port] = await reservePorts(1)
       const mixed = program(

@@ -48,7 +48,7 @@ export function nodeOptions(
   const { downing = { name: 'keepMajority' }, dataDir, management, ...others } = given
   const userEntries = Object.entries(others).filter(([name]) => !ASSIGNED_OPTIONS.includes(name))
   const { nodeId, listen } = place
-  const { cluster: name, seeds, host } = config
+  const { cluster: name, seeds, host, dilation = 1 } = config
   return {
     joinTimeoutMs: JOIN_TIMEOUT_MS,
     ...Object.fromEntries(userEntries),
@@ -57,6 +57,8 @@ export function nodeOptions(
       dataDir:
         typeof dataDir === 'string' ? join(resolve(dataDir), `${name}-${host}`, nodeId) : (dataDir as string),
     }),
+    // Polling spins on the clock, so in dilated time an idle node would seem to need several cores.
+    ...(dilation > 1 && { messaging: { ...(given['messaging'] as object), busyPollMicros: 0 } }),
     ...(management !== undefined && { management: managementAt(management, listen) }),
   }
 }
