@@ -32,6 +32,9 @@ interface Capture {
   readonly isDeletionCaptured: boolean
 }
 
+/** Safety: a getter can start a capture within another, whose encoding is still in the scratch buffer. */
+let captureDepth = 0
+
 export class LiveState {
   alarmAtMs: number | undefined
   isDeleted = false
@@ -109,7 +112,7 @@ export class LiveState {
     this.#isSubset = isSubset
     this.#isVolatile = isVolatile
     this.#isFilledIn = isFilledIn
-    const body = type.format.encode(value, owner)
+    const body = type.format.encode(value, owner, captureDepth === 0)
     this.#body = record !== undefined && isSame(body, record.body) ? record.body : new Uint8Array(body)
     this.#isPlain = type.format.isPlain(value)
     this.#awaitsWatch = record !== undefined || !type.isComputed
@@ -241,8 +244,14 @@ export class LiveState {
     }
     if (this.isDeleted) return this.#captureDeletion()
     const isAssigned = this.#assignments?.isAssigned === true
-    if (isExplicit || isAssigned || this.hasNewMetadata || !this.#matchesOutline())
-      return this.#captureEncoded(isExplicit, isAssigned)
+    if (isExplicit || isAssigned || this.hasNewMetadata || !this.#matchesOutline()) {
+      captureDepth += 1
+      try {
+        return this.#captureEncoded(isExplicit, isAssigned)
+      } finally {
+        captureDepth -= 1
+      }
+    }
     this.#mayDiffer = false
   }
 
@@ -257,7 +266,7 @@ export class LiveState {
     const { alarmAtMs } = this
     const followsHandler = this.#mayDiffer
     this.#mayDiffer = true
-    const body = type.format.encode(value, this.#owner)
+    const body = type.format.encode(value, this.#owner, captureDepth === 1)
     const isChanged =
       !isSame(body, this.#body) ||
       isAssigned ||

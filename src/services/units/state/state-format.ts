@@ -56,11 +56,14 @@ export class StateFormat {
     return this.#schema !== undefined
   }
 
-  /** Without a schema, the next call may overwrite the result. `owner` names the unit or entity. */
-  encode(state: object, owner: string): Uint8Array {
+  /**
+   * The result may be a view of a pooled buffer. With `mayUseScratch` and without a schema, the next such call on any
+   * format overwrites it. `owner` names the unit or entity.
+   */
+  encode(state: object, owner: string, mayUseScratch = false): Uint8Array {
     const encoding = this.#encoding
     try {
-      if (encoding === 'json') return this.#bytesOf(stringifyJson(state))
+      if (encoding === 'json') return bytesOf(stringifyJson(state), mayUseScratch && !this.hasSchema)
       const bytes = (encoding === 'structured' ? STRUCTURED_CODEC : encoding).encode(state)
       if (isBytes(bytes)) return bytes
       throw notBytes(bytes, 'the result of the codec')
@@ -69,11 +72,6 @@ export class StateFormat {
       const why = issueText({ message: textOf(error), path: field === undefined ? [] : [field] })
       throw invalidState(`the state of ${owner} cannot be serialized: ${why}. ${NOT_SAVED}`, error)
     }
-  }
-
-  #bytesOf(text: string): Uint8Array {
-    if (this.#schema !== undefined || utf8BytesMax(text) > SCRATCH.length) return Buffer.from(text)
-    return new Uint8Array(SCRATCH_BUFFER, 0, writeUtf8(SCRATCH, 0, text))
   }
 
   /** Does not apply the schema. Both encodings are read, so that the option can change once state is stored. */
@@ -194,6 +192,11 @@ export class StateFormat {
       `the state of ${owner} contains ${value}${field && ` in ${field}`}, which ${format} does not preserve. ${NOT_SAVED}. Use plain data, or ${remedy}`,
     )
   }
+}
+
+function bytesOf(text: string, mayUseScratch: boolean): Uint8Array {
+  if (!mayUseScratch || utf8BytesMax(text) > SCRATCH.length) return Buffer.from(text)
+  return new Uint8Array(SCRATCH_BUFFER, 0, writeUtf8(SCRATCH, 0, text))
 }
 
 function unserializableField(state: object, encoding: 'json' | 'structured'): string | undefined {
