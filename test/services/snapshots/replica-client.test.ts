@@ -213,3 +213,14 @@ describe('a member that is asked', () => {
     expect(await stream(b, 'read', json({ unit: 'job', mark: MARK }))).toHaveLength(0)
   })
 })
+
+test('a batch of changes reuses only the buffer of one that has been answered', async () => {
+  const { a, peers } = pair()
+  const request = vi.spyOn(a, 'request').mockResolvedValue(json([{}]))
+  const append = (byte: number) => peers.append(B, [Uint8Array.of(byte)])
+  for (const byte of [0, 1]) await append(byte)
+  request.mockRejectedValueOnce(failure('ERR_SKEIN_TIMEOUT'))
+  await Promise.all([append(2), append(3)])
+  await Promise.all([append(4), append(5)])
+  expect(request.mock.calls.map(([, , batch]) => (batch as Uint8Array).at(-1))).toEqual([0, 2, 2, 3, 4, 5])
+})

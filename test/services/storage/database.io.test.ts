@@ -99,3 +99,22 @@ test('the write queue is bounded, and is released on success and failure', async
     )
   }
 })
+
+test('overlapping batches all take effect, and a later batch repeats none', async () => {
+  const { database, read } = await makeDatabase(() => false)
+  const { level } = database
+  for (let round = 0; round < 20; round += 1) {
+    await Promise.all([...'abc'].map((key) => level.batch([put(key, round)], {})))
+    expect(await read()).toEqual([round, round, round])
+  }
+  await level.del('a')
+  await database.write([put('b', 1)])
+  expect(await read()).toEqual([undefined, 1, 19])
+})
+
+test('a database that closes finishes the write in progress', async () => {
+  const { database, read } = await makeDatabase(() => false)
+  await Promise.all([database.write([put('a', 1)]), database.level.close()])
+  await database.level.open()
+  expect((await read())[0]).toBe(1)
+})

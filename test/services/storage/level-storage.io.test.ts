@@ -184,3 +184,10 @@ test('a key whose write had failed keeps what is written to it later', async () 
   await part.write([{ key: 'other', value: undefined }])
   expect(await part.get('k')).toHaveLength(1)
 })
+
+test('queued values stay intact while later writes arrive, also beyond the staging buffer', async () => {
+  const { part } = await makeStorage({ commitBytesMax: 1 })
+  const write = (i: number) => part.write([{ key: `${i}`, value: new Uint8Array(30_000).fill(i) }])
+  await Promise.all([write(0).then(() => Promise.all([4, 5, 6, 7].map(write))), ...[1, 2, 3].map(write)])
+  for (let i = 0; i < 8; i += 1) expect(new Set(await part.get(`${i}`))).toEqual(new Set([i]))
+})

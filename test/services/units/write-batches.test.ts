@@ -73,3 +73,14 @@ test('under load, the next batch gathers the writes that follow the responses', 
   clock.runFor(UNIT_LIMITS.gatherMs)
   expect(await add('')).toBe('abcdefghi')
 })
+
+test('writes that end while the next batch gathers do not extend that time', async () => {
+  const { add, end, clock } = batchesOf()
+  await add('abcdefgh')
+  await add('i')
+  for (const name of 'ab') {
+    end(name)
+    clock.runFor(UNIT_LIMITS.gatherMs / 2)
+  }
+  expect([await add(''), clock.nextEventMs()]).toEqual(['abcdefghi', undefined])
+})

@@ -51,6 +51,7 @@ export class RecentChanges {
   }
 
   #addChunk(index: number): Chunk {
+    // Safety: an evicted chunk is not reused, because a compaction may still read it.
     if (this.#chunks.size * CHUNK_BYTES >= SNAPSHOT_LIMITS.recentBytesMax)
       this.#chunks.delete(this.#chunks.keys().next().value!)
     const chunk = { bytes: this.#spare.pop() ?? Buffer.allocUnsafeSlow(CHUNK_BYTES), count: 0 }

@@ -70,3 +70,16 @@ test('a damaged batch and a malformed record are refused', () => {
   for (const bad of [...[0, 5, 1.5].map(recordFrom), ...[10, 40, -1].map((end) => record.subarray(0, end))])
     expect(reader.read(bad)).toBeUndefined()
 })
+
+test('a replaced state does not share the bytes of its change', () => {
+  const change = replacementBy(Uint8Array.of(1, 2))!
+  const state = atOnce(applyChanges(new Uint8Array(), [change]))
+  change.fill(0)
+  expect(state).toEqual(Uint8Array.of(1, 2))
+})
+
+test.each([9, 10, 11])('a batch of 10 bytes is intact with a space of %i', (size) => {
+  const [records, space] = [[Buffer.of(1, 2)], Buffer.alloc(size, 255)]
+  const batch = encodeBatch(records, space)
+  expect([decodeBatch(batch), batch.buffer === space.buffer]).toEqual([records, size >= 10])
+})

@@ -14,6 +14,7 @@ import { UnitClaim } from '../../../../src/services/snapshots/unit-claim.js'
 import type { Storage } from '../../../../src/services/storage/storage.js'
 import { StateWriter } from '../../../../src/services/units/lifecycle/state-writer.js'
 import { Deferred } from '../../../../src/time/deferred.js'
+import { gate } from '../../units/scripted-node.js'
 import { markOf, ownerOf } from '../backends.js'
 import { storeOn } from './one-disk.js'
 import { type Contents, contentsOf, Workload } from './workload.js'
@@ -464,4 +465,20 @@ test('the changes of idle units share one completion', async () => {
   const { append } = await withTails('xy')
   await nextTurn()
   expect(append('x', 3)).toBe(append('y', 3))
+})
+
+test('no record is deleted while a compaction holds the changes that it has recalled', async () => {
+  const { platter, disk, append } = await withTails('x')
+  const [{ recall }, resumed] = [ChangeLog.prototype, gate<void>()]
+  const spy = vi.spyOn(ChangeLog.prototype, 'recall').mockImplementation(function (this: ChangeLog, links) {
+    return recall.call(this, links).finally(() => resumed.passed)
+  })
+  onTestFinished(() => spy.mockRestore())
+  for (let version = 3; spy.mock.calls.length === 0; version++) await append('x', version)
+  const { size } = platter.log
+  for (let version = 100; version < 105; version++)
+    await disk.write('x', markOf('a', 1, version), Uint8Array.of(2))
+  expect(platter.log.size).toBe(size)
+  resumed.open()
+  expect([await disk.compactAll(), platter.log.size]).toEqual([true, 0])
 })

@@ -14,7 +14,7 @@ test('the latest changes are kept within the limit, and no position gives other 
   expect(Math.ceil(Buffer.concat(kept).length / 2 ** 17)).toBe(2)
 })
 
-test('memory is freed with its last change', () => {
+test('a chunk is released with its last change', () => {
   const recent = new RecentChanges()
   const [a, b] = [recent.add(Uint8Array.of(1))!, recent.add(Uint8Array.of(2))!]
   recent.release(a)
@@ -36,4 +36,15 @@ test('the release of old or evicted changes leaves later ones intact', () => {
   for (const position of positions) recent.release(position)
   recent.add(Uint8Array.of(9))
   expect(recent.get(last)?.[0]).toBe(8)
+})
+
+test('a released chunk is reused, but an evicted one stays intact for its reader', () => {
+  lower(SNAPSHOT_LIMITS, { recentBytesMax: 128 * 1024 })
+  const recent = new RecentChanges()
+  const first = recent.add(Uint8Array.of(1))!
+  const { buffer } = recent.get(first)!
+  recent.release(first)
+  const view = recent.get(recent.add(Uint8Array.of(2))!)!
+  for (let i = 0; i < 20; i += 1) recent.add(Buffer.alloc(16_000))
+  expect([view.buffer === buffer, view[0]]).toEqual([true, 2])
 })
