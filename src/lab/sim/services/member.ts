@@ -132,7 +132,8 @@ export class SimulatedMember implements ServiceCluster {
     payload: Payload,
     { timeoutMs, signal }: RequestOptions = {},
   ): Promise<Uint8Array> {
-    const [from, bytes] = [this.node, bytesFor(topic, payload)]
+    // As on a real network, the receiver must not share the caller's buffer.
+    const [from, bytes] = [this.node, new Uint8Array(bytesFor(topic, payload))]
     return new Promise((resolve, reject) => {
       const abort = () => settle('ERR_SKEIN_ABORTED')
       const settle = (outcome: Outcome) => {
