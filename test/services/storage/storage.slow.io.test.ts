@@ -115,6 +115,8 @@ test('a store may be larger than the memory that its start takes', async () => {
   const { readFile } = fs
   const heldBytes: number[] = []
   const measured = (...given: Parameters<typeof readFile>) => {
+    // V8 frees buffers on another thread. The second collection waits for that.
+    collectGarbage()
     collectGarbage()
     heldBytes.push(process.memoryUsage().arrayBuffers)
     return readFile(...given)
