@@ -6,15 +6,16 @@ import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Update } from '../model/backend.js'
 import type { Checkpoint } from './checkpoint.js'
 
-const CHUNK_BYTES = 16 * 1024
+const NO_BYTES = new Uint8Array()
 
 export class ChangeBacklog {
-  /** Consecutive changes, of which the last leads to `#version`. Those of failed saves count too. */
-  #changes: Uint8Array[] = []
+  /** The lengths of consecutive changes, of which the last leads to `#version`. Those of failed saves count too. */
+  #lengths: number[] = []
   #bytes = 0
   #version = Number.NaN
-  /** The free end of the memory for small changes. Each would otherwise pin a slab of the buffer pool. */
-  #chunk = new Uint8Array()
+  /** A ring buffer whose changes end at `#end`. A buffer for each change would cause full garbage collections. */
+  #ring = NO_BYTES
+  #end = 0
   /** The largest state in each of the last two series of changes. The store may retain a snapshot of each. */
   #peakSizes: [current: number, previous: number] = [0, 0]
 
@@ -41,30 +42,43 @@ export class ChangeBacklog {
 
   /** Makes the next version a full snapshot. */
   clear(): void {
-    this.#changes = []
+    this.#lengths = []
+    this.#ring = NO_BYTES
+    this.#end = 0
     this.#bytes = 0
     this.#version = Number.NaN
   }
 
   #push(change: Uint8Array, size: number): void {
     const { backlogBytesMax, backlogChangesMax } = SNAPSHOT_LIMITS
-    this.#changes.push(change.length > Math.min(size, CHUNK_BYTES) ? change : this.#copyOf(change, size))
+    this.#lengths.push(change.length)
     this.#bytes += change.length
-    while (this.#bytes > Math.min(size, backlogBytesMax) || this.#changes.length > backlogChangesMax)
-      this.#bytes -= this.#changes.shift()!.length
+    while (this.#bytes > Math.min(size, backlogBytesMax) || this.#lengths.length > backlogChangesMax)
+      this.#bytes -= this.#lengths.shift()!
+    if (this.#bytes === 0) return
+    if (this.#bytes > this.#ring.length) {
+      const kept = this.#copyOfLast(this.#bytes - change.length)
+      this.#ring = new Uint8Array(Math.min(backlogBytesMax, Math.ceil(1.5 * this.#bytes)))
+      this.#ring.set(kept)
+      this.#end = kept.length
+    }
+    const room = this.#ring.length - this.#end
+    this.#ring.set(change.length > room ? change.subarray(0, room) : change, this.#end)
+    if (change.length > room) this.#ring.set(change.subarray(room))
+    this.#end = (this.#end + change.length) % this.#ring.length
   }
 
-  #copyOf(change: Uint8Array, size: number): Uint8Array {
-    if (this.#chunk.length < change.length) this.#chunk = new Uint8Array(Math.min(size, CHUNK_BYTES))
-    const copy = this.#chunk.subarray(0, change.length)
-    copy.set(change)
-    this.#chunk = this.#chunk.subarray(change.length)
-    return copy
+  #copyOfLast(length: number): Uint8Array {
+    const start = this.#end - length
+    const wrapped = start < 0 ? this.#ring.subarray(start) : NO_BYTES
+    return Buffer.concat([wrapped, this.#ring.subarray(Math.max(0, start), this.#end)])
   }
 
   #between(base: number, version: number): Uint8Array | undefined {
-    const oldest = this.#version - this.#changes.length
+    const oldest = this.#version - this.#lengths.length
     const isCovered = base >= oldest && base < version
-    return isCovered ? Buffer.concat(this.#changes.slice(base - oldest, version - oldest)) : undefined
+    if (!isCovered) return undefined
+    const bytesSince = (from: number) => this.#lengths.slice(from - oldest).reduce((sum, one) => sum + one, 0)
+    return this.#copyOfLast(bytesSince(base)).subarray(0, bytesSince(base) - bytesSince(version))
   }
 }

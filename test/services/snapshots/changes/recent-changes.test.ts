@@ -38,7 +38,7 @@ test('the release of old or evicted changes leaves later ones intact', () => {
   expect(recent.get(last)?.[0]).toBe(8)
 })
 
-test('a released chunk is reused, but an evicted one stays intact for its reader', () => {
+test('a released chunk is reused, but no chunk is evicted while it may have a reader', () => {
   lower(SNAPSHOT_LIMITS, { recentBytesMax: 128 * 1024 })
   const recent = new RecentChanges()
   const first = recent.add(Uint8Array.of(1))!
@@ -47,4 +47,14 @@ test('a released chunk is reused, but an evicted one stays intact for its reader
   const view = recent.get(recent.add(Uint8Array.of(2))!)!
   for (let i = 0; i < 20; i += 1) recent.add(Buffer.alloc(16_000))
   expect([view.buffer === buffer, view[0]]).toEqual([true, 2])
+})
+
+test('eviction resumes after a release, and needs no new memory', () => {
+  lower(SNAPSHOT_LIMITS, { recentBytesMax: 128 * 1024 })
+  const recent = new RecentChanges()
+  const [first] = Array.from({ length: 8 }, () => recent.add(Buffer.alloc(16_000))!)
+  const { buffer } = recent.get(first!)!
+  expect(recent.add(Buffer.alloc(16_000))).toBeUndefined()
+  recent.release(first!)
+  expect(recent.get(recent.add(Buffer.alloc(16_000))!)?.buffer).toBe(buffer)
 })
