@@ -68,6 +68,11 @@ export const UNIT_LIMITS = {
   /** With this many writes in both batches, it then gathers further ones for this time. */
   gatherWrites: 8,
   gatherMs: 1,
+  /** It gathers for up to this time while it has less than this share of the usual writes in both batches. */
+  gatherMaxMs: 4,
+  gatherShare: 0.6,
+  /** The weight of the latest batches in that average. */
+  loadWeight: 0.1,
   /** Entities that a shard starts, serializes or stops without a pause. */
   sliceEntities: 128,
   /** Idle entities with a typed state that the shards of one name together serialize per interval, by default. */

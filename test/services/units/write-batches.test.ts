@@ -84,3 +84,20 @@ test('writes that end while the next batch gathers do not extend that time', asy
   }
   expect([await add(''), clock.nextEventMs()]).toEqual(['abcdefghi', undefined])
 })
+
+test.each([
+  ['as soon as it has its usual share', 'stuv', 2],
+  ['after the longest wait', '', UNIT_LIMITS.gatherMaxMs],
+])('under lasting load, a small batch begins %s', async (_, further, waitMs) => {
+  const { add, end, clock } = batchesOf()
+  for (let i = 0; i < 20; i += 1) {
+    clock.runFor(UNIT_LIMITS.gatherMaxMs)
+    await add('abcdefgh')
+    end('a')
+  }
+  await add('r')
+  clock.runFor(waitMs - 1)
+  expect(await add(further)).toBe('abcdefgh')
+  clock.runFor(1)
+  expect(await add('')).toBe(`abcdefghr${further}`)
+})

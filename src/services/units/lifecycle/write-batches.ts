@@ -14,6 +14,8 @@ export class WriteBatches {
   readonly #due: BeginWrite[] = []
   /** Set while the next batch waits for the previous one. */
   #timer: { cancel(): void } | undefined
+  /** A moving average of the writes in flight and due, at the end of a batch that starts a gathering. */
+  #load = 0
 
   constructor(private readonly clock: ShellClock) {}
 
@@ -30,16 +32,27 @@ export class WriteBatches {
     if (this.#due.length > 0) this.#beginSoon()
   }
 
+  /** Speed: a small batch costs each disk as many syncs as a large one. */
+  #gather(waitedMs: number): void {
+    const { gatherMs, gatherMaxMs, gatherShare } = UNIT_LIMITS
+    this.#timer = this.clock.schedule(gatherMs, () => {
+      const isSmall = this.#due.length < gatherShare * this.#load
+      if (isSmall && waitedMs + gatherMs < gatherMaxMs) this.#gather(waitedMs + gatherMs)
+      else this.#endWait()
+    })
+  }
+
   #beginAll(): void {
-    const { busyBatchWrites, batchWaitMs, gatherWrites, gatherMs } = UNIT_LIMITS
+    const { busyBatchWrites, batchWaitMs, gatherWrites, loadWeight } = UNIT_LIMITS
     let timer: { cancel(): void } | undefined
     // Liveness: the first write that ends releases the next batch, so a slow unit delays no other.
     const release = () => {
       if (timer === undefined || timer !== this.#timer) return
       timer.cancel()
-      if (inFlight.length + this.#due.length >= gatherWrites)
-        this.#timer = this.clock.schedule(gatherMs, this.#endWait)
-      else this.#endWait()
+      const load = inFlight.length + this.#due.length
+      if (load < gatherWrites) return this.#endWait()
+      this.#load += loadWeight * (load - this.#load)
+      this.#gather(0)
     }
     // One write serves several callers, so the store must not see the async context of the first.
     const inFlight = this.#due.splice(0).filter((begin) => inCleanContext(() => begin(release)))
