@@ -9,6 +9,7 @@ import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import type { Member, MemberStatus } from '../../../core/model/model.js'
 import { isSkeinError, type SkeinError } from '../../../errors.js'
+import { whenAborted } from '../../../options/signals.js'
 import { sleep } from '../../../time/delays.js'
 import type { Stamp } from '../../authority/protocol/record.js'
 import { encodeBatch } from '../format/change-record.js'
@@ -320,9 +321,16 @@ export class ReplicaClient {
   }
 
   #request(uid: Uid, topic: string, bytes: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    const control = this.#requestAborts.get(uid) ?? new AbortController()
+    const { signal } = this.#requestAborts.get(uid) ?? this.#addRequestAbort(uid)
+    return this.#cluster.request({ uid }, topic, bytes, { timeoutMs, signal })
+  }
+
+  #addRequestAbort(uid: Uid): AbortController {
+    const control = new AbortController()
     if (memberByUid(this.#cluster.state.members, uid) !== undefined) this.#requestAborts.set(uid, control)
-    return this.#cluster.request({ uid }, topic, bytes, { timeoutMs, signal: control.signal })
+    // Speed: this also keeps the signal's listener attached between requests.
+    whenAborted(control.signal, () => this.#requestAborts.delete(uid))
+    return control
   }
 
   /** Streams a request. The reply is empty if the member has no disk, and `refused` if its handler threw. */
@@ -369,11 +377,7 @@ export class ReplicaClient {
   /** Liveness: aborts requests to unreachable members, because a unit blocks while its save is pending. */
   #abortUnreachable(): void {
     for (const [control, uid] of this.#streams) if (!this.#isReachable(uid)) control.abort()
-    for (const [uid, control] of this.#requestAborts) {
-      if (this.#isReachable(uid)) continue
-      this.#requestAborts.delete(uid)
-      control.abort()
-    }
+    for (const [uid, control] of this.#requestAborts) if (!this.#isReachable(uid)) control.abort()
   }
 
   #noteFailure(uid: string, error: unknown): void {
