@@ -27,8 +27,11 @@ export const SNAPSHOT_LIMITS = {
   failedRecordsMax: 65_536,
   /** A unit's changes are compacted once they exceed both its state and this size. */
   compactBytesMin: 256 * 1024,
-  /** A disk raises that size by up to this share, so that equal units do not compact at once. */
-  compactSpread: 0.5,
+  /** A disk raises those two sizes by up to these shares, so that equal units do not compact at once. */
+  compactStateSpread: 0.5,
+  compactMinSpread: 1.5,
+  /** The records that one write deletes. Appends wait for each such write. */
+  deletedRecordsMax: 1024,
   /** The latest changes that a disk keeps in memory for its compactions. */
   recentBytesMax: 32 * 1024 * 1024,
   /** At this multiple of that size, only a full snapshot is accepted. */

@@ -22,7 +22,6 @@ interface Write {
 }
 
 const STAGING_BYTES = 128 * 1024
-const LONE_SURROGATE = /\p{Surrogate}/u
 
 export class LevelStorage implements Storage {
   readonly dataDir: string
@@ -215,6 +214,6 @@ function operationOf(
 function checkKey(key: string): string {
   const { keyBytesMax } = STORAGE_LIMITS
   const fits = 3 * key.length <= keyBytesMax || Buffer.byteLength(key) <= keyBytesMax
-  if (fits && !LONE_SURROGATE.test(key)) return key
+  if (fits && key.isWellFormed()) return key
   throw new InvalidOptionError('key', key, `at most ${STORAGE_LIMITS.keyBytesMax} bytes of UTF-8`)
 }

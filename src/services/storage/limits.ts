@@ -9,11 +9,14 @@ export const STORAGE_LIMITS = {
   commitBytesMax: 4 * 1024 * 1024,
   /** Writes are refused while this many bytes are queued. */
   queuedBytesMax: 256 * 1024 * 1024,
-  /** The size of LevelDB's log. At its default of 4 MiB, it rewrites more changes that are about to be deleted. */
-  logBytes: 8 * 1024 * 1024,
+  /**
+   * The size of LevelDB's log. It rewrites all live changes after every four logs. It would merge a larger one at
+   * once, because its level 1 holds 10 MiB.
+   */
+  logBytes: 10 * 1024 * 1024,
   /** LevelDB writes each block of a table with its own system calls. */
   blockBytes: 32 * 1024,
-  /** The free space needed to reopen the database after a failed write: twice the size of its log. */
+  /** The free space needed to reopen the database after a failed write: LevelDB turns its log into a table. */
   reopenBytesMin: 16 * 1024 * 1024,
   /** A disk hangs if it finishes no call for `hungMs`, or for `hungReadMs` in a read of unknown size. */
   hungMs: 5000,

@@ -108,7 +108,7 @@ test('a store may be larger than the memory that its start takes', async () => {
   const folder = folderForTest()
   const value = new Uint8Array(1_000_000).fill(1)
   await within(folder, async (storage) => {
-    for (let i = 0; i < 40; i += 1) await storage.part('p').write([{ key: `k${i}`, value }])
+    for (let i = 0; i < 60; i += 1) await storage.part('p').write([{ key: `k${i}`, value }])
   })
   setFlagsFromString('--expose-gc')
   const collectGarbage = runInNewContext('gc') as () => void

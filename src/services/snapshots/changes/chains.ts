@@ -24,19 +24,23 @@ export function metaOf({ header, version, savedAtMs }: Link): SnapshotMeta {
 }
 
 export function headOf({ root, links }: Chain): number {
-  return (links.at(-1) ?? root).version
+  return links.length > 0 ? links[links.length - 1]!.version : root.version
 }
 
 /** One chain for each full snapshot, newest first. The `loose` links belong to none. */
 export function chainsOf<L extends Link>(files: readonly SnapshotMeta[], links: readonly L[]) {
   const chains = files.toSorted(newestFirst).map((root): Chain<L> => ({ root, links: [] }))
   const loose: L[] = []
-  for (const link of links.toSorted((a, b) => a.version - b.version)) {
+  for (const link of links.toSorted(byVersion)) {
     const chain = chainFor(chains, link.header, link.version)
     if (chain && link.base <= headOf(chain) && headOf(chain) < link.version) chain.links.push(link)
     else loose.push(link)
   }
   return { chains, loose }
+}
+
+function byVersion(a: Link, b: Link): number {
+  return a.version - b.version
 }
 
 /** The chain that would contain this version of the claim. */

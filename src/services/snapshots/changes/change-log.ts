@@ -80,12 +80,12 @@ export class ChangeLog {
   }
 
   async delete(links: readonly Link[]): Promise<void> {
-    const { groupRecordsMax } = SNAPSHOT_LIMITS
-    const all = [...this.#failed, ...links.map(({ sequence }) => sequence)]
-    for (let at = 0; at < all.length; at += groupRecordsMax) {
-      const batch = all.slice(at, at + groupRecordsMax)
+    const { deletedRecordsMax } = SNAPSHOT_LIMITS
+    const all = [...this.#failed].concat(links.map(({ sequence }) => sequence))
+    for (let at = 0; at < all.length; at += deletedRecordsMax) {
+      const batch = all.slice(at, at + deletedRecordsMax)
       await this.#part.write(batch.map((sequence) => ({ key: keyOf(sequence), value: undefined })))
-      for (const sequence of batch) this.#failed.delete(sequence)
+      if (this.#failed.size > 0) for (const sequence of batch) this.#failed.delete(sequence)
     }
     this.#forget(links)
   }
@@ -124,11 +124,14 @@ export class ChangeLog {
   }
 }
 
-const ZEROS = Array.from({ length: 15 }, (_, length) => '0'.repeat(14 - length))
+/** Speed: `toString(16)` is slow, and nearby keys differ only in their last digits. */
+const LOW_DIGITS = Array.from({ length: 256 }, (_, low) => low.toString(16).padStart(2, '0'))
+let lastHigh = { value: Number.NaN, digits: '' }
 
 function keyOf(sequence: number): string {
-  const digits = sequence.toString(16)
-  return ZEROS[digits.length] + digits
+  const value = Math.floor(sequence / 256)
+  if (value !== lastHigh.value) lastHigh = { value, digits: value.toString(16).padStart(12, '0') }
+  return lastHigh.digits + LOW_DIGITS[sequence % 256]
 }
 
 function linkOf(

@@ -57,8 +57,8 @@ interface Layout extends UnitRecord {
 interface Tail {
   readonly claim: ClaimMeta | undefined
   readonly root: SnapshotMeta
-  /** Scales the size at which this chain is compacted. */
-  readonly compactFactor: number
+  /** From 0 to 1. Raises the size at which this chain is compacted. */
+  readonly jitter: number
   version: number
   bytes: number
   /** The write of the record that continues this chain. */
@@ -248,7 +248,7 @@ export class LoggedBackend implements LoggedDisk {
     if (tail === undefined || compareClaims(tail.root, header) !== 0) return { has: 0 }
     if (tail.version >= version) return {}
     // A full snapshot does the work of a compaction that fails or falls behind.
-    const isLogFull = tail.bytes > SNAPSHOT_LIMITS.logFactorMax * this.#compactAboveBytes(record)
+    const isLogFull = tail.bytes > SNAPSHOT_LIMITS.logFactorMax * this.#compactAboveBytes(record, 0)
     if (isLogFull || this.#compactionFailed.has(header.unit)) return { has: 0 }
     if (tail.version < base) return { has: tail.version }
     tail.appending = this.#groups.add({ record, bytes, tail }, bytes.length)
@@ -268,14 +268,15 @@ export class LoggedBackend implements LoggedDisk {
     for (const { record, bytes, tail } of group) {
       tail.version = record.version
       tail.bytes += bytes.length
-      if (tail.bytes > tail.compactFactor * this.#compactAboveBytes(record))
-        this.#compactSoon(record.header.unit)
+      if (tail.bytes > this.#compactAboveBytes(record, tail.jitter)) this.#compactSoon(record.header.unit)
     }
     return {}
   }
 
-  #compactAboveBytes({ size }: ChangeRecord): number {
-    return Math.max(size, this.#parts.compactBytesMin ?? SNAPSHOT_LIMITS.compactBytesMin)
+  #compactAboveBytes({ size }: ChangeRecord, jitter: number): number {
+    const { compactBytesMin, compactStateSpread, compactMinSpread } = SNAPSHOT_LIMITS
+    const bytesMin = this.#parts.compactBytesMin ?? compactBytesMin
+    return Math.max(size * (1 + jitter * compactStateSpread), bytesMin * (1 + jitter * compactMinSpread))
   }
 
   async #tailOf(unit: string): Promise<Tail | undefined> {
@@ -295,8 +296,8 @@ export class LoggedBackend implements LoggedDisk {
   #setTail(unit: string, claim: ClaimMeta | undefined, chain: Chain): Tail {
     const { root, links } = chain
     const bytes = links.reduce((sum, link) => sum + link.bytes, 0)
-    const compactFactor = 1 + (SNAPSHOT_LIMITS.compactSpread * (hashText(unit, root.version) & 0xff)) / 0x100
-    const tail = { claim, root, compactFactor, version: headOf(chain), bytes, appending: undefined }
+    const jitter = (hashText(unit, root.version) & 0xff) / 0x100
+    const tail = { claim, root, jitter, version: headOf(chain), bytes, appending: undefined }
     this.#tails.set(unit, tail)
     return tail
   }

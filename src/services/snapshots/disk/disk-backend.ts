@@ -48,6 +48,8 @@ export class DiskBackend implements FileStore {
   readonly #units = new Map<string, string>()
   /** Caches file headers by path. On a busy machine, waiting for the thread pool dominates a handover. */
   readonly #headerCache = new Map<string, SnapshotMeta>()
+  /** The folders whose last write has synced all their files. */
+  readonly #syncedFolders = new Map<string, true>()
   #isClosed = false
 
   constructor(folder: string, onFault: OnFault) {
@@ -161,7 +163,7 @@ export class DiskBackend implements FileStore {
       const { fence, version, owner } = mark
       const name = snapshotFile({ fence, version, uid: owner.uid })
       const header = encoded ?? (await snapshotHeader(unit, mark, bytes))
-      await this.#writes.over(() => writeDurably(join(folder, name), [header, bytes]))
+      await this.#writes.over(() => this.#writeFile(folder, name, [header, bytes]))
       this.#cache(join(folder, name), mark)
       // If a deletion fails or is interrupted, the next save repeats it.
       for (const old of obsoleteFiles([...names.filter((other) => other !== name), name]))
@@ -196,7 +198,17 @@ export class DiskBackend implements FileStore {
   }
 
   syncFiles(unit: string): Promise<void> {
-    return this.#enqueue(unit, 'cannot be synced', (folder) => orMissing(syncFolder(folder)))
+    return this.#enqueue(unit, 'cannot be synced', async (folder) => {
+      if (!this.#syncedFolders.has(folder)) await orMissing(syncFolder(folder))
+    })
+  }
+
+  async #writeFile(folder: string, name: string, parts: readonly Uint8Array[]): Promise<void> {
+    // Safety: a failed write can leave a file that is visible but not synced.
+    this.#syncedFolders.delete(folder)
+    await writeDurably(join(folder, name), parts)
+    this.#syncedFolders.set(folder, true)
+    evictOldest(this.#syncedFolders)
   }
 
   /** Waits for running operations. */
@@ -282,7 +294,7 @@ export class DiskBackend implements FileStore {
     const header = await snapshotHeader(basename(folder), mark, nothing)
     await this.#writes.over(async () => {
       await makeFolder(folder)
-      await writeDurably(join(folder, name), [header])
+      await this.#writeFile(folder, name, [header])
     })
     this.#cache(join(folder, name), mark)
     for (const old of names) {
