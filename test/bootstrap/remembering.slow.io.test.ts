@@ -122,7 +122,8 @@ describe.concurrent('with discovery', () => {
     for (const node of fleet.nodes) await node.leave()
     await fleet.close([0, 1, 2])
     fleet.hasMoved = false
-    await fleet.form([0, 1, 2])
+    // The last leaver waits for no answer, so the margin must outlast a probe, as it does by default.
+    await fleet.form([0, 1, 2], () => ({ stableMarginMs: FAST.probeTimeoutMs + 1000 }))
   })
 
   test('a node that was alone joins the cluster that others have founded meanwhile', async () => {

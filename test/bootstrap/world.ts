@@ -5,12 +5,14 @@ import { Coordinator, type CoordinatorSettings } from '../../src/bootstrap/coord
 import type { BootstrapEffect, BootstrapInput } from '../../src/bootstrap/coordinator-io.js'
 import type { Address, UniqueAddress } from '../../src/core/model/address.js'
 import { formatAddress } from '../../src/core/model/address.js'
+import type { LastMember } from '../../src/core/model/settings.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 import type { Timer, VirtualClock } from '../../src/time/virtual-clock.js'
 import { uidOf } from '../support/members.js'
 
 export interface NodePlan {
   readonly startMs: number
+  readonly lastMembers?: readonly LastMember[]
 }
 
 interface Node {
@@ -30,6 +32,8 @@ export interface WorldOptions {
   readonly discover: (node: number, nowMs: number) => readonly number[] | undefined
   /** Default 1. */
   readonly latencyMs?: number
+  /** The one-way delay of probes. Default `latencyMs`. */
+  readonly probeLatencyMs?: number
 }
 
 export const DEFAULTS = {
@@ -61,13 +65,14 @@ export class World {
       settings: { cluster: 'w', seeds: [], requiredContactPoints },
     })
     this.clock = this.sim.clock
-    for (const [number, { startMs }] of plans.entries()) {
+    for (const [number, { startMs, lastMembers = [] }] of plans.entries()) {
       const self = {
         uid: uidOf(number + 1),
         nodeId: `n${number}`,
         address: { host: `10.0.0.${number}`, port: 7355 },
       }
-      const settings = { ...DEFAULTS, ...options.settings, self, random: options.random }
+      const remembered = lastMembers.flatMap(({ nodeId, isFormer }) => (isFormer ? [] : nodeId))
+      const settings = { ...DEFAULTS, remembered, ...options.settings, self, random: options.random }
       this.nodes.push({
         self,
         contactPoint: pointOf(number),
@@ -76,7 +81,7 @@ export class World {
         timer: undefined,
       })
       this.clock.schedule(startMs, () => {
-        this.#node(number).process = this.sim.start({ ...self, ...self.address })
+        this.#node(number).process = this.sim.start({ ...self, ...self.address, settings: { lastMembers } })
         this.#handle(number, [])
       })
     }
@@ -134,7 +139,7 @@ export class World {
     const to = Number(contactPoint.host.split('.')[3])
     const asker = this.#node(from)
     const target = this.#node(to)
-    const { latencyMs = 1 } = this.#options
+    const latencyMs = this.#options.probeLatencyMs ?? this.#options.latencyMs ?? 1
     if (target.process === undefined) {
       this.clock.schedule(latencyMs, () => this.#silent(from, contactPoint, 'refused'))
       return

@@ -166,7 +166,9 @@ export class Founding {
     this.isCandidate = isSoonEligible || nowMs < this.startedMs + LISTEN_MS
     this.listeningSinceMs = isSoonEligible ? Math.min(this.listeningSinceMs, nowMs) : NEVER
     this.eligibleSinceMs = dueMs <= nowMs ? Math.min(this.eligibleSinceMs, nowMs) : NEVER
-    const listensUntilMs = Math.min(this.listeningSinceMs, nowMs) + this.listenMs()
+    // Until discovery has named the other nodes, this one may have dialled only their former addresses.
+    const listensFromMs = reason === 'discovery' ? this.eligibleSinceMs : this.listeningSinceMs
+    const listensUntilMs = Math.min(listensFromMs, nowMs) + this.listenMs()
     this.foundAtMs = Math.max(dueMs <= nowMs ? this.eligibleSinceMs : dueMs, listensUntilMs) + this.deferMs()
     if (nowMs >= this.foundAtMs) return reason
     if (nowMs >= this.reportAtMs && dueMs > nowMs && !this.isRejected) this.reportWaiting(missing)
