@@ -260,6 +260,7 @@ it.each([
   [{ heartbeat: { detectWithinMs: 1 } }, 'detection.detectWithinMs'],
   [{ detection: { failoverAfterMs: 1 } }, 'failoverAfterMs at the top level'],
   [{ cluster: 'a' }, 'name'],
+  [{ management: { port: 7626 } }, 'management.listen'],
   [{ seedAddresses: [] }, 'seeds or seedNodeTimeoutMs'],
 ])('for %j it suggests %s', (options, meant) => {
   expect(() => describeOptions({ name: 'a', listen: 'a:1', ...(options as object) })).toThrow(

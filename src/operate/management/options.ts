@@ -1,7 +1,7 @@
 /** The management server's options and their validation. */
 import type { Address } from '../../core/model/address.js'
 import { address, type Check, flag, logger, oneOf } from '../../options/checks.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
+import { InvalidOptionError, unknownOption } from '../../options/invalid-option.js'
 import { silent, tlsOption } from '../../options/network.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import type { AddressInput, Logger } from '../../options/types.js'
@@ -120,6 +120,8 @@ export const MANAGEMENT_NAMES = namesOf<ManagementOptions>({
 
 /** `prefix` qualifies option names in errors, as in `management.`. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function resolveManagementOptions(given: unknown, prefix = ''): ResolvedManagementOptions {
+  // The nearest name is `host`, which selects the HTTP library.
+  if (Object.hasOwn(Object(given), 'port')) throw unknownOption(prefix, 'port', Object(given).port, 'listen')
   const reader = new Reader(given, prefix, MANAGEMENT_NAMES, new Map())
   return {
     listen: reader.optional('listen', address(0), { host: '127.0.0.1', port: MANAGEMENT_PORT }),
