@@ -1,4 +1,5 @@
 /** Runs control commands through a local node's control socket. */
+import type { Closed } from '../../cluster/events/events.js'
 import { ask, ControlFailure, follow, type Watched } from '../../operate/control-socket/client.js'
 import type { AgentIdentity, ControlAnswer, ControlCommand } from '../../operate/control-socket/protocol.js'
 import type { AgentClient } from './agent-client.js'
@@ -21,7 +22,14 @@ export class SocketAgent implements AgentClient {
 
   async *follow(signal?: AbortSignal): AsyncGenerator<Watched, void> {
     try {
-      yield* follow(this.place, signal)
+      let closedEvent: unknown
+      for await (const watched of follow(this.place, signal)) {
+        yield watched
+        if (watched.closed !== undefined) return
+        closedEvent ??= watched.happened?.events.find(({ type }) => type === 'closed')
+      }
+      // An application that exits when its node closes sends the event, but no final reply.
+      if (closedEvent !== undefined) yield { closed: closedEvent as Closed }
     } catch (error) {
       throw operatorError(this.place, error)
     }

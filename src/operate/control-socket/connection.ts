@@ -70,8 +70,7 @@ export class ControlConnection {
   /** Sends the node's close reason to a subscriber, and closes the connection. */
   closeWith(closed: Closed): void {
     const listener = this.#watch ?? this.#recording
-    const happened = this.#watch?.feed?.take()
-    if (happened !== undefined) this.#send({ id: this.#watch!.id, ok: true, happened })
+    this.#sendEvents()
     if (listener !== undefined) this.#send({ id: listener.id, ok: true, closed })
     this.end()
   }
@@ -142,7 +141,7 @@ export class ControlConnection {
     this.#stopWatch()
     const timer = setInterval(() => this.#sendWatchUpdate(), this.#limits.watchIntervalMs).unref()
     const feed = withEvents
-      ? new SocketEventFeed(first.state!.self.uid, this.#limits.watchedEventsMax)
+      ? new SocketEventFeed(first.state!.self.uid, this.#limits.watchedEventsMax, () => this.#sendEvents())
       : undefined
     this.#watch = { id, timer, feed, sent: first.state }
   }
@@ -168,6 +167,11 @@ export class ControlConnection {
   #stopWatch(): void {
     clearInterval(this.#watch?.timer)
     this.#watch?.feed?.stop()
+  }
+
+  #sendEvents(): void {
+    const happened = this.#watch?.feed?.take()
+    if (happened !== undefined) this.#send({ id: this.#watch!.id, ok: true, happened })
   }
 
   #sendWatchUpdate(): void {

@@ -12,7 +12,8 @@ export class SocketEventFeed {
   #events: EventJson[] = []
   #missed = 0
 
-  constructor(uid: Uid, eventsMax: number) {
+  /** `onClosed` runs before the application gets the `closed` event, on which it may exit. */
+  constructor(uid: Uid, eventsMax: number, onClosed: () => void) {
     this.#eventsMax = eventsMax
     let currentUid = uid
     // All nodes of this process share the channel.
@@ -21,6 +22,7 @@ export class SocketEventFeed {
       if (from !== currentUid) return
       if (event.type === 'rejoining') currentUid = event.uid
       this.#buffer(JSON.parse(eventJson(event)) as EventJson)
+      if (event.type === 'closed') onClosed()
     }
     diagnostics.subscribe(EVENT_CHANNEL, this.#listener)
   }

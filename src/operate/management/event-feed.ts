@@ -144,6 +144,8 @@ export class SharedEventFeed {
     this.#contain(this.#backlogMax.keys(), () => {
       this.#pending.push({ type: event.type, text: eventJson(event) })
     })
+    // The application may exit as soon as it gets this event.
+    if (event.type === 'closed') this.#flush()
     if (this.#timer !== undefined || this.#pending.length === 0) return
     const waitMs = this.#sentAtMs + this.#limits.tellIntervalMs - performance.now()
     this.#timer = setTimeout(() => this.#flush(), Math.max(0, waitMs)).unref()

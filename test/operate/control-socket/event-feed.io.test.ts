@@ -37,7 +37,7 @@ it('sends only the events of its own node, in the JSON format of the agent', asy
 })
 
 it('keeps the newest events for a slow client, counts the rest, and unsubscribes', () => {
-  const feed = new SocketEventFeed(self.uid, 2)
+  const feed = new SocketEventFeed(self.uid, 2, () => {})
   const hub = hubOf()
   for (const _ of [1, 2]) {
     for (const name of ['a', 'b', 'c'])
