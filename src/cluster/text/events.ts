@@ -285,6 +285,8 @@ function workText(
     case 'unitStopped':
       return info(`stopped ${event.unit} on this node (${event.reason})`)
     case 'unitFailed':
+      // An entity, such as `carts#3/anna`, keeps running after a failed alarm or snapshot.
+      if (/#\d+\//.test(event.unit)) return warn(`${event.unit} failed: ${event.error}`)
       return warn(`${event.unit} failed and will be restarted: ${event.error}`)
   }
 }
@@ -460,7 +462,7 @@ function healthText(event: HealthEvent): EventText {
     case 'reachable':
       return info(`reachable again: ${nodesText(event.members)}`)
     case 'stalled':
-      return warn(`stalled (process alive, event loop blocked or frozen): ${nodesText(event.members)}`)
+      return warn(`stalled (process alive, event loop blocked): ${nodesText(event.members)}`)
     case 'recovered':
       return info(`no longer stalled: ${nodesText(event.members)}`)
     case 'linkDegraded':
