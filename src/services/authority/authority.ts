@@ -23,7 +23,7 @@ import { withoutRecord } from './protocol/acceptor.js'
 import type { Protection } from './protocol/follower.js'
 import { AuthorityMachine } from './protocol/machine.js'
 import type { AuthoritySettings, VoterState } from './protocol/machine-io.js'
-import { isQuorum, MAJORITY, type QuorumRule, quorumRuleOf } from './protocol/quorum.js'
+import { countedVoters, isQuorum, MAJORITY, type QuorumRule, quorumRuleOf } from './protocol/quorum.js'
 import { type AuthorityRecord, allVoters, compareRecords, type Stamp, stampOf } from './protocol/record.js'
 import { leaseTimeMs, stopSkewMs } from './protocol/timing.js'
 import { QuorumIndex } from './quorum-index.js'
@@ -323,6 +323,7 @@ export class Authority {
     const { record, hasLease, coordinator } = this
     const basis = this.#options.arbiter === undefined ? 'quorum' : 'arbiter'
     const pending = machine?.pending(this.#options.runtime.clock.nowMs()) ?? []
+    const voters = countedVoters(this.#options.downing, record?.voters ?? [])
     const facts = {
       basis: this.protection === 'margins' ? 'margins' : basis,
       hasLease,
@@ -330,8 +331,8 @@ export class Authority {
       history: record?.history.id,
       term: record?.term,
       leaseMs: record?.leaseMs,
-      voters: record?.voters.length ?? 0,
-      durableVoters: record?.voters.filter(({ isDurable }) => isDurable).length ?? 0,
+      voters: voters.length,
+      durableVoters: voters.filter(({ isDurable }) => isDurable).length,
       wait,
       pending: pending.map((one) => ({ ...one, why: pendingWaitText(one) })),
     } as const

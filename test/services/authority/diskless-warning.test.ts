@@ -46,3 +46,17 @@ test.each([
 ])('there is no warning if %s', async (_, layout) => {
   expect(await warningsOf(layout)).toEqual([])
 })
+
+test.each([
+  [undefined, 5],
+  ['worker', 3],
+])('with a quorum of role %s, explain counts %i voters', async (role, voters) => {
+  await using run = await testCluster({
+    nodes: 5,
+    downing: keepMajority({ role }),
+    each: (index) => (index < 3 ? { roles: ['worker'], dataDir: 'data' } : {}),
+  })
+  run.nodes[0]!.singleton('counter', { state: {}, handle: () => '' })
+  await run.advance(5000)
+  expect(run.nodes[0]!.explain().authority).toMatchObject({ voters, durableVoters: 3 })
+})

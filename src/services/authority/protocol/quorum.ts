@@ -20,6 +20,14 @@ export function quorumRuleOf(strategy: DowningStrategy): QuorumRule | undefined 
   return strategy.decidesByLease === true ? undefined : strategy.isEnough?.bind(strategy)
 }
 
+/** For diagnostics. A record also lists the members that a quorum by role ignores. */
+export function countedVoters(strategy: DowningStrategy, voters: readonly Voter[]): readonly Voter[] {
+  const role = quorumRuleOf(strategy) && strategy.settings?.['role']
+  const counted = voters.filter(({ roles }) => roles.some((one) => one === role))
+  // If no voter has the role, a quorum needs all of them.
+  return counted.length > 0 ? counted : voters
+}
+
 type Counted = Omit<ObservedMember, 'status' | 'reachable'>
 
 /** True if all are present, or if the rule accepts those that are. `all` is ordered by address. */
