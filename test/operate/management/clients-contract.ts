@@ -173,7 +173,7 @@ function describeStreams(): void {
 
 function describeLines(): void {
   async function follow(own: ManagementServer) {
-    const client = new WebSocket(`ws://127.0.0.1:${own.port}/events?type=closed&format=lines`)
+    const client = new WebSocket(`ws://127.0.0.1:${own.port}/events?type=gated&format=lines`)
     await once(client, 'message')
     const messages: number[][] = []
     client.on('message', (data, isBinary) => {
@@ -186,9 +186,9 @@ function describeLines(): void {
   test.each([1, 20_000])('a batch is one message (%i bytes each)', async (bytes) => {
     const own = await servers.open(node, { limits: { ...QUIET, lingerMs: 1000 } })
     const { client, messages } = await follow(own)
-    const single = servers.follow(own, '?type=closed')
+    const single = servers.follow(own, '?type=gated')
     await waitFor(() => single.items.length === 1)
-    for (const reason of [1, 2, 3]) emitAs(node, { type: 'closed', reason, detail: 'x'.repeat(bytes) })
+    for (const reason of [1, 2, 3]) emitAs(node, { type: 'gated', reason, detail: 'x'.repeat(bytes) })
     await waitFor(() => messages.length > 0 && single.items.length === 4)
     void own.close()
     expect([(await once(client, 'close'))[0], messages]).toEqual([1001, [[1, 2, 3]]])

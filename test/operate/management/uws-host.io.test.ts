@@ -208,7 +208,7 @@ it('sends a batch of lines in one write, and disconnects if a message may be los
   behind.getBufferedAmount.mockReturnValue(11)
   lost.getBufferedAmount.mockReturnValue(4)
   for (let i = 0; i < 100; i++)
-    emitAs(node as unknown as Membership, { type: 'closed', detail: 'x'.repeat(200) })
+    emitAs(node as unknown as Membership, { type: 'gated', detail: 'x'.repeat(200) })
   vi.advanceTimersByTime(0)
   expect([behind.send, behind.subscribe, app.publish, behind.close, lost.close].map(calls)).toEqual([
     1, 0, 0, 0, 1,
