@@ -5,12 +5,13 @@ import { textOf } from '../../../messaging/failures.js'
 import { callable, flag, integer, oneOf } from '../../../options/checks.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import type { Reader } from '../../../options/reader.js'
+import type { Logger } from '../../../options/types.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { lossesBetween } from './losses.js'
 import type { StateOptions } from './options.js'
 import { invalidState, refusal, StateFormat } from './state-format.js'
 import type { StoredRecord } from './stored-record.js'
-import { copyOf, type Fields, isObject, isPlainObject, isPlainTree, shareObjects } from './values.js'
+import { adopt, copyOf, type Fields, isObject, isPlainObject, isPlainTree, shareObjects } from './values.js'
 
 type Mismatch = EventOf<'stateMismatch'>
 
@@ -42,12 +43,14 @@ export class StateType {
   readonly #migrate: StateOptions<object>['migrate']
   readonly #publish: (event: Mismatch) => void
   readonly #warned = new Set<string>()
+  #hasWarnedOfSharing = false
 
   constructor(
-    name: string,
+    private readonly name: string,
     { state, schema, migrate }: StateOptions<object>,
     reader: Reader,
     publish: (event: Mismatch) => void,
+    private readonly logger: Logger,
   ) {
     this.#initial =
       typeof state === 'function' ? (state as (id: string) => unknown) : copyOf(checkState(state))
@@ -81,8 +84,16 @@ export class StateType {
     if (this.template !== undefined) return { value: copyOf(this.template), isFilledIn: true }
     const initial = this.#initial
     if (typeof initial !== 'function') return { value: structuredClone(initial), isFilledIn: true }
-    // Safety: the result may be a constant, through which one instance's data would reach another.
-    return { value: copyOf(checkState(await initial(id))), isFilledIn: true }
+    return { value: adopt(checkState(await initial(id)), () => this.#warnOfSharing()), isFilledIn: true }
+  }
+
+  #warnOfSharing(): void {
+    if (this.#hasWarnedOfSharing) return
+    this.#hasWarnedOfSharing = true
+    this.logger.warn(
+      { unit: this.name },
+      `the state function of ${this.name} has returned the same object twice. The first instance modifies that object, and later ones get a copy of its original content. Return a new object each time, or freeze it`,
+    )
   }
 
   /** The declared initial state. Undefined if a function computes it. */

@@ -98,5 +98,5 @@ function readStateOptions(
     throw new InvalidOptionError(mistakenKey, '(not shown)', 'state (no option has this name)')
   const reader = new Reader(options, '', keys)
   for (const hook of ['start', 'run', 'alarm', 'stop']) reader.optional(hook, isFunction, undefined)
-  return { reader, type: new StateType(name, options, reader, units.runtime.publish) }
+  return { reader, type: new StateType(name, options, reader, units.runtime.publish, units.runtime.logger) }
 }

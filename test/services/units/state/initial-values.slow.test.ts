@@ -128,20 +128,19 @@ describe.each(['singleton', 'host'] as const)('a %s', (kind) => {
 })
 
 describe('the result of a state function', () => {
-  it.each(KINDS)('is not modified by a handler (%s)', async (kind) => {
-    const constant = initial()
-    const { call } = await app({ state: () => constant }, kind)
-    await call(set({ isOn: true }))
-    await call((state) => ++state.nested.n)
-    expect(constant).toEqual(initial())
+  it.each(KINDS)('is the live state (%s)', async (kind) => {
+    const made = initial()
+    const { call } = await app({ state: () => made }, kind)
+    await call(() => {})
+    made.nested.n = 7
+    expect(await call((state) => [state === made, state.nested.n])).toEqual([true, 7])
   })
 
-  it('is copied with its current content', async () => {
-    const defaults = { limit: 1 }
-    const { read } = await app({ state: () => defaults })
-    await read('anna')
-    defaults.limit = 2
-    expect([await read('anna'), await read('ben')]).toEqual([{ limit: 1 }, { limit: 2 }])
+  it('causes one warning if it is a constant that is not frozen', async () => {
+    const constant = initial()
+    const { read, warnings } = await app({ state: () => constant })
+    for (const id of ['anna', 'ben', 'carl']) await read(id)
+    expect(warnings.filter((text) => text.includes('the same object twice'))).toHaveLength(1)
   })
 
   it.each([initial(), Object.freeze(initial())])('is not shared if it is a constant (%#)', async (made) => {
