@@ -14,6 +14,7 @@ import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import type { SnapshotMeta } from '../../../src/services/snapshots/model/backend.js'
 import type { StorageFault } from '../../../src/services/storage/faults.js'
 import { folderForTest } from '../../support/folders.js'
+import { watchFiles } from '../storage/watched-files.js'
 import { lower, uidOf } from '../units/scripted-node.js'
 import { BYTES, markOf, ownerOf, STORAGE } from './backends.js'
 
@@ -211,4 +212,48 @@ test('bytes that change during a late write give a damaged snapshot, never a wro
   bytes.fill(0)
   await written
   expect(await backend.read('job', MARK)).toBeUndefined()
+})
+
+/** A disk with a snapshot of an earlier process. `syncs` returns the syncs of one `syncFiles`. */
+async function watchedDisk() {
+  const made = await disk([MARK], [MARK])
+  await made.backend.prepare()
+  const { files, steps } = await watchFiles()
+  const syncs = async () => {
+    steps.length = 0
+    await made.backend.syncFiles('job')
+    return [...steps]
+  }
+  return { ...made, files, syncs }
+}
+
+test('a folder is synced unless a recent write has done that', async () => {
+  lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
+  const { backend, syncs } = await watchedDisk()
+  expect(await syncs()).toEqual(['sync'])
+  await backend.add('job', markOf('a', 1, 2), BYTES)
+  expect(await syncs()).toEqual([])
+  await backend.add('other', MARK, BYTES)
+  expect(await syncs()).toEqual(['sync'])
+})
+
+test.each([
+  ['add', markOf('a', 1, 3), fileOf],
+  ['claim', markOf('b', 2), claimOf],
+] as const)('a file that a failed %s() has left is synced', async (method, mark, nameOf) => {
+  const { backend, files, names, syncs } = await watchedDisk()
+  await backend.add('job', markOf('a', 1, 2), BYTES)
+  vi.mocked(files.sync).mockRejectedValueOnce(new Error('no sync'))
+  const written = method === 'add' ? backend.add('job', mark, BYTES) : backend.claim('job', mark)
+  await expect(written).rejects.toMatchObject(STORAGE)
+  expect(await names()).toContain(nameOf(mark))
+  expect(await syncs()).toEqual(['sync'])
+})
+
+test('the new name of a damaged file is synced', async () => {
+  const { backend, path, syncs } = await watchedDisk()
+  const mark = markOf('a', 1, 2)
+  await backend.add('job', mark, BYTES)
+  await writeFile(path(fileOf(mark)), 'damaged')
+  expect([await backend.read('job', mark), await syncs()]).toEqual([undefined, ['sync']])
 })

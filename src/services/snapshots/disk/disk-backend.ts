@@ -3,7 +3,7 @@
  * folder, and the operations on one unit run in sequence.
  */
 import { open, readdir, readFile, rename, rm, stat, unlink } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { isSkeinError, SkeinError } from '../../../errors.js'
 import { makeFolder, syncFolder, UNFINISHED, writeDurably } from '../../storage/durable-file.js'
 import { type OnFault, storageError, WriteMonitor } from '../../storage/faults.js'
@@ -357,6 +357,8 @@ export class DiskBackend implements FileStore {
   async #setAside(path: string): Promise<void> {
     const setAside = path + DAMAGED
     this.#headerCache.delete(path)
+    // Safety: if a power loss restored the name, later changes would seem to build on this file.
+    this.#syncedFolders.delete(dirname(path))
     await rename(path, setAside)
     this.#onFault({ path, fault: 'it is damaged, and not used', setAside })
   }

@@ -19,3 +19,19 @@ test('a holder gets exactly the changes that it has missed, while they are small
   })
   fc.assert(property, { seed: 1 })
 })
+
+test('a holder gets no wrong bytes after a state has shrunk, a change has exceeded it, or a full snapshot', () => {
+  const change = fc.option(fc.uint8Array({ maxLength: 12 }), { nil: undefined, freq: 15 })
+  const series = fc.array(fc.record({ size: fc.nat(STATE_BYTES), change }), { maxLength: 30, size: 'max' })
+  const property = fc.property(series, (saves) => {
+    const backlog = new ChangeBacklog()
+    for (const [version, save] of saves.entries()) {
+      const update = backlog.add(version, { ...save, bytes: async () => new Uint8Array() })
+      for (let base = version - 2; update.since(base) !== undefined; base -= 1) {
+        const missed = saves.slice(base + 1, version + 1).map(({ change }) => change!)
+        expect(update.since(base)).toEqual(Buffer.concat(missed))
+      }
+    }
+  })
+  fc.assert(property, { seed: 1 })
+})

@@ -8,6 +8,7 @@ import {
 import { FencedStore } from '../../../../src/services/snapshots/fenced-store.js'
 import { replacementBy } from '../../../../src/services/snapshots/format/change.js'
 import { encodeRecord } from '../../../../src/services/snapshots/format/change-record.js'
+import { SNAPSHOT_LIMITS } from '../../../../src/services/snapshots/limits.js'
 import type { SnapshotStore } from '../../../../src/services/snapshots/snapshot-store.js'
 import { StoreMonitor } from '../../../../src/services/snapshots/store-monitor.js'
 import { UnitClaim } from '../../../../src/services/snapshots/unit-claim.js'
@@ -481,4 +482,59 @@ test('no record is deleted while a compaction holds the changes that it has reca
   expect(platter.log.size).toBe(size)
   resumed.open()
   expect([await disk.compactAll(), platter.log.size]).toEqual([true, 0])
+})
+
+function entryFor(log: ChangeLog) {
+  const change = replacementBy(Uint8Array.of(1))!
+  const bytes = encodeRecord('x', markOf('a', 1, 2), { base: 1, size: 1, change })
+  return { bytes, record: log.reader.read(bytes)! }
+}
+
+test('the log reads and continues the keys of earlier releases', async () => {
+  const platter = new Platter()
+  const log = new ChangeLog(platter.parts().storage)
+  const keys = ['00000000000000', '000000000000ff', '0000000000010a', '0000ffffffffff']
+  for (const key of keys) platter.log.set(key, entryFor(log).bytes)
+  for await (const link of log.load()) expect(await log.read([link])).toHaveLength(1)
+  await log.append([entryFor(log)])
+  expect([...platter.log.keys()]).toEqual([...keys, '00010000000000'])
+})
+
+test('a deletion takes bounded writes, and removes the record of a failed append once', async () => {
+  const platter = new Platter()
+  const log = new ChangeLog(platter.parts().storage)
+  const links = await log.append(Array(SNAPSHOT_LIMITS.deletedRecordsMax).fill(entryFor(log)))
+  platter.fails = () => 'late'
+  await expect(log.append([entryFor(log)])).rejects.toThrow('full')
+  platter.fails = () => false
+  platter.syncs = 0
+  await log.delete(links)
+  await log.delete([])
+  expect([platter.log.size, platter.syncs]).toEqual([0, 2])
+})
+
+test.each([
+  [1, 1000, 2500],
+  [4000, 4000, 6000],
+])('states of %i bytes compact at %i to %i bytes, and share one log limit', async (size, least, most) => {
+  const [compactedAt, refusedAt] = [[] as number[], new Set<number>()]
+  const change = replacementBy(Uint8Array.of(1))!
+  const read = vi.spyOn(MemoryBackend.prototype, 'read').mockReturnValue(new Promise(() => {}))
+  onTestFinished(() => read.mockRestore())
+  for (const unit of 'stuvwxyz') {
+    const { platter, disk } = await withTails(unit)
+    read.mockClear()
+    let bytes = 0
+    for (let base = 2; ; base += 1) {
+      if (read.mock.calls.length === 0) bytes = Buffer.concat([...platter.log.values()]).length
+      const reply = await disk.append(encodeRecord(unit, markOf('a', 1, base + 1), { base, size, change }))
+      if (reply.has === 0) break
+      await nextTurn()
+    }
+    compactedAt.push(bytes)
+    refusedAt.add(platter.log.size)
+  }
+  expect(Math.max(...compactedAt)).toBeLessThanOrEqual(most)
+  expect(Math.max(...compactedAt) - Math.min(...compactedAt)).toBeGreaterThan((most - least) / 2)
+  expect(refusedAt.size).toBe(1)
 })
