@@ -41,7 +41,7 @@ export function plot({ rows }) {
         strokeDasharray: '3 4',
       }),
       Plot.line(rows, { ...place, stroke: LINE, marker: 'circle' }),
-      Plot.text(rows, { ...place, dx: 6, dy: 16, text: ({ timely }) => timely.toFixed(2) }),
+      Plot.text(rows, { ...place, dx: 10, dy: 16, text: ({ timely }) => timely.toFixed(2) }),
     ],
   })
   // Its rules apply only to the chart's own root element, which is dropped.

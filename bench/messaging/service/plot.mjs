@@ -33,6 +33,7 @@ export function plot({ open }) {
   const rates = [50, 200, 1000, 5000, 20_000, 100_000].filter((tick) =>
     open.some(({ rate }) => rate === tick),
   )
+  const latencies = [0.1, 0.3, 1, 3, 10, 30, 100, 300].filter((ms) => ms < topMs)
   const chart = Plot.plot({
     document: new JSDOM('').window.document,
     width: WIDTH,
@@ -52,11 +53,12 @@ export function plot({ open }) {
       type: 'log',
       domain: [bottomMs, topMs],
       label: null,
-      ticks: [0.1, 0.3, 1, 3, 10, 30, 100, 300].filter((ms) => ms < topMs),
-      tickFormat: (ms) => `${ms} ms`,
+      ticks: latencies,
       grid: true,
     },
     marks: [
+      // With `tickFormat` instead of `text`, a wide logarithmic scale omits some labels.
+      Plot.axisY(latencies, { text: (ms) => `${ms} ms` }),
       Plot.axisX(rates, {
         text: (rate) => rate.toLocaleString('en'),
         labelAnchor: 'center',
