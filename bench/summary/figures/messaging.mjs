@@ -37,7 +37,7 @@ export const gateway = {
   needs: ['nats-server', 'openssl', 'wrk'],
   output: 'file',
   format([result]) {
-    const names = ['skein', 'node:net', 'nats.js', 'grpc-js', 'undici']
+    const names = ['skein', 'node:net', 'node:net, one write per turn', 'nats.js', 'grpc-js', 'undici']
     const rateOf = (name) =>
       figure(result.http.find((row) => row.name === name && row.connections === 128).perSecond.median)
     const summary = table(
