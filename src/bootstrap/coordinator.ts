@@ -208,18 +208,24 @@ export class Coordinator {
   #decide(nowMs: number): void {
     const members = this.#seedsFromAnswers(nowMs)
     if (members.length > 0) return this.#conclude('join', members, nowMs)
-    const { timeoutMs, stableMarginMs } = this.#settings
+    const { timeoutMs } = this.#settings
     this.#evaluatedMs = nowMs
     const founder = this.#expectedFounder(nowMs)
     this.#points.expectFounder(founder === this.#settings.self ? undefined : founder?.uid)
     const waiting = this.#unmetPrecondition(founder, nowMs)
-    const isStable = this.#lookupFault === '' && nowMs >= this.#listChangedMs + stableMarginMs
-    this.#publish(nowMs, isStable, waiting.for)
+    this.#publish(nowMs, waiting.for === 'founder' || this.#isStable(nowMs), waiting.for)
     this.#waiting = waiting
     if (timeoutMs > 0 && nowMs >= (this.#startedMs as number) + timeoutMs) {
       this.#effects.push({ type: 'gaveUp', waiting })
       this.#end()
     } else this.#report(waiting)
+  }
+
+  /** F2: a former member may need no answer, but a pending first probe can still find a cluster. */
+  #isStable(nowMs: number): boolean {
+    const { stableMarginMs, probeTimeoutMs } = this.#settings
+    const waitMs = Math.max(stableMarginMs, this.#points.hasUnasked() ? probeTimeoutMs : 0)
+    return this.#lookupFault === '' && nowMs >= this.#listChangedMs + waitMs
   }
 
   /** Seeds from all answers, round robin. An earlier incarnation may still be listed at the own address. */

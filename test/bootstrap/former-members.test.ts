@@ -1,7 +1,7 @@
-/** Three members have left in turn, and restart at new addresses. The last one needs no answer to found a cluster. */
+/** Former members restart with discovery. The last member of a cluster needs no answer to found another. */
 import { expect, test } from 'vitest'
 import { createRandom } from '../../src/time/random.js'
-import { World } from './world.js'
+import { DEFAULTS, World } from './world.js'
 
 const NODES = [0, 1, 2]
 
@@ -15,7 +15,7 @@ function rememberedBy(node: number) {
 }
 
 test.each([1, 200, 400, 600, 800, 950])(
-  'one node founds a cluster if probes take %i ms each way',
+  'one of three leavers at new addresses founds a cluster if probes take %i ms each way',
   (probeLatencyMs) => {
     for (const lateMs of [0, 100, 400]) {
       const world = new World(
@@ -33,3 +33,32 @@ test.each([1, 200, 400, 600, 800, 950])(
     }
   },
 )
+
+/** Nodes 1 and 2 form a cluster. Node 0, which remembers only itself, starts after 20 s. */
+function soleMemberReturns(probeLatencyMs: number): World {
+  const lastMembers = [{ nodeId: 'n0', address: { host: '10.0.0.0', port: 7355 } }]
+  return new World([{ startMs: 20_000, lastMembers }, { startMs: 0 }, { startMs: 0 }], {
+    settings: { requiredContactPoints: 2, contactAllPoints: false, stableMarginMs: 500 },
+    random: createRandom(1),
+    discover: () => NODES,
+    probeLatencyMs,
+  })
+}
+
+test.each([1, 300, 1400])(
+  'a sole member joins a newer cluster if probes take %i ms each way',
+  (latencyMs) => {
+    const world = soleMemberReturns(latencyMs)
+    world.sim.runFor(30_000)
+    expect(world.founders()).toEqual([1])
+    expect(world.isWhole).toBe(true)
+  },
+)
+
+test('a sole member waits no longer than one probe timeout for its first probes', () => {
+  const world = soleMemberReturns(60_000)
+  world.sim.runFor(20_000 + DEFAULTS.probeTimeoutMs)
+  expect(world.founders()).toEqual([])
+  world.sim.runFor(2 * DEFAULTS.lookupIntervalMs)
+  expect(world.founders()).toEqual([0])
+})

@@ -8,7 +8,8 @@ import { folderForFile } from '../support/folders.js'
 import { reservePorts } from '../support/ports.js'
 import { waitFor } from '../support/wait.js'
 
-const FAST = { probeIntervalMs: 100, stableMarginMs: 500, lookupIntervalMs: 100, probeTimeoutMs: 2000 }
+/** No contact point is silent here, so no probe should time out. */
+const FAST = { probeIntervalMs: 100, stableMarginMs: 500, lookupIntervalMs: 100, probeTimeoutMs: 60_000 }
 const FOUNDS = /^founds a cluster:/
 const HOST = '127.0.0.1'
 const PORTS_OF_FLEET = 9
@@ -92,7 +93,8 @@ class Fleet {
   }
 }
 
-describe.concurrent('with discovery', () => {
+// Not concurrent: the formation rules assume that a link is set up within a second.
+describe('with discovery', () => {
   test('the survivor of a lost majority founds a cluster, which the others join', async () => {
     await using fleet = await Fleet.formed()
     await fleet.close([0, 1])
@@ -122,8 +124,8 @@ describe.concurrent('with discovery', () => {
     for (const node of fleet.nodes) await node.leave()
     await fleet.close([0, 1, 2])
     fleet.hasMoved = false
-    // The last leaver waits for no answer, so the margin must outlast a probe, as it does by default.
-    await fleet.form([0, 1, 2], () => ({ stableMarginMs: FAST.probeTimeoutMs + 1000 }))
+    // The last leaver needs no answer, so the others must start listening within the margin.
+    await fleet.form([0, 1, 2], () => ({ stableMarginMs: 5000 }))
   })
 
   test('a node that was alone joins the cluster that others have founded meanwhile', async () => {

@@ -508,7 +508,7 @@ export interface Discovered {
   readonly candidates: readonly Address[]
   /** The candidates, and the members that contact points have named. */
   readonly incarnations: readonly DiscoveredNode[]
-  /** `newClusterEnabled` is set, and lookups have given the same result for `stableMarginMs`. */
+  /** `newClusterEnabled` is set, and the waits for `stableMarginMs` and for the first probes (F2) are over. */
   readonly isStable: boolean
   /** F3: this node has the lowest address that it knows, and waits for `stableMarginMs`. */
   readonly isCandidate: boolean
