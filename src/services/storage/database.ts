@@ -3,10 +3,13 @@
  * make later records unreadable. So before the next write, the database is reopened and the failed write is
  * rolled back.
  */
-import { statfs } from 'node:fs/promises'
+import { readdir, stat, statfs } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { ClassicLevel } from 'classic-level'
 import { SkeinError } from '../../errors.js'
 import { STORAGE_LIMITS } from './limits.js'
+
+const MIB = 2 ** 20
 
 export type Level = ClassicLevel<string, Uint8Array>
 
@@ -45,6 +48,16 @@ export function withDirectBatches(level: Level): Level {
     }
   }
   return Object.assign(level, { batch })
+}
+
+/** The free space that LevelDB needs to reopen: it turns each log into a table, and writes a new manifest. */
+export async function bytesToReopen(path: string): Promise<number> {
+  let logBytes = 0
+  for (const name of await readdir(path)) {
+    // LevelDB may delete a log meanwhile.
+    if (name.endsWith('.log')) logBytes += (await stat(join(path, name)).catch(() => undefined))?.size ?? 0
+  }
+  return Math.max(STORAGE_LIMITS.reopenBytesMin, (Math.ceil(logBytes / MIB) + 1) * MIB)
 }
 
 export class Database {
@@ -88,11 +101,11 @@ export class Database {
   async #reopen(rollback: readonly Operation[]): Promise<void> {
     const { bavail, bsize } = await statfs(this.#path)
     // Reopening needs free space. Until there is some, keep the database open for reads.
-    const { reopenBytesMin } = STORAGE_LIMITS
-    if (this.#level.status === 'open' && bavail * bsize < reopenBytesMin)
+    const neededBytes = await bytesToReopen(this.#path)
+    if (this.#level.status === 'open' && bavail * bsize < neededBytes)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
-        `the disk under ${this.#path} is full; nothing was changed. Writes resume once ${reopenBytesMin / 2 ** 20} MiB are free`,
+        `the disk under ${this.#path} is full; nothing was changed. Writes resume once ${neededBytes / MIB} MiB are free`,
         { retryable: true },
       )
     await this.#level.close()

@@ -16,7 +16,7 @@ export const STORAGE_LIMITS = {
   logBytes: 10 * 1024 * 1024,
   /** LevelDB writes each block of a table with its own system calls. */
   blockBytes: 32 * 1024,
-  /** The free space needed to reopen the database after a failed write: LevelDB turns its log into a table. */
+  /** The free space needed to reopen the database after a failed write, unless its logs need more. */
   reopenBytesMin: 16 * 1024 * 1024,
   /** A disk hangs if it finishes no call for `hungMs`, or for `hungReadMs` in a read of unknown size. */
   hungMs: 5000,

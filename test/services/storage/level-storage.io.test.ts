@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises'
 import { ClassicLevel } from 'classic-level'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { addChecksum, verifyChecksum } from '../../../src/services/storage/checksummed-value.js'
-import { Database, type Level } from '../../../src/services/storage/database.js'
+import { bytesToReopen, Database, type Level } from '../../../src/services/storage/database.js'
 import { FaultFeed, type StorageFault, WriteMonitor } from '../../../src/services/storage/faults.js'
 import { LevelStorage } from '../../../src/services/storage/level-storage.js'
 import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
@@ -83,6 +83,13 @@ test('on a full disk it stays readable, and reopens when there is space', async 
   STORAGE_LIMITS.reopenBytesMin = 0
   await write()
   expect(batches().map(([, options]) => options)).toMatchObject([{ sync: true }, { sync: true }])
+})
+
+test('a reopen needs room for the logs, if they exceed the minimum', async () => {
+  const { database, write } = await makeStorage({ reopenBytesMin: 2 * 2 ** 20 })
+  expect(await bytesToReopen(database.level.location)).toBe(2 * 2 ** 20)
+  await write(2.5 * 2 ** 20)
+  expect(await bytesToReopen(database.level.location)).toBe(4 * 2 ** 20)
 })
 
 test('after a failed reopen, reads fail and the reopen is retried regardless of free space', async () => {
