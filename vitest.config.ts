@@ -14,6 +14,7 @@ import { availableParallelism } from 'node:os'
 import { dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { defineConfig, type Plugin, type TestUserConfig } from 'vitest/config'
+import { WAIT_MS } from './test/support/wait.js'
 
 const ROOT = dirname(fileURLToPath(import.meta.url))
 const INSTALL = 'test/package/install'
@@ -53,9 +54,9 @@ const PROJECTS: (TestUserConfig & { testTimeout: number })[] = [
     include: ['test/**/*.io.test.ts'],
     // These tests mostly wait.
     maxWorkers: Math.ceil(availableParallelism() * 1.5),
-    testTimeout: 180_000,
+    testTimeout: 300_000,
   },
-  { name: 'live', include: ['test/**/*.live.test.ts'], maxWorkers: 1, isolate: true, testTimeout: 60_000 },
+  { name: 'live', include: ['test/**/*.live.test.ts'], maxWorkers: 1, isolate: true, testTimeout: 180_000 },
   { name: 'package', include: [`${INSTALL}/*.test.ts`], maxWorkers: 1, testTimeout: 900_000 },
 ]
 
@@ -64,6 +65,7 @@ export default defineConfig({
   test: {
     server: { deps: { external: isBuilt ? [/\/dist\/.+\.js$/] : [] } },
     pool: 'forks',
+    expect: { poll: { timeout: WAIT_MS } },
     setupFiles: ['test/support/setup.ts'],
     // A worker loads the library once and runs many files, so tests must clean up global state.
     isolate: false,

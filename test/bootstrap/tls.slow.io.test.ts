@@ -57,7 +57,7 @@ it('nodes find each other with their own certificates, and with any token that t
       start(port, { tls: true, readToken: tokens[index] }, { tls, ...among(ports) }),
     ),
   )
-  await expect.poll(() => nodes[0]!.state.members.length, { timeout: WAIT_MS }).toBe(2)
+  await expect.poll(() => nodes[0]!.state.members.length).toBe(2)
   await expect(ask(ports[0]!, tls.ca, ['a-token-of-nobody-here'])).rejects.toThrow('management.readToken')
   await expect(ask(ports[0]!, named.ca, [NEW])).rejects.toThrow(/unable to verify|self.signed/)
 })

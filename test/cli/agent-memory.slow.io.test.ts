@@ -84,7 +84,7 @@ describe('skein agent', () => {
         existsSync(path) && JSON.stringify(JSON.parse(readFileSync(path, 'utf8')).members).includes(`${port}`)
       )
     }
-    await expect.poll(remembers(second), { timeout: 15_000 }).toBe(true)
+    await expect.poll(remembers(second)).toBe(true)
     // A joiner that is not yet committed cannot survive the loss of the only other member.
     await other.event('convergenceReached')
     await seed.kill()
@@ -95,7 +95,7 @@ describe('skein agent', () => {
     other.signal('SIGTERM')
     expect(await other.ended).toBe(0)
     // n1 is now alone, so it would form a new cluster after a restart.
-    await expect.poll(remembers(second), { timeout: 15_000 }).toBe(false)
+    await expect.poll(remembers(second)).toBe(false)
     expect(remembers(first)()).toBe(true)
   })
 

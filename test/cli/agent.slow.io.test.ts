@@ -166,7 +166,7 @@ describe('an agent with a parent', () => {
     }
     const before = await uidNow()
     expect(await ask({ cmd: 'down', node: 'n1' })).toMatchObject({ ok: true })
-    await expect.poll(uidNow, { timeout: 15_000 }).not.toBeOneOf([before, 'ERR_NOT_JOINED'])
+    await expect.poll(uidNow).not.toBeOneOf([before, 'ERR_NOT_JOINED'])
     expect(await ask({ cmd: 'leave' })).toMatchObject({ ok: true })
     expect(await exited).toBe(0)
   })

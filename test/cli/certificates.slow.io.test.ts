@@ -161,7 +161,7 @@ it('a running agent serves rotated certificates on both ports, and survives SIGH
   await node.event('certificateFault')
   node.signal('SIGHUP')
   const faults = () => node.json.filter(({ type }) => type === 'certificateFault').length
-  await expect.poll(faults, { timeout: WAIT_MS }).toBe(2)
+  await expect.poll(faults).toBe(2)
   expect(await Promise.all(places.map(shownAt))).toEqual([serialOf(second), serialOf(second)])
 })
 

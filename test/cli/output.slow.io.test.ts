@@ -35,7 +35,7 @@ describe('output of an agent', () => {
     const ended = new Promise<number | null>((resolve) => child.once('exit', resolve))
     child.stdout?.destroy()
     try {
-      await vi.waitUntil(() => isUp(child), { timeout: 15_000, interval: 200 })
+      await vi.waitUntil(() => isUp(child), { timeout: 60_000, interval: 200 })
       child.kill('SIGTERM')
       expect(await ended).toBe(0)
     } finally {

@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { folderForFile, isFolderOfFile } from '../support/folders.js'
+import { WAIT_MS } from '../support/wait.js'
 
 export const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 
@@ -66,7 +67,7 @@ export class SkeinProcess {
   }
 
   /** Waits for a line and returns it. */
-  async line(what: RegExp, timeoutMs = 15_000): Promise<string> {
+  async line(what: RegExp, timeoutMs = WAIT_MS): Promise<string> {
     const untilMs = performance.now() + timeoutMs
     for (;;) {
       const found = this.lines.find((line) => what.test(line))

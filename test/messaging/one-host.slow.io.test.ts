@@ -83,7 +83,7 @@ describe.runIf(process.platform === 'linux')('on one host', () => {
 
   it('node:cluster workers connect without their primary', async () => {
     const { stdout } = await run(process.execPath, [path('./fixtures/one-host-workers.mjs')], {
-      timeout: 50_000,
+      timeout: 240_000,
     })
     expect(JSON.parse(stdout)).toEqual([{ lane: 'ordinary', over: 'unix' }])
   })

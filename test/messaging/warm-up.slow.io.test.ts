@@ -12,8 +12,8 @@ async function run(mode: string): Promise<unknown> {
 
 it('routers that connect in advance run the request path once per process, unobserved', async () => {
   expect(await run('real')).toEqual({ routed: 24, answered: 24, observed: [] })
-}, 60_000)
+})
 
 it('a test cluster has no warm-up', async () => {
   expect(await run('virtual')).toEqual({ routed: 0, answered: 0, observed: [] })
-}, 60_000)
+})

@@ -30,4 +30,4 @@ it('reports exactly the faults that did not happen as written', async () => {
       report === undefined ? [] : `faults[${i}] (${kind}) ${report}`,
     ),
   )
-}, 60_000)
+})

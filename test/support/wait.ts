@@ -1,7 +1,8 @@
 /** Waits for a condition in real time. */
 import { setTimeout as sleep } from 'node:timers/promises'
 
-export const WAIT_MS = 20_000
+/** Only catches a hang, so it allows for a heavily loaded machine. */
+export const WAIT_MS = 60_000
 
 interface WaitOptions {
   /** Describes the condition, or the state at the timeout. Default: the source of `holds`. */

@@ -16,7 +16,7 @@ async function pair(): Promise<readonly [TestNetwork, Cluster, Cluster]> {
   return [network, await start('10.0.0.1:1'), await start('10.0.0.2:1')]
 }
 
-describe('close settles after a crash', { timeout: 15_000 }, () => {
+describe('close settles after a crash', () => {
   it('if the peer has closed and was removed', async () => {
     const [network, a, b] = await pair()
     await b.close()

@@ -91,5 +91,5 @@ it('warns on a standalone transport and on a client', async () => {
   })
   node.handle('post', () => {})
   client.send(node.self, 'post', 'x')
-  await vi.waitFor(() => expect(warnings[1]).toBe('SKEIN_HANDLER_FAILED the handler of "post" failed: bug'))
+  await expect.poll(() => warnings[1]).toBe('SKEIN_HANDLER_FAILED the handler of "post" failed: bug')
 })

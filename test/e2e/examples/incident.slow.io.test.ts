@@ -17,7 +17,7 @@ interface Outcome {
 it('a short partition removes a member under unsafeAutoDown, but not under keepMajority', () => {
   const { status, stdout, stderr } = spawnSync(process.execPath, [SCRIPT, 'auto-down-incident', '--json'], {
     encoding: 'utf8',
-    timeout: 50_000,
+    timeout: 240_000,
   })
   expect(status, stderr).toBe(0)
   const [bare, patient] = stdout

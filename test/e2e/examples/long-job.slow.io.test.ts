@@ -48,7 +48,7 @@ it('is the same on every machine', () => {
 it('survives a killed and a paused agent without delaying the others', () => {
   const script = fileURLToPath(new URL('../../../scripts/dev/run-example.mjs', import.meta.url))
   const args = [script, 'long-job', '--json', '--steps', '250']
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 55_000 })
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 240_000 })
   expect(status, stderr).toBe(0)
   const summary = JSON.parse(stdout.trim().split('\n').at(-1) as string)
   expect(summary).toMatchObject({ summary: true, bitEqual: true, kills: 1 })

@@ -107,7 +107,7 @@ it('without serf the benchmark says how to get it, and ends with 2', () => {
   const { status, stderr } = spawnSync(process.execPath, [join(FOLDER, 'main.mjs')], {
     env: { PATH: FOLDER },
     encoding: 'utf8',
-    timeout: 30_000,
+    timeout: 240_000,
   })
   expect(stderr).toContain('serf is not installed: on Debian and Ubuntu, apt-get install serf')
   expect(status).toBe(2)

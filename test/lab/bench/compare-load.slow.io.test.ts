@@ -76,10 +76,10 @@ it('alternates the order, and keeps the results and the reason of failed runs', 
     { scenario: 'form', figures: { steps: { ratio: { count: 2 } } } },
   ])
   expect(status).toBe(1)
-}, 120_000)
+})
 
 it('ends and reports a run that takes too long', () => {
   const { status, stdout } = bench('--scenario', 'quiet:60s', '--rounds', '1', '--run-timeout', '1')
   expect(stdout).toContain('2 of 2 runs failed:\n  round 1, current: exceeded --run-timeout of 1 s')
   expect(status).toBe(1)
-}, 60_000)
+})

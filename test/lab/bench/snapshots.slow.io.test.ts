@@ -13,7 +13,7 @@ it('whatever happens while snapshots are written, the last complete one is resto
   const { stdout, stderr, status } = spawnSync(
     process.execPath,
     [MAIN, '--json', '--kills', '10', '--folder', FOLDER],
-    { encoding: 'utf8', timeout: 170_000 },
+    { encoding: 'utf8', timeout: 240_000 },
   )
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' })
   const results = stdout

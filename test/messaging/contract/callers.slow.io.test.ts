@@ -16,7 +16,7 @@ function useWorld(requestTimeoutMs?: number): void {
     world = await startCallers(requestTimeoutMs)
     for (const caller of Object.values(world.callers)) await caller.request(work, 'connect', PATIENT)
     world.service.received.length = 0
-  }, 60_000)
+  })
   afterEach(() => {
     world.service.release()
     world.service.received.length = 0

@@ -10,7 +10,7 @@ const PROGRAM = fileURLToPath(new URL('./workers.mjs', import.meta.url))
 
 async function run(...words: (string | number)[]) {
   const { stdout } = await promisify(execFile)(process.execPath, [PROGRAM, ...words.map(String)], {
-    timeout: 50_000,
+    timeout: 240_000,
   })
   return JSON.parse(stdout)
 }

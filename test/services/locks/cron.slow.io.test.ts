@@ -20,7 +20,7 @@ it('executes each scheduled run on one node, with a fencing token', async () => 
     task.on('execution:skipped', ({ reason }) => void skipped.push(reason))
     onTestFinished(async () => void (await task.destroy()))
   }
-  await expect.poll(() => runs.length >= 2 && skipped.length >= 2, { timeout: 60_000 }).toBe(true)
+  await expect.poll(() => runs.length >= 2 && skipped.length >= 2).toBe(true)
   for (const task of cron.getTasks().values()) await task.stop()
   await test.advance(100)
   expect(new Set(runs.map(({ key }) => key)).size).toBe(runs.length)
@@ -64,7 +64,7 @@ it.each([
   task.on('execution:started', ({ date }) => {
     key = `job:${date.toISOString()}`
   })
-  await expect.poll(() => key !== '' && hasStarted === isRunning, { timeout: 60_000 }).toBe(true)
+  await expect.poll(() => key !== '' && hasStarted === isRunning).toBe(true)
   await task.stop()
   expect(runCoordinator.lockOf(key) !== undefined).toBe(isRunning)
   finish()

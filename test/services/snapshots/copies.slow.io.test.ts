@@ -92,7 +92,7 @@ test("if the owner's disk fails, the next owner restores from replicas", async (
   const again = await owner!.snapshots.claim('job', ownerOf(owner!))
   // The owner avoids its disk until a trial write has succeeded, after a back-off.
   const saveAgain = () => again.save(bytes('new')).then(() => owner!.explain().snapshots)
-  await expect.poll(saveAgain, { timeout: 60_000 }).toMatchObject({ fault: undefined, elsewhere: 0 })
+  await expect.poll(saveAgain).toMatchObject({ fault: undefined, elsewhere: 0 })
   expect(await holdersOf(folder, 'new')).toContain('n0')
 })
 
@@ -167,7 +167,7 @@ test('a member keeps accepting replicas after refusing one', async () => {
   await claim.save(bytes('alone'))
   await start({ nodeId: 'n1', dataDir: join(folder, 'n1'), seed: owner })
   // From now on nothing else is on its way there.
-  await expect.poll(() => owner.snapshots.holders?.('job'), { timeout: 20_000 }).toEqual(['n0', 'n1'])
+  await expect.poll(() => owner.snapshots.holders?.('job')).toEqual(['n0', 'n1'])
   for (const round of [1, 2, 3]) {
     const state = `${round}`.repeat(600_000)
     await claim.save(bytes(state))

@@ -112,7 +112,7 @@ test('a joiner gets replicas, except of discarded units', async () => {
     if (unit === 'done') await claim.discard()
   }
   const other = await start({ nodeId: 'other', dataDir: join(folder, 'other'), seed })
-  await expect.poll(() => stateIn(join(folder, 'other'), 'stands'), { timeout: 20_000 }).toBe('stands')
+  await expect.poll(() => stateIn(join(folder, 'other'), 'stands')).toBe('stands')
   // One repair round has covered both units.
   await other.leave()
   expect(await stateIn(join(folder, 'other'), 'stands')).toBe('stands')

@@ -151,7 +151,7 @@ test('a manifest with an unfinished last record is not damaged', async () => {
   }
   const log = (await readdir(folder)).find(isLog)!
   // Wait for the last of those steps, because closing would interrupt them.
-  await expect.poll(() => readdir(store), { timeout: 30_000 }).not.toContain(log)
+  await expect.poll(() => readdir(store)).not.toContain(log)
   await storage.close()
   // After a crash during the manifest write, the log would still exist.
   await cp(join(folder, log), join(store, log))

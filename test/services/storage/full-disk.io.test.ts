@@ -44,7 +44,7 @@ test('a write that fails changes nothing, and the next one finds room', async ()
   const { stdout, stderr } = spawnSync(
     'bash',
     ['-c', limited, '-', process.execPath, '--input-type=module', '-e', SCRIPT, built, folderForTest()],
-    { encoding: 'utf8', timeout: 30_000 },
+    { encoding: 'utf8', timeout: 240_000 },
   )
   expect(stderr).toBe('')
   const { expected, before, after, failures, begun, faults } = JSON.parse(stdout)

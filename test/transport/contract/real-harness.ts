@@ -5,7 +5,8 @@ import * as tls from 'node:tls'
 import type { Address } from '../../../src/core/model/address.js'
 import type { TlsOptions, Transport, TransportOptions } from '../../../src/transport/transport.js'
 import { reserveAddress } from '../../support/ports.js'
-import { type Harness, type RawListener, type RawStream, WAIT_MS_MAX } from './harness.js'
+import { WAIT_MS } from '../../support/wait.js'
+import type { Harness, RawListener, RawStream } from './harness.js'
 
 const POLL_MS = 5
 /** Limits a fake peer's TLS handshakes. Thousands would stall its accepts until the kernel resets them. */
@@ -99,8 +100,6 @@ export function realHarness(
   const raw: { destroy(): void }[] = []
   // Create the context once, because parsing keys is slower than a handshake.
   const secureContext = secured === undefined ? undefined : tls.createSecureContext(secured)
-  // The addon suspends timeouts for up to 30 s while its handshakes are backlogged.
-  const waitMs = WAIT_MS_MAX + (secured === undefined ? 0 : 30_000)
   const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
   const dial = (address: Address, context: tls.SecureContext | undefined): SocketStream => {
     const stream = new SocketStream(dialSocket(address, context))
@@ -130,9 +129,10 @@ export function realHarness(
       await sleep(ms)
     },
     waitFor: async (condition, what) => {
-      const untilMs = performance.now() + waitMs
+      // This must exceed the 30 s for which the addon suspends timeouts while its handshakes are backlogged.
+      const untilMs = performance.now() + WAIT_MS
       while (!condition()) {
-        if (performance.now() > untilMs) throw new Error(`waited ${waitMs} ms for ${what}`)
+        if (performance.now() > untilMs) throw new Error(`waited ${WAIT_MS} ms for ${what}`)
         await sleep(POLL_MS)
       }
     },

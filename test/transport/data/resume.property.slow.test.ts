@@ -152,7 +152,7 @@ describe('frames between two planes', () => {
       }),
       { numRuns: 150 },
     )
-  }, 110_000)
+  })
 
   it('arrive at most once and in order, or are reported as lost, if one end loses its state', async () => {
     await fc.assert(
@@ -182,5 +182,5 @@ describe('frames between two planes', () => {
       }),
       { numRuns: 150 },
     )
-  }, 110_000)
+  })
 })

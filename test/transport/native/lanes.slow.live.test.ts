@@ -119,7 +119,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     expect(received.digest('hex')).toBe(sent.digest('hex'))
     expect(pauses).toBeGreaterThan(0)
     expect(here.writables).toBeGreaterThan(0)
-  }, 70_000)
+  })
 
   it('retain unconsumed bytes up to the receive buffer size, and then fail', async () => {
     const [here, there] = await attachedPair()
@@ -272,7 +272,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
     })
     await waitFor(() => lines.some((line) => line['type'] === 'turned'), { what: 'the loop to turn' })
     expect(lines.find((line) => line['type'] === 'turned')).toMatchObject({ acceptsFailed: 3 })
-  }, 30_000)
+  })
 
   it('end if the peer is killed in mid-transfer', async () => {
     const { node, uid, lines } = await linkedToProcess()
@@ -309,7 +309,7 @@ describe.skipIf(NATIVE_MISSING)('native lanes', () => {
       node.transport.disconnect({ host: '127.0.0.1', port: Number(lines[0]!['port']) })
     }
     await waitFor(() => bench.harness.openDescriptors()! <= before, { what: 'no descriptor to be left' })
-  }, 60_000)
+  })
 
   it.each([
     ['handler', 'uncaught thrown by the handler\ntaken 1,2,3,4,5\n'],

@@ -1,6 +1,6 @@
 import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { keepMajority } from '../../../../src/core/downing/strategies/keep-majority.js'
 import { compactDataDir } from '../../../../src/services/snapshots/changes/compact-data-dir.js'
 import { diskBackendIn } from '../../../../src/services/snapshots/disk/disk-backend.js'
@@ -168,7 +168,7 @@ test("a repair does not index the copy of a damaged holder's older version", asy
   for (const _ of [1, 2]) {
     a.emit('reachable', { members: [] })
     await a.pass(1000)
-    await vi.waitFor(() => expect(a.waitMs).toBeDefined(), 10_000)
+    await expect.poll(() => a.waitMs).toBeDefined()
   }
   expect(c.heard).toContain('copy')
   const restored = a.claim('shard').then(({ snapshot, damaged }) => ({ version: snapshot?.version, damaged }))
