@@ -7,6 +7,7 @@ import diagnostics from 'node:diagnostics_channel'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { forwardWarnings, serveCommands } from '../live/serve-commands.js'
+import { watchClockReads } from './dilation/clock-reads.js'
 import type { CpuAccounts } from './dilation/cpu-accounts.js'
 import { trackHandlerCpu } from './dilation/handler-cpu.js'
 import { trackNodeCpu } from './dilation/node-cpu.js'
@@ -84,6 +85,7 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
 async function prepare(terms: ProcessConfig, stalledAfterMs: number): Promise<string> {
   const { findings } = journal
   if (terms.dilation !== undefined) watchOutsideUse((what) => findings.usedOutside(what))
+  if ((terms.dilation ?? 1) > 1) watchClockReads((isByProgram) => accounts?.clockRead(isByProgram))
   const modules = await loadUserModules(terms.setup, terms.nodes)
   // Import now, so that loading is not measured as part of formation.
   if (needsServices(terms.setup)) await importSkein()

@@ -72,6 +72,8 @@ export interface NodeCpu {
 export interface SustainedCpu {
   readonly nodeId: string
   readonly cpuMsPerSecond: number
+  /** The part of that time that a real machine would not need, if the code that polls the clock is a spin. */
+  readonly uncertainMsPerSecond?: number | undefined
   /** The message type whose handler used over half of that time. */
   readonly type?: string | undefined
   /** The share of the time for which this node, and other busy nodes of its process, occupied the event loop. */
@@ -91,10 +93,12 @@ export interface Findings {
 export interface HandlerCpu {
   readonly type: string
   readonly requests: number
-  /** Requests whose own CPU time exceeded their timeout. */
+  /** Requests whose own CPU time exceeded their timeout. Here and in `cpuMs`, polling the clock counts as a spin. */
   readonly tooSlow: number
   /** Other requests that would use up their timeout, or nearly, after the earlier work of their node. */
   readonly atRisk: number
+  /** The requests at risk that polled the clock, so that dilation may have multiplied their CPU time. */
+  readonly uncertain: number
   /** This and `timeoutMs` describe the request that used the largest share of its timeout. */
   readonly cpuMs: number
   readonly timeoutMs: number
@@ -106,6 +110,8 @@ export interface Stall {
   /** The message type, if a handler was running. */
   readonly type?: string | undefined
   readonly blockedMs: number
+  /** The code polled the clock. If it is a spin, a real machine would not stall. */
+  readonly isUncertain?: boolean
 }
 
 /** The distribution over nodes of a mean rate per second. */

@@ -82,6 +82,19 @@ describe.runIf(process.platform === 'linux' && nativeAvailable())(
       expect(outside).toEqual([])
     })
 
+    it('does not fail a spin on the clock that real machines would pass', async () => {
+      // Dilated, each request uses 320 ms of CPU time, and the node 1.6 cores.
+      const spinning = program(
+        'spinning.mjs',
+        `const { now } = Date
+      export const setup = (cluster) => void cluster.handle('spin', () => { for (const end = now() + 40; now() < end; ); })
+      const call = (cluster) => cluster.request('node-2', 'spin', '', { timeoutMs: 250 })
+      export const traffic = { spin: { perSecond: 5, call } }`,
+      )
+      const run = new SkeinProcess([...FLAGS, '--dilate', '8', '--program', spinning])
+      expect(await run.ended, run.stderr.join('\n')).toBe(0)
+    })
+
     it('does not take busy polling for work', async () => {
       const polling = program(
         'polling.mjs',

@@ -1,7 +1,7 @@
 /** What a dilated test measures and says about the program's own work. */
 import { expect, it } from 'vitest'
 import { isWorthRestarting } from '../../../src/lab/load/dilation/auto.js'
-import { CpuAccounts } from '../../../src/lab/load/dilation/cpu-accounts.js'
+import { CpuAccounts, HandlerCall } from '../../../src/lab/load/dilation/cpu-accounts.js'
 import { FindingsLog } from '../../../src/lab/load/dilation/findings-log.js'
 import type { LoadResult, Stall } from '../../../src/lab/load/result.js'
 import { summaryOf } from '../../../src/lab/load/verdicts/summary.js'
@@ -20,12 +20,15 @@ function loop() {
     time.nowMs += nowMs
     time.idleMs += idleMs
   }
-  return { accounts, stalls, pass, a: accounts.of('a'), b: accounts.of('b') }
+  const read = (count: number, isByProgram = true) => {
+    for (let i = 0; i < count; i++) accounts.clockRead(() => isByProgram)
+  }
+  return { accounts, stalls, pass, read, a: accounts.of('a'), b: accounts.of('b') }
 }
 
 it('charges neither a request nor a stall with the time of other nodes', () => {
   const { accounts, stalls, pass, a, b } = loop()
-  const call = { type: 'render', cpuMs: 0, isFinished: false }
+  const call = new HandlerCall('render')
   for (const _ of [1, 2]) {
     accounts.enter(a, call)
     pass(50)
@@ -59,8 +62,51 @@ it.each([
   [[100], 0, /^Passed \(/],
 ])('judges requests of %j ms behind %i ms of work', (timesMs, behindMs, verdict) => {
   const log = new FindingsLog()
-  for (const cpuMs of timesMs) log.handled({ type: 'render', cpuMs }, 256, behindMs)
+  for (const cpuMs of timesMs) log.handled({ ...new HandlerCall('render'), cpuMs }, 256, behindMs)
   expect(summary(result({ dilation: 4 }, { findings: log.take() })).verdict).toMatch(verdict)
+})
+
+const UNCERTAIN = /^Passed with warnings.*"render" may time out.*polls the clock/
+
+it.each([
+  { code: 'a spin of 10 ms', cpuMs: 100, reads: 999, verdict: /^Passed \(/ },
+  { code: 'a spin of 40 ms', cpuMs: 400, reads: 999, verdict: UNCERTAIN },
+  { code: 'a time slice with long steps', cpuMs: 400, reads: 20, verdict: UNCERTAIN },
+  { code: 'a spin that yields', cpuMs: 1, reads: 1, callbacks: 400, verdict: UNCERTAIN },
+  { code: 'a spin of 400 ms', cpuMs: 4000, reads: 999, verdict: /^Failed/ },
+  { code: 'that spin on a busy machine', cpuMs: 500, busyMs: 400, reads: 999, verdict: /^Failed/ },
+  { code: 'work with some timestamps', cpuMs: 400, reads: 10, verdict: /^Failed/ },
+  { code: 'a fan-out', cpuMs: 400, reads: 999, isByProgram: false, verdict: /^Failed/ },
+])('judges $code against a timeout', ({ cpuMs, busyMs, reads, callbacks = 1, isByProgram, verdict }) => {
+  const { accounts, pass, read, a } = loop()
+  const [call, log] = [new HandlerCall('render'), new FindingsLog()]
+  for (let i = 0; i < callbacks; i++) {
+    accounts.startTask(a, call)
+    read(reads, isByProgram)
+    pass(cpuMs, busyMs)
+  }
+  accounts.startTask(a)
+  log.handled(call, 256, 0)
+  expect(summary(result({ dilation: 10 }, { findings: log.take() })).verdict).toMatch(verdict)
+})
+
+it('only warns of a node that spins, and does not let it hide a node that computes', () => {
+  const { accounts, stalls, pass, read, a, b } = loop()
+  const judged = () => {
+    accounts.startTask(accounts.overhead)
+    const findings = { handlers: [], stalls, outside: [] }
+    return summary(result({ dilation: 10 }, { sustained: accounts.sustained(), findings }))
+  }
+  accounts.startTask(a)
+  read(999)
+  pass(5000)
+  expect(judged().verdict).toMatch(
+    /^Passed with.*a may need more than one core.*polls the clock.*a may stall/,
+  )
+  expect(judged().notes).toEqual([expect.stringContaining('process.cpuUsage()')])
+  accounts.startTask(b)
+  pass(2500)
+  expect(judged().verdict).toMatch(/^Failed.*b needs 2.5 cores at rest.*b blocked its event loop/)
 })
 
 const resting = (nodes: number, cpuMsPerSecond: number, loopShare = 0.4) =>

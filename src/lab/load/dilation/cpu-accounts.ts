@@ -1,6 +1,7 @@
 /** Divides the time of one thread among the nodes that take turns on it, and among their handlers. */
 import type { NodeCpu, Stall, SustainedCpu } from '../result.js'
 import { Sums } from '../sums.js'
+import { heaviestOf } from './saturation.js'
 
 export interface CpuClocks {
   cpuMs(): number
@@ -10,11 +11,19 @@ export interface CpuClocks {
 }
 
 /** One call of a handler, including the callbacks that it registers. */
-export interface HandlerCall {
-  readonly type: string
-  cpuMs: number
-  isFinished: boolean
+export class HandlerCall {
+  cpuMs = 0
+  /** The part of `cpuMs` that a real machine would not need, if the code that polls the clock is a spin. */
+  uncertainMs = 0
+  clockReads = 0
+  pollsClock = false
+  isFinished = false
+
+  constructor(readonly type: string) {}
 }
+
+/** Code *polls* the clock from this many reads on. A prime, so that the sampled reads vary within a loop. */
+const POLLING_READS = 17
 
 /** A node that occupies less of the event loop is not the reason why the loop is full. */
 const HEAVY_SHARE = 0.1
@@ -22,6 +31,7 @@ const HEAVY_SHARE = 0.1
 /** The use of one node since the measurement began. */
 class Usage {
   cpuMs = 0
+  uncertainMs = 0
   /** The cluster time for which the node has occupied the event loop. */
   busyMs = 0
   /** The second of cluster time in which the node last ran, and its CPU time in that second. */
@@ -48,6 +58,7 @@ export class CpuAccount {
   task = -1
   taskCpuMs = 0
   taskBusyMs = 0
+  taskUncertainMs = 0
 
   constructor(readonly nodeId: string) {}
 }
@@ -59,6 +70,8 @@ export class CpuAccounts {
   call: HandlerCall | undefined
   private readonly byNode = new Map<string, CpuAccount>()
   private charged = { cpuMs: 0, nowMs: 0, idleMs: 0 }
+  /** Describes the code that has run since the last charge. */
+  private readonly uncharged = { clockReads: 0, pollsClock: false }
   private beganMs = 0
   private task = 0
   /** The nodes that have stalled the current task, each with the handler that ran at the threshold. */
@@ -101,6 +114,15 @@ export class CpuAccounts {
     if (this.stalled.size > 0) this.reportStalls()
   }
 
+  /** Counts a read of the clock. A handler's reads add up over its callbacks, because its loop may yield. */
+  clockRead(isByProgram: () => boolean): void {
+    if (this.current === this.overhead) return
+    this.uncharged.clockReads += 1
+    if (this.call !== undefined) this.call.clockReads += 1
+    const reader = this.call ?? this.uncharged
+    if (reader.clockReads % POLLING_READS === 0) reader.pollsClock ||= isByProgram()
+  }
+
   begin(): void {
     this.charge()
     this.beganMs = this.charged.nowMs
@@ -120,21 +142,23 @@ export class CpuAccounts {
     )
   }
 
-  /** Returns the node that has used the most CPU time since `begin`. */
+  /** Returns the node that has needed the most CPU time since `begin`. */
   sustained(): SustainedCpu | undefined {
     const seconds = this.chargedSeconds()
     const accounts = [...this.byNode.values()].sort((a, b) => b.usage.cpuMs - a.usage.cpuMs)
-    if (accounts.length === 0) return undefined
-    const { nodeId, usage } = accounts[0]!
     const loopShare = accounts
       .map((account) => account.usage.busyMs / 1000 / seconds)
       .reduce((sum, share) => (share < HEAVY_SHARE ? sum : sum + share), 0)
-    return {
-      nodeId,
-      cpuMsPerSecond: Math.round((100 * usage.cpuMs) / seconds) / 100,
-      type: usage.byType.descending().find(([, cpuMs]) => cpuMs > usage.cpuMs / 2)?.[0],
-      loopShare: Math.round(100 * loopShare) / 100,
-    }
+    const perSecond = (ms: number) => Math.round((100 * ms) / seconds) / 100
+    return heaviestOf(
+      accounts.map(({ nodeId, usage }) => ({
+        nodeId,
+        cpuMsPerSecond: perSecond(usage.cpuMs),
+        uncertainMsPerSecond: perSecond(usage.uncertainMs) || undefined,
+        type: usage.byType.descending().find(([, cpuMs]) => cpuMs > usage.cpuMs / 2)?.[0],
+        loopShare: Math.round(100 * loopShare) / 100,
+      })),
+    )
   }
 
   private chargedSeconds(): number {
@@ -151,22 +175,38 @@ export class CpuAccounts {
     const cpuMs = to.cpuMs - from.cpuMs
     const busyMs = to.nowMs - from.nowMs - (to.idleMs - from.idleMs)
     account.usage.add(cpuMs, busyMs, Math.floor((to.nowMs - this.beganMs) / 1000), call?.type)
+    const uncertainMs = this.takeUncertainMs(cpuMs, busyMs)
+    account.usage.uncertainMs += uncertainMs
     account.freeAtMs = Math.max(account.freeAtMs, from.nowMs) + cpuMs
-    if (call !== undefined) call.cpuMs += cpuMs
+    if (call !== undefined) {
+      call.cpuMs += cpuMs
+      call.uncertainMs += uncertainMs
+    }
     const isSameTask = account.task === this.task
     account.task = this.task
     account.taskCpuMs = cpuMs + (isSameTask ? account.taskCpuMs : 0)
     account.taskBusyMs = busyMs + (isSameTask ? account.taskBusyMs : 0)
+    account.taskUncertainMs = uncertainMs + (isSameTask ? account.taskUncertainMs : 0)
     if (Math.max(account.taskCpuMs, account.taskBusyMs) >= this.stalledAfterMs && !this.stalled.has(account))
       this.stalled.set(account, call?.type)
   }
 
+  /** A spin lasts for the same cluster time at any factor and under any load, so it needs only `busyMs`. */
+  private takeUncertainMs(cpuMs: number, busyMs: number): number {
+    const { uncharged } = this
+    const hasPolled = (this.call ?? uncharged).pollsClock && uncharged.clockReads > 0
+    uncharged.clockReads = 0
+    uncharged.pollsClock = false
+    return hasPolled ? Math.max(0, cpuMs - busyMs) : 0
+  }
+
   private reportStalls(): void {
-    for (const [{ nodeId, taskCpuMs, taskBusyMs }, type] of this.stalled) {
+    for (const [{ nodeId, taskCpuMs, taskBusyMs, taskUncertainMs }, type] of this.stalled) {
       // Either time can be too long: the CPU time if code spins on the clock, the other if the machine is busy.
       const timesMs = [taskCpuMs, taskBusyMs].filter((ms) => ms >= this.stalledAfterMs)
       const blockedMs = Math.round(Math.min(...timesMs))
-      this.onStall({ nodeId, type, blockedMs })
+      const isUncertain = Math.max(taskCpuMs - taskUncertainMs, taskBusyMs) < this.stalledAfterMs
+      this.onStall({ nodeId, type, blockedMs, ...(isUncertain && { isUncertain }) })
     }
     this.stalled.clear()
   }

@@ -7,21 +7,29 @@ import type { HandlerCall } from './cpu-accounts.js'
 /** A frame rounds its timeout up by as much as an eighth, so the caller may wait only this share of it. */
 const CERTAIN_TIMEOUT_SHARE = 8 / 9
 
+/** Ranks stalls, so that an uncertain one never hides another. */
+export function certainStallMs({ blockedMs, isUncertain }: Stall): number {
+  return isUncertain ? 0 : blockedMs
+}
+
 export class FindingsLog {
   private readonly handlers = new Map<string, HandlerCpu>()
   private readonly stalls = new Map<string, Stall>()
   private readonly outside = new Set<string>()
 
   /** `behindMs` is the time for which the request would wait behind earlier work of its own node. */
-  handled({ type, cpuMs }: Omit<HandlerCall, 'isFinished'>, timeoutMs: number, behindMs: number): void {
-    const isTooSlow = cpuMs > timeoutMs
+  handled({ type, cpuMs, uncertainMs }: HandlerCall, timeoutMs: number, behindMs: number): void {
+    const certainMs = cpuMs - uncertainMs
+    const isTooSlow = certainMs > timeoutMs
     const isAtRisk = !isTooSlow && cpuMs + behindMs > CERTAIN_TIMEOUT_SHARE * timeoutMs
     const counts = { requests: 1, tooSlow: Number(isTooSlow), atRisk: Number(isAtRisk) }
-    this.addHandler({ type, ...counts, cpuMs: Math.round(cpuMs), timeoutMs })
+    const uncertain = Number(isAtRisk && uncertainMs > 0)
+    this.addHandler({ type, ...counts, uncertain, cpuMs: Math.round(certainMs), timeoutMs })
   }
 
   stalled(stall: Stall): void {
-    if (stall.blockedMs > (this.stalls.get(stall.nodeId)?.blockedMs ?? 0))
+    const known = this.stalls.get(stall.nodeId)
+    if (known === undefined || certainStallMs(stall) > certainStallMs(known))
       this.stalls.set(stall.nodeId, stall)
   }
 
@@ -46,13 +54,14 @@ export class FindingsLog {
 
   private addHandler(added: HandlerCpu): void {
     const type = boundedName(this.handlers, added.type, LOAD_BOUNDS.typesMax)
-    const known = this.handlers.get(type) ?? { ...added, requests: 0, tooSlow: 0, atRisk: 0 }
+    const known = this.handlers.get(type) ?? { ...added, requests: 0, tooSlow: 0, atRisk: 0, uncertain: 0 }
     const { cpuMs, timeoutMs } = added.cpuMs / added.timeoutMs > known.cpuMs / known.timeoutMs ? added : known
     this.handlers.set(type, {
       type,
       requests: known.requests + added.requests,
       tooSlow: known.tooSlow + added.tooSlow,
       atRisk: known.atRisk + added.atRisk,
+      uncertain: known.uncertain + added.uncertain,
       cpuMs,
       timeoutMs,
     })

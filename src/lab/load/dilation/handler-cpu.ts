@@ -10,7 +10,7 @@ import { InboundRequests } from '../../../messaging/requests/inbound-requests.js
 import type { Handler, MessageContext } from '../../../messaging/types.js'
 import { decodeTimeout } from '../../../wire/data-frame.js'
 import { messageTypeOf } from '../message-meter.js'
-import type { CpuAccounts } from './cpu-accounts.js'
+import { type CpuAccounts, HandlerCall } from './cpu-accounts.js'
 import type { FindingsLog } from './findings-log.js'
 
 /** The whole timeout of each request. Its remaining time would include the wait behind other nodes. */
@@ -43,7 +43,7 @@ function trackTimeouts(): void {
 function measured(handler: Handler, accounts: CpuAccounts, findings: FindingsLog): Handler {
   return (bytes, context) => {
     const { current: account, call: outer } = accounts
-    const call = { type: messageTypeOf(context.topic, bytes), cpuMs: 0, isFinished: false }
+    const call = new HandlerCall(messageTypeOf(context.topic, bytes))
     // A delegated `requestAll` has only a deadline.
     const timeoutMs = timeoutsMs.get(context) ?? Math.ceil(deadlineOf(context) - performance.now())
     // In real time, the backlog lets the event loop turn between slow handlers.

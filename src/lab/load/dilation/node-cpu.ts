@@ -17,13 +17,16 @@ const CALL = Symbol('call')
 const IS_TASK = Symbol('isTask')
 type Owned = { [ACCOUNT]?: CpuAccount; [CALL]?: HandlerCall | undefined; [IS_TASK]?: boolean }
 
+/** Bound before `watchClockReads` runs, so that the accounts do not count their own reads. */
+const nowMs = performance.now.bind(performance)
+
 /** Must be called before the first node starts, and only once in a process. */
 export function trackNodeCpu(stalledAfterMs: number, onStall: (stall: Stall) => void): CpuAccounts {
   const addon = loadAddon()
   const { nodeTiming } = performance
   const clocks = {
     cpuMs: addon.threadCpuMs,
-    nowMs: () => performance.now(),
+    nowMs,
     idleMs: () => nodeTiming.idleTime,
   }
   const accounts = new CpuAccounts(clocks, stalledAfterMs, onStall)

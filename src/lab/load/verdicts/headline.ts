@@ -14,7 +14,7 @@ export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'a
   const broken = verdicts.filter(({ holds }) => !holds).length
   const checks = counted(verdicts.length, 'limit check')
   const judgements = judgeForRealMachines(results, nameOf)
-  const notes = judgements.flatMap(({ note }) => note ?? [])
+  const notes = [...new Set(judgements.flatMap(({ note }) => note ?? []))]
   const failures = [
     ...(breakdown === undefined ? [] : [`the test was aborted: ${breakdown}`]),
     ...where('no convergence', ({ line, isTimedOut }) => !line.ok && isTimedOut !== true),

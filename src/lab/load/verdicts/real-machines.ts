@@ -1,9 +1,11 @@
 /** Judges from the measurements of `--dilate` whether the program would also pass on real machines. */
 import { timeText } from '../../../page/format.js'
 import { busiestOf } from '../dilation/cpu-accounts.js'
-import { FindingsLog } from '../dilation/findings-log.js'
+import { certainStallMs, FindingsLog } from '../dilation/findings-log.js'
 import {
   CORE_MS_PER_SECOND,
+  certainMsPerSecond,
+  exceedsCore,
   FULL_LOOP_SHARE,
   heaviestOf,
   isSaturated,
@@ -24,6 +26,8 @@ export interface Judgement {
 const FIRST_SEED = 'node-0'
 /** The verdict names only the worst handlers. */
 const HANDLERS_MAX = 3
+const POLLING_NOTE =
+  'The program polls the clock, so the test cannot tell how much CPU time it needs. Dilation multiplies the CPU time of a loop that ends at a given time, but not that of work that only takes timestamps. End such a loop by process.cpuUsage() or a count, or confirm the result without --dilate.'
 
 export function judgeForRealMachines(results: readonly LoadResult[], nameOf: NameOf): Judgement[] {
   const { stalls = [], outside = [] } = mergedFindings(results) ?? {}
@@ -36,9 +40,10 @@ export function judgeForRealMachines(results: readonly LoadResult[], nameOf: Nam
   ]
 }
 
-export function saturationText({ nodeId, cpuMsPerSecond, type, loopShare }: SustainedCpu): string {
-  const bound = loopShare >= FULL_LOOP_SHARE ? 'at least ' : ''
-  return `${nodeId} needs ${bound}${coresOf(cpuMsPerSecond)} cores at rest${inHandler(type)}`
+export function saturationText(node: SustainedCpu): string {
+  const { nodeId, uncertainMsPerSecond = 0, type, loopShare } = node
+  const bound = loopShare >= FULL_LOOP_SHARE || uncertainMsPerSecond > 0 ? 'at least ' : ''
+  return `${nodeId} needs ${bound}${coresOf(certainMsPerSecond(node))} cores at rest${inHandler(type)}`
 }
 
 function mergedFindings(results: readonly LoadResult[]): Findings | undefined {
@@ -59,10 +64,13 @@ function judgeSustainedCpu(results: readonly LoadResult[], nameOf: NameOf): Judg
       },
     ]
   const node = heaviestOf(results.map(({ sustained }) => sustained))
-  if (node === undefined || !mayBeSaturated(node)) return []
+  if (node === undefined) return []
+  const warning = `${node.nodeId} may need more than one core at rest${inHandler(node.type)}`
+  if (exceedsCore(node)) return [uncertainBecauseOfPolling(warning)]
+  if (!mayBeSaturated(node)) return []
   return [
     {
-      warning: `${node.nodeId} may need more than one core at rest${inHandler(node.type)}`,
+      warning,
       note: `The event loop of ${node.nodeId} was full, so the test cannot tell how much CPU it needs. Raise --dilate.`,
     },
   ]
@@ -83,14 +91,16 @@ function judgeHandlers(results: readonly LoadResult[]): Judgement[] {
 }
 
 function judgeHandler(
-  { type, requests, tooSlow, atRisk, cpuMs, timeoutMs }: HandlerCpu,
+  { type, requests, tooSlow, atRisk, uncertain, cpuMs, timeoutMs }: HandlerCpu,
   where: string,
 ): Judgement {
   const ofAll = `of ${counted(requests, 'request')}${where}`
-  if (tooSlow === 0)
-    return {
-      warning: `${wholeText(atRisk)} ${ofAll} for "${type}" may time out on real machines, because their node is too busy`,
-    }
+  if (tooSlow === 0) {
+    const risk = `${wholeText(atRisk)} ${ofAll} for "${type}" may time out on real machines`
+    return 2 * uncertain > atRisk
+      ? uncertainBecauseOfPolling(risk)
+      : { warning: `${risk}, because their node is too busy` }
+  }
   const cause = `handler "${type}" needs more CPU time than its callers wait, in ${wholeText(tooSlow)} ${ofAll}`
   const note = `Handler "${type}" used up to ${timeText(cpuMs)} of CPU time for a request with a timeout of about ${timeText(timeoutMs)}. Such a request fails on real machines. Make the handler faster, or raise timeoutMs.`
   // A few slow requests are like a few failed calls. They may also include garbage collection for other nodes.
@@ -98,8 +108,10 @@ function judgeHandler(
 }
 
 function judgeStalls(stalls: readonly Stall[]): Judgement[] {
-  const [longest] = stalls.toSorted((a, b) => b.blockedMs - a.blockedMs)
+  const [longest] = stalls.toSorted((a, b) => certainStallMs(b) - certainStallMs(a))
   if (longest === undefined) return []
+  if (longest.isUncertain)
+    return [uncertainBecauseOfPolling(`${longest.nodeId} may stall${inHandler(longest.type)}`)]
   const others = stalls.length > 1 ? `, and ${counted(stalls.length - 1, 'other node')} stalled too` : ''
   return [
     {
@@ -113,7 +125,7 @@ function judgeStalls(stalls: readonly Stall[]): Judgement[] {
 function judgeBursts(results: readonly LoadResult[], nameOf: NameOf): Judgement[] {
   const bursts = results.flatMap((result) => {
     const { line, atRest, sustained, findings } = result
-    const explained = [...(findings?.stalls ?? []), ...(isSaturated(sustained) ? [sustained!] : [])]
+    const explained = [...(findings?.stalls ?? []), ...(exceedsCore(sustained) ? [sustained!] : [])]
     return [line, atRest].flatMap((phase) => {
       const node = phase?.busiestNode
       if (node === undefined || node.peakCpuMsPerSecond <= CORE_MS_PER_SECOND) return []
@@ -149,6 +161,13 @@ function judgeOutsideUse(outside: readonly string[], isDilated: boolean): Judgem
       note: 'Outside services, child processes and worker threads keep their real speed, so dilation divides their load. Test them at the same call rate without --dilate, with fewer nodes if necessary.',
     },
   ]
+}
+
+function uncertainBecauseOfPolling(risk: string): Judgement {
+  return {
+    warning: `${risk}, but the code polls the clock, so its CPU time is uncertain`,
+    note: POLLING_NOTE,
+  }
 }
 
 function coresOf(cpuMsPerSecond: number): number {
