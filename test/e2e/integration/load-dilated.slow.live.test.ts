@@ -2,19 +2,27 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import type { Findings, LoadLine } from '../../../src/lab/load/result.js'
+import type { Findings, LoadLine, SustainedCpu } from '../../../src/lab/load/result.js'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
 import { SkeinProcess } from '../../cli/process.js'
 import { folderForFile } from '../../support/folders.js'
 import { reservePorts } from '../../support/ports.js'
 
 const root = folderForFile()
+const ADDON_LOADER = new URL('../../../dist/transport/native/load.js', import.meta.url)
 
-/** Writes a program that can call `burn`, which uses CPU time at any factor. */
+/**
+ * Writes a program with two helpers. `burn` uses the event loop's CPU time at any factor. `once` makes a flow
+ * whose work runs once, on node-1. The test waits for that call, so the work ends before the rest on any machine.
+ */
 function program(name: string, text: string): string {
-  const burn = `const cpuMs = () => (process.cpuUsage().user + process.cpuUsage().system) / 1000
+  const helpers = `import { loadAddon } from ${JSON.stringify(ADDON_LOADER)}
+    import { setTimeout as sleep } from 'node:timers/promises'
+    const once = (work, done) =>
+      ({ perSecond: 30, timeoutMs: 100000, call: (cluster) => cluster.self.nodeId === 'node-1' && (done ??= work(cluster)) })
+    const cpuMs = loadAddon().threadCpuMs
     const burn = (ms) => { for (const end = cpuMs() + ms; cpuMs() < end; ); }\n`
-  writeFileSync(join(root, name), burn + text)
+  writeFileSync(join(root, name), helpers + text)
   return join(root, name)
 }
 
@@ -30,10 +38,10 @@ describe.runIf(process.platform === 'linux' && nativeAvailable())(
         'handler.mjs',
         `export function setup(cluster, { count, dilation }) {
         count('factors', dilation)
-        cluster.handle('work', () => burn(20))
+        cluster.handle('work', () => burn(300))
       }
       const call = (cluster) => Promise.all([1, 2, 3, 4].map(() => cluster.request('node-2', 'work', '')))
-      export const traffic = { work: { perSecond: 8, call } }`,
+      export const traffic = { work: once(call) }`,
       )
       const host = new SkeinProcess(['load', '--host', listen])
       const run = new SkeinProcess([
@@ -60,18 +68,21 @@ describe.runIf(process.platform === 'linux' && nativeAvailable())(
       const slow = program(
         'slow.mjs',
         `const pages = new WeakMap()
-      const handle = async () => { await new Promise(setImmediate); burn(150); return new Uint8Array(1) }
+      const handled = new Set()
+      const handler = (name) => async () => { await new Promise(setImmediate); burn(150); handled.add(name); return new Uint8Array(1) }
       export function setup(cluster) {
-        cluster.handle('render', handle, { concurrency: 1 })
+        cluster.handle('render', handler('render'), { concurrency: 1 })
         cluster.handle('quick', () => new Promise((resolve) => setTimeout(resolve, 20)))
-        pages.set(cluster, cluster.sharded('pages', { shards: 2, factory: () => ({ handle }) }))
+        pages.set(cluster, cluster.sharded('pages', { shards: 2, factory: () => ({ handle: handler('page') }) }))
       }
       const args = [new Uint8Array(1), { timeoutMs: 96 }]
       const call = async (cluster) => {
-        await Promise.allSettled([cluster.request('node-1', 'quick', ...args), cluster.request('node-2', 'render', ...args)])
-        await pages.get(cluster).entity('home').request(...args)
+        // On a busy machine, a request can expire before its handler starts.
+        while (!handled.has('render'))
+          await Promise.allSettled([sleep(20), cluster.request('node-0', 'quick', ...args), cluster.request('node-2', 'render', ...args)])
+        while (!handled.has('page')) await Promise.allSettled([sleep(20), pages.get(cluster).entity('home').request(...args)])
       }
-      export const traffic = { page: { perSecond: 3, call } }`,
+      export const traffic = { page: once(call) }`,
       )
       const run = new SkeinProcess([...FLAGS, '--dilate', '6', '--program', slow])
       expect(await run.ended, run.stderr.join('\n')).toBe(1)
@@ -100,11 +111,12 @@ describe.runIf(process.platform === 'linux' && nativeAvailable())(
         'polling.mjs',
         `export const options = ({ index }) => ({ messaging: { busyPollMicros: index === 2 ? 10000 : 0 } })
       export const setup = (cluster) => void cluster.handle('log', () => {})
-      export const traffic = { log: { perSecond: 500, call: (cluster) => cluster.send('node-2', 'log', '') } }`,
+      export const traffic = { log: { perSecond: 200, call: (cluster) => cluster.send('node-2', 'log', '') } }`,
       )
       const run = new SkeinProcess([...FLAGS, '--dilate', '4', '--program', polling])
       expect(await run.ended, run.stderr.join('\n')).toBe(0)
-      expect(run.stderr.join('\n')).not.toContain('at rest')
+      // Polling would use 4,000. A busy machine can fill the event loop, but does not add CPU time.
+      expect((run.json[0]!['sustained'] as SustainedCpu).cpuMsPerSecond).toBeLessThan(850)
     })
 
     it('reports a blocking wait, outside services and the traffic of a receiver', async () => {
@@ -137,7 +149,8 @@ describe.runIf(process.platform === 'linux' && nativeAvailable())(
     it('starts an overloaded test again, and warns of the node that needs more than a core', async () => {
       const busy = program(
         'timer.mjs',
-        'export default (_, { index }) => index === 1 && setTimeout(burn, 300, 1300)',
+        // The measurement of lag needs a sample before the work, and one after it.
+        'export const traffic = { work: once(async () => { await sleep(600); burn(1300); await sleep(300) }) }',
       )
       const run = new SkeinProcess([...FLAGS, '--dilate', 'auto', '--program', busy])
       expect(await run.ended, run.stderr.join('\n')).toBe(0)

@@ -117,7 +117,8 @@ it.concurrent.for([
   expect(run.stderr.join('\n')).toMatch(why)
 })
 
-const TWO_NODES = ['load', '--nodes', '2', '--processes', '1', '--rest', '1']
+/** The timeout also limits the start of the processes, which takes seconds on a busy machine. */
+const TWO_NODES = ['load', '--nodes', '2', '--processes', '1', '--timeout', '12']
 
 it.for([
   ['throws', `{ throw new Error('typo') }`, 'typo'],
@@ -129,7 +130,7 @@ it.for([
     export const setup = (_, { nodeId }) => process.emitWarning(nodeId + ' is cold', { code: 'COLD' })
     export const traffic = { buy: { perSecond: 10, timeoutMs: 3600000, call: () => ${body} } }`,
   )
-  const run = new SkeinProcess([...TWO_NODES, '--timeout', '6', '--program', program])
+  const run = new SkeinProcess([...TWO_NODES, '--rest', '1', '--program', program])
   expect(await run.ended).toBe(1)
   const output = run.lines.join(' ').replace(/ +/g, ' ')
   expect(output).toContain(`Failed: flow "buy" had no successful call (${reason})`)
@@ -146,13 +147,13 @@ it('enforces --timeout on an unresponsive process and keeps its measurements', a
     'blocked.mjs',
     `let calls = 0
     const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)
-    export const traffic = { buy: { perSecond: 10, call: () => ++calls > 15 && block() } }`,
+    export const traffic = { buy: { perSecond: 10, call: () => ++calls > 65 && block() } }`,
   )
-  const run = new SkeinProcess([...TWO_NODES, '--timeout', '6', '--program', program, '--results', results])
+  const run = new SkeinProcess([...TWO_NODES, '--rest', '4', '--program', program, '--results', results])
   expect(await run.ended).toBe(1)
   expect(run.stderr.at(-1)).toMatch(/^ERR_LOAD_TIMEOUT: .*Raise --timeout/)
   const kept = keptIn(results)
-  expect(kept.summary.verdict).toContain('did not finish within --timeout (6 s)')
+  expect(kept.summary.verdict).toContain('did not finish within --timeout (12 s)')
   expect(kept.results).toMatchObject([
     { isTimedOut: true, line: { ok: false, overloaded: true, lastMs: expect.any(Number) } },
   ])
