@@ -45,6 +45,8 @@ export class Coordinator {
   #publishedJson = ''
   #startedMs: number | undefined
   #listChangedMs = 0
+  #firstListMs: number | undefined
+  #firstProbesEndMs = 0
   #evaluatedMs = Number.POSITIVE_INFINITY
   #isLookingUp = false
   /** Discovery has reported a change since the latest lookup began. */
@@ -108,13 +110,14 @@ export class Coordinator {
     this.#publish(nowMs)
   }
 
-  /** When the stable margin or the timeout ends. */
+  /** When the stable margin, the wait for first probes or the timeout ends. */
   #decisionDueMs(): number {
     const { stableMarginMs, timeoutMs } = this.#settings
     const stableAtMs = this.#listChangedMs + stableMarginMs
     const endMs = (this.#startedMs as number) + timeoutMs
     return Math.min(
       this.#evaluatedMs < stableAtMs ? stableAtMs : Number.POSITIVE_INFINITY,
+      this.#awaitsFirstProbes(this.#evaluatedMs) ? this.#firstProbesEndMs : Number.POSITIVE_INFINITY,
       timeoutMs === 0 ? Number.POSITIVE_INFINITY : endMs,
     )
   }
@@ -148,13 +151,17 @@ export class Coordinator {
   }
 
   #lookupSucceeded(contactPoints: readonly Address[], nowMs: number): void {
-    const { random, lookupIntervalMs } = this.#settings
+    const { random, lookupIntervalMs, probeTimeoutMs } = this.#settings
     this.#isLookingUp = false
     this.#lookupFailures = 0
     this.#lookupFault = ''
     this.#planLookup(nowMs + Math.max(lookupIntervalMs, this.#points.intervalMs()) * (1 + 0.2 * random()))
     const { gone, hasChanged } = this.#points.replace(contactPoints, nowMs)
     if (hasChanged) this.#listChangedMs = nowMs
+    this.#firstListMs ??= nowMs
+    // A list that keeps gaining silent contact points must not extend the wait forever.
+    this.#firstProbesEndMs =
+      Math.min(this.#listChangedMs, this.#firstListMs + probeTimeoutMs) + probeTimeoutMs
     for (const { address } of gone) this.#effects.push({ type: 'disconnect', contactPoint: address })
   }
 
@@ -221,11 +228,14 @@ export class Coordinator {
     } else this.#report(waiting)
   }
 
-  /** F2: a former member may need no answer, but a pending first probe can still find a cluster. */
   #isStable(nowMs: number): boolean {
-    const { stableMarginMs, probeTimeoutMs } = this.#settings
-    const waitMs = Math.max(stableMarginMs, this.#points.hasUnasked() ? probeTimeoutMs : 0)
-    return this.#lookupFault === '' && nowMs >= this.#listChangedMs + waitMs
+    const stableAtMs = this.#listChangedMs + this.#settings.stableMarginMs
+    return this.#lookupFault === '' && nowMs >= stableAtMs && !this.#awaitsFirstProbes(nowMs)
+  }
+
+  /** F2: a former member may need no answer, but a pending first probe can still find a cluster. */
+  #awaitsFirstProbes(atMs: number): boolean {
+    return atMs < this.#firstProbesEndMs && this.#points.hasUnasked()
   }
 
   /** Seeds from all answers, round robin. An earlier incarnation may still be listed at the own address. */

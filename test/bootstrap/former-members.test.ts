@@ -4,6 +4,7 @@ import { createRandom } from '../../src/time/random.js'
 import { DEFAULTS, World } from './world.js'
 
 const NODES = [0, 1, 2]
+const ONLY_ITSELF = [{ nodeId: 'n0', address: { host: '10.0.0.0', port: 7355 } }]
 
 /** A leaver remembers the members that stayed, and the last member remembers itself. */
 function rememberedBy(node: number) {
@@ -36,8 +37,7 @@ test.each([1, 200, 400, 600, 800, 950])(
 
 /** Nodes 1 and 2 form a cluster. Node 0, which remembers only itself, starts after 20 s. */
 function soleMemberReturns(probeLatencyMs: number): World {
-  const lastMembers = [{ nodeId: 'n0', address: { host: '10.0.0.0', port: 7355 } }]
-  return new World([{ startMs: 20_000, lastMembers }, { startMs: 0 }, { startMs: 0 }], {
+  return new World([{ startMs: 20_000, lastMembers: ONLY_ITSELF }, { startMs: 0 }, { startMs: 0 }], {
     settings: { requiredContactPoints: 2, contactAllPoints: false, stableMarginMs: 500 },
     random: createRandom(1),
     discover: () => NODES,
@@ -55,10 +55,18 @@ test.each([1, 300, 1400])(
   },
 )
 
-test('a sole member waits no longer than one probe timeout for its first probes', () => {
-  const world = soleMemberReturns(60_000)
-  world.sim.runFor(20_000 + DEFAULTS.probeTimeoutMs)
+test.each([
+  { list: 'a fixed list', lookupIntervalMs: 10_000, changeMs: 60_000, timeouts: 1 },
+  { list: 'a changing list', lookupIntervalMs: 1000, changeMs: 2000, timeouts: 2 },
+])('a sole member limits its wait for $list of silent nodes', ({ lookupIntervalMs, changeMs, timeouts }) => {
+  const world = new World([{ startMs: 0, lastMembers: ONLY_ITSELF }, { startMs: 0 }, { startMs: 0 }], {
+    settings: { requiredContactPoints: 2, stableMarginMs: 500, lookupIntervalMs },
+    random: createRandom(1),
+    discover: (_, nowMs) => [1 + (Math.floor(nowMs / changeMs) % 2)],
+    probeLatencyMs: 60_000,
+  })
+  world.sim.runFor(timeouts * DEFAULTS.probeTimeoutMs)
   expect(world.founders()).toEqual([])
-  world.sim.runFor(2 * DEFAULTS.lookupIntervalMs)
+  world.sim.runFor(100)
   expect(world.founders()).toEqual([0])
 })
