@@ -20,8 +20,12 @@ function loop() {
     time.nowMs += nowMs
     time.idleMs += idleMs
   }
-  const read = (count: number, isByProgram = true) => {
-    for (let i = 0; i < count; i++) accounts.clockRead(() => isByProgram)
+  /** Spreads `count` reads of the clock over the given times. */
+  const read = (count: number, cpuMs: number, nowMs = cpuMs / 10, isByProgram = true) => {
+    for (let i = 0; i < count; i++) {
+      pass(cpuMs / count, nowMs / count)
+      accounts.clockRead(() => isByProgram)
+    }
   }
   return { accounts, stalls, pass, read, a: accounts.of('a'), b: accounts.of('b') }
 }
@@ -69,21 +73,25 @@ it.each([
 const UNCERTAIN = /^Passed with warnings.*"render" may time out.*polls the clock/
 
 it.each([
-  { code: 'a spin of 10 ms', cpuMs: 100, reads: 999, verdict: /^Passed \(/ },
-  { code: 'a spin of 40 ms', cpuMs: 400, reads: 999, verdict: UNCERTAIN },
-  { code: 'a time slice with long steps', cpuMs: 400, reads: 20, verdict: UNCERTAIN },
-  { code: 'a spin that yields', cpuMs: 1, reads: 1, callbacks: 400, verdict: UNCERTAIN },
-  { code: 'a spin of 400 ms', cpuMs: 4000, reads: 999, verdict: /^Failed/ },
-  { code: 'that spin on a busy machine', cpuMs: 500, busyMs: 400, reads: 999, verdict: /^Failed/ },
+  { code: 'a spin of 10 ms', cpuMs: 100, reads: 9999, verdict: /^Passed \(/ },
+  { code: 'a spin of 40 ms', cpuMs: 400, reads: 9999, verdict: UNCERTAIN },
+  { code: 'a time slice with short steps', cpuMs: 400, reads: 1000, verdict: UNCERTAIN },
+  { code: 'a spin that yields', cpuMs: 0.1, reads: 1, callbacks: 4000, verdict: UNCERTAIN },
+  { code: 'a spin of 400 ms', cpuMs: 4000, reads: 9999, verdict: /^Failed/ },
+  { code: 'that spin on a busy machine', cpuMs: 500, busyMs: 400, reads: 9999, verdict: /^Failed/ },
   { code: 'work with some timestamps', cpuMs: 400, reads: 10, verdict: /^Failed/ },
-  { code: 'a fan-out', cpuMs: 400, reads: 999, isByProgram: false, verdict: /^Failed/ },
-])('judges $code against a timeout', ({ cpuMs, busyMs, reads, callbacks = 1, isByProgram, verdict }) => {
+  { code: 'work that logs each step', cpuMs: 270, reads: 60, verdict: /^Failed/ },
+  { code: 'work that logs and yields', cpuMs: 4, reads: 2, callbacks: 100, verdict: /^Failed/ },
+  { code: 'work after many timestamps', cpuMs: 5, reads: 9999, workMs: 400, verdict: /^Failed/ },
+  { code: 'a fan-out', cpuMs: 400, reads: 9999, isByProgram: false, verdict: /^Failed/ },
+])('judges $code against a timeout', (row) => {
+  const { cpuMs, busyMs, reads, workMs = 0, callbacks = 1, isByProgram, verdict } = row
   const { accounts, pass, read, a } = loop()
   const [call, log] = [new HandlerCall('render'), new FindingsLog()]
   for (let i = 0; i < callbacks; i++) {
     accounts.startTask(a, call)
-    read(reads, isByProgram)
-    pass(cpuMs, busyMs)
+    read(reads, cpuMs, busyMs, isByProgram)
+    pass(workMs)
   }
   accounts.startTask(a)
   log.handled(call, 256, 0)
@@ -98,8 +106,7 @@ it('only warns of a node that spins, and does not let it hide a node that comput
     return summary(result({ dilation: 10 }, { sustained: accounts.sustained(), findings }))
   }
   accounts.startTask(a)
-  read(999)
-  pass(5000)
+  read(2 ** 14, 5000)
   expect(judged().verdict).toMatch(
     /^Passed with.*a may need more than one core.*polls the clock.*a may stall/,
   )

@@ -16,14 +16,17 @@ export class HandlerCall {
   /** The part of `cpuMs` that a real machine would not need, if the code that polls the clock is a spin. */
   uncertainMs = 0
   clockReads = 0
-  pollsClock = false
+  /** A sampled read came from the program. */
+  mayPoll = false
   isFinished = false
 
   constructor(readonly type: string) {}
 }
 
-/** Code *polls* the clock from this many reads on. A prime, so that the sampled reads vary within a loop. */
+/** Reads of the clock are judged in groups of this size. A prime, so that the sampled reads vary within a loop. */
 const POLLING_READS = 17
+/** Code *polls* the clock while it uses at most this much CPU time per read. Work that logs uses more. */
+const POLLING_STEP_MS = 0.5
 
 /** A node that occupies less of the event loop is not the reason why the loop is full. */
 const HEAVY_SHARE = 0.1
@@ -71,7 +74,9 @@ export class CpuAccounts {
   private readonly byNode = new Map<string, CpuAccount>()
   private charged = { cpuMs: 0, nowMs: 0, idleMs: 0 }
   /** Describes the code that has run since the last charge. */
-  private readonly uncharged = { clockReads: 0, pollsClock: false }
+  private readonly uncharged = { clockReads: 0, mayPoll: false, pollingMs: 0 }
+  /** The current group of reads. A charge ends it early. */
+  private readonly group = { reads: 0, fromCpuMs: 0 }
   private beganMs = 0
   private task = 0
   /** The nodes that have stalled the current task, each with the handler that ran at the threshold. */
@@ -117,10 +122,11 @@ export class CpuAccounts {
   /** Counts a read of the clock. A handler's reads add up over its callbacks, because its loop may yield. */
   clockRead(isByProgram: () => boolean): void {
     if (this.current === this.overhead) return
-    this.uncharged.clockReads += 1
-    if (this.call !== undefined) this.call.clockReads += 1
+    this.group.reads += 1
+    if (this.group.reads === POLLING_READS) this.endGroup(this.clocks.cpuMs())
     const reader = this.call ?? this.uncharged
-    if (reader.clockReads % POLLING_READS === 0) reader.pollsClock ||= isByProgram()
+    reader.clockReads += 1
+    if (reader.clockReads % POLLING_READS === 0) reader.mayPoll ||= isByProgram()
   }
 
   begin(): void {
@@ -171,6 +177,7 @@ export class CpuAccounts {
     const { current: account, call, clocks, charged: from } = this
     const to = { cpuMs: clocks.cpuMs(), nowMs: clocks.nowMs(), idleMs: clocks.idleMs() }
     this.charged = to
+    this.endGroup(to.cpuMs)
     if (account === this.overhead) return
     const cpuMs = to.cpuMs - from.cpuMs
     const busyMs = to.nowMs - from.nowMs - (to.idleMs - from.idleMs)
@@ -191,13 +198,22 @@ export class CpuAccounts {
       this.stalled.set(account, call?.type)
   }
 
-  /** A spin lasts for the same cluster time at any factor and under any load, so it needs only `busyMs`. */
+  private endGroup(atCpuMs: number): void {
+    const { group } = this
+    const cpuMs = atCpuMs - group.fromCpuMs
+    if (cpuMs <= group.reads * POLLING_STEP_MS) this.uncharged.pollingMs += cpuMs
+    group.reads = 0
+    group.fromCpuMs = atCpuMs
+  }
+
+  /** A spin lasts for the same cluster time at any factor and under any load, so it needs only its share of `busyMs`. */
   private takeUncertainMs(cpuMs: number, busyMs: number): number {
     const { uncharged } = this
-    const hasPolled = (this.call ?? uncharged).pollsClock && uncharged.clockReads > 0
+    const pollingMs = (this.call ?? uncharged).mayPoll ? uncharged.pollingMs : 0
     uncharged.clockReads = 0
-    uncharged.pollsClock = false
-    return hasPolled ? Math.max(0, cpuMs - busyMs) : 0
+    uncharged.mayPoll = false
+    uncharged.pollingMs = 0
+    return pollingMs > 0 ? (pollingMs / cpuMs) * Math.max(0, cpuMs - busyMs) : 0
   }
 
   private reportStalls(): void {
