@@ -11,7 +11,7 @@ import type { Cluster } from '../../../src/node/skein-node.js'
 import type { Undelivered } from '../../../src/services/sessions/ports.js'
 import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
 import { Deferred } from '../../../src/time/deferred.js'
-import { waitFor } from '../../support/wait.js'
+import { WAIT_MS, waitFor } from '../../support/wait.js'
 import { ToolNodes } from './support.js'
 
 const Line = z.object({ says: z.string(), loud: z.boolean().default(false) })
@@ -27,7 +27,7 @@ afterAll(() => nodes.end())
 
 const known = (topic: string, count = 1) => waitFor(() => a.topic(topic).members().length === count)
 /** Resolves once `b` has delivered the earlier messages of `a`. */
-const arrived = () => a.request(b.self, 'ping', '')
+const arrived = () => a.request(b.self, 'ping', '', { timeoutMs: WAIT_MS })
 
 function collectEvents<T extends 'handlerFailed' | 'deadLetter'>(type: T): EventOf<T>[] {
   const events: EventOf<T>[] = []

@@ -64,7 +64,7 @@ export function diallingContract(context: ContractContext): void {
     it('times out if the peer accepts but does not answer', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
-      const node = await startNode(harness, open, { dial: { connectTimeoutMs: 150 * harness.timeoutFactor } })
+      const node = await startNode(harness, open)
       node.transport.connect(listener.address)
       await harness.waitFor(() => eventsOf(node, 'gated').length > 0, 'the timeout')
       expect(eventsOf(node, 'gated')[0]).toMatchObject({ reason: 'timeout', address: listener.address })
@@ -76,7 +76,7 @@ export function diallingContract(context: ContractContext): void {
     it('has at most one dial in flight to an address', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
-      const node = await startNode(harness, open, { dial: { connectTimeoutMs: 400 } })
+      const node = await startNode(harness, open, { dial: { connectTimeoutMs: 60_000 } })
       const uid = freshUid()
       node.transport.connect(listener.address)
       node.transport.watch(uid, listener.address)
@@ -239,7 +239,7 @@ export function diallingContract(context: ContractContext): void {
     it('of a process that accepts but does not answer is unknown', async () => {
       const { harness, open } = context
       const listener = await harness.listenRaw()
-      const node = await startNode(harness, open, { dial: { connectTimeoutMs: 150 * harness.timeoutFactor } })
+      const node = await startNode(harness, open)
       const uid = freshUid()
       node.transport.probe(uid, listener.address)
       await harness.waitFor(() => eventsOf(node, 'probed').length === 1, 'the outcome')

@@ -118,7 +118,7 @@ export function laneDialContract(context: ContractContext): void {
     })
 
     it('times out without an answer', async () => {
-      const dialled = await linkedToFake(context, { dial: { connectTimeoutMs: 200 } })
+      const dialled = await linkedToFake(context)
       const lane = await laneMet(context, dialled)
       await expectFailed(context, dialled, 'timeout')
       await context.harness.waitFor(() => lane.stream.ended || lane.stream.closed, 'its socket to be closed')
