@@ -62,7 +62,7 @@ export class Candidate {
     this.probed = []
     if (arbiter !== undefined) return this.#takeFromArbiter(context, arbiter, answered)
     // Safety (A8): the new coordinator lists every other history in reach as a loser, so earlier answers count too.
-    const record = winnerOf(context, peers.recordsOf(peers.answeredSince(0).filter(isInReach)), answered)
+    const record = winnerOf(context, peers.recordsInReach(), answered)
     this.#record = record
     if (record !== undefined && isQuorum(settings.rule, record, idsOf(answered)))
       return this.#continueHistory(context, record, answered)

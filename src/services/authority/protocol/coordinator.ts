@@ -68,7 +68,7 @@ export class Coordinator {
     this.#roundAtMs = nowMs
     this.#confirmedUntilMs = nowMs + leaseMs
     this.#wantedLeaseMs = leaseMs
-    const others = this.#otherHistories(peers.recordsOf(peers.answeredSince(0).filter(isInReach)))
+    const others = this.#otherHistories(peers.recordsInReach())
     this.#losers = others.map(({ history }) => history.id)
     this.#loserTerm = Math.max(0, ...others.map(({ term }) => term))
   }

@@ -271,7 +271,10 @@ export class AuthorityMachine {
     if (this.#inputs.length > 0) return
     if (follower.wait !== undefined) this.#waitsSinceMs ??= context.nowMs
     if (follower.follows === context.self.uid) this.#coordinate(context)
-    else this.#role = undefined
+    else {
+      this.#role = undefined
+      this.#peers.stopCalling()
+    }
     this.#wakeCoordinator(context)
     this.#pending.note(follower, context.nowMs)
   }

@@ -23,6 +23,8 @@ export type AnsweredPeer = Peer & { readonly status: Status }
 
 export class Peers {
   round = 0
+  /** The first round since this node last followed another member. */
+  #firstOwnRound = 0
   #members: readonly Member[] = []
   /** Optimisation: built on demand, because only a coordinator needs it. */
   #all: readonly Peer[] | undefined
@@ -55,6 +57,11 @@ export class Peers {
   reset(): void {
     this.#byUid.clear()
     this.#all = undefined
+  }
+
+  /** This node does not coordinate. Another one may move the members to a new history meanwhile. */
+  stopCalling(): void {
+    this.#firstOwnRound = this.round + 1
   }
 
   #build(): readonly Peer[] {
@@ -103,6 +110,14 @@ export class Peers {
   recordsOf(peers: readonly AnsweredPeer[]): readonly AuthorityRecord[] {
     const held = new Set(peers.map(({ status }) => status.stamp?.history))
     return [...this.#records.values()].filter(({ history }) => held.has(history.id))
+  }
+
+  /**
+   * A8: the histories that a candidate judges, and that it then lists as losers. The answers of its earlier terms
+   * count, unless it has followed another member since: those may name a history that no member holds any more.
+   */
+  recordsInReach(): readonly AuthorityRecord[] {
+    return this.recordsOf(this.answeredSince(this.#firstOwnRound).filter(isInReach))
   }
 
   /**
