@@ -310,6 +310,14 @@ describe('Q7: a partial step', () => {
   })
 })
 
+it('a full step keeps the last voters until their successor is up', () => {
+  const { s, step } = stepsOf(2)
+  s.admit(3)
+  for (const n of [1, 2]) s.move(n, 'leaving')
+  expect([step(2, 3).status(1), s.status(2), s.status(3)]).toEqual(['leaving', 'leaving', 'up'])
+  expect([step(2, 3).status(1), s.status(2)]).toEqual(['exiting', 'exiting'])
+})
+
 describe('a full step on an epoch from before a mark', () => {
   it.each<[string, Setup]>([
     ['quorum steps', {}],

@@ -20,3 +20,19 @@ test('a history with more voters wins, although the other is a quorum before its
   voters.advance(2 * LEASE_MS)
   expect(voters.machines[0]!.committed?.history.id).toBe(larger)
 })
+
+test('the earlier answer of an unreachable member does not make its history win', () => {
+  const voters = new Voters()
+  const [first, second] = [voters.members[0]!, voters.members[1]!]
+  voters.show(voters.members.slice(1, 4))
+  voters.show([first])
+  voters.advance(LEASE_MS)
+  const smaller = voters.machines[0]!.committed!.history.id
+  voters.show([first, second])
+  voters.advance(2 * LEASE_MS)
+  expect(voters.machines[0]!.committed).toBeUndefined()
+
+  voters.show([first, { ...second, reachability: 'unreachable' }])
+  voters.advance(2 * LEASE_MS)
+  expect(voters.machines[0]!.committed?.history.id).toBe(smaller)
+})
