@@ -122,6 +122,14 @@ export class LaneDials<T, C> {
     this.openNext(association)
   }
 
+  /** Ends the waits for the peer. An open socket alone proves nothing, because a closing peer drops it at once. */
+  onResumed(association: Association<T, C>): void {
+    if (association.hasUnreachableDeadline) this.timer.clear(association.unreachableDeadline)
+    if (!association.isRetrying) return
+    this.timer.clear(association.retry)
+    this.openNext(association)
+  }
+
   startUnreachableDeadline(association: Association<T, C>): void {
     if (association.hasUnreachableDeadline || association.hasSocket || this.ports.isSelf(association)) return
     association.lagAtWaitStartMs = this.timer.totalLagMs

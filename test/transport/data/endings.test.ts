@@ -36,6 +36,28 @@ it('a peer that accepts lanes and closes them immediately times out as unreachab
   expect(a.letters).toMatchObject([{ correlation: 1, reason: 'unreachable' }])
 })
 
+it('work on both lanes does not defeat the backoff for a peer that refuses them', async () => {
+  const { world, a, b } = pair()
+  b.plane.close(() => {})
+  a.send(b, 1, BODY)
+  a.send(b, 2, BODY, 'large')
+  await world.pass(1_000)
+  expect(world.lanes.length).toBeGreaterThan(2)
+  expect(world.lanes.length).toBeLessThan(30)
+})
+
+it('a lane that the peer resumes ends the backoff of the other lane', async () => {
+  const { world, a, b } = pair()
+  world.refuseLanes = true
+  a.send(b, 1, BODY)
+  a.send(b, 2, BODY, 'large')
+  await world.pass(5_000)
+  world.refuseLanes = false
+  b.send(a, 3, BODY)
+  await world.pass(5)
+  expect(b.correlations).toEqual([1, 2])
+})
+
 it('a socket whose link was lost is replaced by one of any rank', async () => {
   const { world, a, b } = pair()
   world.link(a.node, b.node)
