@@ -16,7 +16,7 @@ const QUIET_MS = 10_000
 const [nodes, profile, timeoutMs] = [Number(process.argv[2]), process.argv[3], Number(process.argv[4])]
 const nowMs = () => performance.now()
 const views = new Views()
-const places = (await Places.open(undefined, nodes)).take(0, nodes)
+const places = (await Places.open(undefined, nodes, [])).take(0, nodes)
 const [controlPort] = await freePorts(1)
 const agents = places.map((place) => {
   const hear = (line) => views.note(place.nodeId, line, nowMs())

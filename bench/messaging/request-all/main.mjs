@@ -33,7 +33,7 @@ const rounds = number('rounds', flags.rounds, 1, 20, true)
 const WAIT_MS = 300_000
 const TARGET_MS = 1000
 
-const places = await Places.open(undefined, count)
+const places = await Places.open(undefined, count, [])
 const [own] = places.take(0, 1)
 const options = { name: 'request-all', seeds: [own.listen], joinTimeoutMs: WAIT_MS, unixSockets: !flags.tcp }
 const caller = await joinAsMember({ ...options, ...own, downing: manual() })

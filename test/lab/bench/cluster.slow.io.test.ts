@@ -1,8 +1,9 @@
 /** What `npm run bench -- vs-serf` reads out of serf's logs, makes of its runs, and says where there is no serf. */
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 
 interface Views {
   readonly differences: number
@@ -111,4 +112,12 @@ it('without serf the benchmark says how to get it, and ends with 2', () => {
   })
   expect(stderr).toContain('serf is not installed: on Debian and Ubuntu, apt-get install serf')
   expect(status).toBe(2)
+})
+
+it.skipIf(spawnSync('serf', ['version']).status !== 0)('three real serf agents form a cluster', async () => {
+  const script = [join(FOLDER, 'serf-load.mjs'), '3', 'local', '120000']
+  const child = spawn(process.execPath, script, { stdio: ['ignore', 'pipe', 'inherit'] })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const first = await createInterface({ input: child.stdout })[Symbol.asyncIterator]().next()
+  expect(JSON.parse(first.value ?? '{}')).toMatchObject({ scenario: 'form', ok: true })
 })
