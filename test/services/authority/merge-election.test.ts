@@ -36,3 +36,21 @@ test('the earlier answer of an unreachable member does not make its history win'
   voters.advance(2 * LEASE_MS)
   expect(voters.machines[0]!.committed?.history.id).toBe(smaller)
 })
+
+test('a history that a candidate has not judged is not listed as a loser', () => {
+  const voters = new Voters()
+  const [first, second] = [voters.members[0]!, voters.members[1]!]
+  voters.show(voters.members.slice(1, 4))
+  voters.show([first])
+  voters.advance(LEASE_MS)
+  const larger = voters.machines[1]!.record!.history.id
+  voters.show([first, second])
+  voters.advance(2 * LEASE_MS)
+
+  const stalled = { ...first, reachability: 'stalled' } as const
+  voters.submit(0, { type: 'view', view: { self: stalled, members: [stalled, second] } })
+  expect(voters.machines[0]!.follower.follows).toBe(second.uid)
+  voters.show([first, second])
+  voters.advance(2 * LEASE_MS)
+  expect(voters.machines[1]!.record?.history.id).toBe(larger)
+})
