@@ -122,10 +122,13 @@ export class LaneDials<T, C> {
     this.openNext(association)
   }
 
-  /** Ends the waits for the peer. An open socket alone proves nothing, because a closing peer drops it at once. */
-  onResumed(association: Association<T, C>): void {
+  /**
+   * Ends the waits for the peer. An open socket alone proves nothing, because a closing peer drops it at once. Only a
+   * socket that the peer has dialled ends the backoff. Otherwise each lane could restart the dial of the other.
+   */
+  onResumed(association: Association<T, C>, lane: Lane<T>): void {
     if (association.hasUnreachableDeadline) this.timer.clear(association.unreachableDeadline)
-    if (!association.isRetrying) return
+    if (!association.isRetrying || lane.dialler !== association.uid) return
     this.timer.clear(association.retry)
     this.openNext(association)
   }

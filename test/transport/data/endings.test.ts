@@ -46,7 +46,19 @@ it('work on both lanes does not defeat the backoff for a peer that refuses them'
   expect(world.lanes.length).toBeLessThan(30)
 })
 
-it('a lane that the peer resumes ends the backoff of the other lane', async () => {
+it('work on both lanes does not defeat the backoff for a peer that resumes them and drops them', async () => {
+  const { world, a, b } = pair()
+  b.plane.hold(true)
+  // The peer's `resume` arrives after two latencies.
+  world.prepare = (socket) => world.clock.schedule(2.2 * socket.latencyMs, () => socket.kill())
+  a.send(b, 1, BODY)
+  a.send(b, 2, BODY, 'large')
+  await world.pass(1_000)
+  expect(world.lanes.length).toBeGreaterThan(2)
+  expect(world.lanes.length).toBeLessThan(30)
+})
+
+it('a lane that the peer dials and resumes ends the backoff of the other lane', async () => {
   const { world, a, b } = pair()
   world.refuseLanes = true
   a.send(b, 1, BODY)
