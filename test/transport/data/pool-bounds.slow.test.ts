@@ -43,6 +43,19 @@ describe('open lanes beyond their bound', () => {
     expect(peers.filter((peer) => a.to(peer).hasSocket).length).toBe(3)
   })
 
+  it('do not evict the new lane if all others are busy', async () => {
+    const world = new LaneWorld()
+    const [caller, full, slow] = [addPlane(world, 0), addPlane(world, 1, { lanesMax: 1 }), addPlane(world, 2)]
+    slow.plane.hold(true)
+    full.send(slow, 1, BODY)
+    await world.pass(100)
+    caller.send(full, 1, BODY)
+    caller.send(full, 2, BODY, 'large')
+    await world.pass(1_000)
+    expect(full.correlations.toSorted()).toEqual([1, 2])
+    expect(world.lanes.length).toBeLessThan(10)
+  })
+
   it('evict no lane with pending data', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0, { lanesMax: 1 })
