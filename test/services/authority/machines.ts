@@ -29,7 +29,10 @@ const SETTINGS: Omit<AuthoritySettings, 'leaseMs'> = {
 }
 
 export class Voters {
-  readonly members = [1, 2, 3, 4, 5].map((number) => aMember(number))
+  readonly members: readonly Member[]
+  readonly machines: AuthorityMachine[]
+  /** The nodeIds of the members that receive no messages. */
+  readonly deaf = new Set<string>()
   /** The nodeIds of the members that announce no rules, like release 0.3.0. */
   readonly earlier = new Set<string>()
   /** The nodeIds of the members whose disks refuse the index. */
@@ -38,16 +41,20 @@ export class Voters {
   readonly hung = new Set<string>()
   /** The lease time that all members ask for. */
   leaseMs = LEASE_MS
-  readonly machines = this.members.map(
-    ({ nodeId }) =>
-      new AuthorityMachine(
-        { ...SETTINGS, leaseMs: () => this.leaseMs, isIndexBehind: () => this.failing.has(nodeId) },
-        { id: nodeId, promisedTerm: 0, promisedTo: '', discarded: [] },
-      ),
-  )
   /** The record of the latest index copy. */
   copying: AuthorityRecord | undefined
   nowMs = 0
+
+  constructor(count = 5) {
+    this.members = Array.from({ length: count }, (_, at) => aMember(at + 1))
+    this.machines = this.members.map(
+      ({ nodeId }) =>
+        new AuthorityMachine(
+          { ...SETTINGS, leaseMs: () => this.leaseMs, isIndexBehind: () => this.failing.has(nodeId) },
+          { id: nodeId, promisedTerm: 0, promisedTo: '', discarded: [] },
+        ),
+    )
+  }
 
   show(members: readonly Member[]): void {
     for (const self of members)
@@ -81,6 +88,7 @@ export class Voters {
       for (const effect of this.machines[at]?.handle(inputs, this.nowMs) ?? []) {
         if (effect.type === 'send') {
           const to = this.members.findIndex(({ uid }) => uid === effect.to)
+          if (this.deaf.has(this.members[to]!.nodeId)) continue
           queue.push([to, { type: 'message', from, message: effect.message, ticket: at }])
         } else if (effect.type === 'reply' && effect.status !== undefined)
           queue.push([effect.ticket, { type: 'status', from, status: { ...effect.status, ...hidden } }])

@@ -54,3 +54,24 @@ test('a history that a candidate has not judged is not listed as a loser', () =>
   voters.advance(2 * LEASE_MS)
   expect(voters.machines[1]!.record?.history.id).toBe(larger)
 })
+
+test('an answer from before a member was unreachable does not count while that member is stalled', () => {
+  const voters = new Voters(7)
+  const [first, second, other] = [voters.members[0]!, voters.members[1]!, voters.members[3]!]
+  voters.show(voters.members.slice(0, 3))
+  voters.show(voters.members.slice(3))
+  voters.advance(LEASE_MS)
+  const smaller = voters.machines[0]!.committed!.history.id
+  voters.deaf.add(second.nodeId)
+  voters.show([first, other])
+  voters.advance(2 * LEASE_MS)
+  voters.show([first, { ...other, reachability: 'unreachable' }])
+  voters.advance(2 * LEASE_MS)
+  expect(voters.machines[0]!.committed).toBeUndefined()
+
+  voters.deaf.clear()
+  voters.deaf.add(other.nodeId)
+  voters.show([first, second, { ...other, reachability: 'stalled' }])
+  voters.advance(2 * LEASE_MS)
+  expect(voters.machines[0]!.committed?.history.id).toBe(smaller)
+})

@@ -58,7 +58,7 @@ export class Candidate {
   /** `waitedMs`: for how long this node has been without a quorum. */
   tryToWin(context: Context, waitedMs: number): Victory | undefined {
     const { peers, arbiter, settings } = context
-    const answered = peers.answeredSince(this.#firstRound).filter(isInReach)
+    const answered = peers.currentSince(this.#firstRound)
     this.probed = []
     if (arbiter !== undefined) return this.#takeFromArbiter(context, arbiter, answered)
     // Safety (A8): the new coordinator lists every other history in reach as a loser, so earlier answers count too.

@@ -17,6 +17,8 @@ export interface Peer {
   sentAtMs: number
   /** It is to be called at once, although it may have answered this round. */
   isDue: boolean
+  /** It is unreachable, or has not answered since it was. It may have changed its history meanwhile (A8). */
+  isOutdated: boolean
 }
 
 export type AnsweredPeer = Peer & { readonly status: Status }
@@ -71,7 +73,9 @@ export class Peers {
         sentRound: 0,
         sentAtMs: 0,
         isDue: true,
+        isOutdated: false,
       }
+      if (member.reachability === 'unreachable') peer.isOutdated = peer.isDue = true
       return Object.assign(peer, { member })
     })
     this.#byUid = new Map(this.#all.map((peer) => [peer.member.uid, peer]))
@@ -88,6 +92,7 @@ export class Peers {
     if (record !== undefined) this.learn(record)
     // Speed: a copy that adds a field would get a hidden class of its own, and slow every later visit.
     peer.status = status.record === undefined ? status : { ...status, record: undefined }
+    peer.isOutdated = !isInReach(peer)
     // The call may have lacked the record, because the member's release was not known.
     if (last === undefined) peer.isDue = true
   }
@@ -106,6 +111,11 @@ export class Peers {
     return this.all.filter((peer): peer is AnsweredPeer => (peer.status?.round ?? -1) >= round)
   }
 
+  /** Those of `answeredSince` that have been in reach since their answer. A candidate judges only these. */
+  currentSince(round: number): readonly AnsweredPeer[] {
+    return this.answeredSince(round).filter(({ isOutdated }) => !isOutdated)
+  }
+
   /** The newest record of each history that one of these members holds. */
   recordsOf(peers: readonly AnsweredPeer[]): readonly AuthorityRecord[] {
     const held = new Set(peers.map(({ status }) => status.stamp?.history))
@@ -117,7 +127,7 @@ export class Peers {
    * count, unless it has followed another member since: those may name a history that no member holds any more.
    */
   recordsInReach(): readonly AuthorityRecord[] {
-    return this.recordsOf(this.answeredSince(this.#firstOwnRound).filter(isInReach))
+    return this.recordsOf(this.currentSince(this.#firstOwnRound))
   }
 
   /**
