@@ -109,7 +109,7 @@ export class Components {
     this.joining = registry.add(new Joining(context, this.formation))
     const isFenced = () => this.fence.isChecking
     this.clusterMerge = registry.add(
-      new ClusterMerge(context, () => this.epochs.leader(), isFenced, this.links),
+      new ClusterMerge(context, () => this.epochs.leader(), isFenced, this.links, this.formation),
     )
     this.admission = registry.add(this.makeAdmission())
     this.leaderActions = registry.add(new LeaderActions(context, this.epochs, () => this.rollCall.timedOut()))

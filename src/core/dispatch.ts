@@ -63,6 +63,9 @@ export function applyInput(components: Components, input: Input): void {
       return
     case 'recordStored':
       return components.formation.announceRecord()
+    case 'absentVoters':
+      components.formation.absentVoters = input.voters
+      return
     case 'probeAddresses':
       return components.formation.probe(input.addresses)
     case 'undiscovered':

@@ -45,6 +45,8 @@ export interface FormationFacts {
   firstStart(): FirstStart
   /** Dials these non-member addresses every second. Replaces the previous list; `[]` stops. */
   probe(addresses: readonly Address[]): void
+  /** F5: the cluster search dials these voters. Pass the same array until the list changes. */
+  setAbsentVoters(voters: readonly UniqueAddress[]): void
   /** A4: while this is set, the node briefly delays an operator's `down` that would cost the quorum. */
   setVoting(isVoting: boolean): void
   /** A7a: tells all present and future members that this node has a record on its disk. */
@@ -53,6 +55,8 @@ export interface FormationFacts {
   absenceOf(address: Address): Absence
   /** `foundAloneAfterMs`, if the user set it to a number. */
   readonly explicitFoundAloneAfterMs: number | undefined
+  /** F5: this incarnation is the first since all seeds have changed. */
+  readonly hasNewSeeds: boolean
 }
 
 /** Binds the facts to a node. `tracker` and `submit` refer to its current incarnation. */
@@ -65,6 +69,9 @@ export function formationFacts(node: {
     firstStart: () => node.tracker().firstStart(node.nowMs()),
     absenceOf: (address) => node.tracker().absenceOf(address, node.nowMs()),
     setVoting: (isVoting) => node.submit({ type: 'voting', isVoting }),
+    setAbsentVoters: (voters) => {
+      if (voters !== node.tracker().absentVoters) node.submit({ type: 'absentVoters', voters })
+    },
     announceRecord: () => {
       if (!node.tracker().hasRecord) node.submit({ type: 'recordStored' })
     },
@@ -75,6 +82,9 @@ export function formationFacts(node: {
     get explicitFoundAloneAfterMs() {
       return node.tracker().explicitFoundAloneAfterMs
     },
+    get hasNewSeeds() {
+      return node.tracker().hasNewSeeds
+    },
   }
 }
 
@@ -83,6 +93,7 @@ export class FormationTracker {
   probed: readonly Address[] = []
   /** The probed addresses that the latest discovery lookup did not list. */
   undiscovered: readonly Address[] = []
+  absentVoters: readonly UniqueAddress[] = []
   hasRecord = false
   private recordHolder: UniqueAddress | undefined
   private dialAtMs = 0
@@ -105,6 +116,10 @@ export class FormationTracker {
   get explicitFoundAloneAfterMs(): number | undefined {
     const { isFoundAloneExplicit, foundAloneAfterMs } = this.context.settings
     return isFoundAloneExplicit === true && foundAloneAfterMs > 0 ? foundAloneAfterMs : undefined
+  }
+
+  get hasNewSeeds(): boolean {
+    return this.context.settings.hasNewSeeds === true
   }
 
   founded(reason: FoundingReason): void {

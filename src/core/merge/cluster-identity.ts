@@ -31,10 +31,14 @@ export class ClusterIdentity {
   private readonly seeds: readonly Address[]
   private discovered: readonly DiscoveredNode[] = []
 
-  /** `peerOf` returns the node at the other end of a link. */
+  /**
+   * `peerOf` returns the node at the other end of a link. `absentVoters` are incarnations that this node has known,
+   * and that it may no longer remember as members.
+   */
   constructor(
     private readonly context: Context,
     private readonly peerOf: (uid: Uid) => UniqueAddress | undefined,
+    private readonly absentVoters: () => readonly UniqueAddress[],
   ) {
     this.seeds = configuredSeeds(context.settings)
   }
@@ -55,7 +59,7 @@ export class ClusterIdentity {
     if (peer !== undefined && this.hasLocalProof(peer))
       return { isVouched: true, seeds: [], incarnations: [] }
     // Every node knows its own earlier incarnations, so those of the two ends are the best evidence.
-    const all = [...state.members.values(), ...settings.lastMembers]
+    const all = [...state.members.values(), ...settings.lastMembers, ...this.absentVoters()]
     const ofBothEnds = all.filter(({ nodeId }) => nodeId === peer?.nodeId || nodeId === settings.self.nodeId)
     const some = [ofBothEnds.slice(-4), settings.lastMembers.slice(0, 4), all.slice(0, EVIDENCE_MAX)].flat()
     const uids = [state.lineage?.founder, ...some.map(({ uid }) => uid)].filter((uid) => uid !== undefined)

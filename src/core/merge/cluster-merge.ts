@@ -23,6 +23,7 @@
 
 import { type Context, earliest } from '../context/context.js'
 import { prepareShutdown, shutdownPhase } from '../convergence/cluster-shutdown.js'
+import type { FormationTracker } from '../founding/formation-facts.js'
 import type { GossipLinks } from '../gossip/gossip-links.js'
 import { type Address, formatAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import { digestOf } from '../model/config-check.js'
@@ -51,6 +52,8 @@ const YIELD_WAIT_MS = 5000
 
 /** Limit on the contacts, and on the clusters that are remembered as reported. */
 const CONTACTS_MAX = 64
+
+const NO_VOTERS: readonly UniqueAddress[] = []
 
 /** A linked peer that has sent the card of another cluster. */
 interface Contact {
@@ -91,6 +94,11 @@ export class ClusterMerge {
   private leftOverCard: { readonly by: Uid; readonly lineage: Lineage; readonly atMs: number } | undefined
   private leftOverSinceMs: number | undefined
   private yieldingSinceMs: number | undefined
+  /**
+   * This cluster has met one that it cannot merge with, so it may run on copies of that one's disks. Safety (F5):
+   * it then stops dialling absent voters, because one that restarts could join the copy.
+   */
+  private hasStayedApart = false
   /** The lineages that this node has recently announced. Other clusters may be yielding to them. */
   private announcements: readonly { readonly lineage: Lineage; readonly untilMs: number }[] = []
   private readonly configuration: Digest
@@ -101,13 +109,15 @@ export class ClusterMerge {
     leader: () => MemberEntry | undefined,
     isFenced: () => boolean,
     private readonly links: Pick<GossipLinks, 'peer' | 'peers' | 'flushNow'>,
+    formation: Pick<FormationTracker, 'absentVoters'>,
   ) {
     this.context = context
     this.leader = leader
     this.isFenced = isFenced
     this.configuration = digestOf(context.settings.configuration)
     this.mutualRemoval = new MutualRemoval(context)
-    this.identity = new ClusterIdentity(context, (uid) => links.peer(uid))
+    const absentVoters = () => (this.hasStayedApart ? NO_VOTERS : formation.absentVoters)
+    this.identity = new ClusterIdentity(context, (uid) => links.peer(uid), absentVoters)
     this.sameLineage = new SameLineage(context)
     this.search = new ClusterSearch(context, {
       leader: () => this.leader()?.uid,
@@ -116,6 +126,7 @@ export class ClusterMerge {
       downedAddresses: () => this.mutualRemoval.downedAddresses(),
       vacated: () => this.mutualRemoval.vacated,
       leaverAddresses: () => this.mutualRemoval.left,
+      absentVoters,
       offerCard: (uid) => this.offerCard(uid),
     })
   }
@@ -364,6 +375,7 @@ export class ClusterMerge {
       otherClusters.push(other)
       this.publishOutcome(other)
       this.repeatCard(contact)
+      if (decision.outcome === 'stays') this.hasStayedApart = true
       if (decision.outcome === 'yields')
         this.startYielding([card.leader, peer.address], this.isLeaderLate(contact))
       if (context.ended) return

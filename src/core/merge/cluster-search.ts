@@ -18,7 +18,7 @@ const QUARANTINE_REDIAL_MS = 10_000
 /** The transport's back-off stays short for this long. */
 const BACK_OFF_RESET_MS = 3000
 
-/** Bounds the remembered members that are dialled. */
+/** Bounds the remembered members that are dialled, and the absent voters. */
 const REMEMBERED_MAX = 15
 
 /** In a cluster up to this size without a seed, all members search: the leader may know too few addresses. */
@@ -38,6 +38,8 @@ export interface SearchHooks {
   vacated(): readonly Address[]
   /** The addresses of members that have left. */
   leaverAddresses(): readonly Address[]
+  /** F5: the voters to dial in place of the remembered members. The same array until it changes. */
+  absentVoters(): readonly UniqueAddress[]
   /** Sends the cluster card. */
   offerCard(uid: Uid): void
 }
@@ -129,7 +131,8 @@ export class ClusterSearch {
     const leads = this.hooks.leader() === this.context.self
     const maySearch = leads || this.context.currentMembers().length <= ALL_SEARCH_UP_TO
     const dialsSeeds = leads || this.isDeputy()
-    const basis = maySearch || dialsSeeds ? [state.membersVersion, leads, dialsSeeds, seeds] : [leads]
+    const voters = this.hooks.absentVoters()
+    const basis = maySearch || dialsSeeds ? [state.membersVersion, leads, dialsSeeds, seeds, voters] : [leads]
     const isSame =
       basis.length === this.targetInputs.length && basis.every((value, i) => value === this.targetInputs[i])
     if (!isSame || (dialsSeeds && verdicts.status !== this.seenVerdicts))
@@ -147,6 +150,7 @@ export class ClusterSearch {
         dialsSeeds ? this.seedRedial.seeds.filter(hasNoMember).filter(isOther) : [],
       )
     const candidates = [...seeds, ...this.hooks.downedAddresses(), ...this.absentRemembered()]
+    candidates.push(...voters.slice(0, REMEMBERED_MAX).map(({ address }) => address))
     // While a seed is a member, a node that starts at these addresses finds the cluster by itself.
     if (seeds.every(hasNoMember)) candidates.push(...this.hooks.vacated())
     if (leads && seeds.length > 0 && seeds.every(hasNoMember))

@@ -11,6 +11,7 @@ import { sizesOf } from '../../core/model/size-thresholds.js'
 import { isSkeinError } from '../../errors.js'
 import { OneTimer } from '../../time/clock.js'
 import { queueMicrotask } from '../../time/unfaked.js'
+import { AbsentVoters } from './absent-voters.js'
 import type { ArbiterClient } from './arbiter-client.js'
 import { compress, decodeStatus, encode } from './codec.js'
 import type { AuthorityMachine } from './protocol/machine.js'
@@ -56,6 +57,8 @@ export interface DriverParts {
 
 export class AuthorityDriver {
   readonly #timer: OneTimer
+  /** F5: undefined unless this process has started with a record, and with new seeds. */
+  readonly #absentVoters: AbsentVoters | undefined
   readonly #replies = new Map<number, (bytes: Uint8Array | undefined) => void>()
   /**
    * The members to which a call that must not overlap is in flight (see `#send`), and whether another one was
@@ -75,7 +78,9 @@ export class AuthorityDriver {
     readonly machine: AuthorityMachine,
     private readonly parts: DriverParts,
   ) {
-    const { cluster, clock } = parts.runtime
+    const { cluster, clock, formation } = parts.runtime
+    if (machine.record !== undefined && formation.hasNewSeeds)
+      this.#absentVoters = new AbsentVoters(machine.record)
     this.#timer = new OneTimer(clock, () => this.#step())
     for (const type of VIEW_EVENTS) cluster.on(type, () => this.#viewChanged())
     this.submit()
@@ -140,6 +145,8 @@ export class AuthorityDriver {
     this.#timer.arm(this.machine.nextDeadline())
     for (const effect of effects) this.#apply(effect)
     formation.probe(this.machine.probed)
+    if (this.#absentVoters !== undefined)
+      formation.setAbsentVoters(this.#absentVoters.in(this.machine.record))
     if (this.machine.hasDurableRecord) formation.announceRecord()
     this.parts.stepped()
     // `#isVoting` is the opposite of `mayExit`, so different values mean that nothing has changed.

@@ -34,6 +34,7 @@ function setUp(count = 4, setup: Setup = {}) {
     () => epochs.leader(),
     () => false,
     links,
+    { absentVoters: [] },
   )
   const view = new PublishedView(context, epochs, quarantine, fence, clusterMerge, () => false)
   const rollCall = new RollCall(context, {

@@ -142,9 +142,11 @@ const FORMATION: FormationFacts = {
   firstStart: () => ({ isAllowed: false, missingSeeds: [], missesRemembered: false, isForced: undefined }),
   absenceOf: () => ({ refusedForMs: undefined, isUndiscovered: false }),
   probe: () => {},
+  setAbsentVoters: () => {},
   setVoting: () => {},
   announceRecord: () => {},
   explicitFoundAloneAfterMs: undefined,
+  hasNewSeeds: false,
 }
 
 const STATE = {

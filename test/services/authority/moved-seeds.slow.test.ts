@@ -1,0 +1,107 @@
+/**
+ * F5: all seeds return at new addresses, and the other members keep the old ones in their configuration.
+ * Only the seeds can then bring the two sides together. All times are virtual.
+ */
+import { expect, test } from 'vitest'
+import type { Cluster } from '../../../src/index.js'
+import { BucketInMemory, DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
+import type { TestCluster } from '../../../src/test-cluster/test-cluster.js'
+import { testNetwork } from '../../../src/test-cluster/test-network.js'
+import { TestProcess, type TestWorld } from '../../../src/test-cluster/test-process.js'
+import { TestTime } from '../../../src/test-cluster/test-time.js'
+import { TEST_SEED } from '../../support/seed.js'
+import { sourcesOn } from '../../support/test-cluster.js'
+
+const at = (host: number) => ({ host: `10.0.0.${host}`, port: 7355 })
+const OLD_SEEDS = [1, 2, 3]
+const NEW_SEEDS = [11, 12, 13]
+const OTHERS = [4, 5]
+
+/** Five durable voters with a singleton. Unlike `testCluster`, this can move a disk to another address. */
+async function deploy() {
+  const time = new TestTime()
+  const network = testNetwork({ clock: time, seed: TEST_SEED })
+  const sources = sourcesOn(time)
+  const world: TestWorld = { test: {} as TestCluster, time, network, bucket: new BucketInMemory(), sources }
+  const processes = new Map<number, TestProcess>()
+  const histories: string[] = []
+  const setup = (node: Cluster) => {
+    node.on('historyStarted', ({ reason }) => histories.push(reason))
+    node.singleton('job', { run: () => {}, handle: () => node.self.nodeId })
+  }
+  const start = (index: number, host: number, seeds: readonly number[], disk = new DiskInMemory()) => {
+    const all = { dataDir: 'data', rejoin: true, joinTimeoutMs: 300_000, setup }
+    const process = new TestProcess(world, { index, address: at(host), disk }, all, { seeds: seeds.map(at) })
+    processes.set(host, process)
+    return process.setUpEnded
+  }
+  const sizeAt = (host: number) => processes.get(host)!.node?.state.members.length
+  const areOne = (hosts: readonly number[]) =>
+    hosts.every((host) => {
+      const { voters, hasLease } = processes.get(host)!.node?.explain().authority ?? {}
+      return voters === hosts.length && hasLease && sizeAt(host) === hosts.length
+    })
+  for (const host of [...OLD_SEEDS, ...OTHERS]) await start(host, host, OLD_SEEDS)
+  expect(await time.race(30_000, () => areOne([...OLD_SEEDS, ...OTHERS]))).toBe(true)
+  await time.race(2000)
+  return {
+    time,
+    network,
+    processes,
+    histories,
+    start,
+    areOne,
+    sizeAt,
+    /** Their addresses fall silent. */
+    crashSeeds() {
+      for (const host of OLD_SEEDS) {
+        network.cut(at(host), 'any')
+        processes.get(host)!.crash()
+      }
+    },
+    async startSeedsElsewhere() {
+      for (const [i, host] of OLD_SEEDS.entries())
+        await start(host, NEW_SEEDS[i]!, NEW_SEEDS, processes.get(host)!.machine.disk)
+    },
+    async [Symbol.asyncDispose]() {
+      await time.raceFor(Promise.all([...processes.values()].map((one) => one.close())), 60_000)
+      time.stop()
+    },
+  }
+}
+
+test.each([
+  ['are still members', 2000, 0],
+  ['go down just after the seeds have yielded to them', 21_800, 1500],
+  ['have gone down', 30_000, 4000],
+  ['have formed a cluster of their own', 2000, 100_000],
+])('the others rejoin if they %s', async (_, downMs, cutMs) => {
+  await using run = await deploy()
+  run.crashSeeds()
+  await run.time.race(downMs)
+  for (const seed of NEW_SEEDS) for (const other of OTHERS) run.network.cut(at(seed), at(other))
+  await run.startSeedsElsewhere()
+  await run.time.race(cutMs)
+  for (const seed of NEW_SEEDS) for (const other of OTHERS) run.network.heal(at(seed), at(other))
+  expect(await run.time.race(45_000, () => run.areOne([...NEW_SEEDS, ...OTHERS]))).toBe(true)
+  expect(run.histories).toEqual(['firstStart'])
+})
+
+test('a cluster on copied disks does not take a member of the original when that member restarts', async () => {
+  await using run = await deploy()
+  // The disks serve as the copies, and the original seeds continue on empty ones.
+  const disks = OLD_SEEDS.map((host) => run.processes.get(host)!.machine.disk)
+  for (const host of OLD_SEEDS) run.processes.get(host)!.crash()
+  for (const host of OLD_SEEDS) await run.start(host, host, OLD_SEEDS)
+  await run.time.race(5000)
+  for (const [i, disk] of disks.entries()) await run.start(OLD_SEEDS[i]!, NEW_SEEDS[i]!, NEW_SEEDS, disk)
+  await run.time.race(40_000)
+  expect([run.sizeAt(1), run.areOne(NEW_SEEDS)]).toEqual([5, true])
+
+  const restarted = run.processes.get(4)!
+  restarted.crash()
+  for (const host of [...OLD_SEEDS, 5]) run.network.cut(at(4), at(host))
+  await run.start(4, 4, OLD_SEEDS, restarted.machine.disk)
+  await run.time.race(15_000)
+  expect(run.sizeAt(11)).toBe(3)
+})
