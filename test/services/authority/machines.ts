@@ -33,6 +33,9 @@ export class Voters {
   readonly machines: AuthorityMachine[]
   /** The nodeIds of the members that receive no messages. */
   readonly deaf = new Set<string>()
+  /** The nodeIds of the members whose answers are held until `deliverLate`. */
+  readonly late = new Set<string>()
+  readonly #held: [at: number, AuthorityInput][] = []
   /** The nodeIds of the members that announce no rules, like release 0.3.0. */
   readonly earlier = new Set<string>()
   /** The nodeIds of the members whose disks refuse the index. */
@@ -75,6 +78,11 @@ export class Voters {
       for (const at of this.machines.keys()) this.submit(at)
   }
 
+  deliverLate(): void {
+    this.late.clear()
+    for (const answer of this.#held.splice(0)) this.submit(...answer)
+  }
+
   endCopy(isCopied: boolean): void {
     this.submit(0, { type: 'indexCopied', record: this.copying!, isCopied })
   }
@@ -90,9 +98,10 @@ export class Voters {
           const to = this.members.findIndex(({ uid }) => uid === effect.to)
           if (this.deaf.has(this.members[to]!.nodeId)) continue
           queue.push([to, { type: 'message', from, message: effect.message, ticket: at }])
-        } else if (effect.type === 'reply' && effect.status !== undefined)
-          queue.push([effect.ticket, { type: 'status', from, status: { ...effect.status, ...hidden } }])
-        else if (effect.type === 'store' && !this.hung.has(nodeId))
+        } else if (effect.type === 'reply' && effect.status !== undefined) {
+          const target = this.late.has(nodeId) ? this.#held : queue
+          target.push([effect.ticket, { type: 'status', from, status: { ...effect.status, ...hidden } }])
+        } else if (effect.type === 'store' && !this.hung.has(nodeId))
           queue.push([at, { type: 'stored', isWritten: true }])
         else if (effect.type === 'copyIndex') this.copying = effect.record
       }

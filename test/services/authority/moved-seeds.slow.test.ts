@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest'
 import type { Cluster } from '../../../src/index.js'
 import { BucketInMemory, DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
-import type { TestCluster } from '../../../src/test-cluster/test-cluster.js'
+import type { TestCluster, TestNodeOptions } from '../../../src/test-cluster/test-cluster.js'
 import { testNetwork } from '../../../src/test-cluster/test-network.js'
 import { TestProcess, type TestWorld } from '../../../src/test-cluster/test-process.js'
 import { TestTime } from '../../../src/test-cluster/test-time.js'
@@ -29,8 +29,14 @@ async function deploy() {
     node.on('historyStarted', ({ reason }) => histories.push(reason))
     node.singleton('job', { run: () => {}, handle: () => node.self.nodeId })
   }
-  const start = (index: number, host: number, seeds: readonly number[], disk = new DiskInMemory()) => {
-    const all = { dataDir: 'data', rejoin: true, joinTimeoutMs: 300_000, setup }
+  const start = (
+    index: number,
+    host: number,
+    seeds: readonly number[],
+    disk = new DiskInMemory(),
+    options: TestNodeOptions = {},
+  ) => {
+    const all = { dataDir: 'data', rejoin: true, joinTimeoutMs: 300_000, setup, ...options }
     const process = new TestProcess(world, { index, address: at(host), disk }, all, { seeds: seeds.map(at) })
     processes.set(host, process)
     return process.setUpEnded
@@ -104,4 +110,15 @@ test('a cluster on copied disks does not take a member of the original when that
   await run.start(4, 4, OLD_SEEDS, restarted.machine.disk)
   await run.time.race(15_000)
   expect(run.sizeAt(11)).toBe(3)
+})
+
+test('a node that has recognised its folder as a copy stays apart after it has started a history', async () => {
+  await using run = await deploy()
+  const { disk } = run.processes.get(1)!.machine
+  run.processes.get(1)!.crash()
+  await run.start(1, 1, OLD_SEEDS)
+  await run.time.race(5000)
+  await run.start(21, 11, [11], disk, { foundAloneAfterMs: 5000 })
+  await run.time.race(60_000)
+  expect([run.sizeAt(1), run.areOne([11])]).toEqual([5, true])
 })
