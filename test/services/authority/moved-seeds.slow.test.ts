@@ -122,3 +122,47 @@ test('a node that has recognised its folder as a copy stays apart after it has s
   await run.time.race(60_000)
   expect([run.sizeAt(1), run.areOne([11])]).toEqual([5, true])
 })
+
+test('the others rejoin if the leader of the moved seeds has restarted meanwhile', async () => {
+  await using run = await deploy()
+  run.crashSeeds()
+  await run.time.race(2000)
+  for (const seed of NEW_SEEDS) for (const other of OTHERS) run.network.cut(at(seed), at(other))
+  await run.startSeedsElsewhere()
+  await run.time.race(30_000)
+  const leader = run.processes.get(11)!
+  leader.crash()
+  await run.start(1, 11, NEW_SEEDS, leader.machine.disk)
+  await run.time.race(10_000)
+  for (const seed of NEW_SEEDS) for (const other of OTHERS) run.network.heal(at(seed), at(other))
+  expect(await run.time.race(60_000, () => run.areOne([...NEW_SEEDS, ...OTHERS]))).toBe(true)
+})
+
+/** The disks of the seeds serve as the copies, and the original seeds continue on empty ones. */
+async function startCopies(run: Awaited<ReturnType<typeof deploy>>, indexes: readonly number[]) {
+  const disks = OLD_SEEDS.map((host) => run.processes.get(host)!.machine.disk)
+  for (const host of OLD_SEEDS) run.processes.get(host)!.crash()
+  for (const host of OLD_SEEDS) await run.start(host, host, OLD_SEEDS)
+  await run.time.race(5000)
+  for (const [i, disk] of disks.entries()) await run.start(indexes[i]!, NEW_SEEDS[i]!, NEW_SEEDS, disk)
+  await run.time.race(40_000)
+}
+
+test('a cluster on copied disks does not take a member of the original after its leader has crashed', async () => {
+  await using run = await deploy()
+  await startCopies(run, OLD_SEEDS)
+  const restarted = run.processes.get(4)!
+  run.processes.get(11)!.crash()
+  restarted.crash()
+  for (const host of [...OLD_SEEDS, 5]) run.network.cut(at(4), at(host))
+  await run.start(4, 4, OLD_SEEDS, restarted.machine.disk)
+  await run.time.race(40_000)
+  expect(run.sizeAt(12)).toBe(2)
+})
+
+test('a cluster on copied disks with other nodeIds does not merge with the original', async () => {
+  await using run = await deploy()
+  await startCopies(run, NEW_SEEDS)
+  await run.time.race(20_000)
+  expect([run.sizeAt(1), run.sizeAt(11)]).toEqual([5, 3])
+})
