@@ -144,13 +144,13 @@ export class ClusterSearch {
       !this.context.currentMembers().some((m) => m.status !== 'down' && sameAddress(m.address, address))
     // The own address also counts as free in the step that downs this node.
     const isOther = (address: Address) => !sameAddress(address, this.context.settings.self.address)
-    if (!leads && !(maySearch && seeds.every(hasNoMember)))
-      return dialTargets.setTargets(
-        'search',
-        dialsSeeds ? this.seedRedial.seeds.filter(hasNoMember).filter(isOther) : [],
-      )
-    const candidates = [...seeds, ...this.hooks.downedAddresses(), ...this.absentRemembered()]
-    candidates.push(...voters.slice(0, REMEMBERED_MAX).map(({ address }) => address))
+    // F5: the leader may not know these voters. A member that dials them also learns whether it must stop.
+    const absent = maySearch ? voters.slice(0, REMEMBERED_MAX).map(({ address }) => address) : []
+    if (!leads && !(maySearch && seeds.every(hasNoMember))) {
+      const some = [...(dialsSeeds ? this.seedRedial.seeds : []), ...absent]
+      return dialTargets.setTargets('search', some.filter(hasNoMember).filter(isOther))
+    }
+    const candidates = [...seeds, ...this.hooks.downedAddresses(), ...this.absentRemembered(), ...absent]
     // While a seed is a member, a node that starts at these addresses finds the cluster by itself.
     if (seeds.every(hasNoMember)) candidates.push(...this.hooks.vacated())
     if (leads && seeds.length > 0 && seeds.every(hasNoMember))
