@@ -65,6 +65,7 @@ export function applyInput(components: Components, input: Input): void {
       return components.formation.announceRecord()
     case 'absentVoters':
       components.formation.absentVoters = input.voters
+      components.formation.movedVoters = input.moved
       return
     case 'probeAddresses':
       return components.formation.probe(input.addresses)

@@ -46,7 +46,7 @@ export interface FormationFacts {
   /** Dials these non-member addresses every second. Replaces the previous list; `[]` stops. */
   probe(addresses: readonly Address[]): void
   /** F5: the cluster search dials these voters. Pass the same array until the list changes. */
-  setAbsentVoters(voters: readonly UniqueAddress[]): void
+  setAbsentVoters(voters: readonly UniqueAddress[], moved: readonly UniqueAddress[]): void
   /** A4: while this is set, the node briefly delays an operator's `down` that would cost the quorum. */
   setVoting(isVoting: boolean): void
   /** A7a: tells all present and future members that this node has a record on its disk. */
@@ -69,8 +69,8 @@ export function formationFacts(node: {
     firstStart: () => node.tracker().firstStart(node.nowMs()),
     absenceOf: (address) => node.tracker().absenceOf(address, node.nowMs()),
     setVoting: (isVoting) => node.submit({ type: 'voting', isVoting }),
-    setAbsentVoters: (voters) => {
-      if (voters !== node.tracker().absentVoters) node.submit({ type: 'absentVoters', voters })
+    setAbsentVoters: (voters, moved) => {
+      if (voters !== node.tracker().absentVoters) node.submit({ type: 'absentVoters', voters, moved })
     },
     announceRecord: () => {
       if (!node.tracker().hasRecord) node.submit({ type: 'recordStored' })
@@ -94,6 +94,8 @@ export class FormationTracker {
   /** The probed addresses that the latest discovery lookup did not list. */
   undiscovered: readonly Address[] = []
   absentVoters: readonly UniqueAddress[] = []
+  /** F5: where the voters were whose disks are now at other addresses in this cluster. */
+  movedVoters: readonly UniqueAddress[] = []
   hasRecord = false
   private recordHolder: UniqueAddress | undefined
   private dialAtMs = 0

@@ -32,7 +32,7 @@ import { isSameCluster, precedes, shouldYield } from '../state/lineage.js'
 import { ClusterIdentity } from './cluster-identity.js'
 import { ClusterSearch } from './cluster-search.js'
 import { MutualRemoval } from './mutual-removal.js'
-import { memberKeys, refusalOf } from './refusal.js'
+import { memberKeys, refusalOf, refusalOfCopy } from './refusal.js'
 import { SameLineage } from './same-lineage.js'
 
 /** Cards are repeated at this interval, because either cluster may grow. */
@@ -109,7 +109,7 @@ export class ClusterMerge {
     leader: () => MemberEntry | undefined,
     isFenced: () => boolean,
     private readonly links: Pick<GossipLinks, 'peer' | 'peers' | 'flushNow'>,
-    formation: Pick<FormationTracker, 'absentVoters'>,
+    private readonly formation: Pick<FormationTracker, 'absentVoters' | 'movedVoters'>,
   ) {
     this.context = context
     this.leader = leader
@@ -450,7 +450,9 @@ export class ClusterMerge {
     contact.outrankedSinceMs = yields ? (contact.outrankedSinceMs ?? nowMs) : undefined
     if (!yields) this.noteAnnounced(own)
     const facts = this.admissionFacts()
-    const refusal = yields ? refusalOf(facts, contact.card) : refusalOf(contact.card, facts)
+    const refusal =
+      (yields ? refusalOf(facts, contact.card) : refusalOf(contact.card, facts)) ??
+      refusalOfCopy(this.formation.movedVoters, contact.card)
     if (refusal !== undefined && !this.isYielding && own.peak > 0 && other.peak > 0) {
       contact.outrankedSinceMs = undefined
       // The holders of those nodeIds may have just ended, so the report waits for their detection.

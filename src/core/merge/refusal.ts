@@ -3,17 +3,29 @@
  * yielded to it would end instead of merging (F5 in `docs/internals/rules.md`).
  */
 import type { Context } from '../context/context.js'
-import { formatAddress } from '../model/address.js'
+import { formatAddress, type UniqueAddress } from '../model/address.js'
 import { digestOf } from '../model/config-check.js'
 import type { ClusterCard, MemberKey } from '../model/model.js'
 
 /** The members that a joiner cannot replace. All releases must compute the same hashes. */
 export function memberKeys(context: Context): readonly MemberKey[] {
-  const hash = (text: string) => digestOf([text]).low
   return context
     .currentMembers()
     .filter(({ uid, status }) => status !== 'down' && !context.isUnreachable(uid))
-    .map(({ nodeId, address }) => ({ nodeId: hash(nodeId), address: hash(formatAddress(address)) }))
+    .map(keyOf)
+}
+
+function keyOf({ nodeId, address }: UniqueAddress): MemberKey {
+  const hash = (text: string) => digestOf([text]).low
+  return { nodeId: hash(nodeId), address: hash(formatAddress(address)) }
+}
+
+/** Safety (F5): if most voters that have `moved` here still run in the other cluster, these disks are copies. */
+export function refusalOfCopy(moved: readonly UniqueAddress[], { members }: ClusterCard): string | undefined {
+  const addresses = new Map(members?.map(({ nodeId, address }) => [nodeId, address]))
+  const running = moved.map(keyOf).filter(({ nodeId, address }) => addresses.get(nodeId) === address)
+  if (running.length * 2 <= moved.length) return undefined
+  return `this cluster runs on copies of ${running.length} of its members' folders: give each deployment its own name or secret, or stop one of the two`
 }
 
 /**

@@ -93,7 +93,11 @@ export type Input =
   /** This node has an authority record on its disk (A7a). */
   | { readonly type: 'recordStored' }
   /** F5: replaces the voters that have not returned since this node's seeds changed. */
-  | { readonly type: 'absentVoters'; readonly voters: readonly UniqueAddress[] }
+  | {
+      readonly type: 'absentVoters'
+      readonly voters: readonly UniqueAddress[]
+      readonly moved: readonly UniqueAddress[]
+    }
   /** Whether the authority service needs this node's vote (A4). */
   | { readonly type: 'voting'; readonly isVoting: boolean }
   /** The time from `nextDeadline` has passed. Harmless at any other time. */

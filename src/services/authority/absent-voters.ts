@@ -3,6 +3,7 @@
  * voters may know no address of this cluster. A candidate dials them only until it has a quorum, so the search
  * for other clusters takes over (F5 in docs/internals/rules.md).
  */
+import { sameAddress } from '../../core/model/address.js'
 import { missingVoters } from './protocol/histories.js'
 import { type AuthorityRecord, holdersOf, type Voter } from './protocol/record.js'
 
@@ -11,6 +12,8 @@ export class AbsentVoters {
   #awaited: readonly Voter[]
   #absent: readonly Voter[] = []
   #record: AuthorityRecord
+  /** The stored entries of the voters whose disks have returned at another address. */
+  moved: readonly Voter[] = []
 
   constructor(stored: AuthorityRecord) {
     this.#awaited = missingVoters(stored, new Set())
@@ -26,6 +29,9 @@ export class AbsentVoters {
     const byId = new Map(holders.map(({ id, uid }) => [id, uid]))
     const byNodeId = new Map(holders.map(({ nodeId, uid }) => [nodeId, uid]))
     const uidOf = ({ id, nodeId }: Voter) => byId.get(id) ?? byNodeId.get(nodeId)
+    const addresses = new Map(holders.map(({ id, address }) => [id, address]))
+    const hasMoved = ({ id, address }: Voter) => !sameAddress(addresses.get(id) ?? address, address)
+    this.moved = [...this.moved, ...this.#awaited.filter(hasMoved)]
     this.#awaited = this.#awaited.filter((voter) => (uidOf(voter) ?? voter.uid) === voter.uid)
     this.#absent = this.#awaited.filter((voter) => uidOf(voter) === undefined)
     return this.#absent

@@ -146,7 +146,7 @@ export class AuthorityDriver {
     for (const effect of effects) this.#apply(effect)
     formation.probe(this.machine.probed)
     if (this.#absentVoters !== undefined)
-      formation.setAbsentVoters(this.#absentVoters.in(this.machine.record))
+      formation.setAbsentVoters(this.#absentVoters.in(this.machine.record), this.#absentVoters.moved)
     if (this.machine.hasDurableRecord) formation.announceRecord()
     this.parts.stepped()
     // `#isVoting` is the opposite of `mayExit`, so different values mean that nothing has changed.

@@ -19,7 +19,7 @@ function setUp(count = 3, setup: Setup = {}) {
     () => s.state.currentMember(uid(node.leader)),
     () => node.isFenced,
     { peer: () => undefined, peers: () => node.peers, flushNow: () => void node.flushes++ },
-    { absentVoters: [] },
+    { absentVoters: [], movedVoters: [] },
   )
   return { s, node, clusterMerge, step: s.stepper(() => clusterMerge.evaluate()) }
 }

@@ -16,7 +16,7 @@ function setUp() {
     () => s.state.currentMember(uid(node.leader)),
     () => node.isFenced,
     { peer: () => undefined, peers: () => [], flushNow() {} },
-    { absentVoters: [] },
+    { absentVoters: [], movedVoters: [] },
   )
   const generationsAt = (n: number, ...timesMs: number[]) =>
     timesMs.map((atMs) => {

@@ -34,7 +34,7 @@ function setUp(count = 4, setup: Setup = {}) {
     () => epochs.leader(),
     () => false,
     links,
-    { absentVoters: [] },
+    { absentVoters: [], movedVoters: [] },
   )
   const view = new PublishedView(context, epochs, quarantine, fence, clusterMerge, () => false)
   const rollCall = new RollCall(context, {
