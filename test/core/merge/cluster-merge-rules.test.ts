@@ -10,7 +10,7 @@ const cardOf = (peak: number, founder = 9): ClusterCard => ({
   lineage: { generation: 0, founder: uid(founder), peak },
 })
 
-function setUp(count = 3, setup: Setup = {}) {
+function setUp(count = 3, setup: Setup = {}, absentVoters: readonly UniqueAddress[] = []) {
   const s = new Scene(count, setup)
   const node = { leader: 1, isFenced: false, peers: [] as UniqueAddress[], flushes: 0 }
   s.state.lineage = cardOf(3, 1).lineage
@@ -19,7 +19,7 @@ function setUp(count = 3, setup: Setup = {}) {
     () => s.state.currentMember(uid(node.leader)),
     () => node.isFenced,
     { peer: () => undefined, peers: () => node.peers, flushNow: () => void node.flushes++ },
-    { absentVoters: [], movedVoters: [] },
+    { absentVoters, movedVoters: [] },
   )
   return { s, node, clusterMerge, step: s.stepper(() => clusterMerge.evaluate()) }
 }
@@ -45,6 +45,12 @@ it('the leader dials absent seeds, downed members and 15 remembered members', ()
   expect(step().effects(), 'as the deputy, it keeps one configured seed').toHaveLength(18)
   node.leader = 1
   expect(step().effects()).toHaveLength(17)
+})
+
+it('the leader dials 15 absent voters', () => {
+  const voters = range(10, 30).map((n) => peer(n))
+  const { step } = setUp(3, { seeds: [at(1)] }, voters)
+  expect(step().effects()).toEqual(range(10, 24).map((n) => `connect ${n}`))
 })
 
 it.each([
