@@ -56,6 +56,7 @@ export function applyInput(components: Components, input: Input): void {
     case 'dialFailed':
       context.dials.failed(input.address, input.isRefused, input.isAnswered === true, context.nowMs)
       if (input.isRefused) components.restarts.refused(input.address)
+      if (input.isRefused) components.clusterMerge.search.noteRefusal(input.address)
       components.downing.dialFailed(input.address, input.isRefused)
       if (input.isAnswered !== true) components.clusterMerge.search.seedRedial.scheduleRedial(input.address)
       components.scheduler.requestBy(components.clusterMerge.search.seedRedial.nextDeadline())

@@ -54,6 +54,8 @@ export class ClusterSearch {
   private seenVerdicts: unknown
   private repeatCardsAtMs: number | undefined
   private backOffResetMs = Number.NEGATIVE_INFINITY
+  /** The absent voters whose addresses have refused connections. */
+  private readonly stoppedVoters = new Set<Uid>()
 
   constructor(
     private readonly context: Context,
@@ -125,6 +127,25 @@ export class ClusterSearch {
     this.targetInputs = []
   }
 
+  /**
+   * Safety (F5): a voter that has stopped reads its configuration again when it starts. If that still has the old
+   * seeds, this cluster may be a copy, which the voter must not join.
+   */
+  noteRefusal(address: Address): void {
+    const { dials, nowMs, settings } = this.context
+    const voter = this.dialledVoters().find((one) => sameAddress(one.address, address))
+    if (voter === undefined || (dials.refusedForMs(address, nowMs) ?? 0) < settings.seedNodeTimeoutMs) return
+    this.stoppedVoters.add(voter.uid)
+    this.targetInputs = []
+    this.updateTargets()
+  }
+
+  private dialledVoters(): readonly UniqueAddress[] {
+    const voters = this.hooks.absentVoters()
+    if (voters.length === 0) return voters
+    return voters.filter(({ uid }) => !this.stoppedVoters.has(uid)).slice(0, REMEMBERED_MAX)
+  }
+
   /** Recomputes the addresses to dial if the members, the seeds or this node's role have changed. */
   private updateTargets(): void {
     const { state, dialTargets, seeds, verdicts } = this.context
@@ -145,7 +166,7 @@ export class ClusterSearch {
     // The own address also counts as free in the step that downs this node.
     const isOther = (address: Address) => !sameAddress(address, this.context.settings.self.address)
     // F5: the leader may not know these voters. A member that dials them also learns whether it must stop.
-    const absent = maySearch ? voters.slice(0, REMEMBERED_MAX).map(({ address }) => address) : []
+    const absent = maySearch ? this.dialledVoters().map(({ address }) => address) : []
     if (!leads && !(maySearch && seeds.every(hasNoMember))) {
       const some = [...(dialsSeeds ? this.seedRedial.seeds : []), ...absent]
       return dialTargets.setTargets('search', some.filter(hasNoMember).filter(isOther))

@@ -22,7 +22,7 @@ export class AbsentVoters {
 
   /** The voters that the node's current record lacks. Returns the same array until the record changes. */
   in(record: AuthorityRecord | undefined): readonly Voter[] {
-    if (record === undefined || record === this.#record || this.#awaited.length === 0) return this.#absent
+    if (record === undefined || record === this.#record) return this.#absent
     this.#record = record
     const holders = holdersOf(record)
     // A voter may return with its disk under another nodeId, or under its nodeId with another disk.

@@ -166,3 +166,13 @@ test('a cluster on copied disks with other nodeIds does not merge with the origi
   await run.time.race(20_000)
   expect([run.sizeAt(1), run.sizeAt(11)]).toEqual([5, 3])
 })
+
+test('a cluster on the disks of stopped seeds does not take the other members when they start again', async () => {
+  await using run = await deploy()
+  for (const process of run.processes.values()) process.crash()
+  await run.startSeedsElsewhere()
+  await run.time.race(35_000)
+  for (const host of OTHERS) await run.start(host, host, OLD_SEEDS, run.processes.get(host)!.machine.disk)
+  await run.time.race(20_000)
+  expect(run.areOne(NEW_SEEDS)).toBe(true)
+})
