@@ -455,6 +455,8 @@ export class ClusterMerge {
       refusalOfCopy(this.formation.movedVoters, contact.card)
     if (refusal !== undefined && !this.isYielding && own.peak > 0 && other.peak > 0) {
       contact.outrankedSinceMs = undefined
+      // Voters become absent only after a lease, so the other cluster has had time to detect those that moved.
+      if (this.formation.absentVoters.length > 0) this.hasStayedApart = true
       // The holders of those nodeIds may have just ended, so the report waits for their detection.
       return this.isPastJoinerGrace(contact)
         ? { outcome: 'stays', why: refusal }

@@ -139,13 +139,17 @@ test('the others rejoin if the leader of the moved seeds has restarted meanwhile
 })
 
 /** The disks of the seeds serve as the copies, and the original seeds continue on empty ones. */
-async function startCopies(run: Awaited<ReturnType<typeof deploy>>, indexes: readonly number[]) {
+async function startCopies(
+  run: Awaited<ReturnType<typeof deploy>>,
+  indexes: readonly number[],
+  runMs = 40_000,
+) {
   const disks = OLD_SEEDS.map((host) => run.processes.get(host)!.machine.disk)
   for (const host of OLD_SEEDS) run.processes.get(host)!.crash()
   for (const host of OLD_SEEDS) await run.start(host, host, OLD_SEEDS)
   await run.time.race(5000)
   for (const [i, disk] of disks.entries()) await run.start(indexes[i]!, NEW_SEEDS[i]!, NEW_SEEDS, disk)
-  await run.time.race(40_000)
+  await run.time.race(runMs)
 }
 
 test('a cluster on copied disks does not take a member of the original after its leader has crashed', async () => {
@@ -175,4 +179,14 @@ test('a cluster on the disks of stopped seeds does not take the other members wh
   for (const host of OTHERS) await run.start(host, host, OLD_SEEDS, run.processes.get(host)!.machine.disk)
   await run.time.race(20_000)
   expect(run.areOne(NEW_SEEDS)).toBe(true)
+})
+
+test('a cluster on copied disks stops dialling the original as soon as it has met it', async () => {
+  await using run = await deploy()
+  await startCopies(run, OLD_SEEDS, 23_500)
+  expect(run.areOne(NEW_SEEDS)).toBe(true)
+  for (const host of [...OLD_SEEDS, ...OTHERS]) run.processes.get(host)!.crash()
+  await run.start(4, 4, OLD_SEEDS, run.processes.get(4)!.machine.disk)
+  await run.time.race(20_000)
+  expect(run.sizeAt(11)).toBe(3)
 })
