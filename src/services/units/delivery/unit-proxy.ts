@@ -21,7 +21,7 @@ import {
   typeOf,
 } from '../../../messaging/codecs/message-type.js'
 import { payloadOf } from '../../../messaging/codecs/shape.js'
-import { about } from '../../../messaging/failures.js'
+import { about, UnsentError } from '../../../messaging/failures.js'
 import { checkHeaders, type MessageHeaders, stringifyHeaders } from '../../../messaging/headers.js'
 import type { DeadLetter, Sender } from '../../../messaging/messaging.js'
 import { retryRule } from '../../../messaging/routing/retry-rules.js'
@@ -440,9 +440,11 @@ export class UnitMessages {
         return this.#fail(pending, (to, { lastError, maybeHandled }) => {
           const failure = failureOf(this.#directory, this.#runtime.cluster.state.members, to.unit)
           const owner = this.#ownerOf(to.unit)?.nodeId ?? ''
+          // The connection may have been to an earlier owner, and must not hide why the unit fails now.
+          const why = failure !== undefined && lastError instanceof UnsentError ? '' : refusalOf(lastError)
           return expired(
             to,
-            { what: effect.obstacle, owner, why: refusalOf(lastError), wait: this.waitText?.(), failure },
+            { what: effect.obstacle, owner, why, wait: this.waitText?.(), failure },
             maybeHandled,
           )
         })
