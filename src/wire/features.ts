@@ -58,6 +58,7 @@ export const FEATURES = {
   /** The bit has no other meaning in a `resume`. */
   markedSends: { since: '0.6.0', sign: 'resumeFlag', bit: DataFlag.first },
   quorumSteps: { since: '0.7.0', sign: 'field', field: '`knowsQuorumSteps` in a member entry or a presence' },
+  standIns: { since: '0.7.0', sign: 'field', field: '`renews` in an entry of the snapshot index' },
 } as const satisfies Record<string, Sign & { readonly since: Release }>
 
 export type Feature = keyof typeof FEATURES

@@ -109,6 +109,8 @@ export interface Appended {
   readonly has?: number | undefined
   /** On one answer of a message: how long the member has waited for its disk. Releases before 0.7.0 omit it. */
   readonly diskMs?: number | undefined
+  /** P7: how often the member has sealed an index entry of this writer. Absent if it never has. */
+  readonly seals?: number | undefined
 }
 
 /** Methods reject with `ERR_SKEIN_STORAGE` if a read or write fails. */

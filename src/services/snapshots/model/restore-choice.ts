@@ -8,7 +8,7 @@ import { type AffiliationOf, beganWithout, type Finding, ownFirst } from './fore
 import { compareClaims, isDiscarded, newestFirst } from './order.js'
 
 export interface DiskFinding extends Finding {
-  /** The current and former nodeIds of the disk's member. */
+  /** The current and former nodeIds of the disk's member, and that of a holder for which it stands in (P7). */
   readonly names: readonly string[]
 }
 

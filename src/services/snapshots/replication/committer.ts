@@ -36,6 +36,8 @@ export interface CommitterParts {
   readonly clock: ShellClock
   /** The number of replicas on other members. */
   readonly copies: number
+  /** P7: a disk has stored a save. Called before that save is settled. */
+  noteReply?(member: Member, seals: unknown): void
 }
 
 export type Committed = Exclude<Decision<Write>, { action: 'fail' }>
@@ -272,6 +274,7 @@ export class Committer {
       const totalMs = nowMs - sentMs
       let diskMs = diskTime?.()
       let stored: Write | undefined
+      let seals: unknown
       writes.forEach((write, i) => {
         const answer = Array.isArray(answers) ? answers[i] : answers
         diskMs ??= answer?.diskMs
@@ -285,8 +288,10 @@ export class Committer {
         if (write.status !== 'answered') return
         write.save.fastestMs = Math.min(write.save.fastestMs, totalMs)
         stored ??= write
+        seals = answer?.seals
       })
       if (stored !== undefined) {
+        this.parts.noteReply?.(stored.member, seals)
         // Another member's report is input, and may be anything.
         const waitedMs = typeof diskMs === 'number' ? Math.min(diskMs, totalMs) : 0
         avoided.measured(stored.member, nowMs, {

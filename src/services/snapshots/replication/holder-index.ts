@@ -150,10 +150,11 @@ export class HolderIndex {
   }
 
   /**
-   * Records that the members `at` hold this snapshot and its successors. If `at` is empty, it is discarded.
+   * Records that the members `at` hold this snapshot and its successors. If `at` is empty, it is discarded. With
+   * `renews`, even an unchanged entry gets a new version (P7).
    */
-  note(unit: string, position: Indexed, at: readonly string[]): void {
-    if (!this.has(unit, position, at) && this.after(unit, position) === undefined)
+  note(unit: string, position: Indexed, at: readonly string[], renews = false): void {
+    if ((renews || !this.has(unit, position, at)) && this.after(unit, position) === undefined)
       this.#put(unit, position, holderList(at))
   }
 
@@ -188,6 +189,11 @@ export class HolderIndex {
   /** Changes whenever the entry changes. */
   versionOf(unit: string): number | undefined {
     return this.#recordOf(unit)?.version
+  }
+
+  /** P7: false for the entry of an earlier release, whose writer ignores seals. */
+  isRenewable(unit: string): boolean {
+    return (this.#recordOf(unit)?.value as { readonly renews?: unknown } | undefined)?.renews === true
   }
 
   /** Encodes the entry for `learn` on another member. */
@@ -251,7 +257,7 @@ export class HolderIndex {
     const origin = history === undefined ? undefined : { history }
     const value =
       at.length > 0
-        ? { fence, version, nodeId, uid, at, ...origin }
+        ? { fence, version, nodeId, uid, at, ...origin, renews: true }
         : { discarded: { fence, version, owner: { nodeId, uid }, ...origin }, atMs: this.#dateMs() }
     this.#tryChange(() => this.#directory.put(KEPT + unit, value, rank))
     if (at.length === 0) this.#removeExpiredTombstones()

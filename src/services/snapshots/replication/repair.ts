@@ -3,11 +3,12 @@
  * latest snapshot copies that to members that lack it. A leaving member does so before it exits.
  *
  * A round asks the other members for their newest snapshot of each unit on this disk. The responsible holder
- * (`isResponsible`) sends the missing copies, and adds their holders to the index. Rule numbers refer to
- * docs/internals/rules.md.
+ * (`isResponsible`) sends the missing copies, and adds their holders to the index. While the writer is
+ * unreachable, it appoints them as stand-ins instead (P7). Rule numbers refer to docs/internals/rules.md.
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import { memberByUid } from '../../../core/model/member-index.js'
 import type { Member } from '../../../core/model/model.js'
 import { sizesOf } from '../../../core/model/size-thresholds.js'
 import { backoffMs, sleep } from '../../../time/delays.js'
@@ -19,6 +20,8 @@ import type { HolderIndex } from './holder-index.js'
 import { copiesMissing, inOrder } from './placement.js'
 import type { ReplicaClient } from './replica-client.js'
 import type { ReplicatedBackend } from './replicated-backend.js'
+import type { StandIns } from './stand-ins.js'
+import type { Witnesses } from './witnesses.js'
 
 /** Events that can remove a replica, or add a member that can hold one. */
 const REPAIR_EVENTS = [
@@ -53,6 +56,8 @@ export interface RepairParts {
   readonly replicated: ReplicatedBackend
   readonly peers: ReplicaClient
   readonly holders: HolderIndex
+  readonly witnesses: Witnesses
+  readonly standIns: StandIns
   readonly runtime: ServiceRuntime
   readonly copies: number
 }
@@ -276,7 +281,8 @@ export class ReplicaRepair {
     if (compared.some(({ order }) => order < 0)) return true
     const holders = compared.filter(({ order }) => order === 0)
     const { self } = runtime.cluster.state
-    if (!isLeaving && !isResponsible(self, meta, holders)) return true
+    const appoints = this.#mayAppoint(unit, meta, holders)
+    if (!isLeaving && !appoints && !isResponsible(self, meta, holders)) return true
     const currentHolders = [...holders.map(({ member }) => member), ...(isLeaving ? [] : [self])]
     const lacking = compared.filter(({ order }) => order > 0)
     const all = [...lacking.map(({ member }) => member), ...currentHolders]
@@ -289,7 +295,9 @@ export class ReplicaRepair {
       this.#scheduleRound(SNAPSHOT_LIMITS.repairAfterMs)
       return !isLeaving
     }
-    const isIndexed = this.#indexHolders(unit, meta, [...currentHolders, ...accepted], { holders, lacking })
+    const allHolders = [...currentHolders, ...accepted]
+    if (appoints) await this.#appointStandIns(unit, meta, allHolders)
+    const isIndexed = await this.#indexHolders(unit, meta, allHolders, { holders, lacking })
     if (!isLeaving) return isIndexed && accepted.length === missing
     // Liveness: once another member has the snapshot, a leaver does not wait for a disk that refuses it.
     const refusing = lacking.filter(({ member }) => peers.isRefusing(member)).length
@@ -361,8 +369,33 @@ export class ReplicaRepair {
     return !!answer && answer.has === undefined && answer.later === undefined
   }
 
+  /** P7: whether the writer is unreachable, and this node is the responsible one among the indexed holders. */
+  #mayAppoint(unit: string, meta: SnapshotMeta, upToDate: readonly MemberSnapshots[]): boolean {
+    const { runtime, holders, witnesses } = this.#parts
+    const { self, members } = runtime.cluster.state
+    if (memberByUid(members, meta.owner.uid)?.reachability !== 'unreachable') return false
+    const { at = [] } = holders.of(unit) ?? {}
+    const indexed = upToDate.filter(({ member }) => at.includes(member.nodeId))
+    return witnesses.hasVoters && at.includes(self.nodeId) && isResponsible(self, meta, indexed)
+  }
+
+  async #appointStandIns(unit: string, meta: SnapshotMeta, upToDate: readonly Member[]): Promise<void> {
+    const { holders, standIns, peers } = this.#parts
+    const unindexed = upToDate.filter(({ nodeId }) => !holders.of(unit)?.at.includes(nodeId))
+    const appointment = unindexed.length > 0 ? standIns.seal(unit, meta) : undefined
+    // Safety: the writer may have saved again before the seal.
+    if (appointment === undefined || !(await this.#isLatest(unit, meta))) return
+    await peers.askAll({ type: 'appoint', unit, appointment }, new Set(unindexed.map(({ uid }) => uid)))
+  }
+
+  /** Whether a new owner would start from this snapshot. */
+  async #isLatest(unit: string, meta: SnapshotMeta): Promise<boolean> {
+    const { missing, snapshots: [newest] = [] } = (await this.#parts.replicated.lookAsOwner(unit)) ?? {}
+    return missing === undefined && newest !== undefined && newestFirst(newest, meta) === 0
+  }
+
   /** Adds holders to the index, unless the writer may have saved since. Returns false if it needs a retry. */
-  #indexHolders(
+  async #indexHolders(
     unit: string,
     meta: SnapshotMeta,
     at: readonly Member[],
@@ -370,7 +403,7 @@ export class ReplicaRepair {
       holders,
       lacking,
     }: { readonly holders: readonly MemberSnapshots[]; readonly lacking: readonly MemberSnapshots[] },
-  ): boolean {
+  ): Promise<boolean> {
     const { replicated, runtime, holders: known } = this.#parts
     const { self, members } = runtime.cluster.state
     const { uid } = meta.owner
@@ -380,7 +413,10 @@ export class ReplicaRepair {
         ? begun === undefined || newestFirst(begun, meta) === 0
         : !members.some((member) => member.uid === uid)
     const found = new Map([self, ...holders.map(({ member }) => member)].map(({ nodeId }) => [nodeId, meta]))
-    if (!isWritersLast || !isLastFound(known.of(unit), found)) return true
+    if (!isWritersLast) return true
+    // If no indexed holder is left, a stand-in may vouch for the snapshot. A writer holds its own.
+    if (!isLastFound(known.of(unit), found) && (uid === self.uid || !(await this.#isLatest(unit, meta))))
+      return true
     return known.add(
       unit,
       meta,

@@ -20,6 +20,7 @@ import { type AffiliationOf, foreignOwnersIn } from '../model/foreign-snapshots.
 import { isDiscarded } from '../model/order.js'
 import { startDiskTime } from './disk-time.js'
 import type { HolderIndex } from './holder-index.js'
+import type { Appointment, StandIns } from './stand-ins.js'
 
 type StreamHandler = Parameters<ServiceCluster['handleStream']>[1]
 
@@ -57,6 +58,8 @@ export type Question =
       readonly stamp?: Stamp | undefined
     }
   | { readonly type: 'claim' | 'discard'; readonly unit: string; readonly claim: ClaimMeta }
+  /** P7. Releases before 0.7.0 reject it. */
+  | { readonly type: 'appoint'; readonly unit: string; readonly appointment: Appointment }
 
 /** What a member reports about a unit besides its snapshots. Members of 0.1.0 send none of these fields. */
 export interface WitnessReport {
@@ -68,6 +71,8 @@ export interface WitnessReport {
   readonly preferred?: unknown
   /** The nodeIds that its disk had before. */
   readonly formerly?: unknown
+  /** The `Appointment` by which its disk stands in for a holder (P7). */
+  readonly appointment?: unknown
   /** From a founder: the nodeIds of the previous cluster that may be about to return with newer state. */
   readonly awaits?: unknown
   /** The owners of its snapshots that were never members of this cluster. */
@@ -111,6 +116,7 @@ export interface Verdict {
   readonly later?: ClaimMeta | undefined
   /** For `keep`, as in `Appended`. */
   readonly diskMs?: number | undefined
+  readonly seals?: number | undefined
 }
 
 // Messages are their own JSON form, so the names of their fields never change. Receivers validate what they
@@ -126,19 +132,20 @@ interface ServerParts {
   readonly backend: LoggedDisk
   readonly clock: ShellClock
   readonly holders: HolderIndex
+  readonly standIns: StandIns
   readonly authority: Authority
   readonly affiliationOf: AffiliationOf
   witnessReport(unit: string): Promise<WitnessReport>
 }
 
 export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void {
-  const { backend, clock } = parts
+  const { backend, clock, standIns } = parts
   let incomingBytes = 0
   cluster.handle(WIRE_TOPICS.ask, async (bytes, { from }) =>
     encodeReply(await answer(parts, from.uid, decodeRequest(bytes))),
   )
-  const boundedHandler = (write: (file: Buffer) => Promise<unknown>): StreamHandler =>
-    async function* (incoming) {
+  const boundedHandler = (write: (file: Buffer, writer: string) => Promise<unknown>): StreamHandler =>
+    async function* (incoming, { from }) {
       let ownBytes = 0
       try {
         const chunks: Uint8Array[] = []
@@ -149,17 +156,18 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
             throw new Error('too many snapshots are being received')
           chunks.push(chunk)
         }
-        yield encodeReply(await write(Buffer.concat(chunks)))
+        yield encodeReply(await write(Buffer.concat(chunks), from.uid))
       } finally {
         incomingBytes -= ownBytes
       }
     }
   cluster.handleStream(
     WIRE_TOPICS.keep,
-    boundedHandler(async (file) => {
+    boundedHandler(async (file, writer) => {
       const { unit, mark, bytes } = await parseSnapshot(file)
       const diskTime = startDiskTime(clock)
-      return { later: await backend.write(unit, mark, bytes), diskMs: diskTime() } satisfies Verdict
+      const later = await backend.write(unit, mark, bytes)
+      return { later, diskMs: diskTime(), seals: standIns.sealsOf(writer) } satisfies Verdict
     }),
   )
   cluster.handleStream(
@@ -173,10 +181,12 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
       return { later: isDiscarded(mark, claim?.discarded) ? claim : undefined } satisfies Verdict
     }),
   )
-  cluster.handle(WIRE_TOPICS.append, async (batch) => encodeReply(await appendAll(parts, batch)))
+  cluster.handle(WIRE_TOPICS.append, async (batch, { from }) =>
+    encodeReply(await appendAll(parts, batch, from.uid)),
+  )
   cluster.handleStream(
     WIRE_TOPICS.appendLarge,
-    boundedHandler((batch) => appendAll(parts, batch)),
+    boundedHandler((batch, writer) => appendAll(parts, batch, writer)),
   )
   cluster.handleStream(WIRE_TOPICS.read, async function* (incoming) {
     const { unit, mark } = (decodeRequest(await collect(incoming, SNAPSHOT_LIMITS.headerBytesMax)) ??
@@ -190,8 +200,9 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
 }
 
 async function appendAll(
-  { backend, clock }: ServerParts,
+  { backend, clock, standIns }: ServerParts,
   batch: Uint8Array,
+  writer: string,
 ): Promise<readonly (Appended | undefined)[]> {
   const records = decodeBatch(batch)
   if (records === undefined) throw new Error('the changes arrived damaged')
@@ -201,7 +212,8 @@ async function appendAll(
   const answers = await Promise.all(distinct.map((append) => append.catch(ignoreStorageError)))
   const reply = appends.map((append) => answers[distinct.indexOf(append)])
   if (reply[0] !== undefined) reply[0] = { ...reply[0], diskMs: diskTime() }
-  return reply
+  const seals = standIns.sealsOf(writer)
+  return seals === undefined ? reply : reply.map((one) => one && { ...one, seals })
 }
 
 /** Serves the index on a member that stores no snapshots, but still counts towards the quorum. */
@@ -231,11 +243,13 @@ async function mayAcknowledge(holders: HolderIndex, stamp: unknown): Promise<boo
 }
 
 async function answer(
-  { backend, holders, witnessReport, affiliationOf, authority }: ServerParts,
+  { backend, holders, standIns, witnessReport, affiliationOf, authority }: ServerParts,
   from: string,
   question: unknown,
 ): Promise<unknown> {
-  const { type, unit, units, claim, record, stamp } = (question ?? {}) as Readonly<Record<string, unknown>>
+  const { type, unit, units, claim, record, stamp, appointment } = (question ?? {}) as Readonly<
+    Record<string, unknown>
+  >
   if (type === 'newest') return newestSnapshots(backend, units)
   const name = checkUnit(unit, 'unit')
   if (authority.isOutdated(stamp)) return false
@@ -247,6 +261,10 @@ async function answer(
     return { ...found, ...(await witnessReport(name)), ...(strangers.length > 0 && { strangers }) }
   }
   if (type === 'holders') return holders.learn(from, name, record) && mayAcknowledge(holders, stamp)
+  if (type === 'appoint') {
+    standIns.accept(name, appointment)
+    return true
+  }
   if (!isClaim(claim)) throw new Error('malformed request for a unit')
   if (type === 'claim') return backend.claim(name, claim)
   if (type === 'discard') return { later: await backend.discard(name, claim) } satisfies Verdict

@@ -39,6 +39,7 @@ import { type Committed, Committer, type CommitterParts, type Stored } from './c
 import type { HolderIndex, Indexed } from './holder-index.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { Verdict } from './replica-server.js'
+import type { StandIns } from './stand-ins.js'
 import { namesOf, type Scope, type Witnesses, witnessReportOf } from './witnesses.js'
 
 export interface ReplicatedParts extends CommitterParts {
@@ -46,6 +47,7 @@ export interface ReplicatedParts extends CommitterParts {
   readonly peers: ReplicaClient
   readonly holders: HolderIndex
   readonly witnesses: Witnesses
+  readonly standIns: StandIns
   readonly affiliationOf: AffiliationOf
   self(): Member
   /** The history of this node's lease. */
@@ -209,10 +211,12 @@ export class ReplicatedBackend implements SnapshotBackend {
   async #choose(unit: string, answers: readonly Answer[]): Promise<RestoreChoice<MemberDisk>> {
     const { local, witnesses, self, affiliationOf } = this.#parts
     const own = await orStorageError(local.look(unit))
-    const disks = answers.flatMap(diskIn)
-    const names = namesOf({ member: self(), answer: await witnesses.witnessReport(unit) })
-    if (!(own instanceof SkeinError))
-      disks.push({ member: self(), names, record: own, strangers: foreignOwnersIn(own, affiliationOf) })
+    const report = await witnesses.witnessReport(unit)
+    const disks = answers.flatMap((one) => this.#diskOf(unit, one, readRecord(one.answer)))
+    if (!(own instanceof SkeinError)) {
+      const answer = { ...report, strangers: foreignOwnersIn(own, affiliationOf) }
+      disks.push(...this.#diskOf(unit, { member: self(), answer }, own))
+    }
     const members = answers.map(({ member }) => member)
     const choice = chooseRestore({
       disks,
@@ -225,6 +229,14 @@ export class ReplicatedBackend implements SnapshotBackend {
     for (const meta of choice.record.snapshots) this.#foundAmong.set(meta, members)
     if (choice.reason === 'ownDiskUnreadable') throw own
     return choice
+  }
+
+  /** Empty if the member has no readable disk. */
+  #diskOf(unit: string, one: Answer, record: UnitRecord | undefined): readonly MemberDisk[] {
+    if (record === undefined) return []
+    const { strangers, appointment } = witnessReportOf(one)
+    const names = [...namesOf(one), ...this.#parts.standIns.namesOf(unit, record, appointment)]
+    return [{ member: one.member, names, record, strangers }]
   }
 
   async claim(unit: string, claim: ClaimMeta, isCounted = false, scope?: Scope): Promise<ClaimMeta> {
@@ -371,12 +383,6 @@ export class ReplicatedBackend implements SnapshotBackend {
 function continuesFrom(meta: SnapshotMeta, earlier: SnapshotPosition): boolean {
   const order = compareClaims(meta, earlier)
   return order === 0 ? meta.version > earlier.version : order > 0 && meta.from >= earlier.version
-}
-
-function diskIn(one: Answer): MemberDisk | readonly [] {
-  const record = readRecord(one.answer)
-  if (record === undefined) return []
-  return { member: one.member, names: namesOf(one), record, strangers: witnessReportOf(one).strangers }
 }
 
 function later(a: ClaimMeta, b: ClaimMeta): ClaimMeta {

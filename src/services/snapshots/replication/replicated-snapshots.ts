@@ -14,12 +14,14 @@ import type { AffiliationOf } from '../model/foreign-snapshots.js'
 import type { SnapshotStore } from '../snapshot-store.js'
 import { AvoidedDisks } from './avoided-disks.js'
 import { snapshotHealth } from './health.js'
+import { HolderChanges } from './holder-changes.js'
 import { HolderIndex } from './holder-index.js'
 import { IndexRelay } from './index-relay.js'
 import { ReplicaRepair } from './repair.js'
 import { ReplicaClient } from './replica-client.js'
 import { serveIndex, serveReplicas, summarizeDisk } from './replica-server.js'
 import { type CopyCounts, ReplicatedBackend } from './replicated-backend.js'
+import { StandIns } from './stand-ins.js'
 import { TakeoverGuard } from './takeover-guard.js'
 import { Witnesses } from './witnesses.js'
 
@@ -59,6 +61,8 @@ export function replicatedSnapshots(
   cluster.once('listening', () => void disk.prepare())
   const peers = new ReplicaClient(runtime)
   const holders = holdersIn(runtime, directory, authority)
+  const changes = new HolderChanges(cluster)
+  const standIns = new StandIns(cluster, holders)
   const summarize = summarizerOf(disk, (unit) => witnesses.awaitedNodeIds(unit))
   const relay = new IndexRelay({ runtime, peers, holders, authority, summarize })
   const witnesses: Witnesses = new Witnesses({
@@ -66,6 +70,8 @@ export function replicatedSnapshots(
     peers,
     relay,
     holders,
+    changes,
+    standIns,
     downing,
     storage,
     authority,
@@ -79,6 +85,7 @@ export function replicatedSnapshots(
     backend: disk,
     clock: runtime.clock,
     holders,
+    standIns,
     authority,
     affiliationOf,
     witnessReport: (unit) => witnesses.witnessReport(unit),
@@ -91,13 +98,24 @@ export function replicatedSnapshots(
     peers,
     holders,
     witnesses,
+    standIns,
     copies,
     affiliationOf,
     self: () => cluster.self,
     history: () => authority.history,
     refused: () => repair.refused(),
+    noteReply: (member, seals) => changes.noteReply(member, seals),
   })
-  const repair: ReplicaRepair = new ReplicaRepair({ disk, replicated, peers, holders, runtime, copies })
+  const repair: ReplicaRepair = new ReplicaRepair({
+    disk,
+    replicated,
+    peers,
+    holders,
+    witnesses,
+    standIns,
+    runtime,
+    copies,
+  })
   runtime.shutdown.add('replicateState', (signal) => repair.handOver(signal))
   runtime.shutdown.reportRisks(() => repair.unreplicated)
   const store = new FencedStore(replicated, publish, reportMissing(runtime, acceptOlder))

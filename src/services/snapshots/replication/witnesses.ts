@@ -28,11 +28,13 @@ import type { Storage } from '../../storage/storage.js'
 import { evictOldest } from '../cache-limit.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import { formerNames, readNames } from './former-node-ids.js'
+import type { HolderChanges } from './holder-changes.js'
 import type { HolderIndex, Indexed } from './holder-index.js'
 import type { IndexRelay } from './index-relay.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { WitnessReport } from './replica-server.js'
 import { ReturningMembers } from './returning-members.js'
+import type { StandIns } from './stand-ins.js'
 
 /** How often a write checks for a quorum before all replies have arrived. */
 const QUORUM_CHECKS_MAX = 16
@@ -54,6 +56,8 @@ export interface WitnessParts {
   readonly runtime: ServiceRuntime
   readonly peers: ReplicaClient
   readonly holders: HolderIndex
+  readonly changes: HolderChanges
+  readonly standIns: StandIns
   readonly downing: DowningStrategy
   readonly storage: Storage
   readonly authority: Authority
@@ -66,6 +70,8 @@ export class Witnesses {
   readonly #peers: ReplicaClient
   readonly #relay: IndexRelay
   readonly #holders: HolderIndex
+  readonly #changes: HolderChanges
+  readonly #standIns: StandIns
   readonly #downing: DowningStrategy
   readonly #authority: Authority
   readonly #acceptOlder: boolean
@@ -94,6 +100,8 @@ export class Witnesses {
     peers,
     relay,
     holders,
+    changes,
+    standIns,
     downing,
     storage,
     authority,
@@ -105,6 +113,8 @@ export class Witnesses {
     this.#peers = peers
     this.#relay = relay
     this.#holders = holders
+    this.#changes = changes
+    this.#standIns = standIns
     this.#downing = downing
     this.#returning = new ReturningMembers(runtime, holders, this.quorumTimeoutMs)
     // With `downAll` no side survives, and any node may restart first, so all members are required.
@@ -142,6 +152,7 @@ export class Witnesses {
       ownHolders: this.#holders.own(unit),
       preferred: this.#holders.preferred(unit),
       formerly,
+      appointment: this.#standIns.appointmentFor(unit),
       awaits: this.#returning.awaitedFor(unit),
       successors: this.#authority.staleStart?.successors,
     }
@@ -262,10 +273,13 @@ export class Witnesses {
     const quorum = this.#authority.indexQuorum()
     const reachable = this.#peers.witnesses.map(({ uid }) => uid)
     if (!this.#isQuorumWithSelf(reachable, quorum)) return false
-    holders.note(unit, position, holderNodeIds)
+    const before = holders.versionOf(unit)
+    const renews = this.#changes.needsRenewal(unit, holderNodeIds)
+    holders.note(unit, position, holderNodeIds, renews)
     const version = holders.versionOf(unit)
-    const isIndexed =
-      holders.has(unit, position, holderNodeIds) || holders.after(unit, position) !== undefined
+    const isCurrent = holders.has(unit, position, holderNodeIds) && (!renews || version !== before)
+    if (isCurrent) this.#changes.noteEntry(unit)
+    const isIndexed = isCurrent || holders.after(unit, position) !== undefined
     // A full directory refuses the entry. With voters that fails the save; without, it is only logged.
     if (quorum !== undefined && !isIndexed) return false
     const localWrite = holders.stored()
@@ -281,9 +295,10 @@ export class Witnesses {
     return isAtQuorum
   }
 
-  /** True if the unit's entry names this claim and these holders, and a quorum has it. */
+  /** True if the unit's entry names this claim and these holders, needs no renewal, and a quorum has it. */
   isAtQuorum(unit: string, position: Indexed, holderNodeIds: readonly string[]): boolean {
     if (!this.#holders.has(unit, position, holderNodeIds)) return false
+    if (this.#changes.needsRenewal(unit, holderNodeIds)) return false
     return (
       this.#versionAtQuorum.get(unit) === this.#holders.versionOf(unit) ||
       this.#relayedEntryIds.get(unit) === this.#entryId(unit)
@@ -342,6 +357,10 @@ export class Witnesses {
         })
       Promise.all([own, ...all]).then(() => resolve(isMet()), reject)
     })
+  }
+
+  get hasVoters(): boolean {
+    return this.#authority.indexQuorum() !== undefined
   }
 
   /** Whether exactly these members are a quorum of voters. Undefined if there are no voters. */
