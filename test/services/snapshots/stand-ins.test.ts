@@ -236,3 +236,37 @@ test('a repair does not index outdated copies after the removal of the owner', a
   await round(others[0]!)
   expect(await takeOver()).toMatchObject(WAITS)
 })
+
+test.each(['unreadable', 'damaged', 'suspect'])(
+  'a holder whose disk is %s after the seal appoints nobody',
+  async (fault) => {
+    const { claim, holder, second, repair, duringCopy, takeOver } = await saved()
+    const older = await holder.disk.look('job')
+    const write = gate()
+    vi.spyOn(second.disk, 'write').mockImplementationOnce(async (unit, mark) => {
+      await write.passed
+      return second.disk.write(unit, mark)
+    })
+    const stored = gate()
+    let saving: Promise<unknown> | undefined
+    // The holder stores version 2 and replies before the seal. The second holder still has version 1.
+    duringCopy(() => {
+      saving = claim.save(BYTES)
+      return stored.passed
+    })
+    await repair()
+    const [incomplete] = (await holder.disk.look('job')).snapshots
+    expect(incomplete?.version).toBe(2)
+    if (fault === 'unreadable') holder.disk.fault = 'broken'
+    else
+      holder.disk.records.set('job', {
+        ...older,
+        ...(fault === 'damaged' ? { incomplete } : { isSuspect: true }),
+      })
+    stored.open()
+    await settled()
+    write.open()
+    expect(await saving).toBe(2)
+    expect(await takeOver()).toMatchObject(WAITS)
+  },
+)

@@ -13,7 +13,7 @@ import type { Member } from '../../../core/model/model.js'
 import { sizesOf } from '../../../core/model/size-thresholds.js'
 import { backoffMs, sleep } from '../../../time/delays.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import type { LoggedDisk, SnapshotMeta } from '../model/backend.js'
+import type { LoggedDisk, SnapshotMeta, UnitRecord } from '../model/backend.js'
 import { compareClaims, newestFirst } from '../model/order.js'
 import { isLastFound } from '../model/restore-choice.js'
 import type { HolderIndex } from './holder-index.js'
@@ -380,11 +380,13 @@ export class ReplicaRepair {
   }
 
   async #appointStandIns(unit: string, meta: SnapshotMeta, upToDate: readonly Member[]): Promise<void> {
-    const { holders, standIns, peers } = this.#parts
+    const { disk, holders, standIns, peers } = this.#parts
     const unindexed = upToDate.filter(({ nodeId }) => !holders.of(unit)?.at.includes(nodeId))
     const appointment = unindexed.length > 0 ? standIns.seal(unit, meta) : undefined
     // Safety: the writer may have saved again before the seal.
     if (appointment === undefined || !(await this.#isLatest(unit, meta))) return
+    // Safety: only this disk is sure to have such a save. The other holders may still be writing it.
+    if (!endsWith(await disk.look(unit), meta)) return
     await peers.askAll({ type: 'appoint', unit, appointment }, new Set(unindexed.map(({ uid }) => uid)))
   }
 
@@ -425,6 +427,12 @@ export class ReplicaRepair {
       lacking.filter(({ canRepair }) => canRepair).map(({ member }) => member.nodeId),
     )
   }
+}
+
+/** True if the disk has stored nothing after this snapshot, and has lost nothing that may follow it (P3). */
+function endsWith({ snapshots: [newest], incomplete, isSuspect }: UnitRecord, meta: SnapshotMeta): boolean {
+  const hasLostLater = isSuspect || (incomplete !== undefined && newestFirst(incomplete, meta) < 0)
+  return !hasLostLater && newest !== undefined && newestFirst(newest, meta) === 0
 }
 
 function compare(one: MemberSnapshots, at: number, meta: SnapshotMeta): Compared {
