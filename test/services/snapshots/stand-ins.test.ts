@@ -270,3 +270,24 @@ test.each(['unreadable', 'damaged', 'suspect'])(
     expect(await takeOver()).toMatchObject(WAITS)
   },
 )
+
+test("a stand-in for a losing history's entry does not count for the winner's", async () => {
+  const { authority, all, owner, claim, holder, second, others, repair, appointed, takeOver } = await saved()
+  const older = await holder.disk.look('job')
+  await claim.save(BYTES)
+  // Another history continues from version 1. Its entry names the same holders, and replaces the first one.
+  const { value } = holder.directory.get('kept/job')!
+  const forks = [{ history: 'first', fence: 10, version: 1 }]
+  const fork = { ...markOf(owner.nodeId, 20, 2), from: 1, branch: { history: 'loser', forks } }
+  for (const { disk } of others) disk.records.set('job', older)
+  for (const { disk } of [holder, second]) await disk.add('job', fork)
+  for (const { directory } of all)
+    directory.put('kept/job', { ...(value as object), fence: 20, version: 2, history: 'loser' })
+  authority.history = 'loser'
+  await repair()
+  expect(appointed()).toHaveLength(1)
+  authority.history = 'first'
+  expect(await takeOver()).toMatchObject(WAITS)
+  others[0]!.change(holder.nodeId, { reachability: 'reachable' })
+  expect((await others[0]!.claim('job', 100)).snapshot).toMatchObject({ fence: 10, version: 2 })
+})

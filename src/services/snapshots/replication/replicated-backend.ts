@@ -212,15 +212,16 @@ export class ReplicatedBackend implements SnapshotBackend {
     const { local, witnesses, self, affiliationOf } = this.#parts
     const own = await orStorageError(local.look(unit))
     const report = await witnesses.witnessReport(unit)
-    const disks = answers.flatMap((one) => this.#diskOf(unit, one, readRecord(one.answer)))
+    const index = this.#indexFinding(unit, answers)
+    const disks = answers.flatMap((one) => this.#diskOf(unit, one, readRecord(one.answer), index))
     if (!(own instanceof SkeinError)) {
       const answer = { ...report, strangers: foreignOwnersIn(own, affiliationOf) }
-      disks.push(...this.#diskOf(unit, { member: self(), answer }, own))
+      disks.push(...this.#diskOf(unit, { member: self(), answer }, own, index))
     }
     const members = answers.map(({ member }) => member)
     const choice = chooseRestore({
       disks,
-      index: this.#indexFinding(unit, answers),
+      index,
       // A quorum of other voters may skip the local disk, as it would for any other owner.
       lacksOwnDisk: own instanceof SkeinError && !witnesses.usesRelay && !witnesses.areVoterQuorum(members),
       history: this.#parts.history?.(),
@@ -232,10 +233,16 @@ export class ReplicatedBackend implements SnapshotBackend {
   }
 
   /** Empty if the member has no readable disk. */
-  #diskOf(unit: string, one: Answer, record: UnitRecord | undefined): readonly MemberDisk[] {
+  #diskOf(
+    unit: string,
+    one: Answer,
+    record: UnitRecord | undefined,
+    index: IndexFinding,
+  ): readonly MemberDisk[] {
     if (record === undefined) return []
     const { strangers, appointment } = witnessReportOf(one)
-    const names = [...namesOf(one), ...this.#parts.standIns.namesOf(unit, record, appointment)]
+    const standsFor = this.#parts.standIns.namesOf(unit, record, appointment, index.replaced ?? index.awaited)
+    const names = [...namesOf(one), ...standsFor]
     return [{ member: one.member, names, record, strangers }]
   }
 

@@ -14,7 +14,7 @@ import type { ServiceCluster } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
 import { evictOldest } from '../cache-limit.js'
 import { isPosition } from '../format/metadata.js'
-import type { SnapshotPosition, UnitRecord } from '../model/backend.js'
+import type { Holding, SnapshotPosition, UnitRecord } from '../model/backend.js'
 import { compareClaims, newestFirst } from '../model/order.js'
 import type { HolderIndex } from './holder-index.js'
 
@@ -68,10 +68,20 @@ export class StandIns {
     return this.#appointments.get(unit)
   }
 
-  /** The holder for which a disk with this record counts, given the appointment that its member has reported. */
-  namesOf(unit: string, { snapshots: [newest] }: UnitRecord, reported: unknown): readonly string[] {
+  /**
+   * The holder for which a disk with this record counts, given the appointment that its member has reported.
+   * `awaited` is the entry that the reader must satisfy.
+   */
+  namesOf(
+    unit: string,
+    { snapshots: [newest] }: UnitRecord,
+    reported: unknown,
+    awaited: Holding | undefined,
+  ): readonly string[] {
     if (newest === undefined || !isAppointment(reported)) return []
     const { holder, entry, mark } = reported
+    // Safety: after a merge, the sealed entry may have replaced the awaited one, with the same holder (A8).
+    if (awaited === undefined || compareClaims(awaited, mark) !== 0) return []
     return newestFirst(newest, mark) === 0 && this.#entryOf(unit, holder, mark) === entry ? [holder] : []
   }
 
