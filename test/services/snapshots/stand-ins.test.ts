@@ -155,9 +155,9 @@ describe('a holder', () => {
     expect(appointed()).toEqual([])
   })
 
-  test('leaves the repair to a reachable owner', async () => {
-    const { holder, others, round, appointed } = await saved()
-    others[0]!.disk.records.set('job', await holder.disk.look('job'))
+  test('appoints nobody while the owner is reachable', async () => {
+    const { owner, holder, round, appointed } = await saved()
+    owner.instead['newest'] = failure('ERR_SKEIN_TIMEOUT')
     await round(holder)
     expect(appointed()).toEqual([])
   })
@@ -185,6 +185,25 @@ describe('an owner', () => {
     await repair()
     for (const _ of [1, 2]) await claim.save(BYTES)
     expect(version()).toBe(sealed + 1)
+  })
+
+  test('renews nothing after a repair that has made no copy', async () => {
+    const { owner, claim, others, repair } = await saved()
+    const before = owner.directory.get('kept/job')
+    for (const { instead } of others) instead['copy'] = failure('ERR_SKEIN_REMOTE_ERROR')
+    await repair()
+    await claim.save(BYTES)
+    expect(owner.directory.get('kept/job')).toBe(before)
+  })
+
+  test('does not index its own copy after a repair in which no indexed holder has confirmed it', async () => {
+    const { all, owner, holder, second, round } = await saved()
+    const at = [holder.nodeId, second.nodeId]
+    const entry = { ...(owner.directory.get('kept/job')!.value as object), at }
+    for (const { directory } of all) directory.put('kept/job', entry)
+    for (const { instead } of [holder, second]) instead['newest'] = failure('ERR_SKEIN_TIMEOUT')
+    await round(owner)
+    expect(owner.store.holders!('job')).toEqual(at)
   })
 
   test('acknowledges no save while the directory refuses the renewal', async () => {
@@ -290,4 +309,18 @@ test("a stand-in for a losing history's entry does not count for the winner's", 
   expect(await takeOver()).toMatchObject(WAITS)
   others[0]!.change(holder.nodeId, { reachability: 'reachable' })
   expect((await others[0]!.claim('job', 100)).snapshot).toMatchObject({ fence: 10, version: 2 })
+})
+
+test('a repair does not lower the entry to the outdated copies of indexed holders', async () => {
+  const { all, owner, claim, holder, second, others, round, takeOver } = await saved()
+  const older = await holder.disk.look('job')
+  await claim.save(BYTES)
+  const at = [holder, ...others].map(({ nodeId }) => nodeId)
+  const entry = { ...(owner.directory.get('kept/job')!.value as object), version: 2, at }
+  for (const { directory } of all) directory.put('kept/job', entry)
+  for (const { disk } of others.slice(0, 3)) disk.records.set('job', older)
+  for (const node of all) node.members = node.members.filter(({ uid }) => uid !== owner.self.uid)
+  for (const { nodeId } of [holder, second]) others[0]!.change(nodeId, { reachability: 'unreachable' })
+  await round(others[0]!)
+  expect(await takeOver()).toMatchObject(WAITS)
 })
