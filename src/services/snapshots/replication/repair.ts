@@ -383,10 +383,9 @@ export class ReplicaRepair {
     const { disk, holders, standIns, peers } = this.#parts
     const unindexed = upToDate.filter(({ nodeId }) => !holders.of(unit)?.at.includes(nodeId))
     const appointment = unindexed.length > 0 ? standIns.seal(unit, meta) : undefined
-    // Safety: the writer may have saved again before the seal.
-    if (appointment === undefined || !(await this.#isLatest(unit, meta))) return
-    // Safety: only this disk is sure to have such a save. The other holders may still be writing it.
-    if (!endsWith(await disk.look(unit), meta)) return
+    // Safety: the writer may have saved again before the seal. Only this disk is sure to have such a save, because
+    // the other holders may still be writing it.
+    if (appointment === undefined || !endsWith(await disk.look(unit), meta)) return
     await peers.askAll({ type: 'appoint', unit, appointment }, new Set(unindexed.map(({ uid }) => uid)))
   }
 
