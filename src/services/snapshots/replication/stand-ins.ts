@@ -46,7 +46,7 @@ export class StandIns {
 
   /**
    * Returns undefined unless this node is an indexed holder, and the writer will renew the entry. The appointment
-   * is valid only if a later read finds no snapshot after `mark`.
+   * is valid only if the disk then has no snapshot after `mark`.
    */
   seal(unit: string, { fence, version, owner }: SnapshotPosition): Appointment | undefined {
     const mark = { fence, version, owner }
