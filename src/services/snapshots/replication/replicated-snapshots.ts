@@ -65,18 +65,9 @@ export function replicatedSnapshots(
   const standIns = new StandIns(cluster, holders)
   const summarize = summarizerOf(disk, (unit) => witnesses.awaitedNodeIds(unit))
   const relay = new IndexRelay({ runtime, peers, holders, authority, summarize })
-  const witnesses: Witnesses = new Witnesses({
-    runtime,
-    peers,
-    relay,
-    holders,
-    changes,
-    standIns,
-    downing,
-    storage,
-    authority,
-    acceptOlder,
-  })
+  const shared = { peers, holders, standIns }
+  const quorumRules = { downing, authority, acceptOlder }
+  const witnesses: Witnesses = new Witnesses({ ...shared, ...quorumRules, runtime, relay, changes, storage })
   const affiliationOf = affiliationsIn(runtime)
   const takeoverGuard = witnesses.needsQuorum
     ? undefined
@@ -92,13 +83,11 @@ export function replicatedSnapshots(
   })
   const avoided = new AvoidedDisks(runtime)
   const replicated = new ReplicatedBackend({
+    ...shared,
     avoided,
     clock: runtime.clock,
     local: disk,
-    peers,
-    holders,
     witnesses,
-    standIns,
     copies,
     affiliationOf,
     self: () => cluster.self,
@@ -106,16 +95,7 @@ export function replicatedSnapshots(
     refused: () => repair.refused(),
     noteReply: (member, seals) => changes.noteReply(member, seals),
   })
-  const repair: ReplicaRepair = new ReplicaRepair({
-    disk,
-    replicated,
-    peers,
-    holders,
-    witnesses,
-    standIns,
-    runtime,
-    copies,
-  })
+  const repair: ReplicaRepair = new ReplicaRepair({ ...shared, disk, replicated, witnesses, runtime, copies })
   runtime.shutdown.add('replicateState', (signal) => repair.handOver(signal))
   runtime.shutdown.reportRisks(() => repair.unreplicated)
   const store = new FencedStore(replicated, publish, reportMissing(runtime, acceptOlder))
