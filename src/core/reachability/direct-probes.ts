@@ -1,6 +1,7 @@
 /**
  * Dials members whose roll call answer timed out although no observer suspects them. They may be healthy but
  * have no gossip path from this node, which is typical of a one-way partition. This avoids false positives.
+ * A large cluster dials earlier, once only a few members without an observer on this side are in doubt.
  *
  * Up to `observersMax` members are dialled at a time. The links stay open while any member has a verdict or
  * this node is suspected; otherwise the next roll call would miss the same members again.
@@ -32,8 +33,9 @@ export class DirectProbes {
     const { context, targets } = this
     const { status } = context.verdicts
     const timedOut = this.rollCall.timedOut()
+    const unobserved = this.rollCall.unobserved()
     const isUnsuspected = !this.rollCall.isSuspected(context.self)
-    const basis = [context.currentMembers(), status, timedOut, isUnsuspected]
+    const basis = [context.currentMembers(), status, timedOut, unobserved, isUnsuspected]
     const isRotationDue = this.rotateAtMs !== undefined && context.nowMs >= this.rotateAtMs
     if (!isRotationDue && basis.every((value, i) => value === this.evaluatedFor[i])) return
     this.evaluatedFor = basis
@@ -47,7 +49,7 @@ export class DirectProbes {
         (isRotationDue && timedOut.has(uid))
       )
         targets.delete(uid)
-    this.choose(timedOut, isRotationDue)
+    this.choose(unobserved.size === 0 ? timedOut : unobserved, isRotationDue)
     context.dialTargets.setTargets(
       'rollCall',
       [...targets.values()].map(({ address }) => address),
@@ -70,12 +72,10 @@ export class DirectProbes {
   /**
    * Picks targets round-robin in uid order. It starts after this node's uid, so nodes pick different targets.
    */
-  private choose(timedOut: ReadonlySet<Uid>, isRotationDue: boolean): void {
+  private choose(inDoubt: ReadonlySet<Uid>, isRotationDue: boolean): void {
     const { context, targets } = this
     const missing =
-      timedOut.size === 0
-        ? []
-        : context.currentMembers().filter((member) => this.needsProbe(member, timedOut))
+      inDoubt.size === 0 ? [] : context.currentMembers().filter((member) => this.needsProbe(member, inDoubt))
     const next = missing.findIndex(({ uid }) => uid > this.lastTarget)
     for (let i = 0; i < missing.length && targets.size < context.settings.observersMax; i++) {
       const member = missing[(Math.max(next, 0) + i) % missing.length] as MemberEntry
@@ -89,7 +89,7 @@ export class DirectProbes {
     }
   }
 
-  private needsProbe({ uid, status }: MemberEntry, timedOut: ReadonlySet<Uid>): boolean {
-    return timedOut.has(uid) && status !== 'down' && !this.rollCall.isSuspected(uid)
+  private needsProbe({ uid, status }: MemberEntry, inDoubt: ReadonlySet<Uid>): boolean {
+    return inDoubt.has(uid) && status !== 'down' && !this.rollCall.isSuspected(uid)
   }
 }

@@ -8,11 +8,21 @@
 import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { LATE_MS, PACE } from '../model/pacing.js'
-import { ROUND_TRIP_HOPS } from './timing.js'
+import { ASK_DIRECTLY_SHARE, ROUND_TRIP_HOPS } from './timing.js'
+
+/** What the replicated state says about the members that owe an answer. */
+interface Outlook {
+  readonly version: number
+  /** One of them is heard by an observer that has answered, and so is on this side. */
+  readonly isAnswerUnderWay: boolean
+  readonly unobserved: ReadonlySet<Uid>
+}
+
+const NO_UIDS: ReadonlySet<Uid> = new Set()
 
 export class RollCallTimeout {
   private lastAnswerMs = Number.NEGATIVE_INFINITY
-  private underWay: { readonly version: number; readonly value: boolean } | undefined
+  private cachedOutlook: Outlook | undefined
 
   constructor(
     private readonly context: ReadonlyContext,
@@ -47,18 +57,37 @@ export class RollCallTimeout {
     const timeoutMs = this.timeoutMs()
     if (!context.isLarge) return (sinceMs) => sinceMs + timeoutMs
     const longestMs = context.settings.rollCallTimeoutMs + context.capDetectionDelay(Number.POSITIVE_INFINITY)
-    const quietMs = this.isAnswerUnderWay() ? Number.POSITIVE_INFINITY : this.lastAnswerMs + timeoutMs
+    const { isAnswerUnderWay, unobserved } = this.outlook()
+    // The members in doubt are being dialled, so they get as long as any member that is asked directly.
+    const share = unobserved.size > 0 ? 1 - ASK_DIRECTLY_SHARE : 1
+    const quietMs = isAnswerUnderWay ? Number.POSITIVE_INFINITY : this.lastAnswerMs + share * timeoutMs
     return (sinceMs) => Math.min(sinceMs + longestMs, Math.max(sinceMs + timeoutMs, quietMs))
   }
 
   /**
-   * Whether a member that owes an answer is heard by an observer that has answered, and so is on this side.
+   * Returns the members of a large cluster that owe an answer, and whose observers all owe one too. They may be
+   * on either side. The set is empty while an answer is under way, or if they are too many to dial at once.
    */
-  private isAnswerUnderWay(): boolean {
+  unobserved(): ReadonlySet<Uid> {
+    return this.context.isLarge && this.pending.size > 0 ? this.outlook().unobserved : NO_UIDS
+  }
+
+  private outlook(): Outlook {
     const { rollCallVersion, rowsVersion, membersVersion } = this.context.state
     const version = rollCallVersion + rowsVersion + membersVersion
-    if (this.underWay?.version !== version) this.underWay = { version, value: this.isAnyPendingHeard() }
-    return this.underWay.value
+    if (this.cachedOutlook?.version !== version) {
+      const isAnswerUnderWay = this.isAnyPendingHeard()
+      const unobserved = isAnswerUnderWay ? NO_UIDS : this.fewUnsuspected()
+      this.cachedOutlook = { version, isAnswerUnderWay, unobserved }
+    }
+    return this.cachedOutlook
+  }
+
+  private fewUnsuspected(): ReadonlySet<Uid> {
+    const { settings, state } = this.context
+    const { bySuspect } = state.suspicionCounts
+    const uids = [...this.pending.keys()].filter((uid) => !bySuspect.has(uid))
+    return uids.length === 0 || uids.length > settings.observersMax ? NO_UIDS : new Set(uids)
   }
 
   private isAnyPendingHeard(): boolean {

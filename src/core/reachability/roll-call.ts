@@ -363,6 +363,11 @@ export class RollCall {
     return this.timedOutSet
   }
 
+  /** Returns the members to dial before their answers time out, because no observer on this side watches them. */
+  unobserved(): ReadonlySet<Uid> {
+    return this.timeout.unobserved()
+  }
+
   /**
    * Whether the member owes only a roll call that has just arrived. Without this grace period, each roll call
    * would briefly make it look silent.

@@ -1,8 +1,12 @@
 import { expect, it } from 'vitest'
+import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { DirectProbes } from '../../../src/core/reachability/direct-probes.js'
 import { RollCall } from '../../../src/core/reachability/roll-call.js'
 import { StaleObservers } from '../../../src/core/reachability/stale-observers.js'
-import { range, Scene, uid } from '../scene.js'
+import { numberOf, range, Scene, uid } from '../scene.js'
+
+/** Members that do not watch each other, and that member 1 does not watch. */
+const HIDDEN = [10, 21, 31] as const
 
 /** All members but the first two have missed a roll call. */
 function setUp(count: number) {
@@ -67,4 +71,45 @@ it('skips downed and suspected members, and keeps found ones linked until all is
   expect(step().effects()).toEqual([])
   s.suspects(2, [4])
   expect(step().effects()).toEqual(['disconnect 5'])
+})
+
+/** Of 40 members, the `hidden` ones owe an answer with all their observers. The others answer after 5 s. */
+function setUpLarge(hidden: readonly number[]) {
+  const s = new Scene(40, { observersMax: 2, downing: manual() })
+  const rollCalls = new RollCall(s.context, {
+    isLinked: () => false,
+    staleObservers: new StaleObservers(s.context),
+  })
+  const probes = new DirectProbes(s.context, rollCalls)
+  const step = s.stepper(() => {
+    rollCalls.evaluate()
+    probes.evaluate()
+  })
+  const observersOf = (n: number) => s.context.overlay.observersOf(uid(n)).map(numberOf)
+  const owing = new Set(hidden.flatMap((n) => [n, ...observersOf(n)]))
+  const answering = range(1, 40).filter((n) => !owing.has(n))
+  expect(answering).toContain(1)
+  s.setPresence(answering[1] as number, { rollCall: 1 })
+  step()
+  for (const n of answering) {
+    s.suspects(
+      n,
+      [...owing].filter((subject) => observersOf(subject).includes(n)),
+    )
+  }
+  expect(step(1).effects(), 'answers are under way').toEqual([])
+  for (const n of answering.slice(1)) s.setPresence(n, { rollCall: 1 })
+  return { step, rollCalls }
+}
+
+it('dials the few members that no observer on this side watches, and waits half a timeout for them', () => {
+  const { step, rollCalls } = setUpLarge([HIDDEN[0]])
+  expect(step(5000).effects()).toEqual([`connect ${HIDDEN[0]}`])
+  expect(rollCalls.answersDueMs(0)).toBeCloseTo(5520, -1)
+})
+
+it('waits a whole timeout if they are too many to dial at once', () => {
+  const { step, rollCalls } = setUpLarge(HIDDEN)
+  expect(step(5000).effects()).toEqual([])
+  expect(rollCalls.answersDueMs(0)).toBeCloseTo(6040, -1)
 })
