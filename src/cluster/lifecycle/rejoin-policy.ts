@@ -74,6 +74,13 @@ export class RejoinPolicy {
       const uidConstraints = this.#higherUid(next?.above)
       if (uidConstraints !== undefined) return { delayMs: 0, ...uidConstraints, ...this.#sentTo }
     }
+    // Nodes that start in the same millisecond can draw the same uid. The next draw differs.
+    if (
+      reason === 'joinRefused' &&
+      refusalOf(detail) === 'uidCollision' &&
+      ++this.#uidRetries <= UID_RETRIES_MAX
+    )
+      return { delayMs: 0, ...this.#sentTo }
     const wasRemoved = reason === 'downed' || reason === 'quarantined'
     // The node was weakly up, and its cluster disappeared.
     const isOrphaned = reason === 'joinTimeout' && past.memberForMs !== undefined

@@ -28,6 +28,13 @@ it.each([
   ).toBe(comes)
 })
 
+it('draws another uid after a collision, a bounded number of times', () => {
+  const policy = new RejoinPolicy(false, () => 0)
+  for (let i = 0; i < 16; i++)
+    expect(policy.after(refused('uidCollision'), newcomer)).toEqual({ delayMs: 0, firstSeeds: [] })
+  expect(policy.after(refused('uidCollision'), newcomer)).toBeUndefined()
+})
+
 it.each(['duplicateNodeId', 'notTheOwner', 'incompatibleConfiguration: here a'])(
   '%s is final the fourth time since it was last a member',
   (detail) => {
