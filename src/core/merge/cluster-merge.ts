@@ -300,8 +300,9 @@ export class ClusterMerge {
     this.mutualRemoval.refusedBy(uid, address)
   }
 
-  /** A node that this one has quarantined answers a dial. */
+  /** A node that this one has quarantined answers a dial. If it is a seed, it may restart at any time (F6). */
   quarantinedAnswers(address: Address): void {
+    this.search.seedRedial.scheduleRedial(address)
     this.search.noteQuarantine(address)
     this.mutualRemoval.removedMemberAnswered(address)
   }

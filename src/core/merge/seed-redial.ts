@@ -34,7 +34,8 @@ export class SeedRedial {
   }
 
   /**
-   * A dial was refused or timed out. A seed that answers is not redialled: it may be a member under an alias.
+   * A dial was refused, timed out, or reached a removed incarnation. A seed that gives any other answer is not
+   * redialled: it may be a member under an alias.
    */
   scheduleRedial(address: Address): void {
     const seed = this.absent.find((one) => sameAddress(one, address))

@@ -90,6 +90,8 @@ it('redials a searched address after a quarantine', () => {
   clusterMerge.refusedBy(uid(2), at(7))
   clusterMerge.quarantinedAnswers(at(8))
   s.add(8)
+  expect(step(999).effects()).not.toContain('probe 6')
+  expect(step(1000).effects(), 'a removed seed may restart at any time').toEqual(['probe 6'])
   step(10_499).effects()
   // The other side calls as well.
   clusterMerge.quarantinedAnswers(at(6))
