@@ -35,6 +35,13 @@ it('draws another uid after a collision, a bounded number of times', () => {
   expect(policy.after(refused('uidCollision'), newcomer)).toBeUndefined()
 })
 
+it('asks the cluster that it was sent to again after a collision', () => {
+  const policy = new RejoinPolicy(false, () => 0)
+  const seeds = [aMember(2).address]
+  policy.after({ reason: 'yielded', detail: '', next: { seeds } }, member)
+  expect(policy.after(refused('uidCollision'), outside)).toEqual({ delayMs: 0, firstSeeds: seeds })
+})
+
 it.each(['duplicateNodeId', 'notTheOwner', 'incompatibleConfiguration: here a'])(
   '%s is final the fourth time since it was last a member',
   (detail) => {

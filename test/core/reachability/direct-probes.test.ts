@@ -73,9 +73,9 @@ it('skips downed and suspected members, and keeps found ones linked until all is
   expect(step().effects()).toEqual(['disconnect 5'])
 })
 
-/** Of 40 members, the `hidden` ones owe an answer with all their observers. The others answer after 5 s. */
-function setUpLarge(hidden: readonly number[]) {
-  const s = new Scene(40, { observersMax: 2, downing: manual() })
+/** The `hidden` members owe an answer with all their observers. The others answer before the next step. */
+function setUpHidden(hidden: readonly number[], count = 40) {
+  const s = new Scene(count, { observersMax: 2, downing: manual() })
   const rollCalls = new RollCall(s.context, {
     isLinked: () => false,
     staleObservers: new StaleObservers(s.context),
@@ -87,7 +87,7 @@ function setUpLarge(hidden: readonly number[]) {
   })
   const observersOf = (n: number) => s.context.overlay.observersOf(uid(n)).map(numberOf)
   const owing = new Set(hidden.flatMap((n) => [n, ...observersOf(n)]))
-  const answering = range(1, 40).filter((n) => !owing.has(n))
+  const answering = range(1, count).filter((n) => !owing.has(n))
   expect(answering).toContain(1)
   s.setPresence(answering[1] as number, { rollCall: 1 })
   step()
@@ -99,17 +99,36 @@ function setUpLarge(hidden: readonly number[]) {
   }
   expect(step(1).effects(), 'answers are under way').toEqual([])
   for (const n of answering.slice(1)) s.setPresence(n, { rollCall: 1 })
-  return { step, rollCalls }
+  return { s, step, rollCalls, observersOf }
 }
 
 it('dials the few members that no observer on this side watches, and waits half a timeout for them', () => {
-  const { step, rollCalls } = setUpLarge([HIDDEN[0]])
+  const { step, rollCalls } = setUpHidden([HIDDEN[0]])
   expect(step(5000).effects()).toEqual([`connect ${HIDDEN[0]}`])
   expect(rollCalls.answersDueMs(0)).toBeCloseTo(5520, -1)
 })
 
 it('waits a whole timeout if they are too many to dial at once', () => {
-  const { step, rollCalls } = setUpLarge(HIDDEN)
+  const { step, rollCalls } = setUpHidden(HIDDEN)
   expect(step(5000).effects()).toEqual([])
   expect(rollCalls.answersDueMs(0)).toBeCloseTo(6040, -1)
+})
+
+it('dials as many as `observersMax` of them at once', () => {
+  const { step } = setUpHidden(HIDDEN.slice(0, 2))
+  expect(step(5000).effects()).toEqual([`connect ${HIDDEN[0]}`, `connect ${HIDDEN[1]}`])
+})
+
+it('dials none of them early while the answer of another member is under way', () => {
+  const { s, step, observersOf } = setUpHidden(HIDDEN.slice(0, 2))
+  // This observer hears its subject, which is therefore on this side.
+  s.setPresence(observersOf(HIDDEN[1])[0] as number, { rollCall: 1 })
+  expect(step(2).effects()).toEqual([])
+  s.setPresence(HIDDEN[1], { rollCall: 1 })
+  expect(step(3).effects()).toEqual([`connect ${HIDDEN[0]}`])
+})
+
+it('dials none of them early in a small cluster', () => {
+  const { step } = setUpHidden([HIDDEN[0]], 31)
+  expect(step(2).effects()).toEqual([])
 })
