@@ -54,6 +54,7 @@ export class RejoinPolicy {
   /** Attempts since the back-off was reset. */
   #attempts = 0
   #uidRetries = 0
+  #collisions = 0
   #permanentRefusals = 0
   /** The cluster that this node was last sent to, until it has joined. */
   #sentTo: Pick<Rejoin, 'firstSeeds'> = { firstSeeds: [] }
@@ -74,13 +75,11 @@ export class RejoinPolicy {
       const uidConstraints = this.#higherUid(next?.above)
       if (uidConstraints !== undefined) return { delayMs: 0, ...uidConstraints, ...this.#sentTo }
     }
-    // Nodes that start in the same millisecond can draw the same uid. The next draw differs.
-    if (
-      reason === 'joinRefused' &&
-      refusalOf(detail) === 'uidCollision' &&
-      ++this.#uidRetries <= UID_RETRIES_MAX
-    )
-      return { delayMs: 0, ...this.#sentTo }
+    if (reason === 'joinRefused' && refusalOf(detail) === 'uidCollision') {
+      // Nodes that start in the same millisecond can draw the same uid. The next draw differs.
+      this.#collisions += 1
+      if (this.#collisions <= UID_RETRIES_MAX) return { delayMs: 0, ...this.#sentTo }
+    }
     const wasRemoved = reason === 'downed' || reason === 'quarantined'
     // The node was weakly up, and its cluster disappeared.
     const isOrphaned = reason === 'joinTimeout' && past.memberForMs !== undefined
@@ -97,6 +96,7 @@ export class RejoinPolicy {
 
   #joined(memberForMs: number): void {
     this.#uidRetries = 0
+    this.#collisions = 0
     this.#permanentRefusals = 0
     this.#sentTo = { firstSeeds: [] }
     if (memberForMs >= BACKOFF_RESET_MS) this.#attempts = 0

@@ -42,6 +42,14 @@ it('asks the cluster that it was sent to again after a collision', () => {
   expect(policy.after(refused('uidCollision'), outside)).toEqual({ delayMs: 0, firstSeeds: seeds })
 })
 
+it('counts collisions apart from clock corrections, and anew after a membership', () => {
+  const policy = new RejoinPolicy(true, () => 0)
+  for (let i = 0; i < 16; i++) policy.after(refused('uidCollision'), newcomer)
+  expect(policy.after(refused('olderIncarnation'), newcomer)).toMatchObject({ aheadMs: 3_600_000 })
+  policy.after(downed, member)
+  expect(policy.after(refused('uidCollision'), outside)).toEqual({ delayMs: 0, firstSeeds: [] })
+})
+
 it.each(['duplicateNodeId', 'notTheOwner', 'incompatibleConfiguration: here a'])(
   '%s is final the fourth time since it was last a member',
   (detail) => {
