@@ -39,7 +39,7 @@ const JOIN_REFUSALS: Record<JoinRefusal, string> = {
   duplicateNodeId: 'a running member already has this nodeId; give each node a unique one',
   olderIncarnation: 'a newer incarnation of this node is or was a member; check the clock of its host',
   removedIncarnation: 'this incarnation was permanently removed; restart the process to join as a new one',
-  uidCollision: 'another node generated the same uid; restart the process to generate a new one',
+  uidCollision: 'another node generated the same uid; if the joiner stops, restart it to generate a new one',
   addressInUse: 'a running member already uses this address; advertise another one',
   clusterFull: 'the cluster has reached its member limit',
   incompatibleConfiguration: 'give all members the same configuration, or join with compatibilityCheck: warn',

@@ -58,7 +58,7 @@ export class RollCallTimeout {
     if (!context.isLarge) return (sinceMs) => sinceMs + timeoutMs
     const longestMs = context.settings.rollCallTimeoutMs + context.capDetectionDelay(Number.POSITIVE_INFINITY)
     const { isAnswerUnderWay, unobserved } = this.outlook()
-    // The members in doubt are being dialled, so they get as long as any member that is asked directly.
+    // `direct-probes.ts` dials these members now, so they get as long as any member that is asked directly.
     const share = unobserved.size > 0 ? 1 - ASK_DIRECTLY_SHARE : 1
     const quietMs = isAnswerUnderWay ? Number.POSITIVE_INFINITY : this.lastAnswerMs + share * timeoutMs
     return (sinceMs) => Math.min(sinceMs + longestMs, Math.max(sinceMs + timeoutMs, quietMs))
