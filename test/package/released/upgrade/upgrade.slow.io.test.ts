@@ -15,6 +15,7 @@ import { buildRelease, hasCommit } from './build-release.js'
 
 /** Version 0.1.0 has neither locks nor `save()` for entities. */
 const RELEASES = [
+  { version: '0.7.0', commit: '5dfc898' },
   { version: '0.6.0', commit: 'e16dd79' },
   { version: '0.5.0', commit: '8bd1117' },
   { version: '0.4.0', commit: 'ae04a1f' },
