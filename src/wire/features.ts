@@ -5,7 +5,7 @@
 import { DataFlag } from './generated/data-flag.js'
 import { HelloFeature } from './generated/hello-feature.js'
 
-const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'] as const
+const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const
 type Release = (typeof RELEASES)[number]
 
 /**
