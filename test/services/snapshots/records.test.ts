@@ -83,7 +83,7 @@ describe('holders', () => {
     holders.note('job', markOf('b', 4), ['f'])
     expect(holders.of('job')).toEqual({ fence: 5, version: 1, owner: ownerOf('a'), at: ['a', 'b'] })
     holders.note('job', markOf('b', 600), [...'ab'])
-    expect([holders.versionOf('job'), directory.lastRank]).toEqual([2, 600])
+    expect([holders.versionOf('job'), directory.lastRank]).toEqual([600, 600])
   })
 
   test('match only the same set under the same claim', () => {

@@ -98,7 +98,16 @@ export class MapDirectory implements SyncedDirectory {
 
   put(key: string, value: JsonValue, rank?: number): void {
     if (this.isFull) throw failure('ERR_SKEIN_INVALID_OPTION')
-    const record = { key, value, version: (this.get(key)?.version ?? 0) + 1, author: this.author }
+    const before = this.get(key)
+    // Like the real directory, it skips an equal value unless its rank is higher.
+    const isSame = before?.author === this.author && JSON.stringify(before.value) === JSON.stringify(value)
+    if (isSame && (rank ?? 0) <= before.version) return
+    const record = {
+      key,
+      value,
+      version: Math.max(rank ?? 0, (before?.version ?? 0) + 1),
+      author: this.author,
+    }
     this.lastRank = rank
     this.#records.set(key, record)
     for (const listener of this.#listeners) listener(record)

@@ -252,7 +252,8 @@ export class HolderIndex {
     const { nodeId, uid } = position.owner
     const before = this.of(unit)
     const isSameOwner = before !== undefined && compareClaims(before, position) === 0
-    const rank = isSameOwner ? fence : Math.max(fence, (this.versionOf(unit) ?? 0) + VERSION_LEAD)
+    // Liveness (P7): a renewal may repeat the value, and the directory stores that only with a higher rank.
+    const rank = Math.max(fence, (this.versionOf(unit) ?? 0) + (isSameOwner ? 1 : VERSION_LEAD))
     const history = position.branch?.history ?? position.history
     const origin = history === undefined ? undefined : { history }
     const value =
