@@ -107,7 +107,8 @@ export function eventText(event: ShellEvent): EventText {
     case 'gated':
       return redialText(event)
     case 'refused':
-      return warn(refusedText(event))
+      // A dial can meet a node that has just left.
+      return (event.reason === 'shuttingDown' ? info : warn)(refusedText(event))
     case 'connectionRejected':
       return warn(rejectedText(event))
     case 'certificateFault':
