@@ -570,11 +570,19 @@ describe('with a quorum of voters, a save', () => {
     expect(await saved).toBe(1)
   })
 
-  test('is not acknowledged if the directory refuses its index entry', async () => {
+  test('names the disks of a reachable quorum if they do not store its index entry', async () => {
+    const { a, all } = linked('abc', { downing: most, authority })
+    for (const node of all) node.directory.stored = async () => false
+    const failed = (await a.claim()).save(BYTES).catch((error: Error) => error.message)
+    await a.pass(60_000)
+    expect(await failed).toContain('a quorum is reachable, but too few members have stored its index entry')
+  })
+
+  test('fails at once if the directory refuses its index entry', async () => {
     const { a } = linked('abc', { downing: most, authority })
     vi.spyOn(a.directory, 'put').mockImplementation(() => {
       throw new Error('full')
     })
-    expect(await outcome((await a.claim()).save(BYTES))).toBe('pending')
+    await expect((await a.claim()).save(BYTES)).rejects.toThrow('the directory is full')
   })
 })

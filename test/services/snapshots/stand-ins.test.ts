@@ -196,26 +196,33 @@ describe('an owner', () => {
     expect(owner.directory.get('kept/job')).toBe(before)
   })
 
-  test('does not index its own copy after a repair in which no indexed holder has confirmed it', async () => {
+  test('indexes the copies of its last save, even if no indexed holder answers', async () => {
     const { all, owner, holder, second, round } = await saved()
     const at = [holder.nodeId, second.nodeId]
     const entry = { ...(owner.directory.get('kept/job')!.value as object), at }
     for (const { directory } of all) directory.put('kept/job', entry)
     for (const { instead } of [holder, second]) instead['newest'] = failure('ERR_SKEIN_TIMEOUT')
     await round(owner)
-    expect(owner.store.holders!('job')).toEqual(at)
+    const having = all.filter(({ disk }) => disk.records.get('job')?.snapshots.length)
+    expect(having).toContain(owner)
+    expect(owner.store.holders!('job')).toEqual(having.map(({ nodeId }) => nodeId))
+  })
+
+  test('renews an entry that a repair has just written for the same save', async () => {
+    const { owner, claim, repair } = await saved()
+    await repair()
+    const { value } = owner.directory.get('kept/job')!
+    owner.directory.put('kept/job', { ...(value as object), version: 2 })
+    expect(await outcome(claim.save(BYTES))).toBe(2)
   })
 
   test('acknowledges no save while the directory refuses the renewal', async () => {
     const { owner, claim, repair } = await saved()
     await repair()
     owner.directory.isFull = true
-    const saving = claim.save(BYTES)
-    await owner.pass(400)
-    expect(await outcome(saving)).toBe('pending')
+    await expect(claim.save(BYTES)).rejects.toThrow('the directory is full')
     owner.directory.isFull = false
-    await owner.pass(200)
-    expect(await saving).toBe(2)
+    expect(await claim.save(BYTES)).toBe(3)
   })
 
   function indexedAtB() {

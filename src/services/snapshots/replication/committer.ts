@@ -124,11 +124,11 @@ export class Committer {
     return holders.length < disksMin(this.parts.copies + 1)
   }
 
-  /** True if the save lacks a copy that one of the other members may still store (P6). */
-  awaitsCopy(stored: Stored, others: readonly Member[]): boolean {
-    if (!this.lacksCopy(stored)) return false
+  /** Those of the other members that may still store a copy that the save lacks (P6). */
+  awaitedForCopy(stored: Stored, others: readonly Member[]): readonly Member[] {
+    if (!this.lacksCopy(stored)) return []
     const final = stored.writes.filter(({ status, hasTimedOut }) => status !== 'lost' || hasTimedOut)
-    return others.some((member) => !writeTo(member, final) && !this.parts.avoided.staysSilent(member))
+    return others.filter((member) => !writeTo(member, final) && !this.parts.avoided.staysSilent(member))
   }
 
   /**

@@ -4,21 +4,24 @@
  *
  * A round asks the other members for their newest snapshot of each unit on this disk. The responsible holder
  * (`isResponsible`) sends the missing copies, and adds their holders to the index. While the writer is
- * unreachable, it appoints them as stand-ins instead (P7). Rule numbers refer to docs/internals/rules.md.
+ * unreachable, it appoints them as stand-ins instead (P7). Only the writer changes an entry while it is a member,
+ * so it also repairs the snapshots that its own disk lacks. Rule numbers refer to docs/internals/rules.md.
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import type { Member } from '../../../core/model/model.js'
 import { sizesOf } from '../../../core/model/size-thresholds.js'
+import { SkeinError } from '../../../errors.js'
 import { backoffMs, sleep } from '../../../time/delays.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { LoggedDisk, SnapshotMeta, UnitRecord } from '../model/backend.js'
 import { compareClaims, newestFirst } from '../model/order.js'
 import { isLastFound } from '../model/restore-choice.js'
 import type { HolderIndex } from './holder-index.js'
+import { orStorageError } from './or-storage-error.js'
 import { copiesMissing, inOrder } from './placement.js'
-import type { ReplicaClient } from './replica-client.js'
+import { isDeparting, type ReplicaClient } from './replica-client.js'
 import type { ReplicatedBackend } from './replicated-backend.js'
 import type { StandIns } from './stand-ins.js'
 import type { Witnesses } from './witnesses.js'
@@ -49,6 +52,13 @@ interface MemberSnapshots {
 interface Compared extends MemberSnapshots {
   readonly theirs: SnapshotMeta | undefined
   readonly order: number
+}
+
+/** The snapshot of a unit that this node repairs. */
+interface Subject {
+  readonly meta: SnapshotMeta
+  /** This node, if its disk has the snapshot. */
+  readonly own: readonly Member[]
 }
 
 export interface RepairParts {
@@ -106,12 +116,13 @@ export class ReplicaRepair {
   }
 
   /**
-   * Resolves when other members have enough copies without this one, or gives up after a round if `signal`
-   * has aborted, the disk hangs or the node has closed.
+   * Resolves when other members have enough copies without this one, and the index names one that stays. Gives up
+   * after a round if `signal` has aborted, the disk hangs or the node has closed.
    */
   async handOver(signal?: AbortSignal): Promise<void> {
-    const { runtime, disk } = this.#parts
-    this.unreplicated = new Set(await disk.units().catch(() => this.#heldAlone()))
+    const { runtime, disk, replicated } = this.#parts
+    const onDisk = await disk.units().catch(() => undefined)
+    this.unreplicated = new Set(onDisk ? [...onDisk, ...replicated.writtenUnits()] : this.#heldAlone())
     while (!(await this.#runRound(true))) {
       // Liveness: a hung disk cannot be read. The other holders restore the copies after this node has left.
       if (disk.isHung) this.unreplicated = new Set(this.#heldAlone())
@@ -180,18 +191,28 @@ export class ReplicaRepair {
   }
 
   async #repairAll(isLeaving: boolean): Promise<boolean> {
-    const { disk, peers } = this.#parts
+    const { disk, peers, replicated } = this.#parts
     // Leavers do not count as copies while any member stays, even if that one is stalled or unreachable.
     const absent = isLeaving ? peers.absent.length : 0
     const places = peers.places.filter(
       ({ status }) => absent === 0 || (status !== 'leaving' && status !== 'exiting'),
     )
     if (places.length + absent === 0) return true
+    const onDisk = await orStorageError(disk.units())
+    const units = new Set([...(onDisk instanceof SkeinError ? [] : onDisk), ...replicated.writtenUnits()])
+    const isHealthy = await this.#repairUnits([...units], { places, absent }, isLeaving)
+    if (onDisk instanceof SkeinError) throw onDisk
+    return isHealthy
+  }
+
+  async #repairUnits(
+    all: readonly string[],
+    { places, absent }: { readonly places: readonly Member[]; readonly absent: number },
+    isLeaving: boolean,
+  ): Promise<boolean> {
     const { repairBatchUnits } = SNAPSHOT_LIMITS
     const { fewPeersMax } = sizesOf(this.#parts.runtime)
-    const localUnits = await disk.units()
-    const units =
-      places.length > fewPeersMax ? await this.#repairAllByIndex(localUnits, isLeaving) : localUnits
+    const units = places.length > fewPeersMax ? await this.#repairAllByIndex(all, isLeaving) : all
     let isHealthy = true
     let asked = places
     for (let at = 0; at < units.length && !this.#isClosed; at += repairBatchUnits) {
@@ -230,9 +251,10 @@ export class ReplicaRepair {
 
   /** Contacts only the indexed holders and their replacements. Returns false if that does not suffice. */
   async #repairByIndex(unit: string, isLeaving: boolean): Promise<boolean> {
-    const { disk, peers, holders, runtime, copies } = this.#parts
-    const [meta] = (await disk.look(unit)).snapshots
-    if (meta === undefined) return true
+    const { peers, holders, runtime, copies } = this.#parts
+    const subject = await this.#subjectOf(unit)
+    if (subject === undefined) return true
+    const { meta } = subject
     const { at = [] } = holders.of(unit) ?? {}
     const { places } = peers
     const indexed = places.filter(({ nodeId }) => at.includes(nodeId))
@@ -242,8 +264,8 @@ export class ReplicaRepair {
     const upToDate = compared.filter(({ order }) => order === 0)
     const { self } = runtime.cluster.state
     if (!isLeaving && !isResponsible(self, meta, upToDate)) return true
-    if (upToDate.length < indexed.length || !(isLeaving || at.includes(self.nodeId))) return false
-    const own = isLeaving ? [] : [self]
+    const own = isLeaving ? [] : subject.own
+    if (upToDate.length < indexed.length || own.some(({ nodeId }) => !at.includes(nodeId))) return false
     const missing = copiesMissing([...indexed, ...own], [...places, ...own], copies + 1)
     if (missing === 0) return true
     // Leavers that can only keep copies for each other must account for the absent members.
@@ -253,6 +275,22 @@ export class ReplicaRepair {
     const added = await Promise.all(next.map((member) => this.#ask(member, [unit])))
     if (!added.every((one) => one !== undefined)) return false
     return this.#replicate(unit, { answered: [...upToDate, ...added], silent: 0 }, 0, isLeaving)
+  }
+
+  async #subjectOf(unit: string): Promise<Subject | undefined> {
+    const { disk, replicated, holders, runtime } = this.#parts
+    const record = await orStorageError(disk.look(unit))
+    const { self } = runtime.cluster.state
+    const written = replicated.written(unit)
+    if (record instanceof SkeinError) {
+      if (written === undefined) throw record
+      return { meta: written, own: [] }
+    }
+    const [stored] = record.snapshots
+    const isBehind = written !== undefined && (stored === undefined || newestFirst(written, stored) < 0)
+    // An indexed disk is behind only while a save is in progress, and that save corrects the entry itself.
+    if (isBehind && !holders.of(unit)!.at.includes(self.nodeId)) return { meta: written, own: [] }
+    return stored && { meta: stored, own: [self] }
   }
 
   async #ask(member: Member, units: readonly string[]): Promise<MemberSnapshots | undefined> {
@@ -273,9 +311,10 @@ export class ReplicaRepair {
     at: number,
     isLeaving: boolean,
   ): Promise<boolean> {
-    const { disk, peers, runtime, copies } = this.#parts
-    const [meta] = (await disk.look(unit)).snapshots
-    if (meta === undefined) return true
+    const { peers, runtime, copies } = this.#parts
+    const subject = await this.#subjectOf(unit)
+    if (subject === undefined) return true
+    const { meta, own } = subject
     const compared = answered.map((one) => compare(one, at, meta))
     // The holder of the newer snapshot is responsible.
     if (compared.some(({ order }) => order < 0)) return true
@@ -283,13 +322,13 @@ export class ReplicaRepair {
     const { self } = runtime.cluster.state
     const appoints = this.#mayAppoint(unit, meta, holders)
     if (!isLeaving && !appoints && !isResponsible(self, meta, holders)) return true
-    const currentHolders = [...holders.map(({ member }) => member), ...(isLeaving ? [] : [self])]
+    const currentHolders = [...holders.map(({ member }) => member), ...(isLeaving ? [] : own)]
     const lacking = compared.filter(({ order }) => order > 0)
     const all = [...lacking.map(({ member }) => member), ...currentHolders]
     const missing = copiesMissing(currentHolders, all, copies + 1)
     const accepted = await (missing === 0
       ? this.#checkCopies(unit, meta, currentHolders)
-      : this.#copy(unit, meta, { missing, lacking, currentHolders }))
+      : this.#copy(unit, subject, { missing, lacking, currentHolders }))
     if (accepted === undefined) return true
     if (accepted === 'later') {
       this.#scheduleRound(SNAPSHOT_LIMITS.repairAfterMs)
@@ -302,7 +341,30 @@ export class ReplicaRepair {
     // Liveness: once another member has the snapshot, a leaver does not wait for a disk that refuses it.
     const refusing = lacking.filter(({ member }) => peers.isRefusing(member)).length
     const able = Math.max(1, answered.length + silent - refusing)
-    return isIndexed && currentHolders.length + accepted.length >= Math.min(copies, able)
+    const hasCopies = allHolders.length >= Math.min(copies, able)
+    return isIndexed && hasCopies && !this.#awaitsWriter(unit, meta, allHolders, lacking)
+  }
+
+  /**
+   * True if a member that stays has the snapshot, but the index names only holders that leave. The writer then has
+   * yet to change the entry. Liveness: a new owner would wait for the named holders.
+   */
+  #awaitsWriter(
+    unit: string,
+    meta: SnapshotMeta,
+    upToDate: readonly Member[],
+    lacking: readonly Compared[],
+  ): boolean {
+    const { holders, runtime } = this.#parts
+    const { self, members } = runtime.cluster.state
+    const entry = holders.of(unit)
+    if (!entry?.at.includes(self.nodeId) || compareClaims(entry, meta) !== 0) return false
+    // A member that has not answered may still have the snapshot.
+    const without = new Set(lacking.flatMap(({ member, canRepair }) => (canRepair ? member.uid : [])))
+    for (const { uid } of upToDate) without.delete(uid)
+    const staying = members.filter((member) => member.uid !== self.uid && !isDeparting(member))
+    const isNamed = ({ uid, nodeId }: Member) => entry.at.includes(nodeId) && !without.has(uid)
+    return !upToDate.every(isDeparting) && !staying.some(isNamed)
   }
 
   /**
@@ -311,7 +373,7 @@ export class ReplicaRepair {
    */
   async #copy(
     unit: string,
-    meta: SnapshotMeta,
+    { meta, own }: Subject,
     to: {
       readonly missing: number
       readonly lacking: readonly Compared[]
@@ -336,9 +398,9 @@ export class ReplicaRepair {
     for (const member of inOrder(unit, candidates, to.currentHolders)) {
       if (accepted.length === to.missing) break
       const target = byUid.get(member.uid)!
-      if (await this.#catchUp(unit, meta, target)) accepted.push(member)
+      if (own.length > 0 && (await this.#catchUp(unit, meta, target))) accepted.push(member)
       else {
-        bytes ??= await disk.read(unit, meta)
+        bytes ??= await (own.length > 0 ? disk.read(unit, meta) : replicated.read(unit, newest))
         if (bytes === undefined) return undefined
         if (await peers.copyTo(target, unit, meta, bytes)) accepted.push(member)
       }
@@ -415,9 +477,9 @@ export class ReplicaRepair {
         : !members.some((member) => member.uid === uid)
     const found = new Map([self, ...holders.map(({ member }) => member)].map(({ nodeId }) => [nodeId, meta]))
     if (!isWritersLast) return true
-    // If no indexed holder is left, a stand-in may vouch for the snapshot. A writer holds its own.
-    if (!isLastFound(known.of(unit), found) && (uid === self.uid || !(await this.#isLatest(unit, meta))))
-      return true
+    // If no indexed holder is left, the writer's memory or a stand-in may vouch for the snapshot.
+    const isVouchedFor = async () => (uid === self.uid ? begun !== undefined : this.#isLatest(unit, meta))
+    if (!isLastFound(known.of(unit), found) && !(await isVouchedFor())) return true
     return known.add(
       unit,
       meta,

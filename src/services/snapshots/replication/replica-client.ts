@@ -31,6 +31,8 @@ import {
 
 const DEPARTING: ReadonlySet<MemberStatus> = new Set(['leaving', 'exiting', 'down', 'removed'])
 
+export const isDeparting = ({ status }: Member): boolean => DEPARTING.has(status)
+
 const UNAVAILABLE_EVENTS = ['unreachable', 'stalled'] as const
 
 const SPARE_BUFFERS_MAX = 4
@@ -95,8 +97,8 @@ export class ReplicaClient {
   /** Where copies can go: the members that stay. If all leave together, they keep copies for each other. */
   get places(): Member[] {
     const { others } = this
-    const staying = others.filter(({ status }) => !DEPARTING.has(status))
-    if (staying.length > 0 || !DEPARTING.has(this.#cluster.state.self.status)) return staying
+    const staying = others.filter((member) => !isDeparting(member))
+    if (staying.length > 0 || !isDeparting(this.#cluster.state.self)) return staying
     return others.filter(({ status }) => status !== 'down')
   }
 
@@ -202,7 +204,7 @@ export class ReplicaClient {
     const cluster = this.#cluster
     const asker = cluster.self.uid
     const endMs = this.#clock.nowMs() + forMs
-    const stays = () => cluster.self.uid === asker && !DEPARTING.has(cluster.self.status)
+    const stays = () => cluster.self.uid === asker && !isDeparting(cluster.self)
     const mayAnswer = ({ status, reachability }: Member) => status === 'up' || reachability !== 'unreachable'
     const mayStillAnswer = () =>
       cluster.state.members.some((member) => member.uid === uid && mayAnswer(member))

@@ -10,7 +10,6 @@
 
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
-import { isStorageError } from '../../storage/faults.js'
 import { evictOldest } from '../cache-limit.js'
 import { isClaim, readRecord } from '../format/metadata.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
@@ -37,6 +36,8 @@ import {
 } from '../model/restore-choice.js'
 import { type Committed, Committer, type CommitterParts, type Stored } from './committer.js'
 import type { HolderIndex, Indexed } from './holder-index.js'
+import { isObstacle, type Obstacle } from './obstacles.js'
+import { orStorageError } from './or-storage-error.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { Verdict } from './replica-server.js'
 import type { StandIns } from './stand-ins.js'
@@ -72,7 +73,7 @@ export class ReplicatedBackend implements SnapshotBackend {
   readonly knowsMembers = true
   readonly #parts: ReplicatedParts
   /** The latest snapshot of each unit that this node has started to write. */
-  readonly #begun = new Map<string, SnapshotPosition>()
+  readonly #begun = new Map<string, SnapshotMeta>()
   /** The members that answered the lookup. If one is silent during the read, it may still have the data. */
   readonly #foundAmong = new WeakMap<SnapshotMeta, readonly Member[]>()
   readonly #committer: Committer
@@ -90,6 +91,18 @@ export class ReplicatedBackend implements SnapshotBackend {
   /** The latest snapshot that this node has written or is writing. */
   begun(unit: string): SnapshotPosition | undefined {
     return this.#begun.get(unit)
+  }
+
+  /** The unit's latest snapshot, if this incarnation has written it and its index entry. */
+  written(unit: string): SnapshotMeta | undefined {
+    const [meta, entry] = [this.#begun.get(unit), this.#parts.holders.of(unit)]
+    return meta?.owner.uid === this.#parts.self().uid && entry && compareClaims(entry, meta) === 0
+      ? meta
+      : undefined
+  }
+
+  writtenUnits(): readonly string[] {
+    return [...this.#begun.keys()].filter((unit) => this.written(unit) !== undefined)
   }
 
   originsAfter(meta: SnapshotMeta): readonly Origin[] | undefined {
@@ -149,7 +162,7 @@ export class ReplicatedBackend implements SnapshotBackend {
   async lookAsOwner(unit: string): Promise<UnitRecord | undefined> {
     const read = async (scope?: Scope) => {
       const answers = await this.#parts.witnesses.tryReadQuorum(unit, scope)
-      return answers && (await this.#choose(unit, answers)).record
+      return isObstacle(answers) ? undefined : (await this.#choose(unit, answers)).record
     }
     const scope: Scope = { including: [] }
     const record = await read(scope)
@@ -282,15 +295,18 @@ export class ReplicatedBackend implements SnapshotBackend {
     const places = peers.placesFor(unit)
     return this.#committer.commit(unit, meta, update, [self(), ...places]).then((decision) => {
       if (decision.action === 'fence') return this.#fence(unit, decision)
-      if (!this.#awaitsCopy(unit, decision) && witnesses.isAtQuorum(unit, meta, decision.holders))
+      if (!this.#awaitCopy(unit, decision) && witnesses.isAtQuorum(unit, meta, decision.holders))
         return this.#acknowledge(decision, places)
       return this.#completeSave(unit, meta, decision)
     })
   }
 
-  #awaitsCopy(unit: string, stored: Stored): boolean {
-    const committer = this.#committer
-    return committer.lacksCopy(stored) && committer.awaitsCopy(stored, this.#parts.peers.placesFor(unit))
+  #awaitCopy(unit: string, stored: Stored): Obstacle | undefined {
+    if (!this.#committer.lacksCopy(stored)) return undefined
+    const awaited = this.#committer.awaitedForCopy(stored, this.#parts.peers.placesFor(unit))
+    return awaited.length > 0
+      ? { cause: 'secondCopy', nodeIds: awaited.map(({ nodeId }) => nodeId) }
+      : undefined
   }
 
   /** Waits until the save has a second copy or can get none (P6), and a quorum knows its holders (P1). */
@@ -298,19 +314,19 @@ export class ReplicatedBackend implements SnapshotBackend {
     const { peers, witnesses } = this.#parts
     const committer = this.#committer
     let decision = stored as Committed
-    const attempt = async (): Promise<boolean> => {
-      if (decision.action === 'acknowledge' && this.#awaitsCopy(unit, decision))
+    const attempt = async (): Promise<Obstacle | undefined> => {
+      if (decision.action === 'acknowledge' && this.#awaitCopy(unit, decision))
         decision = await committer.resend(decision, peers.placesFor(unit), false)
-      if (decision.action === 'fence') return true
+      if (decision.action === 'fence') return undefined
       // Liveness: an entry with one holder would make the next owner wait for that disk.
-      if (this.#awaitsCopy(unit, decision)) return false
-      if (witnesses.isAtQuorum(unit, meta, decision.holders)) return true
-      if (!(await witnesses.tryWriteQuorum(unit, meta, decision.holders))) return false
-      if (!committer.lacksCopy(decision)) return true
+      const missingCopy = this.#awaitCopy(unit, decision)
+      if (missingCopy !== undefined || witnesses.isAtQuorum(unit, meta, decision.holders)) return missingCopy
+      const obstacle = await witnesses.tryWriteQuorum(unit, meta, decision.holders)
+      if (obstacle !== undefined || !committer.lacksCopy(decision)) return obstacle
       // Safety: the entry may have waited for the very members or disks that missed the save.
       decision = await committer.resend(decision, peers.placesFor(unit), true)
-      if (decision.action === 'fence') return true
-      return committer.lacksCopy(decision) ? !this.#awaitsCopy(unit, decision) : attempt()
+      if (decision.action === 'fence') return undefined
+      return committer.lacksCopy(decision) ? this.#awaitCopy(unit, decision) : attempt()
     }
     await witnesses.retryUntil(`snapshot ${meta.version} of unit ${unit} is not acknowledged`, attempt)
     if (decision.action === 'fence') return this.#fence(unit, decision)
@@ -394,14 +410,4 @@ function continuesFrom(meta: SnapshotMeta, earlier: SnapshotPosition): boolean {
 
 function later(a: ClaimMeta, b: ClaimMeta): ClaimMeta {
   return compareClaims(a, b) >= 0 ? a : b
-}
-
-/** Returns a storage error instead of throwing it, so that other members can stand in for a failed disk. */
-async function orStorageError<T>(task: Promise<T>): Promise<T | SkeinError> {
-  try {
-    return await task
-  } catch (error) {
-    if (isStorageError(error)) return error
-    throw error
-  }
 }

@@ -31,6 +31,7 @@ import { formerNames, readNames } from './former-node-ids.js'
 import type { HolderChanges } from './holder-changes.js'
 import type { HolderIndex, Indexed } from './holder-index.js'
 import type { IndexRelay } from './index-relay.js'
+import { explainObstacle, isObstacle, NO_QUORUM, type Obstacle } from './obstacles.js'
 import type { Answer, ReplicaClient } from './replica-client.js'
 import type { WitnessReport } from './replica-server.js'
 import { ReturningMembers } from './returning-members.js'
@@ -169,19 +170,20 @@ export class Witnesses {
    */
   async readQuorum(unit: string, scope?: Scope): Promise<readonly Answer[]> {
     let answers: readonly Answer[] = []
-    const isTooEarly = () => !this.#isIndexComplete && this.#returning.mayBringState(unit)
+    const tooEarly = (): Obstacle | undefined =>
+      !this.#isIndexComplete && this.#returning.mayBringState(unit) ? { cause: 'olderMembers' } : undefined
     await this.retryUntil(`unit ${unit} was not claimed`, async () => {
       // The first read fixes a scope's members, so it must not run before the holder can have joined.
-      if (scope !== undefined && isTooEarly()) return false
-      const answered = await this.tryReadQuorum(unit, scope)
-      answers = answered ?? []
-      return answered !== undefined && !isTooEarly()
+      const result = (scope && tooEarly()) ?? (await this.tryReadQuorum(unit, scope))
+      if (isObstacle(result)) return result
+      answers = result
+      return tooEarly()
     })
     return answers
   }
 
-  /** One attempt of `readQuorum`. Returns undefined if too few members answer. */
-  async tryReadQuorum(unit: string, scope?: Scope): Promise<readonly Answer[] | undefined> {
+  /** One attempt of `readQuorum`. */
+  async tryReadQuorum(unit: string, scope?: Scope): Promise<readonly Answer[] | Obstacle> {
     if (scope !== undefined && !scope.isFull && this.usesRelay) return this.#readThroughRelay(unit, scope)
     if (scope !== undefined) scope.uids = undefined
     const asked = new Set(this.#peers.witnesses.map(({ uid }) => uid))
@@ -191,21 +193,24 @@ export class Witnesses {
     if (this.#peers.witnesses.some(({ uid }) => !asked.has(uid)))
       answers = await this.#peers.queryWitnesses(unit, quorum?.stamp)
     // A member answers false if it knows later voters than those that `quorum` counts (A4).
-    if (answers.some(({ answer }) => answer === false)) return undefined
+    if (answers.some(({ answer }) => answer === false)) return NO_QUORUM
     const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.witnessReport(unit) }]
     for (const one of answers) this.#holders.learn(one.member.uid, unit, witnessReportOf(one).holders)
     const uids = all.map(({ member }) => member.uid)
-    if (!this.#isQuorumWithSelf(uids, quorum)) return undefined
-    return this.#isIndexComplete || this.#haveEarlierHoldersAnswered(answers, all) ? answers : undefined
+    if (!this.#isQuorumWithSelf(uids, quorum)) return NO_QUORUM
+    return (this.#isIndexComplete ? undefined : this.#awaitEarlierHolders(answers, all)) ?? answers
   }
 
   /** The further conditions of a read if the index may lack the snapshots of an earlier cluster. */
-  #haveEarlierHoldersAnswered(others: readonly Answer[], all: readonly Answer[]): boolean {
+  #awaitEarlierHolders(others: readonly Answer[], all: readonly Answer[]): Obstacle | undefined {
     const answered = new Set(all.flatMap(namesOf))
     const successors = all.map((one) => witnessReportOf(one).successors)
+    // The authority describes this wait, with the members and the remedy (S1).
     if (!this.#acceptOlder && this.#authority.staleStart?.allowsRestore(successors, answered) === false)
-      return false
-    return haveAwaitedAnswered(all) && !this.#lacksOlderMember(others.map(({ member }) => member))
+      return NO_QUORUM
+    const nodeIds = stillAwaited(all)
+    if (nodeIds.length > 0) return { cause: 'formerMembers', nodeIds }
+    return this.#lacksOlderMember(others.map(({ member }) => member)) ? { cause: 'olderMembers' } : undefined
   }
 
   /**
@@ -223,10 +228,10 @@ export class Witnesses {
    * One quorum read serves a whole claim. Safety: a unit is assigned only after its previous owner's last
    * acknowledged save (A6), so no entry that counts can be written in between.
    */
-  async #readThroughRelay(unit: string, scope: Scope): Promise<readonly Answer[] | undefined> {
+  async #readThroughRelay(unit: string, scope: Scope): Promise<readonly Answer[] | Obstacle> {
     if (scope.uids === undefined) {
       const located = await this.#relay.locate(unit)
-      if (located === undefined) return undefined
+      if (located === undefined) return NO_QUORUM
       scope.uids = new Set([...located.sources, ...scope.including])
       scope.required = located.required
     }
@@ -235,7 +240,7 @@ export class Witnesses {
     const own = { member: this.#runtime.cluster.self, answer: await this.witnessReport(unit) }
     const all = [...answers, own]
     const hasAnswered = (uid: Uid) => all.some(({ member }) => member.uid === uid)
-    if (scope.required?.every(hasAnswered) && (this.#isIndexComplete || haveAwaitedAnswered(all)))
+    if (scope.required?.every(hasAnswered) && (this.#isIndexComplete || stillAwaited(all).length === 0))
       return answers
     // Any member may have the tombstone of a silent source, or be an awaited node under a new nodeId.
     scope.isFull = true
@@ -263,16 +268,17 @@ export class Witnesses {
     return members.some(isOlder) && !answered.some(isOlder)
   }
 
-  /**
-   * Makes one attempt to store the holders on a quorum, and returns true if it has them. Without holders, the entry
-   * is a tombstone.
-   */
-  async tryWriteQuorum(unit: string, position: Indexed, holderNodeIds: readonly string[]): Promise<boolean> {
+  /** Makes one attempt to store the holders on a quorum. Without holders, the entry is a tombstone. */
+  async tryWriteQuorum(
+    unit: string,
+    position: Indexed,
+    holderNodeIds: readonly string[],
+  ): Promise<Obstacle | undefined> {
     const holders = this.#holders
     // Write no entry without a reachable quorum: the next owner would wait for an unacknowledged save.
     const quorum = this.#authority.indexQuorum()
     const reachable = this.#peers.witnesses.map(({ uid }) => uid)
-    if (!this.#isQuorumWithSelf(reachable, quorum)) return false
+    if (!this.#isQuorumWithSelf(reachable, quorum)) return NO_QUORUM
     const before = holders.versionOf(unit)
     const renews = this.#changes.needsRenewal(unit, holderNodeIds)
     holders.note(unit, position, holderNodeIds, renews)
@@ -281,7 +287,7 @@ export class Witnesses {
     if (isCurrent) this.#changes.noteEntry(unit)
     const isIndexed = isCurrent || holders.after(unit, position) !== undefined
     // A full directory refuses the entry. With voters that fails the save; without, it is only logged.
-    if (quorum !== undefined && !isIndexed) return false
+    if (quorum !== undefined && !isIndexed) return { cause: 'directoryFull' }
     const localWrite = holders.stored()
     // Liveness: a quorum of voters can do without this node's disk.
     const [isAtQuorum] = await Promise.all([
@@ -291,8 +297,9 @@ export class Witnesses {
           : this.#writeDirectly(unit, quorum, localWrite)),
       quorum === undefined && localWrite,
     ])
-    if (isAtQuorum) evictOldest(this.#versionAtQuorum.set(unit, version))
-    return isAtQuorum
+    if (!isAtQuorum) return this.#authority.waitText === undefined ? { cause: 'entryNotStored' } : NO_QUORUM
+    evictOldest(this.#versionAtQuorum.set(unit, version))
+    return undefined
   }
 
   /** True if the unit's entry names this claim and these holders, needs no renewal, and a quorum has it. */
@@ -382,35 +389,42 @@ export class Witnesses {
   }
 
   /**
-   * Repeats `attempt` until it returns true. Rejects with `ERR_SKEIN_STORAGE` after `quorumTimeoutMs`, or once this
-   * incarnation is no member, even if the attempt succeeded.
+   * Repeats `attempt` until it meets no obstacle. Rejects with `ERR_SKEIN_STORAGE` after `quorumTimeoutMs`, if the
+   * directory is full, or once this incarnation is no member, even if the attempt succeeded.
    */
-  async retryUntil(failureText: string, attempt: () => Promise<boolean>): Promise<void> {
+  async retryUntil(failureText: string, attempt: () => Promise<Obstacle | undefined>): Promise<void> {
     const { clock, cluster } = this.#runtime
-    const { witnessesAgainMs } = SNAPSHOT_LIMITS
     const { uid } = cluster.self
     const endMs = clock.nowMs() + this.quorumTimeoutMs
     const isMember = () => !this.#isClosed && cluster.self.uid === uid && cluster.self.status !== 'down'
+    let obstacle: Obstacle | undefined
     while (isMember() && clock.nowMs() < endMs) {
-      if ((await attempt()) && isMember()) return
-      await sleep(clock, witnessesAgainMs)
+      obstacle = await attempt()
+      if (obstacle === undefined && isMember()) return
+      if (obstacle?.cause === 'directoryFull') break
+      await sleep(clock, SNAPSHOT_LIMITS.witnessesAgainMs)
     }
-    const why = isMember()
-      ? (this.#authority.waitText ??
-        `too few members answer for ${this.#downing.name}, and the others may continue without this node`)
-      : 'this node is no longer a member'
+    const quorumText =
+      this.#authority.waitText ??
+      `too few members answer for ${this.#downing.name}, and the others may continue without this node`
+    const { why, remedy } = isMember()
+      ? explainObstacle(obstacle ?? NO_QUORUM, quorumText)
+      : { why: 'this node is no longer a member', remedy: 'Try again on a member' }
     throw new SkeinError(
       'ERR_SKEIN_STORAGE',
-      `${failureText}: ${why}. Earlier snapshots are intact. Try again when a quorum is reachable`,
-      { retryable: true },
+      `${failureText}: ${why}. Earlier snapshots are intact. ${remedy}`,
+      {
+        retryable: true,
+      },
     )
   }
 }
 
-/** True if every node that a founder waits for is among these. */
-function haveAwaitedAnswered(all: readonly Answer[]): boolean {
+/** The nodes that a founder waits for, and that are not among these. */
+function stillAwaited(all: readonly Answer[]): readonly string[] {
   const answered = new Set(all.flatMap(namesOf))
-  return all.flatMap((one) => readNames(witnessReportOf(one).awaits)).every((nodeId) => answered.has(nodeId))
+  const awaited = new Set(all.flatMap((one) => readNames(witnessReportOf(one).awaits)))
+  return [...awaited].filter((nodeId) => !answered.has(nodeId))
 }
 
 /** The current and former nodeIds of the member that answered. */
