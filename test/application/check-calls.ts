@@ -1,7 +1,8 @@
 /** Checks each call against docs/reference/delivery.md and docs/reference/unit-lifecycle.md. */
 import { isSkeinError } from '../../src/index.js'
-import { type Call, type Condition, describeCall, type History } from './history.js'
-import { GROUP, isLedger } from './ledgers.js'
+import { isExempt } from './check-delays.js'
+import { type Call, type Condition, describeCall, type History, isOneWay } from './history.js'
+import { isLedger } from './ledgers.js'
 import { REJECTED } from './world.js'
 
 /** The default timeout of a message to a unit. No other one-way message waits longer, except in a session. */
@@ -9,13 +10,12 @@ const SEND_MS = 60_000
 /** Timers are coarse. */
 const TIMEOUT_SLACK_MS = 1000
 
-/** `storeWaitMs`: how long a call can wait for a healthy external store. */
-export function checkCalls(history: History, storeWaitMs: number): void {
+export function checkCalls(history: History): void {
   for (const call of history.calls) {
-    const rule = brokenRule(history, call, storeWaitMs)
+    const rule = brokenRule(history, call)
     if (rule !== undefined) history.violate(rule, describeCall(call))
   }
-  const oneWay = history.calls.filter(({ kind, error }) => kind !== 'request' && kind !== 'export' && !error)
+  const oneWay = history.calls.filter((call) => isOneWay(call) && !call.error)
   for (const calls of groupBy(oneWay, ({ from, to }) => `${from.name} ${to}`)) {
     checkOrder(history, calls)
     checkLosses(history, calls)
@@ -32,7 +32,7 @@ function checkRefusals(history: History): void {
   }
 }
 
-function brokenRule(history: History, call: Call, storeWaitMs: number): string | undefined {
+function brokenRule(history: History, call: Call): string | undefined {
   const { kind, from, error, handlings, startMs, endMs, timeoutMs = Number.POSITIVE_INFINITY } = call
   const receivers = new Set(handlings.map(({ by }) => by))
   // A session repeats a message for the next process of its receiver.
@@ -50,7 +50,6 @@ function brokenRule(history: History, call: Call, storeWaitMs: number): string |
   if (error.maybeHandled === false && handlings.length > 0)
     return 'no call with maybeHandled: false was handled'
   if (kind === 'request' && error.maybeHandled === undefined) return 'a failed request has maybeHandled'
-  if (error.code === 'ERR_SKEIN_TIMEOUT' && isLedger(call.to) && timeoutMs < storeWaitMs) return undefined
   return mayFail(history, call) ? undefined : 'a call fails only for a documented reason'
 }
 
@@ -61,22 +60,8 @@ function mayFail(history: History, call: Call): boolean {
   if (causeCode === REJECTED) return true
   if (causeCode === 'ERR_SKEIN_INVALID_STATE' && call.isInvalid) return true
   if ((code === 'ERR_SKEIN_TIMEOUT' || code === 'ERR_SKEIN_BUSY') && had('slow')) return true
-  // A nested call ends when its caller's shard moves.
-  if (code === 'ERR_SKEIN_ABORTED' || code === 'ERR_SKEIN_CLOSED') return had('move', 'deployment', 'fault')
-  // A short timeout can expire during a handover.
-  if (
-    call.endMs! - call.startMs >= call.timeoutMs! &&
-    history.had(['move', 'deployment'], call.startMs, call.endMs! + 10_000)
-  )
-    return true
-  return isDisrupted(history, call, call.endMs!)
-}
-
-/** Calls to units survive a graceful deployment, unless slow handlers make it exceed its deadlines. */
-function isDisrupted(history: History, { to, startMs }: Call, endMs: number): boolean {
-  const had = (...conditions: Condition[]) => history.had(conditions, startMs, endMs)
-  if (!isLedger(to) && to !== GROUP) return had('fault', 'deployment')
-  return had('fault', 'mixedVersions') || (had('deployment') && had('slow'))
+  if (code === 'ERR_SKEIN_ABORTED' && call.signal?.aborted) return true
+  return isExempt(history, call, call.endMs!)
 }
 
 /** `calls` have the same sender and destination, and are in call order. */
@@ -100,7 +85,7 @@ function checkLosses(history: History, calls: readonly Call[]): void {
     const isExcused =
       kind === 'session'
         ? from.isLost || (!call.isStored && from.endMs !== undefined)
-        : isDisrupted(history, call, call.startMs + SEND_MS)
+        : isExempt(history, call, call.startMs + SEND_MS)
     if (!isExcused) history.violate('a send is handled, or fails for a documented reason', describeCall(call))
   }
   if (kind === 'session') return

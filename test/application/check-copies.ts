@@ -1,5 +1,8 @@
 /** Checks what the store has when a save is acknowledged, by P1, P2 and P6 in docs/internals/rules.md. */
-import type { SaveReceipt } from '../../src/index.js'
+import type { Cluster, SaveReceipt } from '../../src/index.js'
+import { HOLDERS_PREFIX } from '../../src/services/authority/quorum-index.js'
+import { newestFirst } from '../../src/services/snapshots/model/order.js'
+import type { Fleet, Machine } from './fleet.js'
 import { type Call, describeCall } from './history.js'
 import type { Process } from './process.js'
 import type { World } from './world.js'
@@ -46,4 +49,39 @@ export async function checkFirstWrite({ history, test, checkedOwners }: World, c
   // A lookup skips the members that do not answer.
   if (!history.had(['fault', 'deployment', 'slow'], call.startMs, test.nowMs))
     history.violate('an owner writes before its first response', `${unit}: ${describeCall(call)}`)
+}
+
+/** Checks that each member's index entries name a running holder of the latest save. No save may be in progress. */
+export async function checkIndex({ history }: World, { machines, retired }: Fleet): Promise<void> {
+  for (const { node, process } of machines)
+    for (const unit of indexedUnits(node)) {
+      const all = await Promise.all([...machines, ...retired].map(({ disk }) => disk.newest(unit)))
+      const [latest] = all.filter((meta) => meta !== undefined).sort(newestFirst)
+      const holders = machines.filter((_, i) => all[i] && newestFirst(all[i], latest!) === 0).map(nodeIdOf)
+      const named = node.snapshots!.holders!(unit)!
+      if (!holders.some((nodeId) => named.includes(nodeId)))
+        history.violate(
+          'the index names a running holder of the latest save',
+          `${process.name} has [${named}] for ${unit}, which is on [${holders}]`,
+        )
+    }
+}
+
+/** Checks the index when machines have just left. Saves may be in progress, so it does not read the disks. */
+export function checkIndexAfterLeave({ history, test }: World, { machines }: Fleet): void {
+  for (const unit of new Set(machines.flatMap(({ node }) => indexedUnits(node)))) {
+    const named = machines.flatMap(({ node }) => node.snapshots!.holders!(unit) ?? [])
+    if (!machines.some(({ nodeId }) => named.includes(nodeId)))
+      history.violate(
+        'a leaver finishes only when the index names a holder that stays',
+        `${unit} has [${[...new Set(named)]}] at ${test.nowMs} ms`,
+      )
+  }
+}
+
+const nodeIdOf = ({ nodeId }: Machine) => nodeId
+
+export function indexedUnits({ directory, snapshots }: Cluster): string[] {
+  const units = directory.list(HOLDERS_PREFIX).map(({ key }) => key.slice(HOLDERS_PREFIX.length))
+  return units.filter((unit) => snapshots?.holders?.(unit) !== undefined)
 }

@@ -20,6 +20,7 @@ export async function checkReports(world: World): Promise<void> {
     }
   }
   expectReports('a healthy cluster reports no failure', '')
+  world.expectsSilence = false
   if (!world.has('alarms')) return
   const [from, ledger] = [members[0]!, 'ledger-0']
   world.areAlarmsBroken = true

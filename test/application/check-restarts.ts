@@ -1,9 +1,8 @@
 /** Restarts members of the quiet cluster. No later call can then repair a state, or wake its entity. */
 import { requestAll, SNAPSHOT_MS } from './check-state.js'
-import { RECOVERY_MS } from './faults.js'
 import type { Fleet, Machine } from './fleet.js'
 import { type Ledger, requestLedger } from './ledgers.js'
-import type { World } from './world.js'
+import { RECOVERY_MS, type World } from './world.js'
 
 /** An entity that gets no other call. */
 const SLEEPER = 'ledger-sleeper'
@@ -17,6 +16,7 @@ export async function checkRestarts(world: World, fleet: Fleet): Promise<void> {
     const owners = fleet.machines.filter(({ process }) => process.ledgers!.shardsHere! > 0)
     await restart(world, fleet, owners.slice(0, 1), ({ process, node }) => {
       process.isServing = false
+      process.stopMs = test.nowMs
       return node.shutdown()
     })
     await expectUnchanged(world, before, 'a handover saves every change')

@@ -1,7 +1,9 @@
 /** Checks the cluster at the end of the quiet period, and compares the final states with all observations. */
+import { checkIndex } from './check-copies.js'
+import { exportLedgers } from './export.js'
+import type { Fleet } from './fleet.js'
 import { describeCall, type History, INITIAL, type Observation } from './history.js'
 import { type Ledger, ledgerNames, requestLedger, SINGLETON, type Write } from './ledgers.js'
-import { exportLedgers } from './workload.js'
 import type { World } from './world.js'
 
 /** In this last part of the quiet period, no unit moves and no alarm is left to fire. */
@@ -11,19 +13,24 @@ export const SNAPSHOT_MS = 11_000
 /** The same after the longest period of slow handlers, and its backlog. */
 const SLOW_SNAPSHOT_MS = 60_000
 
-export async function checkFinalState(world: World): Promise<void> {
+export async function checkFinalState(world: World, fleet: Fleet): Promise<void> {
   const { test, history, plan } = world
   const stillSinceMs = test.nowMs - STILL_MS
   const serving = world.processes.filter(({ isServing }) => isServing)
   const members = serving.filter(({ node }) => node !== undefined)
   const sizes = members.map(({ node }) => node!.members.length)
-  if (members.length !== test.nodes.length || sizes.some((size) => size !== members.length))
-    return history.violate('all nodes form one cluster', `${test.nodes.length} nodes see ${sizes} members`)
+  if (members.length !== fleet.machines.length || sizes.some((size) => size !== members.length))
+    return history.violate(
+      'all nodes form one cluster',
+      `${fleet.machines.length} nodes see ${sizes} members`,
+    )
   const shards = members.map(({ ledgers }) => ledgers!.shardsHere!)
   if (shards.reduce((sum, count) => sum + count) !== plan.shards)
     history.violate('every shard runs', `${shards.join(' + ')} of ${plan.shards}`)
   if (history.had(['move'], stillSinceMs, test.nowMs))
     history.violate('no shard moves in the end', `after ${stillSinceMs} ms`)
+  // A read would make each owner write, and so repair the entry.
+  await test.advanceUntil(checkIndex(world, fleet))
 
   const finals = await requestAll(world)
   if (world.has('export')) await test.advanceUntil(exportLedgers(world, members[0]!))

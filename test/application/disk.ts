@@ -1,7 +1,10 @@
 /** The disk of one machine. Its writes take time, so that saves overlap and share batches. */
 import type { Cluster } from '../../src/index.js'
+import { LoggedBackend } from '../../src/services/snapshots/changes/logged-backend.js'
+import type { SnapshotMeta } from '../../src/services/snapshots/model/backend.js'
 import type { DiskFault } from '../../src/subpaths/testing.js'
 import type { DiskInMemory } from '../../src/test-cluster/memory-storage.js'
+import { ProcessClock } from '../../src/test-cluster/process-clock.js'
 import { diskOf } from '../../src/test-cluster/test-process.js'
 import type { Process } from './process.js'
 import type { Choices, World } from './world.js'
@@ -51,6 +54,17 @@ export class Disk {
     this.#isBroken = fault !== undefined
     this.#changedMs = this.world.test.nowMs
     this.#memory.setFault(fault)
+  }
+
+  /** The unit's newest snapshot on this disk, read without the node. */
+  async newest(unit: string): Promise<SnapshotMeta | undefined> {
+    const ignore = () => {}
+    // A crashed process cannot write.
+    const { storage, openSnapshots } = this.#memory.open({ isCrashed: true }, 'data', ignore)
+    const clock = new ProcessClock(this.world.test.network.clock)
+    const disk = new LoggedBackend({ files: openSnapshots(ignore), storage, clock, onFault: ignore })
+    await disk.load()
+    return (await disk.look(unit)).snapshots[0]
   }
 
   erase(): void {

@@ -2,12 +2,11 @@
 import { Deferred } from '../../src/time/deferred.js'
 import { CLIENT_ADDRESS, type Fleet, type Machine } from './fleet.js'
 import { FAULTS } from './plan.js'
-import { type Choices, MONTH_MS, type World } from './world.js'
+import type { Workload } from './workload.js'
+import { type Choices, MONTH_MS, RECOVERY_MS, type World } from './world.js'
 
 /** These lie on both sides of the detection time, the lease time and the downing decision. */
 const DURATIONS_MS = [300, 2000, 6000, 12_000, 22_000, 40_000]
-/** After a fault, calls may fail for this long: downing, a lease and the longest back-off. */
-export const RECOVERY_MS = 75_000
 /** The time for a new member to get its vote and its copies. */
 const REPLICATION_MS = 10_000
 
@@ -19,7 +18,12 @@ interface Fault {
   readonly forMs: number
 }
 
-export async function injectFaults(world: World, fleet: Fleet, choices: Choices): Promise<void> {
+export async function injectFaults(
+  world: World,
+  fleet: Fleet,
+  workload: Workload,
+  choices: Choices,
+): Promise<void> {
   const kinds = FAULTS.filter((kind) => world.has(kind))
   const faults: Promise<void>[] = []
   for (let left = kinds.length === 0 ? 0 : choices.between(2, 8); left > 0; left--) {
@@ -29,7 +33,7 @@ export async function injectFaults(world: World, fleet: Fleet, choices: Choices)
     const victims = machines.filter((machine) => machine === first || choices.chance(share))
     const end = world.history.begin('fault')
     const fault = { world, fleet, victims, choices: choices.fork(), forMs: choices.oneOf(DURATIONS_MS) }
-    faults.push(INJECTORS[choices.oneOf(kinds)](fault).then(() => end(RECOVERY_MS)))
+    faults.push(workload.around(() => INJECTORS[choices.oneOf(kinds)](fault)).then(() => end(RECOVERY_MS)))
   }
   await Promise.all(faults)
 }

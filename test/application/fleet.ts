@@ -1,16 +1,18 @@
 /** Starts the application's processes, and restarts those that end, as an orchestrator does. */
 import { connectWithEnvironment } from '../../src/client/connect-cluster.js'
 import { seededSources } from '../../src/cluster/lifecycle/sources.js'
-import { type Cluster, isSkeinError } from '../../src/index.js'
+import { type Cluster, isSkeinError, keepMajority, manual } from '../../src/index.js'
 import type { TestNodeOptions } from '../../src/subpaths/testing.js'
 import { ProcessClock } from '../../src/test-cluster/process-clock.js'
+import { Deferred } from '../../src/time/deferred.js'
 import { START_DATE_MS, testCluster } from '../support/test-cluster.js'
 import { Disk } from './disk.js'
 import { declareLedgers, GROUP } from './ledgers.js'
 import { Process, type Release } from './process.js'
 import { declareServices } from './services.js'
+import { openSession } from './sessions.js'
 import { ExternalStore } from './store.js'
-import { REJECTED, type World } from './world.js'
+import { PROMPT_MS, RECOVERY_MS, REJECTED, type World } from './world.js'
 
 export class Machine {
   /** The latest process, and the latest node that has reached `setup`. */
@@ -19,12 +21,18 @@ export class Machine {
   starts = 0
   /** A fault or a deployment controls the process at present. */
   isBusy = false
+  /** The receiver of its session. */
+  neighbour!: Machine
 
   constructor(
     readonly index: number,
     public release: Release,
     readonly disk: Disk,
   ) {}
+
+  get nodeId(): string {
+    return `node-${this.index}`
+  }
 }
 
 const RESTART_DELAY_MS = 3000
@@ -32,6 +40,8 @@ const START_ATTEMPTS_MAX = 50
 
 export class Fleet {
   readonly machines: Machine[] = []
+  /** These have left for good. */
+  readonly retired: Machine[] = []
   readonly #store: ExternalStore
 
   constructor(private readonly world: World) {
@@ -42,7 +52,8 @@ export class Fleet {
     const { world, machines } = this
     const { nodes, seed, latencyMs } = world.plan
     for (let index = 0; index < nodes; index++)
-      machines.push(this.#newMachine(index, { appVersion: 1, stateVersion: 0 }))
+      machines.push(this.#newMachine({ appVersion: 1, stateVersion: 0 }))
+    for (const machine of machines) machine.neighbour = machines[(machine.index + 1) % nodes]!
     const options = machines.map((machine) => this.#nextProcess(machine))
     await testCluster({
       nodes,
@@ -65,8 +76,14 @@ export class Fleet {
   }
 
   add(release: Release): Promise<void> {
-    const machine = this.#newMachine(this.machines.length, release)
+    const machine = this.#newMachine(release)
+    machine.neighbour = this.machines[0]!
     return this.control(machine, () => this.machines.push(machine))
+  }
+
+  /** The machine starts no further process. */
+  retire(machine: Machine): void {
+    this.retired.push(...this.machines.splice(this.machines.indexOf(machine), 1))
   }
 
   crash({ process, node }: Machine): void {
@@ -84,17 +101,21 @@ export class Fleet {
     for (const process of this.world.processes) process.isLost ||= process.disk === machine.disk
   }
 
-  #newMachine(index: number, release: Release): Machine {
+  #newMachine(release: Release): Machine {
+    const index = this.machines.length + this.retired.length
     return new Machine(index, release, new Disk(this.world, this.world.choices.fork()))
   }
 
   async #start(machine: Machine): Promise<void> {
     const { test, history } = this.world
     for (let attempt = 0; attempt < START_ATTEMPTS_MAX; attempt++) {
-      const options = this.#nextProcess(machine)
+      const joined = new Deferred<void>()
+      const options = this.#nextProcess(machine, () => joined.resolve())
       history.note(`${machine.process.name} starts release ${machine.release.appVersion}`)
       try {
-        await (machine.node === undefined ? test.add(options) : test.restart(machine.node, options))
+        const settled = machine.node === undefined ? test.add(options) : test.restart(machine.node, options)
+        // An orchestrator continues as soon as the process is ready, which is before the cluster has settled.
+        await Promise.race([settled, joined.promise.then(() => test.sleep(1))])
         if (machine.process.endMs === undefined) return this.#serve(machine)
       } catch (error) {
         if (!isSkeinError(error)) throw error
@@ -105,7 +126,7 @@ export class Fleet {
     history.violate('every node returns', machine.process.name)
   }
 
-  #nextProcess(machine: Machine): TestNodeOptions {
+  #nextProcess(machine: Machine, onUp = () => {}): TestNodeOptions {
     const { world } = this
     const { appVersion, stateVersion } = machine.release
     const process = new Process(`node-${machine.index}.${++machine.starts}`, machine.disk)
@@ -119,6 +140,7 @@ export class Fleet {
       snapshots: world.has('externalStore')
         ? this.#store.connect(process, () => machine.disk.isBroken)
         : 'replicated',
+      downing: world.has('defaultDowning') ? manual() : keepMajority(),
       failoverAfterMs,
       heartbeat: { freezeToleranceMs },
       rejoin: world.has('rejoin'),
@@ -128,6 +150,10 @@ export class Fleet {
         machine.node = process.node = node
         machine.disk.attach(node, process)
         this.#listen(machine)
+        node.on('memberUp', ({ member }) => member.uid === node.self.uid && onUp())
+        const isIdle = () => ![...world.history.pending].some(({ from }) => from === process)
+        process.abandonsCalls = world.has('unawaitedCalls')
+        if (!process.abandonsCalls) node.beforeExit(() => world.until(isIdle, 2 * PROMPT_MS))
         declareLedgers(world, process, stateVersion)
         declareServices(world, process)
       },
@@ -147,34 +173,26 @@ export class Fleet {
       this.#onEnded(process)
       if (!isUnexpected) return
       history.note(`${process.name} has closed: ${reason}`)
-      this.control(machine, () => test.sleep(RESTART_DELAY_MS)).catch((error) =>
-        history.violate('every node returns', String(error)),
+      if (!history.had(['fault'], test.nowMs, test.nowMs))
+        history.violate('only a fault ends a member', `${process.name} at ${test.nowMs} ms: ${reason}`)
+      const end = history.begin('fault')
+      this.control(machine, () => test.sleep(RESTART_DELAY_MS)).then(
+        () => end(RECOVERY_MS),
+        (error) => history.violate('every node returns', String(error)),
       )
     })
   }
 
   #onEnded(process: Process): void {
     process.isServing = false
+    process.stopMs ??= this.world.test.nowMs
     process.endMs ??= this.world.test.nowMs
   }
 
   #serve(machine: Machine): void {
     machine.process.isServing = true
-    if (this.world.has('sessions')) void this.#openSession(machine)
-  }
-
-  /** Each node has a session to its neighbour. The attempt fails while that is unknown, or the disk is bad. */
-  async #openSession({ index, node, process }: Machine): Promise<void> {
-    const { world } = this
-    const options = world.has('durableSessions') ? { durable: 'jobs' } : {}
-    while (process.isServing) {
-      try {
-        process.session ??= await node.session(`node-${(index + 1) % world.plan.nodes}`, options)
-      } catch (error) {
-        world.history.trace(`${process.name} has no session: ${error}`)
-      }
-      await world.test.sleep(RESTART_DELAY_MS)
-    }
+    machine.process.readyMs = this.world.test.nowMs
+    if (this.world.has('sessions')) void openSession(this.world, machine)
   }
 
   async #connectClient(): Promise<void> {
@@ -204,8 +222,14 @@ export class Fleet {
   }
 
   #loggerOf({ name }: Process) {
-    const log = (_: unknown, text?: string) => this.world.history.trace(`${name} logs: ${text}`)
-    return { debug: log, info: log, warn: log, error: log }
+    const { world } = this
+    const log = (_: unknown, text?: string) => world.history.trace(`${name} logs: ${text}`)
+    const warn = (_: unknown, text?: string) => {
+      world.history.trace(`${name} warns: ${text}`)
+      if (world.expectsSilence)
+        world.history.violate('no operation causes a warning', `${name} at ${world.test?.nowMs} ms: ${text}`)
+    }
+    return { debug: log, info: log, warn, error: warn }
   }
 }
 

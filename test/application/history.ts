@@ -4,14 +4,19 @@ import type { Process } from './process.js'
 
 export interface Call {
   readonly id: number
-  readonly kind: 'request' | 'send' | 'publish' | 'session' | 'export'
+  readonly kind: 'request' | 'stream' | 'requestAll' | 'lock' | 'export' | 'send' | 'publish' | 'session'
   readonly from: Process
   /** The name of a ledger, or a topic. */
   readonly to: string
   readonly startMs: number
   readonly handlings: { readonly by: Process; readonly atMs: number; readonly order: number }[]
+  /** The process of the member that the caller has named, or of a session's receiver. */
+  target?: Process
+  /** The caller has named a member that did not serve, or that it did not know yet. */
+  isMisaddressed?: boolean
   idempotent?: boolean
   timeoutMs?: number
+  signal?: AbortSignal | undefined
   /** The handler leaves a state that fails the schema. */
   isInvalid?: boolean
   /** How many handlers should receive a one-way message. */
@@ -50,8 +55,13 @@ export interface Observation {
   readonly endMs: number
 }
 
-/** The conditions under which the manual allows some calls to fail. */
-export type Condition = 'fault' | 'deployment' | 'mixedVersions' | 'move' | 'slow' | 'unitFailure'
+/**
+ * What a run goes through. During `missingVersion`, no running member can load the latest version of the state.
+ */
+export type Condition = 'fault' | 'deployment' | 'missingVersion' | 'move' | 'slow' | 'unitFailure'
+
+export const isOneWay = ({ kind }: Call): boolean =>
+  kind === 'send' || kind === 'publish' || kind === 'session'
 
 export class History {
   readonly calls: Call[] = []
@@ -61,6 +71,8 @@ export class History {
   readonly violations: { readonly rule: string; readonly detail: string }[] = []
   /** The injected faults and deployments. */
   readonly timeline: string[] = []
+  /** The calls that have not settled. */
+  readonly pending = new Set<Call>()
   readonly #periods: { condition: Condition; startMs: number; endMs: number }[] = []
   /** The deletion by the latest owner of each ledger. */
   readonly #deletions = new Map<string, { revision: number; fence: number }>()
@@ -96,6 +108,7 @@ export class History {
       copies: 1,
     }
     this.calls.push(call)
+    this.pending.add(call)
     this.trace(describeCall(call))
     try {
       await perform(call)
@@ -104,6 +117,7 @@ export class History {
       this.trace(describeCall(call))
     }
     call.endMs = this.nowMs()
+    this.pending.delete(call)
     return call
   }
 

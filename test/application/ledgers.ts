@@ -11,6 +11,7 @@ import {
   type UnitRequestOptions,
 } from '../../src/index.js'
 import { checkFirstWrite, checkReceipt } from './check-copies.js'
+import { checkAlarmDelay } from './check-delays.js'
 import { type Call, INITIAL } from './history.js'
 import type { Process } from './process.js'
 import { MONTH_MS, REJECTED, rejection, type World } from './world.js'
@@ -130,9 +131,12 @@ class Handlers {
       ledger.total += this.version + 1
       const finish = () => this.#finishWrite(change, ledger, context as ClockedEntityContext)
       if (change.nested === undefined) return world.afterQuery(process, finish) as Ledger | Promise<Ledger>
-      const nested = world.history.call('request', process, change.nested, (call) =>
-        requestLedger(world, call, {}, { timeoutMs: 3000, signal: context.signal }),
-      )
+      // With the signal, the application asks for its call to fail if it delays a handover.
+      const signal = world.plan.isGraceful ? undefined : context.signal
+      const nested = world.history.call('request', process, change.nested, (call) => {
+        call.signal = signal
+        return requestLedger(world, call, {}, { timeoutMs: 3000, signal })
+      })
       return world.after(nested, process, finish) as Promise<Ledger>
     })
   }
@@ -148,6 +152,7 @@ class Handlers {
           'no alarm fires early',
           `${context.id} at ${world.test.nowMs} ms, ${dueMs - context.now()} ms before its time`,
         )
+      checkAlarmDelay(world, context.id, context.now() - dueMs)
       return world.afterQuery(process, () => {
         if (world.areAlarmsBroken || world.shouldThrow(0.3)) {
           // The run ends before this time, so only a retry completes the alarm.

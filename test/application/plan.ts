@@ -1,8 +1,9 @@
 /**
  * Draws what one run contains. Each seed enables a random subset of the features and faults (swarm testing),
- * because a run with everything lets frequent faults mask the bugs that need a calm period.
+ * because a run with everything lets frequent faults mask the bugs that need a calm period. Every third seed is
+ * *graceful*: it has operations, but no fault, not even in the application.
  */
-import { createRandom, pick } from '../../src/time/random.js'
+import { createRandom, pick, type Random } from '../../src/time/random.js'
 
 const FEATURES = [
   'requests',
@@ -23,22 +24,39 @@ const FEATURES = [
   'topics',
   'sessions',
   'durableSessions',
+  'streams',
+  'locks',
+  'requestAll',
   'handlerQueues',
   'client',
   'externalStore',
   'fastFailover',
   'rejoin',
-  'lostMachine',
+  'largeCluster',
 ] as const
-const LOADS = ['slowHandlers', 'throwingHandlers', 'bursts'] as const
+/** The application's own faults. */
+const LOADS = ['slowHandlers', 'throwingHandlers', 'bursts', 'unawaitedCalls'] as const
+/** These faults overlap no other. */
+const LOSSES = ['lostMachine', 'lostHolders'] as const
 export const FAULTS = ['badDisks', 'slowDisks', 'crashes', 'pauses', 'partitions'] as const
 export const DEPLOYMENTS = ['restarts', 'canaries', 'rollouts', 'pausedRollouts', 'rollbacks'] as const
+/** These overlap no fault, because a machine that leaves for good takes its disk with it. */
+export const RESIZES = ['joins', 'leaves', 'replacements'] as const
+const TRAFFIC = ['steady', 'none', 'bursts'] as const
 
-export type Feature = (typeof FEATURES | typeof LOADS | typeof FAULTS | typeof DEPLOYMENTS)[number]
+export type Operation = (typeof DEPLOYMENTS | typeof RESIZES)[number]
+export type Traffic = (typeof TRAFFIC)[number]
+export type Feature =
+  | (typeof FEATURES | typeof LOADS | typeof LOSSES | typeof FAULTS)[number]
+  | Operation
+  | 'defaultDowning'
 
 export interface Plan {
   readonly seed: number
+  readonly isGraceful: boolean
   readonly features: ReadonlySet<Feature>
+  /** Each operation and each fault chooses one of these for the time until the next. */
+  readonly traffic: readonly Traffic[]
   readonly nodes: number
   readonly shards: number
   readonly entities: number
@@ -51,46 +69,62 @@ export interface Plan {
 
 export function drawPlan(seed: number): Plan {
   const random = createRandom(seed)
-  const subset = (all: readonly Feature[], share: number) => all.filter(() => random() < share)
+  const isGraceful = seed % 3 === 0
   const features = new Set([
-    ...subset(FEATURES, 0.55),
-    ...subset(LOADS, 0.65),
-    ...subset(FAULTS, pick(random, [0, 0.4, 0.8])),
-    ...subset(DEPLOYMENTS, pick(random, [0, 0.4, 0.7])),
+    ...subset(random, FEATURES, 0.55),
+    ...(isGraceful ? drawOperations(random) : drawFaults(random)),
   ])
   if (!features.has('sends')) features.add('requests')
   if (!features.has('alarms')) features.delete('alarmInStart')
   if (!features.has('sessions')) features.delete('durableSessions')
   // Short leases make the quiet period costly.
-  if (random() < 0.5) features.delete('fastFailover')
-  // These two exempt a run from the checks of the members' disks, or of each response.
-  for (const feature of ['externalStore', 'manualSaves'] as const)
-    if (random() < 0.45) features.delete(feature)
-  const nodes = pick(random, [2, 2, 3, 3, 3, 3, 4, 4])
+  if (random() < 0.5 || features.has('defaultDowning')) features.delete('fastFailover')
+  // The first two exempt a run from the checks of the members' disks, or of each response.
+  for (const feature of ['externalStore', 'manualSaves', 'largeCluster'] as const)
+    if (random() < 0.45 || features.has('lostHolders')) features.delete(feature)
+  // A majority must outlive an owner and both of its holders.
+  const nodes = features.has('lostHolders') ? 7 : pick(random, [2, 2, 3, 3, 3, 3, 4, 4, 5])
   // One of two nodes is no quorum.
   if (nodes < 3) features.delete('lostMachine')
   return {
     seed,
+    isGraceful,
     features,
+    traffic:
+      !isGraceful && random() < 0.5 ? ['steady'] : [pick(random, TRAFFIC), pick(random, TRAFFIC), 'bursts'],
     nodes,
-    shards: pick(random, [2, 7, 12]),
-    entities: pick(random, [3, 8, 20]),
+    shards: pick(random, isGraceful ? [2, 12, 24] : [2, 7, 12]),
+    entities: pick(random, isGraceful ? [3, 20, 40] : [3, 8, 20]),
     latencyMs: pick(random, [0.5, 5, 25]),
     diskMs: pick(random, [2, 10, 30]),
     freezeTolerant: pick(random, [0, 0, 2, Number.POSITIVE_INFINITY]),
   }
 }
 
-export function describePlan({
-  seed,
-  features,
-  nodes,
-  shards,
-  entities,
-  latencyMs,
-  diskMs,
-  freezeTolerant,
-}: Plan): string {
-  return `Seed ${seed}: ${nodes} nodes (${Math.min(nodes, freezeTolerant)} tolerate freezes), ${shards} shards, ${entities} entities, latency up to ${latencyMs} ms, disks up to ${diskMs} ms
-Features: ${[...features].join(', ')}`
+function subset(random: Random, all: readonly Feature[], share: number): Feature[] {
+  return all.filter(() => random() < share)
+}
+
+/** Only a run without faults can use `manual()`, because the test has no operator to down a member. */
+function drawOperations(random: Random): Feature[] {
+  const all = [...DEPLOYMENTS, ...RESIZES]
+  return [pick(random, all), ...subset(random, all, 0.5), ...subset(random, ['defaultDowning'], 0.35)]
+}
+
+function drawFaults(random: Random): Feature[] {
+  return [
+    ...subset(random, LOADS, 0.65),
+    ...subset(random, ['lostMachine'], 0.5),
+    ...subset(random, ['lostHolders'], 0.2),
+    ...subset(random, FAULTS, pick(random, [0, 0.4, 0.8])),
+    ...subset(random, DEPLOYMENTS, pick(random, [0, 0.4, 0.7])),
+    ...subset(random, RESIZES, pick(random, [0, 0.6])),
+  ]
+}
+
+export function describePlan(plan: Plan): string {
+  const { seed, isGraceful, features, traffic, nodes, shards, entities, latencyMs, diskMs } = plan
+  return `Seed ${seed}${isGraceful ? ' (graceful)' : ''}: ${nodes} nodes (${Math.min(nodes, plan.freezeTolerant)} tolerate freezes), ${shards} shards, ${entities} entities, latency up to ${latencyMs} ms, disks up to ${diskMs} ms
+Features: ${[...features].join(', ')}
+Traffic: ${traffic.join(', ')}`
 }

@@ -15,6 +15,13 @@ export class Process {
   session: Session | undefined
   /** It has joined, and has not begun to stop. */
   isServing = false
+  /** It still serves, but the application has stopped naming it in calls, and starts no export on it. */
+  isDraining = false
+  /** When it began to serve, and when it began to stop. */
+  readyMs: number | undefined
+  stopMs: number | undefined
+  /** Its shutdown does not wait for its own calls. */
+  abandonsCalls = false
   isCrashed = false
   /** Its machine was lost, together with the disk. */
   isLost = false

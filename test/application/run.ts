@@ -1,5 +1,6 @@
 /** Runs one seed: calls, faults and deployments at once, then a quiet period, then the checks. */
 import { checkCalls } from './check-calls.js'
+import { checkDelays } from './check-delays.js'
 import { checkReports } from './check-reports.js'
 import { checkRestarts } from './check-restarts.js'
 import { checkFinalState } from './check-state.js'
@@ -7,13 +8,13 @@ import { Deployer } from './deployments.js'
 import { injectFaults, loseMachine, stepDate } from './faults.js'
 import { Fleet } from './fleet.js'
 import type { History } from './history.js'
-import type { Plan } from './plan.js'
-import { storeWaitMs } from './store.js'
+import { loseHolders } from './lost-holders.js'
+import { DEPLOYMENTS, type Plan, RESIZES } from './plan.js'
 import { Workload } from './workload.js'
 import { MONTH_MS, World } from './world.js'
 
 const ACTIVE_MIN_MS = 90_000
-const ACTIVE_MAX_MS = 3_600_000
+const ACTIVE_MAX_MS = 7_200_000
 const QUIET_MS = 13 * 60_000
 
 /** `print` receives a line for each call, handler and log message. */
@@ -22,8 +23,9 @@ export async function runApplication(plan: Plan, print?: (line: string) => void)
   const fleet = new Fleet(world)
   try {
     await exercise(world, fleet)
-    await checkFinalState(world)
-    checkCalls(world.history, storeWaitMs(world))
+    await checkFinalState(world, fleet)
+    checkCalls(world.history)
+    checkDelays(world)
     await checkReports(world)
     await checkRestarts(world, fleet)
   } catch (error) {
@@ -39,9 +41,21 @@ async function exercise(world: World, fleet: Fleet): Promise<void> {
   const [calls, faults, deployments] = [world.choices.fork(), world.choices.fork(), world.choices.fork()]
   await fleet.form()
   const { test, history } = world
+  const workload = new Workload(world, fleet, calls)
+  const deployer = new Deployer(world, fleet, workload, deployments)
   const disturb = async () => {
+    workload.sweep()
+    await test.sleep(deployments.between(1, 15_000))
+    if (world.plan.isGraceful) return deployer.run([...DEPLOYMENTS, ...RESIZES], deployments.between(3, 6))
+    if (world.has('lostHolders')) await loseHolders(world, fleet, workload, faults.fork())
     if (world.has('lostMachine')) await loseMachine(world, fleet, faults.fork())
-    await Promise.all([injectFaults(world, fleet, faults), new Deployer(world, fleet, deployments).run()])
+    await Promise.all([
+      injectFaults(world, fleet, workload, faults),
+      deployer.run(DEPLOYMENTS, deployments.between(2, 4)),
+    ])
+    while (history.had(['fault', 'slow'], test.nowMs, test.nowMs)) await test.sleep(1000)
+    if (deployments.chance(0.5)) workload.sweep()
+    await deployer.run(RESIZES, deployments.between(1, 2))
   }
   const disturbances = Promise.all([
     disturb(),
@@ -50,7 +64,7 @@ async function exercise(world: World, fleet: Fleet): Promise<void> {
   ]).finally(() => {
     world.isActive = false
   })
-  await test.advanceUntil(Promise.all([disturbances, new Workload(world, calls).run()]), {
+  await test.advanceUntil(Promise.all([disturbances, workload.run()]), {
     timeoutMs: ACTIVE_MAX_MS,
   })
   history.note('the quiet period begins')

@@ -9,6 +9,8 @@ export const notice = message<number, number>('notice')
 export const news = message<number, number>('news')
 export const task = message<number, number>('task')
 export const job = message<number, number>('job')
+export const feed = message<number, number>('feed')
+export const census = message<number, number>('census')
 
 export function declareServices(world: World, process: Process): void {
   const node = process.node!
@@ -22,6 +24,10 @@ export function declareServices(world: World, process: Process): void {
     })
   }
   for (const type of [work, notice, job]) node.handle(type, handle, options)
+  node.handle(census, (id) => id)
+  node.handleStream(feed, async function* (ids) {
+    for await (const id of ids) yield id
+  })
   if (world.has('routers')) process.router = node.router({ includeSelf: true })
   if (world.has('topics')) {
     node.topic(news).subscribe(handle, options)

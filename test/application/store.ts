@@ -4,16 +4,9 @@ import { BucketInMemory } from '../../src/test-cluster/memory-storage.js'
 import type { Process } from './process.js'
 import type { World } from './world.js'
 
-/** One way to the store takes up to this many network latencies. */
+/** One way to the store takes up to this many network latencies, and no longer than one to an object store. */
 const DISTANCE = 4
-
-/**
- * The longest that a call waits for the healthy store. The call and its nested call each wait for a running save
- * and for their own. A save makes up to three requests in turn.
- */
-export function storeWaitMs(world: World): number {
-  return world.has('externalStore') ? 4 * 3 * 2 * DISTANCE * world.plan.latencyMs : 0
-}
+const WAY_MAX_MS = 25
 
 export class ExternalStore {
   readonly #bucket = new BucketInMemory()
@@ -26,7 +19,7 @@ export class ExternalStore {
     const store = this.#bucket.storeOf(process)
     const travel = () =>
       world.after(
-        world.test.sleep(world.choices.between(1, DISTANCE * world.plan.latencyMs)),
+        world.test.sleep(world.choices.between(1, Math.min(WAY_MAX_MS, DISTANCE * world.plan.latencyMs))),
         process,
         () => {
           if (isDown()) throw new Error('the store is down')

@@ -1,5 +1,6 @@
 /** A whole application under random features and faults. See "The application test" in docs/contributing.md. */
 import { describe, expect, test } from 'vitest'
+import { SIZE_THRESHOLDS } from '../../src/core/model/size-thresholds.js'
 import { SNAPSHOT_LIMITS } from '../../src/services/snapshots/limits.js'
 import { lower } from '../services/units/scripted-node.js'
 import { useStraightPath } from '../support/paths.js'
@@ -33,6 +34,8 @@ async function check(seed: number): Promise<void> {
   // The states are small, so a disk would otherwise never compact their changes.
   lower(SNAPSHOT_LIMITS, { compactBytesMin: 600 })
   const plan = drawPlan(seed)
+  // From four members on, the directory forwards updates, and the index goes through the coordinator.
+  if (plan.features.has('largeCluster')) lower(SIZE_THRESHOLDS, { fewPeersMax: 2 })
   const history = await runApplication(
     plan,
     SKEIN_APP_TRACE ? (line) => process.stdout.write(`${line}\n`) : undefined,

@@ -1,18 +1,9 @@
 /** Makes random calls from every process that serves, and varies the speed of the application's database. */
-import type { Session } from '../../src/index.js'
-import { INITIAL } from './history.js'
-import {
-  GROUP,
-  type Ledger,
-  ledgerNames,
-  ledgerOf,
-  requestLedger,
-  SINGLETON,
-  type Write,
-  write,
-} from './ledgers.js'
+import type { Fleet } from './fleet.js'
+import { ledgerNames, ledgerOf, requestLedger, SINGLETON, type Write, write } from './ledgers.js'
+import type { Traffic } from './plan.js'
 import type { Process } from './process.js'
-import { job, news, notice, task, work } from './services.js'
+import { type Action, drawOptions, serviceActions } from './service-calls.js'
 import { type Choices, MONTH_MS, type World } from './world.js'
 
 /** Well below the timeout of a send to a unit, so that slowness alone never excuses its loss. */
@@ -22,13 +13,24 @@ const BACKLOG_MS = 10_000
 /** After this time, calls are rarer. That bounds the cost of a run with a long pause in its rollout. */
 const BUSY_MS = 180_000
 
-type Action = (isInBurst: boolean) => unknown
+const BURST_MOMENTS: readonly (readonly string[])[] = [
+  ['before'],
+  ['during'],
+  ['after'],
+  ['after'],
+  ['after'],
+  ['before', 'during', 'after'],
+]
+/** Background work follows a change of membership at once, or after a round time. Bursts aim at these moments. */
+const TIMERS_MS = [0, 250, 1000, 1000, 1000]
 
 export class Workload {
   #burstsLeft = 4
+  traffic: Traffic = 'steady'
 
   constructor(
     private readonly world: World,
+    private readonly fleet: Fleet,
     private readonly choices: Choices,
   ) {}
 
@@ -36,9 +38,42 @@ export class Workload {
     const { world, choices } = this
     if (world.has('slowHandlers')) void this.#varyDatabase(choices.fork())
     while (world.isActive) {
-      if (choices.chance(0.005)) this.#burst()
-      void this.#overlappingCalls()
+      if (this.traffic === 'steady') {
+        if (choices.chance(0.005)) this.#burst()
+        void this.#overlappingCalls()
+      }
       await world.test.sleep(choices.between(1, world.test.nowMs < BUSY_MS ? 1200 : 5000))
+    }
+  }
+
+  /**
+   * Draws the traffic for a step of an operation or a fault, and runs that step. Steady traffic would hide the bugs
+   * that only the first call after the step can show.
+   */
+  async around<T>(step: () => Promise<T>): Promise<T> {
+    const { world, choices } = this
+    this.traffic = choices.oneOf(world.plan.traffic)
+    const sweepsAt = this.traffic === 'bursts' ? choices.oneOf(BURST_MOMENTS) : []
+    const { latencyMs, diskMs } = world.plan
+    const sweepAfter = (delayMs: number) =>
+      void world.test.sleep(Math.max(1, Math.round(delayMs))).then(() => world.isActive && this.sweep())
+    if (sweepsAt.includes('before')) this.sweep()
+    if (sweepsAt.includes('during')) sweepAfter(choices.between(0, 30 * (latencyMs + diskMs)))
+    const result = await step()
+    if (sweepsAt.includes('after'))
+      sweepAfter(choices.oneOf(TIMERS_MS) + choices.between(-4 * latencyMs - diskMs, 4 * latencyMs))
+    return result
+  }
+
+  /** Calls a share of the ledgers at once, and the services as often. Without `caller`, each call draws one. */
+  sweep(share = 1, caller?: Process): void {
+    const { world, fleet, choices } = this
+    for (const ledger of ledgerNames(world)) {
+      const from = caller ?? this.#drawCaller()
+      if (from === undefined || !choices.chance(share)) continue
+      if (from.node !== undefined || ledger !== SINGLETON)
+        choices.oneOf(this.#ledgerActions(from, ledger))(false)
+      choices.oneOf(serviceActions(world, fleet, choices, from))(false)
     }
   }
 
@@ -78,13 +113,21 @@ export class Workload {
     for (let index = 0; index < count; index++) (repeated ?? this.#drawAction(ledger))?.(true)
   }
 
-  #drawAction(ledger: string): Action | undefined {
+  #drawCaller(): Process | undefined {
     const callers = this.world.processes.filter(({ isServing, paused }) => isServing && paused === undefined)
-    if (callers.length === 0) return undefined
-    const from = this.choices.oneOf(callers)
+    return callers.length === 0 ? undefined : this.choices.oneOf(callers)
+  }
+
+  #drawAction(ledger: string): Action | undefined {
+    const from = this.#drawCaller()
+    if (from === undefined) return undefined
     // A client cannot address a singleton.
     const toLedger = this.choices.chance(0.65) && (from.node !== undefined || ledger !== SINGLETON)
-    return this.choices.oneOf(toLedger ? this.#ledgerActions(from, ledger) : this.#serviceActions(from))
+    return this.choices.oneOf(
+      toLedger
+        ? this.#ledgerActions(from, ledger)
+        : serviceActions(this.world, this.fleet, this.choices, from),
+    )
   }
 
   #ledgerActions(from: Process, to: string): Action[] {
@@ -95,7 +138,7 @@ export class Workload {
           world,
           call,
           choices.chance(0.3) ? undefined : this.#drawWrite(to, isInBurst),
-          this.#drawOptions(),
+          drawOptions(choices),
         ),
       )
     const send: Action = (isInBurst) =>
@@ -103,10 +146,6 @@ export class Workload {
         ledgerOf(from, to).send(write, { id, ...this.#drawWrite(to, isInBurst) }),
       )
     return [...(world.has('requests') ? [request] : []), ...(world.has('sends') ? [send] : [])]
-  }
-
-  #drawOptions() {
-    return { timeoutMs: this.choices.oneOf([2000, 10_000, 60_000]), idempotent: this.choices.chance(0.3) }
   }
 
   /** The writes of a burst do not wait for the network, so that their backlog ends within `BACKLOG_MS`. */
@@ -118,11 +157,12 @@ export class Workload {
     const isEntity = to !== SINGLETON
     // A save also stores other entities of the shard, which would leave little for a handover to save.
     const saveShare = world.has('manualSaves') ? 0.1 : 0.4
+    const mayInvalidate = world.has('schemas') && !world.plan.isGraceful
     const effects = [
       isEntity && world.has('deletes') ? 'delete' : undefined,
       isEntity && world.has('passivation') ? 'passivate' : undefined,
       // Without automatic saves, only an undo removes an invalid state.
-      world.has('schemas') && (world.has('undo') || !world.has('manualSaves')) ? 'invalidate' : undefined,
+      mayInvalidate && (world.has('undo') || !world.has('manualSaves')) ? 'invalidate' : undefined,
     ] as const
     return {
       alarmAfterMs:
@@ -140,71 +180,4 @@ export class Workload {
           : undefined,
     }
   }
-
-  #serviceActions(from: Process): Action[] {
-    const { world, choices } = this
-    const { history } = world
-    const { node, router, session } = from
-    const [sender, to] = [(node ?? from.client)!, `node-${choices.between(0, world.plan.nodes - 1)}`]
-    const isRouted = router !== undefined && choices.chance(0.7)
-    const topic = choices.oneOf([news, task])
-    const request = () =>
-      history.call('request', from, work.topic, async (call) => {
-        const { timeoutMs, idempotent } = this.#drawOptions()
-        Object.assign(call, { timeoutMs, idempotent: isRouted && idempotent })
-        const id = await (isRouted
-          ? router.request(work, call.id, { timeoutMs, idempotent })
-          : sender.request(to, work, call.id, { timeoutMs }))
-        if (id !== call.id) history.violate('a response belongs to its request', `#${call.id} got #${id}`)
-      })
-    const send = () =>
-      history.call('send', from, notice.topic, ({ id }) =>
-        isRouted ? router.send(notice, id) : sender.send(to, notice, id),
-      )
-    const publish = () =>
-      history.call('publish', from, topic.topic, (call) => {
-        call.copies = node!.topic(topic).publish(call.id)
-      })
-    const actions: Action[] = []
-    if (world.has('requests')) actions.push(request)
-    if (world.has('sends')) actions.push(send)
-    if (node && world.has('topics')) actions.push(publish)
-    if (session) actions.push(() => enqueue(world, from, session))
-    if (node && world.has('export') && choices.chance(0.2))
-      actions.push((isInBurst) => isInBurst || exportLedgers(world, from))
-    return actions
-  }
-}
-
-function enqueue(world: World, from: Process, session: Session) {
-  return world.history.call('session', from, job.topic, async (call) => {
-    try {
-      session.send(job, call.id)
-      if (!world.has('durableSessions')) return
-      await session.stored()
-      call.isStored = !from.isCrashed
-    } catch (error) {
-      // A disk fault ends a durable session. The process then opens it again.
-      if (from.session === session) from.session = undefined
-      throw error
-    }
-  })
-}
-
-export function exportLedgers(world: World, from: Process) {
-  return world.history.call('export', from, GROUP, async ({ startMs }) => {
-    const revisions = new Map<string, number>()
-    for await (const { id, state, version = 0 } of from.node!.operator.entities(GROUP).export()) {
-      const { revision, total } = state as Ledger
-      const { depth, mustBeDiscarded } = world.history.revisions[revision]!
-      if (from.isCrashed) return
-      if (revisions.has(id) || mustBeDiscarded || total !== depth * (version + 1))
-        world.history.violate('an export has each state once, and whole', `${id}: ${JSON.stringify(state)}`)
-      revisions.set(id, revision)
-    }
-    for (const name of ledgerNames(world)) {
-      const revision = world.history.revisionOf(name, revisions.get(name) ?? INITIAL)
-      if (name !== SINGLETON) world.history.observe('export', name, revision, false, startMs)
-    }
-  })
 }

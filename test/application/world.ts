@@ -26,6 +26,12 @@ export class Choices {
   }
 }
 
+/** Without a fault, nothing that a user waits for takes longer. */
+export const PROMPT_MS = 2000
+
+/** G3 with the default settings: 3 s for the detection of a failure, 20 s for downing, and a lease of 21 s. */
+export const RECOVERY_MS = 44_000
+
 export const MONTH_MS = 30 * 24 * 3_600_000
 
 export class World {
@@ -36,23 +42,34 @@ export class World {
   readonly processes: Process[] = []
   /** The units and fencing tokens that `checkFirstWrite` has seen. */
   readonly checkedOwners = new Set<string>()
+  /** The highest fencing token of each lock. */
+  readonly lockFences = new Map<string, number>()
   /** How long the application's database takes at present. */
   databaseMs = 0
   /** False once the quiet period has begun. */
   isActive = true
   /** While true, every alarm throws. */
   areAlarmsBroken = false
+  /** True in a graceful run, until the final checks inject their faults. */
+  expectsSilence: boolean
 
   constructor(
     readonly plan: Plan,
     print?: (line: string) => void,
   ) {
+    this.expectsSilence = plan.isGraceful
     this.history = new History(() => this.test?.nowMs ?? 0, print)
     this.choices = new Choices(createRandom(plan.seed)).fork()
   }
 
   has(feature: Feature): boolean {
     return this.plan.features.has(feature)
+  }
+
+  /** Polls in virtual time, for at most `forMs`. */
+  async until(condition: () => boolean, forMs: number): Promise<void> {
+    const endMs = this.test.nowMs + forMs
+    while (!condition() && this.test.nowMs < endMs) await this.test.sleep(5)
   }
 
   /** Runs `next` after a query of the database. It is synchronous unless handlers are slow. */

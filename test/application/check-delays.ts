@@ -1,0 +1,53 @@
+/** Checks that nothing waits without a cause. Neither an operation nor a fault that is over is a cause. */
+import { type Call, type Condition, describeCall, type History, isOneWay } from './history.js'
+import { GROUP, isLedger } from './ledgers.js'
+import { PROMPT_MS, type World } from './world.js'
+
+export function checkDelays(world: World): void {
+  const { history } = world
+  for (const call of history.calls) {
+    const { startMs, endMs = startMs, handlings } = call
+    const doneMs = isOneWay(call) ? Math.max(endMs, ...handlings.map(({ atMs }) => atMs)) : endMs
+    const tookMs = doneMs - awaitedFromMs(call)
+    if (
+      tookMs > PROMPT_MS + scanMs(world, call) &&
+      !history.had(['slow'], startMs, doneMs) &&
+      !isExempt(history, call, doneMs)
+    )
+      history.violate('no call takes over 2 s without a fault', `${describeCall(call)} took ${tookMs} ms`)
+  }
+}
+
+/** An export calls one shard after another. */
+function scanMs({ plan }: World, { kind }: Call): number {
+  return kind === 'export' ? plan.shards * (2 * plan.latencyMs + plan.diskMs) : 0
+}
+
+/** A session keeps its messages while their receiver restarts. */
+function awaitedFromMs({ kind, startMs, handlings }: Call): number {
+  return kind === 'session' ? Math.max(startMs, handlings.at(-1)?.by.readyMs ?? 0) : startMs
+}
+
+/** Only a graceful run has no alarm that throws. A step of the date makes an alarm late by itself. */
+export function checkAlarmDelay(world: World, ledger: string, lateMs: number): void {
+  if (lateMs > PROMPT_MS && world.expectsSilence && !world.has('dateSteps') && !world.has('alarmInStart'))
+    world.history.violate(
+      'no alarm is over 2 s late without a fault',
+      `${ledger} at ${world.test.nowMs} ms, by ${lateMs} ms`,
+    )
+}
+
+/** Whether the manual lets the call fail or wait, given what happened between its start and `endMs`. */
+export function isExempt(history: History, call: Call, endMs: number): boolean {
+  const { from, to, kind, target, startMs } = call
+  const had = (condition: Condition) => history.had([condition], startMs, endMs)
+  if (had('fault') || (had('deployment') && had('slow'))) return true
+  if (had('missingVersion') && (isLedger(to) || to === GROUP)) return true
+  // These are the application's mistakes, which a graceful run does not make.
+  const hasStopped = (stopMs: number | undefined) => stopMs !== undefined && stopMs <= endMs
+  if (from.abandonsCalls && hasStopped(from.stopMs)) return true
+  return (
+    kind !== 'session' &&
+    (call.isMisaddressed === true || (!target?.isDraining && hasStopped(target?.stopMs)))
+  )
+}
