@@ -230,9 +230,9 @@ describe('Redis', () => {
     })
   test.each([
     ['maxmemory:9\r\nmaxmemory_policy:allkeys-lfu', 'evicts'],
-    ['maxmemory:0\r\nmaxmemory_policy:allkeys-lru', 'too many concurrent updates'],
-    ['maxmemory:9\r\nmaxmemory_policy:volatile-lru', 'too many concurrent updates'],
-    [undefined, 'too many concurrent updates'],
+    ['maxmemory:0\r\nmaxmemory_policy:allkeys-lru', 'refuses every conditional write'],
+    ['maxmemory:9\r\nmaxmemory_policy:volatile-lru', 'refuses every conditional write'],
+    [undefined, 'refuses every conditional write'],
   ])('with INFO %j and failing writes: %s', async (info, text) => {
     await expect(redis(info).claim('job', A)).rejects.toMatchObject({
       ...STORAGE,

@@ -231,6 +231,7 @@ export class ObjectBackend implements SnapshotBackend {
   /** A compare-and-swap loop. Resolves with the claim that fences the caller, if there is one. */
   async #edit(unit: string, edit: Edit, added?: Swap['added']): Promise<ClaimMeta | undefined> {
     const remove = (key: string) => this.#store.delete(key)
+    const refusedEtags = new Set<string | undefined>()
     for (let attempt = 0; attempt < SNAPSHOT_LIMITS.editAttemptsMax; attempt += 1) {
       const cached = added && this.#recordCache.get(unit)
       this.#recordCache.delete(unit)
@@ -253,8 +254,12 @@ export class ObjectBackend implements SnapshotBackend {
       }
       // The conditional create has failed, so the record exists and the read was really denied.
       if (refusal !== undefined) throw accessDeniedError(this.#recordKey(unit), refusal)
+      if (cached === undefined) refusedEtags.add(etag)
     }
-    const why = 'too many concurrent updates; nothing was changed. Try again'
+    const why =
+      refusedEtags.size > 1
+        ? 'too many concurrent updates; nothing was changed. Try again'
+        : 'the store refuses every conditional write, although the record has not changed. Nothing was written. Check that it supports If-Match and If-None-Match, and that its reads return the current etag'
     throw new SkeinError('ERR_SKEIN_STORAGE', `${this.#recordKey(unit)}: ${why}`, { retryable: true })
   }
 
