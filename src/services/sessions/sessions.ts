@@ -264,6 +264,7 @@ export class Sessions implements SessionOwner, MembershipListener {
       const session = this.fromStored(peer, options, stored)
       session.store = new OutboxStore(part, name, session, stored?.batches)
       const own = this.ports.chosenNodeId()
+      this.warnIfTooLarge(name, stored)
       session.from = session.id === stored?.record.session ? stored.record.from : own
       if (session.from !== undefined && session.from !== own) session.refuseAsCopy()
       return session
@@ -271,6 +272,19 @@ export class Sessions implements SessionOwner, MembershipListener {
       this.names.delete(name)
       throw error
     }
+  }
+
+  /** The session cannot send a batch that was stored under a higher limit. It stays on disk. */
+  private warnIfTooLarge(name: string, stored: StoredOutbox | undefined): void {
+    const bytesMax = this.messageBytesMax + ENTRY_OVERHEAD_BYTES_MAX
+    const batch = stored?.batches.find(
+      ({ first, count, entries }) => first + count > stored.record.base && entries.length > bytesMax,
+    )
+    if (batch === undefined) return
+    this.ports.logger.warn(
+      { durable: name, sequence: batch.first },
+      `the outbox ${JSON.stringify(name)} cannot send message ${batch.first} or any later one. Raise messageBytesMax to at least ${batch.entries.length + BATCH_HEAD_BYTES} on both nodes`,
+    )
   }
 
   private fromStored(
