@@ -581,12 +581,10 @@ export class MemberNode extends NodeEvents implements Membership {
 
   async #awaitOwnRemoval(timeoutMs: number): Promise<void> {
     const before = this.#supervisor.ending
-    const closed = await this.#removals.within(this.closed, timeoutMs, this.#incarnation.identity.nodeId)
+    const { nodeId } = this.#incarnation.identity
+    const closed = await this.#removals.within(this.closed, timeoutMs, nodeId, this.#shutdown)
     if (before !== undefined || closed.reason === 'left') return
     const why = closed.detail === '' ? closed.reason : `${closed.reason}, ${closed.detail}`
-    throw new SkeinError(
-      'ERR_SKEIN_CLOSED',
-      `node ${this.#incarnation.identity.nodeId} ended before it had left: ${why}`,
-    )
+    throw new SkeinError('ERR_SKEIN_CLOSED', `node ${nodeId} ended before it had left: ${why}`)
   }
 }

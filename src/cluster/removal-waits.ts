@@ -1,6 +1,7 @@
 /** Waits for a member's removal. Other members can block it indefinitely, so a timeout names the blockers. */
 import type { ClusterState, Member } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
+import type { ShutdownSequence } from '../messaging/shutdown/shutdown-sequence.js'
 import type { ShellClock } from '../time/clock.js'
 import { Deferred } from '../time/deferred.js'
 import { withTimeout } from '../time/with-timeout.js'
@@ -44,14 +45,20 @@ export class Removals {
     }
   }
 
-  /** Rejects with `ERR_SKEIN_LEAVE_TIMEOUT` when `promise` takes longer. */
-  within<T>(promise: Promise<T>, timeoutMs: number, who: string): Promise<T> {
+  /** Rejects with `ERR_SKEIN_LEAVE_TIMEOUT` when `promise` takes longer. `own` is given if this node leaves. */
+  within<T>(
+    promise: Promise<T>,
+    timeoutMs: number,
+    who: string,
+    own?: Pick<ShutdownSequence, 'waitText'>,
+  ): Promise<T> {
     return withTimeout(promise, this.#clock, timeoutMs, () => {
       const { blockers } = this.#state()
       const why = blockers.length === 0 ? '' : ` Convergence is blocked: ${blockersText(blockers)}.`
+      const work = own?.waitText === undefined ? '' : ` ${own.waitText}.`
       return new SkeinError(
         'ERR_SKEIN_LEAVE_TIMEOUT',
-        `${who} has not been removed within ${timeoutMs} ms and is still leaving.${why} Wait for it, or close()`,
+        `${who} has not been removed within ${timeoutMs} ms and is still leaving.${work}${why} Wait for it, or close()`,
         { retryable: true },
       )
     })

@@ -59,6 +59,7 @@ export class ShutdownSequence {
   readonly #risks: (() => Iterable<string>)[] = []
   #running: AbortController | undefined
   #runningUserTasks = 0
+  #phase: ShutdownPhase | undefined
 
   constructor(
     private readonly clock: ShellClock,
@@ -78,6 +79,14 @@ export class ShutdownSequence {
   /** `list` names the units whose latest state would not be safe if the node exited now. */
   reportRisks(list: () => Iterable<string>): void {
     this.#risks.push(list)
+  }
+
+  /** What the running sequence waits for. Undefined before it begins, and once it is over. */
+  get waitText(): string | undefined {
+    if (this.#running?.signal.aborted !== false) return undefined
+    const work = [...new Set([...(this.#runningUserTasks > 0 ? ['beforeExit'] : []), ...this.work.topics()])]
+    const unfinished = work.length === 0 ? '' : `, and the work of ${listOf(work)} is unfinished`
+    return `Its shutdown is in the phase ${this.#phase}${unfinished}`
   }
 
   /** Adds what the shutdown has not achieved. `owed` are the topics of unanswered requests and streams. */
@@ -116,6 +125,7 @@ export class ShutdownSequence {
       }
       const tasks = [...(this.#tasks.get(phase) ?? [])]
       if (signal.aborted || tasks.length === 0) continue
+      this.#phase = phase
       const done = Promise.all(tasks.map((task) => this.#attempt(phase, () => task(signal, timeoutMs))))
       if ((await this.#endsBy(done, startMs + timeoutMs * share, signal)) || signal.aborted) continue
       late.push(done)
