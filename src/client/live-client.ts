@@ -239,6 +239,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       post: router.post,
       clock: this.#environment.clock,
       hostedShards,
+      hindrance: router.hindrance,
     })
   }
 

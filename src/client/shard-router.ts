@@ -2,9 +2,11 @@
  * Sends a client's messages straight to the owners of the shards of one name. It caches their locations, and
  * asks the client's contact for new ones when a proxy opens and while messages wait.
  */
+import { textOf } from '../messaging/failures.js'
 import type { DeadLetter } from '../messaging/messaging.js'
 import type { Logger } from '../options/types.js'
 import type { DirectoryRecord } from '../services/directory/directory.js'
+import type { Hindrance } from '../services/units/delivery/errors.js'
 import { type ProxyRuntime, UnitMessages } from '../services/units/delivery/unit-proxy.js'
 import { recordedShardCount } from '../services/units/sharding/shard-count.js'
 import { LOCATIONS_TOPIC, readShardLocations } from '../services/units/sharding/shard-locations.js'
@@ -17,6 +19,8 @@ export class ShardRouter {
   #records = new Map<string, DirectoryRecord>()
   #onRecord: (record: DirectoryRecord) => void = () => {}
   #onClose = () => {}
+  /** Why the last request for the locations has failed, if it did. */
+  #fault: string | undefined
   #timer: { cancel(): void } | undefined
 
   constructor(
@@ -36,7 +40,7 @@ export class ShardRouter {
       },
     }
     const runtime = { cluster, clock, logger, publish }
-    this.post = new UnitMessages(runtime, this)
+    this.post = new UnitMessages(runtime, this, this.hindrance)
   }
 
   get(key: string): DirectoryRecord | undefined {
@@ -51,6 +55,11 @@ export class ShardRouter {
   async hostedShards(): Promise<number | undefined> {
     await this.#refresh()
     return recordedShardCount(this, this.name)
+  }
+
+  readonly hindrance = (): Hindrance => {
+    const fault = this.client.contact === undefined ? 'no member answers it' : this.#fault
+    return { note: fault && `this client cannot fetch the locations of the shards: ${fault}` }
   }
 
   close(): void {
@@ -74,10 +83,12 @@ export class ShardRouter {
         timeoutMs: CLIENT_LIMITS.silentMs,
       })
       const before = this.#records
+      this.#fault = undefined
       this.#records = new Map(readShardLocations(bytes).map((record) => [record.key, record]))
       for (const record of this.#records.values())
         if (record.version !== before.get(record.key)?.version) this.#onRecord(record)
     } catch (err) {
+      this.#fault = textOf(err)
       // Each waiting message has its own deadline.
       this.logger.debug({ err, name }, 'the locations of the shards could not be fetched')
     }

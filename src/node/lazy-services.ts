@@ -6,6 +6,7 @@ import type { Directory } from '../services/directory/directory.js'
 import { type ServiceRegistry, Services } from '../services/topics/registry.js'
 import type { Topic } from '../services/topics/topic.js'
 import { Topics } from '../services/topics/topics.js'
+import type { Hindrance } from '../services/units/delivery/errors.js'
 import { type OwnerDirectory, type Unit, UnitMessages } from '../services/units/delivery/unit-proxy.js'
 
 export class LazyServices {
@@ -18,8 +19,7 @@ export class LazyServices {
   constructor(
     runtime: NodeRuntime,
     directory: Directory & OwnerDirectory,
-    /** Why units wait for a quorum, if they do. */
-    private readonly waitText?: () => string | undefined,
+    private readonly hindrance?: () => Hindrance,
     /** A message has waited for this unit until its deadline. */
     private readonly onExpired?: (unit: string) => void,
   ) {
@@ -47,7 +47,7 @@ export class LazyServices {
   }
 
   get #messages(): UnitMessages {
-    this.#units ??= new UnitMessages(this.#runtime, this.#directory, this.waitText, this.onExpired)
+    this.#units ??= new UnitMessages(this.#runtime, this.#directory, this.hindrance, this.onExpired)
     return this.#units
   }
 

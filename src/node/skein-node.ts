@@ -257,6 +257,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#server = server
     const runtime = this.runtime()
     const { name: cluster, nodeSecret, downing } = options
+    const { messageBytesMax } = options.messaging
     this.#services = createServices(runtime, {
       identity,
       clusterName: cluster,
@@ -270,6 +271,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       acceptOlderSnapshots,
       arbiter,
       failoverAfterMs,
+      messageBytesMax,
     })
     this.directory = this.#services.directory
     this.snapshots = snapshots ?? this.#services.snapshots
@@ -282,13 +284,12 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.directory.onChange(contextNeutral(() => this.changed()))
     const isDurable = storage !== undefined
     this.#registry = new NodeRegistry(runtime, this.directory, { cluster, nodeSecret, isDurable })
-    const { messageBytesMax } = options.messaging
     const topicOf = (name: string) => this.topics.ofMessages(name)
     this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, rejoins: options.rejoin })
     this.#lazyServices = new LazyServices(
       runtime,
       this.directory,
-      () => this.#services.authority.waitText,
+      () => this.#services.hindrance,
       (unit) => this.#waits.callExpired(unit),
     )
     this.#shortages = gauges && this.#watchShortages(gauges)
@@ -380,6 +381,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       post: this.#lazyServices,
       clock: this.#services.units.clock,
       hostedShards,
+      hindrance: () => this.#services.hindrance,
     })
   }
 

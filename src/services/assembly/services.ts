@@ -38,6 +38,7 @@ import { StoreMonitor } from '../snapshots/store-monitor.js'
 import { DiskWatchdog, watchedStorage } from '../storage/disk-watchdog.js'
 import type { OnFault } from '../storage/faults.js'
 import type { Storage } from '../storage/storage.js'
+import type { Hindrance } from '../units/delivery/errors.js'
 import { recordFailures } from '../units/delivery/failures.js'
 import { UNIT_PREFIX } from '../units/delivery/locate.js'
 import { SHARD_COUNT_PREFIX } from '../units/sharding/shard-count.js'
@@ -68,6 +69,8 @@ export interface ServiceResources {
   readonly arbiter: Arbiter | undefined
   /** The lease time of fast failover. Undefined: work moves only after its member is downed. */
   readonly failoverAfterMs?: number | undefined
+  /** Undefined: the default of that option. */
+  readonly messageBytesMax?: number
   /** The simulator compacts changes early, because its states are small. */
   readonly compactBytesMin?: number
   /** The simulator imitates release 0.3.0 with it. */
@@ -159,7 +162,7 @@ export class Services {
       },
       identity,
     )
-    this.locks = new Locks(this.#lockRuntime(), this.units)
+    this.locks = new Locks(this.#lockRuntime(), this.units, resources.messageBytesMax)
     this.ownership = new OwnershipService({
       runtime,
       directory,
@@ -213,6 +216,15 @@ export class Services {
 
   counters(): Readonly<Record<string, number>> {
     return { ...this.directory.counters(), ...this.#replicated?.counters(), ...this.#monitor?.counters() }
+  }
+
+  /** For the errors of calls that have waited for a unit. */
+  get hindrance(): Hindrance {
+    const { waitText, waitsForLeases } = this.authority
+    if (waitsForLeases) return { wait: waitText }
+    const full =
+      'the directory is full, so members cannot record the units that they start. Remove records from it'
+    return { note: this.directory.isFull ? full : waitText }
   }
 
   /** Why the `dataDir` accepts no writes, if it does not. */

@@ -188,6 +188,11 @@ export class Authority {
     return this.#wait && authorityWaitText(this.#wait)
   }
 
+  /** False if `waitText` describes a wait during which leases continue, so that it may not be an error's cause. */
+  get waitsForLeases(): boolean {
+    return this.#machine?.follower.wait !== undefined
+  }
+
   attach(user: LeaseUser): void {
     this.#leaseUser = user
   }

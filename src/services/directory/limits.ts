@@ -14,6 +14,8 @@ export const DIRECTORY_LIMITS = {
    * are accepted up to this multiple. Further ones are refused and counted.
    */
   overshootMax: 4,
+  /** How often a node repeats the write of its units and subscriptions while the directory is full. */
+  fullRetryMs: 1000,
   /** A record with a higher version is malformed. */
   versionMax: 2 ** 48,
   /** The target size of a message. Its last record may exceed it. */

@@ -22,6 +22,8 @@ import { Replica } from './replica.js'
 import type { DirectoryMessage, ReplicaEffect, ReplicaInput } from './replica-io.js'
 
 const TOPIC = 'skein:directory'
+/** Enough for the record of a unit's owner, with the longest names. */
+const SMALL_RECORD_BYTES = 1024
 
 type Listener = (record: DirectoryRecord) => void
 
@@ -110,6 +112,11 @@ export class LiveDirectory implements SyncedDirectory {
 
   get isClosed(): boolean {
     return this.#isClosed
+  }
+
+  /** True if a small record with a new key would be refused. */
+  get isFull(): boolean {
+    return !this.#replica.hasRoom('', ' '.repeat(SMALL_RECORD_BYTES))
   }
 
   get isCompared(): boolean {

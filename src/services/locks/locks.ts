@@ -5,8 +5,10 @@
  */
 
 import type { Uid } from '../../core/model/address.js'
-import { SkeinError } from '../../errors.js'
+import { isSkeinError, SkeinError } from '../../errors.js'
 import { timeoutCheck } from '../../messaging/check-options.js'
+import { textOf } from '../../messaging/failures.js'
+import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { optionsCheck } from '../../options/argument.js'
 import { abortSignal, text } from '../../options/checks.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
@@ -29,6 +31,7 @@ import {
 import type { ClaimStatus } from './table.js'
 import { isCoordinatorTable, type LockUnits, TableHosts } from './table-hosts.js'
 import type { LockRuntime } from './table-server.js'
+import { timeoutReason } from './timeout-reason.js'
 
 interface Claim {
   id: number
@@ -46,6 +49,13 @@ const USE_WITH_LOCK = 'To run a task under the lock, call withLock(name, task, o
 const checkLockName = text(LIMITS.nameBytesMax)
 const checkOptionNames = optionsCheck<LockOptions>({ timeoutMs: true, signal: true }, USE_WITH_LOCK)
 const entryOf = ({ id, name, lock, isTry }: Claim): ClaimEntry => [id, name, lock?.fence ?? 0, isTry]
+
+const reportedBytes = (claims: readonly Claim[]) =>
+  claims.reduce((sum, claim) => sum + Buffer.byteLength(JSON.stringify(entryOf(claim))) + 1, 0)
+/** An upper bound on a full report without its claims. */
+const REPORT_HEAD_BYTES = 128
+const TOO_LARGE =
+  'the names of the locks that this node holds or waits for exceed messageBytesMax. Use fewer locks at a time, or raise it'
 
 export class Locks {
   readonly #parts: LockRuntime
@@ -67,6 +77,10 @@ export class Locks {
   #lastId = 0
   #lastNumber = 0
   #needsFullReport = true
+  /** The table has answered a report of the claims up to this id. */
+  #answeredId = 0
+  /** Where the last report went, and why the table has not taken it. */
+  #lastReport: { readonly to: Uid | undefined; readonly fault?: string | undefined } = { to: undefined }
   #isReporting = false
   #endRetryDelay: (() => void) | undefined
   /** Stops waiting for the answer to the report in flight. */
@@ -76,7 +90,11 @@ export class Locks {
   #isClosed = false
   #onEmpty: (() => void) | undefined
 
-  constructor(parts: LockRuntime, units: LockUnits) {
+  constructor(
+    parts: LockRuntime,
+    units: LockUnits,
+    private readonly messageBytesMax: number = MESSAGING_LIMITS.messageBytesMax,
+  ) {
     const { cluster } = parts.runtime
     this.#parts = parts
     this.#hosts = new TableHosts(parts, units)
@@ -189,18 +207,11 @@ export class Locks {
     if (this.#claims.size > 0) void this.#report()
   }
 
-  #timeoutReason({ holder }: Claim): string {
-    const { waitText } = this.#parts.coordination.authority
-    if (waitText !== undefined) return waitText
-    if (holder !== undefined) return `it is still taken (held by ${holder} when the wait began)`
-    const { self, unreachable } = this.#parts.runtime.cluster.state
-    if (self.status === 'joining' || self.status === 'weaklyUp') return 'this node is not up yet'
-    const names = unreachable.slice(0, 3).map(({ nodeId }) => nodeId)
-    const why =
-      names.length > 0
-        ? `${names.join(', ')} must be reachable or down`
-        : 'a removed member may still be running'
-    return `the lock table has not decided: ${why}`
+  #timeoutReason({ id, holder }: Claim): string {
+    const { runtime, coordination } = this.#parts
+    const isAnswered = !this.#needsFullReport && id <= this.#answeredId
+    const table = { ...this.#lastReport, isAnswered, local: this.#hosts.local }
+    return timeoutReason(coordination, runtime.cluster.state, holder, table)
   }
 
   #refuse(claim: Claim, outcome: Error | undefined): void {
@@ -290,6 +301,7 @@ export class Locks {
       coordination.mode.accepted === 'withStandby'
         ? [coordination.authority.coordinator, COORDINATOR_TOPIC]
         : [this.#unitOwner(), TABLE_TOPIC]
+    if (uid !== this.#lastReport.to) this.#lastReport = { to: uid }
     if (uid === undefined || (this.#claims.size > 0 && !coordination.mayClaim)) return false
     const isWhole = this.#needsFullReport
     const claims = [...(isWhole ? this.#claims.values() : this.#unreported)].map(entryOf)
@@ -304,19 +316,44 @@ export class Locks {
     this.#needsFullReport = false
     this.#unreported.clear()
     this.#endedIds = []
-    const { uid: self } = runtime.cluster.self
+    if (isWhole) this.#answeredId = 0
+    const [self, lastId] = [runtime.cluster.self.uid, this.#lastId]
     try {
       const answer = await new Promise<Uint8Array | undefined>((resolve, reject) => {
         this.#abandonReport = () => resolve(undefined)
         const options = { timeoutMs: LIMITS.requestTimeoutMs }
         runtime.cluster.request({ uid }, topic, encode(report), options).then(resolve, reject)
       })
-      if (answer && self === runtime.cluster.self.uid && this.#receive(uid, readNotice(answer))) return true
-    } catch {
+      if (answer && self === runtime.cluster.self.uid && this.#receive(uid, readNotice(answer))) {
+        this.#answeredId = lastId
+        this.#lastReport = { to: uid }
+        return true
+      }
+    } catch (error) {
       // The report is retried. Each waiting caller has its own timeout.
+      if (isSkeinError(error, 'ERR_SKEIN_FRAME_TOO_LARGE')) this.#onReportTooLarge(uid)
+      else this.#lastReport = { to: uid, fault: faultOf(error) }
     }
     this.#needsFullReport = true
     return false
+  }
+
+  /** Releases can make room in a later report. If not even they would suffice, the latest callers fail. */
+  #onReportTooLarge(to: Uid): void {
+    const { logger } = this.#parts.runtime
+    const room = this.messageBytesMax - REPORT_HEAD_BYTES
+    const claims = [...this.#claims.values()]
+    const waiting = claims.filter(({ lock }) => lock === undefined)
+    if (this.#lastReport.fault !== TOO_LARGE)
+      logger.warn({ claims: claims.length }, `the lock table gets no report: ${TOO_LARGE}`)
+    this.#lastReport = { to, fault: TOO_LARGE }
+    if (reportedBytes(waiting) <= room) return
+    let excess = reportedBytes(claims) - room
+    for (const claim of waiting.reverse()) {
+      if (excess <= 0) break
+      excess -= reportedBytes([claim])
+      this.#refuse(claim, lockError('ERR_SKEIN_BUSY', claim.name, TOO_LARGE))
+    }
   }
 
   /** The owner of the table's unit. Its notice can arrive before its directory record. */
@@ -381,6 +418,11 @@ export class Locks {
       else claim.lock.abort(error)
     }
   }
+}
+
+/** A table declines a report for several reasons, which it does not tell. */
+function faultOf(error: unknown): string {
+  return isSkeinError(error, 'ERR_SKEIN_NO_HANDLER') ? 'it is not ready for this node' : textOf(error)
 }
 
 function lockError(code: SkeinError['code'], name: string, why: string): SkeinError {

@@ -89,6 +89,11 @@ export class LockTableServer {
     void this.#poll()
   }
 
+  /** True while it has no fencing token to grant, because a quorum has not stored the next ceiling. */
+  get awaitsCeiling(): boolean {
+    return !this.#isStopped && this.#isRaisingCeiling && this.#table.lastFence >= this.#ceiling
+  }
+
   inspect(): ClaimStatus[] {
     return this.#isStopped ? [] : this.#table.inspect()
   }

@@ -8,6 +8,7 @@ import { isUid, NO_UID, type Uid } from '../../core/model/address.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'
+import { DIRECTORY_LIMITS } from '../directory/limits.js'
 import { SERVICE_LIMITS } from './limits.js'
 
 export interface MemberEntry<T> {
@@ -137,9 +138,10 @@ export class MemberEntries<T extends JsonValue> {
     this.#write()
   }
 
-  #write(): void {
+  /** `isRetry`: a full directory has refused the last write. */
+  #write(isRetry = false): void {
     if (this.#isClosed) return
-    this.#writeTimer ??= this.#runtime.clock.schedule(0, () => {
+    this.#writeTimer ??= this.#runtime.clock.schedule(isRetry ? DIRECTORY_LIMITS.fullRetryMs : 0, () => {
       this.#writeTimer = undefined
       const { nodeId, uid } = this.#self
       const key = this.#prefix + nodeId
@@ -148,6 +150,8 @@ export class MemberEntries<T extends JsonValue> {
         else if (this.#directory.get(key) !== undefined) this.#directory.remove(key)
       } catch (error) {
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_CLOSED') return
+        this.#write(true)
+        if (isRetry) return
         this.#runtime.logger.error(
           { err: error, key },
           'cannot publish the subscriptions or services of this node to the directory',

@@ -1,7 +1,9 @@
 /** Publishes which units this node owns in the directory, and tracks their fencing tokens. */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { isSkeinError } from '../../errors.js'
 import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/directory.js'
+import { DIRECTORY_LIMITS } from '../directory/limits.js'
 import { firstFence, lastFence, restartFence } from './allocation/fencing-token.js'
 import { fenceIn, ownerOf, UNIT_PREFIX, type UnitOwner } from './delivery/locate.js'
 import { addressOf } from './unit-names.js'
@@ -14,11 +16,16 @@ export class OwnerRecords {
   /** How often each unit has been assigned to this node, and the units by their latest address. */
   readonly #tenures = new Map<string, number>()
   readonly #byAddress = new Map<string, string>()
+  /** The units whose record a full directory has refused. */
+  readonly #unpublished = new Set<string>()
+  #retry: { cancel(): void } | undefined
 
   constructor(
     private readonly runtime: ServiceRuntime,
     private readonly directory: RankedDirectory,
-  ) {}
+  ) {
+    runtime.cluster.on('closed', () => this.#retry?.cancel())
+  }
 
   /** Raises the assigned token above those in the directory and those that this node has used. */
   startingFence(unit: string, assigned: number): number {
@@ -77,8 +84,24 @@ export class OwnerRecords {
     const value = this.#records.get(unit)
     try {
       if (value !== undefined) this.directory.put(UNIT_PREFIX + unit, value, this.#fences.get(unit))
+      this.#unpublished.delete(unit)
     } catch (error) {
-      this.runtime.logger.warn({ unit, err: error }, `cannot record the owner of ${unit}`)
+      if (!this.#unpublished.has(unit))
+        this.runtime.logger.warn({ unit, err: error }, `cannot record the owner of ${unit}`)
+      if (!isSkeinError(error, 'ERR_SKEIN_CLOSED')) this.#retryLater(unit)
     }
+  }
+
+  /** Liveness: no message reaches a unit without its record, so the write is repeated until there is room. */
+  #retryLater(unit: string): void {
+    this.#unpublished.add(unit)
+    this.#retry ??= this.runtime.clock.schedule(DIRECTORY_LIMITS.fullRetryMs, () => {
+      this.#retry = undefined
+      for (const one of [...this.#unpublished]) {
+        const record = this.directory.get(UNIT_PREFIX + one)
+        if (record !== undefined && this.isSupersededBy(one, record)) this.#unpublished.delete(one)
+        else this.#publish(one)
+      }
+    })
   }
 }

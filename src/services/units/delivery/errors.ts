@@ -13,22 +13,35 @@ import { type Addressee, textOfAddressee } from '../unit-names.js'
 import { DELIVERY_LIMITS } from './limits.js'
 import type { Obstacle } from './message-buffer.js'
 
+/** What a node knows of trouble that is not particular to one unit. */
+export interface Hindrance {
+  /** Why all units wait for a quorum, if they do. */
+  readonly wait?: string | undefined
+  /** Trouble that delays only some units, or hides their owners from this node. It may not be the cause. */
+  readonly note?: string | undefined
+}
+
 /** Why a message waited. `owner` is the nodeId in the directory, and `why` its last reason for declining. */
-export interface WaitCause {
+export interface WaitCause extends Hindrance {
   readonly what: Obstacle
   readonly owner: string
   readonly why: string
-  /** Why all units wait for a quorum, if they do. */
-  readonly wait?: string | undefined
   /** Where and why the unit keeps failing, if it does. */
   readonly failure?: string | undefined
 }
 
+/** A recorded failure may be truncated, so only this much of a note is looked for in it. */
+const NOTE_HEAD_LENGTH = 60
+
 export function expired(to: Addressee, waitCause: WaitCause, maybeHandled: boolean): SkeinError {
-  const { failure, wait, why } = waitCause
+  const { failure, why, note } = waitCause
+  // A persisted unit that waits for newer state fails to start with the text of that wait.
+  const isCause = note !== undefined && failure?.includes(note.slice(0, NOTE_HEAD_LENGTH)) === true
+  const wait = isCause ? note : waitCause.wait
+  const also = note === undefined || isCause ? '' : `. Also, ${note}`
   if (failure !== undefined && wait === undefined) {
     const cause = why === '' ? failure : `it fails on ${waitCause.owner}: ${why}`
-    const text = `${textOfAddressee(to)} did not run before the deadline: ${cause}. The unit is restarted with backoff. The message ${maybeHandled ? 'may have been' : 'was not'} handled`
+    const text = `${textOfAddressee(to)} did not run before the deadline: ${cause}. The unit is restarted with backoff${also}. The message ${maybeHandled ? 'may have been' : 'was not'} handled`
     return new SkeinError('ERR_SKEIN_REMOTE_ERROR', text, { retryable: true })
   }
   const [code, rest]: [SkeinErrorCode, string] = maybeHandled
@@ -36,7 +49,7 @@ export function expired(to: Addressee, waitCause: WaitCause, maybeHandled: boole
     : ['ERR_SKEIN_UNREACHABLE', 'It was not handled; try again later, or allow more time']
   return new SkeinError(
     code,
-    `${textOfAddressee(to)} was unavailable until the deadline: ${waitCause.wait ?? OBSTACLE_TEXTS[waitCause.what](waitCause)}. ${rest}`,
+    `${textOfAddressee(to)} was unavailable until the deadline: ${wait ?? OBSTACLE_TEXTS[waitCause.what](waitCause)}${also}. ${rest}`,
     { retryable: true },
   )
 }

@@ -42,6 +42,7 @@ import {
   closed,
   expired,
   failedStepOf,
+  type Hindrance,
   named,
   ownerChanged,
   refusalOf,
@@ -204,8 +205,7 @@ export class UnitMessages {
   constructor(
     runtime: ProxyRuntime,
     directory: OwnerDirectory,
-    /** Why units wait for a quorum, if they do. */
-    private readonly waitText?: () => string | undefined,
+    private readonly hindrance?: () => Hindrance,
     /** A message has waited for this unit until its deadline. */
     private readonly onExpired?: (unit: string) => void,
   ) {
@@ -444,7 +444,7 @@ export class UnitMessages {
           const why = failure !== undefined && lastError instanceof UnsentError ? '' : refusalOf(lastError)
           return expired(
             to,
-            { what: effect.obstacle, owner, why, wait: this.waitText?.(), failure },
+            { what: effect.obstacle, owner, why, failure, ...this.hindrance?.() },
             maybeHandled,
           )
         })

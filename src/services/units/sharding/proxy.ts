@@ -8,6 +8,7 @@ import type { ShellClock } from '../../../time/clock.js'
 import { sleep } from '../../../time/delays.js'
 import { shardOf } from '../allocation/offer.js'
 import { hashOf } from '../allocation/placement.js'
+import type { Hindrance } from '../delivery/errors.js'
 import type { Unit } from '../delivery/unit-proxy.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { type EntityList, entityList } from './entity-list.js'
@@ -37,6 +38,8 @@ export interface UnitSender {
 
 const TIMEOUT_MS = 60_000
 const POLL_MS = 50
+const ADVICE =
+  'Call sharded() with this name on a member. Pass `shards` to skip the wait, or if the hosts run a release before 0.3.0'
 
 export const shardCount = integer(1, UNIT_LIMITS.shardsMax)
 const entityId = text(UNIT_LIMITS.entityBytesMax)
@@ -65,6 +68,7 @@ export interface ProxyPorts {
   readonly clock: ShellClock
   /** The number of shards that the hosts have recorded. Throws if the caller has closed. */
   hostedShards(): Promise<number | undefined>
+  hindrance(): Hindrance
 }
 
 export async function openProxy(
@@ -84,9 +88,11 @@ export async function openProxy(
     if (shards !== undefined) return proxyOf(ports.post, name, shards)
     await sleep(clock, POLL_MS)
   }
-  throw new SkeinError(
-    'ERR_SKEIN_TIMEOUT',
-    `no member has started a shard of ${JSON.stringify(name)} within ${timeoutMs} ms. Call sharded() with this name on a member. Pass \`shards\` to skip the wait, or if the hosts run a release before 0.3.0`,
-    { retryable: true },
-  )
+  const { wait, note } = ports.hindrance()
+  const what = `${JSON.stringify(name)} within ${timeoutMs} ms`
+  const why =
+    note === undefined
+      ? `no member has started a shard of ${what}${wait === undefined ? `. ${ADVICE}` : `: ${wait}`}`
+      : `this node has found no shard of ${what}: ${note}. Also check that a member calls sharded() with this name`
+  throw new SkeinError('ERR_SKEIN_TIMEOUT', why, { retryable: true })
 }
