@@ -185,6 +185,14 @@ describe('entities of one shard', () => {
     expect(handOver(at('a'), { entity: 'quick' })).toEqual(['3 to a'])
   })
 
+  it('blame the backlog, and no refusal, if a message expires at the in-flight limit', () => {
+    const { handOver, pass } = bufferOf()
+    for (const entity of ['one', 'two'])
+      for (let count = 0; count < 4000; count += 1) handOver(at('a'), { entity })
+    expect(handOver(at('a'), { entity: 'two', deadlineMs: 1000 })).toEqual([])
+    expect(pass(1000)).toEqual(['8001 expired backlog'])
+  })
+
   it('share the in-flight limit of their owner', () => {
     const { room, effectsOf, handOver } = bufferOf()
     let lastId = 0

@@ -205,9 +205,8 @@ export class Witnesses {
   #awaitEarlierHolders(others: readonly Answer[], all: readonly Answer[]): Obstacle | undefined {
     const answered = new Set(all.flatMap(namesOf))
     const successors = all.map((one) => witnessReportOf(one).successors)
-    // The authority describes this wait, with the members and the remedy (S1).
     if (!this.#acceptOlder && this.#authority.staleStart?.allowsRestore(successors, answered) === false)
-      return NO_QUORUM
+      return { cause: 'staleStart', text: this.#authority.waitText ?? 'other members may have newer state' }
     const nodeIds = stillAwaited(all)
     if (nodeIds.length > 0) return { cause: 'formerMembers', nodeIds }
     return this.#lacksOlderMember(others.map(({ member }) => member)) ? { cause: 'olderMembers' } : undefined
@@ -297,7 +296,7 @@ export class Witnesses {
           : this.#writeDirectly(unit, quorum, localWrite)),
       quorum === undefined && localWrite,
     ])
-    if (!isAtQuorum) return this.#authority.waitText === undefined ? { cause: 'entryNotStored' } : NO_QUORUM
+    if (!isAtQuorum) return this.#authority.waitsForLeases ? NO_QUORUM : { cause: 'entryNotStored' }
     evictOldest(this.#versionAtQuorum.set(unit, version))
     return undefined
   }
@@ -405,7 +404,7 @@ export class Witnesses {
       await sleep(clock, SNAPSHOT_LIMITS.witnessesAgainMs)
     }
     const quorumText =
-      this.#authority.waitText ??
+      (this.#authority.waitsForLeases ? this.#authority.waitText : undefined) ??
       `too few members answer for ${this.#downing.name}, and the others may continue without this node`
     const { why, remedy } = isMember()
       ? explainObstacle(obstacle ?? NO_QUORUM, quorumText)

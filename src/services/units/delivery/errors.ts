@@ -64,6 +64,7 @@ const OBSTACLE_TEXTS: Readonly<Record<Obstacle, (waitCause: WaitCause) => string
     `its owner ${owner} is stalled: the process is alive, but its event loop is blocked or the process is frozen`,
   successor: ({ owner }) => `its owner ${owner} is gone, and no node has taken over yet; ${NO_OWNER_ADVICE}`,
   moving: ({ owner }) => `it has moved to ${owner}, and its former owner has not answered earlier messages`,
+  backlog: ({ owner }) => `its owner ${owner} has yet to answer too many earlier messages from this node`,
   refused: ({ owner, why }) =>
     `its owner ${owner} is declining its messages: ${why || 'the unit is starting or stopping; check that node for unitFailed events'}`,
 }

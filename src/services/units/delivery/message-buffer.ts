@@ -22,9 +22,18 @@ import { DELIVERY_LIMITS } from './limits.js'
  * - `starting`: its factory has not returned;
  * - `successor`: its owner is down or removed, and is not replaced yet;
  * - `moving`: earlier messages are still in flight to its former owner;
- * - `refused`: its owner declines the messages.
+ * - `refused`: its owner declines the messages;
+ * - `backlog`: its owner has too many unanswered messages from this node.
  */
-export type Obstacle = 'start' | 'starting' | 'unreachable' | 'stalled' | 'successor' | 'moving' | 'refused'
+export type Obstacle =
+  | 'start'
+  | 'starting'
+  | 'unreachable'
+  | 'stalled'
+  | 'successor'
+  | 'moving'
+  | 'refused'
+  | 'backlog'
 
 /** Where a unit runs. */
 export type UnitLocation = {
@@ -396,9 +405,7 @@ export class MessageBuffer {
   }
 
   #expire(queue: Queue, held: BufferedMessage): void {
-    const { place } = queue
-    const obstacle = place.isOpen ? (queue.atFormerOwners > 0 ? 'moving' : 'refused') : place.obstacle
-    this.#effects.push({ type: 'expired', id: held.message.id, obstacle })
+    this.#effects.push({ type: 'expired', id: held.message.id, obstacle: obstacleOf(queue) })
     this.#remove(queue, held, false)
   }
 
@@ -447,6 +454,12 @@ export class MessageBuffer {
     this.#send(queue, first)
     this.#setDue(queue, this.#nowMs + DELIVERY_LIMITS.trialMs)
   }
+}
+
+function obstacleOf({ place, atFormerOwners, refusals }: Queue): Obstacle {
+  if (!place.isOpen) return place.obstacle
+  if (atFormerOwners > 0) return 'moving'
+  return refusals > 0 ? 'refused' : 'backlog'
 }
 
 function isSet(deadline: Deadline | undefined): boolean {
