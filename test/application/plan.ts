@@ -74,11 +74,14 @@ export function drawPlan(seed: number): Plan {
     ...subset(random, FEATURES, 0.55),
     ...(isGraceful ? drawOperations(random) : drawFaults(random)),
   ])
+  // By number, so that each run of CI has some.
+  if (seed % 6 === 1) features.add('lostHolders')
   if (!features.has('sends')) features.add('requests')
   if (!features.has('alarms')) features.delete('alarmInStart')
   if (!features.has('sessions')) features.delete('durableSessions')
   // Short leases make the quiet period costly.
-  if (random() < 0.5 || features.has('defaultDowning')) features.delete('fastFailover')
+  if (random() < 0.5 || features.has('defaultDowning') || features.has('lostHolders'))
+    features.delete('fastFailover')
   // The first two exempt a run from the checks of the members' disks, or of each response.
   for (const feature of ['externalStore', 'manualSaves', 'largeCluster'] as const)
     if (random() < 0.45 || features.has('lostHolders')) features.delete(feature)
@@ -115,7 +118,6 @@ function drawFaults(random: Random): Feature[] {
   return [
     ...subset(random, LOADS, 0.65),
     ...subset(random, ['lostMachine'], 0.5),
-    ...subset(random, ['lostHolders'], 0.2),
     ...subset(random, FAULTS, pick(random, [0, 0.4, 0.8])),
     ...subset(random, DEPLOYMENTS, pick(random, [0, 0.4, 0.7])),
     ...subset(random, RESIZES, pick(random, [0, 0.6])),

@@ -1,7 +1,8 @@
 /** A whole application under random features and faults. See "The application test" in docs/contributing.md. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { SIZE_THRESHOLDS } from '../../src/core/model/size-thresholds.js'
 import { SNAPSHOT_LIMITS } from '../../src/services/snapshots/limits.js'
+import { StandIns } from '../../src/services/snapshots/replication/stand-ins.js'
 import { lower } from '../services/units/scripted-node.js'
 import { useStraightPath } from '../support/paths.js'
 import { TEST_SEED } from '../support/seed.js'
@@ -30,20 +31,30 @@ function report(plan: Plan, { violations, timeline }: History): string {
   return [describePlan(plan), ...rules, repeat, ...timeline].join('\n')
 }
 
+/** The seeds in which a new owner has counted a stand-in for a holder. */
+const seedsWithStandIns = new Set<number>()
+
 async function check(seed: number): Promise<void> {
   // The states are small, so a disk would otherwise never compact their changes.
   lower(SNAPSHOT_LIMITS, { compactBytesMin: 600 })
   const plan = drawPlan(seed)
   // From four members on, the directory forwards updates, and the index goes through the coordinator.
   if (plan.features.has('largeCluster')) lower(SIZE_THRESHOLDS, { fewPeersMax: 2 })
+  const standIns = plan.features.has('lostHolders') ? vi.spyOn(StandIns.prototype, 'namesOf') : undefined
+  onTestFinished(() => standIns?.mockRestore())
   const history = await runApplication(
     plan,
     SKEIN_APP_TRACE ? (line) => process.stdout.write(`${line}\n`) : undefined,
   )
+  if (standIns?.mock.results.some(({ value }) => value.length > 0)) seedsWithStandIns.add(seed)
   if (history.violations.length > 0) expect.fail(report(plan, history))
 }
 
 test.each(seeds(SKEIN_APP_SEEDS))('the application keeps its guarantees with seed %i', check)
+
+test.skipIf(SKEIN_APP_SEEDS)('those seeds reach stand-ins', () => {
+  expect([...seedsWithStandIns]).not.toEqual([])
+})
 
 describe('without the straight path', () => {
   useStraightPath(false)
