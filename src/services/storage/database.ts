@@ -5,13 +5,21 @@
  *
  * LevelDB compacts each level in key order, so with rising keys it never returns to the tombstones of older ones.
  * This class therefore compacts the ranges that `GarbageMap` names.
+ *
+ * Safety: no write may overlap a manual compaction that has tables to merge. A write can fail to sync, or fill a log
+ * whose table cannot be written. LevelDB 1.20 then frees the request that its thread still uses, and the process
+ * crashes. So a running store uses seek compactions, and writes wait during the rare manual one.
  */
 import { readdir, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ClassicLevel } from 'classic-level'
 import { SkeinError } from '../../errors.js'
+import { realDelay } from '../../time/unfaked.js'
 import { GarbageMap, type GarbageRange } from './garbage-map.js'
 import { STORAGE_LIMITS } from './limits.js'
+import { compactBySeeks } from './seek-compaction.js'
+import { SeekPlan } from './seek-plan.js'
+import { WritePacer } from './write-pacer.js'
 
 const MIB = 2 ** 20
 
@@ -20,6 +28,13 @@ export type Level = ClassicLevel<string, Uint8Array>
 export type Operation =
   | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: string }
+
+export function bytesOf(operations: readonly Operation[]): number {
+  return operations.reduce(
+    (sum, operation) => sum + operation.key.length + (operation.type === 'put' ? operation.value.length : 0),
+    0,
+  )
+}
 
 /** What classic-level implements for the generic chained batch of abstract-level. */
 interface NativeBatch {
@@ -84,10 +99,16 @@ export async function absentAmong(level: Level, keys: readonly string[]): Promis
 }
 
 /**
- * The last compaction of any database. Each occupies a thread of libuv's pool while it waits for LevelDB's only
- * background thread, so they run one at a time.
+ * The last manual compaction of any database. Each occupies a thread of libuv's pool while it waits for LevelDB's
+ * only background thread, so they run one at a time.
  */
 let lastCompaction: Promise<unknown> = Promise.resolve()
+
+function afterLastCompaction(compact: () => Promise<void>): Promise<void> {
+  const compaction = lastCompaction.then(compact)
+  lastCompaction = compaction.catch(() => {})
+  return compaction
+}
 
 export class Database {
   /** How often a reopen has found the database damaged. */
@@ -103,6 +124,9 @@ export class Database {
   /** Set from the start of a reopen until one has succeeded. */
   #isReopening = false
   #reclaiming: Promise<void> | undefined
+  /** Set during a step of reclaiming that runs beside writes. */
+  #pacer: WritePacer | undefined
+  #hasWritten = false
   #iterators = 0
   #isClosed = false
 
@@ -145,6 +169,9 @@ export class Database {
   write(operations: readonly Operation[]): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#rollback !== undefined) await this.#repair(this.#rollback)
+      const delayMs = this.#pacer?.delayMs(bytesOf(operations), this.#garbage.isOverdue) ?? 0
+      if (delayMs > 0) await realDelay(delayMs)
+      this.#hasWritten = true
       await this.#apply(operations, true)
       for (const operation of operations) {
         this.#garbage.remove(operation.key)
@@ -164,7 +191,7 @@ export class Database {
     return this.#reclaiming
   }
 
-  /** Waits for the compaction in progress, but starts no other. */
+  /** Waits for a manual compaction in progress, but starts no other. */
   close(): Promise<void> {
     this.#isClosed = true
     return this.#inTurn(() => this.#level.close())
@@ -236,30 +263,62 @@ export class Database {
   }
 
   /** Returns the size of the range afterwards. */
-  async #compactGarbage({ keys }: GarbageRange): Promise<number> {
-    const [first, last] = [keys[0]!, keys.at(-1)!]
-    await this.#inTurn(() => this.#deleteAgain(keys))
-    await this.#compact(first, last)
+  async #compactGarbage(range: GarbageRange): Promise<number> {
+    const [first, last] = [range.keys[0]!, range.keys.at(-1)!]
+    const deleted = await this.#inTurn(() => this.#deleteAgain(range.keys))
+    // Speed: a start reclaims before the first write, and needs no polling.
+    await (this.#hasWritten ? this.#compactBesideWrites(range, deleted) : this.#compactAlone(first, last))
     return this.read((level) => level.approximateSize(first, last))
   }
 
-  /** LevelDB rewrites a table of its last level only if a newer table overlaps it, even if it is all garbage. */
-  async #deleteAgain(keys: readonly string[]): Promise<void> {
+  async #compactBesideWrites({ keys, deadBytes }: GarbageRange, deleted: readonly string[]): Promise<void> {
+    const [plan, pacer] = [new SeekPlan(keys, new Set(deleted)), new WritePacer()]
+    this.#pacer = pacer
+    await this.#flush()
+      .then(() => compactBySeeks(this.#level, plan, () => this.#isUsable && !pacer.isExhausted))
+      // After a failure, the plan still has its unfinished keys.
+      .catch(() => {})
+    this.#pacer = undefined
+    // The repair, or the next start, finds this garbage again.
     if (!this.#isUsable) return
+    const [left, bytesEach] = [plan.keysLeft, deadBytes / keys.length]
+    // Liveness: the next tombstones usually bring the rest within reach. If they do not, it must not pile up.
+    if (left.length * bytesEach >= STORAGE_LIMITS.reclaimBytes)
+      await this.#compactAlone(left[0]!, left.at(-1)!)
+    else for (const key of left) this.#garbage.postpone(key, bytesEach)
+  }
+
+  /**
+   * LevelDB rewrites a table of its last level only if a newer table overlaps it, even if it is all garbage.
+   * Returns the keys that have no value.
+   */
+  async #deleteAgain(keys: readonly string[]): Promise<readonly string[]> {
+    if (!this.#isUsable) return []
     const absent = await absentAmong(this.#level, keys)
     await this.#apply(
       absent.map((key) => ({ type: 'del', key })),
       false,
     )
+    return absent
   }
 
-  /** Also turns the log into a table. LevelDB reports a failure at the next write. */
-  #compact(first: string, last: string): Promise<void> {
-    const compaction = lastCompaction.then(() =>
-      this.#isUsable ? this.#level.compactRange(first, last) : undefined,
+  /** Writes wait meanwhile. LevelDB reports a failure at the next one. */
+  #compactAlone(first: string, last: string): Promise<void> {
+    return afterLastCompaction(() =>
+      this.#inTurn(async () => {
+        if (this.#isUsable) await this.#level.compactRange(first, last)
+      }),
     )
-    lastCompaction = compaction.catch(() => {})
-    return compaction
+  }
+
+  /**
+   * Turns the log into a table. Safety: writes may overlap this manual compaction, because no table has its key.
+   * LevelDB's thread therefore completes the request without releasing its mutex.
+   */
+  #flush(): Promise<void> {
+    return afterLastCompaction(async () => {
+      if (this.#isUsable) await this.#level.compactRange('\0', '\0')
+    })
   }
 
   /** LevelDB appends to its manifest and its diagnostic log at every compaction. Only a reopen starts new ones. */
@@ -267,7 +326,7 @@ export class Database {
     const infoLog = await stat(join(this.#path, 'LOG')).catch(() => undefined)
     if (infoLog !== undefined && infoLog.size < STORAGE_LIMITS.infoLogBytesMax) return
     // Speed: writes wait for the reopen, which is short if the log is empty.
-    await this.#compact('\0', '\0')
+    await this.#flush()
     const hasRoom = (await freeBytesIn(this.#path)) >= (await bytesToReopen(this.#path))
     await this.#inTurn(async () => {
       // Closing would end the iterators.

@@ -24,6 +24,7 @@ export interface GarbageRange {
 
 export class GarbageMap {
   readonly #live = new Map<string, number>()
+  #liveBytes = 0
   #dead: Sample[] = []
   #newDeadBytes = 0
   #bytesToSample = 0
@@ -34,12 +35,18 @@ export class GarbageMap {
     return this.#newDeadBytes >= STORAGE_LIMITS.reclaimBytes
   }
 
+  /** True if the garbage that has arisen since the last `takeRanges` exceeds both its limit and the live data. */
+  get isOverdue(): boolean {
+    return this.#newDeadBytes >= Math.max(STORAGE_LIMITS.overdueBytes, this.#liveBytes)
+  }
+
   get liveKeys(): string[] {
     return [...this.#live.keys()]
   }
 
   clear(): void {
     this.#live.clear()
+    this.#liveBytes = 0
     this.#dead = []
     this.#newDeadBytes = 0
   }
@@ -58,6 +65,7 @@ export class GarbageMap {
     const text = key.toString()
     this.remove(text)
     this.#live.set(text, Math.max(bytes, sampleBytes))
+    this.#liveBytes += Math.max(bytes, sampleBytes)
   }
 
   /** Records that the value of this key, if any, is now garbage. */
@@ -65,8 +73,14 @@ export class GarbageMap {
     const bytes = this.#live.get(key)
     if (bytes === undefined) return
     this.#live.delete(key)
+    this.#liveBytes -= bytes
     this.#dead.push({ key, bytes, isDead: true })
     this.#newDeadBytes += bytes
+  }
+
+  /** Takes back a dead key of a range, so that a later range has it again. */
+  postpone(key: string, bytes: number): void {
+    this.#dead.push({ key, bytes, isDead: true })
   }
 
   /**

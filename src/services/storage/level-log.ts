@@ -15,6 +15,8 @@ const [FULL, FIRST, , LAST] = [1, 2, 3, 4]
 export interface LogContents {
   /** The intact records, in order. */
   readonly records: readonly Buffer[]
+  /** The offset after each of those records. */
+  readonly ends: readonly number[]
   readonly isDamaged: boolean
 }
 
@@ -27,6 +29,7 @@ export function maskedSum(bytes: Uint8Array, start: number, end: number): number
 /** With `mayEndEarly`, a truncated last record is not damage: its write was never acknowledged. */
 export function readLog(log: Buffer, mayEndEarly: boolean): LogContents {
   const records: Buffer[] = []
+  const ends: number[] = []
   let isDamaged = false
   /** The fragments of the current record. */
   let fragments: Buffer[] | undefined
@@ -42,7 +45,10 @@ export function readLog(log: Buffer, mayEndEarly: boolean): LogContents {
       if (isBeginning) fragments = []
       fragments?.push(log.subarray(at + HEAD_BYTES, end))
       if (type === FULL || type === LAST) {
-        if (fragments !== undefined) records.push(Buffer.concat(fragments))
+        if (fragments !== undefined) {
+          records.push(Buffer.concat(fragments))
+          ends.push(end)
+        }
         fragments = undefined
       }
       at = end
@@ -55,7 +61,7 @@ export function readLog(log: Buffer, mayEndEarly: boolean): LogContents {
     }
     at = nextRecord(log, at, blockEnd)
   }
-  return { records, isDamaged: isDamaged || (fragments !== undefined && !mayEndEarly) }
+  return { records, ends, isDamaged: isDamaged || (fragments !== undefined && !mayEndEarly) }
 }
 
 /**

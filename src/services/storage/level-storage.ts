@@ -7,7 +7,7 @@ import { SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { addChecksum, verifyChecksum } from './checksummed-value.js'
-import type { Database, Operation } from './database.js'
+import { bytesOf, type Database, type Operation } from './database.js'
 import { type OnFault, reasonOf, storageError, WriteMonitor } from './faults.js'
 import { STORAGE_LIMITS } from './limits.js'
 import { RegisterFile } from './register-file.js'
@@ -148,11 +148,7 @@ export class LevelStorage implements Storage {
   #write(operations: readonly Operation[]): Promise<void> {
     this.#refuseIfClosed()
     if (operations.length === 0) return Promise.resolve()
-    const bytes = operations.reduce(
-      (sum, operation) =>
-        sum + operation.key.length + (operation.type === 'put' ? operation.value.length : 0),
-      0,
-    )
+    const bytes = bytesOf(operations)
     if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > STORAGE_LIMITS.queuedBytesMax)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',

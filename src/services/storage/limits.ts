@@ -29,6 +29,19 @@ export const STORAGE_LIMITS = {
   /** The share of garbage is judged for ranges of the first size. One compaction covers up to the second. */
   reclaimWindowBytes: 4 * 1024 * 1024,
   reclaimStepBytes: 48 * 1024 * 1024,
+  /**
+   * Writes are paced if this much new garbage waits, and `reclaimBytes` were written during one step. For each
+   * `reclaimBytes` that were paced, a write waits `paceMs` longer, and as long again for each MiB that it has.
+   */
+  overdueBytes: 48 * 1024 * 1024,
+  paceMs: 10,
+  /** How often a step looks at LevelDB's progress, and how long it waits for any, or makes writes wait. */
+  compactionPollMs: 5,
+  compactionWaitMs: 30_000,
+  /** LevelDB compacts a table after one seek per 16 KiB, and 100 at least. This many suffice for a usual table. */
+  seeksPerPoll: 160,
+  /** A scan reads all garbage up to the next live value. */
+  scansPerPoll: 8,
   /** The database is reopened when LevelDB's diagnostic log exceeds this size. Its manifest grows more slowly. */
   infoLogBytesMax: 1024 * 1024,
   /** The free space that a start tries to provide for the first compaction, and the tombstones that it uses for that. */

@@ -9,9 +9,11 @@ import type { LoggedWrite } from './level-batch.js'
 import { STORAGE_LIMITS } from './limits.js'
 import { makeRoom } from './make-room.js'
 import { recover } from './recovery.js'
+import { dropRepeatedFlush } from './repeated-flush.js'
 
 /** `onLoss` is called if the database was damaged. With `garbage`, it also checks the tables, and refills that map. */
 export async function openLevel(path: string, onLoss: OnFault, garbage?: GarbageMap): Promise<Level> {
+  await dropRepeatedFlush(path)
   await restoreHeldLogs(path)
   garbage?.clear()
   const onWrites = (writes: readonly LoggedWrite[]) => {

@@ -81,11 +81,10 @@ export async function readLiveFiles(
   const numbers = new Set(
     names.filter((name) => name !== BARRIER && (LOG.test(name) || TABLE.test(name))).map(numberOf),
   )
-  const current = names.includes('CURRENT') ? await readFile(join(path, 'CURRENT'), 'utf8') : undefined
-  const manifest = CURRENT.exec(current ?? '')?.[1]
-  if (manifest === undefined || !names.includes(manifest)) {
+  const manifest = await manifestAmong(path, names)
+  if (manifest === undefined) {
     // Without CURRENT, LevelDB would start empty and delete the data. With an invalid one, it does not open.
-    const isDamaged = current !== undefined || numbers.size > 0
+    const isDamaged = names.includes('CURRENT') || numbers.size > 0
     return { live: undefined, fault: isDamaged ? 'CURRENT is damaged' : undefined }
   }
   // Ignore a truncated last edit, as LevelDB does. If it had been applied, a file is found missing below.
@@ -95,6 +94,13 @@ export async function readLiveFiles(
   const missing = [...live.tables, live.log].find((number) => number > 0 && !numbers.has(number))
   if (missing === undefined) return { live, fault: undefined }
   return { live: undefined, fault: `file ${missing} is missing` }
+}
+
+/** Returns the name of the current manifest, or undefined if `CURRENT` names none of `names`. */
+export async function manifestAmong(path: string, names: readonly string[]): Promise<string | undefined> {
+  const current = names.includes('CURRENT') ? await readFile(join(path, 'CURRENT'), 'utf8') : ''
+  const manifest = CURRENT.exec(current)?.[1]
+  return manifest !== undefined && names.includes(manifest) ? manifest : undefined
 }
 
 export async function namesIn(path: string): Promise<readonly string[] | undefined> {

@@ -41,3 +41,19 @@ test('writers that take turns are all sampled', () => {
   const share = map.liveKeys.filter((key) => key < 'b').length / map.liveKeys.length
   expect(share).toBeCloseTo(0.5, 0.7)
 })
+
+test('garbage is overdue only if it exceeds the live data too', () => {
+  const map = new GarbageMap()
+  const cold = fill(map, 'a', 100)
+  for (const key of fill(map, 'b', 80)) map.remove(key)
+  expect([map.isDue, map.isOverdue]).toEqual([true, false])
+  for (const key of cold.slice(0, 2000)) map.remove(key)
+  expect(map.isOverdue).toBe(true)
+})
+
+test('a postponed key makes nothing due, and returns with the next ranges', () => {
+  const map = new GarbageMap()
+  map.postpone('a', 40e6)
+  expect(map.isDue).toBe(false)
+  expect(map.takeRanges()).toEqual([{ keys: ['a'], bytes: 40e6, deadBytes: 40e6 }])
+})

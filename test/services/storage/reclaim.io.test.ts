@@ -1,6 +1,8 @@
 /** The size of a store follows its content. The limits are scaled down, so that a few megabytes show it. */
 import { readdir, stat } from 'node:fs/promises'
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
+import { scheduler } from 'node:timers/promises'
 import { ClassicLevel } from 'classic-level'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { StorageFault } from '../../../src/services/storage/faults.js'
@@ -64,6 +66,91 @@ test('an open store reclaims deleted values, also from a table that has their to
     await deleteMost(part)
     await expect.poll(() => usedBytes(folder), PATIENCE).toBeLessThan(500 * KIB)
     await expectKept(part)
+  })
+})
+
+/** Records the manual compactions that merge tables. Each starts with `before`, and ends with `after`. */
+function watchManualCompactions(before = () => {}, after = () => {}): string[] {
+  const { compactRange } = ClassicLevel.prototype
+  const starts: string[] = []
+  const spy = vi.spyOn(ClassicLevel.prototype, 'compactRange')
+  spy.mockImplementation(async function (this: ClassicLevel, first, last) {
+    if (first === '\0') return compactRange.call(this, first, last, {})
+    starts.push(String(first))
+    before()
+    await compactRange.call(this, first, last, {})
+    after()
+  })
+  onTestFinished(() => spy.mockRestore())
+  return starts
+}
+
+test.each([
+  ['small values', 10 * KIB, 400],
+  ['values that each fill a table', 2100 * KIB, 12],
+])('an open store reclaims %s from its last level, and makes no write wait', async (_, bytes, count) => {
+  const [folder, manual] = [folderForTest(), watchManualCompactions()]
+  const keys = Array.from({ length: count }, (_, i) => `é${keyOf(i)}`)
+  await within(folder, (part) => part.write(keys.map((key) => ({ key, value: new Uint8Array(bytes) }))))
+  const level = new ClassicLevel(join(folder, 'store'), { compression: false })
+  await level.compactRange('a', 'z')
+  await level.close()
+  manual.length = 0
+  await within(folder, async (part) => {
+    await part.write([...keys, 'ü'].map((key) => ({ key, value: key === 'ü' ? contentOf(1) : undefined })))
+    await expect.poll(() => usedBytes(folder), PATIENCE).toBeLessThan(500 * KIB)
+    expect(await part.get('ü')).toEqual(contentOf(1))
+  })
+  expect(manual).toEqual([])
+})
+
+test('if seeks make no progress, a manual compaction takes over, and no write overlaps it', async () => {
+  Object.assign(STORAGE_LIMITS, { seeksPerPoll: 0, compactionWaitMs: 20 })
+  const [folder, events] = [folderForTest(), [] as string[]]
+  await within(folder, async (part) => {
+    const write = () => part.write([{ key: 'absent', value: undefined }]).then(() => events.push('written'))
+    const chained = createRequire(import.meta.url)('classic-level/chained-batch.js').ChainedBatch.prototype
+    const batches = vi.spyOn(chained, '_write')
+    onTestFinished(() => batches.mockRestore())
+    watchManualCompactions(
+      () => {
+        batches.mockClear()
+        if (events.length === 0) void write()
+      },
+      () => void events.push(`compacted beside ${batches.mock.calls.length} writes`),
+    )
+    await put(part)
+    await deleteMost(part)
+    await expect.poll(() => usedBytes(folder), PATIENCE).toBeLessThan(500 * KIB)
+    await expect.poll(() => events, PATIENCE).toContain('written')
+    await expectKept(part)
+  })
+  expect(new Set(events)).toEqual(new Set(['compacted beside 0 writes', 'written']))
+})
+
+test('writes are paced only while their garbage outruns a step of reclaiming', async () => {
+  // The step cannot end, and each pause has a length that no poll has.
+  Object.assign(STORAGE_LIMITS, {
+    seeksPerPoll: 0,
+    compactionPollMs: 0.5,
+    overdueBytes: 2000 * KIB,
+    paceMs: 0.1,
+  })
+  STORAGE_LIMITS.compactionWaitMs = NEVER
+  const waits = vi.spyOn(Object.getPrototypeOf(scheduler) as typeof scheduler, 'wait')
+  onTestFinished(() => waits.mockRestore())
+  const pauses = () => waits.mock.calls.filter(([ms]) => ms !== 0.5).length
+  const folder = folderForTest()
+  await within(folder, put)
+  await within(folder, async (part) => {
+    await deleteMost(part)
+    await expect.poll(() => waits.mock.calls.length, PATIENCE).toBeGreaterThan(0)
+    expect(pauses()).toBe(0)
+    await put(part)
+    await deleteMost(part)
+    expect(pauses()).toBe(0)
+    await part.write([{ key: 'absent', value: undefined }])
+    expect(pauses()).toBe(1)
   })
 })
 
