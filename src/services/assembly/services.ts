@@ -108,7 +108,10 @@ export class Services {
   constructor(runtime: ServiceRuntime, given: ServiceResources) {
     const watchdog =
       given.disk && new DiskWatchdog(runtime.clock, given.disk.storage.dataDir, this.#reportFault)
-    const resources = { ...given, disk: given.disk && watchdog && watchedDisk(given.disk, watchdog) }
+    const resources = {
+      ...given,
+      disk: given.disk && watchdog && watchedDisk(given.disk, watchdog, runtime.clock),
+    }
     const { identity, clusterName, downing, detectionMs, disk, arbiter, onCommitted } = resources
     const storage = disk?.storage
     this.#storage = storage
@@ -285,9 +288,9 @@ export class Services {
   }
 }
 
-function watchedDisk(disk: ServiceDisk, watchdog: DiskWatchdog): ServiceDisk {
+function watchedDisk(disk: ServiceDisk, watchdog: DiskWatchdog, clock: ServiceRuntime['clock']): ServiceDisk {
   return {
     storage: watchedStorage(disk.storage, watchdog),
-    openSnapshots: (onFault) => watchedBackend(disk.openSnapshots(onFault), watchdog),
+    openSnapshots: (onFault) => watchedBackend(disk.openSnapshots(onFault), watchdog, clock),
   }
 }
