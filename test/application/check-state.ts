@@ -27,6 +27,8 @@ export async function checkFinalState(world: World, fleet: Fleet): Promise<void>
   const shards = members.map(({ ledgers }) => ledgers!.shardsHere!)
   if (shards.reduce((sum, count) => sum + count) !== plan.shards)
     history.violate('every shard runs', `${shards.join(' + ')} of ${plan.shards}`)
+  if (!world.has('versions') && Math.max(...shards) - Math.min(...shards) > 1)
+    history.violate('the shards are balanced in the end', shards.join(' + '))
   if (history.had(['move'], stillSinceMs, test.nowMs))
     history.violate('no shard moves in the end', `after ${stillSinceMs} ms`)
   // A read would make each owner write, and so repair the entry.

@@ -5,6 +5,7 @@ import type { Call } from './history.js'
 import type { Operation } from './plan.js'
 import type { Release } from './process.js'
 import { moveSessions } from './sessions.js'
+import { beginStandingWork } from './standing-work.js'
 import type { Workload } from './workload.js'
 import { type Choices, PROMPT_MS, RECOVERY_MS, type World } from './world.js'
 
@@ -70,6 +71,7 @@ export class Deployer {
       case 'restarts':
         return this.#restart(choices.chance(0.5) ? inAnyOrder : [one])
       case 'canaries':
+        if (world.plan.isGraceful && choices.chance(0.6)) return this.#tryCanary()
         if (machines.length > world.plan.nodes) return this.#restart(machines.slice(-1), this.#nextRelease())
         return this.#add(1, this.#nextRelease())
       case 'pausedRollouts':
@@ -87,6 +89,19 @@ export class Deployer {
     }
   }
 
+  /** A canary serves calls, and then gives way to another one. Its shards move while older members stay. */
+  async #tryCanary(): Promise<void> {
+    const { world, fleet, choices } = this
+    const canary = choices.oneOf(fleet.machines)
+    await this.#restart([canary], this.#nextRelease())
+    // Shards reach the canary when another member restarts.
+    await this.#restart([choices.oneOf(fleet.machines.filter((machine) => machine !== canary))])
+    this.workload.sweep()
+    await world.test.sleep(choices.between(1, PROMPT_MS))
+    await this.#replace([canary], false)
+    this.workload.sweep()
+  }
+
   #nextRelease(): Release {
     const { appVersion, stateVersion } = this.#latest
     this.#latest = {
@@ -98,10 +113,12 @@ export class Deployer {
 
   /** Starts the machines together. */
   async #add(count: number, release: Release): Promise<void> {
-    if (count > 0)
-      await this.#step('a join', () =>
-        Promise.all(Array.from({ length: count }, () => this.fleet.add(release))),
-      )
+    if (count <= 0) return
+    const finish = await beginStandingWork(this.world, this.fleet, this.choices)
+    await this.#step('a join', () =>
+      Promise.all(Array.from({ length: count }, () => this.fleet.add(release))),
+    )
+    await finish()
   }
 
   /** Stops the machines together, and for good. */
@@ -111,9 +128,11 @@ export class Deployer {
     await this.#keepVersion(machines)
     await moveSessions(world, fleet.machines, machines)
     await this.#drain(machines)
+    const finish = await beginStandingWork(world, fleet, this.choices)
     await this.#step('a leave', () => Promise.all(machines.map((machine) => this.#stop(machine))))
     for (const machine of machines) fleet.retire(machine)
     checkIndexAfterLeave(world, fleet)
+    await finish()
   }
 
   /** Each machine gives way to one with a new name and an empty disk. */
@@ -136,10 +155,12 @@ export class Deployer {
       await new Promise<void>((onStopped, onFailed) => {
         started = fleet.control(machine, async () => {
           await this.#drain([machine])
+          const finish = await beginStandingWork(world, fleet, choices)
           const isKilled = world.has('crashes') && choices.chance(0.2)
           await this.#step('a leave', () =>
             isKilled ? this.#killDuringHandover(machine) : this.#stop(machine),
           )
+          await finish()
           machine.release = release ?? machine.release
           await this.#gap()
           onStopped()

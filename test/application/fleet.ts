@@ -135,7 +135,7 @@ export class Fleet {
     machine.process = process
     world.processes.push(process)
     return {
-      appVersion: String(appVersion),
+      appVersion: world.has('appVersions') ? String(appVersion) : undefined,
       dataDir: 'data',
       snapshots: world.has('externalStore')
         ? this.#store.connect(process, () => machine.disk.isBroken)

@@ -33,6 +33,8 @@ const FEATURES = [
   'fastFailover',
   'rejoin',
   'largeCluster',
+  'appVersions',
+  'asyncHandlers',
 ] as const
 /** The application's own faults. */
 const LOADS = ['slowHandlers', 'throwingHandlers', 'bursts', 'unawaitedCalls'] as const
@@ -111,7 +113,12 @@ function subset(random: Random, all: readonly Feature[], share: number): Feature
 /** Only a run without faults can use `manual()`, because the test has no operator to down a member. */
 function drawOperations(random: Random): Feature[] {
   const all = [...DEPLOYMENTS, ...RESIZES]
-  return [pick(random, all), ...subset(random, all, 0.5), ...subset(random, ['defaultDowning'], 0.35)]
+  return [
+    pick(random, DEPLOYMENTS),
+    pick(random, RESIZES),
+    ...subset(random, all, 0.5),
+    ...subset(random, ['defaultDowning'], 0.35),
+  ]
 }
 
 function drawFaults(random: Random): Feature[] {

@@ -3,6 +3,7 @@ import { checkCalls } from './check-calls.js'
 import { checkDelays } from './check-delays.js'
 import { checkReports } from './check-reports.js'
 import { checkRestarts } from './check-restarts.js'
+import { checkEveryMemberServes } from './check-service.js'
 import { checkFinalState } from './check-state.js'
 import { Deployer } from './deployments.js'
 import { injectFaults, loseMachine, stepDate } from './faults.js'
@@ -46,7 +47,10 @@ async function exercise(world: World, fleet: Fleet): Promise<void> {
   const disturb = async () => {
     workload.sweep()
     await test.sleep(deployments.between(1, 15_000))
-    if (world.plan.isGraceful) return deployer.run([...DEPLOYMENTS, ...RESIZES], deployments.between(3, 6))
+    if (world.plan.isGraceful) {
+      await deployer.run([...DEPLOYMENTS, ...RESIZES], deployments.between(3, 6))
+      return checkEveryMemberServes(world, fleet)
+    }
     if (world.has('lostHolders')) await loseHolders(world, fleet, workload, faults.fork())
     if (world.has('lostMachine')) await loseMachine(world, fleet, faults.fork())
     await Promise.all([

@@ -12,16 +12,27 @@ export const job = message<number, number>('job')
 export const feed = message<number, number>('feed')
 export const census = message<number, number>('census')
 
+const HANDLER_MAX_MS = 700
+
 export function declareServices(world: World, process: Process): void {
   const node = process.node!
   const options = world.has('handlerQueues') ? { concurrency: 1 } : {}
   const handle = (id: number) => {
     process.requireAlive()
     world.history.handled(id, process)
-    return world.afterQuery(process, () => {
+    const finish = () => {
       if (world.shouldThrow(0.05)) throw rejection('the handler failed')
       return id
-    })
+    }
+    // A leaver must then wait for calls in progress. A queue would add up these times.
+    if (!world.has('asyncHandlers') || world.has('handlerQueues') || world.has('slowHandlers'))
+      return world.afterQuery(process, finish)
+    const isSession = world.history.calls[id]!.kind === 'session'
+    return world.after(
+      world.test.sleep(world.choices.between(1, isSession ? 10 : HANDLER_MAX_MS)),
+      process,
+      finish,
+    )
   }
   for (const type of [work, notice, job]) node.handle(type, handle, options)
   node.handle(census, (id) => id)
