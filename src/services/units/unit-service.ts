@@ -156,11 +156,11 @@ export class UnitService {
     return this.runtime.alarmDateMs ?? this.runtime.dateMs
   }
 
-  alarmHost(group: string, shard: string): AlarmHost {
+  alarmHost(group: string, shard: string, concurrency?: number): AlarmHost {
     return {
       dateMs: this.alarmDateMs,
       random: this.runtime.random,
-      enqueue: (fire) => this.#alarmQueue.add(group, fire),
+      enqueue: (fire) => this.#alarmQueue.add(group, fire, concurrency),
       deliver: (id) => receiveAlarm(this.#permit, this.#supervisors.get(shard), id),
     }
   }

@@ -4,6 +4,8 @@
  * An alarm needs a slot to start, and holds it only briefly, so hung handlers cannot block the queue. The slots
  * double while alarms wait for one, so handlers that wait for I/O do not limit the rate. They grow in steps
  * because the handlers' time budget does not cover work after an `await`. Only a late timer reveals that work.
+ *
+ * A name that has reached its `alarmConcurrency` skips its turns, so its waiting alarms take no slots from others.
  */
 import { turnsOf } from '../../../messaging/flow/backlog.js'
 import type { ShellClock } from '../../../time/clock.js'
@@ -13,15 +15,20 @@ import { UNIT_LIMITS } from '../limits.js'
 /** Never rejects. */
 type Fire = () => Promise<void>
 
-/** A queue with removal in constant time. `front` is in reverse order. */
-interface Waiting {
+/** The alarms of one name. The waiting ones form a queue with removal in constant time; `front` is reversed. */
+interface Group {
+  readonly name: string
   front: Fire[]
-  back: Fire[]
+  readonly back: Fire[]
+  running: number
+  concurrency: number
 }
 
 export class AlarmQueue {
-  /** The first name is served next. No queue is empty. */
-  readonly #byName = new Map<string, Waiting>()
+  /** The groups that have a waiting or running alarm. */
+  readonly #byName = new Map<string, Group>()
+  /** The groups that can start an alarm. The first is served next. */
+  readonly #ready = new Set<Group>()
   #slots: number = UNIT_LIMITS.alarmSlotsMin
   #slotsInUse = 0
   /** Includes the alarms that no longer hold a slot. */
@@ -31,10 +38,13 @@ export class AlarmQueue {
 
   constructor(private readonly clock: ShellClock) {}
 
-  add(name: string, fire: Fire): void {
-    const waiting = this.#byName.get(name)
-    if (waiting === undefined) this.#byName.set(name, { front: [fire], back: [] })
-    else waiting.back.push(fire)
+  /** At most `concurrency` alarms of `name` run at once. */
+  add(name: string, fire: Fire, concurrency = Number.POSITIVE_INFINITY): void {
+    const group = this.#byName.get(name) ?? { name, front: [], back: [], running: 0, concurrency }
+    this.#byName.set(name, group)
+    group.concurrency = concurrency
+    group.back.push(fire)
+    this.#update(group)
     void this.#startWaiting()
   }
 
@@ -42,20 +52,29 @@ export class AlarmQueue {
   async #startWaiting(): Promise<void> {
     if (this.#isStarting) return
     this.#isStarting = true
-    while (this.#byName.size > 0 && this.#slotsInUse < this.#slots) {
+    while (this.#ready.size > 0 && this.#slotsInUse < this.#slots) {
       await handlerTime(this.clock)
-      void this.#useSlot(this.#take())
+      const [group] = this.#ready
+      if (group !== undefined) void this.#useSlot(group)
     }
     this.#isStarting = false
-    if (this.#byName.size > 0) this.#resizeSoon()
+    if (this.#ready.size > 0) this.#resizeSoon()
     else if (this.#slotsInUse === 0) this.#reset()
   }
 
-  async #useSlot(fire: Fire): Promise<void> {
+  async #useSlot(group: Group): Promise<void> {
+    if (group.front.length === 0) group.front = group.back.splice(0).reverse()
+    const fire = group.front.pop()!
+    group.running += 1
+    this.#ready.delete(group)
+    this.#update(group)
     this.#slotsInUse += 1
     this.#running += 1
     const firing = fire().then(() => {
       this.#running -= 1
+      group.running -= 1
+      this.#update(group)
+      void this.#startWaiting()
     })
     await waitAtMost(firing, this.clock, UNIT_LIMITS.alarmSlotMs)
     this.#slotsInUse -= 1
@@ -82,14 +101,11 @@ export class AlarmQueue {
     this.#slots = UNIT_LIMITS.alarmSlotsMin
   }
 
-  /** An alarm must be waiting. */
-  #take(): Fire {
-    const [name, waiting] = this.#byName.entries().next().value!
-    const fire = waiting.front.pop()!
-    if (waiting.front.length === 0) waiting.front = waiting.back.splice(0).reverse()
-    this.#byName.delete(name)
-    if (waiting.front.length > 0) this.#byName.set(name, waiting)
-    return fire
+  #update(group: Group): void {
+    const isWaiting = group.front.length + group.back.length > 0
+    if (isWaiting && group.running < group.concurrency) this.#ready.add(group)
+    else this.#ready.delete(group)
+    if (!isWaiting && group.running === 0) this.#byName.delete(group.name)
   }
 }
 

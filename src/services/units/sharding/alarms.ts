@@ -40,6 +40,8 @@ interface Alarm {
 
 export class Alarms {
   readonly #alarms = new Map<string, Alarm>()
+  /** Each function frees the place of a firing alarm in the queue. */
+  readonly #releases = new Set<() => void>()
 
   constructor(private readonly ports: AlarmPorts) {
     ports.signal.addEventListener('abort', () => this.#end(), { once: true })
@@ -67,6 +69,8 @@ export class Alarms {
       this.#clearFailures(alarm)
     }
     this.#alarms.clear()
+    // An abandoned handler may never return.
+    for (const release of this.#releases) release()
   }
 
   #clearFailures(alarm: Alarm): void {
@@ -91,10 +95,20 @@ export class Alarms {
   #onTimer(alarm: Alarm): void {
     if (!this.isDue(alarm.id)) return this.#arm(alarm)
     alarm.timer = undefined
-    const enqueue = () => this.ports.enqueue(() => this.#fire(alarm))
+    const enqueue = () => this.ports.enqueue(() => this.#fireUntilStop(alarm))
     const saved = this.ports.whenSaved(alarm.id)
     if (saved === undefined) enqueue()
     else saved.then(enqueue, (error) => this.#retry(alarm, error))
+  }
+
+  #fireUntilStop(alarm: Alarm): Promise<void> {
+    return new Promise((release) => {
+      this.#releases.add(release)
+      void this.#fire(alarm).then(() => {
+        this.#releases.delete(release)
+        release()
+      })
+    })
   }
 
   async #fire(alarm: Alarm): Promise<void> {

@@ -1,5 +1,6 @@
 /** `sharded`: distributes entities over the nodes that declare them, and routes messages by entity id. */
 
+import { concurrencyCheck } from '../../../messaging/flow/handle-options.js'
 import { callable, flag, integer } from '../../../options/checks.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { namesOf, Reader } from '../../../options/reader.js'
@@ -102,6 +103,7 @@ export function sharded(
   const snapshotIdle = reader.optional('snapshotIdle', flag, idleDefault)
   const intervalMs = reader.optional('intervalMs', interval, UNIT_LIMITS.snapshotIntervalMs)
   const abandonAfterMs = reader.optional('abandonAfterMs', interval, undefined)
+  const alarmConcurrency = reader.optional('alarmConcurrency', concurrencyCheck, undefined)
   const isPersisted = reader.optional('remember', flag, isTyped)
   const count =
     countPorts &&
@@ -129,7 +131,7 @@ export function sharded(
         clock: units.clock,
         faults: units.faults,
         type,
-        alarms: units.alarmHost(name, context.name),
+        alarms: units.alarmHost(name, context.name, alarmConcurrency),
         saveState,
         copies: () => units.supervisor(context.name)?.copies(),
         intervalMs,

@@ -85,6 +85,11 @@ export interface StatefulShardedOptions<State extends object, Context = Stateful
    * take effect when it succeeds, or with a successful `save()`.
    */
   readonly alarm?: ((state: State, context: Context) => unknown) | undefined
+  /**
+   * The most alarms of this name that run at once on each node. Further due alarms wait, without delaying
+   * messages or the alarms of other names. Default: no bound.
+   */
+  readonly alarmConcurrency?: number | undefined
   /** Handles one message at a time: `dispatch(on(type, (value, state, context) => response))`. */
   readonly handle: (state: State, bytes: Uint8Array, context: Context) => UnitAnswer | Promise<UnitAnswer>
   /** Called when the entity stops on this node, after its last message. */

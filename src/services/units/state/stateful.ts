@@ -34,6 +34,7 @@ const KEYS = {
   sharded: namesOf<StatefulShardedOptions<object>>({
     ...COMMON,
     alarm: true,
+    alarmConcurrency: true,
     shards: true,
     passivateAfterMs: true,
     snapshotIdle: true,
