@@ -12,6 +12,8 @@ import { BODY_AT, CHUNK_HEAD_BYTES } from '../wire/data-frame.js'
 export const CHUNK_BYTES = DATA_LIMITS.frameBodyBytesMax - CHUNK_HEAD_BYTES
 /** A shorter block would waste most of a segment. It gets its own array, and is copied twice. */
 const POOLED_BYTES_MIN = CHUNK_BYTES / 2
+/** The same while the budget is tight, when memory matters more than a copy. */
+const TIGHT_POOLED_BYTES_MIN = 0.9 * CHUNK_BYTES
 /** Messages whose prefixes are longer than this cannot share their first block. */
 const PREFIX_BYTES = 1024
 const NO_BYTES = new Uint8Array(0)
@@ -32,12 +34,13 @@ class Block {
     source: Uint8Array,
     start: number,
   ) {
-    if (source.length < POOLED_BYTES_MIN) {
+    if (source.length < (pool.budget.isTight ? TIGHT_POOLED_BYTES_MIN : POOLED_BYTES_MIN)) {
       this.bytes = new Uint8Array(source)
-      pool.budget.add(source.length)
+      this.countArray(source.length)
       return
     }
     this.segment = pool.take(0, start + source.length)
+    pool.setFilled(this.segment, source.length)
     this.bytes = this.segment.bytes.subarray(start, start + source.length)
     this.bytes.set(source)
   }
@@ -54,9 +57,14 @@ class Block {
   release(): void {
     this.users -= 1
     if (this.users > 0) return
-    if (this.segment === undefined) this.pool.budget.add(-this.bytes.length)
+    if (this.segment === undefined) this.countArray(-this.bytes.length)
     else this.pool.give(this.segment)
     this.forget()
+  }
+
+  private countArray(bytes: number): void {
+    this.pool.budget.add(bytes)
+    this.pool.budget.filledBytes += bytes
   }
 
   private forget(): void {

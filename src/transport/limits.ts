@@ -193,6 +193,10 @@ export const DATA_LIMITS = {
   segmentPoolTrimMs: 2000,
   /** The part of the process's memory limit that all outboxes together may use. */
   budgetOfMemory: 1 / 3,
+  /** Until the queued data fills this part of the limit, the budget refuses only messages for silent peers. */
+  burstOfMemory: 1 / 2,
+  /** A peer is silent after this many checks, `healthTickMs` apart, that found no new ack. */
+  quietChecksMax: 2,
   /** One peer may hold this multiple of the unused budget, and at least `shareBytesMin`. */
   shareOfFreeBudget: 4,
   shareBytesMin: 1024 * 1024,

@@ -167,7 +167,7 @@ describe.each([
       await world.pass(5)
     }
     expect(healthy.received).toHaveLength(50)
-    expect(budget.usedBytes / budget.bytesMax).toBeCloseTo(1, 1)
+    expect(budget.filledBytes).toBeLessThan(1.75 * budget.bytesMax)
     expect(() => peers[0]!.link.send('t', bytes)).toThrow(/memory limit/)
   })
 
@@ -184,13 +184,16 @@ describe.each([
     expect(budget.usedBytes - before).toBeLessThan(1.5 * MIB)
     for (let queued = 0; queued < 3 * MIB; queued += bytes.length) healthy.link.send('t', renewed(bytes))
     fill([healthy], bytes)
-    expect(budget.usedBytes).toBeLessThan(1.25 * budget.bytesMax)
+    expect(budget.filledBytes).toBeLessThan(1.75 * budget.bytesMax)
   })
 
-  it('refuses the fullest peer first', async () => {
-    const { peers } = await frozen(2, { budgetMiB: 16 })
+  it('refuses the fullest of the silent peers first', async () => {
+    const { world, budget, peers } = await frozen(2, { budgetMiB: 16 })
     const [fuller, other] = [peers[0]!.link, peers[1]!.link]
     for (let queued = 0; queued < 4 * MIB; queued += bytes.length) fuller.send('t', renewed(bytes))
+    while (!budget.isTight) for (const link of [fuller, other]) link.send('t', renewed(bytes))
+    for (const link of [fuller, other]) link.send('t', renewed(bytes))
+    await world.pass(2500)
     while (isAccepted(fuller, bytes)) expect(isAccepted(other, bytes)).toBe(true)
     expect(isAccepted(other, bytes)).toBe(true)
   })
@@ -225,6 +228,59 @@ describe.each([
   })
 })
 
+describe('a burst', () => {
+  const LIMIT_MIB = 96
+
+  it.each([
+    [3, [MIB]],
+    [1, [100_000]],
+    [6, [52_500]],
+    [12, [33_000, 2000]],
+    [5, [500, 20_000, 65_000, 99_000, 3 * MIB]],
+  ])('to %i peers with sizes %j may fill half of the limit, and no more', async (count, sizes) => {
+    const { world, budget, peers } = await frozen(count, { budgetMiB: LIMIT_MIB / 3 })
+    const messages = sizes.map((size) => pattern(size))
+    let [sent, bytes] = [0, 0]
+    for (; bytes < 0.495 * LIMIT_MIB * MIB; sent++) {
+      const message = renewed(messages[Math.floor(sent / count) % messages.length]!)
+      peers[sent % count]!.link.send('t', message)
+      bytes += message.length
+    }
+    for (const message of messages) while (isAccepted(peers[0]!.link, message)) sent++
+    expect(budget.filledBytes).toBeLessThan((7 / 12) * LIMIT_MIB * MIB + Math.max(...sizes))
+    expect(budget.usedBytes).toBeLessThan(0.72 * LIMIT_MIB * MIB)
+    for (const { sockets } of world.openLanes) sockets[0].capacityBytes = 8 * MIB
+    for (const peer of peers) peer.thaw()
+    await world.until(() => peers.reduce((sum, { received }) => sum + received.length, 0) === sent, 'all')
+    await world.pass(200)
+    expect([budget.usedBytes, budget.filledBytes]).toEqual([0, 0])
+  })
+
+  it('to peers without a connection counts each message once', async () => {
+    const world = new LaneWorld()
+    const sender = addEndpoint(world, 0, undefined, 0, undefined, new OutboxBudget(LIMIT_MIB * MIB))
+    const links = Array.from({ length: 16 }, (_, index) => sender.to(addEndpoint(world, index + 1)))
+    const document = pattern(MIB / 4)
+    const accepted = Array.from({ length: 2 * LIMIT_MIB }, (_, at) => isAccepted(links[at % 16]!, document))
+    expect(accepted).not.toContain(false)
+  })
+
+  it('is cut to the budget while its peer is silent, and not after its next ack', async () => {
+    const { world, budget, peers } = await frozen(1, { budgetMiB: 16 })
+    const { link, thaw, setReading } = peers[0]!
+    while (!budget.isTight) link.send('t', renewed(LARGE))
+    link.send('t', renewed(LARGE))
+    await world.pass(2500)
+    fill(peers, LARGE)
+    expect(budget.usedBytes).toBeLessThan(budget.bytesMax)
+    thaw()
+    await world.settle(link.drain())
+    setReading(false)
+    fill(peers, LARGE)
+    expect(budget.filledBytes).toBeGreaterThan(1.5 * budget.bytesMax)
+  })
+})
+
 describe('large messages', () => {
   it('for many peers use little more than one copy, and leave room for the next', async () => {
     const { world, budget, peers } = await frozen(12, { budgetMiB: 24 })
@@ -256,10 +312,10 @@ describe('large messages', () => {
     expect(peer.received).toHaveLength(45)
   })
 
-  it('and small ones for frozen peers use at most one and a half budgets', async () => {
+  it('and small ones for frozen peers use at most two budgets, even in a burst', async () => {
     const { budget, peers } = await frozen(4, { budgetMiB: 24 })
     for (const bytes of [LARGE, SMALL]) for (const peer of peers) fill([peer], bytes)
-    expect(budget.usedBytes).toBeLessThan(1.5 * budget.bytesMax + 2 * peers.length * MIB)
+    expect(budget.usedBytes).toBeLessThan(2 * budget.bytesMax + 2 * peers.length * MIB)
   })
 })
 

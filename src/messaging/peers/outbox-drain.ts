@@ -40,11 +40,11 @@ export class OutboxDrain {
 
   fullError({ name, outbox }: Lane<Topic>): SkeinError {
     const { sender, endpoint } = this.link
-    const { usedBytes, bytesMax } = endpoint.budget
+    const { usedBytes } = endpoint.budget
     const share = this.shares?.[name]
     const why =
-      share?.isExceeded === true
-        ? `${share.queuedBytes} bytes wait for this peer, and all outboxes use ${usedBytes} of the ${bytesMax} bytes that the memory limit of this process allows`
+      share?.hasRefused === true
+        ? `${share.queuedBytes} bytes wait for this peer, and all outboxes use ${usedBytes} bytes, so the memory limit of this process allows no more`
         : `${outbox.unackedBytes} bytes, ${outbox.unackedFrames} frames`
     return new SkeinError(
       'ERR_SKEIN_OUTBOX_FULL',

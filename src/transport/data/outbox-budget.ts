@@ -16,14 +16,20 @@ export class OutboxBudget {
   bytesMax: number
   /** The size of the buffers that hold queued data. A buffer that several peers share counts once. */
   usedBytes = 0
+  /** The data in those buffers, without the last segment of each outbox. */
+  filledBytes = 0
   /** False while no peer can hold half of its share. Speed: a send then checks only this. */
   isTight = false
   /** The parts of `usedBytes` in the outboxes of ordinary and of large lanes. The rest waits for a large lane. */
   private ordinaryBytes = 0
   private inFlightBytes = 0
+  private readonly burstBytes: number
+  /** The part of `usedBytes` above the budget that bursts have taken. The reserve lies on top of it. */
+  private overdraftBytes = 0
 
   constructor(memoryLimitBytes = Number.POSITIVE_INFINITY) {
     this.bytesMax = Math.floor(memoryLimitBytes * budgetOfMemory)
+    this.burstBytes = memoryLimitBytes * DATA_LIMITS.burstOfMemory
   }
 
   /** The bytes that may be queued for any lane at present. */
@@ -41,7 +47,15 @@ export class OutboxBudget {
   /** The share of a lane that keeps up and holds `ownBytes`. The reserve makes up for what the others hold. */
   shareWithReserve(ownBytes: number): number {
     const othersBytes = Math.max(0, this.usedBytes - ownBytes)
-    return shareOf(this.bytesMax - this.usedBytes + Math.min(this.reserveBytes, othersBytes))
+    const extraBytes = this.reserveBytes + this.overdraftBytes
+    return shareOf(this.bytesMax - this.usedBytes + Math.min(extraBytes, othersBytes))
+  }
+
+  /** Admits a message beyond its lane's share. Returns false if the outboxes hold the largest burst already. */
+  overdraw(): boolean {
+    if (this.filledBytes > this.burstBytes) return false
+    this.overdraftBytes = Math.max(0, this.usedBytes - this.bytesMax)
+    return true
   }
 
   /** Whether the large lanes have copied so much that further chunks should wait, where peers share them. */
@@ -57,6 +71,8 @@ export class OutboxBudget {
   add(bytes: number): void {
     this.usedBytes += bytes
     this.isTight = 2 * this.usedBytes > this.shareBytes
+    if (this.overdraftBytes > 0)
+      this.overdraftBytes = Math.min(this.overdraftBytes, Math.max(0, this.usedBytes - this.bytesMax))
   }
 
   /** Records that memory which is already counted has entered an outbox, or has left it if `bytes` is negative. */

@@ -11,6 +11,8 @@ export class Segment {
   base = 0
   /** Bytes used. */
   end = 0
+  /** What this segment adds to the `filledBytes` of the budget. */
+  filledBytes = 0
   readonly view: DataView
   /** The room for frames. An ack always fits behind them. */
   readonly capacity: number = 0
@@ -50,9 +52,16 @@ export class SegmentPool {
     return reused
   }
 
+  /** Records the amount of data in a segment, once no more is appended. */
+  setFilled(segment: Segment, bytes: number): void {
+    this.budget.filledBytes += bytes - segment.filledBytes
+    segment.filledBytes = bytes
+  }
+
   /** Every segment must be given back. It is not reusable if a socket may still refer to it. */
   give(segment: Segment, isReusable = true): void {
     this.budget.add(-segment.capacity)
+    this.setFilled(segment, 0)
     if (!isReusable || this.freeBytes + segment.capacity > segmentPoolBytesMax) return
     this.freeBytes += segment.capacity
     segment.end = 0
