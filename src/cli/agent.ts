@@ -1,6 +1,7 @@
 /**
  * Runs one node as a process: prints its events, leaves on a signal, and sets an exit code for supervisors.
  */
+
 import diagnostics from 'node:diagnostics_channel'
 import type { Closed, DiagnosticsMessage } from '../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../cluster/events/hub.js'
@@ -13,8 +14,7 @@ import type { Cluster } from '../node/skein-node.js'
 import type { Controlled } from '../operate/control-socket/commands.js'
 import { Outsider } from '../operate/control-socket/outsider.js'
 import { type OpenedControl, openControl } from '../operate/control-socket/server.js'
-import { silent } from '../options/network.js'
-import { warnOfLockWait } from '../services/storage/folder-lock.js'
+import { DefaultLogger } from '../options/default-logger.js'
 import type { MembersFile } from '../services/storage/members-file.js'
 import { systemClock } from '../time/clock.js'
 import { AgentCertificates, type AgentSources } from './agent-certificates.js'
@@ -33,17 +33,6 @@ export interface AgentStyle {
   /** The control socket's path, or false for none. Default: where `skein members` looks. */
   readonly control?: string | false | undefined
   readonly certificates?: AgentSources | undefined
-}
-
-/**
- * The agent prints all events itself, and an explicit logger prevents duplicates as process warnings. The wait for
- * the `dataDir` precedes the node, so it is no event.
- */
-const AGENT_LOGGER: typeof silent = {
-  ...silent,
-  warn: (fields, text) => {
-    if ('dataDir' in fields) warnOfLockWait(text)
-  },
 }
 
 /** Runs until the node has ended. Resolves with the exit code. */
@@ -78,7 +67,9 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
     }
     const lastMembers = memoryFor(options, style, log)
     const setup = (node: Cluster) => certificates?.renewFor(node, log)
-    const all = { ...certificates.addTo(options), setup, signal: joining.signal, logger: AGENT_LOGGER }
+    // The agent prints all events itself.
+    const logger = new DefaultLogger('none')
+    const all = { ...certificates.addTo(options), setup, signal: joining.signal, logger }
     cluster = await joinWithDependencies(all, lastMembers, onNodeCreated)
     const closed = await cluster.closed
     control.socket?.closeWith(closed)

@@ -19,6 +19,7 @@ import { peerText } from '../messaging/failures.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import type { Peer, RequestOptions, Sender } from '../messaging/messaging.js'
 import { type AnyTopic, Messenger } from '../messaging/messenger.js'
+import { warnOfMissingHandler } from '../messaging/missing-handler.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { logEvent, StallReach } from '../messaging/peers/stalled-lanes.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
@@ -33,8 +34,9 @@ import {
 import type { PreparedTransport } from '../messaging/standalone.js'
 import { withoutIndex } from '../options/argument.js'
 import { abortSignal, callable } from '../options/checks.js'
+import { DefaultLogger, needsAction } from '../options/default-logger.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { plainTls, silent } from '../options/network.js'
+import { plainTls } from '../options/network.js'
 import { Reader } from '../options/reader.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { refuseUnknownEvent } from '../options/spelling.js'
@@ -150,7 +152,8 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
         of: 'node',
         host,
         clock,
-        publish: (event) => parts.log.warn({ event }, event.message),
+        publish: (event) =>
+          needsAction(parts.log, 'SKEIN_CERTIFICATE_FAULT', event.fault).warn({ event }, event.message),
       })
     this.serve(
       endpoint.topics,
@@ -438,9 +441,13 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
 
   /** Calls all listeners, even if one throws. */
   #publish(event: ClientEvent): void {
-    logEvent(this.#parts.log, this.#parts.identity.nodeId, event)
+    const { log, identity } = this.#parts
+    logEvent(log, identity.nodeId, event)
     const listeners = [...this.#listeners].filter(([, type]) => type === event.type)
-    if (listeners.length === 0 && this.#parts.log === silent) this.#exceptions.onEvent(event)
+    if (listeners.length === 0 && log instanceof DefaultLogger) {
+      this.#exceptions.onEvent(event)
+      if (event.type === 'deadLetter') warnOfMissingHandler(log, identity.nodeId, event)
+    }
     for (const [listener] of listeners) {
       try {
         inCleanContext(() => listener(event))

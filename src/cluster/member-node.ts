@@ -25,8 +25,9 @@ import { drainOnShutdown, unanswered } from '../messaging/shutdown/request-drain
 import { ShutdownSequence } from '../messaging/shutdown/shutdown-sequence.js'
 import { AWAIT_IT, listenerMethod, notOptions, withoutIndex } from '../options/argument.js'
 import { integer } from '../options/checks.js'
+import { DefaultLogger } from '../options/default-logger.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { plainTls, silent } from '../options/network.js'
+import { plainTls } from '../options/network.js'
 import type { CertificateOptions, DataLane, PeerStatus } from '../transport/transport.js'
 import { checkGivenUp } from './check-go-on-without.js'
 import { serveView } from './client-views.js'
@@ -122,7 +123,8 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#hub = hub
     this.#heartbeatRecorder = new HeartbeatRecorder(transport)
     const topics = new TopicTable(options.messaging.handlers, true, options.messaging)
-    this.#exceptions = logger === silent ? new ExceptionWarnings(identity.nodeId) : undefined
+    const warns = logger instanceof DefaultLogger && logger.events !== 'none'
+    this.#exceptions = warns ? new ExceptionWarnings(identity.nodeId) : undefined
     if (this.#exceptions !== undefined) warnOfExceptions(hub, this.#exceptions)
     this.#shutdown = new ShutdownSequence(clock, logger, topics.running, (error) =>
       this.#exceptions?.warn('a beforeExit task', error),
@@ -149,7 +151,7 @@ export class MemberNode extends NodeEvents implements Membership {
       },
     )
     serveView(this)
-    if (!options.isLoggerGiven) emitWarnings(identity.nodeId, hub, clock, state)
+    if (warns) emitWarnings(logger, identity.nodeId, hub, clock, state)
     if (!options.isDowningGiven) warnOfDefaultDowning(hub, clock, state)
     this.#certificate =
       options.tls &&
@@ -300,7 +302,7 @@ export class MemberNode extends NodeEvents implements Membership {
       throw notOptions(first, ['timeoutMs'], AWAIT_IT)
     const hasNodeArgument =
       typeof first === 'string' || (first !== undefined && ('uid' in first || 'host' in first))
-    const options = hasNodeArgument ? second : (first ?? {})
+    const options = hasNodeArgument ? (second ?? {}) : (first ?? {})
     METHOD_CHECKS.leave(options, next)
     const timeoutMs = leaveTimeoutCheck(options.timeoutMs ?? RUNTIME_LIMITS.leaveTimeoutMs, 'timeoutMs')
     if (this.#supervisor.ending !== undefined && !hasNodeArgument) return this.#awaitOwnRemoval(timeoutMs)
@@ -357,7 +359,7 @@ export class MemberNode extends NodeEvents implements Membership {
 
   watch(node: NodeReference, options: WatchOptions = {}, next?: unknown): DeathWatchHandle {
     const member = this.#otherMember(node, 'use `closed` to watch this node')
-    METHOD_CHECKS.watch(options, next)
+    options = METHOD_CHECKS.watch(options, next)
     const { failAfterMs } = options
     if (failAfterMs !== undefined) failAfterCheck(failAfterMs, 'failAfterMs')
     return this.#watches.open(member, failAfterMs)
@@ -390,7 +392,7 @@ export class MemberNode extends NodeEvents implements Membership {
 
   sendToAll(topic: AnyTopic, value: unknown, options: SendToAllOptions = {}, next?: unknown): number {
     this.refuseIfEnded()
-    METHOD_CHECKS.sendToAll(options, next)
+    options = METHOD_CHECKS.sendToAll(options, next)
     if (typeof topic === 'string') return this.#messaging.sendToAll(topic, value as Payload, options)
     const type = typeOf(topic)
     return this.#messaging.sendToAll(type.topic, type.input.encode(value), options)

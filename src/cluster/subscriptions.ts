@@ -35,7 +35,7 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
   }
 
   events(options: EventsOptions = {}): AsyncIterableIterator<StreamItem, undefined> & Disposable {
-    METHOD_CHECKS.events(options)
+    options = METHOD_CHECKS.events(options)
     const bufferMax = bufferMaxCheck(options.bufferMax ?? RUNTIME_LIMITS.eventsBufferMax, 'bufferMax')
     const signal = abortSignal(options.signal, 'signal')
     return this.#hub.open(bufferMax, () => this.state, signal)

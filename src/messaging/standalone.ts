@@ -3,8 +3,9 @@
 import { EventEmitter } from 'node:events'
 import { type InspectOptions, inspect } from 'node:util'
 import { type Address, formatAddress, parseAddress, type Uid } from '../core/model/address.js'
-import { listenerMethod } from '../options/argument.js'
+import { listenerMethod, optionsObject } from '../options/argument.js'
 import { flag, integer, logger, text } from '../options/checks.js'
+import { DefaultLogger, needsAction } from '../options/default-logger.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import {
   admissionOf,
@@ -14,7 +15,6 @@ import {
   readDial,
   readHeartbeat,
   readTransport,
-  silent,
 } from '../options/network.js'
 import { namesOf, Reader } from '../options/reader.js'
 import { refuseUnknownListener } from '../options/spelling.js'
@@ -48,6 +48,7 @@ import { TransportRouters } from './instances/transport-routers.js'
 import { type EndpointEnvironment, LiveEndpoint } from './live-endpoint.js'
 import type { Messaging, Sender } from './messaging.js'
 import { Messenger } from './messenger.js'
+import { warnOfMissingHandler } from './missing-handler.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from './options.js'
 import type { PeerLink } from './peers/peer-link.js'
 import { logEvent } from './peers/stalled-lanes.js'
@@ -172,6 +173,9 @@ export interface MessageTransport extends Messaging<PeerAddress>, AsyncDisposabl
  * a.handle('echo', (bytes) => copyBytes(bytes))
  * ```
  */
+export function createTransport(options?: CreateTransportOptions): Promise<MessageTransport>
+/** The same call. `Parameters<typeof createTransport>[0]` reads this signature, so it excludes `undefined`. */
+export function createTransport(options: CreateTransportOptions): Promise<MessageTransport>
 export function createTransport(options: CreateTransportOptions = {}): Promise<MessageTransport> {
   const defer = (run: () => void) => process.nextTick(run)
   return startTransport(options, { clock: systemClock, defer, random: Math.random })
@@ -179,10 +183,11 @@ export function createTransport(options: CreateTransportOptions = {}): Promise<M
 
 /** Like `createTransport`, on any clock. */
 export async function startTransport(
-  options: CreateTransportOptions,
+  given: CreateTransportOptions,
   environment: EndpointEnvironment,
   createUid = nextUid,
 ): Promise<MessageTransport> {
+  const options = optionsObject(given, KNOWN)
   const { transport, identity, log, dial, messaging } = prepareTransport(options, false, createUid)
   const node = new StandaloneNode(
     transport,
@@ -223,9 +228,9 @@ export function prepareTransport(
   const dial = readDial(reader)
   const unixSockets = reader.optional('unixSockets', flag, true)
   const messaging = readMessaging(reader)
-  const log = reader.optional('logger', logger, silent)
+  const log = reader.optional('logger', logger, new DefaultLogger())
   const choice = chooseTransport(wanted)
-  if (choice.fallbackReason !== undefined) announceFallback(name, choice.fallbackReason, options.logger)
+  if (choice.fallbackReason !== undefined) announceFallback(name, choice.fallbackReason, log)
   const uid = createUid(name)
   const identity = { cluster: name, nodeId: nodeId ?? `${given?.advertise.host ?? 'caller'}/${uid}`, uid }
   const listen = given?.listen ?? callerAddress(uid, admission.tls)
@@ -435,8 +440,10 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   /** Calls each listener. A listener's error is rethrown asynchronously, so the other listeners still run. */
   emit(event: MessageTransportEvent): void {
     logEvent(this.#log, this.nodeId, event)
-    if (this.#log === silent && this.#emitter.listenerCount('handlerFailed') === 0)
+    if (this.#log instanceof DefaultLogger && this.#emitter.listenerCount(event.type) === 0) {
       this.#exceptions.onEvent(event)
+      if (event.type === 'deadLetter') warnOfMissingHandler(this.#log, this.nodeId, event)
+    }
     for (const listener of this.#emitter.rawListeners(event.type)) {
       try {
         inCleanContext(() => (listener as (event: MessageTransportEvent) => void)(event))
@@ -475,7 +482,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     this.#lacksDescriptors = true
     const text =
       'this process has no file descriptors left: it cannot open or accept connections, but existing ones still work. Raise the limit (ulimit -n), or look for a descriptor leak'
-    this.#log.error({ nodeId: this.nodeId }, text)
+    needsAction(this.#log, 'SKEIN_SHORTAGE').error({ nodeId: this.nodeId }, text)
   }
 
   /** A send to a disconnected peer must go through the dialer, which triggers the dial. */
@@ -498,8 +505,7 @@ function addressOf(to: AddressOption): Address {
   return parsed
 }
 
-function announceFallback(name: string, reason: string, log: Logger | undefined): void {
+function announceFallback(name: string, reason: string, log: Logger): void {
   const text = `using the net transport instead of the native transport: ${reason}`
-  if (log !== undefined) log.warn({ name }, text)
-  else process.emitWarning(text, { type: 'SkeinWarning', code: 'SKEIN_TRANSPORT_FALLBACK' })
+  needsAction(log, 'SKEIN_TRANSPORT_FALLBACK').warn({ name }, text)
 }

@@ -7,6 +7,7 @@ import type { MemberNode } from '../cluster/member-node.js'
 import type { Membership } from '../cluster/membership.js'
 import { describeOptions } from '../cluster/options/describe.js'
 import type { Known } from '../cluster/options/member-options.js'
+import { DefaultLogger, needsAction } from '../options/default-logger.js'
 import type { ServiceDisk } from '../services/assembly/services.js'
 import { FaultFeed } from '../services/storage/faults.js'
 import { membersFileIn } from '../services/storage/members-file.js'
@@ -65,7 +66,7 @@ export async function joinWithDependencies(
   const opened = await openStorage(dataDir, faults.note, {
     limitMs: described['joinTimeoutMs']!.value as number,
     signal,
-    announce: logger && ((text) => logger.warn({ dataDir }, text)),
+    announce: logger && ((text) => needsAction(logger, 'SKEIN_FOLDER_IN_USE').warn({ dataDir }, text)),
   })
   const file = membersFileIn(dataDir, options.name, faults.note)
   try {
@@ -76,8 +77,12 @@ export async function joinWithDependencies(
     return node
   } catch (error) {
     await opened.close()
+    const log = needsAction(logger ?? new DefaultLogger(), 'SKEIN_STORAGE_FAULT')
     faults.listen((fault) =>
-      options.logger?.error(fault, 'the stored data of this node is corrupt or cannot be written'),
+      log.error(
+        fault,
+        `the stored data of this node is corrupt or cannot be written: ${fault.path}: ${fault.fault}`,
+      ),
     )
     throw error
   }

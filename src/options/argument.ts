@@ -9,6 +9,7 @@ const LIKELY_NAMES: Readonly<Record<string, readonly string[]>> = {
     ...['intervalMs', 'keepMs', 'downMs', 'concurrency', 'bufferMax', 'seed'],
   ],
   string: [
+    'listen',
     'name',
     'address',
     'role',
@@ -28,7 +29,7 @@ const LIKELY_NAMES: Readonly<Record<string, readonly string[]>> = {
 /** A lower number is no lifetime of a lease, but an index, as from `Array.from(paths, fileLease)`. */
 const TTL_MIN_MS = 100
 
-/** The most option names that the error lists. */
+/** The most option names that a message lists. */
 const LISTED_NAMES_MAX = 4
 
 /** The advice for a callback that is passed to a call with a promise. */
@@ -39,6 +40,11 @@ function likelyName(value: unknown, known: readonly string[]): string | undefine
   return name === 'ttlMs' && Number(value) < TTL_MIN_MS ? undefined : name
 }
 
+function expectedObject(value: unknown, known: readonly string[]): string {
+  const names = likelyName(value, known) ?? known.slice(0, LISTED_NAMES_MAX).join(', ')
+  return names === '' ? 'an object' : `an object, such as { ${names} }`
+}
+
 /** The error for a value in the place of options. `callbackAdvice` names the call that suits a function. */
 export function notOptions(
   value: unknown,
@@ -46,24 +52,43 @@ export function notOptions(
   callbackAdvice?: string,
   path = 'options',
 ): InvalidOptionError {
-  const names = likelyName(value, known) ?? known.slice(0, LISTED_NAMES_MAX).join(', ')
-  const example = names === '' ? '' : `, such as { ${names} }`
   const advice = typeof value === 'function' && callbackAdvice !== undefined ? `. ${callbackAdvice}` : ''
-  return new InvalidOptionError(path, value, `an object${example}${advice}`)
+  return new InvalidOptionError(path, value, expectedObject(value, known) + advice)
+}
+
+/** The option names of the calls that have warned. */
+const warned = new Set<string>()
+
+/** The warning never quotes the value, which may be a secret. */
+function warnOfIgnored(value: unknown, known: readonly string[]): void {
+  const call = known.join()
+  if (warned.has(call)) return
+  warned.add(call)
+  const kind = Array.isArray(value) ? 'an array' : `a ${typeof value}`
+  process.emitWarning(
+    `${kind} in the place of options is ignored. Pass ${expectedObject(value, known)}. If map, forEach or an event emitter passes that argument, call through an arrow function that omits it`,
+    { type: 'SkeinWarning', code: 'SKEIN_OPTIONS_IGNORED' },
+  )
 }
 
 /**
- * Throws `ERR_SKEIN_INVALID_OPTION` for a function, string, number or boolean, except for:
- *
- * - a falsy value, which `condition && { … }` yields;
- * - a number or `true` that suits no option of the call, such as the `isBinary` that a WebSocket gives a listener;
- * - a function that has options as properties, such as a class with static methods.
+ * Checks a value that is no options object. A function throws `ERR_SKEIN_INVALID_OPTION`, because its work
+ * would be skipped, unless it has options as properties, like a class with static methods. The caller ignores
+ * any other value. That causes a warning, unless the value is falsy, as from `condition && { … }`.
  */
-export function refuseWrongKind(value: unknown, known: readonly string[], callbackAdvice?: string): void {
+export function checkKind(value: unknown, known: readonly string[], callbackAdvice?: string): void {
   if (typeof value === 'object' || !value) return
-  if ((typeof value === 'number' || value === true) && likelyName(value, known) === undefined) return
-  if (typeof value === 'function' && known.some((name) => name !== 'name' && name in value)) return
-  throw notOptions(value, known, callbackAdvice)
+  if (typeof value !== 'function') warnOfIgnored(value, known)
+  else if (!known.some((name) => name !== 'name' && name in value))
+    throw notOptions(value, known, callbackAdvice)
+}
+
+/** For a call that refuses unknown keys. Returns an empty object instead of a value that is ignored. */
+export function optionsObject<T>(value: T, known: readonly string[]): T {
+  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value
+  if (typeof value === 'function') throw notOptions(value, known)
+  if (value) warnOfIgnored(value, known)
+  return {} as T
 }
 
 /** Drops the index or key that `map` and `forEach` pass as `options`. Their collection is the `next` argument. */
@@ -73,10 +98,13 @@ export function withoutIndex<T>(options: T, next: unknown): T | undefined {
   return isCollection ? undefined : options
 }
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`. `next` is the argument after the options, for `withoutIndex`. */
-export type OptionsCheck = (options: unknown, next?: unknown) => void
+/**
+ * Returns the options, or an empty object for `null`. Throws `ERR_SKEIN_INVALID_OPTION`. `next` is the argument
+ * after the options, for `withoutIndex`.
+ */
+export type OptionsCheck = <T>(options: T, next?: unknown) => T
 
-/** Creates the check of a call that ignores unrelated keys. It refuses a wrong kind and misspelled names. */
+/** Creates the check of a call that ignores unrelated keys. It refuses a function and misspelled names. */
 export function optionsCheck<T>(
   names: Readonly<Record<keyof T, true>>,
   callbackAdvice?: string,
@@ -85,7 +113,8 @@ export function optionsCheck<T>(
   const known = Object.keys(names)
   return (options, next) => {
     if (typeof options === 'object') checkSpelling(options)
-    else refuseWrongKind(withoutIndex(options, next), known, callbackAdvice)
+    else checkKind(withoutIndex(options, next), known, callbackAdvice)
+    return options ?? ({} as typeof options)
   }
 }
 
@@ -99,7 +128,7 @@ export function listenerMethod<Options, Result>(
   run: (options?: Options) => Result,
 ): (options?: Options) => Result {
   function method(this: Readonly<Record<string, unknown>> | undefined, options?: Options): Result {
-    if (typeof options === 'object') return run(options)
+    if (typeof options === 'object') return run(options ?? undefined)
     const isSignal = typeof options === 'string' && /^SIG[A-Z\d]+$/.test(options)
     if (this?.[name] === method && !isSignal) check(options)
     return run()

@@ -28,7 +28,7 @@ import type { Logger, TransportFactory } from './types.js'
 
 const HOUR_MS = 3_600_000
 
-/** The default logger, which discards everything. */
+/** A logger that discards everything. */
 export const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
 
 const transportOption: Check<'auto' | 'native' | 'net' | TransportFactory> = (value, path) => {

@@ -1,6 +1,6 @@
 /** Reads an options object, rejects unknown keys and records each value's origin in `origins`, if given. */
 
-import { notOptions } from './argument.js'
+import { optionsObject } from './argument.js'
 import type { Check } from './checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
 import type { OptionOrigin } from './types.js'
@@ -15,17 +15,10 @@ export class Reader {
   readonly #prefix: string
   readonly #origins: Map<string, OptionOrigin> | undefined
 
-  constructor(
-    source: unknown,
-    prefix: string,
-    known: readonly string[],
-    origins?: Map<string, OptionOrigin>,
-  ) {
-    if (typeof source !== 'object' || source === null || Array.isArray(source)) {
-      throw prefix === ''
-        ? notOptions(source, known)
-        : new InvalidOptionError(prefix.slice(0, -1), source, 'an object')
-    }
+  constructor(given: unknown, prefix: string, known: readonly string[], origins?: Map<string, OptionOrigin>) {
+    const source = prefix === '' ? optionsObject(given, known) : given
+    if (typeof source !== 'object' || source === null || Array.isArray(source))
+      throw new InvalidOptionError(prefix.slice(0, -1), source, 'an object')
     refuseUnknownKeys(source, known, prefix)
     this.#source = source as Record<string, unknown>
     this.#prefix = prefix

@@ -89,7 +89,7 @@ const checkOptionNames = optionsCheck<{ latency: unknown; seed: unknown }>({ lat
 export function memoryNetwork(
   options: { readonly latency?: LatencyRange; readonly seed?: number } = {},
 ): TestNetwork {
-  checkOptionNames(options)
+  options = checkOptionNames(options)
   networkSpelling(options.latency, 'latency.')
   return testNetwork({ ...options, clock: new RealClock() })
 }

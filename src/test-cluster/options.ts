@@ -1,6 +1,6 @@
 /** The limits and option checks of a test cluster. `joinCluster` validates the options of each node. */
 
-import { notOptions } from '../options/argument.js'
+import { optionsObject } from '../options/argument.js'
 import { callable, integer, real } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import type { LatencyRange } from '../transport/memory/link-faults.js'
@@ -69,9 +69,9 @@ export function readPlan(given: TestClusterOptions | TestClusterOptions['each'])
 
 /** Validates node options and drops undefined values, which would otherwise override shared options. */
 export function nodeOptions<Options extends TestNodeOptions>(given: Options | undefined): Options {
-  if (given !== undefined && (typeof given !== 'object' || given === null))
-    throw notOptions(given, ['roles', 'setup'])
-  const entries = Object.entries(given ?? {}).filter(([, value]) => value !== undefined)
+  const entries = Object.entries(optionsObject(given, ['roles', 'setup']) ?? {}).filter(
+    ([, value]) => value !== undefined,
+  )
   const refused = SOCKET_OPTIONS.find((name) => entries.some(([key]) => key === name))
   if (refused !== undefined)
     throw new InvalidOptionError(

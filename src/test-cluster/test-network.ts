@@ -3,7 +3,8 @@
  * check their options for misspellings, which would otherwise silently inject a different fault.
  */
 
-import { refuseWrongKind, withoutIndex } from '../options/argument.js'
+import { checkKind, withoutIndex } from '../options/argument.js'
+import { real } from '../options/checks.js'
 import { spellingOf } from '../options/spelling.js'
 import type { TransportFactory } from '../options/types.js'
 import type { LatencyRange, WayOptions } from '../transport/memory/link-faults.js'
@@ -56,11 +57,10 @@ export function testNetwork(options: MemoryNetworkOptions): TestNetwork {
     const inject = network[name].bind(network) as (...given: unknown[]) => void
     network[name] = (...given: unknown[]) => {
       const at = OPTIONS_AT[name]
-      refuseWrongKind(
-        withoutIndex(given[at], given[at + 1]),
-        name === 'flap' ? ['downMs', 'upMs'] : ['oneWay'],
-      )
+      checkKind(withoutIndex(given[at], given[at + 1]), name === 'flap' ? ['downMs', 'upMs'] : ['oneWay'])
       for (const parameter of given.slice(2)) networkSpelling(parameter)
+      if (name === 'flap')
+        for (const key of ['downMs', 'upMs']) real(0, Number.POSITIVE_INFINITY)(Object(given[at])[key], key)
       inject(...given)
     }
   }

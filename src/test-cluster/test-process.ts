@@ -9,7 +9,7 @@ import type { Address } from '../core/model/address.js'
 import { type JoinOptions, joinWithDependencies } from '../node/join-cluster.js'
 import type { Cluster, SkeinNode } from '../node/skein-node.js'
 import { callable, text } from '../options/checks.js'
-import { silent } from '../options/network.js'
+import type { Logger } from '../options/types.js'
 import { objectSnapshots } from '../services/snapshots/object/object-snapshots.js'
 import { FaultFeed } from '../services/storage/faults.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
@@ -29,6 +29,8 @@ export interface TestWorld {
   readonly network: TestNetwork
   readonly bucket: BucketInMemory
   readonly sources: NodeSources
+  /** For the nodes that are given none. */
+  readonly logger: Logger
 }
 
 /** The state that survives a restart. */
@@ -128,7 +130,7 @@ export class TestProcess {
     }
   }
 
-  #joinOptions({ test, network, bucket }: TestWorld, contacts: Contacts): JoinOptions {
+  #joinOptions({ test, network, bucket, logger }: TestWorld, contacts: Contacts): JoinOptions {
     const { name = 'test', setup = () => {}, dataDir: _, snapshots, ...given } = this.options
     callable()(setup, 'setup')
     return {
@@ -136,8 +138,7 @@ export class TestProcess {
       nodeId: `node-${this.machine.index}`,
       ...contacts,
       downing: keepMajority(),
-      // Tests inject faults on purpose, so suppress process warnings.
-      logger: silent,
+      logger,
       snapshots:
         snapshots === 'replicated' ? undefined : (snapshots ?? objectSnapshots(bucket.storeOf(this))),
       ...given,

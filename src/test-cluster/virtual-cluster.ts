@@ -6,6 +6,7 @@ import { SkeinError } from '../errors.js'
 import type { Cluster } from '../node/skein-node.js'
 import { withoutIndex } from '../options/argument.js'
 import { integer, oneOf } from '../options/checks.js'
+import { DefaultLogger } from '../options/default-logger.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { createRandom, forkRandom } from '../time/random.js'
 import type { WayOptions } from '../transport/memory/link-faults.js'
@@ -46,6 +47,8 @@ export class VirtualCluster implements TestCluster {
       time: this.#time,
       network: this.network,
       bucket: new BucketInMemory(),
+      // Tests inject faults on purpose.
+      logger: new DefaultLogger('program'),
       sources,
     }
   }

@@ -146,7 +146,7 @@ export const REJECTING: Calls = {
   'Router.request client': (o, { client }) => client.router().request('t', '', o),
   'TypedMessaging.request': (o, { a, b }) => coded(a).request(b, 't', 1, o),
   'Membership.until': (o, { a }) => a.until(() => true, o),
-  'Membership.once': (o, { a }) => a.once('memberUp', typeof o === 'function' ? ([] as never) : o),
+  'Membership.once': (o, { a }) => a.once('memberUp', o),
   'Membership.leave': (o, { a, b }) => a.leave(b, o),
   'Membership.leave itself': (o, { a }) => a.leave(typeof o === 'string' ? (null as never) : o),
   'ClusterClient.until': (o, { client }) => client.until(() => true, o),

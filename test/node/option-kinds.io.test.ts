@@ -1,17 +1,15 @@
-/** A value in the place of options is refused, unless it cannot have been meant as an option. */
+/** A function in the place of options is refused. Any other value that is no object is ignored. */
 import { EventEmitter } from 'node:events'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { connectWithEnvironment } from '../../src/client/connect-cluster.js'
 import * as skein from '../../src/index.js'
 import { collectCluster } from '../../src/operate/metrics/index.js'
 import { diskSnapshots } from '../../src/services/snapshots/index.js'
-import { ProcessClock } from '../../src/test-cluster/process-clock.js'
 import { errorOf } from '../support/errors.js'
-import { sourcesOn, testCluster } from '../support/test-cluster.js'
+import { testCluster } from '../support/test-cluster.js'
 import { REJECTING, type Subjects, THROWING } from './option-calls.js'
+import { closeSubjects, openSubjects } from './option-subjects.js'
 
 const task = () => {}
-const WRONG = [task, 'fast'] as never[]
 const REFUSAL = { code: 'ERR_SKEIN_INVALID_OPTION', message: expect.stringMatching(/expected .*(object|\{)/) }
 
 /** Calls a method as JavaScript can, with any arguments. */
@@ -21,58 +19,31 @@ type Loose = (...given: unknown[]) => Promise<unknown>
 let subjects: Subjects
 
 beforeAll(async () => {
-  const test = await testCluster(2, { roles: ['api'], setup: (node) => void node.handle('echo', (it) => it) })
-  const [a, { self: b }] = test.nodes
-  const { transport: memory, clock } = test.network
-  const contexts: skein.UnitContext[] = []
-  const job = a.host('job', { state: {}, run: (_, context) => void contexts.push(context) })
-  const entities = a.sharded('entities', { shards: 1, state: {}, handle: task })
-  await test.advanceUntil(() => contexts.length > 0)
-  const client = await test.advanceUntil(
-    connectWithEnvironment(
-      { name: 'test', contacts: [b.address], listen: '10.9.0.8:1', transport: memory },
-      { ...sourcesOn(clock), clock: new ProcessClock(clock) },
-    ),
-  )
-  const transport = await skein.createTransport({ listen: '10.9.0.9:1', transport: memory })
-  subjects = { test, a, b, client, transport, entities, job, context: contexts[0]! }
+  subjects = await openSubjects()
 })
 
-afterAll(async () => {
-  await subjects.test.advanceUntil(Promise.all([subjects.transport.close(), subjects.client.close()]))
-  await subjects.test.close()
-})
+afterAll(() => closeSubjects(subjects))
 
 test.each(Object.entries(THROWING))('%s throws', (_, call) => {
-  for (const given of WRONG) expect(() => call(given, subjects)).toThrow(expect.objectContaining(REFUSAL))
+  expect(() => call(task as never, subjects)).toThrow(expect.objectContaining(REFUSAL))
 })
 
-test.each(Object.entries(REJECTING))('%s rejects', async (_, call) => {
-  for (const given of WRONG) {
-    const result = call(given, subjects) as Promise<unknown>
+// `once` takes a function as its listener.
+test.each(Object.entries(REJECTING).filter(([name]) => name !== 'Membership.once'))(
+  '%s rejects',
+  async (_, call) => {
+    const result = call(task as never, subjects) as Promise<unknown>
     expect(await subjects.test.advanceUntil(errorOf(result))).toMatchObject(REFUSAL)
-  }
-})
+  },
+)
 
 test.each<[string, unknown, string]>([
   ['Cluster.lock', task, 'withLock(name, task'],
   ['Cluster.tryLock', task, 'withLock(name, task'],
-  ['Cluster.lock', 5000, '{ timeoutMs }'],
-  ['Messaging.request', 5000, '{ timeoutMs }'],
   ['Messaging.request', task, 'await its result'],
-  ['Messaging.send', 'large', '{ lane }'],
-  ['Unit.request', 5000, '{ timeoutMs }'],
-  ['Membership.shutdown', 5000, '{ timeoutMs }'],
   ['Membership.events', task, 'on(type, listener)'],
-  ['Membership.sendToAll', 'api', '{ role }'],
   ['TypedTopic.messages', task, 'subscribe(handler)'],
-  ['Topic.subscribe', 'workers', '{ group }'],
-  ['staticQuorum', 3, '{ quorumSize }'],
   ['jsonCodec', task, '{ validate }'],
-  ['fileLease', 5000, '{ ttlMs }'],
-  ['Cluster.shardedProxy', 64, '{ shards }'],
-  ['Membership.sendToAll', true, '{ includeSelf }'],
-  ['on', true, '{ readOnly }'],
 ])('%s with %o names the right call', async (name, given, advice) => {
   const call = THROWING[name] ?? REJECTING[name]!
   expect((await errorOf(() => call(given as never, subjects))).message).toContain(advice)
@@ -109,7 +80,7 @@ describe('values that a correct program passes', () => {
     for (const collected of [a, a].map<{ stop(): void }>(collectCluster as never)) collected.stop()
   })
 
-  test('a number or true that suits no option is ignored', async () => {
+  test('a number or true from an emitter or Array.from is ignored', async () => {
     const { test, a, b } = subjects
     const socket = new EventEmitter().on('message', loose(a).send.bind(a, b, 'echo'))
     for (const extra of [true, 1]) expect(socket.emit('message', 'x', extra)).toBe(true)

@@ -10,7 +10,7 @@ import diagnostics from 'node:diagnostics_channel'
 import { EventEmitter } from 'node:events'
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterState } from '../../core/model/model.js'
-import { silent } from '../../options/network.js'
+import { DefaultLogger } from '../../options/default-logger.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import type { Logger } from '../../options/types.js'
 import { inCleanContext } from '../../platform/async-context.js'
@@ -175,7 +175,7 @@ export class EventHub {
   }
 
   #logEvent(event: ShellEvent): void {
-    if (this.#owner.logger === silent) return
+    if (this.#owner.logger instanceof DefaultLogger) return
     const { level, text } = eventText(event)
     const facts = event.type === 'handlerFailed' ? { event, err: event.error } : { event }
     // The log is the only record of an error that no caller gets.

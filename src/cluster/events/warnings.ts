@@ -4,12 +4,16 @@ import type { ClusterState } from '../../core/model/model.js'
 import { isAnswered } from '../../messaging/answered-failures.js'
 import { PUBLISHED_TOPIC, UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { type ExceptionWarnings, handlerText } from '../../messaging/exception-warnings.js'
+import { warnOfMissingHandler } from '../../messaging/missing-handler.js'
+import type { DefaultLogger } from '../../options/default-logger.js'
 import type { ShellClock } from '../../time/clock.js'
 import { eventText } from '../text/events.js'
 import type { EventOf, ShellEvent, ShellEventType } from './events.js'
 import { type EventHub, internal } from './hub.js'
 
 interface WarningRule<Event> {
+  /** True if only a mistake in the program causes the event, so that a test cluster warns too. */
+  readonly isOfProgram?: true
   /** A node warns once per event type and key. Keys must come from a small set. `false` means no warning. */
   readonly key?: (event: Event) => string | false
   /** For a wait that is normal if it is short: warn only if `persists` is true after `afterMs`. */
@@ -38,43 +42,52 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   certificateFault: { key: ({ of, fault }) => `${of} ${fault}` },
   storageFault: {},
   closed: { key: ({ cutOff }) => cutOff !== undefined && 'cutOff' },
-  saveIgnored: { key: ({ reason }) => reason },
-  stateMismatch: { key: ({ unit, reason, fields }) => `${unit} ${reason} ${fields}` },
+  saveIgnored: { isOfProgram: true, key: ({ reason }) => reason },
+  stateMismatch: { isOfProgram: true, key: ({ unit, reason, fields }) => `${unit} ${reason} ${fields}` },
   laneStalled: { key: ({ cause }) => cause },
   shortage: { key: ({ resource }) => resource },
   snapshotMissing: { key: ({ isAccepted }) => !isAccepted && 'waiting' },
+  snapshotConflict: {},
+  detectionInfeasible: {},
+  connectionRejected: {
+    key: ({ isHttp, secrets }) => (isHttp === true ? 'http' : secrets !== undefined && 'secrets'),
+  },
 }
 
 export function emitWarnings(
+  logger: DefaultLogger,
   nodeId: string,
   hub: EventHub,
   clock: ShellClock,
   state: () => ClusterState,
 ): void {
-  const warned = new Set<string>()
-  const pending = new Map<string, { latest: ShellEvent; readonly timer: { cancel(): void } }>()
-  const warn = (id: string, event: ShellEvent) => {
-    warned.add(id)
-    process.emitWarning(`node ${nodeId}: ${eventText(event).text}`, {
-      type: 'SkeinWarning',
-      code: `SKEIN_${event.type.replace(/[A-Z]/g, '_$&').toUpperCase()}`,
-      detail: 'This warning is shown once. Pass a `logger` to joinCluster() to receive the full log instead.',
+  const pending = new Map<ShellEventType, { latest: ShellEvent; readonly timer: { cancel(): void } }>()
+  const onEvent = (event: ShellEvent) => {
+    const { type } = event
+    const { key, delay } = WARNINGS[type] as WarningRule<ShellEvent>
+    const kind = key?.(event) ?? ''
+    if (kind === false) return
+    const code = `SKEIN_${type.replace(/[A-Z]/g, '_$&').toUpperCase()}`
+    const warn = (shown: ShellEvent) =>
+      logger.warnOnce(code, kind, () => `node ${nodeId}: ${eventText(shown).text}`)
+    if (delay === undefined) return warn(event)
+    const onDue = () => {
+      const { latest } = pending.get(type)!
+      pending.delete(type)
+      if (delay.persists(state())) warn(latest)
+    }
+    pending.set(type, {
+      latest: event,
+      timer: pending.get(type)?.timer ?? clock.schedule(delay.afterMs, onDue),
     })
   }
-  const onEvent = (event: ShellEvent) => {
-    const { key, delay } = WARNINGS[event.type] as WarningRule<ShellEvent>
-    const kind = key?.(event)
-    const id = `${event.type} ${kind}`
-    if (kind === false || warned.has(id)) return
-    if (delay === undefined) return warn(id, event)
-    const onDue = () => {
-      const { latest } = pending.get(id)!
-      pending.delete(id)
-      if (delay.persists(state())) warn(id, latest)
-    }
-    pending.set(id, { latest: event, timer: pending.get(id)?.timer ?? clock.schedule(delay.afterMs, onDue) })
-  }
-  for (const type of Object.keys(WARNINGS) as ShellEventType[]) hub.on(type, onEvent)
+  for (const [type, { isOfProgram }] of Object.entries(WARNINGS))
+    if (isOfProgram || logger.events === 'all')
+      hub.on(type as ShellEventType, internal<ShellEventType>(onEvent))
+  const onLetter = internal<'deadLetter'>((letter) => {
+    if (!hub.isHeard(letter.type)) warnOfMissingHandler(logger, nodeId, letter)
+  })
+  hub.on('deadLetter', onLetter)
   hub.on('closed', () => {
     for (const { timer } of pending.values()) timer.cancel()
   })

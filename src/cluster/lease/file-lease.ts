@@ -23,7 +23,7 @@ const checkSpelling = optionsCheck<FileLeaseOptions>({ ttlMs: true })
  */
 export function fileLease(path: string, options: FileLeaseOptions = {}): Lease {
   // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  checkSpelling(options, arguments[2])
+  options = checkSpelling(options, arguments[2])
   return fileLeaseBy(machineClock(), path, options)
 }
 

@@ -14,7 +14,7 @@ const checkSpelling = optionsCheck<MemoryLeaseOptions>({ ttlMs: true })
 
 /** Creates a lease for nodes that run in one process. Pass the same object to every node. */
 export function memoryLease(options: MemoryLeaseOptions = {}): Lease {
-  checkSpelling(options)
+  options = checkSpelling(options)
   const { ttlMs = TTL_MS } = options
   const state = new LeaseState()
   const now = () => performance.now()

@@ -6,6 +6,7 @@
 import type { Address, Uid, UniqueAddress } from '../../core/model/address.js'
 import type { ClusterEvent, ClusterState, DiscoveredNode } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
+import { needsAction } from '../../options/default-logger.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { Deferred } from '../../time/deferred.js'
 import type { TlsOptions, Transport } from '../../transport/transport.js'
@@ -203,7 +204,7 @@ export class Supervisor {
     try {
       const stored = await store.read()
       if (this.#parts.isCopy?.(stored) !== true) return this.#lifecycle.memory.restore(stored)
-      this.#options.logger.warn(
+      needsAction(this.#options.logger, 'SKEIN_COPIED_DISK').warn(
         { nodeId: this.#nodeId },
         'the stored members belong to another node, and this node is its own only seed, so it starts a separate cluster. To join them, list one of them as a seed',
       )

@@ -30,7 +30,7 @@ const checkSpelling = optionsCheck<LeaseMajorityOptions>({
  * reach the lease downs itself, so host the lease outside the cluster's failure domains.
  */
 export function leaseMajority(options: LeaseMajorityOptions): LeasedStrategy {
-  checkSpelling(options)
+  options = checkSpelling(options)
   const { lease, ...rule } = options
   return withRecipe(withLease(rule, lease), options)
 }

@@ -172,7 +172,7 @@ export interface MemberOptions {
   /** Aborts the join. It has no effect once the node has joined. */
   readonly signal?: AbortSignal | undefined
   /**
-   * Receives the node's log. Without a logger, the node reports only conditions that need an operator, once
+   * Receives the node's log. Without a logger, the node reports only what needs the user's action, once
    * each, and exceptions in application code, through `process.emitWarning`.
    */
   readonly logger?: Logger | undefined
@@ -227,6 +227,5 @@ export interface ResolvedOptions
   readonly limitsForming: boolean
   /** True if the user set a heartbeat option that affects the failure detection timeout. */
   readonly isSilenceGiven: boolean
-  readonly isLoggerGiven: boolean
   readonly isDowningGiven: boolean
 }

@@ -20,6 +20,7 @@ import {
   orNever,
   text,
 } from '../../options/checks.js'
+import { DefaultLogger } from '../../options/default-logger.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import {
   oneSecret,
@@ -28,7 +29,6 @@ import {
   readDial,
   readHeartbeat,
   readTransport,
-  silent,
 } from '../../options/network.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import type { OptionOrigin } from '../../options/types.js'
@@ -165,7 +165,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
     ...readEnds(reader),
     ...readTimes(reader, { downing, heartbeat: beats.heartbeat, joinTimeoutMs }),
     signal: reader.optional('signal', abortSignal, undefined),
-    logger: reader.optional('logger', logger, silent),
+    logger: reader.optional('logger', logger, new DefaultLogger()),
   }
   checkRules(resolved)
   // Called only for its check that the shared settings fit the protocol's limits.
@@ -179,7 +179,6 @@ const SILENCE_OPTIONS = ['intervalMs', 'acceptablePauseMs', 'phiThreshold', 'min
 function explicitChoices(reader: Reader, origins: Resolution['origins']) {
   return {
     isSilenceGiven: SILENCE_OPTIONS.some((key) => origins.get(`heartbeat.${key}`) === 'given'),
-    isLoggerGiven: reader.given('logger'),
     isDowningGiven: reader.given('downing'),
   }
 }

@@ -53,7 +53,7 @@ const SPELLING = {
  * members are downed.
  */
 export function keepMajority(options: KeepMajorityOptions = {}): DowningStrategy {
-  SPELLING.keepMajority(options)
+  options = SPELLING.keepMajority(options)
   return withRecipe(keepMajorityRule(options), options)
 }
 
@@ -63,7 +63,7 @@ export function keepMajority(options: KeepMajorityOptions = {}): DowningStrategy
  * the oldest member ambiguous, all members are downed.
  */
 export function keepOldest(options: KeepOldestOptions = {}): DowningStrategy {
-  SPELLING.keepOldest(options)
+  options = SPELLING.keepOldest(options)
   return withRecipe(keepOldestRule(options), options)
 }
 
@@ -72,7 +72,7 @@ export function keepOldest(options: KeepOldestOptions = {}): DowningStrategy {
  * than `downAllIfLessThanNodes`, all are downed.
  */
 export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
-  SPELLING.keepReferee(options)
+  options = SPELLING.keepReferee(options)
   return withRecipe(keepRefereeRule(options), options)
 }
 
@@ -82,13 +82,13 @@ export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
  * `downingWarning`, and any partition downs all members.
  */
 export function staticQuorum(options: StaticQuorumOptions): DowningStrategy {
-  SPELLING.staticQuorum(options)
+  options = SPELLING.staticQuorum(options)
   return withRecipe(staticQuorumRule(options), options)
 }
 
 /** Downs all members if any stays unreachable. Use it if a restart is cheaper than a repair. */
 export function downAll(options: DowningOptions = {}): DowningStrategy {
-  SPELLING.downAll(options)
+  options = SPELLING.downAll(options)
   return withRecipe(downAllRule(options), options)
 }
 
@@ -97,6 +97,6 @@ export function downAll(options: DowningOptions = {}): DowningStrategy {
  * side downs the other and keeps running. Intended only as a baseline for comparisons.
  */
 export function unsafeAutoDown(options: UnsafeAutoDownOptions): DowningStrategy & UnsafeAutoDownOptions {
-  SPELLING.unsafeAutoDown(options)
+  options = SPELLING.unsafeAutoDown(options)
   return withRecipe(unsafeAutoDownRule(options), options)
 }

@@ -46,7 +46,7 @@ const checkOptionNames = optionsCheck<FlatbuffersCodecOptions<unknown>>({
 
 /** Creates a FlatBuffers codec. Throws `ERR_SKEIN_INVALID_OPTION` for an invalid identifier. */
 export function flatbuffersCodec<T>(options: FlatbuffersCodecOptions<T>): Codec<T> {
-  checkOptionNames(options)
+  options = checkOptionNames(options)
   const { identifier, borrows = false, initialBytes = INITIAL_BYTES } = options
   if (identifier !== undefined && !IDENTIFIER.test(identifier)) {
     throw new InvalidOptionError('identifier', identifier, 'four ASCII characters')

@@ -10,7 +10,9 @@
  * - A failed dial leaves its cause on the association, for the errors of its calls.
  * - A slow handshake fails no request.
  */
+
 import { type Address, addressKey, formatAddress, parseAddress } from '../../core/model/address.js'
+import { needsAction } from '../../options/default-logger.js'
 import type { Logger } from '../../options/types.js'
 import type { DialFault } from '../../transport/data/association.js'
 import { TRANSPORT_LIMITS } from '../../transport/limits.js'
@@ -192,10 +194,8 @@ export class ByNameDialer extends OnDemandDialer {
   }
 
   /** The sender of a one-way message gets no error, so the log names the cause too. */
-  private warn(address: Address, { text }: DialFault): void {
-    this.log.warn(
-      { nodeId: this.endpoint.self?.nodeId },
-      `cannot connect to ${formatAddress(address)}: ${text}`,
-    )
+  private warn(address: Address, { kind, text }: DialFault): void {
+    const log = kind === 'lasting' ? needsAction(this.log, 'SKEIN_HANDSHAKE_REFUSED', text) : this.log
+    log.warn({ nodeId: this.endpoint.self?.nodeId }, `cannot connect to ${formatAddress(address)}: ${text}`)
   }
 }

@@ -1,6 +1,7 @@
 /** The events of stalled lanes, their texts, and their effect on routers. The dashboard's bundle includes it. */
 
 import { formatAddress, type Uid } from '../../core/model/address.js'
+import { needsAction } from '../../options/default-logger.js'
 import type { Logger } from '../../options/types.js'
 import type { LaneHealth } from '../../transport/data/lane-health.js'
 import type { DataLane, StallCause } from '../../transport/transport.js'
@@ -47,8 +48,11 @@ export function stallText(event: LaneStalled | LaneRecovered): string {
  * receives, are warnings.
  */
 export function logEvent(log: Logger, nodeId: string, event: { readonly type: string }): void {
-  if (event.type === 'laneStalled') log.warn({ nodeId, event }, stallText(event as LaneStalled))
-  else if (event.type === 'laneRecovered') log.info({ nodeId, event }, stallText(event as LaneRecovered))
+  if (event.type === 'laneStalled') {
+    const isMisconfigured = (event as LaneStalled).cause === 'largePackets'
+    const target = isMisconfigured ? needsAction(log, 'SKEIN_LANE_STALLED') : log
+    target.warn({ nodeId, event }, stallText(event as LaneStalled))
+  } else if (event.type === 'laneRecovered') log.info({ nodeId, event }, stallText(event as LaneRecovered))
   else if (event.type === 'handlerFailed' && !isAnswered(event))
     log.warn({ nodeId, event, err: (event as { error?: unknown }).error }, 'a handler failed')
   else log.debug({ nodeId, event }, event.type)

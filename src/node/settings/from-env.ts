@@ -1,6 +1,6 @@
 /** Reads a node's options from `SKEIN_*` variables, for `optionsFromEnv` and `skein agent --from-env`. */
 import { isSkeinError, SkeinError } from '../../errors.js'
-import { refuseWrongKind } from '../../options/argument.js'
+import { checkKind } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { warnOfSetting } from '../../options/setting-warning.js'
 import { checkServerTls, checkTls } from '../../transport/tls-options.js'
@@ -64,7 +64,7 @@ function complete(settings: Partial<NodeSettings>): NodeSettings {
  */
 export function optionsFromEnv(env: Environment = process.env, defaults?: Partial<JoinOptions>): JoinOptions {
   if (typeof env !== 'object') throw new InvalidOptionError('env', env, 'an object, such as process.env')
-  refuseWrongKind(defaults, ['name', 'listen', 'downing'])
+  checkKind(defaults, ['name', 'listen', 'downing'])
   const code = defaults ?? {}
   warnOfUnknownVariables(env, code.secret)
   const settings = complete(withPrerequisites(readVariables(env), code))

@@ -36,7 +36,7 @@ export async function serveControl(
   options: ControlOptions = {},
 ): Promise<ControlSocket> {
   // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  checkOptionNames(options, arguments[2])
+  options = checkOptionNames(options, arguments[2])
   const { cluster: name } = cluster.state
   const outsider = new Outsider(cluster, { hasStarted: true })
   const socket = await openControl(

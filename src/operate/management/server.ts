@@ -2,7 +2,7 @@
 
 import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../core/model/address.js'
-import { optionsCheck, refuseWrongKind } from '../../options/argument.js'
+import { checkKind, optionsCheck } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { isInstalled } from '../../platform/package-files.js'
 import type { CertificateOptions } from '../../transport/transport.js'
@@ -87,8 +87,9 @@ export async function openManagement(
   extras: ManagementExtras = {},
   limits: ManagementLimits = MANAGEMENT_LIMITS,
 ): Promise<ManagementServer> {
-  checkOptionNames(extras)
-  refuseWrongKind(limits, [])
+  extras = checkOptionNames(extras)
+  checkKind(limits, [])
+  if (typeof limits !== 'object' || limits === null) limits = MANAGEMENT_LIMITS
   const options = resolveManagementOptions(given)
   const { tls } = options
   if (tls === true)

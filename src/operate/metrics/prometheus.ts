@@ -15,6 +15,6 @@ const checkOptionNames = optionsCheck<CollectOptions>({ registry: true })
  */
 export function collectCluster(cluster: Membership, options: CollectOptions = {}): Collected {
   // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  checkOptionNames(options, arguments[2])
+  options = checkOptionNames(options, arguments[2])
   return collectWith(client, cluster, options)
 }

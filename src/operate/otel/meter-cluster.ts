@@ -42,7 +42,7 @@ const checkOptionNames = optionsCheck<MeterOptions>({ meterProvider: true, rpcDu
  */
 export function meterCluster(cluster: Membership, options: MeterOptions = {}): Metered {
   // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  checkOptionNames(options, arguments[2])
+  options = checkOptionNames(options, arguments[2])
   const meter = (options.meterProvider ?? metrics).getMeter('skein')
   const node = new MeteredNode(cluster, '.')
   const instruments = METRICS.map((metric) => ({ metric, observable: instrument(meter, metric) }))

@@ -32,7 +32,7 @@ const checkOptionNames = optionsCheck<TraceOptions>({ tracerProvider: true })
  * caller's trace.
  */
 export function traceClusters(options: TraceOptions = {}): Traced {
-  checkOptionNames(options)
+  options = checkOptionNames(options)
   const tracer = (options.tracerProvider ?? trace).getTracer('skein')
   const nodes = new NodeSpans(tracer)
   const conventions = new Conventions(process.env['OTEL_SEMCONV_STABILITY_OPT_IN'])

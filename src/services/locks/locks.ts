@@ -117,7 +117,7 @@ export class Locks {
   /** Acquires a lock. With `isTry`, resolves with undefined if it is held. `next` is the caller's third argument. */
   take(name: string, options: LockOptions, isTry: boolean, next?: unknown): Promise<Lock | undefined> {
     checkLockName(name, 'name')
-    checkOptionNames(options, next)
+    options = checkOptionNames(options, next)
     // Web Locks takes its task after the options.
     if (typeof next === 'function') checkOptionNames(next)
     const timeoutMs = timeoutCheck(options.timeoutMs ?? LIMITS.timeoutMs, 'timeoutMs')

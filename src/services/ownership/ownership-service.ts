@@ -44,7 +44,7 @@ export class OwnershipService {
   }
 
   async query(options: OwnershipOptions): Promise<Ownership> {
-    checkNames(options)
+    options = checkNames(options)
     const { prefix = '' } = options
     if (typeof prefix !== 'string' || Buffer.byteLength(prefix) > LIMITS.prefixBytesMax)
       throw new InvalidOptionError('prefix', prefix, `a string of at most ${LIMITS.prefixBytesMax} bytes`)

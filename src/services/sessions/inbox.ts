@@ -1,6 +1,8 @@
 /** Manages this node's inbound sessions: routes their frames, and schedules acks and retries. */
+
 import type { Uid } from '../../core/model/address.js'
 import type { Sender } from '../../messaging/messaging.js'
+import { needsAction } from '../../options/default-logger.js'
 import { Deadline } from '../../time/deadlines.js'
 import { areEntries } from './entries.js'
 import { type Ack, ackFrame, type Frame, shortFrame, welcomeFrame } from './frames.js'
@@ -51,7 +53,7 @@ export class Inbox implements ReceiverPorts {
     const known = this.entries.get(session)
     if (known === undefined && !this.hasRoomFor(from)) {
       this.counters.sessionsRefused += 1
-      this.ports.logger.warn(
+      needsAction(this.ports.logger, 'SKEIN_TOO_MANY_SESSIONS').warn(
         { from },
         `a session of ${from.nodeId} must wait: this node has too many inbound sessions. Close unused sessions on the senders`,
       )

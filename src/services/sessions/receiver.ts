@@ -13,6 +13,7 @@ import { type MessageHeaders, NO_HEADERS } from '../../messaging/headers.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import type { BorrowedBytes, MessageContext, Sender, SessionPlace } from '../../messaging/messaging.js'
 import { ViewMaker } from '../../messaging/view-maker.js'
+import { needsAction } from '../../options/default-logger.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { sharedController } from '../../options/signals.js'
 import { share } from '../../platform/shared-buffers.js'
@@ -358,7 +359,7 @@ export class SessionReceiver {
     const { session, handled } = this.incoming
     this.after = after
     if (after >= handled) return true
-    this.ports.logger.warn(
+    needsAction(this.ports.logger, 'SKEIN_SESSION_GAP').warn(
       { session, from: this.from },
       `session ${session}: messages up to ${handled} were acknowledged, but this node resumes after ${after}. The messages in between are not resent. Let handlers finish only after their effects are persisted`,
     )

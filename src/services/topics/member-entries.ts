@@ -3,10 +3,12 @@
  * into one directory record under its nodeId, so a deleted entry leaves no tombstone. A record is valid only
  * while the incarnation that wrote it is a member.
  */
+
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isUid, NO_UID, type Uid } from '../../core/model/address.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
+import { needsAction } from '../../options/default-logger.js'
 import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'
 import { DIRECTORY_LIMITS } from '../directory/limits.js'
 import { SERVICE_LIMITS } from './limits.js'
@@ -152,7 +154,7 @@ export class MemberEntries<T extends JsonValue> {
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_CLOSED') return
         this.#write(true)
         if (isRetry) return
-        this.#runtime.logger.error(
+        needsAction(this.#runtime.logger, 'SKEIN_NOT_PUBLISHED').error(
           { err: error, key },
           'cannot publish the subscriptions or services of this node to the directory',
         )

@@ -4,6 +4,7 @@
  */
 import { expect, test } from 'vitest'
 import type { Cluster } from '../../../src/index.js'
+import { silent } from '../../../src/options/network.js'
 import { BucketInMemory, DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
 import type { TestCluster, TestNodeOptions } from '../../../src/test-cluster/test-cluster.js'
 import { testNetwork } from '../../../src/test-cluster/test-network.js'
@@ -22,7 +23,14 @@ async function deploy() {
   const time = new TestTime()
   const network = testNetwork({ clock: time, seed: TEST_SEED })
   const sources = sourcesOn(time)
-  const world: TestWorld = { test: {} as TestCluster, time, network, bucket: new BucketInMemory(), sources }
+  const world: TestWorld = {
+    test: {} as TestCluster,
+    time,
+    network,
+    bucket: new BucketInMemory(),
+    sources,
+    logger: silent,
+  }
   const processes = new Map<number, TestProcess>()
   const histories: string[] = []
   const setup = (node: Cluster) => {

@@ -28,7 +28,7 @@ const checkOptionNames = optionsCheck<DiskSnapshotsOptions>({ onFault: true, onC
  */
 export function diskSnapshots(folder: string, options: DiskSnapshotsOptions = {}): SnapshotStore {
   // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  checkOptionNames(options, arguments[2])
+  options = checkOptionNames(options, arguments[2])
   const { onFault = () => {}, onConflict = () => {} } = options
   return new FencedStore(new DiskBackend(resolve(folder), onFault, STORAGE_LIMITS.lockWaitMs), onConflict)
 }

@@ -123,7 +123,7 @@ const DEFAULTS = {
 }
 
 function readOptions(options: UnitRequestOptions) {
-  if (options === NO_OPTIONS) return DEFAULTS
+  if (options === NO_OPTIONS || options === null) return DEFAULTS
   const reader = new Reader(options, '', OPTION_NAMES)
   checkCallValues(options, OPTIONS)
   return {

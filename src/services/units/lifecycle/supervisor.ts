@@ -12,7 +12,9 @@ import { SkeinError } from '../../../errors.js'
 import { isBytes, notBytes, type Payload } from '../../../messaging/bytes.js'
 import { RequestDeclined, textOf } from '../../../messaging/failures.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
+import { needsAction } from '../../../options/default-logger.js'
 import { sharedController } from '../../../options/signals.js'
+import type { Logger } from '../../../options/types.js'
 import { inCleanContext } from '../../../platform/async-context.js'
 import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import { backoffMs } from '../../../time/delays.js'
@@ -271,8 +273,9 @@ export class UnitSupervisor {
     const { turnMs } = UNIT_LIMITS
     const what = `still runs ${turnMs} ms after context.signal aborted, which blocks its handoff. Make it return, or set abandonAfterMs`
     const { abandonAfterMs } = this.#program
+    const log = needsAction(this.#ports.runtime.logger, 'SKEIN_HANDOFF_BLOCKED', unitSource(this.name))
     const timer = this.#ports.runtime.clock.schedule(abandonAfterMs ?? turnMs, () => {
-      if (abandonAfterMs === undefined) this.#warn(abortReason, what)
+      if (abandonAfterMs === undefined) this.#warn(abortReason, what, log)
       else this.abandon(`stop within abandonAfterMs (${abandonAfterMs} ms)`)
     })
     void this.ended.then(() => timer.cancel())
@@ -570,7 +573,7 @@ export class UnitSupervisor {
       this.#ports.runtime.taskFailed?.(`the stop of ${unitSource(this.name)}`, error)
   }
 
-  #warn(error: unknown, what: string): void {
-    this.#ports.runtime.logger.warn({ unit: this.name, err: error }, `${this.name}: ${what}`)
+  #warn(error: unknown, what: string, log: Pick<Logger, 'warn'> = this.#ports.runtime.logger): void {
+    log.warn({ unit: this.name, err: error }, `${this.name}: ${what}`)
   }
 }

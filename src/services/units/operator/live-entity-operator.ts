@@ -1,4 +1,5 @@
 /** Implements `cluster.operator.entities(name)` with commands to the shards. Its memory use is bounded. */
+
 import {
   type CheckingEntityOperator,
   checkStoredEntity,
@@ -10,6 +11,7 @@ import {
 } from '../../../cluster/entity-operator.js'
 import { SkeinError } from '../../../errors.js'
 import { text } from '../../../options/checks.js'
+import { needsAction } from '../../../options/default-logger.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { Reader } from '../../../options/reader.js'
 import { FEATURES } from '../../../wire/features.js'
@@ -34,7 +36,8 @@ import { OPERATOR_LIMITS as LIMITS } from './limits.js'
 import { entityOf, recordOf } from './stored-entity.js'
 
 export class LiveEntityOperator implements CheckingEntityOperator {
-  onStale = (id: string) => this.#logger.warn({ unit: this.#name }, staleText(id))
+  onStale = (id: string) =>
+    needsAction(this.#logger, 'SKEIN_STALE_STATE', this.#name).warn({ unit: this.#name }, staleText(id))
   readonly #logger: UnitService['runtime']['logger']
   readonly #name: string
   readonly #sender: Pick<UnitSender, 'unit'>
@@ -122,7 +125,7 @@ export class LiveEntityOperator implements CheckingEntityOperator {
       )
     const version = findings[0]?.migratesTo
     if (version === undefined) return
-    this.#logger.warn(
+    needsAction(this.#logger, 'SKEIN_IMPORT_MIGRATES', this.#name).warn(
       {
         unit: this.#name,
         count: findings.length,

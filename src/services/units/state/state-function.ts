@@ -8,8 +8,10 @@
  *
  * Any other change of a result may be that of a default or a cached row, so it only causes a warning.
  */
+
 import { types } from 'node:util'
 import { isThenable } from '../../../messaging/bytes.js'
+import { needsAction } from '../../../options/default-logger.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import type { Logger } from '../../../options/types.js'
 import { noticingTimers } from '../../../platform/timer-calls.js'
@@ -86,7 +88,7 @@ export class StateFunction {
   #warnOfSharing(): void {
     if (this.#hasWarnedOfSharing) return
     this.#hasWarnedOfSharing = true
-    this.logger.warn(
+    needsAction(this.logger, 'SKEIN_SHARED_STATE', this.name).warn(
       { unit: this.name },
       `the state function of ${this.name} has returned a class instance that has already been a state. skein cannot copy it, so the data of one entity can reach another. Return a new instance each time`,
     )
@@ -95,7 +97,7 @@ export class StateFunction {
   #warn(what: string): void {
     if (this.#hasWarned) return
     this.#hasWarned = true
-    this.logger.warn(
+    needsAction(this.logger, 'SKEIN_STATE_FUNCTION', this.name).warn(
       { unit: this.name },
       `the state function of ${this.name} ${what}. The state is a copy of the returned object. If a timer or a listener needs the state, create it in the start hook`,
     )

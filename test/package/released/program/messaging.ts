@@ -179,7 +179,8 @@ export async function standalone(): Promise<void> {
     logger,
   }
   await using a: MessageTransport = await createTransport(options)
-  await using b = await createTransport({ ...options, nodeId: 'b' })
+  const certificates: Parameters<typeof createTransport>[0]['tls'] = tls
+  await using b = await createTransport({ ...options, nodeId: 'b', tls: certificates })
   listenToTransport(a)
   listenToTransport(b)
   const to: PeerAddress = b.address

@@ -1,0 +1,48 @@
+/** Starts and stops the objects whose methods `option-calls.ts` calls. */
+import { connectWithEnvironment } from '../../src/client/connect-cluster.js'
+import * as skein from '../../src/index.js'
+import { ProcessClock } from '../../src/test-cluster/process-clock.js'
+import { sourcesOn, testCluster } from '../support/test-cluster.js'
+import type { Subjects } from './option-calls.js'
+
+export async function openSubjects(): Promise<Subjects> {
+  const test = await testCluster(2, { roles: ['api'], setup: (node) => void node.handle('echo', (it) => it) })
+  const [a, { self: b }] = test.nodes
+  const { transport: memory, clock } = test.network
+  const contexts: skein.UnitContext[] = []
+  const job = a.host('job', { state: {}, run: (_, context) => void contexts.push(context) })
+  const entities = a.sharded('entities', { shards: 1, state: {}, handle: () => {} })
+  await test.advanceUntil(() => contexts.length > 0)
+  const client = await test.advanceUntil(
+    connectWithEnvironment(
+      { name: 'test', contacts: [b.address], listen: '10.9.0.8:1', transport: memory },
+      { ...sourcesOn(clock), clock: new ProcessClock(clock) },
+    ),
+  )
+  const transport = await skein.createTransport({ listen: '10.9.0.9:1', transport: memory })
+  return { test, a, b, client, transport, entities, job, context: contexts[0]! }
+}
+
+export async function closeSubjects({ test, transport, client }: Subjects): Promise<void> {
+  await test.advanceUntil(Promise.all([transport.close(), client.close()]))
+  await test.close()
+}
+
+type Call = (given: never, subjects: Subjects) => unknown
+
+/** Returns the message of an error that the options have caused. */
+export async function refusalOf(call: Call, given: unknown, subjects: Subjects): Promise<string | undefined> {
+  let refusal: string | undefined
+  const calling = async () => {
+    const result = (await call(given as never, subjects)) as
+      | { close?(): unknown; stop?(): unknown }
+      | undefined
+    if (result !== subjects.a && !Object.hasOwn(Object(result), 'self'))
+      await (result?.close ?? result?.stop)?.call(result)
+  }
+  calling().catch((error) => {
+    if (error instanceof TypeError || error.code === 'ERR_SKEIN_INVALID_OPTION') refusal = error.message
+  })
+  await subjects.test.advance(10)
+  return refusal
+}
