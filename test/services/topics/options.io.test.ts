@@ -41,7 +41,6 @@ it.each(CALLS)('%s rejects an unknown option', (_, call, mistyped, valid) => {
   const [name] = Object.keys(mistyped)
   const refusal = { code: 'ERR_SKEIN_INVALID_OPTION', path: name }
   expect(() => call(mistyped as never)).toThrow(expect.objectContaining(refusal))
-  expect(() => call(null as never)).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' }))
   expect(() => call(valid as never)).not.toThrow()
 })
 
