@@ -11,6 +11,7 @@ import { textOf } from '../../messaging/failures.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { optionsCheck } from '../../options/argument.js'
 import { abortSignal, text } from '../../options/checks.js'
+import { needsAction } from '../../options/default-logger.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { contextNeutral } from '../../platform/async-context.js'
 import { termOf } from '../units/allocation/fencing-token.js'
@@ -345,7 +346,10 @@ export class Locks {
     const claims = [...this.#claims.values()]
     const waiting = claims.filter(({ lock }) => lock === undefined)
     if (this.#lastReport.fault !== TOO_LARGE)
-      logger.warn({ claims: claims.length }, `the lock table gets no report: ${TOO_LARGE}`)
+      needsAction(logger, 'SKEIN_TOO_MANY_LOCKS').warn(
+        { claims: claims.length },
+        `the lock table gets no report: ${TOO_LARGE}`,
+      )
     this.#lastReport = { to, fault: TOO_LARGE }
     if (reportedBytes(waiting) <= room) return
     let excess = reportedBytes(claims) - room

@@ -1,7 +1,9 @@
 /** The session service of a node. It opens sessions, routes their frames, and runs one timer for all. */
+
 import { NO_UID, type Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import type { Sender } from '../../messaging/messaging.js'
+import { needsAction } from '../../options/default-logger.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { OneTimer } from '../../time/clock.js'
 import { type Deadline, DeadlineHeap } from '../../time/deadlines.js'
@@ -281,7 +283,7 @@ export class Sessions implements SessionOwner, MembershipListener {
       ({ first, count, entries }) => first + count > stored.record.base && entries.length > bytesMax,
     )
     if (batch === undefined) return
-    this.ports.logger.warn(
+    needsAction(this.ports.logger, 'SKEIN_MESSAGE_TOO_LARGE', name).warn(
       { durable: name, sequence: batch.first },
       `the outbox ${JSON.stringify(name)} cannot send message ${batch.first} or any later one. Raise messageBytesMax to at least ${batch.entries.length + BATCH_HEAD_BYTES} on both nodes`,
     )
