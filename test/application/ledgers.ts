@@ -37,6 +37,7 @@ const read = message<{ id: number }, Ledger>('ledger.read')
 
 export const GROUP = 'ledgers'
 export const SINGLETON = 'ledger-singleton'
+const ALARMS_MAX = 4
 const YEAR_MS = 12 * MONTH_MS
 
 export const isLedger = (name: string): boolean => name.startsWith('ledger-')
@@ -98,6 +99,7 @@ export function declareLedgers(world: World, process: Process, version: number):
       migrate: (old: Ledger, from: number) => ({ ...old, total: (old.total / (from + 1)) * (version + 1) }),
     }),
     ...(world.has('alarms') && { alarm: (ledger, context) => handlers.alarm(ledger, context) }),
+    ...(world.has('alarms') && world.has('alarmConcurrency') && { alarmConcurrency: ALARMS_MAX }),
     ...(world.has('alarmInStart') && {
       start: ({ alarm }, context) =>
         alarm && context.setAlarm({ afterMs: Math.max(30_000, alarm.dueMs - context.now()) }),
@@ -109,6 +111,7 @@ export function declareLedgers(world: World, process: Process, version: number):
 class Handlers {
   /** The instances with a handler in progress. */
   readonly #busy = new Set<UnitContext>()
+  readonly #alarms = new Set<UnitContext>()
 
   constructor(
     private readonly world: World,
@@ -142,6 +145,17 @@ class Handlers {
   }
 
   alarm(ledger: Ledger, context: ClockedEntityContext): unknown {
+    const { world } = this
+    const running = [...this.#alarms].filter(({ signal }) => !signal.aborted)
+    if (world.has('alarmConcurrency') && running.length >= ALARMS_MAX)
+      world.history.violate('alarmConcurrency bounds the alarms', `${context.id} at ${world.test.nowMs} ms`)
+    const result = this.#fire(ledger, context)
+    if (!(result instanceof Promise)) return result
+    this.#alarms.add(context)
+    return result.finally(() => this.#alarms.delete(context))
+  }
+
+  #fire(ledger: Ledger, context: ClockedEntityContext): unknown {
     const { world, process } = this
     return this.#turn(ledger, context, () => {
       if (ledger.alarm === null) return

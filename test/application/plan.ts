@@ -11,6 +11,7 @@ const FEATURES = [
   'nestedCalls',
   'alarms',
   'alarmInStart',
+  'alarmConcurrency',
   'passivation',
   'schemas',
   'undo',

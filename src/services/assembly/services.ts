@@ -108,11 +108,9 @@ export class Services {
   constructor(runtime: ServiceRuntime, given: ServiceResources) {
     const watchdog =
       given.disk && new DiskWatchdog(runtime.clock, given.disk.storage.dataDir, this.#reportFault)
-    const resources = {
-      ...given,
-      disk: given.disk && watchdog && watchedDisk(given.disk, watchdog, runtime.clock),
-    }
-    const { identity, clusterName, downing, detectionMs, disk, arbiter, onCommitted } = resources
+    const disk = given.disk && watchdog && watchedDisk(given.disk, watchdog, runtime.clock)
+    const resources = { ...given, disk }
+    const { identity, clusterName, downing, detectionMs, arbiter, onCommitted } = resources
     const storage = disk?.storage
     this.#storage = storage
     this.#watchdog = watchdog
