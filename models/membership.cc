@@ -38,7 +38,8 @@ enum Variant {
   LeaveHides,            // Q3: the same for a member that leaves.
   RestartWithQuorum,     // Q4: a restart always ends a vote.
   RestartSkipsJoiners,   // Q4: the side needs no joiners.
-  RestartBesideJoiners,  // Q4: the side may lack a voter although there are joiners.
+  RestartBesideJoiners,  // Q4: the side may lack a voter beside any young joiner, which only a full step promotes.
+  RestartBeforeMark,     // Q4: a joiner's restart counts although the acks are older than its mark.
   RestartSkipsAnyVoter,  // Q4: the side may lack any committed voters.
   NoneCommitted,         // Q4: uncommitted voters need only a quorum.
   UnmarkedRemoval,       // Q5: a full step removes a silent exiting member without a mark.
@@ -48,7 +49,7 @@ enum Strategy { Majority, MajorityJoinersLowest, Oldest, OldestEvenAlone, Refere
 const char* STRATEGY_NAMES[] = {"majority", "majority, joiners lowest", "oldest", "oldest even alone", "referee", "static 2", "static 3"};
 enum Feature {
   Exits = 1,        // A voter confirms its exit, at any time.
-  Restarts = 2,     // A voter restarts quickly, at any time.
+  Restarts = 2,     // A voter or joiner restarts quickly, at any time.
   SilentExits = 4,  // An exiting member falls silent.
   Mixed = 8,        // One node, each in turn, runs an earlier release.
   GossipAcks = 16,  // Every ack brings its sender's state, as in a small cluster. Otherwise it is only a digest.
@@ -118,11 +119,12 @@ bool hasWitnesses(View view, Set restarted, Set acks) {
   Set lacking = (is(RestartSkipsJoiners) ? voters : all & ~get(view, EXITED)) & ~restarted & ~acks;
   if (!lacking) return true;
   if (!committed && !is(NoneCommitted)) return false;
-  if (!restarted || is(RestartWithQuorum)) return true;
-  Set listed = is(RestartBesideJoiners) ? voters | lacking : all & ~get(view, EXITED);
-  if (listed != committed || lacking & get(view, MARKED)) return false;
-  if (is(RestartSkipsAnyVoter)) return true;
-  EACH_NODE(n, lacking) if (isEnough[voters][(restarted | lacking) & ~(1 << n)]) return false;
+  if (!(restarted & voters) || is(RestartWithQuorum)) return true;
+  if ((voters | lacking) != committed || lacking & get(view, MARKED)) return false;
+  Set away = restarted | lacking, joiners = all & ~get(view, EXITED) & ~voters;
+  auto isQuorum = [](Set members, Set here) { return isEnough[members][members & here]; };
+  EACH_NODE(n, is(RestartSkipsAnyVoter) ? 0 : lacking) if (isQuorum(voters, away & ~(1 << n))) return false;
+  EACH_NODE(n, is(RestartBesideJoiners) ? 0 : joiners) if (isQuorum(voters | 1 << n, away)) return false;
   return true;
 }
 
@@ -159,6 +161,7 @@ struct Step {
   Set acks;
   View view;    // The leader's view when it acts.
   Set hidden;   // Promotions that a member knows of, and that its digest hides from the leader.
+  Set ended;    // Restarted joiners. The epoch must cover their marks.
   bool isFull;  // Every voter without an ack must be marked.
 };
 
@@ -180,15 +183,15 @@ template <class Found> void possibleSteps(const State& s, const std::vector<View
         // Q2: the leader knows of every commitment if no former leader is missing. A downed member may have been one.
         Set missing = (get(view, LED) & ~acks & ~get(view, EXITED)) | (is(ForgetsLeaders) ? 0 : get(view, DOWNED));
         bool knowsAllCommits = tracksLeaders() && !isFull && !missing;
-        EACH_SUBSET(restarted, s.restarted & voters) {
+        EACH_SUBSET(restarted, s.restarted & ~get(view, EXITED)) {
           // A restart is proven only if the old process has had no time to mark a member of this side.
           Set marked = 0;
           EACH_NODE(n, restarted) marked |= get(s.views[n], MARKED);
           if (marked & acks || (!isEarlier && !hasWitnesses(view, restarted, acks))) continue;
-          bool countsJoiners = restarted || !(voters & get(view, COMMITTED));
+          bool countsJoiners = restarted & voters || !(voters & get(view, COMMITTED));
           if (acks & ~voters && !countsJoiners) continue;
           if (isQuorumOf(view, voters & ~restarted, acks, isEarlier || knowsAllCommits))
-            found(Step{int(leader), acks, view, is(LeaveHides) ? 0 : hidden, isFull});
+            found(Step{int(leader), acks, view, is(LeaveHides) ? 0 : hidden, is(RestartBeforeMark) ? 0 : restarted & ~voters, isFull});
         }
       }
   }
@@ -196,12 +199,12 @@ template <class Found> void possibleSteps(const State& s, const std::vector<View
 
 // The states after a step whose epoch began in the view `begun`. `LeaderActions` in src/core/convergence.
 template <class Emit> void outcomes(const State& s, const std::vector<View>& merges, const Step& step, View begun, Emit emit) {
-  auto [leader, acks, view, hidden, isFull] = step;
+  auto [leader, acks, view, hidden, ended, isFull] = step;
   bool removesUnmarked = has(SilentExits) && (is(Earlier) || is(UnmarkedRemoval));
   EACH_SUBSET(removed, all & ~acks & ~get(view, REMOVED))
     EACH_SUBSET(exiting, removesUnmarked ? votersOf(begun) & (acks | removed) : 0) {
       Set unmarked = removed & exiting;
-      View start = begun | put(MARKED, (removed & ~exiting) | hidden) | put(EXITING, exiting);
+      View start = begun | put(MARKED, (removed & ~exiting) | hidden | ended) | put(EXITING, exiting);
       View concluded = view | start | put(COMMITTED, votersOf(start) & ~get(start, MARKED));
       View lateMarks = put(MARKED, votersOf(view) & ~acks & ~unmarked);
       if (isFull || unmarked) concluded |= lateMarks;
@@ -210,7 +213,7 @@ template <class Emit> void outcomes(const State& s, const std::vector<View>& mer
       bool isFirstBatch = hasOnlyFounder(concluded) && !is(FounderBatches);
       bool mayPromote = !isFirstBatch || votersOf(concluded) == 1;
       EACH_SUBSET(promoted, mayPromote ? all & ~get(concluded, UP) & ~get(concluded, MARKED) & ~removed : 0) {
-        bool needsFullStep = promoted & earlier && !is(NoFallback);
+        bool needsFullStep = (promoted & earlier && !is(NoFallback)) || (promoted && is(RestartBesideJoiners));
         View downed = tracksLeaders() ? put(DOWNED, removed & ~get(view, EXITED)) : 0;
         View result = concluded | removal(removed) | downed | put(UP, promoted) | (needsFullStep ? lateMarks : 0);
         if (std::ranges::find(merges, result) != merges.end()) continue;
@@ -239,8 +242,8 @@ template <class Emit> void successors(const State& s, Emit emit) {
   possibleSteps(s, merges, [&](Step step) { steps.push_back(step); });
   for (const Step& step : steps) {
     // Further acks only inform more nodes, so the smallest sets suffice.
-    auto isSmaller = [&](const Step& t) { return t.leader == step.leader && t.view == step.view && t.acks != step.acks && !(t.acks & ~step.acks); };
-    if (!step.isFull && !has(SilentExits) && std::ranges::any_of(steps, isSmaller)) continue;
+    auto isSmaller = [&](const Step& t) { return t.leader == step.leader && t.view == step.view && t.ended == step.ended && t.acks != step.acks && !(t.acks & ~step.acks); };
+    if (!step.isFull && !has(SilentExits) && !is(RestartBesideJoiners) && std::ranges::any_of(steps, isSmaller)) continue;
     View own = s.views[step.leader];
     for (View merged : merges)  // The epoch began in a view between the leader's own and the one in which it acts.
       if (!((merged | own) & ~step.view) && !(own & ~merged & ~put(MARKED, all) & ~put(EXITING, all) & ~put(LED, all)))
@@ -249,7 +252,7 @@ template <class Emit> void successors(const State& s, Emit emit) {
   for (Feature end : {Exits, Restarts})
     EACH_NODE(n, has(end) ? all & ~s.stopped : 0) for (View merged : merges) {
       View view = s.views[n] | merged;
-      if (!(votersOf(view) >> n & 1) || (votersOf(s.views[n]) >> n & 1 && view != s.views[n])) continue;
+      if ((end == Exits && !(votersOf(view) >> n & 1)) || (votersOf(s.views[n]) >> n & 1 && view != s.views[n])) continue;
       State t = s;
       t.stopped |= 1 << n;
       if (end == Exits) t.views[n] = 0, t.write(view | put(EXITED, 1 << n));  // The confirmation carries the whole state.
@@ -349,7 +352,8 @@ const Row ROWS[] = {
   {"Q3: a leave hides a promotion", false, LeaveHides, 3, 1, 3},
   {"Q4: a restart counts with any quorum", false, RestartWithQuorum, 4, 0, 3, Restarts | GossipAcks},
   {"Q4: a restart counts without any voter", false, RestartSkipsAnyVoter, 4, 0, 3, Restarts | GossipAcks},
-  {"Q4: a voter may be away beside a joiner", false, RestartBesideJoiners, 3, 1, 4, Restarts | GossipAcks},
+  {"Q4: a voter may be away beside a young joiner", false, RestartBesideJoiners, 3, 1, 4, Restarts | GossipAcks},
+  {"Q4: a joiner's restart counts before its mark", false, RestartBeforeMark, 2, 2, 5, Restarts | GossipAcks},
   {"Q4: a restart counts without the joiners", false, RestartSkipsJoiners, 2, 3, 3, Restarts},
   {"Q4: uncommitted voters go on alone", false, NoneCommitted, 2, 2, 4, Exits},
   {"Q5: a silent leaver is removed without a mark", false, UnmarkedRemoval, 3, 1, 2, SilentExits | GossipAcks},
@@ -373,6 +377,8 @@ const Row ROWS[] = {
   {"the design, small cluster", true, Design, 3, 1, 4, GossipAcks | Exits | Restarts},
   {"the design, small cluster", true, Design, 2, 2, 4, GossipAcks | Exits | Restarts},
   {"the design, small cluster", true, Design, 1, 3, 4, GossipAcks | Exits | Restarts},
+  {"the design, restarts beside joiners", true, Design, 4, 1, 4, GossipAcks | Restarts},
+  {"the design, restarts beside joiners", true, Design, 2, 2, 5, GossipAcks | Restarts},
   {"the design, beside 0.6.0", true, Design, 3, 1, 4, Mixed | Restarts | GossipAcks},
   {"deep: one joiner", true, Design, 3, 1, 5, Exits | Restarts},
   {"deep: one joiner of five", true, Design, 4, 1, 3, Exits | Restarts},
@@ -380,6 +386,7 @@ const Row ROWS[] = {
   {"deep: two joiners of five", true, Design, 3, 2, 3, Exits | Restarts},
   {"deep: three joiners", true, Design, 2, 3, 3, Exits | Restarts},
   {"deep: four moves of five", true, Design, 3, 2, 4},
+  {"deep: small, restarts beside a joiner", true, Design, 4, 1, 5, GossipAcks | Restarts},
   {"deep: small, two joiners", true, Design, 2, 2, 5, GossipAcks | Exits | Restarts},
   {"deep: small, two joiners of five", true, Design, 3, 2, 3, GossipAcks | Exits | Restarts},
   {"deep: small, three joiners", true, Design, 2, 3, 3, GossipAcks | Exits | Restarts},

@@ -365,6 +365,7 @@ export class Epochs {
       }
     }
     this.lastBlocker = undefined
+    if (voters.needsWitnesses && !this.beganAfterRestarts(ownEpoch)) return false
     // Q3: only exact digests count towards the quorum of a partial step. Under manual downing, any side has one.
     const views = isPartial ? ownEpoch.views.map(({ exact }) => exact) : accepted
     const takesPart = (uid: Uid): boolean => this.isPresent(uid) && this.hasAckedIn(uid, epoch, views)
@@ -372,6 +373,16 @@ export class Epochs {
     if (!voters.hasQuorum(takesPart, knowsAllCommits)) return false
     ownEpoch.isPartial = isPartial
     return true
+  }
+
+  /**
+   * Q4: whether every restarted member was marked when the epoch began. A witness that has acknowledged the mark
+   * accepts no more promotions from that member. A later mark changes the view, which leads to a new epoch.
+   */
+  private beganAfterRestarts({ members }: OwnEpoch): boolean {
+    const wasMarked = (uid: Uid) => members.some((m) => m.uid === uid && m.status === 'down')
+    const { notUp } = this.context.memberCounts()
+    return notUp.every(({ uid }) => !this.context.voters.isRestarted(uid) || wasMarked(uid))
   }
 
   private noteView({ views }: OwnEpoch): void {

@@ -156,7 +156,7 @@ export class RestartDetection {
     const { state } = this.context
     if (this.context.count('down') > 0)
       for (const member of this.context.memberCounts().notUp)
-        if (this.isReplaced(member) && this.context.voters.counts(member) && !this.proven.has(member.uid))
+        if (this.isReplaced(member) && this.needsProof(member) && !this.proven.has(member.uid))
           this.probe(member)
     for (const uid of this.probes.keys()) if (state.currentMember(uid) === undefined) this.probes.delete(uid)
     for (const uid of this.silentSinceMs.keys())
@@ -169,6 +169,12 @@ export class RestartDetection {
         this.proven.delete(uid)
       }
     }
+  }
+
+  /** A joiner has no vote to lose, but Q4 needs it as a witness until it has ended. */
+  private needsProof(member: MemberEntry): boolean {
+    const { voters } = this.context
+    return voters.rules === 'quorum' ? !voters.hasEnded(member) : voters.counts(member)
   }
 
   /** Also true of a member downed for another reason that restarts before its exit confirmation arrives. */

@@ -162,15 +162,19 @@ export class VotingMembers {
   }
 
   /**
-   * Q4: whether restarts end votes although this side lacks members. The forgotten steps must have been harmless:
-   * they had no joiner to promote, and needed all the lacking members, so they removed none of them.
+   * Q4: whether restarts end votes although this side lacks members. The forgotten steps must have been harmless.
+   * They needed all the lacking members, so they removed none of them. And they had no quorum with a joiner added,
+   * so they committed none. A promotion that is not committed is covered by Q2.
    */
   private mayEndVotes(voters: readonly MemberEntry[], lacking: readonly MemberEntry[]): boolean {
-    const { state } = this
-    if (state.counted().members.some((m) => !this.isOver(m) && !state.committed.has(m.uid))) return false
+    if ([...voters, ...lacking].some(({ uid }) => !this.state.committed.has(uid))) return false
     if (lacking.some(({ status }) => status === 'down')) return false
-    const away = [...this.currentVoters().restarted, ...lacking].map(({ uid }) => uid)
-    return lacking.every(({ uid }) => !this.isQuorum(voters, new Set(away.filter((one) => one !== uid))))
+    const away = [...this.restarted, ...lacking.map(({ uid }) => uid)]
+    const isQuorumWithout = ({ uid }: MemberEntry) =>
+      this.isQuorum(voters, new Set(away.filter((one) => one !== uid)))
+    if (lacking.some(isQuorumWithout)) return false
+    const joiners = this.state.counted().memberCounts.notUp.filter((m) => !this.hasVote(m) && !this.isOver(m))
+    return !joiners.some((joiner) => this.isQuorum([...voters, { ...joiner, status: 'up' }], new Set(away)))
   }
 
   /** Q7: whether the `reached` members would be a quorum if exactly these members voted, and all were committed. */

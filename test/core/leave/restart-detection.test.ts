@@ -122,3 +122,22 @@ it('accepts no proof for a member that was downed before this node joined', () =
   restarts.answered(uid(2), peer(9, 2))
   expect(hasEnded()).toBe(false)
 })
+
+it.each([
+  [{}, ['probe 4']],
+  [{ hasOnlyFullSteps: true }, []],
+])('probes a replaced joiner until it has proof, if Q4 applies: %j', (setup, effects) => {
+  const s = new Scene(3, setup)
+  const restarts = new RestartDetection(
+    s.context,
+    () => true,
+    () => [],
+  )
+  const step = s.stepper(() => restarts.evaluate())
+  s.admit(4)
+  s.move(4, 'down', { downReason: 'replaced' })
+  expect(step().effects()).toEqual(effects)
+  restarts.probed(uid(4), 'gone')
+  step()
+  expect(step(9000).effects()).toEqual([])
+})

@@ -6,6 +6,7 @@ import { keepMajority } from '../../../src/core/downing/strategies/keep-majority
 import { keepOldest } from '../../../src/core/downing/strategies/keep-oldest.js'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
+import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum.js'
 import { stepRulesOf } from '../../../src/core/quorum/step-rules.js'
 import { numberOf, peer, range, type Setup, uid } from '../scene.js'
 import { AnnouncedScene, stepsOf } from '../steps.js'
@@ -142,15 +143,9 @@ describe('Q4: lost witnesses', () => {
 
   it.each<[string, boolean, (s: AnnouncedScene) => void]>([
     ['nothing else has changed', true, () => {}],
-    ['the side has a joiner', false, (s) => s.admit(4)],
-    [
-      'a joiner has confirmed its exit',
-      true,
-      (s) => {
-        s.admit(4, { status: 'exiting' })
-        s.setPresence(4, { exitConfirmed: true })
-      },
-    ],
+    ['the side has a joiner', true, (s) => s.admit(4)],
+    ['the side lacks a joiner', false, (s) => s.admit(5)],
+    ['the side has a voter that is not committed', false, (s) => s.add(4)],
     ['the absent voter is marked', false, (s) => s.move(3, 'down')],
   ])('one of three restarts while another is away, and %s: quorum %s', (_, hasQuorum, change) => {
     const s = new AnnouncedScene(3)
@@ -163,6 +158,41 @@ describe('Q4: lost witnesses', () => {
     const s = new AnnouncedScene(3, { self: peer(3) })
     s.restart(2)
     expect(s.hasQuorum(3)).toBe(false)
+  })
+
+  it.each<[string, boolean, (s: AnnouncedScene) => void]>([
+    ['is on this side', false, () => {}],
+    ['has restarted', false, (s) => s.restart(4)],
+    [
+      'has confirmed its exit',
+      true,
+      (s) => {
+        s.move(4, 'exiting')
+        s.setPresence(4, { exitConfirmed: true })
+      },
+    ],
+  ])('the members that are away could have committed a joiner that %s: quorum %s', (_, hasQuorum, change) => {
+    const s = new AnnouncedScene(3, { self: peer(2) })
+    s.admit(4)
+    change(s)
+    s.restart(1)
+    expect(s.hasQuorum(2, 4)).toBe(hasQuorum)
+  })
+
+  it('a restarted joiner could have helped to commit itself', () => {
+    const s = new AnnouncedScene(4, { self: peer(2) })
+    s.admit(5)
+    s.restart(4)
+    expect(s.hasQuorum(2, 3, 5)).toBe(true)
+    s.restart(5)
+    expect(s.hasQuorum(2, 3)).toBe(false)
+  })
+
+  it('a side needs every joiner, even above the limit of a static quorum', () => {
+    const s = new AnnouncedScene(4, { downing: staticQuorum({ quorumSize: 2 }) })
+    s.admit(5)
+    for (const n of [2, 3, 4]) s.restart(n)
+    expect([s.hasQuorum(1), s.hasQuorum(1, 5)]).toEqual([false, true])
   })
 
   it.each([
