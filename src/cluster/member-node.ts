@@ -137,7 +137,7 @@ export class MemberNode extends NodeEvents implements Membership {
     })
     const state = () => this.#supervisor.sharedState
     this.#removals = new Removals(this.#hub, clock, state)
-    this.#health = new HealthWatch(this.#hub)
+    this.#health = new HealthWatch(this.#hub, () => this.#incarnation.machine.stayingVoters?.())
     this.#supervisor = new Supervisor(options, identity, parts, this.#supervisedNode(topics))
     this.#messaging = new MemberMessaging(this.#incarnation.endpoints, identity.uid, state, random, logger)
     this.serve(

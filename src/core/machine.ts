@@ -14,6 +14,7 @@
 
 import { Components } from './components.js'
 import { type Context, earliest } from './context/context.js'
+import { type StayingVoters, stayingVoters } from './convergence/staying-voters.js'
 import { applyInput } from './dispatch.js'
 import type { FormationTracker } from './founding/formation-facts.js'
 import { isDeferrable, isDetectorEvent, isGossipOrDeadline, startsVoting } from './input-kinds.js'
@@ -124,6 +125,11 @@ export class Machine {
 
   troubles(nowMs: number): Troubles {
     return troublesOf(this.context, this.components.view, nowMs)
+  }
+
+  /** The voters on which a weakly up member depends, for its readiness. */
+  stayingVoters(): StayingVoters {
+    return stayingVoters(this.context)
   }
 
   /** Returns the downing strategy's current input. */

@@ -1,5 +1,7 @@
 /** Computes a node's readiness, for `cluster.health()` and `/health/ready`. */
 
+import type { StayingVoters } from '../../core/convergence/staying-voters.js'
+import type { Uid } from '../../core/model/address.js'
 import type { ClusterState } from '../../core/model/model.js'
 import { isInService } from '../../core/model/serving.js'
 import type { EventHub } from '../events/hub.js'
@@ -29,10 +31,16 @@ export function whyNotReady({ self, fenced, formed }: ClusterState): string | un
     : undefined
 }
 
-export class HealthWatch {
-  #lastEventText = 'it looks for one'
+const REMEDY = 'Bring the unreachable members back, or down them'
 
-  constructor(hub: EventHub) {
+export class HealthWatch {
+  readonly #stayingVoters: () => StayingVoters | undefined
+  #lastEventText = 'it looks for one'
+  /** The incarnation that has reported ready. */
+  #readyUid: Uid | undefined
+
+  constructor(hub: EventHub, stayingVoters: () => StayingVoters | undefined) {
+    this.#stayingVoters = stayingVoters
     for (const type of ABSENCES)
       hub.on(type, (event) => {
         this.#lastEventText = eventText(event).text
@@ -44,8 +52,23 @@ export class HealthWatch {
     if (state === undefined) return { ready: false, why: ENDED }
     const why =
       state.members.length > 0
-        ? (whyNotReady(state) ?? fault)
+        ? (whyNotReady(state) ?? this.#whyAtRisk(state) ?? fault)
         : `this node is in no cluster: ${this.#lastEventText}`
-    return why === undefined ? { ready: true } : { ready: false, why }
+    if (why !== undefined) return { ready: false, why }
+    this.#readyUid = state.self.uid
+    return { ready: true }
+  }
+
+  /**
+   * M3: stops a rolling restart before it takes the last voter. A member that has reported ready stays so beside
+   * that voter, which would otherwise get all the traffic.
+   */
+  #whyAtRisk({ self }: ClusterState): string | undefined {
+    const voters = self.status === 'weaklyUp' ? this.#stayingVoters() : undefined
+    if (voters === 'none')
+      return `this node is weakly up, and will end because it reaches no member that is up. ${REMEDY}`
+    if (voters === 'last' && this.#readyUid !== self.uid)
+      return `this node is weakly up, and would end if the last reachable member that is up stopped. ${REMEDY}`
+    return undefined
   }
 }

@@ -5,6 +5,7 @@
  * The machine is never re-entered: an input that arrives while effects are applied waits for the next step.
  */
 
+import type { StayingVoters } from '../../core/convergence/staying-voters.js'
 import type { FormationTracker } from '../../core/founding/formation-facts.js'
 import { type Address, parseAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
 import type { Observation } from '../../core/model/downing-strategy.js'
@@ -55,6 +56,7 @@ export interface DrivenMachine {
   broadcastRoomInMs(nowMs: number): number
   explain(nowMs: number): ClusterFacts
   troubles(nowMs: number): Troubles
+  stayingVoters?(): StayingVoters
   downingObservation(): Observation
 }
 

@@ -89,7 +89,7 @@ export class LeaderActions {
         this.removeDown(member)
       else if (member.status === 'exiting' && voters.isOver(member)) removeAsLeft(context, member)
     }
-    if (!this.hasSuccessor())
+    if (!this.hasSuccessor() && (voters.hasQuorumSteps || this.isExitPassedOn()))
       this.letExit(covered.filter((m) => m.status === 'leaving' && epochs.isPresent(m.uid)))
     if (!voters.hasQuorumSteps) return
     // The wait lets the observers of a member that restarts learn of every joiner that it helped to promote (Q4).
@@ -99,6 +99,16 @@ export class LeaderActions {
       epochs,
       firstThatFit(joiners, (some) => this.keepsQuorum([...voters.counted(), ...some])),
     )
+  }
+
+  /**
+   * M2: whether a reachable voter stays. It tells the unreachable ones of an exit when they return, and it keeps
+   * the joiners in the cluster. Any side is a quorum under manual downing, so `letExit` does not ensure that.
+   */
+  private isExitPassedOn(): boolean {
+    const { context, epochs } = this
+    if (shutdownPhase(context) === 'ready') return true
+    return context.voters.counted().some(({ uid, status }) => status === 'up' && epochs.isPresent(uid))
   }
 
   /**

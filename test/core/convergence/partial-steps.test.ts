@@ -1,5 +1,6 @@
 /** Q1, Q3, Q5, Q7, M1 and M2 of docs/internals/membership-protocol.md: what the leader does in a step. */
 import { describe, expect, it } from 'vitest'
+import { prepareShutdown } from '../../../src/core/convergence/cluster-shutdown.js'
 import { LocalMembers } from '../../../src/core/data-centers/local-members.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum.js'
@@ -112,6 +113,27 @@ describe('Q1: an epoch converges without the unreachable voters', () => {
     agree()
     expect(epochs.hasConverged).toBe(false)
     s.ack(3)
+    expect(epochs.hasConverged).toBe(true)
+  })
+
+  it('the witnesses of a restart acknowledge the mark of every restarted member', () => {
+    const { s, epochs, agree } = stepsOf(2, { self: peer(2) })
+    for (const n of [3, 4]) s.admit(n)
+    s.restart(1)
+    agree(3)
+    s.restart(4)
+    expect(epochs.hasConverged).toBe(false)
+    s.time(1000)
+    epochs.startIfNeeded()
+    s.ack(3)
+    expect(epochs.hasConverged).toBe(true)
+  })
+
+  it('the restart of a joiner alone needs no new epoch', () => {
+    const { s, epochs, agree } = stepsOf(2)
+    s.admit(3)
+    agree(2)
+    s.restart(3)
     expect(epochs.hasConverged).toBe(true)
   })
 })
@@ -261,6 +283,13 @@ describe('Q7: a partial step', () => {
     expect([step(3, 4).status(4), epochs.isPartial]).toEqual(['leaving', true])
   })
 
+  it('lets a leaver exit although the rest of the quorum is leaving too', () => {
+    const { s, step } = withAbsentee(3)
+    for (const n of [1, 2]) s.move(n, 'leaving')
+    s.add(4, { status: 'leaving' })
+    expect(step(2, 4).context.count('exiting')).toBe(1)
+  })
+
   it('keeps the last voters until their successor is up', () => {
     const { s, step } = withAbsentee(4)
     s.admit(5)
@@ -354,6 +383,28 @@ describe('under manual downing, while a voter is unreachable', () => {
     s.state.merge(delta({ members: [entry(4, { status: 'joining', upNumber: 0 })] }), uid(2))
     s.setVerdicts(absent)
     expect([act().status(4), act(7000).status(4)]).toEqual([status, 'weaklyUp'])
+  })
+
+  it.each([
+    ['alone', [2, 3], [1]],
+    ['with other leavers', [3], [1, 2]],
+  ])('M2: a leaver waits if it is %s on its side, until a voter that stays returns', (_, absent, leavers) => {
+    const { s, step } = stepsOf(3, { downing })
+    s.admit(4)
+    for (const n of leavers) s.move(n, 'leaving')
+    s.setVerdicts(absent)
+    expect(step(2, 4).context.count('leaving')).toBe(leavers.length)
+    s.setVerdicts(absent.slice(1))
+    expect(step(2, 3, 4).status(1)).toBe('exiting')
+  })
+
+  it('M2: no voter needs to stay once all reachable members know of a cluster shutdown', () => {
+    const { s, step } = withAbsentee(3, { downing })
+    for (const n of [1, 2]) s.move(n, 'leaving')
+    prepareShutdown(s.context)
+    expect(step(2).status(1)).toBe('leaving')
+    s.setPresence(2, { shuttingDown: true })
+    expect([step(2).status(1), s.status(2)]).toEqual(['exiting', 'exiting'])
   })
 
   it('M2: leavers finish, but nobody is promoted, and only members that have ended are removed', () => {

@@ -1,0 +1,97 @@
+/** Leaves and rolling restarts while another member has failed. All times are virtual. */
+import { describe, expect, test } from 'vitest'
+import { type Cluster, keepMajority, manual } from '../../../src/index.js'
+import { testCluster } from '../../support/test-cluster.js'
+
+const statuses = (node: Cluster) => node.members.map(({ status }) => status)
+
+describe('under manual downing', () => {
+  const downing = manual()
+
+  test('a member that leaves during an outage waits for its end', async () => {
+    await using cluster = await testCluster(3, { downing })
+    const [a, , c] = cluster.nodes
+    cluster.cut(c)
+    const closed = c.shutdown()
+    await cluster.advance(10_000)
+    expect(c.self.status).toBe('leaving')
+    cluster.heal()
+    expect(await cluster.advanceUntil(closed)).toMatchObject({ reason: 'left' })
+    expect(statuses(a)).toEqual(['up', 'up'])
+  })
+
+  test('a rolling restart stops before the last voter, until the failed member is downed', async () => {
+    await using cluster = await testCluster(4, { downing })
+    const [a, b, c, failed] = cluster.nodes
+    const { uid } = failed.self
+    const replace = async (node: Cluster) => {
+      await cluster.advanceUntil(node.shutdown())
+      return cluster.restart(node)
+    }
+    cluster.crash(failed)
+    await cluster.advance(5000)
+    const first = await replace(c)
+    expect(first.health()).toEqual({ ready: true })
+    const second = await replace(b)
+    await cluster.advance(10_000)
+    expect(second.health()).toEqual({ ready: false, why: expect.stringContaining('or down them') })
+    expect([a.health().ready, first.health().ready]).toEqual([true, true])
+    a.down(uid)
+    await cluster.advanceUntil(() => second.health().ready)
+    await cluster.advance(1000)
+    expect(statuses(a)).toEqual(['up', 'up', 'up'])
+  })
+
+  test('a newcomer is ready beside the only survivor of a crash, until that one leaves', async () => {
+    await using cluster = await testCluster(2, { downing })
+    const [a, failed] = cluster.nodes
+    cluster.crash(failed)
+    const newcomer = await cluster.add()
+    await cluster.advance(5000)
+    expect([newcomer.self.status, newcomer.health().ready]).toEqual(['weaklyUp', true])
+    void a.shutdown()
+    await cluster.advance(1000)
+    expect(newcomer.health()).toEqual({ ready: false, why: expect.stringContaining('will end') })
+  })
+
+  test('the last voter is ready, although others have left', async () => {
+    await using cluster = await testCluster(3, { downing })
+    const [a, b, failed] = cluster.nodes
+    cluster.crash(failed)
+    await cluster.advanceUntil(b.shutdown())
+    expect(a.health()).toEqual({ ready: true })
+  })
+})
+
+describe('under keepMajority, the healthy members survive a rolling restart', () => {
+  const downing = keepMajority()
+
+  test('in which one of five crashes and another restarts quickly', async () => {
+    await using cluster = await testCluster(5, { downing })
+    const [a, b, c, d, e] = cluster.nodes
+    await cluster.advance(15_000)
+    cluster.crash(a)
+    await cluster.advanceUntil(d.shutdown())
+    const restarts = [cluster.restart(d)]
+    await cluster.advance(2000)
+    restarts.push(cluster.restart(e))
+    await cluster.advanceUntil(Promise.all(restarts))
+    await cluster.advance(40_000)
+    expect([statuses(b), c.self.status]).toEqual([['up', 'up', 'up', 'up'], 'up'])
+  })
+
+  test('in which the lowest member and a joiner both restart quickly', async () => {
+    await using cluster = await testCluster(3, { downing })
+    const [a, b, c] = cluster.nodes
+    await cluster.advance(15_000)
+    await cluster.advanceUntil(c.shutdown())
+    cluster.crash(a)
+    const joiners: Cluster[] = []
+    cluster.restart(c, { setup: (node) => void joiners.push(node) }).catch(() => {})
+    await cluster.advance(1000)
+    cluster.crash(joiners[0] as Cluster)
+    await cluster.advance(2000)
+    await Promise.all([cluster.restart(a), cluster.restart(joiners[0] as Cluster)])
+    expect(statuses(b)).toEqual(['up', 'up', 'up'])
+  })
+})
