@@ -174,7 +174,7 @@ export class VotingMembers {
       this.isQuorum(voters, new Set(away.filter((one) => one !== uid)))
     if (lacking.some(isQuorumWithout)) return false
     const joiners = this.state.counted().memberCounts.notUp.filter((m) => !this.hasVote(m) && !this.isOver(m))
-    return !joiners.some((joiner) => this.isQuorum([...voters, { ...joiner, status: 'up' }], new Set(away)))
+    return !joiners.some((joiner) => this.isQuorum([...voters, joiner], new Set(away)))
   }
 
   /** Q7: whether the `reached` members would be a quorum if exactly these members voted, and all were committed. */
