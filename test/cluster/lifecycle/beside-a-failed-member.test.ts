@@ -24,9 +24,14 @@ describe('under manual downing', () => {
     await using cluster = await testCluster(4, { downing })
     const [a, b, c, failed] = cluster.nodes
     const { uid } = failed.self
+    const readyAtOnce: boolean[] = []
     const replace = async (node: Cluster) => {
       await cluster.advanceUntil(node.shutdown())
-      return cluster.restart(node)
+      const setup = (next: Cluster) =>
+        void next.on('memberWeaklyUp', ({ member }) => {
+          if (member.uid === next.self.uid) readyAtOnce.push(next.health().ready)
+        })
+      return cluster.restart(node, { setup })
     }
     cluster.crash(failed)
     await cluster.advance(5000)
@@ -35,6 +40,7 @@ describe('under manual downing', () => {
     const second = await replace(b)
     await cluster.advance(10_000)
     expect(second.health()).toEqual({ ready: false, why: expect.stringContaining('or down them') })
+    expect(readyAtOnce).toEqual([true, false])
     expect([a.health().ready, first.health().ready]).toEqual([true, true])
     a.down(uid)
     await cluster.advanceUntil(() => second.health().ready)

@@ -7,6 +7,13 @@ import { Scene } from '../scene.js'
 
 const unchanged = () => {}
 
+/** Member 2 has left, and `observer` suspects member 3. */
+const suspicion = (observer: number, status: 'unreachable' | 'stalled') => (s: Scene) => {
+  s.remove(2, 'left')
+  s.admit(4)
+  s.suspects(observer, [3], status)
+}
+
 /** Members 1 to 3 vote. */
 it.each<[string, number[], (s: Scene) => void, string, string]>([
   ['no voter is unreachable', [], (s) => [2, 3].map((n) => s.remove(n, 'left')), 'enough', 'enough'],
@@ -18,6 +25,10 @@ it.each<[string, number[], (s: Scene) => void, string, string]>([
   ['one of them has left', [3], (s) => s.remove(2, 'left'), 'last', 'enough'],
   ['one of them was downed', [3], (s) => s.remove(2), 'enough', 'enough'],
   ['only a joiner leaves', [2, 3], (s) => s.admit(5, { status: 'leaving' }), 'enough', 'enough'],
+  ['one of two is suspected, without a verdict yet', [], suspicion(1, 'unreachable'), 'last', 'enough'],
+  ['one of two is stalled', [], suspicion(1, 'stalled'), 'enough', 'enough'],
+  ['only an unreachable member suspects it', [4], suspicion(4, 'unreachable'), 'enough', 'enough'],
+  ['all voters have left', [], (s) => [1, 2, 3].map((n) => s.remove(n, 'left')), 'enough', 'enough'],
   ['two stay beside a leaver', [3], (s) => s.add(5, { status: 'leaving' }), 'enough', 'enough'],
 ])('%s', (_, unreachable, change, underManual, underMajority) => {
   const results = [manual(), keepMajority()].map((downing) => {
