@@ -14,7 +14,6 @@
 
 import { Components } from './components.js'
 import { type Context, earliest } from './context/context.js'
-import { type StayingVoters, stayingVoters } from './convergence/staying-voters.js'
 import { applyInput } from './dispatch.js'
 import type { FormationTracker } from './founding/formation-facts.js'
 import { isDeferrable, isDetectorEvent, isGossipOrDeadline, startsVoting } from './input-kinds.js'
@@ -26,6 +25,7 @@ import { LATE_MS } from './model/pacing.js'
 import type { MachineSettings } from './model/settings.js'
 import { Rules } from './rules.js'
 import { type ClusterFacts, explain } from './view/explain.js'
+import { type StayingVoters, stayingVoters } from './view/staying-voters.js'
 import { type Troubles, troublesOf } from './view/troubles.js'
 import type { WorkCounts } from './work-counts.js'
 

@@ -1,9 +1,9 @@
 /** Computes a node's readiness, for `cluster.health()` and `/health/ready`. */
 
-import type { StayingVoters } from '../../core/convergence/staying-voters.js'
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterState } from '../../core/model/model.js'
 import { isInService } from '../../core/model/serving.js'
+import type { StayingVoters } from '../../core/view/staying-voters.js'
 import type { EventHub } from '../events/hub.js'
 import { eventText } from '../text/events.js'
 

@@ -5,7 +5,6 @@
  * The machine is never re-entered: an input that arrives while effects are applied waits for the next step.
  */
 
-import type { StayingVoters } from '../../core/convergence/staying-voters.js'
 import type { FormationTracker } from '../../core/founding/formation-facts.js'
 import { type Address, parseAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
 import type { Observation } from '../../core/model/downing-strategy.js'
@@ -25,6 +24,7 @@ import { BACKLOG_MS } from '../../core/model/pacing.js'
 import type { IdentityRules, LastMember } from '../../core/model/settings.js'
 import { type SizeThresholds, sizesOf } from '../../core/model/size-thresholds.js'
 import type { ClusterFacts } from '../../core/view/explain.js'
+import type { StayingVoters } from '../../core/view/staying-voters.js'
 import type { Troubles } from '../../core/view/troubles.js'
 import type { WorkCounts } from '../../core/work-counts.js'
 import type { ShellClock } from '../../time/clock.js'

@@ -1,8 +1,8 @@
 /** M3 of docs/internals/membership-protocol.md: the voters on which a weakly up member depends. */
 import { expect, it } from 'vitest'
-import { stayingVoters } from '../../../src/core/convergence/staying-voters.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
+import { stayingVoters } from '../../../src/core/view/staying-voters.js'
 import { Scene } from '../scene.js'
 
 const unchanged = () => {}
