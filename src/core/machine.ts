@@ -25,6 +25,7 @@ import { LATE_MS } from './model/pacing.js'
 import type { MachineSettings } from './model/settings.js'
 import { Rules } from './rules.js'
 import { type ClusterFacts, explain } from './view/explain.js'
+import { type StayingVoters, stayingVoters } from './view/staying-voters.js'
 import { type Troubles, troublesOf } from './view/troubles.js'
 import type { WorkCounts } from './work-counts.js'
 
@@ -124,6 +125,11 @@ export class Machine {
 
   troubles(nowMs: number): Troubles {
     return troublesOf(this.context, this.components.view, nowMs)
+  }
+
+  /** The voters on which a weakly up member depends, for its readiness. */
+  stayingVoters(): StayingVoters {
+    return stayingVoters(this.context)
   }
 
   /** Returns the downing strategy's current input. */

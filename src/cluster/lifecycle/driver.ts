@@ -24,6 +24,7 @@ import { BACKLOG_MS } from '../../core/model/pacing.js'
 import type { IdentityRules, LastMember } from '../../core/model/settings.js'
 import { type SizeThresholds, sizesOf } from '../../core/model/size-thresholds.js'
 import type { ClusterFacts } from '../../core/view/explain.js'
+import type { StayingVoters } from '../../core/view/staying-voters.js'
 import type { Troubles } from '../../core/view/troubles.js'
 import type { WorkCounts } from '../../core/work-counts.js'
 import type { ShellClock } from '../../time/clock.js'
@@ -55,6 +56,7 @@ export interface DrivenMachine {
   broadcastRoomInMs(nowMs: number): number
   explain(nowMs: number): ClusterFacts
   troubles(nowMs: number): Troubles
+  stayingVoters?(): StayingVoters
   downingObservation(): Observation
 }
 
