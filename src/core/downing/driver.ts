@@ -27,6 +27,7 @@ import { LeaseHolder } from './lease/holder.js'
 import { whyLeaseIsUnsafe } from './lease/noteless-lease.js'
 import { PossiblyUpJoiners } from './lease/possibly-up-joiners.js'
 import { SideConfirmation } from './lease/side-confirmation.js'
+import { LeaseTakeover } from './lease/takeover.js'
 import { observe, observedMembers } from './observation.js'
 import { hasOnlyJoiners, isReached, quorumObservation, timedMembers } from './quorum-observation.js'
 import { StableAfterTimer, type TimedMember } from './stable-after.js'
@@ -42,6 +43,7 @@ export class DowningDriver {
   private readonly lease: LeaseHolder
   private readonly acquireDelay: AcquireDelay
   private readonly sideConfirmation: SideConfirmation
+  private readonly takeover: LeaseTakeover
   private readonly possiblyUp: PossiblyUpJoiners
   private observedMembers: readonly MemberEntry[] | undefined
   private observedStatus: Verdicts['status'] | undefined
@@ -75,10 +77,12 @@ export class DowningDriver {
     this.possiblyUp = new PossiblyUpJoiners(context)
     this.acquireDelay = new AcquireDelay(context, epochs, this.timing, this.lease)
     this.sideConfirmation = new SideConfirmation(context, epochs, this.timing, this.lease)
+    this.takeover = new LeaseTakeover(context, this.timing, this.unstableSide, this.lease)
   }
 
   /** Restarts `stableAfterMs` after a process pause, during which this node could observe no changes. */
   restart(gapMs: number): void {
+    this.takeover.paused()
     this.timing.restart(this.context.nowMs)
     this.notePause(gapMs)
   }
@@ -175,6 +179,8 @@ export class DowningDriver {
     this.decideIfUnstable()
     if (lease.isPending) return
     this.unstableSide.passDeadline()
+    this.takeover.evaluate()
+    if (lease.isPending) return
     if (this.decidesPerNode) return this.decideOwnSideIfDue()
     const due = timing.due(context.nowMs, this.ownStatus, this.isLeaderOrHolder, this.holdsLease)
     if (due === undefined) return this.prepareDecision()
@@ -459,6 +465,7 @@ export class DowningDriver {
       this.lease.isPending && !this.unstableSide.canExtend ? undefined : this.timing.nextDeadline(nowMs),
       nextAfter(nowMs, this.proofDueAtMs(), this.acquireDelay.dueAtMs()),
       this.sideConfirmation.nextDeadline(),
+      this.takeover.nextDeadline(),
       this.lease.nextDeadline(),
     )
   }

@@ -170,7 +170,7 @@ export class UnstableSide {
     })
   }
 
-  private hasQuorum(mayCount: (uid: Uid) => boolean = () => true): boolean {
+  hasQuorum(mayCount: (uid: Uid) => boolean = () => true): boolean {
     const { context } = this
     const isHere = (uid: Uid) => isReached(context, context.state.currentMember(uid) as MemberEntry)
     return isQuorumSide(context, (uid) => isHere(uid) && mayCount(uid))

@@ -81,3 +81,15 @@ it.each([34_000, 37_000, 38_500])(
     expect(downed.size).toBe(3)
   },
 )
+
+it('requests that hang postpone the deadline of a member that takes over only once', async () => {
+  await using test = await start(5, { downRemovalMarginMs: 5000 })
+  const downed = new Set<unknown>()
+  for (const node of test.nodes) node.on('downingDecision', () => downed.add(node))
+  test.lease.acquire = () => new Promise(() => {})
+  test.crash(test.nodes[4]!)
+  await test.advance(19_000)
+  test.crash(test.nodes[3]!)
+  await test.advance(21_500)
+  expect(downed.size).toBe(3)
+})
