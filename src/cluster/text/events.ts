@@ -41,7 +41,8 @@ const JOIN_REFUSALS: Record<JoinRefusal, string> = {
   removedIncarnation: 'this incarnation was permanently removed; restart the process to join as a new one',
   uidCollision: 'another node generated the same uid; if the joiner stops, restart it to generate a new one',
   addressInUse: 'a running member already uses this address; advertise another one',
-  clusterFull: 'the cluster has reached its member limit',
+  clusterFull:
+    'the cluster has reached its member limit, which is lower if members have long names or much metadata; remove members or metadata',
   incompatibleConfiguration: 'give all members the same configuration, or join with compatibilityCheck: warn',
   notTheOwner:
     'its nodeId is bound to the nodeSecret of another node; join with that secret, or use a different nodeId',

@@ -18,6 +18,7 @@ import type { Digest, IdentityEvidence, JoinRefusal, JoinRequest, MemberEntry } 
 import { PACE } from '../model/pacing.js'
 import { wholeState } from '../state/deltas.js'
 import { ANSWER_TIMEOUT_SHARE } from './joining.js'
+import { StateSize } from './state-size.js'
 
 interface PendingJoin {
   readonly peer: UniqueAddress
@@ -99,6 +100,8 @@ export class Admission {
   /** When the first and the latest joiner of the batch were admitted. */
   private batchSinceMs = 0
   private lastAdmittedMs = 0
+  /** The size of the state with this batch. It is measured once per batch, as the welcome is built once. */
+  private stateSize: StateSize | undefined
 
   private configuration: Digest | undefined
   /** Non-members that answered at a member's address, and until when they are dialled. */
@@ -273,6 +276,7 @@ export class Admission {
       this.context.send(uid, message)
     }
     this.awaitingWelcome.clear()
+    this.stateSize = undefined
   }
 
   /** Whether the batch still waits for more joiners. */
@@ -349,7 +353,8 @@ export class Admission {
     const members = this.context.currentMembers()
     if (
       members.length >= CORE_LIMITS.membersMax ||
-      this.context.state.members.size >= CORE_LIMITS.tombstonesMax
+      this.context.state.members.size >= CORE_LIMITS.tombstonesMax ||
+      !this.hasRoomInWelcome()
     ) {
       return 'clusterFull'
     }
@@ -360,6 +365,12 @@ export class Admission {
       return isOlder ? 'olderIncarnation' : 'duplicateNodeId'
     }
     return undefined
+  }
+
+  private hasRoomInWelcome(): boolean {
+    if (this.awaitingWelcome.size === 0) this.stateSize = undefined
+    this.stateSize ??= new StateSize(this.context.state)
+    return this.stateSize.hasRoomForMember
   }
 
   private isConfiguredAs({ high, low }: Digest): boolean {
@@ -440,6 +451,7 @@ export class Admission {
       cause: 'none',
       downReason: 'none',
     })
+    this.stateSize?.addMember(this.context.state.members.get(peer.uid) as MemberEntry)
     // The search stops dialling a node once it is a member, which would close the link before the welcome.
     this.context.dialTargets.keep('welcome', peer.address)
     this.welcome(peer.uid)
