@@ -120,8 +120,10 @@ export class RollCall {
     this.hasUncoveredSuspicion = true
     if (!this.mayHaveUndetectedFailures(suspectCount)) return state.newest.rollCall
     const intervalMs = cause === 'stall' ? this.context.scaledDelayMs(PACE.stallUpdateMs) : this.intervalMs()
-    const openAtMs =
-      cause === 'gone' && this.suspects().size <= 1 ? nowMs + GONE_WAIT_MS : this.newestSinceMs + intervalMs
+    // Of two members, one suspicion is a verdict. After a join, it stands only if the suspect owes an answer.
+    const waitsForOthers =
+      cause === 'gone' && this.suspects().size <= 1 && this.context.currentMembers().length > 2
+    const openAtMs = waitsForOthers ? nowMs + GONE_WAIT_MS : this.newestSinceMs + intervalMs
     if (nowMs >= openAtMs) return state.newest.rollCall + 1
     if (this.deferred === undefined) this.deferred = { sinceMs: nowMs, openAtMs }
     else this.deferred.openAtMs = Math.min(this.deferred.openAtMs, openAtMs)

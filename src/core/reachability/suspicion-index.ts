@@ -27,8 +27,8 @@ const IS_UP = 32
 const SUSPECTS_SELF = 64
 
 const initialFlagsOf = memoized((members: readonly MemberEntry[]) =>
-  Uint8Array.from(members, ({ status }) =>
-    status === 'up' || status === 'leaving' || status === 'exiting' ? IS_UP : 0,
+  Uint8Array.from(members, ({ status, upNumber }) =>
+    status === 'up' || ((status === 'leaving' || status === 'exiting') && upNumber > 0) ? IS_UP : 0,
   ),
 )
 
@@ -140,7 +140,7 @@ export class SuspicionIndex {
 
   /**
    * Whether the *absence* of a suspicion by `observer` is evidence. It is not if the observer is stalled (it
-   * cannot write rows), has timed out (it may be partitioned away), or is still joining or down.
+   * cannot write rows), has timed out (it may be partitioned away), is down, or has never been up.
    */
   isCredible(observer: number): boolean {
     return observer === this.self || (this.flags[observer]! & (IS_UP | TIMED_OUT | STALLED)) === IS_UP
