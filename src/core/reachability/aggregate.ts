@@ -5,7 +5,8 @@
  *
  * Under `any` aggregation, one suspicion suffices, as in Akka. Under `quorum`, more than half of the counted
  * votes must agree (see `voteCounts`). If no vote counts, the suspecting observers that are confirmed alive
- * decide.
+ * decide. An observer that has failed must not vouch for its subjects. It loses its vote by missing a roll call or,
+ * if the suspects are too few for one, by its own verdict (`judgeInRounds`).
  *
  * Two choices protect against a node that has lost its inbound traffic and so suspects all its subjects:
  * - The majority is strict. With "at least half", one such node of three would mark both others unreachable.
@@ -25,6 +26,7 @@ import type { ZoneObservers } from '../overlay/zone-observers.js'
 import type { ReadonlyState } from '../state/readonly-state.js'
 import { type IsNewObserver, SuspicionIndex, statusOf } from './suspicion-index.js'
 import { isStall, observerOf, SuspicionTable } from './suspicion-table.js'
+import { needsRollCall } from './undetected-failures.js'
 
 const NO_UIDS: ReadonlySet<Uid> = new Set()
 const NO_SLOTS: ReadonlySet<number> = new Set()
@@ -83,17 +85,47 @@ export function computeVerdicts(inputs: ReachabilityInputs, table = new Suspicio
     isProvisional ||= isCleared
     return isCleared
   }
-  for (const slot of faulty.size === 0 ? index.suspects() : new Set([...index.suspects(), ...faulty])) {
-    let verdict = slot === self ? 'reachable' : verdictOn(slot, index, faulty, policy, mayAnswer)
+  const judge = (slot: number): RowStatus => {
+    if (slot === self) return 'reachable'
+    let verdict = verdictOn(slot, index, faulty, policy, mayAnswer)
     if (verdict === 'unreachable' && policy === 'quorum' && isHeardOnTime(slot)) verdict = 'reachable'
-    const zoneObservers =
-      policy === 'quorum' && slot !== self ? inputs.zones?.sameZoneObserversOf(uidAt(slot)) : undefined
+    const zoneObservers = policy === 'quorum' ? inputs.zones?.sameZoneObserversOf(uidAt(slot)) : undefined
     if (zoneObservers !== undefined && isUnreachableInOwnZone(slot, zoneObservers, index, mayAnswer))
-      status.set(uidAt(slot), 'unreachable')
-    else if (verdict !== 'reachable') status.set(uidAt(slot), verdict)
+      verdict = 'unreachable'
+    if (verdict !== 'reachable') status.set(uidAt(slot), verdict)
+    return verdict
   }
+  const suspects = faulty.size === 0 ? index.suspects() : new Set([...index.suspects(), ...faulty])
+  if (areSuspectsFew(state, index)) judgeInRounds(suspects, index, judge)
+  else for (const slot of suspects) judge(slot)
   const faultyUids = faulty.size === 0 ? NO_UIDS : new Set([...faulty].map(uidAt))
   return { confirmed, status, faulty: faultyUids, isProvisional }
+}
+
+/**
+ * Whether the suspects are too few for a roll call. Among many, a verdict must not cost a vote. A group that has
+ * lost its inbound traffic briefly outvotes the observers of some healthy members, and then would outvote all.
+ */
+function areSuspectsFew(state: ReadonlyState, { topology }: SuspicionIndex): boolean {
+  const members = topology.uids.length
+  return !needsRollCall(members, state.suspicionCounts.bySuspect.size / members, topology.degree)
+}
+
+/**
+ * Judges the suspects. Those found unreachable lose their votes, and the others are judged again. Votes change
+ * only between rounds, so that the order of the suspects does not matter.
+ */
+function judgeInRounds(
+  suspects: Iterable<number>,
+  index: SuspicionIndex,
+  judge: (slot: number) => RowStatus,
+): void {
+  const unreachable: number[] = []
+  const others: number[] = []
+  for (const slot of suspects) (judge(slot) === 'unreachable' ? unreachable : others).push(slot)
+  if (unreachable.length === 0) return
+  for (const slot of unreachable) index.revokeVote(slot)
+  judgeInRounds(others, index, judge)
 }
 
 /**
@@ -191,10 +223,10 @@ function verdictOfQuorum(
   index: SuspicionIndex,
   mayAnswer: (slot: number) => boolean,
 ): RowStatus {
-  const { confirmed, topology } = index
+  const { topology } = index
   const count = new VoteCount()
   for (const observer of topology.observersOf(subject)) {
-    if (!confirmed.hasSlot(observer)) continue
+    if (!index.hasVote(observer)) continue
     const status = index.statusBy(observer, subject)
     if (voteCounts(observer, subject, status, index, mayAnswer)) count.add(status)
   }
@@ -202,7 +234,7 @@ function verdictOfQuorum(
     for (const suspicion of index.suspicionsOf(subject)) {
       const observer = observerOf(suspicion)
       const status = statusOf(suspicion)
-      if (confirmed.hasSlot(observer) && !isOutdated(observer, status, index)) count.add(status)
+      if (index.hasVote(observer) && !isOutdated(observer, status, index)) count.add(status)
     }
   }
   const { votes, unreachable, stalled } = count

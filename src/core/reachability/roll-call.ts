@@ -36,6 +36,7 @@ import {
   ROUND_TRIP_HOPS,
   UNSUSPECTED_TIMEOUT_FACTOR,
 } from './timing.js'
+import { needsRollCall } from './undetected-failures.js'
 
 interface PendingAnswer {
   readonly uid: Uid
@@ -61,9 +62,6 @@ export interface RollCallPorts {
   answerIsSlow?(uid: Uid): void
   readonly staleObservers: Pick<StaleObservers, 'all' | 'isPartitionHealing' | 'noteLate'>
 }
-
-/** No roll call is opened if the expected number of undetected failures is at most this. */
-const UNDETECTED_FAILURES_MAX = 0.001
 
 /** One silent link may be a crash or a starved process. This many indicate a partition. */
 const SILENT_LINKS_MIN = 2
@@ -130,15 +128,10 @@ export class RollCall {
     return state.newest.rollCall
   }
 
-  /**
-   * Whether a member may have failed together with all its observers, which only a roll call detects. If a
-   * fraction g of N members is missing, the expected number of such members is N * g^(K + 1), where K is
-   * `observersMax`.
-   */
+  /** Whether a member may have failed together with all its observers, which only a roll call detects. */
   private mayHaveUndetectedFailures(suspectCount: number): boolean {
     const { observersMax } = this.context.settings
     const members = this.context.currentMembers().length
-    if (members <= observersMax + 1) return true
     if (this.hasJustJoined()) return false
     // Failures within a zone are correlated, so the estimate does not apply.
     if (this.context.memberCounts().zones > 1 && Math.max(suspectCount, this.suspicions().bySuspect.size) > 1)
@@ -147,7 +140,7 @@ export class RollCall {
     // side.
     const own = suspectCount / observersMax
     const share = Math.max(own < 0.5 ? 0 : own, this.suspicions().bySuspect.size / members)
-    return members * share ** (observersMax + 1) > UNDETECTED_FAILURES_MAX
+    return needsRollCall(members, share, observersMax)
   }
 
   /**

@@ -25,6 +25,7 @@ const STALE = 8
 const STALLED = 16
 const IS_UP = 32
 const SUSPECTS_SELF = 64
+const UNREACHABLE = 128
 
 const initialFlagsOf = memoized((members: readonly MemberEntry[]) =>
   Uint8Array.from(members, ({ status, upNumber }) =>
@@ -152,6 +153,16 @@ export class SuspicionIndex {
    */
   vouchesFor(observer: number, subject: number): boolean {
     return this.isCredible(observer) && this.isNewObserver?.(observer, subject) !== true
+  }
+
+  /** Whether the observer is confirmed alive, and has not been found unreachable. */
+  hasVote(observer: number): boolean {
+    return (this.flags[observer]! & (CONFIRMED | UNREACHABLE)) === CONFIRMED
+  }
+
+  /** Records that the member has been found unreachable. */
+  revokeVote(slot: number): void {
+    this.flag(slot, UNREACHABLE)
   }
 
   /** Whether the member's roll call answer has timed out. */
