@@ -86,7 +86,7 @@ it('gives no other advice if all reached seeds reject the secret', () => {
 })
 
 it.each([
-  ['clusterFull', 'ERR_SKEIN_JOIN_REFUSED', true, 'member limit'],
+  ['clusterFull', 'ERR_SKEIN_JOIN_REFUSED', true, 'remove members or metadata'],
   ['notTheOwner', 'ERR_SKEIN_IDENTITY', false, 'different nodeId'],
   ['constructor', 'ERR_SKEIN_JOIN_REFUSED', false, ': constructor'],
 ])('a refusal as %s is %s', (detail, code, retryable, end) => {
