@@ -48,11 +48,10 @@ it.each([5, 8])('finds a member that is cut off with %i of its observers', (coun
   expect(new Set(unreachable())).toEqual(new Set(lost))
 })
 
-it('finds a member behind an observer that is hidden in the same way', () => {
+it('finds a member behind observers that are hidden in the same way', () => {
   const { someOf, cutOff, unreachable } = setUp()
-  const observers = someOf(SUBJECT, 5)
-  // One revoked vote would expose the subject, so all five are hidden.
-  const lost = [SUBJECT, ...observers, ...observers.flatMap((n) => someOf(n, 5))]
+  const observers = someOf(SUBJECT, 6)
+  const lost = [SUBJECT, ...observers, ...observers.flatMap((n) => someOf(n, 6))]
   cutOff(lost)
   expect(new Set(unreachable())).toEqual(new Set(lost))
 })
