@@ -190,11 +190,16 @@ export class DowningDriver {
     this.actOrRequestLease(isAllowed(context, observation, decided) ? decided : reverse(decided, observation))
   }
 
-  /** Applies an extended down-all deadline while a lease request is pending. */
+  /** Whether the down-all deadline may come while a lease request is pending. */
+  private get mayEndWait(): boolean {
+    return this.unstableSide.canExtend || this.lease.purpose === 'takeover'
+  }
+
+  /** Applies the down-all deadline during a takeover, and an extended one during any other lease request. */
   private endWaitIfDue(): void {
-    if (!this.unstableSide.canExtend) return
+    if (!this.mayEndWait) return
     this.unstableSide.passDeadline()
-    if (!this.unstableSide.isExtended) return
+    if (!this.unstableSide.isExtended && this.lease.purpose !== 'takeover') return
     if (this.timing.due(this.context.nowMs, this.ownStatus, false, this.holdsLease) === 'downAll')
       this.downSelf(decideDownAll(this.observation()))
   }
@@ -462,7 +467,7 @@ export class DowningDriver {
     const { nowMs } = this.context
     return earliest(
       this.timing.absent.length > 0 && this.isLeaderOrHolder ? this.unstableSide.nextDeadline() : undefined,
-      this.lease.isPending && !this.unstableSide.canExtend ? undefined : this.timing.nextDeadline(nowMs),
+      this.lease.isPending && !this.mayEndWait ? undefined : this.timing.nextDeadline(nowMs),
       nextAfter(nowMs, this.proofDueAtMs(), this.acquireDelay.dueAtMs()),
       this.sideConfirmation.nextDeadline(),
       this.takeover.nextDeadline(),

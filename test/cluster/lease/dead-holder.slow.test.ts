@@ -82,7 +82,7 @@ it.each([34_000, 37_000, 38_500])(
   },
 )
 
-it('requests that hang postpone the deadline of a member that takes over only once', async () => {
+it('requests that hang do not postpone the deadline of a member that takes over', async () => {
   await using test = await start(5, { downRemovalMarginMs: 5000 })
   const downed = new Set<unknown>()
   for (const node of test.nodes) node.on('downingDecision', () => downed.add(node))
@@ -90,6 +90,6 @@ it('requests that hang postpone the deadline of a member that takes over only on
   test.crash(test.nodes[4]!)
   await test.advance(19_000)
   test.crash(test.nodes[3]!)
-  await test.advance(21_500)
-  expect(downed.size).toBe(3)
+  await test.advance(16_500)
+  expect(test.nodes.slice(1, 3).map((node) => downed.has(node))).toEqual([true, true])
 })

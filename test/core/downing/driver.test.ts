@@ -192,6 +192,13 @@ it('takes an overridden default as explicit', () => {
   expect(down()).toEqual([1])
 })
 
+it('does not take over from the leader once the deadline has passed', () => {
+  const { step, miss, down } = setUp({ downing: LEASE, self: peer(2) })
+  miss(5)
+  expect(step(13_001).effects()).not.toContain('acquireLease')
+  expect(down()).toEqual([2])
+})
+
 it('waits for a lease holder only until one member has been unreachable for the whole deadline', () => {
   const { s, step, miss, down } = setUp({ downing: LEASE, self: peer(2) })
   miss(5)

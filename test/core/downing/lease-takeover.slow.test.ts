@@ -19,7 +19,7 @@ function start(count: number, more = {}) {
     at(to, () => sim.resume(node(i)))
   }
   const askers = () => new Set(sim.lease.log.map((line) => line.split(' ')[0]))
-  return { sim, nodes, node, at, crash, pause, askers }
+  return { sim, nodes, crash, pause, askers }
 }
 
 it.each([
@@ -36,6 +36,26 @@ it.each([
   sim.runFor(70_000)
   const survivors = second === undefined ? 4 : 3
   expect([sim.running.length, sim.agree(survivors)]).toEqual([survivors, true])
+})
+
+it('a second pause of the holder does not delay the handover', () => {
+  const { sim, crash, pause } = start(5)
+  crash(4, 0)
+  crash(3, 15)
+  pause(0, 21, 22)
+  pause(0, 24, 25)
+  sim.runFor(70_000)
+  expect([sim.running.length, sim.agree(3)]).toEqual([3, true])
+})
+
+it('a leaving member takes nothing over', () => {
+  const { sim, nodes, crash, pause, askers } = start(5)
+  const leaver = nodes[1] as SimNode
+  crash(4, 0)
+  sim.command(leaver, { type: 'leave', uid: leaver.uid })
+  pause(0, 19, 20)
+  sim.runFor(50_000)
+  expect([sim.agree(3), askers().has(leaver.nodeId)]).toEqual([true, false])
 })
 
 it('only the leader asks if it decides in time', () => {
@@ -68,7 +88,7 @@ it('no member takes over if the lease cannot record removals', () => {
   const { sim, crash, pause } = start(5, { forgetsRemoved: true })
   crash(4, 0)
   pause(0, 19, 20)
-  sim.runFor(34_500)
+  sim.runFor(37_000)
   expect(sim.lease.log.filter((line) => !line.startsWith('n1'))).toEqual([])
 })
 
@@ -76,8 +96,9 @@ it('a paused holder keeps the lease once its own decision is made', () => {
   const { sim, crash, pause } = start(5)
   crash(4, 0)
   pause(0, 1, 2)
+  crash(3, 25)
   sim.runFor(50_000)
-  expect([sim.agree(4), sim.lease.log]).toEqual([true, ['n1 granted']])
+  expect([sim.agree(3), sim.lease.log]).toEqual([true, ['n1 granted']])
 })
 
 it('a paused leader that gets the lease for its due decision uses it', () => {

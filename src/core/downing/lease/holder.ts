@@ -19,10 +19,10 @@ type Phase =
   | { readonly name: 'held'; readonly token: number; releaseAtMs: number | undefined }
 
 /**
- * Why the lease is requested: for a decision that is due (`verdict`), ahead of one (`headStart`), or to
- * remove members downed by command (`order`).
+ * Why the lease is requested: for a decision that is due (`verdict`), ahead of one (`headStart`), in place
+ * of a late leader (`takeover`), or to remove members downed by command (`order`).
  */
-export type LeasePurpose = 'verdict' | 'headStart' | 'order'
+export type LeasePurpose = 'verdict' | 'headStart' | 'takeover' | 'order'
 
 export class LeaseHolder {
   private readonly context: EffectContext

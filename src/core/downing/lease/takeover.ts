@@ -4,7 +4,7 @@
  *
  * A few members therefore request the lease themselves, shortly after a holder would have decided. A holder that
  * was paused releases it at that time. This is for availability only: the new holder applies its own timers, and
- * the lease records its decision.
+ * the lease records its decision. Such a request never postpones the deadline.
  */
 
 import { nextAfter, type ReadonlyContext } from '../../context/context.js'
@@ -52,7 +52,7 @@ export class LeaseTakeover {
 
   nextDeadline(): number | undefined {
     const atMs = this.takeoverAtMs()
-    if (atMs === undefined) return undefined
+    if (atMs === undefined || this.lease.isPending) return undefined
     return nextAfter(this.context.nowMs, this.handover?.atMs, Math.max(atMs, this.retryAtMs))
   }
 
@@ -60,17 +60,16 @@ export class LeaseTakeover {
     const { context, lease } = this
     const { nowMs } = context
     if (nowMs < Math.max(this.takeoverAtMs() ?? Number.POSITIVE_INFINITY, this.retryAtMs)) return
-    // A pending request can postpone the deadline, so none starts after it.
     if (nowMs > (this.timing.downAllAtMs() ?? 0) || !this.isDeputy() || !this.unstableSide.hasQuorum()) return
     this.retryAtMs = nowMs + LEASE_RETRY_MS
     const { releaseAfterMs = 0 } = context.settings.downing as Partial<LeaseTerms>
-    lease.request({ acquireDelayMs: 0, releaseAfterMs }, 'headStart')
+    lease.request({ acquireDelayMs: 0, releaseAfterMs }, 'takeover')
     lease.tick()
   }
 
   private releaseIfLate(): void {
     const { nowMs } = this.context
-    if (nowMs < (this.handover?.atMs ?? Number.POSITIVE_INFINITY) || !this.lease.canReleaseEarly) return
+    if (nowMs < (this.handover?.atMs ?? Number.POSITIVE_INFINITY)) return
     const isOwnDecisionDue = nowMs > (this.timing.decideAtMs() ?? 0)
     if (!isOwnDecisionDue) this.lease.release()
   }
