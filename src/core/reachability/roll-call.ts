@@ -36,6 +36,7 @@ import {
   ROUND_TRIP_HOPS,
   UNSUSPECTED_TIMEOUT_FACTOR,
 } from './timing.js'
+import { needsRollCall } from './undetected-failures.js'
 
 interface PendingAnswer {
   readonly uid: Uid
@@ -61,9 +62,6 @@ export interface RollCallPorts {
   answerIsSlow?(uid: Uid): void
   readonly staleObservers: Pick<StaleObservers, 'all' | 'isPartitionHealing' | 'noteLate'>
 }
-
-/** No roll call is opened if the expected number of undetected failures is at most this. */
-const UNDETECTED_FAILURES_MAX = 0.001
 
 /** One silent link may be a crash or a starved process. This many indicate a partition. */
 const SILENT_LINKS_MIN = 2
@@ -120,23 +118,20 @@ export class RollCall {
     this.hasUncoveredSuspicion = true
     if (!this.mayHaveUndetectedFailures(suspectCount)) return state.newest.rollCall
     const intervalMs = cause === 'stall' ? this.context.scaledDelayMs(PACE.stallUpdateMs) : this.intervalMs()
-    const openAtMs =
-      cause === 'gone' && this.suspects().size <= 1 ? nowMs + GONE_WAIT_MS : this.newestSinceMs + intervalMs
+    // Of two members, one suspicion is a verdict. After a join, it stands only if the suspect owes an answer.
+    const waitsForOthers =
+      cause === 'gone' && this.suspects().size <= 1 && this.context.currentMembers().length > 2
+    const openAtMs = waitsForOthers ? nowMs + GONE_WAIT_MS : this.newestSinceMs + intervalMs
     if (nowMs >= openAtMs) return state.newest.rollCall + 1
     if (this.deferred === undefined) this.deferred = { sinceMs: nowMs, openAtMs }
     else this.deferred.openAtMs = Math.min(this.deferred.openAtMs, openAtMs)
     return state.newest.rollCall
   }
 
-  /**
-   * Whether a member may have failed together with all its observers, which only a roll call detects. If a
-   * fraction g of N members is missing, the expected number of such members is N * g^(K + 1), where K is
-   * `observersMax`.
-   */
+  /** Whether a member may have failed together with all its observers, which only a roll call detects. */
   private mayHaveUndetectedFailures(suspectCount: number): boolean {
     const { observersMax } = this.context.settings
     const members = this.context.currentMembers().length
-    if (members <= observersMax + 1) return true
     if (this.hasJustJoined()) return false
     // Failures within a zone are correlated, so the estimate does not apply.
     if (this.context.memberCounts().zones > 1 && Math.max(suspectCount, this.suspicions().bySuspect.size) > 1)
@@ -145,7 +140,7 @@ export class RollCall {
     // side.
     const own = suspectCount / observersMax
     const share = Math.max(own < 0.5 ? 0 : own, this.suspicions().bySuspect.size / members)
-    return members * share ** (observersMax + 1) > UNDETECTED_FAILURES_MAX
+    return needsRollCall(members, share, observersMax)
   }
 
   /**
