@@ -48,6 +48,8 @@ export interface JoinEnvironment {
   /** Set if `findSeeds` uses discovery. */
   readonly requiredContactPoints?: number | undefined
   readonly lastMembers?: LastMembersStore | undefined
+  /** No node of the cluster is running, so no cluster can be dialling this one. */
+  readonly isFirstStart?: boolean | undefined
   readonly setup?: NodeParts['setup']
 }
 
@@ -90,6 +92,7 @@ export async function startMember<Node extends MemberNode>(
     isWeaklyUpExplicit: given.weaklyUpAfterMs !== undefined,
     mayBeSought: requiredContactPoints === undefined && mayBeRemoteSeed(options),
     hasEphemeralPort: options.listen.port === 0 && options.advertise.port === 0,
+    isFirstStart: environment.isFirstStart,
   }
   const parts: NodeParts = {
     clock: environment.clock ?? cleanClock,

@@ -479,6 +479,8 @@ export class MemberNode extends NodeEvents implements Membership {
   /** Called when membership ends. Subclasses stop all work that requires it. */
   protected stopWork(): void {}
 
+  protected leaveDelayMs?(): number
+
   protected refuseIfEnded(): void {
     this.#supervisor.refuseIfEnded()
   }
@@ -575,8 +577,11 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   #leaveItself(timeoutMs: number): Promise<void> {
-    this.#supervisor.leave()
-    return this.#awaitOwnRemoval(timeoutMs)
+    const delayMs = Math.min(this.leaveDelayMs?.() ?? 0, Math.floor(timeoutMs / 4))
+    const timer =
+      delayMs > 0 ? this.#parts.clock.schedule(delayMs, () => this.#supervisor.leave()) : undefined
+    if (timer === undefined) this.#supervisor.leave()
+    return this.#awaitOwnRemoval(timeoutMs).finally(() => timer?.cancel())
   }
 
   async #awaitOwnRemoval(timeoutMs: number): Promise<void> {

@@ -17,8 +17,8 @@ import { type Cluster, type NodeResources, SkeinNode } from './skein-node.js'
 
 export type { JoinOptions }
 
-/** Replaces the system's clocks and randomness in a test cluster. */
-type VirtualHost = Pick<JoinEnvironment, 'clock' | 'sources'>
+/** A test cluster replaces the system's clocks and randomness, and knows which nodes run. */
+type VirtualHost = Pick<JoinEnvironment, 'clock' | 'sources' | 'isFirstStart'>
 
 /**
  * Starts a node and resolves once it is a member: up, or weakly up while another member is unreachable.

@@ -456,6 +456,10 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#services.stop()
   }
 
+  protected override leaveDelayMs(): number {
+    return this.#services.leaveDelayMs
+  }
+
   override found(): boolean {
     return super.found() || this.#services.authority.force()
   }

@@ -21,7 +21,10 @@ import type { TestNetwork } from './test-network.js'
 import { disposedError, type TestTime } from './test-time.js'
 
 /** The addresses through which a new process finds the running ones. */
-type Contacts = Pick<JoinOptions, 'seeds' | 'dataCenterContacts'>
+interface Contacts extends Pick<JoinOptions, 'seeds' | 'dataCenterContacts'> {
+  /** No other node of its data centre is running. */
+  readonly isFirstStart?: boolean
+}
 
 export interface TestWorld {
   readonly test: TestCluster
@@ -101,7 +104,7 @@ export class TestProcess {
     await this.node?.close()
   }
 
-  async #join(world: TestWorld, contacts: Contacts): Promise<Cluster> {
+  async #join(world: TestWorld, { isFirstStart, ...contacts }: Contacts): Promise<Cluster> {
     const { disk } = this.machine
     const { snapshots, dataDir = snapshots === 'replicated' ? 'data' : undefined } = this.options
     try {
@@ -117,7 +120,7 @@ export class TestProcess {
         this.#joinOptions(world, contacts),
         membersStore,
         onCreated,
-        { clock: this.#clock, sources: world.sources },
+        { clock: this.#clock, sources: world.sources, isFirstStart },
         serviceDisk,
       )
       this.hasJoined = true

@@ -185,9 +185,14 @@ export class VirtualCluster implements TestCluster {
         )
         .slice(0, CORE_LIMITS.seedsMax)
         .map((other) => other.machine.address)
-    const seeds = running(true).length === 0 ? [machine.address] : running(true)
+    const isFirstStart = running(true).length === 0
+    const seeds = isFirstStart ? [machine.address] : running(true)
     const dataCenterContacts = options.dataCenter === undefined ? [] : running(false)
-    const started = new TestProcess(this.#world, machine, options, { seeds, dataCenterContacts })
+    const started = new TestProcess(this.#world, machine, options, {
+      seeds,
+      dataCenterContacts,
+      isFirstStart,
+    })
     this.#processes.push(started)
     return started
   }

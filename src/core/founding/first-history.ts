@@ -16,7 +16,7 @@ const SAME_HOST_MS = 2 * SEED_REDIAL_MS
 const OTHER_HOSTS_MS = SAME_HOST_MS + 1000
 
 /** After its event loop was blocked, this node gets this time to read what has arrived. */
-const CATCH_UP_MS = 250
+export const CATCH_UP_MS = 250
 
 export class FirstHistoryWait {
   private startedMs: number | undefined
@@ -36,8 +36,10 @@ export class FirstHistoryWait {
     this.startedMs ??= this.context.nowMs
   }
 
-  founded(): void {
+  /** Returns how much longer a running cluster may take to dial this node. */
+  founded(): number {
     this.isFounder = true
+    return this.firstUntilMs() - this.context.nowMs
   }
 
   /** Call this once a seed has been a member. */

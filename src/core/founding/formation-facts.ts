@@ -12,6 +12,7 @@ import { type Address, addressKey, sameAddress, type UniqueAddress } from '../mo
 import type { Input } from '../model/machine-io.js'
 import { configuredSeeds, DIAL_INTERVAL_MS } from './contacts.js'
 import { FirstHistoryWait } from './first-history.js'
+import { FirstUnitsWait } from './first-units.js'
 import type { FoundingReason } from './founding.js'
 
 export interface FirstStart {
@@ -43,6 +44,8 @@ export interface Absence {
 
 export interface FormationFacts {
   firstStart(): FirstStart
+  /** F6: without leases, no unit may start within this time. Ask again when it has passed. */
+  unitsWaitMs(): number
   /** Dials these non-member addresses every second. Replaces the previous list; `[]` stops. */
   probe(addresses: readonly Address[]): void
   /** F5: the cluster search dials these voters. Pass the same array until the list changes. */
@@ -67,6 +70,7 @@ export function formationFacts(node: {
 }): FormationFacts {
   return {
     firstStart: () => node.tracker().firstStart(node.nowMs()),
+    unitsWaitMs: () => node.tracker().unitsWait.remainingMs(node.nowMs()),
     absenceOf: (address) => node.tracker().absenceOf(address, node.nowMs()),
     setVoting: (isVoting) => node.submit({ type: 'voting', isVoting }),
     setAbsentVoters: (voters, moved) => {
@@ -105,6 +109,7 @@ export class FormationTracker {
   private membersVersion = -1
   private readonly seedCount: number
   readonly wait: FirstHistoryWait
+  readonly unitsWait: FirstUnitsWait
 
   constructor(
     private readonly context: Context,
@@ -113,6 +118,7 @@ export class FormationTracker {
     this.missingSeeds = configuredSeeds(context.settings)
     this.seedCount = this.missingSeeds.length
     this.wait = new FirstHistoryWait(context, otherCluster)
+    this.unitsWait = new FirstUnitsWait(context, () => otherCluster() !== undefined)
   }
 
   get explicitFoundAloneAfterMs(): number | undefined {
@@ -126,7 +132,7 @@ export class FormationTracker {
 
   founded(reason: FoundingReason): void {
     const { settings, dials } = this.context
-    this.wait.founded()
+    this.unitsWait.founded(this.wait.founded())
     if (reason === 'operator' || (reason === 'timer' && settings.isFoundAloneExplicit)) this.isForced = reason
     this.missingNodeIds = settings.lastMembers
       .filter(({ isFormer, address }) => isFormer !== true && !dials.isOwn(address))
@@ -176,6 +182,7 @@ export class FormationTracker {
       state.putPresence({ ...state.ownPresence, hasRecord: true })
     if (state.membersVersion !== this.membersVersion) this.noteMembers()
     if (this.hasSeed) this.wait.evaluate()
+    this.unitsWait.evaluate()
     if (this.probed.length === 0 || nowMs < this.dialAtMs) return
     this.dialAtMs = nowMs + DIAL_INTERVAL_MS
     for (const address of this.probed) dialTargets.redial(address)
@@ -183,11 +190,12 @@ export class FormationTracker {
 
   nextDeadline(): number | undefined {
     const dialAtMs = this.probed.length > 0 && this.context.isMember ? this.dialAtMs : undefined
-    return earliest(dialAtMs, this.wait.nextDeadline())
+    return earliest(dialAtMs, this.wait.nextDeadline(), this.unitsWait.nextDeadline())
   }
 
   discountPause(gapMs: number): void {
     this.wait.discountPause(gapMs)
+    this.unitsWait.discountPause(gapMs)
   }
 
   /** A seed is or has been a member. With discovery, any member counts. */

@@ -47,6 +47,9 @@ import { STATE_VERSION_PREFIX } from '../units/state-versions.js'
 import { UnitService } from '../units/unit-service.js'
 import { identifiedStore } from './claimant.js'
 
+/** The time for the first assignment of units, once they may start. */
+const FIRST_ASSIGNMENT_MS = 200
+
 /** A node's `dataDir`. */
 export interface ServiceDisk {
   /** The caller closes it, after the services. */
@@ -238,6 +241,14 @@ export class Services {
   /** Why this node cannot do work that other members can. It is not ready then. */
   get workFault(): string | undefined {
     return this.units.fault ?? this.#arbiterAccess?.fault ?? this.#storeAccess?.fault
+  }
+
+  /** A leaving node gets no units. So it stays while they wait to start (F6), or messages to them would be lost. */
+  get leaveDelayMs(): number {
+    const [offer] = this.units.declared
+    if (offer === undefined || this.authority.protection !== 'margins') return 0
+    const waitMs = this.#runtime.formation.unitsWaitMs()
+    return waitMs > 0 ? Math.ceil(waitMs) + FIRST_ASSIGNMENT_MS : 0
   }
 
   snapshotFacts(): Explained<SnapshotFacts> | undefined {

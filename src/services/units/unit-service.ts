@@ -124,7 +124,7 @@ export class UnitService {
     this.#terms =
       disk && new TermStore(disk, given.runtime, (term) => this.#submit([{ type: 'termStored', term }]))
     this.#machine = new AllocationMachine(self.uid, clock.nowMs(), this.#terms !== undefined)
-    this.#timer = new OneTimer(clock, () => this.#submit([{ type: 'deadline' }]))
+    this.#timer = new OneTimer(clock, () => this.#submit([this.#waitInput(), { type: 'deadline' }]))
     this.#channel = new AllocationChannel(cluster, (from, message) =>
       this.#submit([{ type: 'message', from, message }]),
     )
@@ -449,8 +449,12 @@ export class UnitService {
   #stateInputs(): AllocationInput[] {
     const { runtime } = this.#parts
     return this.#isActivated
-      ? [{ type: 'state', state: runtime.cluster.state, reported: runtime.reportedDate() }]
+      ? [{ type: 'state', state: runtime.cluster.state, reported: runtime.reportedDate() }, this.#waitInput()]
       : []
+  }
+
+  #waitInput(): AllocationInput {
+    return { type: 'unitsWait', forMs: this.runtime.formation.unitsWaitMs() }
   }
 
   #submit(inputs: readonly AllocationInput[]): void {

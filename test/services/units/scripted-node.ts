@@ -149,6 +149,7 @@ interface Call extends CallOptions {
 /** A node that has founded nothing, and knows nothing about absent nodes. */
 const FORMATION: FormationFacts = {
   firstStart: () => ({ isAllowed: false, missingSeeds: [], missesRemembered: false, isForced: undefined }),
+  unitsWaitMs: () => 0,
   absenceOf: () => ({ refusedForMs: undefined, isUndiscovered: false }),
   probe: () => {},
   setAbsentVoters: () => {},

@@ -106,6 +106,8 @@ export type AllocationInput =
   /** Assignments from before the loss are void. */
   | { readonly type: 'leaseLost' }
   | { readonly type: 'state'; readonly state: ClusterState; readonly reported?: ReportedDate | undefined }
+  /** F6: without leases, no unit may start within this time. Only an input with 0 ends the wait. */
+  | { readonly type: 'unitsWait'; readonly forMs: number }
   | { readonly type: 'event'; readonly event: ClusterEvent }
   /** Replaces an earlier offer of the group. Reports omit a withheld one, so its units move if they can. */
   | { readonly type: 'offer'; readonly offer: Offer; readonly isWithheld?: boolean }

@@ -61,6 +61,8 @@ export class AllocationMachine {
   #highestRecordedTerm = 0
   /** Members of the previous cluster that are joining. Their stored terms and clocks bound the new tokens. */
   #returning: { readonly nodeIds: readonly string[]; readonly untilMs: number } | undefined
+  /** F6: this node has just formed a cluster, and listens for a running one. It asks again at this time. */
+  #listensUntilMs: number | undefined
   #termBegunMs = Number.NEGATIVE_INFINITY
   #upSinceMs = Number.POSITIVE_INFINITY
   #hasReceivedReport = false
@@ -184,6 +186,7 @@ export class AllocationMachine {
       this.#coordinator.nextDeadline(),
       termMs,
       returningMs,
+      this.#listensUntilMs ?? Number.POSITIVE_INFINITY,
       this.#margins.nextDeadline(),
     )
   }
@@ -193,6 +196,8 @@ export class AllocationMachine {
       case 'state':
         if (input.reported !== undefined) this.#date.see(input.reported.date, input.reported.atMs)
         return this.#applyState(input.state, nowMs)
+      case 'unitsWait':
+        return this.#setUnitsWait(input.forMs, nowMs)
       case 'coordination':
         return this.#setView(input.view)
       case 'leaseLost':
@@ -240,6 +245,13 @@ export class AllocationMachine {
     if (newest !== '') this.#date.see(newest, nowMs)
     if (this.#refusals.see(state, this.#margins)) this.#runner.changed()
     this.#findCoordinator()
+  }
+
+  #setUnitsWait(forMs: number, nowMs: number): void {
+    const hasListened = this.#listensUntilMs !== undefined
+    this.#listensUntilMs = forMs > 0 ? nowMs + forMs : undefined
+    // The report makes the coordinator ask again at once.
+    if (hasListened && forMs === 0 && !this.#usesLeases) this.#runner.changed()
   }
 
   #setView(view: CoordinationView): void {
@@ -294,6 +306,8 @@ export class AllocationMachine {
     if ((message.type === 'ask' || message.type === 'orders') && !this.#mayFollow(from)) return
     switch (message.type) {
       case 'ask':
+        // Safety (F6): the coordinator may be another member. It assigns nothing until all have answered.
+        if (this.#listensUntilMs !== undefined && !this.#usesLeases) return
         if (number < this.#highestRecordedTerm || !this.#runner.asked(message.term, nowMs))
           this.#rejectTerm(from, message.term)
         return

@@ -1,0 +1,125 @@
+/** F6 without leases, on whole nodes in virtual time: a seed that remembers nothing delays its units and locks. */
+import { expect, test } from 'vitest'
+import { type Cluster, keepMajority, manual } from '../../../src/index.js'
+import { BucketInMemory, DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
+import type { TestCluster, TestNodeOptions } from '../../../src/test-cluster/test-cluster.js'
+import { testNetwork } from '../../../src/test-cluster/test-network.js'
+import { TestProcess, type TestWorld } from '../../../src/test-cluster/test-process.js'
+import { TestTime } from '../../../src/test-cluster/test-time.js'
+import { TEST_SEED } from '../../support/seed.js'
+import { sourcesOn, testCluster } from '../../support/test-cluster.js'
+
+const at = (host: number) => ({ host: `10.0.0.${host}`, port: 7355 })
+const SEED = 5
+
+/** Unlike in `testCluster`, the seed here does not know whether other nodes run. */
+function deployment() {
+  const time = new TestTime()
+  const network = testNetwork({ clock: time, seed: TEST_SEED })
+  const world: TestWorld = {
+    test: {} as TestCluster,
+    time,
+    network,
+    bucket: new BucketInMemory(),
+    sources: sourcesOn(time),
+  }
+  const processes: TestProcess[] = []
+  /** When the singleton started, and how many owners it then had. */
+  const starts: { atMs: number; owners: number }[] = []
+  const signals: AbortSignal[] = []
+  const received: unknown[] = []
+  const run = ({ signal }: { signal: AbortSignal }) => {
+    signals.push(signal)
+    starts.push({ atMs: time.nowMs(), owners: signals.filter(({ aborted }) => !aborted).length })
+  }
+  const setup = (node: Cluster) =>
+    void node.singleton('job', { run, handle: (bytes) => void received.push(bytes) })
+  const until = async <T>(promise: Promise<T>) => {
+    expect(await time.raceFor(promise, 30_000)).toBe(true)
+    return promise
+  }
+  return {
+    time,
+    starts,
+    received,
+    until,
+    start(host: number, options: TestNodeOptions = {}) {
+      const machine = { index: host, address: at(host), disk: new DiskInMemory() }
+      const process = new TestProcess(
+        world,
+        machine,
+        { downing: manual(), setup, ...options },
+        { seeds: [at(SEED)] },
+      )
+      processes.push(process)
+      return process.joined
+    },
+    async [Symbol.asyncDispose]() {
+      await time.raceFor(Promise.all(processes.map((one) => one.close())), 60_000)
+      time.stop()
+    },
+  }
+}
+
+test.each([
+  ['alone', [], 1],
+  ['with a new node that becomes the oldest member', [1], 2],
+  ['with so many new nodes that the running cluster yields', [1, 2, 3], 1],
+])('a seed that restarts %s gives no unit a second owner', async (_, newHosts, minMembers) => {
+  await using nodes = deployment()
+  const { time, until } = nodes
+  const start = (host: number) => nodes.start(host, { minMembers })
+  const [seed, other] = await until(
+    Promise.all([start(SEED), time.race(10).then(() => start(6)), time.race(20).then(() => start(7))]),
+  )
+  await time.race(2000)
+  await until(seed.shutdown())
+  await time.race(1600)
+  const restarted = start(SEED)
+  await time.race(1)
+  await until(Promise.all([restarted, ...newHosts.map(start)]))
+  await time.race(10_000)
+  expect(other.members).toHaveLength(3 + newHosts.length)
+  expect(nodes.starts.length).toBeGreaterThan(1)
+  expect(nodes.starts.filter(({ owners }) => owners > 1)).toEqual([])
+})
+
+test('a first start runs its units and grants its locks within a second', async () => {
+  await using nodes = deployment()
+  const seed = await nodes.until(nodes.start(SEED))
+  const lockedMs = await nodes.until(seed.lock('report').then(() => nodes.time.nowMs()))
+  for (const atMs of [lockedMs, nodes.starts[0]!.atMs]) {
+    expect(atMs).toBeGreaterThanOrEqual(800)
+    expect(atMs).toBeLessThan(900)
+  }
+})
+
+test('a shutdown during the wait still delivers the messages to units', async () => {
+  await using nodes = deployment()
+  const seed = await nodes.until(nodes.start(SEED))
+  seed.unit('job').send('hello')
+  await nodes.time.race(100)
+  expect(await nodes.until(seed.shutdown())).toMatchObject({ reason: 'left' })
+  expect(nodes.received).toHaveLength(1)
+})
+
+test.each([
+  ['of a node without units', { setup: () => {} }, undefined],
+  ['under leases', { downing: keepMajority() }, undefined],
+  ['with a short deadline', {}, 700],
+])('the wait does not hold up a shutdown %s', async (_, options, timeoutMs) => {
+  await using nodes = deployment()
+  const seed = await nodes.until(nodes.start(SEED, options))
+  expect(await nodes.until(seed.shutdown({ timeoutMs }))).toMatchObject({ reason: 'left' })
+  expect(nodes.time.nowMs()).toBeLessThan(800)
+})
+
+test('a test cluster does not wait', async () => {
+  let startedMs: number | undefined
+  const setup = (node: Cluster, cluster: TestCluster) =>
+    void node.singleton('job', () => {
+      startedMs = cluster.nowMs
+    })
+  await using _ = await testCluster(1, { downing: manual(), setup })
+  expect(startedMs).toBeLessThan(100)
+})
