@@ -49,6 +49,9 @@ describe('skein simulate', () => {
       ['wallMs', 'number'],
       ['twoClustersRuns', 'number'],
       ['twoClustersMs', 'number'],
+      ['twoOwnersRuns', 'number'],
+      ['twoOwnersMs', 'number'],
+      ['twoOwners', 'object'],
       ['perNode', 'object'],
     ])
     expect(summary).toMatchObject({ seeds: 4, safetyViolations: 0, livenessViolations: 0 })
@@ -97,6 +100,32 @@ describe('skein simulate', () => {
       `seed 1: newcomersComeIn broken at ${(shrunk.violation.atMs / 1000).toFixed(3)} s (liveness)`,
     )
     expect(again.lines.at(-1)).toMatch(/^1 seed: 0 safety and 1 liveness violations; /)
+  })
+
+  it('names the exemption and the remedy for two owners, and still exits with 0', async () => {
+    const settings = { seeds: 1, dataDir: 'none', shards: 1 }
+    const faults = [{ kind: 'cut', atMs: 5000, forMs: 25_000, nodes: [1] }]
+    const { code, lines } = await simulate(
+      '--plan',
+      JSON.stringify({ seed: 1, nodes: 3, settings, faults, faultsMs: 30_000 }),
+    )
+    expect([code, ...lines.slice(-5)]).toEqual([
+      0,
+      expect.stringMatching(/^a unit or lock had two owners in 1 seed for [\d.]+ s, /),
+      expect.stringMatching(/^ {2}exemption +noDataDir: /),
+      expect.stringMatching(/^ {2}remedy +give every node a dataDir/),
+      expect.stringMatching(/^ {2}replay +skein simulate --plan /),
+      expect.stringMatching(/^1 seed: all rules kept; two owners in 1 seed for /),
+    ])
+  })
+
+  it('applies a deadline from --set to a seed that would have the default one', async () => {
+    const flags = ['--scenario', 'pause', '--seed', '1', '--nodes', '3', '--duration', '60s', '--json']
+    const stepsWith = async (...sets: string[]) =>
+      JSON.parse((await simulate(...flags, ...sets.flatMap((set) => ['--set', set]))).lines[0] ?? '').steps
+    const given = await stepsWith('downAllWhenUnstableMs=4000')
+    expect(given).toBe(await stepsWith('explicitDownAll=true'))
+    expect(given).not.toBe(await stepsWith())
   })
 
   it('--no-shrink reports the violation without a smaller plan', async () => {

@@ -1,10 +1,14 @@
 import { describe, expect, it } from 'vitest'
-import { PLAN_LIMITS } from '../../src/lab/sim/plan/plan.js'
+import { MACHINE_DEFAULTS } from '../../src/core/model/settings.js'
+import { stepRulesOf } from '../../src/core/quorum/step-rules.js'
+import { PLAN_LIMITS, type Plan } from '../../src/lab/sim/plan/plan.js'
 import { BadPlan, readPlan } from '../../src/lab/sim/plan/read-plan.js'
-import { SCENARIOS } from '../../src/lab/sim/plan/scenarios.js'
-import { runPlan } from '../../src/lab/sim/run-plan.js'
+import { PLAN_DEFAULTS, SCENARIOS } from '../../src/lab/sim/plan/scenarios.js'
+import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 
 const NAMED = Object.entries(SCENARIOS).filter(([name]) => name !== 'swarm')
+
+const stepRulesIn = (plan: Plan) => stepRulesOf({ ...plan.settings, downing: new Run(plan).sim.downing })
 
 describe('scenarios', () => {
   it.each(NAMED)('%s breaks no rule and is deterministic', async (name, { draw }) => {
@@ -14,6 +18,19 @@ describe('scenarios', () => {
     expect(await runPlan(draw(options))).toEqual({ violation, ...figures })
     expect(figures.plan.faults.length === 0).toBe(name === 'quiet')
   })
+
+  it.each(['ambush', 'partition', 'flapping', 'rolling-restart', 'churn', 'one-bad-link', 'pause', 'leave'])(
+    '%s breaks no rule with and without quorum steps',
+    async (name) => {
+      const plans = Array.from({ length: 30 }, (_, seed) =>
+        SCENARIOS[name]!.draw({ seed, nodesMin: 3, nodesMax: 5, faultsMs: 50_000 }),
+      )
+      for (const rules of ['quorum', 'full']) {
+        const plan = plans.find((one) => stepRulesIn(one) === rules && one.settings.aggregation === 'quorum')
+        expect((await runPlan(plan!)).violation?.message, rules).toBeUndefined()
+      }
+    },
+  )
 
   it.each(Object.entries(SCENARIOS))('%s is read back as it was printed', (_name, { draw }) => {
     for (const nodes of [1, 2, 40]) {
@@ -36,6 +53,24 @@ describe('scenarios', () => {
 describe('a plan from JSON', () => {
   const good = { seed: 1, nodes: 3, faultsMs: 1000 }
   const cut = { kind: 'cut', atMs: 1, nodes: [1] }
+
+  it('keeps the meaning that it had in earlier releases, where that differs from the defaults of a node', () => {
+    expect(readPlan(JSON.stringify(good)).settings).toMatchObject({
+      engine: 'typescript',
+      strategy: 'keepMajority',
+      stableAfterMs: 5000,
+      downAllWhenUnstableMs: 4000,
+      explicitDownAll: true,
+      dataDir: 'kept',
+      seeds: 3,
+    })
+  })
+
+  it('otherwise has the defaults of a node', () => {
+    const shared = Object.entries(MACHINE_DEFAULTS).filter(([name]) => name in PLAN_DEFAULTS)
+    expect(shared.length).toBeGreaterThanOrEqual(8)
+    expect(PLAN_DEFAULTS).toMatchObject(Object.fromEntries(shared))
+  })
 
   it.each([
     ['{', /not JSON/],

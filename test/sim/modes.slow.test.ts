@@ -13,6 +13,7 @@ const runOf = (plan: object) => new Run(readPlan(JSON.stringify({ seed: 1, ...pl
 it.each([
   ['upgrades', 6, 5],
   ['margins', 6, 5],
+  ['defaults', 4, 4],
   ['thresholds', 20, 7],
   ['sustained-churn', 6, 7],
   ['mixed', 6, 6],

@@ -3,6 +3,7 @@
  *
  * - `plans/`: regression plans, which must break no rule. `SKEIN_PLAN_SEEDS=20` tries 20 more seeds for each.
  *   Half of those that name no engine run the C++ control plane; repeat that with `--set engine=native`.
+ *   A plan that omits `explicitDownAll` runs twice: as written, and with the default deadline and its quorum steps.
  * - `known-failures/<rule>/`: plans that still break that rule. They are reported as skipped, not as passed.
  */
 import { readdirSync, readFileSync } from 'node:fs'
@@ -27,10 +28,25 @@ function loadForEitherEngine(name: string): Plan {
   return { ...plan, settings: { ...plan.settings, engine } }
 }
 
-it.each(list('plans'))('%s breaks no rule', async (name) => {
-  const plan = loadForEitherEngine(name)
+async function expectNoViolation(plan: Plan): Promise<void> {
   for (let seed = plan.seed; seed <= plan.seed + EXTRA_SEEDS; seed++)
     expect((await runPlan({ ...plan, seed })).violation?.message, `seed ${seed}`).toBeUndefined()
+}
+
+/** These two strategies have no down-all deadline. */
+function hasOpenDeadline(name: string): boolean {
+  const { settings } = JSON.parse(textOf(`plans/${name}`)) as Partial<Plan>
+  return (
+    settings?.explicitDownAll === undefined &&
+    !['manual', 'unsafeAutoDown'].includes(settings?.strategy ?? '')
+  )
+}
+
+it.each(list('plans'))('%s breaks no rule', (name) => expectNoViolation(loadForEitherEngine(name)))
+
+it.each(list('plans').filter(hasOpenDeadline))('%s breaks no rule with the default deadline', (name) => {
+  const plan = loadForEitherEngine(name)
+  return expectNoViolation({ ...plan, settings: { ...plan.settings, explicitDownAll: false } })
 })
 
 for (const rule of list('known-failures'))

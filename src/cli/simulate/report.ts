@@ -36,10 +36,13 @@ export function seedJson({ plan, answer, smaller, replay }: SeedReport): string 
 }
 
 export function seedLines({ plan, answer, smaller, replay }: SeedReport, paint: Paint): string[] {
-  const { finding, steps, virtualMs } = answer
+  const { finding, steps, virtualMs, twoOwnersMs } = answer
   const name = `seed ${plan.seed}`
+  const owners = twoOwnersMs === 0 ? '' : `two owners for ${durationText(twoOwnersMs)}; `
   if (finding === undefined)
-    return [`${name}: all rules kept; ${plan.nodes} nodes, ${steps} steps, ${durationText(virtualMs)}`]
+    return [
+      `${name}: all rules kept; ${owners}${plan.nodes} nodes, ${steps} steps, ${durationText(virtualMs)}`,
+    ]
   const lines = [`${paint('red', `${name}: ${finding.rule}`)} broken ${timeAndKindText(finding)}`]
   const details = finding.detail.split('\n')
   lines.push(...indented(details.slice(0, DETAIL_LINES_MAX)))
@@ -68,6 +71,8 @@ export function summaryLine(summary: Summary, paint: Paint): string {
     livenessViolations,
     twoClustersRuns,
     twoClustersMs,
+    twoOwnersRuns,
+    twoOwnersMs,
     virtualMs,
     wallMs,
   } = summary
@@ -80,7 +85,11 @@ export function summaryLine(summary: Summary, paint: Paint): string {
     twoClustersRuns === 0
       ? 'never two clusters'
       : `two clusters in ${counted(twoClustersRuns)} for ${durationText(twoClustersMs)}`
-  return `${counted(seeds)}: ${verdict}; ${clusters}; ${steps} steps, ${durationText(virtualMs)} of virtual time in ${durationText(wallMs)}`
+  const owners =
+    twoOwnersRuns === 0
+      ? ''
+      : `${paint('yellow', `two owners in ${counted(twoOwnersRuns)} for ${durationText(twoOwnersMs)}`)}; `
+  return `${counted(seeds)}: ${verdict}; ${owners}${clusters}; ${steps} steps, ${durationText(virtualMs)} of virtual time in ${durationText(wallMs)}`
 }
 
 export function counted(seeds: number): string {

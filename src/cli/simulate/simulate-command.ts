@@ -157,7 +157,13 @@ function generatedPlans(
   const flags = `--nodes ${rangeText(nodes)} --scenario ${scenario} --duration ${durationFlag(faultsMs)}${sets.join('')}`
   // Refuse invalid settings before the first run.
   orError(command, 'the settings cannot be used', () => changeSettings(PLAN_DEFAULTS, set))
-  const sample = draw({ seed: first, nodesMin: nodes.min, nodesMax: nodes.max, faultsMs })
+  const options = {
+    nodesMin: nodes.min,
+    nodesMax: nodes.max,
+    faultsMs,
+    isDeadlineGiven: 'downAllWhenUnstableMs' in set,
+  }
+  const sample = draw({ ...options, seed: first })
   if (scenario !== 'quiet' && sample.faults.length === 0)
     console.error(
       `warning: seed ${first} of the scenario ${scenario} has no fault; raise --duration or --nodes`,
@@ -166,7 +172,7 @@ function generatedPlans(
     count,
     *all() {
       for (let next = first; next < first + count; next++)
-        yield withSettings(draw({ seed: next, nodesMin: nodes.min, nodesMax: nodes.max, faultsMs }), set)
+        yield withSettings(draw({ ...options, seed: next }), set)
     },
     replay: (plan) => `skein simulate --seed ${plan.seed} ${flags}`,
   }

@@ -13,6 +13,7 @@ import { workLines } from '../work-lines.js'
 import { SimulationProgress } from './progress.js'
 import { counted, type SeedReport, seedJson, seedLines, summaryLine } from './report.js'
 import { Totals } from './totals.js'
+import { twoOwnersLines } from './two-owners.js'
 import { PlanWorkerPool } from './worker-pool.js'
 
 export interface Plans {
@@ -38,7 +39,7 @@ export interface SimulateOptions {
 export async function simulate(plans: Plans, options: SimulateOptions): Promise<number> {
   const { json, verbose, workers, diagram } = options
   const startedMs = performance.now()
-  const totals = new Totals()
+  const totals = new Totals((plan) => plans.replay(plan))
   const progress = new SimulationProgress(totals, plans.count)
   const printLine = linePrinter()
   const paint = painter(wantsColours(process.stdout))
@@ -52,7 +53,7 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   const pool = new PlanWorkerPool(
     {
       answered: (plan, answer, isShrinking) => {
-        totals.add(answer)
+        totals.add(plan, answer)
         for (const skipped of plans.isGiven === true ? answer.skippedFaults : []) {
           progress.clear()
           console.error(`warning: ${skipped}`)
@@ -82,7 +83,15 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   if (interrupted !== undefined)
     console.error(`interrupted: ${totals.seeds} of ${counted(plans.count)} completed`)
   const summary = totals.summary(performance.now() - startedMs)
-  print(json ? [JSON.stringify(summary)] : [...workLines(summary.perNode), summaryLine(summary, paint)])
+  print(
+    json
+      ? [JSON.stringify(summary)]
+      : [
+          ...workLines(summary.perNode),
+          ...twoOwnersLines(summary.twoOwners, paint),
+          summaryLine(summary, paint),
+        ],
+  )
   if (interrupted !== undefined) return EXIT[interrupted]
   if (diagram !== undefined) await writeDiagram(diagram, diagramPlan)
   return totals.violated > 0 ? EXIT.failed : EXIT.done

@@ -1,7 +1,16 @@
 /** Accumulates the results of all seeds. */
 import type { WorkCounters } from '../../core/work-counts.js'
 import { sumWork, type WorkPerNode, workPerNode } from '../../lab/report/work-per-node.js'
+import type { Plan } from '../../lab/sim/plan/plan.js'
 import type { Answer } from './worker.js'
+
+/** The runs in which one exemption allowed two owners. */
+export interface TwoOwnersTotal {
+  readonly runs: number
+  readonly ms: number
+  /** The command that repeats the run with the lowest seed. */
+  readonly replay: string
+}
 
 export interface Summary {
   readonly summary: true
@@ -17,6 +26,10 @@ export interface Summary {
   /** Runs that had more than one cluster at some time, and the total of that time. */
   readonly twoClustersRuns: number
   readonly twoClustersMs: number
+  /** Runs in which a unit or lock had two owners, the total of that time, and both by exemption. */
+  readonly twoOwnersRuns: number
+  readonly twoOwnersMs: number
+  readonly twoOwners: Readonly<Record<string, TwoOwnersTotal>>
   /** Mean work per node and run. */
   readonly perNode: WorkPerNode
 }
@@ -29,11 +42,17 @@ export class Totals {
   private excusedMs = 0
   private twoClustersRuns = 0
   private twoClustersMs = 0
+  private twoOwnersRuns = 0
+  private twoOwnersMs = 0
+  private readonly twoOwners = new Map<string, { runs: number; ms: number; example: Plan }>()
   private work: WorkCounters = {}
   private nodes = 0
   private readonly violations = { safety: 0, liveness: 0 }
 
-  add({ steps, virtualMs, excusedMs, twoClustersMs, work, nodesStarted, finding }: Answer): void {
+  constructor(private readonly replay: (plan: Plan) => string) {}
+
+  add(plan: Plan, answer: Answer): void {
+    const { steps, virtualMs, excusedMs, twoClustersMs, work, nodesStarted, finding } = answer
     this.seeds += 1
     this.steps += steps
     this.virtualMs += virtualMs
@@ -41,6 +60,7 @@ export class Totals {
     if (excusedMs > 0) this.excusedRuns += 1
     this.twoClustersMs += twoClustersMs
     if (twoClustersMs > 0) this.twoClustersRuns += 1
+    this.addTwoOwners(plan, answer)
     this.work = sumWork([this.work, work])
     this.nodes += nodesStarted
     if (finding !== undefined) this.violations[finding.kind] += 1
@@ -63,7 +83,28 @@ export class Totals {
       wallMs: Math.round(wallMs),
       twoClustersRuns: this.twoClustersRuns,
       twoClustersMs: this.twoClustersMs,
+      twoOwnersRuns: this.twoOwnersRuns,
+      twoOwnersMs: this.twoOwnersMs,
+      twoOwners: Object.fromEntries(
+        [...this.twoOwners]
+          .sort(([a], [b]) => a.localeCompare(b))
+          .map(([exemption, { runs, ms, example }]) => [
+            exemption,
+            { runs, ms, replay: this.replay(example) },
+          ]),
+      ),
       perNode: workPerNode(this.work, this.nodes),
+    }
+  }
+
+  /** The result does not depend on the order in which the workers answer. */
+  private addTwoOwners(plan: Plan, { twoOwnersMs, twoOwners = {} }: Answer): void {
+    this.twoOwnersMs += twoOwnersMs
+    if (twoOwnersMs > 0) this.twoOwnersRuns += 1
+    for (const [exemption, forMs] of Object.entries(twoOwners)) {
+      const { runs, ms, example } = this.twoOwners.get(exemption) ?? { runs: 0, ms: 0, example: plan }
+      const first = plan.seed < example.seed ? plan : example
+      this.twoOwners.set(exemption, { runs: runs + 1, ms: ms + forMs, example: first })
     }
   }
 }

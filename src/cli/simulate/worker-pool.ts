@@ -104,6 +104,7 @@ function crashAnswer({ message }: Error): Answer {
     nodesStarted: 0,
     skippedFaults: [],
     excusedMs: 0,
+    twoOwnersMs: 0,
     finding,
   }
 }

@@ -32,6 +32,9 @@ export interface Answer {
   /** Time during which a rule relied on an exemption. `excuses` breaks it down by reason. */
   readonly excusedMs: number
   readonly excuses?: Readonly<Record<string, number>>
+  /** Time during which a unit or lock had two owners. `twoOwners` breaks it down by exemption. */
+  readonly twoOwnersMs: number
+  readonly twoOwners?: Readonly<Record<string, number>>
   readonly finding?: Finding
 }
 
@@ -71,6 +74,8 @@ function answerOf(
     clusters,
     excusedMs,
     excuses,
+    twoOwnersMs,
+    twoOwners,
     twoClustersMs,
     work,
     nodesStarted,
@@ -89,6 +94,8 @@ function answerOf(
     skippedFaults,
     excusedMs,
     ...(excuses.size === 0 ? {} : { excuses: Object.fromEntries(excuses) }),
+    twoOwnersMs,
+    ...(twoOwners.size === 0 ? {} : { twoOwners: Object.fromEntries(twoOwners) }),
     ...(finding === undefined ? {} : { finding }),
   }
 }

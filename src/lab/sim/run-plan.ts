@@ -16,6 +16,7 @@ import { HealthyMembersStay } from './rules/healthy-members.js'
 import { NewcomersComeIn } from './rules/joining.js'
 import { LeaderActsOnAgreement } from './rules/leadership.js'
 import { OneCluster } from './rules/one-cluster.js'
+import type { OwnerExemption } from './rules/owner-exemptions.js'
 import { StepsKeepPace } from './rules/pace.js'
 import { OneSideGoesOn, quorumOf, REFEREE } from './rules/partition-survivors.js'
 import { type Rule, Violation, violationOf } from './rules/rule.js'
@@ -49,6 +50,9 @@ export interface RunResult {
   readonly excuses: ReadonlyMap<Exemption, number>
   /** Time during which a rule relied on any exemption. */
   readonly excusedMs: number
+  /** Time during which a unit or lock had two owners, in total and by exemption. */
+  readonly twoOwnersMs: number
+  readonly twoOwners: ReadonlyMap<OwnerExemption, number>
 }
 
 const TICK_MS = 1000
@@ -71,7 +75,7 @@ export async function runPlan(plan: Plan): Promise<RunResult> {
   } catch (error) {
     violation = violationOf(error)
   }
-  const { sim, guarantee, oneCluster } = run
+  const { sim, guarantee, oneCluster, units } = run
   return {
     plan,
     violation,
@@ -86,6 +90,8 @@ export async function runPlan(plan: Plan): Promise<RunResult> {
     twoClustersMs: oneCluster.twoClustersMs,
     excuses: oneCluster.exemptions.usedMs,
     excusedMs: oneCluster.excusedMs,
+    twoOwnersMs: units?.twoOwners.totalMs ?? 0,
+    twoOwners: units?.twoOwners.exemptMs ?? new Map(),
   }
 }
 
@@ -97,7 +103,7 @@ export class Run {
   readonly injector: Injector
   private readonly rules: Rule[]
   readonly processes: SimProcesses | undefined
-  private readonly units: UnitRules | undefined
+  readonly units: UnitRules | undefined
   private readonly sites: Sites | undefined
 
   constructor(private readonly plan: Plan) {

@@ -6,6 +6,7 @@
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import type { Fault, FaultKind, Plan, TriggerEvent } from './plan.js'
 import { drawSettings, type PlanOptions } from './swarm.js'
+import { deadlineOf, variationsOf } from './variations.js'
 
 /** Separates the plan's random stream from that of its run. */
 const SALT = 0xa3b5
@@ -30,10 +31,11 @@ function eventsAfter(kind: FaultKind): readonly TriggerEvent[] {
   return kind === 'join' ? JOIN_EVENTS : [...FAILURE_EVENTS, ...FAILURE_EVENTS, ...JOIN_EVENTS, 'reachable']
 }
 
-export function drawAmbush({ seed, nodesMin, nodesMax, faultsMs }: PlanOptions): Plan {
+export function drawAmbush(options: PlanOptions): Plan {
+  const { seed, nodesMin, nodesMax, faultsMs } = options
   const random = createRandom(seed ^ SALT)
   const nodes = randomInteger(random, nodesMin, nodesMax)
-  const settings = drawSettings(random, nodes)
+  const settings = { ...drawSettings(random, nodes), ...variationsOf(seed), ...deadlineOf(options) }
   const faults: Fault[] = []
   let nodeCount = nodes
   let atMs = randomInteger(random, 0, 10_000)

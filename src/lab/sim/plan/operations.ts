@@ -28,14 +28,47 @@ export function drawOperations(options: PlanOptions, defaults: PlanSettings): Pl
   const nodes = randomInteger(random, nodesMin, nodesMax)
   const stores = seed % EXTERNAL_EVERY === 0 ? pick(random, EXTERNAL_STORES) : undefined
   const settings = { ...defaults, ...drawSettings(random, nodes), ...stores, ...variationsOf(seed) }
-  const script = new Script(random, nodes, settings)
+  return {
+    seed,
+    nodes,
+    settings,
+    faults: drawEpisodes(new Script(random, nodes, settings), faultsMs, stores !== undefined),
+    faultsMs,
+  }
+}
+
+/** The scenario `defaults`: the same episodes for nodes that name one seed, and set no other option. */
+export function drawWithProductDefaults(options: PlanOptions, defaults: PlanSettings): Plan {
+  const { seed, nodesMin, nodesMax, faultsMs } = options
+  const random = createRandom(~seed ^ SALT)
+  const nodes = randomInteger(random, nodesMin, nodesMax)
+  const settings: PlanSettings = {
+    ...defaults,
+    engine: variationsOf(seed).engine,
+    strategy: 'manual',
+    seeds: 1,
+    dataDir: 'none',
+    loopback: random() < 0.5,
+    shards: 4,
+    marginLocks: true,
+  }
+  return {
+    seed,
+    nodes,
+    settings,
+    faults: drawEpisodes(new Script(random, nodes, settings), faultsMs, false),
+    faultsMs,
+  }
+}
+
+function drawEpisodes(script: Script, faultsMs: number, hasStores: boolean): readonly Fault[] {
+  const { random } = script
   while (script.nowMs < faultsMs) {
-    if (stores !== undefined && random() < 0.6) loseAccess(script)
+    if (hasStores && random() < 0.6) loseAccess(script)
     else pick(random, EPISODES)(script)
     script.nowMs = script.endMs + script.between(5000, 25_000)
   }
-  const faults = script.faults.filter(({ atMs }) => atMs < faultsMs).sort((a, b) => a.atMs - b.atMs)
-  return { seed, nodes, settings, faults, faultsMs }
+  return script.faults.filter(({ atMs }) => atMs < faultsMs).sort((a, b) => a.atMs - b.atMs)
 }
 
 function drawSettings(random: Random, nodes: number): Partial<PlanSettings> {

@@ -27,7 +27,10 @@ export interface PlanSettings extends SizeThresholds {
   readonly stableAfterMs: number
   /** 0: never. */
   readonly downAllWhenUnstableMs: number
-  /** False: the strategy derives that time instead, and a side with a quorum survives the deadline. */
+  /**
+   * False, as in a node by default: the strategy derives that time instead, and a side with a quorum survives
+   * the deadline. Quorum steps need that.
+   */
   readonly explicitDownAll: boolean
   readonly aggregation: AggregationPolicy
   readonly observersMax: number

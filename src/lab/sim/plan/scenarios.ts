@@ -7,12 +7,12 @@ import { drawAmbush } from './ambush.js'
 import { withBusyLoop } from './busy-loops.js'
 import { drawChurn } from './churn.js'
 import { drawUpgrades, withLowThresholds, withMargins } from './modes.js'
-import { drawOperations } from './operations.js'
+import { drawOperations, drawWithProductDefaults } from './operations.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import { withAuthorityFaults } from './recovery-faults.js'
 import { drawStaggered } from './staggered.js'
 import { drawSwarm, type PlanOptions } from './swarm.js'
-import { withMixedReleases } from './variations.js'
+import { deadlineOf, withMixedReleases } from './variations.js'
 import { withZones } from './zones.js'
 
 export interface Scenario {
@@ -21,7 +21,10 @@ export interface Scenario {
   readonly draw: (options: PlanOptions) => Plan
 }
 
-/** The default settings, towards which failing plans are shrunk. */
+/**
+ * The settings that a plan omits, and towards which failing plans are shrunk. Saved plans depend on these values,
+ * so they never change. Some differ from the defaults of `joinCluster`: see docs/internals/simulator.md.
+ */
 export const PLAN_DEFAULTS: PlanSettings = {
   engine: 'typescript',
   strategy: 'keepMajority',
@@ -92,6 +95,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   margins: {
     description: 'units and locks under a strategy without a quorum',
     draw: (options) => withMargins(drawUnits(options)),
+  },
+  defaults: {
+    description: 'operations with the defaults of joinCluster: manual downing, one seed and no dataDir',
+    draw: (options) => drawWithProductDefaults(options, PLAN_DEFAULTS),
   },
   thresholds: {
     description: 'a swarm that runs the code of large clusters; every third seed has units',
@@ -178,14 +185,15 @@ function drawUnits(options: PlanOptions): Plan {
 }
 
 function scenario(description: string, drawFaults: DrawFaults): Scenario {
-  const draw = ({ seed, nodesMin, nodesMax, faultsMs }: PlanOptions): Plan => {
+  const draw = (options: PlanOptions): Plan => {
+    const { seed, nodesMin, nodesMax, faultsMs } = options
     const random = createRandom(seed ^ SALT)
     const nodes = randomInteger(random, nodesMin, nodesMax)
     const engine = nativeAvailable() ? 'native' : 'typescript'
     return {
       seed,
       nodes,
-      settings: { ...PLAN_DEFAULTS, engine },
+      settings: { ...PLAN_DEFAULTS, engine, ...deadlineOf(options) },
       faults: drawFaults(random, nodes, faultsMs),
       faultsMs,
     }

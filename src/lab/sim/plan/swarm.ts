@@ -24,6 +24,8 @@ export interface PlanOptions {
   readonly nodesMax: number
   /** The length of the fault phase. */
   readonly faultsMs: number
+  /** The user has set `downAllWhenUnstableMs`. See `deadlineOf` in `variations.ts`. */
+  readonly isDeadlineGiven?: boolean
 }
 
 /** Relative frequencies. The missing kinds come from incidents, `recovery-faults.ts` and `operations.ts`. */

@@ -2,6 +2,7 @@
 import { createRandom, randomInteger } from '../../../time/random.js'
 import { nativeAvailable } from '../../../transport/native/load.js'
 import type { Plan, PlanSettings } from './plan.js'
+import type { PlanOptions } from './swarm.js'
 
 /** Separates these random streams from those of the plan and of the run. */
 const SALT = 0x7a71
@@ -14,6 +15,14 @@ export function variationsOf(seed: number): Pick<PlanSettings, 'engine' | 'expli
   const random = createRandom(seed ^ SALT)
   const engine = random() < 0.5 && nativeAvailable() ? 'native' : 'typescript'
   return { engine, explicitDownAll: random() >= DEFAULT_DEADLINE_SHARE }
+}
+
+/** For `ambush` and the scenarios with one kind of fault. A deadline that the user has set applies to every seed. */
+export function deadlineOf({
+  seed,
+  isDeadlineGiven = false,
+}: PlanOptions): Pick<PlanSettings, 'explicitDownAll'> {
+  return { explicitDownAll: isDeadlineGiven || variationsOf(seed).explicitDownAll }
 }
 
 /** Makes a random subset of the hosts imitate 0.6.0. In half of the plans, all later hosts are upgraded. */

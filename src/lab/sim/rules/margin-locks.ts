@@ -4,7 +4,6 @@
  */
 import type { LockHold } from '../services/lock-user.js'
 import type { ServiceRule, SimProcesses } from '../services/processes.js'
-import { isAwake } from '../truth.js'
 import type { OneCluster } from './one-cluster.js'
 import { Violation } from './rule.js'
 
@@ -22,7 +21,7 @@ export class OneLockHolderUnderMargins implements ServiceRule {
   tick(): void {
     for (const hold of this.holds) {
       if (hold.isOver) this.holds.delete(hold)
-      else if (isWorking(hold)) this.actedUnderLock(hold)
+      else if (hold.isActive) this.actedUnderLock(hold)
     }
   }
 
@@ -43,7 +42,7 @@ export class OneLockHolderUnderMargins implements ServiceRule {
 
   actedUnderLock(hold: LockHold): void {
     for (const other of this.holds)
-      if (other !== hold && other.name === hold.name && isWorking(other) && !this.areExempt(hold, other))
+      if (other !== hold && other.name === hold.name && other.isActive && !this.areExempt(hold, other))
         this.fail(this.name, `${hold.node.label} and ${other.node.label} both hold the lock ${hold.name}`)
   }
 
@@ -54,8 +53,4 @@ export class OneLockHolderUnderMargins implements ServiceRule {
   private fail(rule: string, detail: string): never {
     throw new Violation(rule, `${detail}\n${this.processes.sim.describe()}`)
   }
-}
-
-function isWorking({ isOver, node }: LockHold): boolean {
-  return !isOver && isAwake(node) && !node.state.fenced && node.state.self.status !== 'down'
 }

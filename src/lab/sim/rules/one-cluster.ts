@@ -194,7 +194,7 @@ export class OneCluster implements Rule {
     return { node, founder: this.founderOf(node) }
   }
 
-  private founderOf(node: SimNode): SimNode {
+  founderOf(node: SimNode): SimNode {
     return this.founders.get(node) ?? node
   }
 

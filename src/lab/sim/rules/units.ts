@@ -21,6 +21,7 @@ import type { OneCluster } from './one-cluster.js'
 import { OneOwner } from './one-owner.js'
 import { type Rule, Violation } from './rule.js'
 import { KeptStateGoesOn } from './saved-state.js'
+import { TwoOwners } from './two-owners.js'
 
 /** A converged cluster runs all its units within this time, plus one lease or removal margin. */
 const OWNED_WITHIN_MS = 10_000
@@ -29,6 +30,7 @@ const CALL_EVERY_MS = 1000
 
 export class UnitRules {
   readonly rules: readonly Rule[]
+  readonly twoOwners: TwoOwners
   private readonly saved: KeptStateGoesOn
   private readonly progress: QuorumMakesProgress
   private readonly isolation: FaultsStayLocal
@@ -41,8 +43,11 @@ export class UnitRules {
     this.saved = new KeptStateGoesOn(processes, clusters, truth)
     const mustWait = (unit: string, node: SimNode) => this.saved.mustWait(unit, node)
     this.progress = new QuorumMakesProgress(processes, mustWait)
-    this.isolation = new FaultsStayLocal(processes, mustWait)
-    processes.rules = usesLeases(processes.plan)
+    this.twoOwners = new TwoOwners(processes, clusters)
+    this.isolation = new FaultsStayLocal(processes, mustWait, (unit, node) =>
+      this.twoOwners.lastSharedMs(unit, node),
+    )
+    const checks = usesLeases(processes.plan)
       ? [
           new LeasedOwnership(processes),
           new OneLockHolder(processes),
@@ -53,6 +58,7 @@ export class UnitRules {
           ...(processes.has('isolation') ? [this.isolation, new SuccessiveHistories(processes, truth)] : []),
         ]
       : [new OneOwner(processes, clusters), new OneLockHolderUnderMargins(processes, clusters), this.saved]
+    processes.rules = [...checks, this.twoOwners]
     this.rules = [processes, ...processes.rules]
   }
 

@@ -6,6 +6,7 @@
 import { isSkeinError } from '../../../errors.js'
 import type { Lock } from '../../../services/locks/lock.js'
 import type { SimNode } from '../sim-node.js'
+import { isAwake } from '../truth.js'
 import type { SimProcess } from './process.js'
 
 /** The longest times for which the contended lock is held, and between two uses of a lock. */
@@ -41,6 +42,13 @@ export class LockHold {
   /** Also true on a paused node, until its lease runs out. */
   get hasLease(): boolean {
     return !this.isOver && this.process.authority.hasLease
+  }
+
+  /** Whether the holder can have effects now. */
+  get isActive(): boolean {
+    const { node } = this
+    if (this.history !== undefined) return isAwake(node) && this.hasLease
+    return !this.isOver && isAwake(node) && !node.state.fenced && node.state.self.status !== 'down'
   }
 }
 

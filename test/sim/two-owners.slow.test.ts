@@ -1,0 +1,68 @@
+/** The time with two owners is measured across clusters and histories, and each exemption is narrow. */
+import { expect, it, vi } from 'vitest'
+import { FirstUnitsWait } from '../../src/core/founding/first-units.js'
+import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
+import { runPlan } from '../../src/lab/sim/run-plan.js'
+import { SimProcesses } from '../../src/lab/sim/services/processes.js'
+
+const run = (settings: object, ...faults: readonly object[]) =>
+  runPlan(
+    readPlan(
+      JSON.stringify({
+        seed: 1,
+        nodes: 3,
+        settings: { seeds: 1, shards: 1, ...settings },
+        faults,
+        faultsMs: 45_000,
+      }),
+    ),
+  )
+
+const CUT = { kind: 'cut', atMs: 5000, forMs: 40_000, nodes: [1] }
+const RESTART = { kind: 'restart', atMs: 20_000, forMs: 3100, nodes: [1] }
+const MARGINS = { strategy: 'manual', dataDir: 'none', loopback: true }
+
+it.each([
+  ['noDataDir', { dataDir: 'none' }, [CUT]],
+  ['lostDataDir', { dataDir: 'lost' }, [CUT]],
+  ['lostDataDir', {}, [CUT, { kind: 'diskLoss', atMs: 6000, forMs: 1000, nodes: [1] }]],
+  ['foundAlone', { foundAloneAfterMs: 10_000, explicitFoundAlone: true }, [CUT]],
+  ['unsafeAutoDown', { strategy: 'unsafeAutoDown' }, [CUT]],
+  ['secondCluster', MARGINS, [{ ...CUT, atMs: 21_000 }, RESTART]],
+])('a partition gives a unit two owners under the exemption %s', async (exemption, settings, faults) => {
+  const { violation, twoOwners, twoOwnersMs, twoClustersMs } = await run(settings, ...faults)
+  expect([violation, [...twoOwners]]).toEqual([undefined, [[exemption, twoOwnersMs]]])
+  expect(twoOwnersMs).toBeGreaterThan(5000)
+  expect(twoOwnersMs).toBeLessThanOrEqual(twoClustersMs + 1000)
+})
+
+it.each([
+  ['disks', { foundAloneAfterMs: 10_000 }],
+  ['an arbiter', { dataDir: 'none', arbiter: true }],
+])('with %s, a second cluster gets no unit or lock', async (_, settings) => {
+  const { violation, twoOwnersMs, twoClustersMs } = await run({ ...settings, locks: true }, CUT)
+  expect([violation, twoOwnersMs, twoClustersMs > 0]).toEqual([undefined, 0, true])
+})
+
+it('counts the holders of a lock too', async () => {
+  using _ = vi.spyOn(SimProcesses.prototype, 'offersOf').mockReturnValue([])
+  const { twoOwners } = await run({ strategy: 'unsafeAutoDown', marginLocks: true }, CUT)
+  expect(twoOwners.get('unsafeAutoDown')).toBeGreaterThan(5000)
+})
+
+it('a sole seed that restarts without a partition gives no unit or lock two owners', async () => {
+  const { violation, twoOwnersMs } = await run({ ...MARGINS, marginLocks: true }, RESTART)
+  expect([violation, twoOwnersMs]).toEqual([undefined, 0])
+})
+
+it.each([
+  ['a healthy network', {}, [], 'oneOwner'],
+  ['a partition that ended long ago', {}, [{ ...CUT, forMs: 1000 }], 'oneOwner'],
+  ['a partition that has just ended', {}, [{ ...CUT, atMs: 15_000, forMs: 1000 }], undefined],
+  ['a paused member', {}, [{ kind: 'block', atMs: 23_000, forMs: 2000, nodes: [3] }], undefined],
+  ['a slow network', { latencyMaxMs: 30 }, [], undefined],
+])('if that seed did not wait, only a fault would excuse it: %s', async (_, settings, faults, rule) => {
+  using _noWait = vi.spyOn(FirstUnitsWait.prototype, 'remainingMs').mockReturnValue(0)
+  const { violation, twoOwners } = await run({ ...MARGINS, ...settings }, ...faults, RESTART)
+  expect([violation?.rule, twoOwners.has('secondCluster')]).toEqual([rule, rule === undefined])
+})
