@@ -2,7 +2,8 @@
 import { expect, it, vi } from 'vitest'
 import { FirstUnitsWait } from '../../src/core/founding/first-units.js'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
-import { runPlan } from '../../src/lab/sim/run-plan.js'
+import { type Owner, OwnerExemptions } from '../../src/lab/sim/rules/owner-exemptions.js'
+import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 import { SimProcesses } from '../../src/lab/sim/services/processes.js'
 
 const run = (settings: object, ...faults: readonly object[]) =>
@@ -42,6 +43,33 @@ it.each([
 ])('with %s, a second cluster gets no unit or lock', async (_, settings) => {
   const { violation, twoOwnersMs, twoClustersMs } = await run({ ...settings, locks: true }, CUT)
   expect([violation, twoOwnersMs, twoClustersMs > 0]).toEqual([undefined, 0, true])
+})
+
+it('a lease exemption follows from the reason of the later history and from the configuration', () => {
+  const exemptionOf = (reason: string, settings: object, [a, b] = ['old', 'new']) => {
+    const plan = readPlan(JSON.stringify({ seed: 1, nodes: 3, settings, faultsMs: 1 }))
+    const exemptions = new OwnerExemptions({ plan, sim: { nodes: [] } } as never, {} as never)
+    exemptions.committed({ history: { id: 'old', reason: 'firstStart' } } as never)
+    exemptions.committed({ history: { id: 'new', reason } } as never)
+    return exemptions.of({ history: a } as Owner, { history: b } as Owner)
+  }
+  expect([
+    exemptionOf('override', {}),
+    exemptionOf('firstStart', {}),
+    exemptionOf('lostVoters', { dataDir: 'none' }),
+    exemptionOf('firstStart', { dataDir: 'none', arbiter: true }),
+    exemptionOf('override', {}, ['new', 'new']),
+  ]).toEqual(['override', 'unstoredHistory', 'noDataDir', undefined, undefined])
+})
+
+it('remembers which unit each node has shared, for the exception of G4', async () => {
+  const settings = { seeds: 1, shards: 1, dataDir: 'none' }
+  const one = new Run(
+    readPlan(JSON.stringify({ seed: 1, nodes: 3, settings, faults: [CUT], faultsMs: 45_000 })),
+  )
+  await one.go()
+  const sharedMs = one.sim.nodes.flatMap((node) => one.units?.twoOwners.lastSharedMs('singleton', node) ?? [])
+  expect(sharedMs.map((ms) => ms > 44_000)).toEqual([true, true])
 })
 
 it('counts the holders of a lock too', async () => {

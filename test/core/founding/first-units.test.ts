@@ -33,6 +33,15 @@ it('a seed that has already listened for long enough does not wait', () => {
   expect(waitMsOf(sim, seed)).toBe(0)
 })
 
+it('a seed waits only for the rest of the time in which it listens', () => {
+  const sim = new Simulation({ seed: 1, seeds: 2 })
+  const seed = start(sim, 0)
+  sim.runFor(600)
+  start(sim, 1)
+  sim.runUntil(() => seed.state.members.length > 0, 300, 'a cluster')
+  expect(sim.nowMs + waitMsOf(sim, seed)).toBeCloseTo(1000, -1)
+})
+
 it('a founder that is no seed does not wait, because no cluster dials it', () => {
   const sim = new Simulation({ seed: 1, seeds: 1 })
   const founder = start(sim, 5)
@@ -50,6 +59,19 @@ it('a blocked event loop extends the wait once', () => {
     return waitMsOf(sim, seed) > 0
   }
   expect([waitsAfterBlock(), waitsAfterBlock()]).toEqual([true, false])
+})
+
+it.each([
+  ['is short', 700, 150],
+  ['ends long before the wait', 1, 400],
+])('a blocked event loop does not change the wait if the block %s', (_, fromMs, forMs) => {
+  const { sim, seed } = soleSeed()
+  sim.runFor(fromMs)
+  sim.blockLoop(seed)
+  sim.runFor(forMs)
+  sim.unblockLoop(seed)
+  sim.runFor(1)
+  expect(waitMsOf(sim, seed)).toBeCloseTo(Math.max(0, 800 - sim.nowMs), -1)
 })
 
 it('another cluster extends the wait, but not for ever if the two stay apart', () => {

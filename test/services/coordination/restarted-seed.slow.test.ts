@@ -1,5 +1,6 @@
 /** F6 without leases, on whole nodes in virtual time: a seed that remembers nothing delays its units and locks. */
 import { expect, test } from 'vitest'
+import { memoryArbiter } from '../../../src/cluster/lease/memory-arbiter.js'
 import { type Cluster, keepMajority, manual } from '../../../src/index.js'
 import { BucketInMemory, DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
 import type { TestCluster, TestNodeOptions } from '../../../src/test-cluster/test-cluster.js'
@@ -112,6 +113,22 @@ test.each([
   const seed = await nodes.until(nodes.start(SEED, options))
   expect(await nodes.until(seed.shutdown({ timeoutMs }))).toMatchObject({ reason: 'left' })
   expect(nodes.time.nowMs()).toBeLessThan(800)
+})
+
+test('a later shutdown begins at once', async () => {
+  await using nodes = deployment()
+  const seed = await nodes.until(nodes.start(SEED))
+  await nodes.time.race(1000)
+  void seed.shutdown()
+  await nodes.time.race(10)
+  expect(seed.self.status).not.toBe('up')
+})
+
+test('with an arbiter, a first start does not wait', async () => {
+  await using nodes = deployment()
+  await nodes.until(nodes.start(SEED, { arbiter: memoryArbiter() }))
+  await nodes.time.race(500)
+  expect(nodes.starts).toHaveLength(1)
 })
 
 test('a test cluster does not wait', async () => {
