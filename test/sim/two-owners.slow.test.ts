@@ -5,6 +5,7 @@ import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { type Owner, OwnerExemptions } from '../../src/lab/sim/rules/owner-exemptions.js'
 import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 import { SimProcesses } from '../../src/lab/sim/services/processes.js'
+import { FIRST_SEED } from '../../src/lab/sim/simulation.js'
 
 const run = (settings: object, ...faults: readonly object[]) =>
   runPlan(
@@ -30,6 +31,7 @@ it.each([
   ['foundAlone', { foundAloneAfterMs: 10_000, explicitFoundAlone: true }, [CUT]],
   ['unsafeAutoDown', { strategy: 'unsafeAutoDown' }, [CUT]],
   ['secondCluster', MARGINS, [{ ...CUT, atMs: 21_000 }, RESTART]],
+  ['secondCluster', MARGINS, [RESTART, { ...CUT, atMs: 23_120 }]],
 ])('a partition gives a unit two owners under the exemption %s', async (exemption, settings, faults) => {
   const { violation, twoOwners, twoOwnersMs, twoClustersMs } = await run(settings, ...faults)
   expect([violation, [...twoOwners]]).toEqual([undefined, [[exemption, twoOwnersMs]]])
@@ -60,6 +62,17 @@ it('a lease exemption follows from the reason of the later history and from the 
     exemptionOf('firstStart', { dataDir: 'none', arbiter: true }),
     exemptionOf('override', {}, ['new', 'new']),
   ]).toEqual(['override', 'unstoredHistory', 'noDataDir', undefined, undefined])
+})
+
+it('a second cluster needs no fault as an excuse if its founder is no seed, because no cluster dials that one', () => {
+  const plan = readPlan(JSON.stringify({ seed: 1, nodes: 3, settings: MARGINS, faultsMs: 1 }))
+  const node = { address: FIRST_SEED }
+  const clusters = { exemptionOfOwners: () => 'secondCluster', founderOf: () => node }
+  const exemptionWith = (seeds: readonly object[]) => {
+    const processes = { plan, sim: { nodes: [node], seeds }, fleet: { startOf: () => undefined } }
+    return new OwnerExemptions(processes as never, clusters as never).of({ node } as Owner, { node } as Owner)
+  }
+  expect([exemptionWith([]), exemptionWith([FIRST_SEED])]).toEqual(['secondCluster', undefined])
 })
 
 it('remembers which unit each node has shared, for the exception of G4', async () => {

@@ -29,7 +29,7 @@ export class FirstUnitsWait {
   founded(listensForMs: number): void {
     const { settings, dials, nowMs } = this.context
     // A node that remembers its members has asked them.
-    if (settings.lastMembers.length > 0 || settings.isFirstStart === true || listensForMs <= 0) return
+    if (settings.lastMembers.length > 0 || settings.isFirstStart === true) return
     if (configuredSeeds(settings).some((seed) => dials.isOwn(seed)))
       this.untilMs = nowMs + Math.min(QUIET_MS, listensForMs)
   }

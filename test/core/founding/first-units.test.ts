@@ -63,15 +63,13 @@ it('a blocked event loop extends the wait once', () => {
 
 it.each([
   ['is short', 700, 150],
-  ['ends long before the wait', 1, 400],
-])('a blocked event loop does not change the wait if the block %s', (_, fromMs, forMs) => {
+  ['ends long before the wait', 400, 300],
+])('a local pause does not change the wait if it %s', (_, endMs, gapMs) => {
   const { sim, seed } = soleSeed()
-  sim.runFor(fromMs)
-  sim.blockLoop(seed)
-  sim.runFor(forMs)
-  sim.unblockLoop(seed)
-  sim.runFor(1)
-  expect(waitMsOf(sim, seed)).toBeCloseTo(Math.max(0, 800 - sim.nowMs), -1)
+  sim.runFor(endMs)
+  sim.command(seed, { type: 'deadline' })
+  seed.machine.formation.discountPause(gapMs)
+  expect(waitMsOf(sim, seed)).toBeCloseTo(800 - endMs, -1)
 })
 
 it('another cluster extends the wait, but not for ever if the two stay apart', () => {
