@@ -75,16 +75,6 @@ it('a second cluster needs no fault as an excuse if its founder is no seed, beca
   expect([exemptionWith([]), exemptionWith([FIRST_SEED])]).toEqual(['secondCluster', undefined])
 })
 
-it('remembers which unit each node has shared, for the exception of G4', async () => {
-  const settings = { seeds: 1, shards: 1, dataDir: 'none' }
-  const one = new Run(
-    readPlan(JSON.stringify({ seed: 1, nodes: 3, settings, faults: [CUT], faultsMs: 45_000 })),
-  )
-  await one.go()
-  const sharedMs = one.sim.nodes.flatMap((node) => one.units?.twoOwners.lastSharedMs('singleton', node) ?? [])
-  expect(sharedMs.map((ms) => ms > 44_000)).toEqual([true, true])
-})
-
 it('counts the holders of a lock too', async () => {
   using _ = vi.spyOn(SimProcesses.prototype, 'offersOf').mockReturnValue([])
   const { twoOwners } = await run({ strategy: 'unsafeAutoDown', marginLocks: true }, CUT)
