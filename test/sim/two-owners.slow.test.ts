@@ -3,7 +3,7 @@ import { expect, it, vi } from 'vitest'
 import { FirstUnitsWait } from '../../src/core/founding/first-units.js'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { type Owner, OwnerExemptions } from '../../src/lab/sim/rules/owner-exemptions.js'
-import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
+import { runPlan } from '../../src/lab/sim/run-plan.js'
 import { SimProcesses } from '../../src/lab/sim/services/processes.js'
 import { FIRST_SEED } from '../../src/lab/sim/simulation.js'
 

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { memoryArbiter } from '../../../src/cluster/lease/memory-arbiter.js'
 import { type Cluster, keepMajority, manual } from '../../../src/index.js'
+import { silent } from '../../../src/options/network.js'
 import { BucketInMemory, DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
 import type { TestCluster, TestNodeOptions } from '../../../src/test-cluster/test-cluster.js'
 import { testNetwork } from '../../../src/test-cluster/test-network.js'
@@ -23,6 +24,7 @@ function deployment() {
     network,
     bucket: new BucketInMemory(),
     sources: sourcesOn(time),
+    logger: silent,
   }
   const processes: TestProcess[] = []
   /** When the singleton started, and how many owners it then had. */
