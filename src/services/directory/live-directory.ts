@@ -27,6 +27,9 @@ const SMALL_RECORD_BYTES = 1024
 
 type Listener = (record: DirectoryRecord) => void
 
+/** A node can first see a member, itself included, in any of these statuses. */
+const ARRIVALS = ['memberJoined', 'memberWeaklyUp', 'memberUp'] as const
+
 const reachableUids = memoized((members: readonly Member[]) =>
   members.filter((m) => m.reachability === 'reachable' && m.status !== 'down').map(({ uid }) => uid),
 )
@@ -86,12 +89,11 @@ export class LiveDirectory implements SyncedDirectory {
       this.#isListening = true
       onMembers()
     })
-    for (const type of ['memberJoined', 'memberUp', 'memberDowned', 'memberRemoved'] as const)
-      cluster.on(type, onMembers)
+    for (const type of [...ARRIVALS, 'memberDowned', 'memberRemoved'] as const) cluster.on(type, onMembers)
     for (const type of ['reachable', 'unreachable', 'recovered'] as const) cluster.on(type, onMembers)
     // A stalled hub broadcasts nothing.
     cluster.on('stalled', () => this.#isSparse && onMembers())
-    for (const type of ['memberJoined', 'memberUp'] as const)
+    for (const type of ARRIVALS)
       cluster.on(type, ({ member }) => {
         if (member.uid === cluster.self.uid)
           this.#submit([{ type: 'joined', isAlone: cluster.state.members.length === 1 }])

@@ -60,6 +60,15 @@ describe('under manual downing', () => {
     expect(newcomer.health()).toEqual({ ready: false, why: expect.stringContaining('will end') })
   })
 
+  test('a weakly up member admits a joiner', async () => {
+    await using cluster = await testCluster(2, { downing })
+    cluster.crash(cluster.nodes[1])
+    await cluster.advance(5000)
+    const { address, status } = (await cluster.add()).self
+    const joiner = await cluster.add({ seeds: [`${address.host}:${address.port}`] })
+    expect([status, joiner.self.status]).toEqual(['weaklyUp', 'weaklyUp'])
+  })
+
   test('the last voter is ready, although others have left', async () => {
     await using cluster = await testCluster(3, { downing })
     const [a, b, failed] = cluster.nodes
