@@ -38,8 +38,15 @@ export class OrphanedJoiner {
     this.aloneSinceMs = reachesNoUpMember ? (this.aloneSinceMs ?? context.nowMs) : undefined
     if (selfEntry?.status === 'joining' && context.nowMs >= this.assumedRemovedAtMs()) return this.startOver()
     if (!reachesNoUpMember || context.nowMs < this.giveUpAtMs(startedMs)) return
-    if (selfEntry?.status === 'leaving') context.end('left', 'left; no member was reachable to confirm it')
-    else context.end('joinTimeout', 'admitted, but no member that is up can be reached any more')
+    if (selfEntry?.status !== 'leaving')
+      context.end('joinTimeout', 'admitted, but no member that is up can be reached any more')
+    else if (!this.wouldStayListed()) context.end('left', 'left; no member was reachable to confirm it')
+  }
+
+  /** M2: under manual downing, the unreachable voters never remove a leaver that they have not seen exit. */
+  private wouldStayListed(): boolean {
+    const { settings, voters } = this.context
+    return settings.downing.stableAfterMs === 0 && voters.counted().length > 0
   }
 
   /**

@@ -20,6 +20,21 @@ describe('under manual downing', () => {
     expect(statuses(a)).toEqual(['up', 'up'])
   })
 
+  test('a weakly up member waits likewise, also after its join timeout', async () => {
+    await using cluster = await testCluster(2, { downing })
+    const [a, failed] = cluster.nodes
+    cluster.crash(failed)
+    const leaver = await cluster.add()
+    await cluster.advance(35_000)
+    cluster.cut(leaver)
+    const closed = leaver.shutdown()
+    await cluster.advance(10_000)
+    cluster.heal()
+    expect(await cluster.advanceUntil(closed)).toMatchObject({ reason: 'left' })
+    await cluster.advance(1000)
+    expect(statuses(a)).toEqual(['up', 'up'])
+  })
+
   test('a rolling restart stops before the last voter, until the failed member is downed', async () => {
     await using cluster = await testCluster(4, { downing })
     const [a, b, c, failed] = cluster.nodes
