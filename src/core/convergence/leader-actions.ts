@@ -84,12 +84,15 @@ export class LeaderActions {
   private takePartialStep(covered: readonly MemberEntry[]): void {
     const { context, epochs } = this
     const { voters } = context
+    const mayExit = voters.hasQuorumSteps || this.isExitPassedOn()
     for (const member of covered) {
+      // M2: a leader that is cut off while it exits does not remove itself.
+      if (member.uid === context.self && !mayExit) continue
       if (member.status === 'down' && (voters.hasEnded(member) || this.hasWaitedOut(member)))
         this.removeDown(member)
       else if (member.status === 'exiting' && voters.isOver(member)) removeAsLeft(context, member)
     }
-    if (!this.hasSuccessor() && (voters.hasQuorumSteps || this.isExitPassedOn()))
+    if (mayExit && !this.hasSuccessor())
       this.letExit(covered.filter((m) => m.status === 'leaving' && epochs.isPresent(m.uid)))
     if (!voters.hasQuorumSteps) return
     // The wait lets the observers of a member that restarts learn of every joiner that it helped to promote (Q4).

@@ -5,9 +5,10 @@
  */
 
 import { type Context, earliest } from '../context/context.js'
+import { shutdownPhase } from '../convergence/cluster-shutdown.js'
 import type { GossipLinks } from '../gossip/gossip-links.js'
 import type { Uid } from '../model/address.js'
-import type { TerminationReason } from '../model/model.js'
+import type { MemberEntry, TerminationReason } from '../model/model.js'
 import { isSilentLeaver } from '../state/member-status.js'
 import { EXIT_WAIT_MS, LINK_LINGER_MS } from './timing.js'
 
@@ -17,6 +18,7 @@ export class Leaving {
   /** When to close the link to each member that has left. */
   private readonly lingering = new Map<Uid, number>()
   private seenVersion = -1
+  /** Since when this node has waited for its removal, after confirming its exit. */
   private exitingSinceMs: number | undefined
   /** This node has nothing left to finish. */
   private ready: boolean
@@ -89,11 +91,24 @@ export class Leaving {
     if (entry.status === 'down' || entry.cause === 'downed')
       return { reason: 'downed', detail: `marked down (${entry.downReason})` }
     if (entry.status === 'removed') return { reason: 'left', detail: 'left the cluster gracefully' }
+    if (entry.status === 'exiting' && this.context.state.ownPresence.exitConfirmed)
+      this.exitingSinceMs = this.isCutOff() ? undefined : (this.exitingSinceMs ?? this.context.nowMs)
     const hasTimedOut =
       this.exitingSinceMs !== undefined && this.context.nowMs >= this.exitingSinceMs + EXIT_WAIT_MS
     return hasTimedOut
       ? { reason: 'left', detail: 'left, but timed out waiting to see its own removal' }
       : undefined
+  }
+
+  /**
+   * M2 in `docs/internals/membership-protocol.md`: whether all voters that stay are unreachable. They may have missed
+   * this node's exit, and no strategy would remove it for them.
+   */
+  private isCutOff(): boolean {
+    const { context } = this
+    if (context.voters.rules !== 'manual' || context.count('up') === 0) return false
+    const isWitness = ({ uid, status }: MemberEntry) => status === 'up' && !context.isUnreachable(uid)
+    return !context.voters.counted().some(isWitness) && shutdownPhase(context) !== 'ready'
   }
 
   /**

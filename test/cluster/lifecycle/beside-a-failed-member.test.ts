@@ -20,6 +20,22 @@ describe('under manual downing', () => {
     expect(statuses(a)).toEqual(['up', 'up'])
   })
 
+  test('a leader that is cut off just as it exits waits likewise', async () => {
+    await using cluster = await testCluster(3, { downing })
+    const [a, b] = cluster.nodes
+    a.on('memberExited', () => cluster.cut(a))
+    let hasClosed = false
+    const closed = a.shutdown().finally(() => {
+      hasClosed = true
+    })
+    await cluster.advance(10_000)
+    expect([a.self.status, statuses(b)[0], hasClosed]).toEqual(['exiting', 'leaving', false])
+    cluster.heal()
+    expect(await cluster.advanceUntil(closed)).toMatchObject({ reason: 'left' })
+    await cluster.advance(1000)
+    expect(statuses(b)).toEqual(['up', 'up'])
+  })
+
   test('a weakly up member waits likewise, also after its join timeout', async () => {
     await using cluster = await testCluster(2, { downing })
     const [a, failed] = cluster.nodes
