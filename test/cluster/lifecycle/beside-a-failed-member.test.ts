@@ -20,6 +20,37 @@ describe('under manual downing', () => {
     expect(statuses(a)).toEqual(['up', 'up'])
   })
 
+  test('a leader that is cut off just as it exits waits likewise', async () => {
+    await using cluster = await testCluster(3, { downing })
+    const [a, b] = cluster.nodes
+    a.on('memberExited', () => cluster.cut(a))
+    let hasClosed = false
+    const closed = a.shutdown().finally(() => {
+      hasClosed = true
+    })
+    await cluster.advance(10_000)
+    expect([a.self.status, statuses(b)[0], hasClosed]).toEqual(['exiting', 'leaving', false])
+    cluster.heal()
+    expect(await cluster.advanceUntil(closed)).toMatchObject({ reason: 'left' })
+    await cluster.advance(1000)
+    expect(statuses(b)).toEqual(['up', 'up'])
+  })
+
+  test('a weakly up member waits likewise, also after its join timeout', async () => {
+    await using cluster = await testCluster(2, { downing })
+    const [a, failed] = cluster.nodes
+    cluster.crash(failed)
+    const leaver = await cluster.add()
+    await cluster.advance(35_000)
+    cluster.cut(leaver)
+    const closed = leaver.shutdown()
+    await cluster.advance(10_000)
+    cluster.heal()
+    expect(await cluster.advanceUntil(closed)).toMatchObject({ reason: 'left' })
+    await cluster.advance(1000)
+    expect(statuses(a)).toEqual(['up', 'up'])
+  })
+
   test('a rolling restart stops before the last voter, until the failed member is downed', async () => {
     await using cluster = await testCluster(4, { downing })
     const [a, b, c, failed] = cluster.nodes
@@ -58,6 +89,15 @@ describe('under manual downing', () => {
     void a.shutdown()
     await cluster.advance(1000)
     expect(newcomer.health()).toEqual({ ready: false, why: expect.stringContaining('will end') })
+  })
+
+  test('a weakly up member admits a joiner', async () => {
+    await using cluster = await testCluster(2, { downing })
+    cluster.crash(cluster.nodes[1])
+    await cluster.advance(5000)
+    const { address, status } = (await cluster.add()).self
+    const joiner = await cluster.add({ seeds: [`${address.host}:${address.port}`] })
+    expect([status, joiner.self.status]).toEqual(['weaklyUp', 'weaklyUp'])
   })
 
   test('the last voter is ready, although others have left', async () => {
