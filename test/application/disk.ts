@@ -40,10 +40,9 @@ export class Disk {
     let previous: Promise<unknown> | undefined
     this.#memory = diskOf(node)!
     this.#memory.writeDelay = async () => {
-      previous = Promise.all([
-        previous,
-        test.sleep(this.choices.between(1, this.slowMs ?? plan.diskMs)),
-      ]).then(() => {})
+      const maxMs = this.slowMs ?? plan.diskMs
+      if (maxMs > 0)
+        previous = Promise.all([previous, test.sleep(this.choices.between(1, maxMs))]).then(() => {})
       await previous
       while (process.paused !== undefined) await process.paused
     }

@@ -64,7 +64,7 @@ export interface Plan {
   readonly shards: number
   readonly entities: number
   readonly latencyMs: number
-  /** The longest time of a write on a healthy disk. */
+  /** The longest time of a write on a healthy disk. 0 is the default of `testCluster`, and has other races. */
   readonly diskMs: number
   /** The first this many machines set `heartbeat.freezeToleranceMs`. */
   readonly freezeTolerant: number
@@ -97,12 +97,14 @@ export function drawPlan(seed: number): Plan {
     isGraceful,
     features,
     traffic:
-      !isGraceful && random() < 0.5 ? ['steady'] : [pick(random, TRAFFIC), pick(random, TRAFFIC), 'bursts'],
+      !isGraceful && random() < 0.5
+        ? ['steady']
+        : [pick(random, TRAFFIC), pick(random, TRAFFIC), 'bursts', 'bursts'],
     nodes,
     shards: pick(random, isGraceful ? [2, 12, 24] : [2, 7, 12]),
     entities: pick(random, isGraceful ? [3, 20, 40] : [3, 8, 20]),
     latencyMs: pick(random, [0.5, 5, 25]),
-    diskMs: pick(random, [2, 10, 30]),
+    diskMs: pick(random, isGraceful ? [0, 0, 0, 2, 10, 30] : [0, 2, 10, 30]),
     freezeTolerant: pick(random, [0, 0, 2, Number.POSITIVE_INFINITY]),
   }
 }

@@ -22,7 +22,7 @@ const BURST_MOMENTS: readonly (readonly string[])[] = [
   ['before', 'during', 'after'],
 ]
 /** Background work follows a change of membership at once, or after a round time. Bursts aim at these moments. */
-const TIMERS_MS = [0, 250, 1000, 1000, 1000]
+const TIMERS_MS = [0, 250, 1000, 1000, 1000, 1000]
 
 export class Workload {
   #burstsLeft = 4
@@ -55,26 +55,37 @@ export class Workload {
     this.traffic = choices.oneOf(world.plan.traffic)
     const sweepsAt = this.traffic === 'bursts' ? choices.oneOf(BURST_MOMENTS) : []
     const { latencyMs, diskMs } = world.plan
-    const sweepAfter = (delayMs: number) =>
-      void world.test.sleep(Math.max(1, Math.round(delayMs))).then(() => world.isActive && this.sweep())
     if (sweepsAt.includes('before')) this.sweep()
-    if (sweepsAt.includes('during')) sweepAfter(choices.between(0, 30 * (latencyMs + diskMs)))
+    if (sweepsAt.includes('during'))
+      this.#after(choices.between(0, 30 * (latencyMs + diskMs)), () => this.sweep())
     const result = await step()
+    // Only the first save of a shard meets the change, so the ledgers aim at different moments.
     if (sweepsAt.includes('after'))
-      sweepAfter(choices.oneOf(TIMERS_MS) + choices.between(-4 * latencyMs - diskMs, 4 * latencyMs))
+      for (const ledger of ledgerNames(world)) {
+        const shiftMs = choices.oneOf([0, 0, -2, -1, 1]) * Math.max(1, latencyMs)
+        this.#after(choices.oneOf(TIMERS_MS) + shiftMs, () => this.#callBoth(ledger))
+      }
     return result
   }
 
-  /** Calls a share of the ledgers at once, and the services as often. Without `caller`, each call draws one. */
+  /** Calls a share of the ledgers at once. Without `caller`, each call draws one. */
   sweep(share = 1, caller?: Process): void {
+    for (const ledger of ledgerNames(this.world))
+      if (this.choices.chance(share)) this.#callBoth(ledger, caller)
+  }
+
+  /** Calls the ledger, and one of the services. */
+  #callBoth(ledger: string, from = this.#drawCaller()): void {
     const { world, fleet, choices } = this
-    for (const ledger of ledgerNames(world)) {
-      const from = caller ?? this.#drawCaller()
-      if (from === undefined || !choices.chance(share)) continue
-      if (from.node !== undefined || ledger !== SINGLETON)
-        choices.oneOf(this.#ledgerActions(from, ledger))(false)
-      choices.oneOf(serviceActions(world, fleet, choices, from))(false)
-    }
+    if (from === undefined) return
+    if (from.node !== undefined || ledger !== SINGLETON)
+      choices.oneOf(this.#ledgerActions(from, ledger))(false)
+    choices.oneOf(serviceActions(world, fleet, choices, from))(false)
+  }
+
+  #after(delayMs: number, call: () => void): void {
+    if (delayMs < 1) call()
+    else void this.world.test.sleep(delayMs).then(() => this.world.isActive && call())
   }
 
   async #varyDatabase(choices: Choices): Promise<void> {
