@@ -174,8 +174,13 @@ export interface MessageTransport extends Messaging<PeerAddress>, AsyncDisposabl
  * ```
  */
 export function createTransport(options?: CreateTransportOptions): Promise<MessageTransport>
-/** The same call. `Parameters<typeof createTransport>[0]` reads this signature, so it excludes `undefined`. */
-export function createTransport(options: CreateTransportOptions): Promise<MessageTransport>
+/** The same call, for a wrapper that spreads its arguments. */
+export function createTransport(...options: (CreateTransportOptions | undefined)[]): Promise<MessageTransport>
+/**
+ * The same call; only the first argument counts. `Parameters<typeof createTransport>` reads this signature. So
+ * its first element excludes `undefined`, and a wrapper can still be called without arguments.
+ */
+export function createTransport(...options: CreateTransportOptions[]): Promise<MessageTransport>
 export function createTransport(options: CreateTransportOptions = {}): Promise<MessageTransport> {
   const defer = (run: () => void) => process.nextTick(run)
   return startTransport(options, { clock: systemClock, defer, random: Math.random })

@@ -181,6 +181,9 @@ export async function standalone(): Promise<void> {
   await using a: MessageTransport = await createTransport(options)
   const certificates: Parameters<typeof createTransport>[0]['tls'] = tls
   await using b = await createTransport({ ...options, nodeId: 'b', tls: certificates })
+  const wrapped = (...given: Parameters<typeof createTransport>) => createTransport(...given)
+  const spread: typeof createTransport = (...given) => createTransport(...given)
+  for (const one of [await wrapped(), await spread()]) await one.close()
   listenToTransport(a)
   listenToTransport(b)
   const to: PeerAddress = b.address
