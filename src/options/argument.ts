@@ -74,10 +74,12 @@ function warnOfIgnored(value: unknown, known: readonly string[]): void {
 /**
  * Checks a value that is no options object. A function throws `ERR_SKEIN_INVALID_OPTION`, because its work
  * would be skipped, unless it has options as properties, like a class with static methods. The caller ignores
- * any other value. That causes a warning, unless the value is falsy, as from `condition && { … }`.
+ * any other value. That causes a warning, unless the value is falsy, as from `condition && { … }`, or a `true`
+ * that suits no option of the call, such as the `isBinary` that a WebSocket gives a listener.
  */
 export function checkKind(value: unknown, known: readonly string[], callbackAdvice?: string): void {
   if (typeof value === 'object' || !value) return
+  if (value === true && likelyName(value, known) === undefined) return
   if (typeof value !== 'function') warnOfIgnored(value, known)
   else if (!known.some((name) => name !== 'name' && name in value))
     throw notOptions(value, known, callbackAdvice)

@@ -3,6 +3,15 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { REJECTING, THROWING } from './option-calls.js'
 import { closeSubjects, openSubjects, refusalOf } from './option-subjects.js'
 
+test('a `true` that suits no option, as a WebSocket passes it, causes no warning', async () => {
+  const subjects = await openSubjects()
+  onTestFinished(() => closeSubjects(subjects))
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  onTestFinished(() => warn.mockRestore())
+  subjects.a.send(subjects.b, 'raw', 'x', true as never)
+  expect(warn).not.toHaveBeenCalled()
+})
+
 test.each<[string, unknown, string]>([
   ['Cluster.lock', 5000, '{ timeoutMs }'],
   ['Messaging.request', 5000, '{ timeoutMs }'],
