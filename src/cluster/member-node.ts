@@ -579,9 +579,10 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   #leaveItself(timeoutMs: number): Promise<void> {
-    const delayMs = Math.min(this.leaveDelayMs?.() ?? 0, Math.floor(timeoutMs / 4))
-    const timer =
-      delayMs > 0 ? this.#parts.clock.schedule(delayMs, () => this.#supervisor.leave()) : undefined
+    // A part of the delay would start no unit.
+    const delayMs = this.leaveDelayMs?.() ?? 0
+    const fits = delayMs > 0 && delayMs <= timeoutMs / 2
+    const timer = fits ? this.#parts.clock.schedule(delayMs, () => this.#supervisor.leave()) : undefined
     if (timer === undefined) this.#supervisor.leave()
     return this.#awaitOwnRemoval(timeoutMs).finally(() => timer?.cancel())
   }

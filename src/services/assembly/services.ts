@@ -224,7 +224,8 @@ export class Services {
 
   /** For the errors of calls that have waited for a unit. */
   get hindrance(): Hindrance {
-    const { waitText, waitsForLeases } = this.authority
+    const { waitText, waitsForLeases, seedWaitText } = this.authority
+    if (seedWaitText !== undefined) return { wait: seedWaitText }
     if (waitsForLeases) return { wait: waitText }
     const full =
       'the directory is full, so members cannot record the units that they start. Remove records from it'

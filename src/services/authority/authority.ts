@@ -75,6 +75,7 @@ export class Authority {
   readonly #rule: QuorumRule | undefined
   readonly #register: Register | undefined
   readonly #index: QuorumIndex | undefined
+  readonly #formation: ServiceRuntime['formation']
   readonly #notice: WaitNotice
   readonly #disklessWarning: DisklessWarning
   #leaseUser: LeaseUser | undefined
@@ -91,6 +92,7 @@ export class Authority {
     this.#options = options
     this.#rule = quorumRuleOf(downing) ?? (arbiter && MAJORITY)
     this.#register = storage && registerIn(storage, 'authority')
+    this.#formation = runtime.formation
     this.#notice = new WaitNotice(runtime)
     this.#disklessWarning = new DisklessWarning(runtime, downing, () => this.committed?.voters ?? [])
     cluster.on('rejoining', () => {
@@ -186,6 +188,12 @@ export class Authority {
   /** For errors: why exclusive work waits, and what to do. */
   get waitText(): string | undefined {
     return this.#wait && authorityWaitText(this.#wait)
+  }
+
+  /** For errors: F6 delays the units and locks of this node. */
+  get seedWaitText(): string | undefined {
+    if (this.protection !== 'margins' || this.#formation.unitsWaitMs() === 0) return undefined
+    return 'this seed has just formed its cluster, and delays units and locks in case an earlier one still runs'
   }
 
   /** False if `waitText` describes a wait during which leases continue, so that it may not be an error's cause. */

@@ -95,14 +95,25 @@ test('a first start runs its units and grants its locks within a second', async 
   }
 })
 
-test('a shutdown during the wait still delivers the messages to units', async () => {
+test('a call that times out during the wait names it', async () => {
   await using nodes = deployment()
   const seed = await nodes.until(nodes.start(SEED))
-  seed.unit('job').send('hello')
-  await nodes.time.race(100)
-  expect(await nodes.until(seed.shutdown())).toMatchObject({ reason: 'left' })
-  expect(nodes.received).toHaveLength(1)
+  const calls = [seed.lock('report', { timeoutMs: 500 }), seed.unit('job').request('hi', { timeoutMs: 500 })]
+  const errors = await nodes.until(Promise.all(calls.map((call) => call.catch(String))))
+  for (const error of errors) expect(error).toContain('this seed has just formed its cluster')
 })
+
+test.each([undefined, 2000])(
+  'a shutdown within %s ms still delivers messages to units',
+  async (timeoutMs) => {
+    await using nodes = deployment()
+    const seed = await nodes.until(nodes.start(SEED))
+    seed.unit('job').send('hello')
+    await nodes.time.race(100)
+    expect(await nodes.until(seed.shutdown({ timeoutMs }))).toMatchObject({ reason: 'left' })
+    expect(nodes.received).toHaveLength(1)
+  },
+)
 
 test.each([
   ['of a node without units', { setup: () => {} }, undefined],
