@@ -23,7 +23,8 @@ const BYTES = Uint8Array.of(1, 2, 3)
 function sender() {
   const node = new ScriptedNode('abc')
   const post = new UnitMessages(node.runtime, node.directory)
-  const moveTo = (nodeId: string) => node.directory.put('unit/job', { nodeId, uid: uidOf(nodeId) })
+  let rank = 0
+  const moveTo = (nodeId: string) => node.directory.put('unit/job', { nodeId, uid: uidOf(nodeId) }, ++rank)
   moveTo('b')
   const fail = (error: unknown) => {
     node.calls.at(-1)?.fail(error)
