@@ -82,7 +82,6 @@ export class DowningDriver {
 
   /** Restarts `stableAfterMs` after a process pause, during which this node could observe no changes. */
   restart(gapMs: number): void {
-    this.takeover.paused()
     this.timing.restart(this.context.nowMs)
     this.notePause(gapMs)
   }
@@ -179,7 +178,7 @@ export class DowningDriver {
     this.decideIfUnstable()
     if (lease.isPending) return
     this.unstableSide.passDeadline()
-    this.takeover.evaluate()
+    this.takeover.requestIfDue()
     if (lease.isPending) return
     if (this.decidesPerNode) return this.decideOwnSideIfDue()
     const due = timing.due(context.nowMs, this.ownStatus, this.isLeaderOrHolder, this.holdsLease)

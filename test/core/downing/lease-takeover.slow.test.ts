@@ -1,14 +1,15 @@
 /** Under `leaseMajority`, other members decide if a pause has restarted the leader's timers. */
 import { expect, it } from 'vitest'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
+import type { LeaseClient } from '../../../src/lab/sim/lease.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 
 const ttlMs = 10_000
 
 /** Times are in seconds from the start of the first fault. Node 0 leads. */
-function start(count: number, more = {}) {
+function start(count: number, more = {}, reaches = (_: LeaseClient) => true) {
   const downing = { ...leaseMajorityRule(), lease: { ttlMs }, ...more }
-  const sim = new Simulation({ seed: 1, downing, lease: { ttlMs } })
+  const sim = new Simulation({ seed: 1, downing, lease: { ttlMs, reaches } })
   const nodes = sim.form(count)
   sim.runFor(4000)
   const node = (i: number) => nodes[i] as SimNode
@@ -26,8 +27,6 @@ it.each([
   ['the leader pauses just before its decision', 0, 19, 20, undefined],
   ['the leader pauses, and a second member crashes', 0, 5, 13, [3, 28]],
   ['the next leader pauses, and the holder crashes', 1, 5, 13, [0, 23]],
-  ['the leader pauses while it holds the lease', 0, 21, 22, [3, 15]],
-  ['the leader acquires the lease after its pause', 0, 12, 13, [3, 23]],
 ] as const)('the majority survives a crash if %s', (_, paused, from, to, second) => {
   const { sim, crash, pause } = start(5)
   crash(4, 0)
@@ -38,14 +37,25 @@ it.each([
   expect([sim.running.length, sim.agree(survivors)]).toEqual([survivors, true])
 })
 
-it('a second pause of the holder does not delay the handover', () => {
-  const { sim, crash, pause } = start(5)
+it('a paused holder keeps the lease from a member that is cut off', () => {
+  // The other members of its side cannot take over, like those of an earlier release.
+  const { sim, nodes, crash, pause } = start(5, {}, ({ nodeId }) => nodeId === 'n1' || nodeId === 'n4')
+  const [holder, cutOff] = [nodes[0] as SimNode, nodes[3] as SimNode]
   crash(4, 0)
-  crash(3, 15)
-  pause(0, 21, 22)
-  pause(0, 24, 25)
+  pause(0, 23.7, 24.7)
+  sim.runFor(3500)
+  sim.partition([cutOff], nodes.slice(0, 3))
   sim.runFor(70_000)
-  expect([sim.running.length, sim.agree(3)]).toEqual([3, true])
+  expect([holder.ended, cutOff.ended]).toEqual([undefined, 'downed'])
+})
+
+it('a holder that was paused still decides for a side that has lost its majority', () => {
+  const { sim, nodes, crash, pause } = start(5)
+  sim.partition(nodes.slice(3), nodes.slice(0, 3))
+  pause(0, 9.5, 10.5)
+  crash(1, 22.3)
+  sim.runFor(70_000)
+  expect([sim.running.length, sim.agree(2)]).toEqual([2, true])
 })
 
 it('a leaving member takes nothing over', () => {

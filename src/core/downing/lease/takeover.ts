@@ -2,13 +2,15 @@
  * Lets another member of the majority decide if the leader is late. A pause restarts the leader's timers, but
  * not those of the other members. They would reach the down-all deadline while the leader still waits.
  *
- * A few members therefore request the lease themselves, shortly after a holder would have decided. A holder that
- * was paused releases it at that time. This is for availability only: the new holder applies its own timers, and
- * the lease records its decision. Such a request never postpones the deadline.
+ * A few members therefore request the lease themselves, shortly after a holder would have decided. This is for
+ * availability only: the new holder applies its own timers, and the lease records its decision. Such a request
+ * never postpones the deadline.
+ *
+ * Safety: a holder that was paused keeps the lease. If it released it, another side could acquire it first. The
+ * restarted timers would then keep the former holder running beyond the removal margin.
  */
 
 import { nextAfter, type ReadonlyContext } from '../../context/context.js'
-import type { Uid } from '../../model/address.js'
 import type { LeaseTerms } from '../../model/downing-strategy.js'
 import type { StableAfterTimer } from '../stable-after.js'
 import { DOWN_ALL_SKEW_MS, LEASE_RETRY_MS } from '../timing.js'
@@ -22,8 +24,6 @@ const DEPUTIES_MAX = 3
 export class LeaseTakeover {
   private readonly applies: boolean
   private retryAtMs = 0
-  /** After a pause: when the other members take over by their timers, and who was unreachable before it. */
-  private handover: { readonly atMs: number; readonly absent: ReadonlySet<Uid> } | undefined
 
   constructor(
     private readonly context: ReadonlyContext,
@@ -34,44 +34,23 @@ export class LeaseTakeover {
     this.applies = deadHolderWait(context.settings.downing) !== undefined
   }
 
-  /** Call this before a pause restarts the timers. */
-  paused(): void {
-    const atMs = this.takeoverAtMs()
-    if (atMs !== undefined)
-      this.handover ??= { atMs, absent: new Set(this.timing.absent.map(({ uid }) => uid)) }
-  }
-
-  /** Releases or requests the lease when due. No request may be pending. */
-  evaluate(): void {
-    const { handover, timing } = this
-    if (handover !== undefined && !timing.absent.some(({ uid }) => handover.absent.has(uid)))
-      this.handover = undefined
-    if (this.lease.token === undefined) this.requestIfDue()
-    else this.releaseIfLate()
-  }
-
   nextDeadline(): number | undefined {
     const atMs = this.takeoverAtMs()
     if (atMs === undefined || this.lease.isPending) return undefined
-    return nextAfter(this.context.nowMs, this.handover?.atMs, Math.max(atMs, this.retryAtMs))
+    return nextAfter(this.context.nowMs, Math.max(atMs, this.retryAtMs))
   }
 
-  private requestIfDue(): void {
+  /** No request may be pending. */
+  requestIfDue(): void {
     const { context, lease } = this
     const { nowMs } = context
+    if (lease.token !== undefined) return
     if (nowMs < Math.max(this.takeoverAtMs() ?? Number.POSITIVE_INFINITY, this.retryAtMs)) return
     if (nowMs > (this.timing.downAllAtMs() ?? 0) || !this.isDeputy() || !this.unstableSide.hasQuorum()) return
     this.retryAtMs = nowMs + LEASE_RETRY_MS
     const { releaseAfterMs = 0 } = context.settings.downing as Partial<LeaseTerms>
     lease.request({ acquireDelayMs: 0, releaseAfterMs }, 'takeover')
     lease.tick()
-  }
-
-  private releaseIfLate(): void {
-    const { nowMs } = this.context
-    if (nowMs < (this.handover?.atMs ?? Number.POSITIVE_INFINITY)) return
-    const isOwnDecisionDue = nowMs > (this.timing.decideAtMs() ?? 0)
-    if (!isOwnDecisionDue) this.lease.release()
   }
 
   /** Returns when a holder's decision would have reached this node, or undefined if none is needed. */
