@@ -579,11 +579,8 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   #leaveItself(timeoutMs: number): Promise<void> {
-    const delayMs = Math.min(this.leaveDelayMs?.() ?? 0, Math.floor(timeoutMs / 4))
-    const timer =
-      delayMs > 0 ? this.#parts.clock.schedule(delayMs, () => this.#supervisor.leave()) : undefined
-    if (timer === undefined) this.#supervisor.leave()
-    return this.#awaitOwnRemoval(timeoutMs).finally(() => timer?.cancel())
+    this.#supervisor.leave(Math.min(this.leaveDelayMs?.() ?? 0, Math.floor(timeoutMs / 2)))
+    return this.#awaitOwnRemoval(timeoutMs)
   }
 
   async #awaitOwnRemoval(timeoutMs: number): Promise<void> {

@@ -93,6 +93,8 @@ export class Supervisor {
   /** Resolves when all earlier incarnations have closed and the address is free. */
   #earlierClosed: Promise<unknown> = Promise.resolve()
   #startTimer: { cancel(): void } | undefined
+  /** Set while a leave is delayed. */
+  #leaveTimer: { cancel(): void } | undefined
   /** The user has closed the node or told it to leave. */
   #isStopRequested = false
   #ending: Closed | undefined
@@ -170,8 +172,14 @@ export class Supervisor {
     this.#current.skipLinger()
   }
 
-  /** Leaves gracefully. A node that is rejoining ends at once. */
-  leave(): void {
+  /** Leaves gracefully, after `delayMs`. A node that is rejoining ends at once. */
+  leave(delayMs = 0): void {
+    if (delayMs > 0 && this.isMember) {
+      this.#leaveTimer ??= this.#parts.clock.schedule(delayMs, () => this.leave())
+      return
+    }
+    this.#leaveTimer?.cancel()
+    this.#leaveTimer = undefined
     this.#isStopRequested = true
     if (this.#lifecycle.hasJoined && !this.isMember)
       this.#current.retreat({ reason: 'left', detail: 'while rejoining' })
@@ -262,6 +270,8 @@ export class Supervisor {
     const rejoin = this.#lifecycle.ended(ending, !this.#isStopRequested && this.#parts.again !== undefined)
     if (rejoin === undefined) this.#finish(ending)
     else this.#rejoin(ending, rejoin)
+    // A node that was told to leave must not join another cluster first.
+    if (rejoin !== undefined && this.#leaveTimer !== undefined) this.leave()
   }
 
   /** The next incarnation becomes current at once, and starts when the previous one has freed the address. */
@@ -302,6 +312,7 @@ export class Supervisor {
       reason === 'downed' ? `${givenDetail}; restart it to join as a new incarnation` : givenDetail
     this.#ending = this.#node.outcomeOf({ reason, detail })
     this.#startTimer?.cancel()
+    this.#leaveTimer?.cancel()
     // Has no effect if the join has completed.
     this.#admission.reject(error ?? this.#closedError())
     void this.#close(this.#ending)

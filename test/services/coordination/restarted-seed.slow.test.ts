@@ -95,13 +95,33 @@ test('a first start runs its units and grants its locks within a second', async 
   }
 })
 
-test('a shutdown during the wait still delivers the messages to units', async () => {
+test.each([undefined, 2000])(
+  'a shutdown with timeoutMs %s still delivers to units that wait',
+  async (timeoutMs) => {
+    await using nodes = deployment()
+    const seed = await nodes.until(nodes.start(SEED))
+    seed.unit('job').send('hello')
+    await nodes.time.race(100)
+    expect(await nodes.until(seed.shutdown({ timeoutMs }))).toMatchObject({ reason: 'left' })
+    expect(nodes.received).toHaveLength(1)
+  },
+)
+
+test('a seed that shuts down during the wait does not join its former cluster', async () => {
   await using nodes = deployment()
-  const seed = await nodes.until(nodes.start(SEED))
-  seed.unit('job').send('hello')
-  await nodes.time.race(100)
-  expect(await nodes.until(seed.shutdown())).toMatchObject({ reason: 'left' })
-  expect(nodes.received).toHaveLength(1)
+  const { time, until, start } = nodes
+  const [seed, other] = await until(
+    Promise.all([start(SEED), time.race(10).then(() => start(6)), time.race(20).then(() => start(7))]),
+  )
+  await time.race(2000)
+  await until(seed.shutdown())
+  await time.race(1600)
+  const joined: string[] = []
+  other.on('memberJoined', ({ member }) => joined.push(member.nodeId))
+  const restarted = await until(start(SEED))
+  expect(await until(restarted.shutdown())).toMatchObject({ reason: 'left' })
+  await time.race(5000)
+  expect(joined).toEqual([])
 })
 
 test.each([
