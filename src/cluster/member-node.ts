@@ -581,10 +581,8 @@ export class MemberNode extends NodeEvents implements Membership {
   #leaveItself(timeoutMs: number): Promise<void> {
     // A part of the delay would start no unit.
     const delayMs = this.leaveDelayMs?.() ?? 0
-    const fits = delayMs > 0 && delayMs <= timeoutMs / 2
-    const timer = fits ? this.#parts.clock.schedule(delayMs, () => this.#supervisor.leave()) : undefined
-    if (timer === undefined) this.#supervisor.leave()
-    return this.#awaitOwnRemoval(timeoutMs).finally(() => timer?.cancel())
+    this.#supervisor.leave(delayMs <= timeoutMs / 2 ? delayMs : 0)
+    return this.#awaitOwnRemoval(timeoutMs)
   }
 
   async #awaitOwnRemoval(timeoutMs: number): Promise<void> {

@@ -97,12 +97,30 @@ test('a first start runs its units and grants its locks within a second', async 
   }
 })
 
-test('a call that times out during the wait names it', async () => {
+test('the wait does not count towards the timeouts of the first calls', async () => {
   await using nodes = deployment()
   const seed = await nodes.until(nodes.start(SEED))
-  const calls = [seed.lock('report', { timeoutMs: 500 }), seed.unit('job').request('hi', { timeoutMs: 500 })]
-  const errors = await nodes.until(Promise.all(calls.map((call) => call.catch(String))))
-  for (const error of errors) expect(error).toContain('this seed has just formed its cluster')
+  const options = { timeoutMs: 100 }
+  const calls = [seed.lock('report', options), seed.tryLock('other', options), seed.unit('job').request('hi', options)]
+  const results = await nodes.until(Promise.allSettled(calls))
+  expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'fulfilled'])
+})
+
+test('a seed that shuts down during the wait does not join its former cluster', async () => {
+  await using nodes = deployment()
+  const { time, until, start } = nodes
+  const [seed, other] = await until(
+    Promise.all([start(SEED), time.race(10).then(() => start(6)), time.race(20).then(() => start(7))]),
+  )
+  await time.race(2000)
+  await until(seed.shutdown())
+  await time.race(1600)
+  const joined: string[] = []
+  other.on('memberJoined', ({ member }) => joined.push(member.nodeId))
+  const restarted = await until(start(SEED))
+  expect(await until(restarted.shutdown())).toMatchObject({ reason: 'left' })
+  await time.race(5000)
+  expect(joined).toEqual([])
 })
 
 test.each([undefined, 2000])(
