@@ -252,7 +252,7 @@ export class ReplicaRepair {
   /** Contacts only the indexed holders and their replacements. Returns false if that does not suffice. */
   async #repairByIndex(unit: string, isLeaving: boolean): Promise<boolean> {
     const { peers, holders, runtime, copies } = this.#parts
-    const subject = await this.#subjectOf(unit)
+    const subject = await this.#subjectOf(unit, [])
     if (subject === undefined) return true
     const { meta } = subject
     const { at = [] } = holders.of(unit) ?? {}
@@ -260,7 +260,8 @@ export class ReplicaRepair {
     const indexed = places.filter(({ nodeId }) => at.includes(nodeId))
     const known = await Promise.all(indexed.map((member) => this.#ask(member, [unit])))
     const compared = known.flatMap((one) => (one === undefined ? [] : compare(one, 0, meta)))
-    if (compared.some(({ order }) => order < 0)) return true
+    const newer = compared.flatMap(({ order, theirs }) => (order < 0 ? [theirs] : []))
+    if (newer.length > 0) return this.#rejectedAmong(unit, newer) === undefined
     const upToDate = compared.filter(({ order }) => order === 0)
     const { self } = runtime.cluster.state
     if (!isLeaving && !isResponsible(self, meta, upToDate)) return true
@@ -277,20 +278,36 @@ export class ReplicaRepair {
     return this.#replicate(unit, { answered: [...upToDate, ...added], silent: 0 }, 0, isLeaving)
   }
 
-  async #subjectOf(unit: string): Promise<Subject | undefined> {
+  /** `elsewhere` has the newest snapshots of other members. */
+  async #subjectOf(
+    unit: string,
+    elsewhere: readonly (SnapshotMeta | undefined)[],
+  ): Promise<Subject | undefined> {
     const { disk, replicated, holders, runtime } = this.#parts
     const record = await orStorageError(disk.look(unit))
     const { self } = runtime.cluster.state
-    const written = replicated.written(unit)
+    const rejected = this.#rejectedAmong(unit, elsewhere)
+    const written = rejected ?? replicated.written(unit)
     if (record instanceof SkeinError) {
       if (written === undefined) throw record
       return { meta: written, own: [] }
     }
     const [stored] = record.snapshots
     const isBehind = written !== undefined && (stored === undefined || newestFirst(written, stored) < 0)
-    // An indexed disk is behind only while a save is in progress, and that save corrects the entry itself.
-    if (isBehind && !holders.of(unit)!.at.includes(self.nodeId)) return { meta: written, own: [] }
+    // An indexed disk is otherwise behind only while a save is in progress, and that save corrects the entry itself.
+    if (isBehind && (rejected !== undefined || !holders.of(unit)!.at.includes(self.nodeId)))
+      return { meta: written, own: [] }
     return stored && { meta: stored, own: [self] }
+  }
+
+  /** The newest of these that is a rejected save of this node, and later than its other saves. */
+  #rejectedAmong(unit: string, metas: readonly (SnapshotMeta | undefined)[]): SnapshotMeta | undefined {
+    const written = this.#parts.replicated.written(unit)
+    if (written === undefined) return undefined
+    const own = metas
+      .filter((meta) => meta !== undefined)
+      .filter((meta) => compareClaims(meta, written) === 0)
+    return own.filter(({ version }) => version > written.version).sort(newestFirst)[0]
   }
 
   async #ask(member: Member, units: readonly string[]): Promise<MemberSnapshots | undefined> {
@@ -312,7 +329,8 @@ export class ReplicaRepair {
     isLeaving: boolean,
   ): Promise<boolean> {
     const { peers, runtime, copies } = this.#parts
-    const subject = await this.#subjectOf(unit)
+    const elsewhere = answered.map(({ newest }) => newest[at])
+    const subject = await this.#subjectOf(unit, elsewhere)
     if (subject === undefined) return true
     const { meta, own } = subject
     const compared = answered.map((one) => compare(one, at, meta))
@@ -380,10 +398,8 @@ export class ReplicaRepair {
       readonly currentHolders: readonly Member[]
     },
   ): Promise<readonly Member[] | undefined | 'later'> {
-    const { disk, replicated, peers, runtime } = this.#parts
-    // Only the writer knows the current holders without a quorum.
-    const isOwn = meta.owner.uid === runtime.cluster.self.uid
-    const record = await (isOwn ? replicated.look(unit) : replicated.lookAsOwner(unit))
+    const { disk, replicated, peers } = this.#parts
+    const record = await this.#look(unit, meta)
     if (record === undefined) return 'later'
     // Do not resurrect a discarded snapshot.
     const [newest] = record.snapshots
@@ -413,13 +429,23 @@ export class ReplicaRepair {
    * (P3).
    */
   async #checkCopies(unit: string, meta: SnapshotMeta, currentHolders: readonly Member[]) {
-    const { replicated, holders, runtime } = this.#parts
-    const at = holders.of(unit)?.at
+    const at = this.#parts.holders.of(unit)?.at
     if (at === undefined || currentHolders.every(({ nodeId }) => at.includes(nodeId))) return []
-    const isOwn = meta.owner.uid === runtime.cluster.self.uid
-    const record = await (isOwn ? replicated.look(unit) : replicated.lookAsOwner(unit))
+    const record = await this.#look(unit, meta)
     if (record === undefined) return 'later'
     return record.missing === undefined ? [] : undefined
+  }
+
+  /**
+   * The unit's record, or undefined if too few members answer. The writer needs no quorum to know the current
+   * holders, and no indexed holder to know its latest save.
+   */
+  async #look(unit: string, meta: SnapshotMeta): Promise<UnitRecord | undefined> {
+    const { replicated, runtime } = this.#parts
+    if (meta.owner.uid !== runtime.cluster.self.uid) return replicated.lookAsOwner(unit)
+    const record = await replicated.look(unit)
+    const isOwnEntry = record.missing !== undefined && compareClaims(record.missing, meta) === 0
+    return isOwnEntry && replicated.coversOwnSaves(unit, meta) ? { ...record, missing: undefined } : record
   }
 
   /** Sends only the changes that the member has missed. Full copies of all units would make it late again. */
@@ -470,16 +496,13 @@ export class ReplicaRepair {
     const { replicated, runtime, holders: known } = this.#parts
     const { self, members } = runtime.cluster.state
     const { uid } = meta.owner
-    const begun = replicated.begun(unit)
-    const isWritersLast =
-      uid === self.uid
-        ? begun === undefined || newestFirst(begun, meta) === 0
-        : !members.some((member) => member.uid === uid)
+    const covers = replicated.coversOwnSaves(unit, meta)
+    const isWritersLast = uid === self.uid ? covers !== false : !members.some((member) => member.uid === uid)
     const found = new Map([self, ...holders.map(({ member }) => member)].map(({ nodeId }) => [nodeId, meta]))
     if (!isWritersLast) return true
     // If no indexed holder is left, the writer's memory or a stand-in may vouch for the snapshot.
-    const isVouchedFor = async () => (uid === self.uid ? begun !== undefined : this.#isLatest(unit, meta))
-    if (!isLastFound(known.of(unit), found) && !(await isVouchedFor())) return true
+    const isKnown = covers || isLastFound(known.of(unit), found)
+    if (!isKnown && (uid === self.uid || !(await this.#isLatest(unit, meta)))) return true
     return known.add(
       unit,
       meta,

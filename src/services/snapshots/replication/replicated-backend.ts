@@ -72,7 +72,7 @@ interface MemberDisk extends DiskFinding {
 export class ReplicatedBackend implements SnapshotBackend {
   readonly knowsMembers = true
   readonly #parts: ReplicatedParts
-  /** The latest snapshot of each unit that this node has started to write. */
+  /** The latest snapshot of each unit that this node has started to write, unless that save was rejected. */
   readonly #begun = new Map<string, SnapshotMeta>()
   /** The members that answered the lookup. If one is silent during the read, it may still have the data. */
   readonly #foundAmong = new WeakMap<SnapshotMeta, readonly Member[]>()
@@ -88,9 +88,14 @@ export class ReplicatedBackend implements SnapshotBackend {
     return this.#counts
   }
 
-  /** The latest snapshot that this node has written or is writing. */
-  begun(unit: string): SnapshotPosition | undefined {
-    return this.#begun.get(unit)
+  /**
+   * Whether this snapshot covers each save that this incarnation has acknowledged, or may yet acknowledge. Undefined
+   * if it is another's, or this node remembers no save of the unit.
+   */
+  coversOwnSaves(unit: string, meta: SnapshotPosition): boolean | undefined {
+    const begun = this.#begun.get(unit)
+    if (begun === undefined || meta.owner.uid !== this.#parts.self().uid) return undefined
+    return compareClaims(meta, begun) === 0 && meta.version >= begun.version
   }
 
   /** The unit's latest snapshot, if this incarnation has written it and its index entry. */
@@ -288,17 +293,35 @@ export class ReplicatedBackend implements SnapshotBackend {
 
   update(unit: string, meta: SnapshotMeta, update: Update): Promise<ClaimMeta | undefined> {
     const { peers, witnesses, self } = this.#parts
+    const before = this.#begun.get(unit)
     // The order of the entries matters only once they are evicted.
     if (2 * this.#begun.size > SNAPSHOT_LIMITS.unitsKnownMax) this.#begun.delete(unit)
     this.#begun.set(unit, meta)
     evictOldest(this.#begun)
     const places = peers.placesFor(unit)
+    const fail = (error: unknown) => {
+      this.#forgetRejected(unit, meta, before)
+      return Promise.reject(error)
+    }
     return this.#committer.commit(unit, meta, update, [self(), ...places]).then((decision) => {
-      if (decision.action === 'fence') return this.#fence(unit, decision)
-      if (!this.#awaitCopy(unit, decision) && witnesses.isAtQuorum(unit, meta, decision.holders))
+      const isFenced = decision.action === 'fence'
+      if (!isFenced && !this.#awaitCopy(unit, decision) && witnesses.isAtQuorum(unit, meta, decision.holders))
         return this.#acknowledge(decision, places)
-      return this.#completeSave(unit, meta, decision)
-    })
+      const ending = isFenced ? this.#fence(unit, decision) : this.#completeSave(unit, meta, decision)
+      return ending.then((later) => {
+        if (later !== undefined) this.#forgetRejected(unit, meta, before)
+        return later
+      }, fail)
+    }, fail)
+  }
+
+  /** Liveness: a rejected save may be on no disk, so the repair must accept the save `before` it (P2). */
+  #forgetRejected(unit: string, meta: SnapshotMeta, before: SnapshotMeta | undefined): void {
+    const entry = this.#parts.holders.of(unit)
+    const isIndexed = entry !== undefined && newestFirst(entry, meta) === 0
+    if (isIndexed || this.#begun.get(unit) !== meta) return
+    if (before === undefined) this.#begun.delete(unit)
+    else this.#begun.set(unit, before)
   }
 
   #awaitCopy(unit: string, stored: Stored): Obstacle | undefined {

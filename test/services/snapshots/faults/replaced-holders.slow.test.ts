@@ -58,6 +58,16 @@ test('the last indexed holders name the unit as at risk if its writer cannot ind
     expect(unitsAtRisk).toEqual([UNIT])
 })
 
+test('a writer indexes the copies of holders that have left before it could', async () => {
+  await using all = await savedElsewhere()
+  const { test, owner } = all
+  await test.advanceUntil(Promise.all(all.holders().map((node) => node.shutdown({ timeoutMs: 600 }))))
+  await test.advance(5000)
+  expect(all.holders()).not.toEqual([])
+  expect(all.holders()).not.toContain(owner)
+  expect(await all.valueWithoutOwner()).toBe('last')
+})
+
 test('a writer indexes new copies although its own disk has hung since the save', async () => {
   await using all = await valuesOn(5, 1)
   const { test } = all
