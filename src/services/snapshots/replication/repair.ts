@@ -197,11 +197,22 @@ export class ReplicaRepair {
     const places = peers.places.filter(
       ({ status }) => absent === 0 || (status !== 'leaving' && status !== 'exiting'),
     )
-    if (places.length + absent === 0) return true
+    if (places.length + absent === 0) return isLeaving || this.#indexOwnCopies()
     const onDisk = await orStorageError(disk.units())
     const units = new Set([...(onDisk instanceof SkeinError ? [] : onDisk), ...replicated.writtenUnits()])
     const isHealthy = await this.#repairUnits([...units], { places, absent }, isLeaving)
     if (onDisk instanceof SkeinError) throw onDisk
+    return isHealthy
+  }
+
+  /** The round of the only disk that stays. Leavers copy this node's saves to it, and wait until it indexes them. */
+  async #indexOwnCopies(): Promise<boolean> {
+    const { holders, replicated, peers, runtime } = this.#parts
+    const isElsewhere = (unit: string) => holders.of(unit)?.at.includes(runtime.cluster.self.nodeId) === false
+    const units = replicated.writtenUnits().filter(isElsewhere)
+    const isHealthy = await this.#repairUnits(units, { places: [], absent: 0 }, false)
+    // Liveness: a copy that arrives later causes no event.
+    if (peers.others.length > 0 && units.some(isElsewhere)) this.#scheduleRound(SNAPSHOT_LIMITS.repairAfterMs)
     return isHealthy
   }
 

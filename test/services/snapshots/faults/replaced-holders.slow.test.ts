@@ -68,6 +68,20 @@ test('a writer indexes the copies of holders that have left before it could', as
   expect(await all.valueWithoutOwner()).toBe('last')
 })
 
+test.each([0, 3000])(
+  'a writer that alone stays indexes the copy that it gets after %i ms',
+  async (delayMs) => {
+    await using all = await savedElsewhere()
+    const { test, owner } = all
+    test.repairDisk(owner)
+    const others = test.nodes.filter((node) => node !== owner)
+    if (delayMs > 0) for (const node of all.holders()) node.beforeExit(() => test.sleep(delayMs))
+    expect(await all.leave(others)).toEqual(others.map(() => 'left'))
+    expect(all.holders()).toEqual([owner])
+    expect((await all.set(await test.restart(owner), '')).value).toBe('last')
+  },
+)
+
 test('a writer indexes new copies although its own disk has hung since the save', async () => {
   await using all = await valuesOn(5, 1)
   const { test } = all
