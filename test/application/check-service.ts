@@ -5,10 +5,12 @@ import { PROMPT_MS, type World } from './world.js'
 
 /** Enough for a router to choose each member, whatever its strategy. */
 const CALLS_PER_MEMBER = 16
+/** If the neighbours that forward a record leave, digests repair it after up to this time. */
+const REPAIR_MS = 5000
 
 export async function checkEveryMemberServes(world: World, { machines }: Fleet): Promise<void> {
   const { history, test } = world
-  await test.sleep(PROMPT_MS)
+  await test.sleep(PROMPT_MS + (world.has('largeCluster') ? REPAIR_MS : 0))
   const members = machines.map(({ process }) => process)
   for (const from of world.processes.filter(({ isServing }) => isServing)) {
     const { node, router } = from

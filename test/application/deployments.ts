@@ -5,7 +5,7 @@ import type { Call } from './history.js'
 import type { Operation } from './plan.js'
 import type { Release } from './process.js'
 import { moveSessions } from './sessions.js'
-import { beginStandingWork } from './standing-work.js'
+import { beginStandingWork, holdUntilAborted } from './standing-work.js'
 import type { Workload } from './workload.js'
 import { type Choices, PROMPT_MS, RECOVERY_MS, type World } from './world.js'
 
@@ -190,6 +190,7 @@ export class Deployer {
     const { world } = this
     if (!world.plan.isGraceful) return
     for (const { process } of machines) process.isDraining = true
+    if (world.has('locks')) await Promise.all(machines.map(({ process }) => holdUntilAborted(world, process)))
     const needs = ({ target, from, kind }: Call) =>
       machines.some(({ process }) => target === process || (from === process && kind === 'export'))
     await world.until(() => ![...world.history.pending].some(needs), 3 * PROMPT_MS)

@@ -1,5 +1,5 @@
 /**
- * Work that lasts through a step of an operation, on members that stay: a held lock with a waiter, and an open
+ * Work that lasts through a step of an operation: a held lock with a waiter, and an open
  * stream. Short calls hide the bugs that only such idle work meets, because each call repairs the state.
  */
 import { Deferred } from '../../src/time/deferred.js'
@@ -28,6 +28,12 @@ export async function beginStandingWork(world: World, fleet: Fleet, choices: Cho
   return async () => {
     await Promise.all(finishes.filter((finish) => finish !== false).map((finish) => finish()))
   }
+}
+
+/** A leaver's lock. Its holder works until the signal aborts, and then needs a moment to stop. */
+export async function holdUntilAborted({ test }: World, { node, name }: Process): Promise<void> {
+  const held = await node!.lock(`lock-of-${name}`)
+  held.signal.addEventListener('abort', () => void test.sleep(10).then(() => held.release()))
 }
 
 async function queueForLock(world: World, holder: Process, waiter: Process): Promise<Finish> {

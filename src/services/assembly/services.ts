@@ -224,8 +224,8 @@ export class Services {
 
   /** For the errors of calls that have waited for a unit. */
   get hindrance(): Hindrance {
-    const { waitText, waitsForLeases, seedWaitText } = this.authority
-    if (seedWaitText !== undefined) return { wait: seedWaitText }
+    const { waitText, waitsForLeases, seedWaitText, seedWaitMs } = this.authority
+    if (seedWaitText !== undefined) return { wait: seedWaitText, extraMs: seedWaitMs }
     if (waitsForLeases) return { wait: waitText }
     const full =
       'the directory is full, so members cannot record the units that they start. Remove records from it'
@@ -245,9 +245,8 @@ export class Services {
   /** A leaving node gets no units. So it stays while they wait to start (F6), or messages to them would be lost. */
   get leaveDelayMs(): number {
     const [offer] = this.units.declared
-    if (offer === undefined || this.authority.protection !== 'margins') return 0
-    const waitMs = this.#runtime.formation.unitsWaitMs()
-    return waitMs > 0 ? Math.ceil(waitMs) + FIRST_ASSIGNMENT_MS : 0
+    const waitMs = offer === undefined ? 0 : this.authority.seedWaitMs
+    return waitMs > 0 ? waitMs + FIRST_ASSIGNMENT_MS : 0
   }
 
   snapshotFacts(): Explained<SnapshotFacts> | undefined {

@@ -190,9 +190,17 @@ export class Authority {
     return this.#wait && authorityWaitText(this.#wait)
   }
 
-  /** For errors: F6 delays the units and locks of this node. */
+  /**
+   * How much longer F6 delays the units and locks of this node. Calls add it to their timeouts, because every
+   * first start has this wait.
+   */
+  get seedWaitMs(): number {
+    return this.protection === 'margins' ? Math.ceil(this.#formation.unitsWaitMs()) : 0
+  }
+
+  /** For errors: contact with another cluster can extend that wait. */
   get seedWaitText(): string | undefined {
-    if (this.protection !== 'margins' || this.#formation.unitsWaitMs() === 0) return undefined
+    if (this.seedWaitMs === 0) return undefined
     return 'this seed has just formed its cluster, and delays units and locks in case an earlier one still runs'
   }
 

@@ -135,7 +135,8 @@ export class Locks {
     this.#startOnFirstUse()
     return new Promise((resolve, reject) => {
       const onAbort = () => this.#refuse(claim, lockError('ERR_SKEIN_ABORTED', name, 'the wait was aborted'))
-      const timer = this.#parts.runtime.clock.schedule(timeoutMs, () =>
+      const { runtime, coordination } = this.#parts
+      const timer = runtime.clock.schedule(timeoutMs + coordination.authority.seedWaitMs, () =>
         this.#refuse(
           claim,
           lockError('ERR_SKEIN_TIMEOUT', name, `after ${timeoutMs} ms ${this.#timeoutReason(claim)}`),

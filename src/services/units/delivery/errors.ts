@@ -17,6 +17,8 @@ import type { Obstacle } from './message-buffer.js'
 export interface Hindrance {
   /** Why all units wait for a quorum, if they do. */
   readonly wait?: string | undefined
+  /** The rest of that wait, if it does not count towards the timeout of a call. */
+  readonly extraMs?: number | undefined
   /** Trouble that delays only some units, or hides their owners from this node. It may not be the cause. */
   readonly note?: string | undefined
 }

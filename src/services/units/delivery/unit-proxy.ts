@@ -327,7 +327,7 @@ export class UnitMessages {
       if (signal?.aborted === true) throw aborted(to, false)
       const bytes =
         Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson))
-      const deadlineMs = clock.nowMs() + timeoutMs
+      const deadlineMs = clock.nowMs() + timeoutMs + (place.isOpen ? 0 : (this.hindrance?.().extraMs ?? 0))
       const id = ++this.#lastId
       const pending = new PendingMessage(
         id,

@@ -81,7 +81,8 @@ export async function openProxy(
   checkNames(options)
   const given = options.shards === undefined ? undefined : shardCount(options.shards, 'shards')
   const timeoutMs = timeoutCheck(options.timeoutMs ?? TIMEOUT_MS, 'timeoutMs')
-  for (const untilMs = clock.nowMs() + timeoutMs; clock.nowMs() <= untilMs; ) {
+  const untilMs = clock.nowMs() + timeoutMs + (ports.hindrance().extraMs ?? 0)
+  while (clock.nowMs() <= untilMs) {
     const shards = (await ports.hostedShards()) ?? given
     if (given !== undefined && given !== shards)
       throw new InvalidOptionError('shards', given, `${shards}, as on the hosts of ${name}`)
