@@ -177,7 +177,7 @@ describe('hasOnlyTimeout', () => {
   )
 
   it.each([
-    ['a number', 500],
+    ['a function', () => {}],
     ['a misspelled name', { timeoutMS: 1 }],
     ['a hidden lane', hidden('lane', 'wide')],
     ['a hidden signal', hidden('signal', 1)],
