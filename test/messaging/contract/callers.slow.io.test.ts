@@ -60,9 +60,11 @@ function requestContract(name: CallerName, { refusesUnknownOptions }: Difference
     expect(await receivedFrom(name)).toEqual([])
   })
 
-  it(`${refusesUnknownOptions ? 'refuses' : 'ignores'} an unrelated option, and null as the options`, async () => {
-    for (const options of [{ customer: 7 }, null])
-      expect(await codeOf(request('a', options))).toBe(refusesUnknownOptions ? INVALID.code : 'resolved')
+  it(`${refusesUnknownOptions ? 'refuses' : 'ignores'} an unrelated option, and takes null for no options`, async () => {
+    expect(await codeOf(request('a', { customer: 7 }))).toBe(
+      refusesUnknownOptions ? INVALID.code : 'resolved',
+    )
+    expect(await codeOf(request('a', null))).toBe('resolved')
   })
 
   it('carries headers', async () => {

@@ -16,7 +16,7 @@ import {
 export interface Differences {
   /** A unit may have to move first, so its calls wait 60 s instead of `messaging.requestTimeoutMs`. */
   readonly hasOwnDefaultTimeout?: true
-  /** Every unknown option is an error, not only a misspelt one. So are `lane`, and `null` as the options. */
+  /** Every unknown option is an error, not only a misspelt one. So is `lane`. */
   readonly refusesUnknownOptions?: true
   /** `send` is buffered until it is acknowledged. So it has a timeout, but no result and no `drain`. */
   readonly buffersSends?: true
