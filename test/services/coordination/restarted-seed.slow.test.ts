@@ -101,7 +101,11 @@ test('the wait does not count towards the timeouts of the first calls', async ()
   await using nodes = deployment()
   const seed = await nodes.until(nodes.start(SEED))
   const options = { timeoutMs: 100 }
-  const calls = [seed.lock('report', options), seed.tryLock('other', options), seed.unit('job').request('hi', options)]
+  const calls = [
+    seed.lock('report', options),
+    seed.tryLock('other', options),
+    seed.unit('job').request('hi', options),
+  ]
   const results = await nodes.until(Promise.allSettled(calls))
   expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'fulfilled'])
 })
