@@ -43,7 +43,12 @@ function watchedCluster() {
   let diskFault: string | undefined
   const faults = { faultOf: () => undefined, diskFaultOf: () => diskFault, accessFaultsOf: () => [] }
   const processes = { sim, byUid, plan: PLAN, ...faults }
-  const rule = new FaultsStayLocal(processes as unknown as SimProcesses, () => false)
+  let sharedMs: number | undefined
+  const rule = new FaultsStayLocal(
+    processes as unknown as SimProcesses,
+    () => false,
+    () => sharedMs,
+  )
   const cluster = {
     /** Gives each member its record. */
     hold(...records: (AuthorityRecord | undefined)[]) {
@@ -53,6 +58,9 @@ function watchedCluster() {
     },
     commit(...records: AuthorityRecord[]) {
       for (const record of records) rule.committed({} as SimProcess, record)
+    },
+    shareUnit() {
+      sharedMs = sim.nowMs
     },
     pass(ms: number) {
       sim.nowMs += ms
@@ -78,6 +86,15 @@ function watchedCluster() {
 it('excuses an abort for 8 s after a record has moved the holder above the other history', () => {
   const cluster = watchedCluster()
   cluster.commit(WINNER, LOSER, MERGED)
+  cluster.pass(8000)
+  expect(cluster.abort()).toBeUndefined()
+  cluster.pass(1)
+  expect(cluster.abort()).toBe(REPORTED)
+})
+
+it('excuses the abort of a unit for 8 s after it had a second owner in another history', () => {
+  const cluster = watchedCluster()
+  cluster.shareUnit()
   cluster.pass(8000)
   expect(cluster.abort()).toBeUndefined()
   cluster.pass(1)

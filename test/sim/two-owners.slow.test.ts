@@ -3,7 +3,7 @@ import { expect, it, vi } from 'vitest'
 import { FirstUnitsWait } from '../../src/core/founding/first-units.js'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { type Owner, OwnerExemptions } from '../../src/lab/sim/rules/owner-exemptions.js'
-import { runPlan } from '../../src/lab/sim/run-plan.js'
+import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 import { SimProcesses } from '../../src/lab/sim/services/processes.js'
 import { FIRST_SEED } from '../../src/lab/sim/simulation.js'
 
@@ -73,6 +73,16 @@ it('a second cluster needs no fault as an excuse if its founder is no seed, beca
     return new OwnerExemptions(processes as never, clusters as never).of({ node } as Owner, { node } as Owner)
   }
   expect([exemptionWith([]), exemptionWith([FIRST_SEED])]).toEqual(['secondCluster', undefined])
+})
+
+it('remembers which unit each node has shared, for the exception of G4', async () => {
+  const settings = { seeds: 1, shards: 1, dataDir: 'none' }
+  const one = new Run(
+    readPlan(JSON.stringify({ seed: 1, nodes: 3, settings, faults: [CUT], faultsMs: 45_000 })),
+  )
+  await one.go()
+  const sharedMs = one.sim.nodes.flatMap((node) => one.units?.twoOwners.lastSharedMs('singleton', node) ?? [])
+  expect(sharedMs.map((ms) => ms > 44_000)).toEqual([true, true])
 })
 
 it('counts the holders of a lock too', async () => {

@@ -7,6 +7,7 @@ import type { LockHold } from '../services/lock-user.js'
 import type { SimProcess } from '../services/process.js'
 import type { ServiceRule, SimProcesses } from '../services/processes.js'
 import { UnitRun } from '../services/unit-run.js'
+import type { SimNode } from '../sim-node.js'
 import type { OneCluster } from './one-cluster.js'
 import { type OwnerExemption, OwnerExemptions } from './owner-exemptions.js'
 import { Violation } from './rule.js'
@@ -29,6 +30,8 @@ export class TwoOwners implements ServiceRule {
   private readonly exemptions: OwnerExemptions
   private readonly tenures = new Set<Tenure>()
   private overlaps: readonly Overlap[] = []
+  /** When each unit last had a second owner, by unit and incarnation. */
+  private readonly sharedMs = new Map<string, number>()
   private isSampling = false
 
   constructor(
@@ -64,6 +67,10 @@ export class TwoOwners implements ServiceRule {
     }
   }
 
+  lastSharedMs(unit: string, { uid }: SimNode): number | undefined {
+    return this.sharedMs.get(`${unit} ${uid}`)
+  }
+
   private compare(tenure: Tenure): void {
     if (!this.isWorking(tenure)) return
     for (const other of this.tenures) {
@@ -80,6 +87,8 @@ export class TwoOwners implements ServiceRule {
     this.isSampling = this.overlaps.length > 0
     if (!this.isSampling) return
     this.totalMs += SAMPLE_MS
+    for (const run of this.overlaps.flatMap(({ tenures }) => tenures))
+      if (run instanceof UnitRun) this.sharedMs.set(`${run.unit} ${run.node.uid}`, this.processes.sim.nowMs)
     for (const exemption of new Set(this.overlaps.map(({ exemption }) => exemption)))
       this.exemptMs.set(exemption, (this.exemptMs.get(exemption) ?? 0) + SAMPLE_MS)
     this.processes.sim.clock.schedule(SAMPLE_MS, () => this.sample())

@@ -44,7 +44,9 @@ export class UnitRules {
     const mustWait = (unit: string, node: SimNode) => this.saved.mustWait(unit, node)
     this.progress = new QuorumMakesProgress(processes, mustWait)
     this.twoOwners = new TwoOwners(processes, clusters)
-    this.isolation = new FaultsStayLocal(processes, mustWait)
+    this.isolation = new FaultsStayLocal(processes, mustWait, (unit, node) =>
+      this.twoOwners.lastSharedMs(unit, node),
+    )
     const checks = usesLeases(processes.plan)
       ? [
           new LeasedOwnership(processes),

@@ -43,6 +43,8 @@ export class FaultsStayLocal implements ServiceRule {
     private readonly processes: SimProcesses,
     /** Whether the unit rightly waits for a snapshot that no member of the node's cluster holds. */
     private readonly lacksSnapshot: (unit: string, node: SimNode) => boolean,
+    /** When the node last ran the unit beside an owner in another history, under an exemption. */
+    private readonly lastSharedMs: (unit: string, node: SimNode) => number | undefined,
   ) {
     this.failures = new MemberFailures(processes)
     this.merges = new HistoryMerges(processes)
@@ -104,7 +106,11 @@ export class FaultsStayLocal implements ServiceRule {
 
   aborted(node: SimNode, what: string): void {
     this.truthChanged()
-    const isByMerge = this.merges.hasSuperseded(node, this.processes.sim.nowMs - PAUSE_MAX_MS)
+    const sinceMs = this.processes.sim.nowMs - PAUSE_MAX_MS
+    // In a merge, the other owner's directory entry can abort a unit before the winner's record does.
+    const isByMerge =
+      this.merges.hasSuperseded(node, sinceMs) ||
+      (this.lastSharedMs(what, node) ?? Number.NEGATIVE_INFINITY) >= sinceMs
     if (this.failures.healthy.has(node) && !isByMerge) this.reportLossIfHealthy(node, `has lost ${what}`)
   }
 
