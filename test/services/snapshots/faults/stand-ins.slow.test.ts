@@ -7,7 +7,8 @@ const UNIT = 'values#0'
 
 /** A value on three of `count` nodes. */
 async function savedValue(count: number) {
-  const all = await valuesOn(count, 1, { downing: keepMajority() })
+  // The owner's lease must outlast a repair and the restarts, which take almost 20 s.
+  const all = await valuesOn(count, 1, { downing: keepMajority({ stableAfterMs: 25_000 }) })
   const { test, set } = all
   const { owner } = await set(test.nodes[1]!, 'old')
   await test.advance(2000)
