@@ -21,6 +21,8 @@ export class UnitTokens {
   /** The first token of each unit in this term is above this. */
   #floor: number
   readonly #lastByUnit = new Map<string, number>()
+  /** The second of the highest token that this term has used. */
+  #usedSecond = 0
 
   constructor(private readonly term: TermStart) {
     this.highest = this.#floor = this.#start = fencingToken(term.number, term.assignmentNumbers)
@@ -42,8 +44,12 @@ export class UnitTokens {
     return Math.max(this.#lastByUnit.get(unit) ?? this.#floor, byDate) + TOKENS_PER_ASSIGNMENT
   }
 
-  /** For how long that token is ahead of the date, or 0 if that exceeds `LEAD_MAX_MS`. */
+  /**
+   * For how long that token is ahead of the date. It is 0 if that exceeds `LEAD_MAX_MS`, or did when a token of
+   * the same second was used.
+   */
   waitMs(token: number, dateMs: number): number {
+    if (termOf(token) <= this.#usedSecond) return 0
     const leadMs = termOf(token) * 1000 - dateMs
     return leadMs > LEAD_MAX_MS ? 0 : Math.max(0, Math.ceil(leadMs))
   }
@@ -55,6 +61,7 @@ export class UnitTokens {
 
   use(unit: string, token: number): void {
     this.#lastByUnit.set(unit, token)
+    this.#usedSecond = Math.max(this.#usedSecond, termOf(token))
     this.highest = Math.max(this.highest, token)
   }
 }
