@@ -2,7 +2,7 @@
 import { requestAll, SNAPSHOT_MS } from './check-state.js'
 import type { Fleet, Machine } from './fleet.js'
 import { type Ledger, requestLedger } from './ledgers.js'
-import { RECOVERY_MS, type World } from './world.js'
+import { PROMPT_MS, RECOVERY_MS, type World } from './world.js'
 
 /** An entity that gets no other call. */
 const SLEEPER = 'ledger-sleeper'
@@ -19,6 +19,8 @@ export async function checkRestarts(world: World, fleet: Fleet): Promise<void> {
       process.stopMs = test.nowMs
       return node.shutdown()
     })
+    // That member may be the only one with the latest version, whose shards have yet to return.
+    await test.advance(PROMPT_MS)
     await expectUnchanged(world, before, 'a handover saves every change')
     end()
   }

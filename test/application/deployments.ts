@@ -4,6 +4,7 @@ import type { Fleet, Machine } from './fleet.js'
 import type { Call } from './history.js'
 import type { Operation } from './plan.js'
 import type { Release } from './process.js'
+import { ONE_WAY_TOPICS } from './services.js'
 import { moveSessions } from './sessions.js'
 import { beginStandingWork, holdUntilAborted } from './standing-work.js'
 import type { Workload } from './workload.js'
@@ -203,7 +204,9 @@ export class Deployer {
     process.stopMs = test.nowMs
     const result = await node.shutdown()
     history.trace(`${process.name} has shut down`)
-    const isClean = result.reason === 'left' && !result.cutOff?.length
+    // One-way messages keep arriving until the node closes, so their handlers can be in progress then.
+    const isClean =
+      result.reason === 'left' && (result.cutOff ?? []).every((topic) => ONE_WAY_TOPICS.includes(topic))
     if (!isClean && !history.had(['fault', 'slow'], process.stopMs, test.nowMs))
       history.violate('a node leaves cleanly without a fault', `${process.name}: ${JSON.stringify(result)}`)
   }

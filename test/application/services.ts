@@ -12,6 +12,8 @@ export const job = message<number, number>('job')
 export const feed = message<number, number>('feed')
 export const census = message<number, number>('census')
 
+export const ONE_WAY_TOPICS: readonly string[] = [notice, news, task, job].map(({ topic }) => topic)
+
 const HANDLER_MAX_MS = 700
 
 export function declareServices(world: World, process: Process): void {
