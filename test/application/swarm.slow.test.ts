@@ -10,7 +10,7 @@ import type { History } from './history.js'
 import { describePlan, drawPlan, type Plan } from './plan.js'
 import { runApplication } from './run.js'
 
-const DEFAULT_COUNT = 36
+const DEFAULT_COUNT = 54
 /** These seeds run a second time, on the general path. */
 const GENERAL_EVERY = 4
 const { SKEIN_APP_SEEDS, SKEIN_APP_TRACE } = process.env
