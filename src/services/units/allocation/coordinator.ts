@@ -278,7 +278,8 @@ export class Coordinator {
       for (const unit of units) {
         const held = holders.get(unit)
         const eligible = eligibility.of(unit)
-        if (held === undefined && mayAssign && this.#assign(unit, eligible, shares, nowMs)) free.delete(unit)
+        const isFree = held === undefined && mayAssign && !this.#awaitsVersion(unit, eligible, current, nowMs)
+        if (isFree && this.#assign(unit, eligible, shares, nowMs)) free.delete(unit)
         // Reserve room for a shard that few members can load, even if it cannot start yet.
         if (eligible.length < eligibility.all.length && free.delete(unit)) shares?.assign(unit, eligible)
         if (held === undefined) continue
@@ -291,6 +292,27 @@ export class Coordinator {
       else if (shares !== undefined && moving < movingMax && loads.size > 0)
         this.#rebalance(units, free, shares, eligibility, movingMax - moving, nowMs)
     }
+  }
+
+  /**
+   * True if only a member that has just come up can load the unit's states. That member gets its lease in a moment,
+   * and calls would fail on any other. Like the wait for its offers, this lasts at most `offersMs`.
+   */
+  #awaitsVersion(
+    unit: string,
+    [taker]: readonly Candidate[],
+    current: ReadonlyMap<Uid, Member>,
+    nowMs: number,
+  ): boolean {
+    const version = this.#stateVersions.get(unit) ?? 0
+    if (taker === undefined || (taker.offer.stateVersion ?? 0) >= version) return false
+    return [...this.#peers.values()].some((peer) => {
+      const untilMs = (this.#addedMs.get(peer) ?? nowMs) + UNIT_LIMITS.offersMs
+      const canLoad = (peer.offers.get(taker.offer.group)?.stateVersion ?? 0) >= version
+      if (!canLoad || untilMs <= nowMs || current.get(peer.uid)?.status !== 'up') return false
+      this.#wakeAt(untilMs)
+      return true
+    })
   }
 
   #noteLocation(unit: string, holder: Member): void {
