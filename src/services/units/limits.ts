@@ -93,6 +93,8 @@ export const UNIT_LIMITS = {
   mismatchesMax: 64,
   /** How long a shard may drain before a handoff. */
   drainMs: 500,
+  /** After this time, a request of its handlers may be waiting for a refused message. Senders retry later. */
+  nestedRequestMs: 50,
   /** A shard is saved without its slow entities after `intervalMs` divided by this. */
   entityWaitShare: 4,
   /**

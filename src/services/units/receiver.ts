@@ -66,8 +66,8 @@ function receive(
   const { length } = message.rest
   // The sender retries with the next owner.
   const refuseIfDraining = () => {
-    if (supervisor.isDraining && !stopsToo(context.from.uid, runtime.cluster.state))
-      throw new RequestDeclined()
+    if (!supervisor.isDraining || stopsToo(context.from.uid, runtime.cluster.state)) return
+    if (!supervisor.admitsAllWhileDraining()) throw new RequestDeclined()
   }
   refuseIfDraining()
   // Runs just before the handler, because the message may have waited in a mailbox.

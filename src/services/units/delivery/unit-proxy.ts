@@ -32,6 +32,7 @@ import { contextNeutral } from '../../../platform/async-context.js'
 import { OneTimer } from '../../../time/clock.js'
 import type { Directory } from '../../directory/directory.js'
 import type { AwaitedKeys } from '../../directory/lookups.js'
+import { callingShard } from '../sharding/nested-calls.js'
 import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
 import { measuredRequest } from './call-labels.js'
 import { DirectMessages } from './direct-messages.js'
@@ -120,6 +121,13 @@ const DEFAULTS = {
   idempotent: false,
   signal: undefined,
   headers: undefined,
+}
+
+function preceded<Given extends unknown[]>(first: () => void, then: (...given: Given) => void) {
+  return (...given: Given): void => {
+    first()
+    then(...given)
+  }
 }
 
 function readOptions(options: UnitRequestOptions) {
@@ -329,6 +337,7 @@ export class UnitMessages {
         Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson))
       const deadlineMs = clock.nowMs() + timeoutMs + (place.isOpen ? 0 : (this.hindrance?.().extraMs ?? 0))
       const id = ++this.#lastId
+      const onSettled = isOneWay ? undefined : callingShard(signal)?.requestStarted()
       const pending = new PendingMessage(
         id,
         to,
@@ -338,8 +347,8 @@ export class UnitMessages {
         deadlineMs,
         checked,
         place,
-        resolve,
-        reject,
+        onSettled ? preceded(onSettled, resolve) : resolve,
+        onSettled ? preceded(onSettled, reject) : reject,
         isOneWay,
       )
       // A change of owner can resend the message at any time.

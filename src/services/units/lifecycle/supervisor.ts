@@ -31,6 +31,7 @@ import { UNIT_LIMITS } from '../limits.js'
 import type { FaultTracker } from '../operator/fault-tracker.js'
 import { type IgnoredReason, NOT_STORED, reportIgnoredSave, withReceipt } from '../save.js'
 import { Drain } from '../sharding/handoff-drain.js'
+import { registerShard } from '../sharding/nested-calls.js'
 import { released } from '../state/held-response.js'
 import type { RefuseLate, RunningUnit, SaveState, UnitAnswer, UnitContext, UnitProgram } from '../unit.js'
 import { topicOf } from '../unit-names.js'
@@ -153,6 +154,10 @@ export class UnitSupervisor {
   /** True while a shard finishes its messages before a handoff. See `handoff-drain.ts`. */
   get isDraining(): boolean {
     return this.#drain.isOn
+  }
+
+  admitsAllWhileDraining(): boolean {
+    return this.#drain.admitsAll()
   }
 
   /** Returns the unit's response to borrowed bytes: synchronously, unless the message or its handler must wait. */
@@ -343,6 +348,7 @@ export class UnitSupervisor {
     const fence = claim?.fence ?? next
     this.#fence = fence
     const { signal } = this.#abortController
+    registerShard(signal, this.#drain)
     const { loop } = this.#ports.runtime.clock
     const lateSnapshots = this.#lateSnapshots
     const ready = () => this.#ready(signal, lateSnapshots)

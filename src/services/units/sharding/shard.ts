@@ -37,6 +37,7 @@ import { EntityInstance, type InstancePorts, type RunningEntity } from './entity
 import { answerQuery, type EntityInfo } from './entity-list.js'
 import type { EntityStates } from './entity-states.js'
 import { IdleTracker } from './idle-tracker.js'
+import { callInShard } from './nested-calls.js'
 
 /** An entity that is starting, running or stopping. */
 class Resident {
@@ -388,7 +389,9 @@ export class Entities {
         return this.#watch(resident.id, '(alarm)', entity.alarm?.(admit))
       }
       const handler = inPlace ?? entity.handle
-      const result = withHeaders(resident.instance!.context, headers, () => handler.call(entity, message))
+      const result = withHeaders(resident.instance!.context, headers, () =>
+        callInShard(this.#context.signal, handler, entity, message),
+      )
       return this.#watch(resident.id, message, result)
     }
     const startAndHandle = async () => {
