@@ -64,10 +64,15 @@ function receive(
   if (message === undefined || supervisor === undefined) throw new RequestDeclined()
   const { name } = supervisor
   const { length } = message.rest
+  let result: NowOrLater<Payload | undefined>
+  let extendsDrain = false
   // The sender retries with the next owner.
   const refuseIfDraining = () => {
     if (!supervisor.isDraining || stopsToo(context.from.uid, runtime.cluster.state)) return
-    if (!supervisor.admitsAllWhileDraining()) throw new RequestDeclined()
+    if (!supervisor.drain.admitsAll()) throw new RequestDeclined()
+    extendsDrain = true
+    // The message has waited in a mailbox.
+    if (result instanceof Promise) supervisor.drain.extendFor(result)
   }
   refuseIfDraining()
   // Runs just before the handler, because the message may have waited in a mailbox.
@@ -80,13 +85,13 @@ function receive(
   refuseLate.context = context
   const incarnation = ports.incarnation()
   // Speed: a synchronous handler allocates no continuations.
-  let result: NowOrLater<Payload | undefined>
   try {
     result = supervisor.handle(message.rest, refuseLate, context.headers, mayUseInPlace)
   } catch (error) {
     return releaseError(ports, supervisor, incarnation, error)
   }
   if (!(result instanceof Promise)) return release(ports, name, incarnation, result)
+  if (extendsDrain) supervisor.drain.extendFor(result)
   return result.then(
     (answer) => release(ports, name, incarnation, answer),
     (error) => releaseError(ports, supervisor, incarnation, error),

@@ -47,6 +47,95 @@ test.each(['at once', 'later, with the signal'] as const)(
   },
 )
 
+/** Each handler of `orders` awaits `stock` for as many ms as its message says. `stock` never calls back. */
+async function slowShop() {
+  const test = await testCluster({ nodes: 2 })
+  const [leaver, other] = test.nodes
+  const declareOrders = (node: Cluster): Sharded =>
+    node.sharded('orders', {
+      shards: 1,
+      factory: (_, { signal }) => ({
+        async handle(ms) {
+          if (node === leaver) await stock.entity(`item-${++items}`).request(ms, { signal })
+          return node.self.nodeId
+        },
+      }),
+    })
+  let items = 0
+  declareOrders(leaver)
+  await test.advance(1000)
+  const orders = declareOrders(other)
+  other.sharded('stock', { shards: 1, factory: () => ({ handle: (ms) => test.sleep(Number(text(ms))) }) })
+  const stock = await test.advanceUntil(leaver.shardedProxy('stock'))
+  leaver.on('handlerFailed', () => {})
+  const order = (id: string, ms: number) =>
+    orders
+      .entity(id)
+      .request(String(ms))
+      .then(text, () => 'failed')
+  await test.advanceUntil(order('first', 0))
+  /** Resolves with the time that the shard took to stop. */
+  const leave = async () => {
+    await test.advance(5)
+    const startMs = test.nowMs
+    void leaver.shutdown()
+    return {
+      stoppedMs: new Promise((resolve) => leaver.on('unitStopped', () => resolve(test.nowMs - startMs))),
+    }
+  }
+  return { test, order, leave, [Symbol.asyncDispose]: () => test.close() }
+}
+
+test.each(['another', 'queued'])(
+  'a message to %s entity that a draining shard accepts may finish',
+  async (id) => {
+    await using all = await slowShop()
+    const calls = [all.order('slow', 400)]
+    if (id === 'queued') calls.push(all.order(id, 300), all.order(id, 300))
+    await all.leave()
+    await all.test.advance(300)
+    if (id === 'another') calls.push(all.order(id, 300))
+    expect(new Set(await all.test.advanceUntil(Promise.all(calls)))).toEqual(new Set(['node-0']))
+  },
+)
+
+test.each([
+  [10, 500],
+  [400, 700],
+  [4000, 1000],
+])(
+  'beside a long poll, an accepted message of %d ms lets the shard stop after %d ms',
+  async (ms, expectedMs) => {
+    await using all = await slowShop()
+    void all.order('poll', 4000)
+    const { stoppedMs } = await all.leave()
+    await all.test.advance(300)
+    void all.order('accepted', ms)
+    await all.test.advance(300)
+    const late = all.order('late', 4000)
+    expect(await all.test.advanceUntil(stoppedMs)).toBeCloseTo(expectedMs, -2)
+    expect(await all.test.advanceUntil(late)).toBe('node-1')
+  },
+)
+
+test('the requests of accepted messages do not keep a shard open', async () => {
+  await using all = await slowShop()
+  void all.order('slow', 200)
+  await all.leave()
+  await all.test.advance(100)
+  void all.order('accepted', 300)
+  await all.test.advance(150)
+  expect(await all.test.advanceUntil(all.order('late', 0))).toBe('node-1')
+})
+
+test('a shard with only a recent request leaves the calls of other members to its next owner', async () => {
+  await using all = await slowShop()
+  void all.order('quick', 40)
+  await all.leave()
+  await all.test.advance(10)
+  expect(await all.test.advanceUntil(all.order('late', 0))).toBe('node-1')
+})
+
 test('a shard whose handler is only slow leaves the calls of other members to its next owner', async () => {
   await using all = await shop('never')
   await all.test.advance(100)

@@ -156,8 +156,8 @@ export class UnitSupervisor {
     return this.#drain.isOn
   }
 
-  admitsAllWhileDraining(): boolean {
-    return this.#drain.admitsAll()
+  get drain(): Pick<Drain, 'admitsAll' | 'extendFor'> {
+    return this.#drain
   }
 
   /** Returns the unit's response to borrowed bytes: synchronously, unless the message or its handler must wait. */
