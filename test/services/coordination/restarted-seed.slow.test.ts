@@ -110,6 +110,15 @@ test('the wait does not count towards the timeouts of the first calls', async ()
   expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'fulfilled'])
 })
 
+test('the wait does not count towards the timeout of a proxy for shards', async () => {
+  await using nodes = deployment()
+  const seed = await nodes.until(nodes.start(SEED))
+  const proxy = Promise.allSettled([seed.shardedProxy('carts', { timeoutMs: 100 })])
+  await nodes.time.race(400)
+  seed.sharded('carts', { shards: 1, factory: () => ({ handle: () => 'ok' }) })
+  expect(await nodes.until(proxy)).toMatchObject([{ status: 'fulfilled' }])
+})
+
 test('a seed that shuts down during the wait does not join its former cluster', async () => {
   await using nodes = deployment()
   const { time, until, start } = nodes

@@ -4,7 +4,7 @@ import { type Cluster, type Sharded, text } from '../../../src/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 /** `orders` has one shard on the first node, and `stock` one on the second. */
-async function shop(callStock: 'at once' | 'later, with the signal' | 'never') {
+async function shop(callStock: 'at once' | 'later, with the signal' | 'never' | 'one way' | 'in vain') {
   const test = await testCluster({ nodes: 2 })
   const [leaver, other] = test.nodes
   const handledOn: string[] = []
@@ -14,7 +14,13 @@ async function shop(callStock: 'at once' | 'later, with the signal' | 'never') {
       factory: (id, { signal }) => ({
         async handle() {
           if (id === 'total') return void handledOn.push(node.self.nodeId)
-          if (callStock === 'never') return test.sleep(400)
+          if (callStock === 'one way') stockOnLeaver.entity('pears').send('')
+          if (callStock === 'in vain')
+            await stockOnLeaver
+              .entity('pears')
+              .request('', { timeoutMs: 10 })
+              .catch(() => {})
+          if (['never', 'one way', 'in vain'].includes(callStock)) return test.sleep(400)
           if (callStock === 'at once') return stockOnLeaver.entity('pears').request('')
           await test.sleep(1)
           return stockOnLeaver.entity('pears').request('', { signal })
@@ -34,6 +40,12 @@ async function shop(callStock: 'at once' | 'later, with the signal' | 'never') {
   await test.advanceUntil(orders.entity('total').request(''))
   const order = ordersOnOther.entity('anna').request('')
   await test.advance(5)
+  // This request belongs to no shard, although a handler has just run.
+  if (callStock === 'never')
+    void stockOnLeaver
+      .entity('plums')
+      .request('')
+      .catch(() => {})
   const left = leaver.shutdown()
   return { test, order, left, ordersOnOther, handledOn, [Symbol.asyncDispose]: () => test.close() }
 }
@@ -86,15 +98,15 @@ async function slowShop() {
   return { test, order, leave, [Symbol.asyncDispose]: () => test.close() }
 }
 
-test.each(['another', 'queued'])(
-  'a message to %s entity that a draining shard accepts may finish',
+test.each(['new', 'first', 'queued'])(
+  'a message that a draining shard accepts may finish (%s entity)',
   async (id) => {
     await using all = await slowShop()
     const calls = [all.order('slow', 400)]
     if (id === 'queued') calls.push(all.order(id, 300), all.order(id, 300))
     await all.leave()
     await all.test.advance(300)
-    if (id === 'another') calls.push(all.order(id, 300))
+    if (id !== 'queued') calls.push(all.order(id, 300))
     expect(new Set(await all.test.advanceUntil(Promise.all(calls)))).toEqual(new Set(['node-0']))
   },
 )
@@ -136,9 +148,13 @@ test('a shard with only a recent request leaves the calls of other members to it
   expect(await all.test.advanceUntil(all.order('late', 0))).toBe('node-1')
 })
 
-test('a shard whose handler is only slow leaves the calls of other members to its next owner', async () => {
-  await using all = await shop('never')
-  await all.test.advance(100)
-  await all.test.advanceUntil(all.ordersOnOther.entity('total').request(''))
-  expect(all.handledOn).toEqual(['node-0', 'node-1'])
-})
+test.each(['never', 'one way', 'in vain'] as const)(
+  'a slow handler that calls %s leaves other calls to the next owner',
+  async (how) => {
+    await using all = await shop(how)
+    await all.test.advance(100)
+    await all.test.advanceUntil(all.ordersOnOther.entity('total').request(''))
+    expect(all.handledOn.lastIndexOf('node-0')).toBe(0)
+    expect(all.handledOn).toContain('node-1')
+  },
+)
