@@ -1,10 +1,11 @@
 /** A handler on a leaving node awaits an entity elsewhere, which in turn calls back into the same shard. */
+import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import { type Cluster, type Sharded, text } from '../../../src/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 /** `orders` has one shard on the first node, and `stock` one on the second. */
-async function shop(callStock: 'at once' | 'later, with the signal' | 'never' | 'one way' | 'in vain') {
+async function shop(callStock: 'at once' | 'with the signal' | 'never' | 'one way' | 'in vain') {
   const test = await testCluster({ nodes: 2 })
   const [leaver, other] = test.nodes
   const handledOn: string[] = []
@@ -21,9 +22,7 @@ async function shop(callStock: 'at once' | 'later, with the signal' | 'never' | 
               .request('', { timeoutMs: 10 })
               .catch(() => {})
           if (['never', 'one way', 'in vain'].includes(callStock)) return test.sleep(400)
-          if (callStock === 'at once') return stockOnLeaver.entity('pears').request('')
-          await test.sleep(1)
-          return stockOnLeaver.entity('pears').request('', { signal })
+          return stockOnLeaver.entity('pears').request('', callStock === 'at once' ? {} : { signal })
         },
       }),
     })
@@ -50,14 +49,19 @@ async function shop(callStock: 'at once' | 'later, with the signal' | 'never' | 
   return { test, order, left, ordersOnOther, handledOn, [Symbol.asyncDispose]: () => test.close() }
 }
 
-test.each(['at once', 'later, with the signal'] as const)(
-  'a shard whose handler has made its request %s serves the call that this request awaits',
-  async (when) => {
-    await using all = await shop(when)
-    expect(text((await all.test.advanceUntil(all.order, { timeoutMs: 450 }))!)).toBe('reserved')
-    expect(await all.test.advanceUntil(all.left, { timeoutMs: 2000 })).toMatchObject({ reason: 'left' })
-  },
-)
+test('a draining shard serves the call that the request of its handler awaits', async () => {
+  await using all = await shop('at once')
+  expect(text((await all.test.advanceUntil(all.order, { timeoutMs: 450 }))!)).toBe('reserved')
+  expect(await all.test.advanceUntil(all.left, { timeoutMs: 2000 })).toMatchObject({ reason: 'left' })
+})
+
+test('such a request with the signal of its shard fails instead, and delays the handover no further', async () => {
+  await using all = await shop('with the signal')
+  await expect(all.test.advanceUntil(all.order, { timeoutMs: 550 })).rejects.toMatchObject({
+    cause: { code: 'ERR_SKEIN_ABORTED' },
+  })
+  expect(await all.test.advanceUntil(all.left, { timeoutMs: 2000 })).toMatchObject({ reason: 'left' })
+})
 
 /** Each handler of `orders` awaits `stock` for as many ms as its message says. `stock` never calls back. */
 async function slowShop() {
@@ -68,7 +72,12 @@ async function slowShop() {
       shards: 1,
       factory: (_, { signal }) => ({
         async handle(ms) {
-          if (node === leaver) await stock.entity(`item-${++items}`).request(ms, { signal })
+          // The handler obeys the signal, but its request does not carry it.
+          if (node === leaver)
+            await Promise.race([
+              stock.entity(`item-${++items}`).request(ms),
+              once(signal, 'abort').then(() => signal.throwIfAborted()),
+            ])
           return node.self.nodeId
         },
       }),

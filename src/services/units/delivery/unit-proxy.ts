@@ -337,7 +337,8 @@ export class UnitMessages {
         Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson))
       const deadlineMs = clock.nowMs() + timeoutMs + (place.isOpen ? 0 : (this.hindrance?.().extraMs ?? 0))
       const id = ++this.#lastId
-      const onSettled = isOneWay ? undefined : callingShard(signal)?.requestStarted()
+      // With a signal, the handler has chosen how its request ends in a handover.
+      const onSettled = isOneWay || signal !== undefined ? undefined : callingShard()?.requestStarted()
       const pending = new PendingMessage(
         id,
         to,

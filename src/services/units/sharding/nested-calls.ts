@@ -1,7 +1,7 @@
 /**
  * Attributes a request to the shard whose handler makes it, for `handoff-drain.ts`. A shard is known by its
  * `context.signal`. Following every `await` would slow all promises of the process. So this sees only the requests
- * that a handler makes before its first `await`, and those that carry that signal.
+ * that a handler makes before its first `await`.
  */
 
 export interface CallingShard {
@@ -32,8 +32,7 @@ export function callInShard<This, Message, Result>(
   }
 }
 
-/** The shard that makes a request with this signal now, if it is known. */
-export function callingShard(signal: AbortSignal | undefined): CallingShard | undefined {
-  const key = running ?? signal
-  return key && shards.get(key)
+/** The shard whose handler is running now, if any. */
+export function callingShard(): CallingShard | undefined {
+  return running && shards.get(running)
 }
