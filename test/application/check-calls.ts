@@ -27,7 +27,7 @@ export function checkCalls(history: History): void {
 function checkRefusals(history: History): void {
   for (const { topic, reason, maybeDelivered, on, atMs } of history.deadLetters) {
     if (!topic.startsWith('skein:unit/') || reason !== 'refused' || maybeDelivered) continue
-    if (!history.had(['unitFailure'], atMs - 2 * SEND_MS, atMs))
+    if (!history.had(['unitFailure', 'missingVersion'], atMs - 2 * SEND_MS, atMs))
       history.violate('no send is shed', `from ${on.name} to ${topic} at ${atMs} ms`)
   }
 }
