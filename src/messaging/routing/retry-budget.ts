@@ -18,7 +18,7 @@ export class RetryBudget {
   readonly #reserveUnits: number
   readonly #slotMs = ROUTING_LIMITS.retryWindowMs / ROUTING_LIMITS.retryWindowSlots
   /** Deposits minus withdrawals for each bucket of the window. `#balanceUnits` is their sum. */
-  readonly #slots = new Float64Array(ROUTING_LIMITS.retryWindowSlots)
+  readonly #slots = new Array<number>(ROUTING_LIMITS.retryWindowSlots).fill(0)
   #balanceUnits = 0
   /** Number of the newest slot, counted from the first call. */
   #slot = 0
