@@ -96,13 +96,13 @@ bool LaneTable::JoinsBurst(Lane* lane, uint64_t now_ns) {
 
 void LaneTable::Hold(Lane* lane, Parts parts, size_t total, uint64_t now_ns) {
   if (lane->tls == nullptr) {
-    held_.Add(lane->socket.Get(), parts);
+    held_.Add(lane->socket.Get(), parts, now_ns);
   } else {
     // Encrypt now, so that only this thread uses the session.
     const auto seal = [&](core::Bytes part) { return part.empty() || lane->tls->Seal(part, &sealed_); };
     const bool is_sealed = std::all_of(parts.begin(), parts.end(), seal);
     const core::Bytes records = sealed_;
-    is_sealed ? held_.Add(lane->socket.Get(), {&records, 1}) : BreakWrites(lane, LaneEvent::kError);
+    is_sealed ? held_.Add(lane->socket.Get(), {&records, 1}, now_ns) : BreakWrites(lane, LaneEvent::kError);
     sealed_.clear();
   }
   if (lane->held_bytes == 0) lane->held_since_ns = now_ns;
@@ -124,6 +124,7 @@ void LaneTable::EndPhase() {
     SendHeld(lane);
   }
   written_.clear();
+  held_.OnEmpty();
   uv_check_stop(&check_);
 }
 
