@@ -19,6 +19,8 @@ struct Stage {
   // The monotonic clock at the start of a data event, and how long the event loop had slept by then.
   double now_ms;
   double idle_ms;
+  // The clock at the first event of the same read.
+  double read_ms;
 
   // Valid during a callback and its microtasks, and otherwise 0.
   struct Event {

@@ -31,6 +31,11 @@ size_t LaneTable::Write(int32_t index, Parts parts, WriteKind kind) {
       kind != WriteKind::kBatch && total <= kSmallWriteBytesMax && lane->unsent.empty() && !lane->write_blocked;
   if (is_small && (kind == WriteKind::kGathered || lane->gathers || splits_ != 0) && held_.Start()) {
     Gather(lane, parts, total);
+    // No further response can join that of a read's last call.
+    if (index == ending_split_ && kind != WriteKind::kGathered && lane->burst_until_ns == 0) {
+      ending_split_ = -1;
+      SendHeld(lane);
+    }
     return total;
   }
   // A write that cannot belong to a burst is counted after it has been sent.

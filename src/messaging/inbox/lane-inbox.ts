@@ -82,7 +82,7 @@ export class LaneInbox implements Work {
     headers: MessageHeaders | undefined,
   ): void {
     const { endpoint } = this.link
-    const deadlineMs = kind === REQUEST ? endpoint.plane.nowMs() + decodeTimeout(flags) : 0
+    const deadlineMs = kind === REQUEST ? this.deadlineOf(flags, endpoint.plane.nowMs()) : 0
     const canRunNow = this.waiting === undefined && this.obstacleOf(kind) === undefined && this.hasTime
     if (canRunNow || this.skipsQueue(kind, flags, topic, correlation))
       return this.dispatch(kind, flags, topic, correlation, bytes, from, to, headers, deadlineMs, false)
@@ -116,7 +116,7 @@ export class LaneInbox implements Work {
     const nowMs = endpoint.plane.writes.turnMs
     if (!this.backlog.hasTimeAt(nowMs, idleMs) || !this.pace.hasRoom || !inbound.responses.hasRoom)
       return this.take(REQUEST, flags, topic, correlation, bytes, from, to, headers)
-    const deadlineMs = nowMs + decodeTimeout(flags)
+    const deadlineMs = this.deadlineOf(flags, nowMs)
     if (
       !inbound.onRequest(
         'ordinary',
@@ -137,6 +137,11 @@ export class LaneInbox implements Work {
     if (staged === undefined) return this.pace.onStarted(topic)
     staged.stage.words[EVENT_IS_TIMED] = 1
     this.pace.onStartedAlone(topic, nowMs)
+  }
+
+  /** A request's timeout counts from its read. */
+  private deadlineOf(flags: number, nowMs: number): number {
+    return nowMs - this.lane.waitedMs + decodeTimeout(flags)
   }
 
   onLongRead(): void {

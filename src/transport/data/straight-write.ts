@@ -95,7 +95,7 @@ export function writeStraight<T>(
 
   const { words } = stage
   const taken = words[POST_TAKEN]!
-  const written = stage.bytes.subarray(from, CALL_AT + BODY_AT + words[POST_BODY_BYTES]! + ACK_FRAME_BYTES)
+  const written = stage.range(from, CALL_AT + BODY_AT + words[POST_BODY_BYTES]! + ACK_FRAME_BYTES)
   if (outbox.retain(written, frames, CALL_AT - from, taken, isUnawaited)) incoming.onAcknowledged(incoming)
   lane.isBlocked = taken < written.length && outbox.hasWork
   return true

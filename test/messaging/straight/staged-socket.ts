@@ -16,7 +16,7 @@ import { DATA_LIMITS } from '../../../src/transport/limits.js'
 import { BODY_AT, DataKind } from '../../../src/wire/data-frame.js'
 import { framesOf } from './straight-support.js'
 
-/** The addon's bounds. */
+/** The addon's bounds. A smaller split stands for one without credit, so that drawn reads also stay whole. */
 const GATHERED_WRITE_BYTES_MAX = 8 * 1024
 const SPLIT_CALLS_MAX = 4
 const SPLIT_BYTES_MAX = 4096
@@ -104,7 +104,7 @@ function read(handler: StagedHandler, data: Uint8Array, clock: VirtualClock, don
     for (const flag of [EVENT_IS_BATCH, EVENT_OWES_ACK, EVENT_IS_TIMED]) words[flag] = 0
     done?.()
   })
-  return handler.onRead(data, data.length, textOfCall(data), undefined)
+  return handler.onRead(data, data.length, textOfCall(data), undefined, 0)
 }
 
 /** Returns the calls of a read, or none unless it is only a few small calls. */

@@ -132,6 +132,20 @@ describe.skipIf(NATIVE_MISSING).each([undefined, TLS])('a native lane (TLS: %#)'
       expect(counts).toContainEqual([0, 0, 0, 1])
     })
 
+    it('sends that with the first write of the last callback', async () => {
+      const counts = await sendsInRounds(async (note) => {
+        const bytes = here.receivedBytes
+        split((count) => {
+          there.send(BYTE)
+          if (count % 3 === 0) there.send(BYTE)
+          note()
+        })
+        await received(here, bytes + 4)
+        note()
+      })
+      expect(counts).toContainEqual([0, 0, 1, 2])
+    })
+
     it('sends that before the next lane is read', async () => {
       const counts = await sendsInRounds(async (note) => {
         const bytes = here.receivedBytes + there.receivedBytes + 2 * CALLS.length + 3

@@ -120,6 +120,22 @@ describe.skipIf(NATIVE_MISSING)('a lone call on the addon', () => {
     expect(readMs).toBeLessThanOrEqual(handledMs)
   })
 
+  it.each(['real', 'spied'])('counts its timeout from a split read, on a %s clock', async (how) => {
+    const blockMs = 200
+    const { ask } = await connected((value, context) => {
+      if (value === 'block') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, blockMs)
+      return deadlineOf(context)
+    })
+    const deadlinesOf = (...values: string[]) => Promise.all(values.map(ask)) as Promise<number[]>
+    if (how === 'spied') spyOn(performance, 'now').mockReturnValue(30 * 86_400_000)
+    await deadlinesOf('a', 'b', 'c')
+    const [first, ...others] = await deadlinesOf('block', 'b', 'c')
+    const later = await deadlinesOf('a', 'b')
+    if (how === 'spied') return expect([...others, ...later]).toEqual([first, first, first, first])
+    expect(Math.max(...others)).toBeLessThan(first! + blockMs - 2)
+    expect(Math.min(...later)).toBeGreaterThanOrEqual(first! + blockMs - 2)
+  })
+
   it('is acknowledged while its handler waits', async () => {
     let release = (_: unknown): void => {}
     const held = new Promise((resolve) => {
