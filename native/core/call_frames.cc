@@ -35,14 +35,12 @@ CallFrames FirstCall(Bytes bytes) {
   return {at + size + SizeOfFrame(rest.subspan(size), kAckKind), rest.first(size).subspan(kDataBodyAt)};
 }
 
-size_t CountCalls(Bytes bytes) {
-  size_t calls = 0;
-  for (; !bytes.empty(); ++calls) {
-    const size_t size = FirstCall(bytes).size;
-    if (size == 0) return 0;
-    bytes = bytes.subspan(size);
-  }
-  return calls;
+size_t SplitPoint(Bytes read) {
+  if (read.size() > kSplitBytesMax) return read.size();
+  const size_t first = FirstCall(read).size;
+  size_t end = first;
+  for (size_t calls = 1; calls < kSplitCallsMax; ++calls) end += FirstCall(read.subspan(end)).size;
+  return end == read.size() ? first : read.size();
 }
 
 bool StartsWithResponse(Bytes bytes) { return bytes.size() > kDataKindAt && bytes[kDataKindAt] == kResponseKind; }

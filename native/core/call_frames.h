@@ -8,6 +8,10 @@
 
 namespace skein::core {
 
+// The bounds of a read that is split. A larger batch is cheaper in one callback.
+inline constexpr size_t kSplitCallsMax = 4;
+inline constexpr size_t kSplitBytesMax = 4096;
+
 struct CallFrames {
   size_t size = 0;  // of all its frames
   Bytes body;
@@ -16,8 +20,8 @@ struct CallFrames {
 // Returns the call at the start of `bytes`. Its size is 0 if they start with anything else, or with a part of a call.
 CallFrames FirstCall(Bytes bytes);
 
-// Returns 0 unless `bytes` are only whole calls.
-size_t CountCalls(Bytes bytes);
+// Returns the size of the first call if `read` is only calls, within the bounds above. Otherwise the size of `read`.
+size_t SplitPoint(Bytes read);
 
 // Whether `bytes` start with a response that has no headers.
 bool StartsWithResponse(Bytes bytes);

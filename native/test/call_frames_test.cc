@@ -5,7 +5,6 @@
 #include <initializer_list>
 #include <vector>
 
-#include "../core/split_budget.h"
 #include "check.h"
 
 namespace skein::test {
@@ -33,20 +32,7 @@ const Data kRequest = Frame(5, 7);
 const Data kResponse = Frame(6, 0);
 const Data kHeaders = Frame(16, 11);
 
-bool StaysWhole(const Data& read) { return core::SplitBudget().CallbacksFor(read) == 1; }
-
-Data Requests(size_t count) {
-  Data read;
-  for (size_t made = 0; made < count; ++made) read = Join({read, kRequest});
-  return read;
-}
-
-core::SplitBudget WithoutCredit() {
-  core::SplitBudget budget;
-  const Data read = Requests(64);
-  for (int reads = 0; reads < 64; ++reads) CHECK(budget.CallbacksFor(read) == 64);
-  return budget;
-}
+bool StaysWhole(const Data& read) { return core::SplitPoint(read) == read.size(); }
 
 TEST("a call includes the headers before it and the ack behind it") {
   for (const Data& call : {kRequest, kResponse}) {
@@ -54,7 +40,7 @@ TEST("a call includes the headers before it and the ack behind it") {
       const Data read = Join({whole, kRequest});
       const auto [size, body] = core::FirstCall(read);
       CHECK(size == whole.size() && Data(body.begin(), body.end()) == Data(call.begin() + 20, call.end()));
-      CHECK(core::CountCalls(read) == 2);
+      CHECK(core::SplitPoint(read) == whole.size());
       CHECK(StaysWhole(whole));
     }
   }
@@ -86,43 +72,11 @@ TEST("a frame whose length is impossible is no call") {
   }
 }
 
-TEST("a read of up to four calls and 4 KiB is split without credit") {
-  CHECK(WithoutCredit().CallbacksFor(Join({kResponse, Requests(3)})) == 4);
-  CHECK(WithoutCredit().CallbacksFor(Join({kResponse, Requests(4)})) == 1);
-  CHECK(WithoutCredit().CallbacksFor(Join({kResponse, Frame(5, 4096 - 40)})) == 2);
-  CHECK(WithoutCredit().CallbacksFor(Join({kResponse, Frame(5, 4096 - 39)})) == 1);
-}
-
-TEST("with credit, a read of up to 64 calls and 16 KiB is split") {
-  CHECK(core::SplitBudget().CallbacksFor(Requests(64)) == 64);
-  CHECK(StaysWhole(Requests(65)));
-  CHECK(!StaysWhole(Join({kResponse, Frame(5, 16384 - 40)})));
-  CHECK(StaysWhole(Join({kResponse, Frame(5, 16384 - 39)})));
-}
-
-TEST("sustained batches and other frames earn no credit") {
-  core::SplitBudget budget = WithoutCredit();
-  for (int reads = 0; reads < 100; ++reads) {
-    CHECK(budget.CallbacksFor(kMessage) == 1);
-    CHECK(budget.CallbacksFor(Requests(5)) == 1);
-  }
-}
-
-TEST("each read of a few calls pays for one call of a larger read") {
-  for (const Data& few : {kRequest, Frame(5, 8000), Requests(4)}) {
-    core::SplitBudget budget = WithoutCredit();
-    for (int reads = 0; reads < 7; ++reads) budget.CallbacksFor(few);
-    CHECK(budget.CallbacksFor(Requests(8)) == 1);
-    CHECK(budget.CallbacksFor(Requests(7)) == 7);
-    CHECK(budget.CallbacksFor(Requests(5)) == 1);
-  }
-}
-
-TEST("a long quiet time earns no more credit than a new thread has") {
-  core::SplitBudget budget;
-  for (int reads = 0; reads < 10'000; ++reads) budget.CallbacksFor(kRequest);
-  const Data read = Requests(64);
-  for (int reads = 0; reads < 65; ++reads) CHECK(budget.CallbacksFor(read) == (reads < 64 ? 64 : 1));
+TEST("a read is split up to four calls and 4 KiB") {
+  CHECK(core::SplitPoint(Join({kResponse, kRequest, kRequest, kRequest})) == kResponse.size());
+  CHECK(StaysWhole(Join({kResponse, kRequest, kRequest, kRequest, kRequest})));
+  CHECK(core::SplitPoint(Join({kResponse, Frame(5, 4096 - 40)})) == kResponse.size());
+  CHECK(StaysWhole(Join({kResponse, Frame(5, 4096 - 39)})));
 }
 
 TEST("only bytes that reach the kind can start with a response") {

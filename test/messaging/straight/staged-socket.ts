@@ -16,7 +16,7 @@ import { DATA_LIMITS } from '../../../src/transport/limits.js'
 import { BODY_AT, DataKind } from '../../../src/wire/data-frame.js'
 import { framesOf } from './straight-support.js'
 
-/** The addon's bounds. A smaller split stands for one without credit, so that drawn reads also stay whole. */
+/** The addon's bounds. */
 const GATHERED_WRITE_BYTES_MAX = 8 * 1024
 const SPLIT_CALLS_MAX = 4
 const SPLIT_BYTES_MAX = 4096

@@ -136,6 +136,19 @@ describe.skipIf(NATIVE_MISSING)('a lone call on the addon', () => {
     expect(Math.min(...later)).toBeGreaterThanOrEqual(first! + blockMs - 2)
   })
 
+  it('is not made of a burst, whose handlers can share a tick', async () => {
+    const events: unknown[] = []
+    const { ask } = await connected((value) => {
+      if (events.push(value) === 1) process.nextTick(() => events.push('tick'))
+    })
+    // After two bursts, the request table has its slots, and the requests share a write.
+    for (const _ of [1, 2, 3]) {
+      events.length = 0
+      await Promise.all([0, 1, 2, 3, 4, 5].map(ask))
+    }
+    expect(events).toEqual([0, 1, 2, 3, 4, 5, 'tick'])
+  })
+
   it('is acknowledged while its handler waits', async () => {
     let release = (_: unknown): void => {}
     const held = new Promise((resolve) => {
