@@ -117,6 +117,17 @@ describe.skipIf(NATIVE_MISSING).each([undefined, TLS])('a native lane (TLS: %#)'
       expect(stores).toEqual([undefined, undefined, undefined])
     })
 
+    it('does so for responses too', async () => {
+      const tenant = new AsyncLocalStorage<number>()
+      onTestFinished(() => tenant.disable())
+      const stores: unknown[] = []
+      there.afterData = () => tenant.enterWith(stores.push(tenant.getStore()))
+      const response = frameOf('x', DataKind.response)
+      here.send(Buffer.concat([response, response]))
+      await received(there, 2 * response.length)
+      expect(stores).toEqual([undefined, undefined])
+    })
+
     it('sends what the callbacks write together, when the last one has ended', async () => {
       const counts = await sendsInRounds(async (note) => {
         const bytes = here.receivedBytes
@@ -144,6 +155,55 @@ describe.skipIf(NATIVE_MISSING).each([undefined, TLS])('a native lane (TLS: %#)'
         note()
       })
       expect(counts).toContainEqual([0, 0, 1, 2])
+    })
+
+    it.each([
+      ['a gathered request', () => post(there, true), BODY_AT],
+      ['a write to another lane', () => here.send(BYTE), 1],
+    ])('does not send that with %s in the last callback', async (_, write, size) => {
+      const total = () => here.receivedBytes + there.receivedBytes
+      const counts = await sendsInRounds(async (note) => {
+        const bytes = total() + CALLS.length + 1 + size
+        let calls = 0
+        split(() => {
+          calls += 1
+          if (calls === 1) there.send(BYTE)
+          if (calls !== 3) return
+          write()
+          note()
+        })
+        await waitFor(() => total() === bytes, { what: 'the writes' })
+      })
+      expect(counts).toContainEqual([0])
+    })
+
+    it('leaves the bytes of a burst held in the last callback', async () => {
+      const counts = await sendsInRounds(async (note) => {
+        const bytes = here.receivedBytes
+        for (const _ of [1, 2, 3]) there.send(BYTE)
+        // Ends the phase, so that no held byte is old enough to be sent for its age.
+        for (const _ of [1, 2]) await nextTurn()
+        split((count) => {
+          if (count % 3 !== 0) return
+          sendsBefore = sendCount()
+          there.send(BYTE)
+          note()
+        })
+        await received(here, bytes + 4)
+      })
+      expect(counts).toContainEqual([0])
+    })
+
+    it('gathers as usual after a last callback that wrote nothing', async () => {
+      const counts = await sendsInRounds(async (note) => {
+        const bytes = there.receivedBytes
+        split()
+        await received(there, bytes + CALLS.length)
+        post(there, true)
+        there.send(BYTE)
+        note()
+      })
+      expect(counts).toContainEqual([0])
     })
 
     it('sends that before the next lane is read', async () => {

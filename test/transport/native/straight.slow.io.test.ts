@@ -149,6 +149,26 @@ describe.skipIf(NATIVE_MISSING)('a lone call on the addon', () => {
     expect(events).toEqual([0, 1, 2, 3, 4, 5, 'tick'])
   })
 
+  it('subtracts its wait from its timeout, but not from that of a later socket', async () => {
+    const waitedMs = 60_000
+    const wireTimeoutMs = 122_880
+    const { ask } = await connected((_, context) => deadlineOf(context))
+    const { onRead } = Lane.prototype
+    const spy = vi.spyOn(Lane.prototype, 'onRead')
+    onTestFinished(() => spy.mockRestore())
+    spy.mockImplementation(function (this: Lane<unknown>, bytes, to, text, systemMs) {
+      return onRead.call(this, bytes, to, text, systemMs, waitedMs)
+    })
+    const deadlineMs = await ask('waited')
+    expect(deadlineMs).toBeLessThanOrEqual(systemClock.nowMs() + wireTimeoutMs - waitedMs + 1)
+    // A socket that is not the addon's calls `onData`.
+    spy.mockImplementation(function (this: Lane<unknown>, bytes, to) {
+      return this.onData(bytes, 0, to)
+    })
+    const sentMs = systemClock.nowMs()
+    expect(await ask('at once')).toBeGreaterThanOrEqual(sentMs + wireTimeoutMs - 1)
+  })
+
   it('is acknowledged while its handler waits', async () => {
     let release = (_: unknown): void => {}
     const held = new Promise((resolve) => {
