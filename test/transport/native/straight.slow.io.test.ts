@@ -176,9 +176,12 @@ describe.skipIf(NATIVE_MISSING)('a lone call on the addon', () => {
     })
     const { ask } = await connected(() => held)
     const onRead = spyOn(Lane.prototype, 'onRead')
-    await ask('connect')
-    // A lane that the timer in JavaScript still watches after its first read does not use the addon's.
-    await waitFor(() => (onRead.mock.contexts as Lane<unknown>[]).every(({ isOwing }) => !isOwing))
+    // A lane that the timer in JavaScript watches does not use the addon's. An ack of that timer must have arrived too.
+    const isWatched = () => (onRead.mock.contexts as Lane<unknown>[]).some(({ isOwing }) => isOwing)
+    do {
+      await waitFor(() => !isWatched())
+      await ask('connect')
+    } while (isWatched())
     const [onAckDue, onAck] = [spyOn(Lane.prototype, 'onAckDue'), spyOn(Lane.prototype, 'onAck')]
     const response = ask('hold')
     // The callee reads the ack that the request carries, and the caller reads the delayed one.
