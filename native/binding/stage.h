@@ -1,6 +1,6 @@
 // The memory through which the numbers of an event or of a straight write pass between JavaScript and the addon. Each
 // Node-API conversion would run more code, and after a sleep that code is in no cache. The layout must match
-// src/transport/data/stage.ts.
+// src/transport/data/stage.ts. A change needs a new `kLayout` in addon.cc.
 #pragma once
 
 #include <cstddef>
