@@ -31,7 +31,7 @@ size_t LaneTable::Write(int32_t index, Parts parts, WriteKind kind) {
       kind != WriteKind::kBatch && total <= kSmallWriteBytesMax && lane->unsent.empty() && !lane->write_blocked;
   if (is_small && (kind == WriteKind::kGathered || lane->gathers || splits_ != 0) && held_.Start()) {
     Gather(lane, parts, total);
-    // No further response can join that of a read's last call.
+    // This responds to the last call of a split read, so no further response can share the write.
     if (index == ending_split_ && kind != WriteKind::kGathered && lane->burst_until_ns == 0) {
       ending_split_ = -1;
       SendHeld(lane);

@@ -17,7 +17,10 @@ export class RetryBudget {
   readonly #depositUnits: number
   readonly #reserveUnits: number
   readonly #slotMs = ROUTING_LIMITS.retryWindowMs / ROUTING_LIMITS.retryWindowSlots
-  /** Deposits minus withdrawals for each bucket of the window. `#balanceUnits` is their sum. */
+  /**
+   * Deposits minus withdrawals for each bucket of the window. `#balanceUnits` is their sum. Speed: a
+   * `Float64Array` would turn that sum into a float, and V8 would discard the compiled code of each call.
+   */
   readonly #slots = new Array<number>(ROUTING_LIMITS.retryWindowSlots).fill(0)
   #balanceUnits = 0
   /** Number of the newest slot, counted from the first call. */
