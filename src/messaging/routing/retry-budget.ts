@@ -7,6 +7,8 @@ import { ROUTING_LIMITS } from './limits.js'
 
 /** The budget is counted in integer units to avoid rounding drift. */
 const UNITS_PER_RETRY = 1000
+const { retryWindowSlots: SLOTS } = ROUTING_LIMITS
+const SLOT_MS = ROUTING_LIMITS.retryWindowMs / SLOTS
 
 export interface RetryBudgetOptions {
   readonly retryRatio: number
@@ -16,16 +18,11 @@ export interface RetryBudgetOptions {
 export class RetryBudget {
   readonly #depositUnits: number
   readonly #reserveUnits: number
-  readonly #slotMs = ROUTING_LIMITS.retryWindowMs / ROUTING_LIMITS.retryWindowSlots
-  /**
-   * Deposits minus withdrawals for each bucket of the window. `#balanceUnits` is their sum. Speed: a
-   * `Float64Array` would turn that sum into a float, and V8 would discard the compiled code of each call.
-   */
-  readonly #slots = new Array<number>(ROUTING_LIMITS.retryWindowSlots).fill(0)
-  #balanceUnits = 0
+  /** Deposits minus withdrawals for each bucket of the window, and the number of the slot that they belong to. */
+  readonly #units = new Array<number>(SLOTS).fill(0)
+  readonly #slotOfBucket = new Array<number>(SLOTS).fill(0)
   /** Number of the newest slot, counted from the first call. */
-  #slot = 0
-  #slotEndMs = Number.NEGATIVE_INFINITY
+  #slot = -1
   #originMs: number | undefined
 
   constructor(options: RetryBudgetOptions) {
@@ -36,35 +33,32 @@ export class RetryBudget {
 
   /** Credits the budget for one request. Retries do not count as requests. */
   deposit(nowMs: number): void {
-    if (nowMs >= this.#slotEndMs) this.#advanceTo(nowMs)
-    this.#slots[this.#slot % this.#slots.length]! += this.#depositUnits
-    this.#balanceUnits += this.#depositUnits
+    this.#units[this.#bucketAt(nowMs)]! += this.#depositUnits
   }
 
   /** Spends one retry, or returns false if the budget is exhausted. */
   withdraw(nowMs: number): boolean {
-    this.#advanceTo(nowMs)
-    if (this.#balanceUnits + this.#reserveUnits < UNITS_PER_RETRY) return false
-    this.#slots[this.#slot % this.#slots.length]! -= UNITS_PER_RETRY
-    this.#balanceUnits -= UNITS_PER_RETRY
+    const bucket = this.#bucketAt(nowMs)
+    let balance = this.#reserveUnits
+    for (let at = 0; at < SLOTS; at++)
+      if (this.#slotOfBucket[at]! > this.#slot - SLOTS) balance += this.#units[at]!
+    if (balance < UNITS_PER_RETRY) return false
+    this.#units[bucket]! -= UNITS_PER_RETRY
     return true
   }
 
   /**
-   * Expires the buckets that have left the window. If the clock steps back, the newest bucket stays current.
+   * Returns the newest bucket, which it empties if that has left the window. If the clock steps back, the newest bucket
+   * stays current. Speed: a branch for each new slot would make V8 discard the compiled code of a call.
    */
-  #advanceTo(nowMs: number): void {
+  #bucketAt(nowMs: number): number {
     this.#originMs ??= nowMs
-    const slot = Math.floor((nowMs - this.#originMs) / this.#slotMs)
-    this.#slotEndMs = this.#originMs + (Math.max(slot, this.#slot) + 1) * this.#slotMs
-    if (slot <= this.#slot) return
-    const { length } = this.#slots
-    const first = Math.max(this.#slot + 1, slot - length + 1)
-    for (let passed = first; passed <= slot; passed++) {
-      const at = passed % length
-      this.#balanceUnits -= this.#slots[at]!
-      this.#slots[at] = 0
-    }
+    const slot = Math.max(this.#slot, Math.floor((nowMs - this.#originMs) / SLOT_MS))
+    const bucket = slot % SLOTS
+    const units = this.#units[bucket]!
+    this.#units[bucket] = this.#slotOfBucket[bucket] === slot ? units : 0
+    this.#slotOfBucket[bucket] = slot
     this.#slot = slot
+    return bucket
   }
 }
