@@ -19,8 +19,6 @@ struct Stage {
   // The monotonic clock at the start of a data event, and how long the event loop had slept by then.
   double now_ms;
   double idle_ms;
-  // The clock at the first event of the same read.
-  double read_ms;
 
   // Valid during a callback and its microtasks, and otherwise 0.
   struct Event {
@@ -29,9 +27,10 @@ struct Stage {
     uint32_t bytes;
     // JavaScript sets the rest.
     uint32_t consumed;
-    uint32_t is_batch;
+    uint32_t read;
     uint32_t owes_ack;
-    uint32_t is_timed;
+    uint32_t timed_handlers;
+    uint32_t responses_due;
   } event;
 
   // A write has the bytes of `frames` from `from` on: the headers frame, if any, the call, and `ack_bytes` of `ack`.

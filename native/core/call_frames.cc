@@ -35,14 +35,6 @@ CallFrames FirstCall(Bytes bytes) {
   return {at + size + SizeOfFrame(rest.subspan(size), kAckKind), rest.first(size).subspan(kDataBodyAt)};
 }
 
-size_t SplitPoint(Bytes read) {
-  if (read.size() > kSplitBytesMax) return read.size();
-  const size_t first = FirstCall(read).size;
-  size_t end = first;
-  for (size_t calls = 1; calls < kSplitCallsMax; ++calls) end += FirstCall(read.subspan(end)).size;
-  return end == read.size() ? first : read.size();
-}
-
 bool StartsWithResponse(Bytes bytes) { return bytes.size() > kDataKindAt && bytes[kDataKindAt] == kResponseKind; }
 
 }  // namespace skein::core

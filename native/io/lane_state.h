@@ -30,7 +30,7 @@ struct LaneTable::Lane {
   bool write_blocked = false;  // a kWritable event is pending
   bool write_closed = false;   // shut down, or broken
   bool fin_owed = false;       // send FIN after `unsent`
-  bool gathers = false;        // small writes are held until SendGathered
+  bool gathers = false;        // some held bytes are gathered ones
   bool deferred = false;
   bool owes_ack = false;
   // The error of a failed write, reported once the remaining data has been read.

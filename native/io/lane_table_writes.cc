@@ -29,13 +29,9 @@ size_t LaneTable::Write(int32_t index, Parts parts, WriteKind kind) {
   if (lane == nullptr || lane->write_closed || total == 0) return 0;
   const bool is_small =
       kind != WriteKind::kBatch && total <= kSmallWriteBytesMax && lane->unsent.empty() && !lane->write_blocked;
-  if (is_small && (kind == WriteKind::kGathered || lane->gathers || splits_ != 0) && held_.Start()) {
+  if (is_small && (kind == WriteKind::kGathered || lane->gathers) && held_.Start()) {
     Gather(lane, parts, total);
-    // This responds to the last call of a split read, so no further response can share the write.
-    if (index == ending_split_ && kind != WriteKind::kGathered && lane->burst_until_ns == 0) {
-      ending_split_ = -1;
-      SendHeld(lane);
-    }
+    if (kind != WriteKind::kGathered) EndGathering(lane);
     return total;
   }
   // A write that cannot belong to a burst is counted after it has been sent.
@@ -71,17 +67,15 @@ void LaneTable::Gather(Lane* lane, Parts parts, size_t total) {
 }
 
 void LaneTable::SendGathered() {
-  if (splits_ == 0) EndGathering();
-}
-
-void LaneTable::EndGathering() {
   for (const int32_t index : gathering_) {
-    Lane* lane = Find(index);
-    if (lane == nullptr) continue;
-    lane->gathers = false;
-    if (lane->burst_until_ns == 0) SendHeld(lane);
+    if (Lane* lane = Find(index)) EndGathering(lane);
   }
   gathering_.clear();
+}
+
+void LaneTable::EndGathering(Lane* lane) {
+  lane->gathers = false;
+  if (lane->burst_until_ns == 0) SendHeld(lane);
 }
 
 void LaneTable::CountWrite(Lane* lane) {
@@ -121,7 +115,7 @@ void LaneTable::SendHeld(Lane* lane) {
 
 void LaneTable::EndPhase() {
   if (written_.empty()) return;
-  EndGathering();
+  SendGathered();
   for (const int32_t index : written_) {
     Lane* lane = Find(index);
     if (lane == nullptr) continue;

@@ -1,4 +1,4 @@
-// Where a read of a data lane is split.
+// Where the first call in a read of a data lane ends.
 #include "../core/call_frames.h"
 
 #include <cstring>
@@ -32,34 +32,27 @@ const Data kRequest = Frame(5, 7);
 const Data kResponse = Frame(6, 0);
 const Data kHeaders = Frame(16, 11);
 
-bool StaysWhole(const Data& read) { return core::SplitPoint(read) == read.size(); }
-
 TEST("a call includes the headers before it and the ack behind it") {
   for (const Data& call : {kRequest, kResponse}) {
     for (const Data& whole : {call, Join({kHeaders, call}), Join({call, kAck}), Join({kHeaders, call, kAck})}) {
       const Data read = Join({whole, kRequest});
       const auto [size, body] = core::FirstCall(read);
       CHECK(size == whole.size() && Data(body.begin(), body.end()) == Data(call.begin() + 20, call.end()));
-      CHECK(core::SplitPoint(read) == whole.size());
-      CHECK(StaysWhole(whole));
     }
   }
 }
 
-TEST("a read with any frame outside a call stays whole") {
+TEST("a read that starts with another frame has no first call") {
   for (const Data& other : {kMessage, Join({kAck, kAck}), Join({kHeaders, kHeaders}), Join({kHeaders, kAck})}) {
     CHECK(core::FirstCall(Join({other, kRequest})).size == 0);
-    CHECK(StaysWhole(Join({other, kRequest, kRequest})));
-    CHECK(StaysWhole(Join({kRequest, other, kRequest})));
-    CHECK(StaysWhole(Join({kRequest, kRequest, other})));
   }
 }
 
-TEST("a read that ends within a call stays whole") {
-  const Data read = Join({kRequest, kHeaders, kRequest, kAck});
+TEST("a call has only complete frames") {
+  const Data read = Join({kHeaders, kRequest, kAck});
+  const size_t without_ack = read.size() - kAck.size();
   for (size_t size = 0; size < read.size(); ++size) {
-    const Data part(read.begin(), read.begin() + static_cast<ptrdiff_t>(size));
-    CHECK(StaysWhole(part) == (size != read.size() - kAck.size()));
+    CHECK(core::FirstCall(core::Bytes(read).first(size)).size == (size < without_ack ? 0 : without_ack));
   }
 }
 
@@ -68,15 +61,7 @@ TEST("a frame whose length is impossible is no call") {
     Data frame = kRequest;
     std::memcpy(frame.data(), &length, sizeof length);
     CHECK(core::FirstCall(frame).size == 0);
-    CHECK(StaysWhole(Join({kRequest, frame})));
   }
-}
-
-TEST("a read is split up to four calls and 4 KiB") {
-  CHECK(core::SplitPoint(Join({kResponse, kRequest, kRequest, kRequest})) == kResponse.size());
-  CHECK(StaysWhole(Join({kResponse, kRequest, kRequest, kRequest, kRequest})));
-  CHECK(core::SplitPoint(Join({kResponse, Frame(5, 4096 - 40)})) == kResponse.size());
-  CHECK(StaysWhole(Join({kResponse, Frame(5, 4096 - 39)})));
 }
 
 TEST("only bytes that reach the kind can start with a response") {

@@ -166,6 +166,8 @@ export const DATA_LIMITS = {
   ackDelayMs: 50,
   /** A write of up to this size carries the ack that its lane owes. */
   ackCarrierBytesMax: 16 * 1024,
+  /** So many calls of one read or task take the straight path. Further ones are cheaper in a batch. */
+  straightCallsMax: 16,
   /** The responses that a lane retains without awaiting their ack. */
   unawaitedBytesMax: 16 * 1024,
   unawaitedFramesMax: 16,

@@ -89,7 +89,7 @@ export class Backlog {
     return this.countdown > 0 || this.readClock()
   }
 
-  /** Like `onBatch` and `hasTime`, for a lone call that was read at `nowMs`. */
+  /** Like `onBatch` and `hasTime`, for a call on the straight path that starts at `nowMs`. */
   hasTimeAt(nowMs: number, idleMs: number | undefined): boolean {
     this.stride = 1
     this.countdown = 0

@@ -10,6 +10,8 @@ import { MESSAGING_LIMITS } from '../limits.js'
 
 const { turnMs, asyncBatchInitial, asyncBatchMax: BATCH_BUDGET, asyncBatchKeptMs } = MESSAGING_LIMITS
 const INITIAL_COST = BATCH_BUDGET / asyncBatchInitial
+/** So many handlers of at most that cost cannot fill a batch. */
+const UNMEASURED_MAX = asyncBatchInitial / 2
 
 interface Estimate {
   /** The part of a batch that one handler takes, from 1 to `BATCH_BUDGET`. */
@@ -27,8 +29,10 @@ export class AsyncPace {
   /** The kind of the latest handler in this batch, and its cost. */
   private lastKind: object | undefined
   private lastCost = 0
-  private loneKind: object | undefined
-  private loneAtMs = 0
+  /** The first `unmeasured` are the kinds that the latest straight read has started outside a batch. */
+  private readonly straightKinds: object[] = []
+  private unmeasured = 0
+  private readAtMs = 0
 
   /** `lane` owes no ack once a handler has responded. */
   constructor(
@@ -51,19 +55,37 @@ export class AsyncPace {
     this.used += this.lastCost
   }
 
-  /** Like `onStarted`, for a lone call. Only `onLongRead` can make it count, so it needs no microtask. */
-  onStartedAlone(kind: object, readAtMs: number): void {
-    this.loneKind = kind
-    this.loneAtMs = readAtMs
+  /**
+   * Like `onStarted`, for a call on the straight path, after `earlier` handlers of the same read. Speed: the first few
+   * need no microtask, unless they are known to be slow. Only `onLongRead` makes them count.
+   */
+  onStartedStraight(kind: object, readAtMs: number, earlier: number, isSplit: boolean): void {
+    if (earlier === 0) this.unmeasured = 0
+    if (earlier !== this.unmeasured) return this.onStarted(kind)
+    this.readAtMs = readAtMs
+    this.straightKinds[this.unmeasured++] = kind
+    if (isSplit && (earlier === UNMEASURED_MAX || this.isSlow(kind))) this.measureStraight()
   }
 
-  /** The continuations of that handler have run, and may have taken long. */
+  /** The continuations of those handlers have run, and may have taken long. */
   onLongRead(): void {
-    if (this.loneKind === undefined || this.batch.length > 0) return
-    this.startedAtMs = this.loneAtMs
-    this.join(this.loneKind)
-    this.used = this.lastCost
+    if (this.unmeasured === 0 || this.batch.length > 0) return
+    this.startedAtMs = this.readAtMs
+    for (const kind of this.straightKinds.slice(0, this.unmeasured)) {
+      this.join(kind)
+      this.used += this.lastCost
+    }
     this.adapt()
+  }
+
+  private isSlow(kind: object): boolean {
+    return (this.estimates.get(kind)?.cost ?? 0) > INITIAL_COST
+  }
+
+  private measureStraight(): void {
+    for (let index = 0; index < this.unmeasured; index += 1) this.onStarted(this.straightKinds[index]!)
+    this.startedAtMs = this.readAtMs
+    this.unmeasured = 0
   }
 
   private switchTo(kind: object): void {

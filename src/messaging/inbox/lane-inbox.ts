@@ -11,7 +11,7 @@ import { isShared } from '../../platform/shared-buffers.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
 import type { Lane, RunReceiver } from '../../transport/data/lane.js'
-import { EVENT_IS_TIMED } from '../../transport/data/stage.js'
+import { EVENT_READ, EVENT_TIMED_HANDLERS, SPLIT_READ } from '../../transport/data/stage.js'
 import { DataKind, decodeTimeout, FailureCode } from '../../wire/data-frame.js'
 import { DeadLetterBox, reportedTopic } from '../dispatch/dead-letters.js'
 import { RESERVED_TOPICS, type Topic, waitsInBacklog } from '../dispatch/topics.js'
@@ -82,7 +82,7 @@ export class LaneInbox implements Work {
     headers: MessageHeaders | undefined,
   ): void {
     const { endpoint } = this.link
-    const deadlineMs = kind === REQUEST ? this.deadlineOf(flags, endpoint.plane.nowMs()) : 0
+    const deadlineMs = kind === REQUEST ? endpoint.plane.nowMs() + decodeTimeout(flags) : 0
     const canRunNow = this.waiting === undefined && this.obstacleOf(kind) === undefined && this.hasTime
     if (canRunNow || this.skipsQueue(kind, flags, topic, correlation))
       return this.dispatch(kind, flags, topic, correlation, bytes, from, to, headers, deadlineMs, false)
@@ -100,8 +100,8 @@ export class LaneInbox implements Work {
     this.push(kind, flags, topic, correlation, kept, headers, deadlineMs)
   }
 
-  /** Like `take`, for a request that is a lone call. No frame waits. */
-  takeLone(
+  /** Like `take`, for a request on the straight path. No frame waits. */
+  takeStraight(
     flags: number,
     topic: Topic,
     correlation: number,
@@ -113,10 +113,14 @@ export class LaneInbox implements Work {
     idleMs: number | undefined,
   ): void {
     const { inbound, endpoint } = this.link
-    const nowMs = endpoint.plane.writes.turnMs
+    const words = this.lane.staged?.stage.words
+    const isSplit = words?.[EVENT_READ] === SPLIT_READ
+    const readMs = endpoint.plane.writes.turnMs
+    // Earlier handlers of a split read may have spent the turn's time.
+    const nowMs = isSplit ? this.backlog.clock.nowMs() : readMs
     if (!this.backlog.hasTimeAt(nowMs, idleMs) || !this.pace.hasRoom || !inbound.responses.hasRoom)
       return this.take(REQUEST, flags, topic, correlation, bytes, from, to, headers)
-    const deadlineMs = this.deadlineOf(flags, nowMs)
+    const deadlineMs = readMs + decodeTimeout(flags)
     if (
       !inbound.onRequest(
         'ordinary',
@@ -133,15 +137,8 @@ export class LaneInbox implements Work {
       )
     )
       return
-    const { staged } = this.lane
-    if (staged === undefined) return this.pace.onStarted(topic)
-    staged.stage.words[EVENT_IS_TIMED] = 1
-    this.pace.onStartedAlone(topic, nowMs)
-  }
-
-  /** A request's timeout counts from its read. */
-  private deadlineOf(flags: number, nowMs: number): number {
-    return nowMs - this.lane.waitedMs + decodeTimeout(flags)
+    if (words === undefined) this.pace.onStarted(topic)
+    else this.pace.onStartedStraight(topic, readMs, words[EVENT_TIMED_HANDLERS]!++, isSplit)
   }
 
   onLongRead(): void {

@@ -58,7 +58,7 @@ export class IncomingStream {
     this.repeatedFrames = 0
     this.unawaitedEnd = 0
     this.requestEnd = 0
-    this.onAcknowledged(this)
+    this.onAcknowledged(received, frames)
   }
 
   count(bytes: number): void {
@@ -84,7 +84,7 @@ export class IncomingStream {
   /** Returns the position for the `resume` on a new socket. */
   resume(): Ack {
     const ack = this.upToLimit(this.received, this.frames)
-    this.onAcknowledged(ack)
+    this.onAcknowledged(ack.received, ack.frames)
     this.unawaitedEnd = 0
     this.repeatedBytes = this.received - ack.received
     this.repeatedFrames = this.frames - ack.frames
@@ -96,7 +96,7 @@ export class IncomingStream {
     return this.upToLimit(this.received - this.repeatedBytes, this.frames - this.repeatedFrames)
   }
 
-  onAcknowledged({ received, frames }: Ack): void {
+  onAcknowledged(received: number, frames: number): void {
     this.acknowledged = received
     this.acknowledgedFrames = frames
   }

@@ -1,7 +1,7 @@
 /**
- * Recognizes the usual read at an ordinary rate, a *lone call*: one request or response, perhaps with its headers and
- * an ack. Like TCP's header prediction, it first checks that everything is as expected. See "The straight path" in
- * data-lanes.md.
+ * Recognizes the usual read at an ordinary rate: one or a few *calls*. A call is a request or response, perhaps with
+ * its headers and an ack. Like TCP's header prediction, it first checks that everything is as expected. See "The
+ * straight path" in data-lanes.md.
  */
 import {
   ACK_FRAME_BYTES,
@@ -18,15 +18,19 @@ import {
 } from '../../wire/data-frame.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { Lane } from './lane.js'
-import { IDLE_MS } from './stage.js'
+import { EVENT_READ, EVENT_RESPONSES_DUE, IDLE_MS, POST_GATHERS, SPLIT_READ } from './stage.js'
 
 const { request: REQUEST, response: RESPONSE, headers: HEADERS, ack: ACK } = DataKind
-const { ackCarrierBytesMax: READ_BYTES_MAX, ackEveryBytes: ACK_EVERY_BYTES } = DATA_LIMITS
+const {
+  ackCarrierBytesMax: READ_BYTES_MAX,
+  ackEveryBytes: ACK_EVERY_BYTES,
+  straightCallsMax: CALLS_MAX,
+} = DATA_LIMITS
 const ORDINARY = LaneNumber.ordinary << 16
 const FLAGS = 0xff00
 const LATE_ACK = ACK | (DataFlag.lateAcks << 8)
 
-/** Handles `bytes[from..to)` if they are a lone call. Otherwise it returns false, and has changed nothing. */
+/** Handles the calls at the start of `bytes[from..to)`, and returns where the general path must continue. */
 export function readStraight<T>(
   lane: Lane<T>,
   bytes: Uint8Array,
@@ -34,46 +38,98 @@ export function readStraight<T>(
   to: number,
   text: string | undefined,
   nowMs: number | undefined,
-): boolean {
-  const { incoming, receiver } = lane
-  if (!lane.isStraight || !lane.hasPeerResumed || lane.isMuted || lane.isBlocked) return false
-  if (to - from < BODY_AT || to - from > READ_BYTES_MAX || incoming.repeatedFrames !== 0) return false
-  if (incoming.received - incoming.acknowledged + to - from >= ACK_EVERY_BYTES) return false
+): number {
+  const { incoming, socket, arrivals } = lane
+  if (!lane.isStraight || to - from > READ_BYTES_MAX) return from
+  if (incoming.received - incoming.acknowledged + to - from >= ACK_EVERY_BYTES) return from
   if (bytes !== lane.viewedBytes) lane.viewOf(bytes)
+  try {
+    const at = readCall(lane, bytes, from, to, text, nowMs)
+    return at === to || at === from ? at : readFurther(lane, socket, bytes, at, to, nowMs)
+  } finally {
+    // A call that has passed its checks has begun a batch.
+    if (lane.arrivals !== arrivals) lane.owner.writes.endBatch(lane, true)
+  }
+}
+
+/** Continues a split read after its first call. */
+function readFurther<T>(
+  lane: Lane<T>,
+  socket: Lane<T>['socket'],
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  nowMs: number | undefined,
+): number {
+  // A handler needs an async id, which a read that starts with a response lacks.
+  const hasAsyncId = bytes[KIND_AT] !== RESPONSE
+  let at = from
+  for (
+    let calls = 1;
+    calls < CALLS_MAX && at < to && lane.socket === socket && bytes.length > 0;
+    calls += 1
+  ) {
+    const next =
+      hasAsyncId || bytes[at + KIND_AT] === RESPONSE ? readCall(lane, bytes, at, to, undefined, nowMs) : at
+    if (next === at) break
+    at = next
+  }
+  // If a handler has closed the socket, discard the remaining bytes.
+  if (lane.socket !== socket) return to
+  // The responses of synchronous handlers do not wait for microtasks.
+  if (hasAsyncId && lane.staged!.stage.words[POST_GATHERS] === 1) lane.staged!.sendGathered()
+  return at
+}
+
+/** Handles the call at `from`, and returns its end. Otherwise it returns `from`, and has changed nothing. */
+function readCall<T>(
+  lane: Lane<T>,
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  text: string | undefined,
+  nowMs: number | undefined,
+): number {
+  const { incoming, receiver, staged, viewedOffset: offset } = lane
+  if (!lane.hasPeerResumed || lane.isMuted || lane.isBlocked) return from
+  if (to - from < BODY_AT || incoming.repeatedFrames !== 0) return from
   const view = lane.view!
-  const offset = lane.viewedOffset
   const end = offset + to
 
   const hasHeaders = view.getInt32(offset + from + KIND_AT, true) === (HEADERS | ORDINARY)
   const at = hasHeaders ? afterHeaders(view, offset + from, end, incoming.expected) : offset + from
-  if (at < 0) return false
+  if (at < 0) return from
 
   const head = view.getInt32(at + KIND_AT, true) ^ ORDINARY
   const ackAt = at + DATA_LENGTH_BYTES + view.getUint32(at, true)
-  const hasAck = ackAt + ACK_FRAME_BYTES === end
-  if (head !== RESPONSE && (head & ~FLAGS) !== REQUEST) return false
-  if (ackAt < at + BODY_AT || (!hasAck && ackAt !== end)) return false
-  if (view.getUint32(at + SEQUENCE_AT, true) !== incoming.expected + (hasHeaders ? 1 : 0)) return false
+  if (head !== RESPONSE && (head & ~FLAGS) !== REQUEST) return from
+  if (ackAt < at + BODY_AT || ackAt > end) return from
+  const hasAck = ackAt + ACK_FRAME_BYTES <= end && view.getUint8(ackAt + KIND_AT) === ACK
+  const next = (hasAck ? ackAt + ACK_FRAME_BYTES : ackAt) - offset
+  // Only a staged socket can gather the responses of a split read.
+  if (staged === undefined && next !== to) return from
+  if (view.getUint32(at + SEQUENCE_AT, true) !== incoming.expected + (hasHeaders ? 1 : 0)) return from
   const topicNumber = view.getUint32(at + TOPIC_AT, true)
-  if (topicNumber === 0 || topicNumber > lane.topicsIn.length || receiver.expectsLoneCall?.() !== true)
-    return false
+  if (topicNumber === 0 || topicNumber > lane.topicsIn.length || receiver.expectsStraightCall?.() !== true)
+    return from
 
   // This is the last check, because it releases the acknowledged frames if it passes.
   const ackFlags = hasAck ? takeAck(lane, view, ackAt) : 0
-  if (ackFlags < 0) return false
+  if (ackFlags < 0) return from
 
-  const { writes } = lane.owner
-  writes.beginBatch(lane, nowMs)
-  try {
-    if (hasHeaders) {
-      incoming.count(at - offset - from)
-      receiver.onFrame(lane, HEADERS, 0, undefined, 0, bytes, from + BODY_AT, at - offset)
-    }
-    deliver(lane, bytes, at, ackAt, hasAck ? ackFlags : undefined, text, nowMs !== undefined)
-  } finally {
-    writes.endBatch(lane, true)
+  lane.arrivals = (lane.arrivals + 1) & 0xfff_ffff
+  lane.owner.writes.beginBatch(lane, nowMs)
+  if (hasHeaders) {
+    incoming.count(at - offset - from)
+    receiver.onFrame(lane, HEADERS, 0, undefined, 0, bytes, from + BODY_AT, at - offset)
   }
-  return true
+  if (staged !== undefined) {
+    const { words } = staged.stage
+    words[EVENT_READ]! |= next === to ? 0 : SPLIT_READ
+    words[EVENT_RESPONSES_DUE]! += head === RESPONSE ? 0 : 1
+  }
+  deliver(lane, bytes, at, ackAt, hasAck ? ackFlags : undefined, text, nowMs !== undefined)
+  return next
 }
 
 /** Counts the call at `[at, end)` of the lane's view, and passes it on. `isTimed`: the stage has the times of this read. */
@@ -91,12 +147,21 @@ function deliver<T>(
   const head = view.getInt32(at + KIND_AT, true) ^ ORDINARY
   const topic = lane.topicsIn[view.getUint32(at + TOPIC_AT, true) - 1]!
   const id = view.getUint32(at + CORRELATION_AT, true)
-  lane.arrivals = (lane.arrivals + 1) & 0xfff_ffff
   incoming.count(end - at)
   if (head !== RESPONSE) incoming.requestEnd = incoming.received
   if (ackFlags !== undefined) lane.onAck(ackFlags)
   const idleMs = isTimed ? lane.staged?.stage.times[IDLE_MS] : undefined
-  lane.receiver.onLoneCall!(lane, head, topic, id, bytes, at - offset + BODY_AT, end - offset, text, idleMs)
+  lane.receiver.onStraightCall!(
+    lane,
+    head,
+    topic,
+    id,
+    bytes,
+    at - offset + BODY_AT,
+    end - offset,
+    text,
+    idleMs,
+  )
 }
 
 /** Returns the offset after the headers frame at `at`, or -1 unless it is valid and another frame follows. */

@@ -2,7 +2,6 @@
 import { writeUtf8 } from '../../platform/utf8.js'
 import {
   ACK_FRAME_BYTES,
-  type Ack,
   BODY_AT,
   CORRELATION_AT,
   DATA_HEADER_BYTES,
@@ -17,6 +16,10 @@ import type { Lane } from './lane.js'
 import {
   ACK,
   CALL_AT,
+  EVENT_INDEX,
+  EVENT_OWES_ACK,
+  EVENT_READ,
+  EVENT_RESPONSES_DUE,
   FRAMES_AT,
   POST_ACK_BYTES,
   POST_BODY_BYTES,
@@ -24,6 +27,7 @@ import {
   POST_TAKEN,
   postCopy,
   SHARED_STAGE,
+  SPLIT_READ,
   STAGE_BODY_BYTES,
   STAGE_HEADERS_BYTES,
   type Stage,
@@ -76,32 +80,32 @@ export function writeStraight<T>(
   if (isPeerWaiting && !isUnawaited && outbox.mayStayUnawaited(0, 1)) return false
 
   const stage = staged === undefined ? SHARED_STAGE : staged.stage
+  const { words } = stage
+  const isSplit = staged !== undefined && words[EVENT_READ] === SPLIT_READ
+  const due =
+    isSplit && head === RESPONSE && words[EVENT_INDEX] === staged.index ? words[EVENT_RESPONSES_DUE]!-- : 0
+  // While responses are due, the ack omits the last request. The peer then notices if one of them is lost.
+  const isPartial = due > 1 && hasAck && incoming.requestEnd === incoming.received
+  const received = isPartial ? incoming.bytesBeforeFrame : incoming.received
+  const receivedFrames = incoming.frames - (isPartial ? 1 : 0)
   const frames = headers === undefined ? 1 : 2
   const from = headers === undefined ? CALL_AT : stageHeaders(stage, headers, outbox.frames + 1)
-  const ackHead = isUnawaited ? LATE_ACK_HEAD : ACK_HEAD
-  stageCall(
-    stage,
-    from,
-    number,
-    head,
-    correlation,
-    outbox.frames + frames,
-    hasAck ? incoming : undefined,
-    ackHead,
-  )
+  stageCall(stage, from, number, head, correlation, outbox.frames + frames)
+  if (hasAck) stageAck(stage, isUnawaited ? LATE_ACK_HEAD : ACK_HEAD, received, receivedFrames)
   const text = typeof payload === 'string' ? payload : stageBytes(stage, payload)
   if (staged === undefined) postCopy(socket, text)
-  else staged.post(text, isGathered)
+  else staged.post(text, isGathered || (isSplit && (due !== 1 || owner.writes.inBatch)))
+  if (isPartial) words[EVENT_OWES_ACK] = 1
 
-  const { words } = stage
   const taken = words[POST_TAKEN]!
   const written = stage.range(from, CALL_AT + BODY_AT + words[POST_BODY_BYTES]! + ACK_FRAME_BYTES)
-  if (outbox.retain(written, frames, CALL_AT - from, taken, isUnawaited)) incoming.onAcknowledged(incoming)
+  if (outbox.retain(written, frames, CALL_AT - from, taken, isUnawaited))
+    incoming.onAcknowledged(received, receivedFrames)
   lane.isBlocked = taken < written.length && outbox.hasWork
   return true
 }
 
-/** Stores the header of the call, and the ack that follows it. The write starts at the offset `from`. */
+/** Stores the header of the call. The write starts at the offset `from`. */
 function stageCall(
   { words }: Stage,
   from: number,
@@ -109,19 +113,19 @@ function stageCall(
   head: number,
   correlation: number,
   sequence: number,
-  ack: Ack | undefined,
-  ackHead: number,
 ): void {
   words[POST_FROM] = from - FRAMES_AT
   words[CALL_TOPIC] = topic
   words[CALL_HEAD] = head | ORDINARY
   words[CALL_CORRELATION] = correlation
   words[CALL_SEQUENCE] = sequence
-  words[POST_ACK_BYTES] = ack === undefined ? 0 : ACK_FRAME_BYTES
-  if (ack === undefined) return
-  const { received, frames } = ack
+  words[POST_ACK_BYTES] = 0
+}
+
+function stageAck({ words }: Stage, head: number, received: number, frames: number): void {
+  words[POST_ACK_BYTES] = ACK_FRAME_BYTES
   words[ACK] = ACK_FRAME_BYTES - 4
-  words[ACK_KIND] = ackHead
+  words[ACK_KIND] = head
   words[ACK_BODY] = received
   words[ACK_BODY + 1] = received < U32_RANGE ? 0 : received / U32_RANGE
   words[ACK_BODY + 2] = frames

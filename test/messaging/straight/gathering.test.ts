@@ -37,15 +37,15 @@ describe('the requests of one task', () => {
     expect(passes.write).toBe(5)
   })
 
-  onRig('take the general path from the fifth on, and still share the write', async (rig, passes) => {
-    await task(rig, 6)
+  onRig('take the general path from the 17th on, and still share the write', async (rig, passes) => {
+    await task(rig, 18)
     rig.begin()
-    expect(await task(rig, 6)).toEqual([6])
-    expect(passes.write).toBe(4)
+    expect(await task(rig, 18)).toEqual([18])
+    expect(passes.write).toBe(16)
   })
 
   onRig('are written without a tick, unless one of them is queued', async (rig) => {
-    await task(rig, 6)
+    await task(rig, 18)
     const defer = vi.spyOn(rig.endpoint, 'defer')
     rig.log.length = 0
     rig.ask()
@@ -56,11 +56,11 @@ describe('the requests of one task', () => {
   })
 
   onRig('encode their headers once', async (rig) => {
-    await task(rig, 6)
+    await task(rig, 18)
     const get = vi.fn(() => 'value')
     const headers = Object.defineProperty({}, 'name', { get, enumerable: true })
-    for (let index = 0; index < 6; index += 1) rig.ask('x', { headers })
-    expect(get).toHaveBeenCalledTimes(6)
+    for (let index = 0; index < 18; index += 1) rig.ask('x', { headers })
+    expect(get).toHaveBeenCalledTimes(18)
   })
 
   onRig(

@@ -1,11 +1,14 @@
-/** Makes a simulated socket behave like one of the addon: it has a stage, gathers writes and splits reads. */
+/** Makes a simulated socket behave like one of the addon: it has a stage, and gathers writes. */
 import { isAscii } from 'node:buffer'
 import { afterMicrotasks } from '../../../src/time/microtasks.js'
 import type { VirtualClock } from '../../../src/time/virtual-clock.js'
 import {
-  EVENT_IS_BATCH,
-  EVENT_IS_TIMED,
+  EVENT_INDEX,
   EVENT_OWES_ACK,
+  EVENT_READ,
+  EVENT_RESPONSES_DUE,
+  EVENT_TIMED_HANDLERS,
+  POST_GATHERS,
   postCopy,
   SHARED_STAGE,
   type StagedHandler,
@@ -16,13 +19,12 @@ import { DATA_LIMITS } from '../../../src/transport/limits.js'
 import { BODY_AT, DataKind } from '../../../src/wire/data-frame.js'
 import { framesOf } from './straight-support.js'
 
-/** The addon's bounds. */
+/** The addon's bound. */
 const GATHERED_WRITE_BYTES_MAX = 8 * 1024
-const SPLIT_CALLS_MAX = 4
-const SPLIT_BYTES_MAX = 4096
 const NO_BYTES = Buffer.alloc(0)
 
 class GatheringWriter {
+  /** Whether the write that is under way asks for gathering. */
   isGathering = false
   private gathered = NO_BYTES
   /** Formerly gathered bytes that the socket has not taken. */
@@ -31,8 +33,10 @@ class GatheringWriter {
   constructor(private readonly inner: LaneSocket['write']) {}
 
   write(bytes: Uint8Array, from: number, to: number): number {
-    if (this.isGathering && this.unsent.length === 0 && to - from <= GATHERED_WRITE_BYTES_MAX) {
+    const isSmall = this.unsent.length === 0 && to - from <= GATHERED_WRITE_BYTES_MAX
+    if (isSmall && (this.isGathering || this.gathered.length > 0)) {
       this.gathered = Buffer.concat([this.gathered, bytes.subarray(from, to)])
+      if (!this.isGathering) this.send()
       return to - from
     }
     return this.send() ? this.inner(bytes, from, to) : 0
@@ -47,82 +51,70 @@ class GatheringWriter {
   }
 }
 
+const EVENT_WORDS = [EVENT_INDEX, EVENT_READ, EVENT_OWES_ACK, EVENT_TIMED_HANDLERS, EVENT_RESPONSES_DUE]
+const { words } = SHARED_STAGE
+/** The writers that have gathered bytes. */
+const gathering = new Set<GatheringWriter>()
+let lastIndex = 0
+/** Ends the current data event. */
+let endEvent: (() => void) | undefined
+
+function sendGathered(): void {
+  for (const writer of gathering) writer.send()
+  gathering.clear()
+}
+
 /** Call it before the lane gets the socket. */
 export function makeStaged(socket: LaneSocket, clock: VirtualClock): void {
   const [attach, destroy] = [socket.attach.bind(socket), socket.destroy.bind(socket)]
   const writer = new GatheringWriter(socket.write.bind(socket))
-  /** The deliveries of a split that have not ended. Microtasks run between them. */
-  const waiting: Uint8Array[] = []
   const staged: StagedSocket = Object.assign(socket, {
     stage: SHARED_STAGE,
+    index: ++lastIndex,
     write: writer.write.bind(writer),
     post(text: string | undefined, isGathered: boolean) {
-      writer.isGathering ||= isGathered
+      words[POST_GATHERS] = isGathered ? 1 : 0
+      if (isGathered) gathering.add(writer)
+      writer.isGathering = isGathered
       postCopy(socket, text)
-    },
-    sendGathered() {
-      if (waiting.length > 0) return
       writer.isGathering = false
-      writer.send()
     },
+    sendGathered,
     destroy() {
-      waiting.length = 0
       writer.send()
       destroy()
     },
   })
   socket.attach = (given) => {
     const handler = given as StagedHandler
-    const deliverNext = () => {
-      if (waiting.length === 0) return staged.sendGathered()
-      writer.isGathering = true
-      read(handler, waiting[0]!, clock, () => {
-        waiting.shift()
-        deliverNext()
-      })
-    }
     handler.onStaged(staged)
     attach({
-      onData(bytes, from, to) {
-        const calls = splitCalls(Buffer.from(bytes.subarray(from, to)))
-        if (calls.length < 2) return read(handler, bytes.subarray(from, to), clock)
-        waiting.push(...calls)
-        deliverNext()
-        return to - from
-      },
+      onData: (bytes, from, to) => read(staged.index, handler, bytes.subarray(from, to), clock),
       onWritable: () => writer.send() && handler.onWritable(),
       onEnd: (how) => handler.onEnd(how),
     })
   }
 }
 
-/** One data event. `done` runs after its microtasks. */
-function read(handler: StagedHandler, data: Uint8Array, clock: VirtualClock, done?: () => void): number {
-  const { words } = SHARED_STAGE
-  afterMicrotasks(() => {
+/** One data event. It ends after its microtasks, or when the next one begins. */
+function read(index: number, handler: StagedHandler, data: Uint8Array, clock: VirtualClock): number {
+  endEvent?.()
+  const end = () => {
+    if (endEvent !== end) return
+    endEvent = undefined
     if (words[EVENT_OWES_ACK] === 1) clock.schedule(DATA_LIMITS.ackDelayMs, () => handler.onAckDue())
-    for (const flag of [EVENT_IS_BATCH, EVENT_OWES_ACK, EVENT_IS_TIMED]) words[flag] = 0
-    done?.()
-  })
-  return handler.onRead(data, data.length, textOfCall(data), undefined, 0)
-}
-
-/** Returns the calls of a read, or none unless it is only a few small calls. */
-function splitCalls(data: Buffer): Uint8Array[] {
-  const frames = framesOf(data)
-  const take = (...kinds: number[]) => (kinds.includes(frames[0]?.kind ?? -1) ? [frames.shift()!.bytes] : [])
-  const calls: Uint8Array[] = []
-  while (frames.length > 0) {
-    const [headers, call] = [take(DataKind.headers), take(DataKind.request, DataKind.response)]
-    if (call.length === 0) return []
-    calls.push(new Uint8Array(Buffer.concat([...headers, ...call, ...take(DataKind.ack)])))
+    for (const word of EVENT_WORDS) words[word] = 0
+    sendGathered()
   }
-  const isWhole = calls.reduce((sum, { length }) => sum + length, 0) === data.length
-  return isWhole && calls.length <= SPLIT_CALLS_MAX && data.length <= SPLIT_BYTES_MAX ? calls : []
+  endEvent = end
+  afterMicrotasks(end)
+  words[EVENT_INDEX] = index
+  return handler.onRead(data, data.length, textOfLoneCall(data), undefined)
 }
 
-function textOfCall(data: Uint8Array): string | undefined {
-  const call = framesOf(Buffer.from(data)).find(({ kind }) => kind !== DataKind.headers)
-  const body = call?.bytes.subarray(BODY_AT)
+function textOfLoneCall(data: Uint8Array): string | undefined {
+  const frames = framesOf(Buffer.from(data))
+  const calls = frames.filter(({ kind }) => kind !== DataKind.headers && kind !== DataKind.ack)
+  const body = calls.length === 1 ? calls[0]!.bytes.subarray(BODY_AT) : undefined
   return body !== undefined && body.length > 0 && isAscii(body) ? body.toString('latin1') : undefined
 }

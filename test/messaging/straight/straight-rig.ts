@@ -97,6 +97,9 @@ export class Rig {
   linkError: Error | undefined
   /** The correlation ids of the endpoint's requests that the peer has not answered. */
   readonly asked: number[] = []
+  onWrite: ((bytes: Buffer) => void) | undefined
+  /** Runs in the handler of `sync`. */
+  duringSync: (() => void) | undefined
   private readonly held: ((response: string | Uint8Array) => void)[] = []
   /** The frames that were made since the last read. */
   private made = 0
@@ -127,7 +130,10 @@ export class Rig {
     })
     this.router = createRouter(resolveRouterOptions(undefined, {}), ports)
     this.handle('echo', async (bytes) => bytes)
-    this.handle('sync', (bytes) => bytes)
+    this.handle('sync', (bytes) => {
+      this.duringSync?.()
+      return bytes
+    })
     this.handle('hold', () => new Promise((resolve) => this.held.push(resolve)))
     this.handle('slow', () => {
       this.self.node.busyMs += 20
@@ -171,6 +177,7 @@ export class Rig {
 
   connect(lane: DataLane = 'ordinary'): void {
     const socket = new ScriptedSocket((bytes) => {
+      this.onWrite?.(bytes)
       const frames = framesOf(bytes)
       for (const frame of frames)
         if (frame.kind === DataKind.request) this.asked.push(frame.bytes.readUInt32LE(CORRELATION_AT))

@@ -29,7 +29,7 @@ export async function withStraightPath<T>(isOn: boolean, body: (passes: Passes) 
       })
   }
   const spies = [
-    count(PeerLink.prototype, 'onLoneCall', 'read'),
+    count(PeerLink.prototype, 'onStraightCall', 'read'),
     count(Outbox.prototype, 'retain', 'write'),
     count(RoutedRequest.prototype, 'completeStraight', 'route'),
     count(InboundRequests.prototype as never, 'begin', 'value'),

@@ -46,7 +46,7 @@ class Story {
     await this.call('sync', 0)
     for (let step = 0; step < STEPS; step += 1) {
       if (step === STEPS / 2) await this.fillSocket()
-      const calls = Array.from({ length: pick(random, [1, 2, 2, 3, 3, 4, 4, 6]) }, () => {
+      const calls = Array.from({ length: pick(random, [1, 2, 2, 3, 3, 4, 6, 20]) }, () => {
         const size = random() < 0.9 ? randomInteger(random, 0, 40) : pick(random, [1000, 2000, 4000, 9000])
         const afterwards = random() < 0.05 ? pick(random, ['pauses', 'destroys']) : 'sync'
         const call = this.call(pick(random, random() < 0.85 ? USUAL : FAULTS), size)

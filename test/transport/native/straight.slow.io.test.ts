@@ -1,4 +1,4 @@
-/** What the addon does for lone calls: async contexts, time, delayed acks and pacing. */
+/** What the addon does for calls on the straight path: async contexts, time, delayed acks and pacing. */
 import { AsyncLocalStorage, executionAsyncId } from 'node:async_hooks'
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -33,7 +33,7 @@ function spyOn<T extends object>(object: T, method: keyof T) {
   return spy
 }
 
-describe.skipIf(NATIVE_MISSING)('a lone call on the addon', () => {
+describe.skipIf(NATIVE_MISSING)('a call on the addon', () => {
   it.each([false, true])('carries any text up to the size of the stage (Unix socket: %s)', async (isUnix) => {
     const { ask } = await connected((value) => value, isUnix)
     const retain = spyOn(Outbox.prototype, 'retain')
@@ -136,7 +136,8 @@ describe.skipIf(NATIVE_MISSING)('a lone call on the addon', () => {
     expect(Math.min(...later)).toBeGreaterThanOrEqual(first! + blockMs - 2)
   })
 
-  it('is not made of a burst, whose handlers can share a tick', async () => {
+  it.each([2, 6])('shares a tick with the others of a read of %i', async (count) => {
+    const values = [...Array(count).keys()]
     const events: unknown[] = []
     const { ask } = await connected((value) => {
       if (events.push(value) === 1) process.nextTick(() => events.push('tick'))
@@ -144,29 +145,9 @@ describe.skipIf(NATIVE_MISSING)('a lone call on the addon', () => {
     // After two bursts, the request table has its slots, and the requests share a write.
     for (const _ of [1, 2, 3]) {
       events.length = 0
-      await Promise.all([0, 1, 2, 3, 4, 5].map(ask))
+      await Promise.all(values.map(ask))
     }
-    expect(events).toEqual([0, 1, 2, 3, 4, 5, 'tick'])
-  })
-
-  it('subtracts its wait from its timeout, but not from that of a later socket', async () => {
-    const waitedMs = 60_000
-    const wireTimeoutMs = 122_880
-    const { ask } = await connected((_, context) => deadlineOf(context))
-    const { onRead } = Lane.prototype
-    const spy = vi.spyOn(Lane.prototype, 'onRead')
-    onTestFinished(() => spy.mockRestore())
-    spy.mockImplementation(function (this: Lane<unknown>, bytes, to, text, systemMs) {
-      return onRead.call(this, bytes, to, text, systemMs, waitedMs)
-    })
-    const deadlineMs = await ask('waited')
-    expect(deadlineMs).toBeLessThanOrEqual(systemClock.nowMs() + wireTimeoutMs - waitedMs + 1)
-    // A socket that is not the addon's calls `onData`.
-    spy.mockImplementation(function (this: Lane<unknown>, bytes, to) {
-      return this.onData(bytes, 0, to)
-    })
-    const sentMs = systemClock.nowMs()
-    expect(await ask('at once')).toBeGreaterThanOrEqual(sentMs + wireTimeoutMs - 1)
+    expect(events).toEqual([...values, 'tick'])
   })
 
   it('is acknowledged while its handler waits', async () => {

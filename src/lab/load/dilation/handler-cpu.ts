@@ -34,16 +34,16 @@ export function trackHandlerCpu(accounts: CpuAccounts, findings: FindingsLog): v
 
 function trackTimeouts(): void {
   const dispatch = LaneInbox.prototype['dispatch']
-  const { takeLone } = LaneInbox.prototype
+  const { takeStraight } = LaneInbox.prototype
   const begin = InboundRequests.prototype['begin']
   let timeoutCode = 0
   LaneInbox.prototype['dispatch'] = function (kind, flags, ...others) {
     timeoutCode = flags
     dispatch.call(this, kind, flags, ...others)
   }
-  LaneInbox.prototype.takeLone = function (flags, ...others) {
+  LaneInbox.prototype.takeStraight = function (flags, ...others) {
     timeoutCode = flags
-    takeLone.call(this, flags, ...others)
+    takeStraight.call(this, flags, ...others)
   }
   InboundRequests.prototype['begin'] = function (handler, input, correlation, context, values) {
     timeoutsMs.set(context, decodeTimeout(timeoutCode))

@@ -1,5 +1,5 @@
-/** How the addon splits a read of a few calls, and gathers writes. */
-import { AsyncLocalStorage, executionAsyncId } from 'node:async_hooks'
+/** How the addon reports a read, and gathers writes. */
+import { executionAsyncId } from 'node:async_hooks'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { retire } from '../../../src/platform/shared-buffers.js'
@@ -57,7 +57,7 @@ describe.skipIf(NATIVE_MISSING).each([undefined, TLS])('a native lane (TLS: %#)'
     waitFor(() => probe.receivedBytes === bytes, { what: `${bytes} bytes` })
 
   /** Sends three calls in one write. `during` runs in each delivery, and may return how much it consumes. */
-  function split(during: (count: number) => unknown = () => {}): void {
+  function deliver(during: (count: number) => unknown): void {
     there.take = (size) => {
       const taken = during(offered.push(size))
       return typeof taken === 'number' ? taken : size
@@ -92,184 +92,6 @@ describe.skipIf(NATIVE_MISSING).each([undefined, TLS])('a native lane (TLS: %#)'
     await bench.dispose()
   })
 
-  describe('that splits a read', () => {
-    it('delivers each call in its own callback, within one turn of the event loop', async () => {
-      const order: string[] = []
-      split((count) => {
-        order.push(`call ${count}`)
-        queueMicrotask(() => order.push('microtask'))
-        if (count === 1) setImmediate(() => order.push('turn'))
-      })
-      await waitFor(() => order.length === 7, { what: 'the calls' })
-      expect(order.join()).toBe('call 1,microtask,call 2,microtask,call 3,microtask,turn')
-      expect(isSame(there.received, CALLS)).toBe(true)
-    })
-
-    it('gives each callback an empty async context', async () => {
-      const tenant = new AsyncLocalStorage<number>()
-      onTestFinished(() => tenant.disable())
-      const stores: unknown[] = []
-      split((count) => {
-        stores.push(tenant.getStore())
-        tenant.enterWith(count)
-      })
-      await received(there, CALLS.length)
-      expect(stores).toEqual([undefined, undefined, undefined])
-    })
-
-    it('does so for responses too', async () => {
-      const tenant = new AsyncLocalStorage<number>()
-      onTestFinished(() => tenant.disable())
-      const stores: unknown[] = []
-      there.afterData = () => tenant.enterWith(stores.push(tenant.getStore()))
-      const response = frameOf('x', DataKind.response)
-      here.send(Buffer.concat([response, response]))
-      await received(there, 2 * response.length)
-      expect(stores).toEqual([undefined, undefined])
-    })
-
-    it('sends what the callbacks write together, when the last one has ended', async () => {
-      const counts = await sendsInRounds(async (note) => {
-        const bytes = here.receivedBytes
-        split((count) => {
-          // Three writes that count separately would be held too, as a burst.
-          if (count % 3 !== 0) there.send(BYTE)
-          sendGathered()
-          note()
-        })
-        await received(here, bytes + 2)
-        note()
-      })
-      expect(counts).toContainEqual([0, 0, 0, 1])
-    })
-
-    it('sends that with the first write of the last callback', async () => {
-      const counts = await sendsInRounds(async (note) => {
-        const bytes = here.receivedBytes
-        split((count) => {
-          there.send(BYTE)
-          if (count % 3 === 0) there.send(BYTE)
-          note()
-        })
-        await received(here, bytes + 4)
-        note()
-      })
-      expect(counts).toContainEqual([0, 0, 1, 2])
-    })
-
-    it.each([
-      ['a gathered request', () => post(there, true), BODY_AT],
-      ['a write to another lane', () => here.send(BYTE), 1],
-    ])('does not send that with %s in the last callback', async (_, write, size) => {
-      const total = () => here.receivedBytes + there.receivedBytes
-      const counts = await sendsInRounds(async (note) => {
-        const bytes = total() + CALLS.length + 1 + size
-        let calls = 0
-        split(() => {
-          calls += 1
-          if (calls === 1) there.send(BYTE)
-          if (calls !== 3) return
-          write()
-          note()
-        })
-        await waitFor(() => total() === bytes, { what: 'the writes' })
-      })
-      expect(counts).toContainEqual([0])
-    })
-
-    it('leaves the bytes of a burst held in the last callback', async () => {
-      const counts = await sendsInRounds(async (note) => {
-        const bytes = here.receivedBytes
-        for (const _ of [1, 2, 3]) there.send(BYTE)
-        // Ends the phase, so that no held byte is old enough to be sent for its age.
-        for (const _ of [1, 2]) await nextTurn()
-        split((count) => {
-          if (count % 3 !== 0) return
-          sendsBefore = sendCount()
-          there.send(BYTE)
-          note()
-        })
-        await received(here, bytes + 4)
-      })
-      expect(counts).toContainEqual([0])
-    })
-
-    it('gathers as usual after a last callback that wrote nothing', async () => {
-      const counts = await sendsInRounds(async (note) => {
-        const bytes = there.receivedBytes
-        split()
-        await received(there, bytes + CALLS.length)
-        post(there, true)
-        there.send(BYTE)
-        note()
-      })
-      expect(counts).toContainEqual([0])
-    })
-
-    it('sends that before the next lane is read', async () => {
-      const counts = await sendsInRounds(async (note) => {
-        const bytes = here.receivedBytes + there.receivedBytes + 2 * CALLS.length + 3
-        let deliveries = 0
-        for (const probe of [here, there]) {
-          probe.afterData = () => {
-            if (++deliveries <= 4) note()
-            if (deliveries <= 3) probe.send(BYTE)
-          }
-          probe.send(CALLS)
-        }
-        sendsBefore = sendCount()
-        await waitFor(() => here.receivedBytes + there.receivedBytes === bytes, { what: 'both reads' })
-      })
-      expect(counts).toContainEqual([0, 0, 0, 1])
-    })
-
-    it.each([1, 2])('stops if callback %i destroys it, and sends what they wrote', async (last) => {
-      split((count) => {
-        there.send(BYTE)
-        if (count === last) there.destroy()
-      })
-      await waitFor(() => here.ends.length === 1, { what: 'the end' })
-      expect([offered, there.lateCalls, here.receivedBytes]).toEqual([SIZES.slice(0, last), 0, last])
-    })
-
-    it('stops if a callback pauses it, and continues before it reports the end', async () => {
-      split((count) => count === 1 && there.socket.setReading(false))
-      here.socket.shutdown()
-      await received(there, 30)
-      await nextTurn()
-      expect([offered, there.ends]).toEqual([[30], []])
-      there.socket.setReading(true)
-      await waitFor(() => there.ends.length === 1, { what: 'the end' })
-      expect([offered, there.ends]).toEqual([SIZES, ['ended']])
-    })
-
-    it('delivers all calls before it reports the end', async () => {
-      split()
-      here.socket.shutdown()
-      await waitFor(() => there.ends.length === 1, { what: 'the end' })
-      expect([offered, there.ends, there.lateCalls]).toEqual([SIZES, ['ended'], 0])
-    })
-
-    it.each([0, 10])('offers the rest at once if a callback consumes only %i bytes', async (taken) => {
-      split((count) => (count === 1 ? taken : undefined))
-      await received(there, CALLS.length)
-      expect(offered).toEqual([30, CALLS.length - taken])
-      expect(isSame(there.received, CALLS)).toBe(true)
-    })
-
-    it('keeps the other calls if a callback overwrites the buffer', async () => {
-      const { onData } = there
-      there.onData = (bytes, from, to) => {
-        const taken = onData.call(there, bytes, from, to)
-        bytes.fill(0, 0, CALLS.length)
-        return taken
-      }
-      split()
-      await received(there, CALLS.length)
-      expect(isSame(there.received, CALLS)).toBe(true)
-    })
-  })
-
   describe('whose callback gives up the buffer', () => {
     function inEachRead(task: (bytes: Uint8Array) => void): void {
       const { onData } = there
@@ -284,9 +106,11 @@ describe.skipIf(NATIVE_MISSING).each([undefined, TLS])('a native lane (TLS: %#)'
         retire(bytes.buffer)
         queueMicrotask(() => bytes.fill(0))
       })
-      split((count) => (count === 1 ? 10 : undefined))
-      await received(there, CALLS.length)
-      expect(isSame(there.received, CALLS)).toBe(true)
+      deliver((count) => (count === 1 ? 10 : undefined))
+      await received(there, 10)
+      here.send(BYTE)
+      await received(there, CALLS.length + 1)
+      expect(isSame(there.received, Buffer.concat([CALLS, BYTE]))).toBe(true)
     })
 
     it.each([
@@ -337,21 +161,49 @@ describe.skipIf(NATIVE_MISSING).each([undefined, TLS])('a native lane (TLS: %#)'
   })
 
   describe('that gathers', () => {
-    it('holds its small writes until it is told, and only until then', async () => {
+    it('holds such writes until it is told, and counts them as one', async () => {
       const counts = await sendsInRounds((note) => {
-        post(here, true)
-        for (const _ of [1, 2, 3]) here.send(BYTE)
+        for (const _ of [1, 2, 3]) post(here, true)
         note()
         there.send(BYTE)
         note()
         sendGathered()
         note()
-        // The four writes have counted as one, so no burst has begun.
+        // No burst has begun.
         post(here, false)
         note()
       })
       expect(counts).toContainEqual([0, 1, 2, 3])
-      await received(there, ROUNDS * (2 * BODY_AT + 3))
+      await received(there, ROUNDS * 4 * BODY_AT)
+    })
+
+    it('sends them together with its next other write', async () => {
+      const counts = await sendsInRounds((note) => {
+        post(here, true)
+        here.send(BYTE)
+        note()
+        here.send(BYTE)
+        note()
+      })
+      expect(counts).toContainEqual([1, 2])
+      await received(there, ROUNDS * (BODY_AT + 2))
+    })
+
+    it('sends what the microtasks of a read have gathered, before the next lane is read', async () => {
+      const counts = await sendsInRounds(async (note) => {
+        const bytes = here.receivedBytes + there.receivedBytes + 2 + 2 * BODY_AT
+        let deliveries = 0
+        for (const probe of [here, there]) {
+          probe.afterData = () => {
+            if (++deliveries <= 2) note()
+            if (deliveries === 1) queueMicrotask(() => [post(probe, true), post(probe, true), note()])
+          }
+          probe.send(BYTE)
+        }
+        sendsBefore = sendCount()
+        await waitFor(() => here.receivedBytes + there.receivedBytes === bytes, { what: 'both reads' })
+      })
+      expect(counts).toContainEqual([0, 0, 1])
     })
 
     it('stops before the event loop sleeps', async () => {

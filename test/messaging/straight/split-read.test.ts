@@ -1,0 +1,155 @@
+/** A read of several calls on a staged socket: which of them stay on the straight path, and how they are answered. */
+import { describe, expect, it, vi } from 'vitest'
+import { DATA_LIMITS } from '../../../src/transport/limits.js'
+import { BODY_AT, DataFlag, DataKind, FLAGS_AT } from '../../../src/wire/data-frame.js'
+import { Rig, TOPIC } from './straight-rig.js'
+import { framesOf, type Passes, withStraightPath } from './straight-support.js'
+
+const { straightCallsMax: CALLS_MAX } = DATA_LIMITS
+
+class SplitRig extends Rig {
+  /** Each write as text. An ack has the number of frames that it covers since `watch`. */
+  readonly writes: string[] = []
+
+  watch(): void {
+    const { frames } = this.lane.incoming
+    const textOf = ({ kind, bytes }: ReturnType<typeof framesOf>[number]) => {
+      if (kind !== DataKind.ack) return kind === DataKind.response ? 'response' : 'other'
+      const isLate = bytes[FLAGS_AT] === DataFlag.lateAcks
+      return `${isLate ? 'lateAck' : 'ack'}${bytes.readUInt32LE(BODY_AT + 8) - frames}`
+    }
+    this.onWrite = (bytes) => this.writes.push(framesOf(bytes).map(textOf).join(' '))
+  }
+
+  readRequests(...topics: number[]): void {
+    this.read(...topics.map((topic) => this.request({ topic })))
+  }
+
+  count(what: string): number {
+    return (this.log as string[][]).filter((entry) => entry[1]!.startsWith(what)).length
+  }
+}
+
+function onRig(name: string, script: (rig: SplitRig, passes: Passes) => Promise<void>): void {
+  it(name, () =>
+    withStraightPath(true, async (passes) => {
+      const rig = new SplitRig({ isStaged: true }, passes)
+      await rig.warmUp()
+      rig.watch()
+      await script(rig, passes)
+    }),
+  )
+}
+
+describe('a split read', () => {
+  onRig('starts its handlers in one callback, each with its own headers', async (rig, passes) => {
+    rig.read(rig.headers(), rig.request(), rig.ack(), rig.request())
+    expect([passes.read, rig.count('handle echo')]).toEqual([2, 2])
+    expect(rig.log.map((entry) => JSON.stringify(entry).includes('value'))).toEqual([true, false])
+  })
+
+  onRig('leaves the calls beyond its bound to the general path', async (rig, passes) => {
+    rig.readRequests(...Array<number>(CALLS_MAX + 2).fill(TOPIC.sync))
+    expect([passes.read, rig.count('handle sync')]).toEqual([CALLS_MAX, CALLS_MAX + 2])
+  })
+
+  onRig('leaves everything from another frame on to the general path', async (rig, passes) => {
+    rig.read(rig.request(), rig.request(), rig.message(), rig.request())
+    expect([passes.read, rig.count('handle'), rig.count('left')]).toEqual([2, 4, 0])
+  })
+
+  onRig('leaves an incomplete call unconsumed', async (rig, passes) => {
+    rig.read(rig.request(), rig.request({ body: 'abc' }).subarray(0, -1))
+    expect([passes.read, rig.log.at(-1)]).toEqual([1, [expect.anything(), 'left', BODY_AT + 2]])
+  })
+
+  onRig('that starts with a response leaves a request to the general path', async (rig, passes) => {
+    for (const _ of [1, 2]) rig.ask()
+    await rig.pass(1)
+    rig.read(rig.response(), rig.response(), rig.request())
+    await rig.pass(1)
+    expect([passes.read, rig.count('resolved'), rig.count('handle')]).toEqual([2, 2, 1])
+  })
+
+  onRig('discards its rest if a handler closes the socket', async (rig) => {
+    rig.duringSync = () => rig.lane.drop()
+    rig.readRequests(TOPIC.sync, TOPIC.sync)
+    expect([rig.count('handle'), rig.count('left')]).toEqual([1, 0])
+  })
+
+  onRig('closes the socket if a handler detaches the rest', async (rig) => {
+    const bytes = new Uint8Array(Buffer.concat([1, 2].map(() => rig.request({ topic: TOPIC.sync }))))
+    // The lane does not protect a buffer that has this mark already.
+    Object.assign(bytes.buffer, { [Symbol.for('skein.isReused')]: false })
+    rig.duringSync = () => structuredClone(bytes, { transfer: [bytes.buffer] })
+    rig.sockets.ordinary.handler.onData(bytes, 0, bytes.length)
+    expect([rig.count('handle'), rig.lane.socket === undefined]).toEqual([1, true])
+  })
+
+  onRig("queues its rest once the turn's time is spent", async (rig) => {
+    rig.readRequests(TOPIC.slow, TOPIC.slow)
+    expect(rig.count('handle')).toBe(1)
+    await rig.pass(100)
+    expect(rig.count('handle')).toBe(2)
+  })
+})
+
+describe('the responses to a split read', () => {
+  onRig('share a write, whose last ack covers the last request', async (rig) => {
+    rig.readRequests(TOPIC.echo, TOPIC.echo, TOPIC.echo)
+    await rig.pass(100)
+    expect(rig.writes).toEqual(['response lateAck2 response lateAck2 response lateAck3'])
+    expect(rig.lane.outbox.awaitsAck).toBe(false)
+  })
+
+  onRig('leave with the last of them', async (rig) => {
+    const post = vi.spyOn(rig.lane.staged!, 'post')
+    rig.readRequests(TOPIC.echo, TOPIC.echo)
+    await rig.pass(1)
+    expect(post.mock.calls.map(([, isGathered]) => isGathered)).toEqual([true, false])
+  })
+
+  onRig('of synchronous handlers leave before any microtask', async (rig) => {
+    rig.readRequests(TOPIC.sync, TOPIC.sync)
+    expect(rig.writes).toEqual(['response lateAck1 response lateAck2'])
+  })
+
+  onRig('do not wait for a slow handler, whose request gets a delayed ack', async (rig) => {
+    rig.readRequests(TOPIC.hold, TOPIC.echo)
+    await rig.pass(1)
+    expect(rig.writes).toEqual(['response lateAck1'])
+    await rig.pass(100)
+    expect(rig.writes).toEqual(['response lateAck1', 'ack2'])
+  })
+
+  onRig('acknowledge all of it if a response came last', async (rig) => {
+    rig.ask()
+    await rig.pass(1)
+    rig.writes.length = 0
+    rig.read(rig.request(), rig.request(), rig.response(), rig.ack())
+    await rig.pass(1)
+    expect(rig.writes).toEqual(['response lateAck3 response'])
+  })
+})
+
+describe('the async handlers of a split read', () => {
+  const held = (count: number) => Array<number>(count).fill(TOPIC.hold)
+
+  onRig('start eight in a row, and more after a quick batch', async (rig) => {
+    rig.readRequests(...held(12))
+    expect(rig.count('handle')).toBe(8)
+    await rig.pass(1)
+    rig.readRequests(...held(12))
+    expect(rig.count('handle')).toBe(24)
+  })
+
+  for (const count of [1, 2, 4])
+    onRig(`start fewer in a row after a long read of ${count}`, async (rig) => {
+      rig.readRequests(...held(count))
+      rig.self.node.busyMs += 10 * count + 1
+      rig.lane.onLongRead()
+      await rig.pass(100)
+      rig.readRequests(...held(3))
+      expect(rig.count('handle')).toBe(count + 1)
+    })
+})
