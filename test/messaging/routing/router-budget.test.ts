@@ -45,6 +45,12 @@ describe('retry budget', () => {
     expect(withdrawn(budget, 1e12 + 1, 50)).toBe(0)
   })
 
+  it('keeps its window if the clock steps back', () => {
+    const budget = new RetryBudget({ retryRatio: 1, retryPerSecondMin: 0 })
+    for (const nowMs of [0, retryWindowMs, 0]) budget.deposit(nowMs)
+    expect(withdrawn(budget, retryWindowMs, 5)).toBe(2)
+  })
+
   it('grants nothing if both settings are zero', () => {
     const budget = new RetryBudget({ retryRatio: 0, retryPerSecondMin: 0 })
     for (let i = 0; i < 100; i++) budget.deposit(i)

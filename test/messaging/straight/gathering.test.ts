@@ -84,7 +84,50 @@ it('the requests of one task need no ordinary lane', async () => {
   expect(rig.link.association.ordinary).toBeUndefined()
 })
 
+describe('the timeouts of requests that their socket holds for a turn', () => {
+  /** Makes two requests in one task, of which one is queued. `during` runs once they are flushed. */
+  async function timeouts(rig: Rig, during: () => unknown): Promise<number> {
+    const before = rig.endpoint.counters.requestsTimedOut
+    Object.assign(rig.sockets.ordinary, { waitsForTurn: true })
+    for (const payload of ['x', 'x'.repeat(5000)]) rig.ask(payload, { timeoutMs: 300 })
+    await rig.pass(0)
+    await during()
+    rig.read(rig.ack())
+    Object.assign(rig.sockets.ordinary, { waitsForTurn: false })
+    await rig.pass(150)
+    rig.endpoint.plane.onDeadline()
+    await rig.pass(50)
+    const count = rig.endpoint.counters.requestsTimedOut - before
+    while (rig.asked.length > 0) rig.read(rig.response(), rig.ack())
+    await rig.pass(100)
+    return count
+  }
+
+  onRig('start again after each such turn that blocks', async (rig) => {
+    const block = () => {
+      rig.self.node.busyMs += 250
+    }
+    expect([await timeouts(rig, block), await timeouts(rig, block)]).toEqual([0, 0])
+  })
+
+  onRig('run on while the socket holds the writes of later turns', async (rig) => {
+    expect(await timeouts(rig, () => rig.pass(250))).toBe(2)
+  })
+})
+
 describe('a lone request', () => {
+  onRig('that is queued starts its timeout again if its task blocks', async (rig) => {
+    // With another request open, it waits for the flush.
+    rig.ask()
+    await rig.pass(1)
+    rig.ask('x'.repeat(5000), { timeoutMs: 300 })
+    rig.self.node.busyMs += 250
+    await rig.pass(150)
+    rig.endpoint.plane.onDeadline()
+    await rig.pass(50)
+    expect(rig.endpoint.counters.requestsTimedOut).toBe(0)
+  })
+
   onRig('waits for the end of its task only in the eight tasks after one with several', async (rig) => {
     await task(rig, 2)
     const sendGathered = vi.spyOn(rig.lane.staged!, 'sendGathered')

@@ -1,8 +1,10 @@
 /** A read of several calls on a staged socket: which of them stay on the straight path, and how they are answered. */
-import { describe, expect, it, vi } from 'vitest'
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { deadlineOf } from '../../../src/messaging/message-context.js'
 import { DATA_LIMITS } from '../../../src/transport/limits.js'
 import { BODY_AT, DataFlag, DataKind, FLAGS_AT } from '../../../src/wire/data-frame.js'
-import { Rig, TOPIC } from './straight-rig.js'
+import { Rig, TOPIC, TYPED } from './straight-rig.js'
 import { framesOf, type Passes, withStraightPath } from './straight-support.js'
 
 const { straightCallsMax: CALLS_MAX } = DATA_LIMITS
@@ -35,6 +37,8 @@ function onRig(name: string, script: (rig: SplitRig, passes: Passes) => Promise<
     withStraightPath(true, async (passes) => {
       const rig = new SplitRig({ isStaged: true }, passes)
       await rig.warmUp()
+      // As on the addon, all calls of a read get the time of that read.
+      Object.defineProperty(rig.lane.owner, 'hasSystemClock', { value: true })
       rig.watch()
       await script(rig, passes)
     }),
@@ -71,6 +75,32 @@ describe('a split read', () => {
     expect([passes.read, rig.count('resolved'), rig.count('handle')]).toEqual([2, 2, 1])
   })
 
+  onRig('leaves an incomplete ack unconsumed', async (rig, passes) => {
+    rig.read(rig.request(), rig.ack().subarray(0, BODY_AT))
+    expect([passes.read, rig.log.at(-1)]).toEqual([1, [expect.anything(), 'left', BODY_AT]])
+  })
+
+  onRig("that starts with a response confines a handler's `enterWith`", async (rig) => {
+    const tenant = new AsyncLocalStorage<string>()
+    onTestFinished(() => tenant.disable())
+    rig.ask()
+    await rig.pass(1)
+    rig.duringSync = () => tenant.enterWith('handler')
+    rig.read(rig.response(), rig.request({ topic: TOPIC.sync }))
+    expect([rig.count('handle'), tenant.getStore()]).toEqual([1, undefined])
+  })
+
+  onRig('counts each timeout from the read, on both paths', async (rig) => {
+    const deadlines: unknown[] = []
+    rig.api.handle(TYPED, (_, context) => {
+      deadlines.push(deadlineOf(context))
+      rig.self.node.busyMs += 2
+    })
+    const typed = () => rig.request({ topic: TOPIC.typed })
+    rig.read(typed(), typed(), rig.message(), typed())
+    expect(deadlines).toEqual(Array(3).fill(deadlines[0]))
+  })
+
   onRig('discards its rest if a handler closes the socket', async (rig) => {
     rig.duringSync = () => rig.lane.drop()
     rig.readRequests(TOPIC.sync, TOPIC.sync)
@@ -102,6 +132,12 @@ describe('the responses to a split read', () => {
     expect(rig.lane.outbox.awaitsAck).toBe(false)
   })
 
+  onRig('share a write and one ack after the general path has taken over', async (rig) => {
+    rig.read(rig.request(), rig.message(), rig.request())
+    await rig.pass(100)
+    expect(rig.writes).toEqual(['response response lateAck3'])
+  })
+
   onRig('leave with the last of them', async (rig) => {
     const post = vi.spyOn(rig.lane.staged!, 'post')
     rig.readRequests(TOPIC.echo, TOPIC.echo)
@@ -130,6 +166,39 @@ describe('the responses to a split read', () => {
     await rig.pass(1)
     expect(rig.writes).toEqual(['response lateAck3 response'])
   })
+
+  onRig('need no further ack if a response lies between the requests', async (rig) => {
+    rig.ask()
+    await rig.pass(1)
+    rig.writes.length = 0
+    rig.read(rig.request(), rig.response(), rig.ack(), rig.request())
+    await rig.pass(100)
+    expect(rig.writes).toEqual(['response lateAck2 response lateAck3'])
+  })
+
+  onRig("do not include a handler's own request", async (rig) => {
+    rig.duringSync = () => rig.ask()
+    rig.readRequests(TOPIC.echo, TOPIC.sync)
+    await rig.pass(1)
+    expect(rig.writes).toEqual(['other ack2 response', 'response'])
+  })
+
+  onRig("do not include another lane's response, which carries its whole ack", async (rig, passes) => {
+    const other = new SplitRig({ isStaged: true }, passes)
+    await other.warmUp()
+    other.watch()
+    other.readRequests(TOPIC.hold)
+    await other.pass(1)
+    rig.duringSync = () => other.release()
+    rig.readRequests(TOPIC.hold, TOPIC.hold, TOPIC.sync)
+    await rig.pass(1)
+    expect(other.writes).toEqual(['response lateAck1'])
+  })
+})
+
+onRig('the response of a synchronous handler to a lone call leaves before any microtask', async (rig) => {
+  rig.readRequests(TOPIC.sync)
+  expect(rig.writes).toEqual(['response lateAck1'])
 })
 
 describe('the async handlers of a split read', () => {
@@ -152,4 +221,42 @@ describe('the async handlers of a split read', () => {
       rig.readRequests(...held(3))
       expect(rig.count('handle')).toBe(count + 1)
     })
+
+  /** Reads the topics, whose continuations take `ms`. Returns how many of eight `hold` handlers then start in a row. */
+  async function rowAfter(rig: SplitRig, topics: number[], ms: number): Promise<number> {
+    rig.readRequests(...topics)
+    rig.self.node.busyMs += ms
+    await rig.pass(1)
+    rig.lane.onLongRead()
+    rig.log.length = 0
+    rig.readRequests(...held(8))
+    return rig.count('handle')
+  }
+
+  for (const [count, row] of [
+    [4, 2],
+    [6, 3],
+  ] as const)
+    onRig(`share the time of a read of ${count}`, async (rig) => {
+      expect(await rowAfter(rig, held(count), 20)).toBe(row)
+    })
+
+  onRig('are not charged for a later read of another topic', async (rig) => {
+    rig.readRequests(...held(3))
+    await rig.pass(1)
+    expect(await rowAfter(rig, [TOPIC.echo], 20)).toBe(8)
+  })
+
+  onRig('count after a shorter read than the one before', async (rig) => {
+    rig.readRequests(TOPIC.echo, TOPIC.echo)
+    await rig.pass(1)
+    expect(await rowAfter(rig, held(1), 20)).toBe(1)
+  })
+
+  onRig('are timed from the read', async (rig) => {
+    rig.duringSync = () => {
+      rig.self.node.busyMs += 8
+    }
+    expect(await rowAfter(rig, [...held(4), TOPIC.sync, TOPIC.hold], 8)).toBe(4)
+  })
 })

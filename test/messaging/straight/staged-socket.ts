@@ -8,6 +8,8 @@ import {
   EVENT_READ,
   EVENT_RESPONSES_DUE,
   EVENT_TIMED_HANDLERS,
+  IDLE_MS,
+  POST_ACK_BYTES,
   POST_GATHERS,
   postCopy,
   SHARED_STAGE,
@@ -52,7 +54,7 @@ class GatheringWriter {
 }
 
 const EVENT_WORDS = [EVENT_INDEX, EVENT_READ, EVENT_OWES_ACK, EVENT_TIMED_HANDLERS, EVENT_RESPONSES_DUE]
-const { words } = SHARED_STAGE
+const { words, times } = SHARED_STAGE
 /** The writers that have gathered bytes. */
 const gathering = new Set<GatheringWriter>()
 let lastIndex = 0
@@ -64,8 +66,8 @@ function sendGathered(): void {
   gathering.clear()
 }
 
-/** Call it before the lane gets the socket. */
-export function makeStaged(socket: LaneSocket, clock: VirtualClock): void {
+/** Call it before the lane gets the socket. `nowMs` gives the time of each read. */
+export function makeStaged(socket: LaneSocket, clock: VirtualClock, nowMs?: () => number): void {
   const [attach, destroy] = [socket.attach.bind(socket), socket.destroy.bind(socket)]
   const writer = new GatheringWriter(socket.write.bind(socket))
   const staged: StagedSocket = Object.assign(socket, {
@@ -78,6 +80,8 @@ export function makeStaged(socket: LaneSocket, clock: VirtualClock): void {
       writer.isGathering = isGathered
       postCopy(socket, text)
       writer.isGathering = false
+      // The addon takes any ack for the whole debt.
+      if (words[POST_ACK_BYTES] !== 0 && words[EVENT_INDEX] === staged.index) words[EVENT_OWES_ACK] = 0
     },
     sendGathered,
     destroy() {
@@ -89,7 +93,7 @@ export function makeStaged(socket: LaneSocket, clock: VirtualClock): void {
     const handler = given as StagedHandler
     handler.onStaged(staged)
     attach({
-      onData: (bytes, from, to) => read(staged.index, handler, bytes.subarray(from, to), clock),
+      onData: (bytes, from, to) => read(staged.index, handler, bytes.subarray(from, to), clock, nowMs?.()),
       onWritable: () => writer.send() && handler.onWritable(),
       onEnd: (how) => handler.onEnd(how),
     })
@@ -97,7 +101,13 @@ export function makeStaged(socket: LaneSocket, clock: VirtualClock): void {
 }
 
 /** One data event. It ends after its microtasks, or when the next one begins. */
-function read(index: number, handler: StagedHandler, data: Uint8Array, clock: VirtualClock): number {
+function read(
+  index: number,
+  handler: StagedHandler,
+  data: Uint8Array,
+  clock: VirtualClock,
+  nowMs: number | undefined,
+): number {
   endEvent?.()
   const end = () => {
     if (endEvent !== end) return
@@ -109,7 +119,8 @@ function read(index: number, handler: StagedHandler, data: Uint8Array, clock: Vi
   endEvent = end
   afterMicrotasks(end)
   words[EVENT_INDEX] = index
-  return handler.onRead(data, data.length, textOfLoneCall(data), undefined)
+  times[IDLE_MS] = clock.nowMs()
+  return handler.onRead(data, data.length, textOfLoneCall(data), nowMs)
 }
 
 function textOfLoneCall(data: Uint8Array): string | undefined {

@@ -183,7 +183,7 @@ export class Rig {
         if (frame.kind === DataKind.request) this.asked.push(frame.bytes.readUInt32LE(CORRELATION_AT))
       this.note(`write ${frames.map(({ kind, bytes }) => `${kind}/${bytes[FLAGS_AT]}`).join(' ')}`, bytes)
     })
-    if (this.setup.isStaged === true) makeStaged(socket, this.world.clock)
+    if (this.setup.isStaged === true) makeStaged(socket, this.world.clock, () => this.self.node.ports.nowMs())
     this.sockets[lane] = socket
     this.dial += 1
     const { hello: peer } = this.peer

@@ -214,6 +214,22 @@ describe.skipIf(NATIVE_MISSING).each([undefined, TLS])('a native lane (TLS: %#)'
       expect(sends()).toBe(1)
     })
 
+    it.each(['it is told', 'its phase ends'])('starts anew after %s', async (how) => {
+      // The end of a read would end the gathering too.
+      there.socket.setReading(false)
+      const counts = await sendsInRounds(async (note) => {
+        for (const _ of [1, 2]) {
+          post(here, true)
+          if (how === 'it is told') sendGathered()
+          else for (const _ of [1, 2]) await nextTurn()
+          note()
+        }
+      })
+      expect(counts).toContainEqual([1, 2])
+      there.socket.setReading(true)
+      await received(there, ROUNDS * 2 * BODY_AT)
+    })
+
     it('leaves the bytes of a burst to the end of the phase', async () => {
       for (let count = 0; count < 10; count += 1) {
         post(here, true)
