@@ -30,7 +30,7 @@ const noOne = {
   hasSystemClock: false,
   outboxBytesMax: 2 ** 24,
   outboxFramesMax: 2 ** 18,
-  writes: { turnMs: 0, beginBatch() {}, endBatch() {} },
+  writes: { turnMs: 0, inBatch: false, beginBatch() {}, endBatch() {} },
   onBatch() {},
   onWork() {},
   onOwesAck() {},

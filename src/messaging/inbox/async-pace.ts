@@ -57,7 +57,7 @@ export class AsyncPace {
 
   /**
    * Like `onStarted`, for a call on the straight path, after `earlier` handlers of the same read. Speed: the first few
-   * need no microtask, unless they are known to be slow. Only `onLongRead` makes them count.
+   * need no microtask, unless they are known to be slow. `onLongRead` and `measureStraight` make them count.
    */
   onStartedStraight(kind: object, readAtMs: number, earlier: number, isSplit: boolean): void {
     if (earlier === 0) this.unmeasured = 0
@@ -69,7 +69,7 @@ export class AsyncPace {
 
   /** The continuations of those handlers have run, and may have taken long. */
   onLongRead(): void {
-    if (this.unmeasured === 0 || this.batch.length > 0) return
+    if (this.batch.length > 0) return
     this.startedAtMs = this.readAtMs
     for (const kind of this.straightKinds.slice(0, this.unmeasured)) {
       this.join(kind)
@@ -78,14 +78,15 @@ export class AsyncPace {
     this.adapt()
   }
 
-  private isSlow(kind: object): boolean {
-    return (this.estimates.get(kind)?.cost ?? 0) > INITIAL_COST
-  }
-
-  private measureStraight(): void {
+  /** Makes those handlers count at once, because more may start before their continuations. */
+  measureStraight(): void {
     for (let index = 0; index < this.unmeasured; index += 1) this.onStarted(this.straightKinds[index]!)
     this.startedAtMs = this.readAtMs
     this.unmeasured = 0
+  }
+
+  private isSlow(kind: object): boolean {
+    return (this.estimates.get(kind)?.cost ?? 0) > INITIAL_COST
   }
 
   private switchTo(kind: object): void {

@@ -145,6 +145,10 @@ export class LaneInbox implements Work {
     this.pace.onLongRead()
   }
 
+  onSplitCutShort(): void {
+    this.pace.measureStraight()
+  }
+
   /** Returns undefined unless only the time limit can delay further messages of this topic. */
   receiverOfRun(topic: Topic): RunReceiver | undefined {
     const { link, pace } = this

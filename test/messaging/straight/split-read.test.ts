@@ -204,6 +204,23 @@ onRig('the response of a synchronous handler to a lone call leaves before any mi
 describe('the async handlers of a split read', () => {
   const held = (count: number) => Array<number>(count).fill(TOPIC.hold)
 
+  onRig('count towards the batch if the general path continues the read', async (rig) => {
+    const requests = (count: number) => held(count).map((topic) => rig.request({ topic }))
+    rig.read(...requests(4), rig.message(), ...requests(12))
+    expect(rig.count('handle hold')).toBe(8)
+  })
+
+  onRig('are charged only once for a long read that the general path has continued', async (rig) => {
+    const requests = (count: number) => held(count).map((topic) => rig.request({ topic }))
+    rig.read(...requests(1), rig.message(), ...requests(7))
+    rig.self.node.busyMs += 16
+    await rig.pass(1)
+    rig.lane.onLongRead()
+    await rig.pass(1)
+    rig.readRequests(...held(8))
+    expect(rig.count('handle hold')).toBe(8 + 5)
+  })
+
   onRig('start eight in a row, and more after a quick batch', async (rig) => {
     rig.readRequests(...held(12))
     expect(rig.count('handle')).toBe(8)
