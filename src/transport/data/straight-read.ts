@@ -123,45 +123,20 @@ function readCall<T>(
     incoming.count(at - offset - from)
     receiver.onFrame(lane, HEADERS, 0, undefined, 0, bytes, from + BODY_AT, at - offset)
   }
+  incoming.count(ackAt - at)
+  if (head !== RESPONSE) incoming.requestEnd = incoming.received
+  if (hasAck) lane.onAck(ackFlags)
+  let idleMs: number | undefined
   if (staged !== undefined) {
-    const { words } = staged.stage
+    const { words, times } = staged.stage
     words[EVENT_READ]! |= next === to ? 0 : SPLIT_READ
     words[EVENT_RESPONSES_DUE]! += head === RESPONSE ? 0 : 1
+    if (nowMs !== undefined) idleMs = times[IDLE_MS]
   }
-  deliver(lane, bytes, at, ackAt, hasAck ? ackFlags : undefined, text, nowMs !== undefined)
-  return next
-}
-
-/** Counts the call at `[at, end)` of the lane's view, and passes it on. `isTimed`: the stage has the times of this read. */
-function deliver<T>(
-  lane: Lane<T>,
-  bytes: Uint8Array,
-  at: number,
-  end: number,
-  ackFlags: number | undefined,
-  text: string | undefined,
-  isTimed: boolean,
-): void {
-  const { incoming, viewedOffset: offset } = lane
-  const view = lane.view!
-  const head = view.getInt32(at + KIND_AT, true) ^ ORDINARY
-  const topic = lane.topicsIn[view.getUint32(at + TOPIC_AT, true) - 1]!
+  const topic = lane.topicsIn[topicNumber - 1]!
   const id = view.getUint32(at + CORRELATION_AT, true)
-  incoming.count(end - at)
-  if (head !== RESPONSE) incoming.requestEnd = incoming.received
-  if (ackFlags !== undefined) lane.onAck(ackFlags)
-  const idleMs = isTimed ? lane.staged?.stage.times[IDLE_MS] : undefined
-  lane.receiver.onStraightCall!(
-    lane,
-    head,
-    topic,
-    id,
-    bytes,
-    at - offset + BODY_AT,
-    end - offset,
-    text,
-    idleMs,
-  )
+  receiver.onStraightCall!(lane, head, topic, id, bytes, at - offset + BODY_AT, ackAt - offset, text, idleMs)
+  return next
 }
 
 /** Returns the offset after the headers frame at `at`, or -1 unless it is valid and another frame follows. */
