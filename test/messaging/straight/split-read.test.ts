@@ -100,14 +100,16 @@ describe('a split read', () => {
     rig.read(typed(), typed(), rig.message(), typed())
     expect(deadlines).toEqual(Array(3).fill(deadlines[0]))
   })
+})
 
-  onRig('discards its rest if a handler closes the socket', async (rig) => {
+describe('the rest of a split read', () => {
+  onRig('is discarded if a handler closes the socket', async (rig) => {
     rig.duringSync = () => rig.lane.drop()
     rig.readRequests(TOPIC.sync, TOPIC.sync)
     expect([rig.count('handle'), rig.count('left')]).toEqual([1, 0])
   })
 
-  onRig('closes the socket if a handler detaches the rest', async (rig) => {
+  onRig('closes the socket if a handler detaches it', async (rig) => {
     const bytes = new Uint8Array(Buffer.concat([1, 2].map(() => rig.request({ topic: TOPIC.sync }))))
     // The lane does not protect a buffer that has this mark already.
     Object.assign(bytes.buffer, { [Symbol.for('skein.isReused')]: false })
@@ -116,7 +118,7 @@ describe('a split read', () => {
     expect([rig.count('handle'), rig.lane.socket === undefined]).toEqual([1, true])
   })
 
-  onRig("queues its rest once the turn's time is spent", async (rig) => {
+  onRig("is queued once the turn's time is spent", async (rig) => {
     rig.readRequests(TOPIC.slow, TOPIC.slow)
     expect(rig.count('handle')).toBe(1)
     await rig.pass(100)
@@ -175,7 +177,9 @@ describe('the responses to a split read', () => {
     await rig.pass(100)
     expect(rig.writes).toEqual(['response lateAck2 response lateAck3'])
   })
+})
 
+describe('the responses that a split read gathers', () => {
   onRig("do not include a handler's own request", async (rig) => {
     rig.duringSync = () => rig.ask()
     rig.readRequests(TOPIC.echo, TOPIC.sync)
@@ -201,9 +205,9 @@ onRig('the response of a synchronous handler to a lone call leaves before any mi
   expect(rig.writes).toEqual(['response lateAck1'])
 })
 
-describe('the async handlers of a split read', () => {
-  const held = (count: number) => Array<number>(count).fill(TOPIC.hold)
+const held = (count: number) => Array<number>(count).fill(TOPIC.hold)
 
+describe('the async handlers of a split read', () => {
   onRig('count towards the batch if the general path continues the read', async (rig) => {
     const requests = (count: number) => held(count).map((topic) => rig.request({ topic }))
     rig.read(...requests(4), rig.message(), ...requests(12))
@@ -238,7 +242,9 @@ describe('the async handlers of a split read', () => {
       rig.readRequests(...held(3))
       expect(rig.count('handle')).toBe(count + 1)
     })
+})
 
+describe('the async handlers of a long split read', () => {
   /** Reads the topics, whose continuations take `ms`. Returns how many of eight `hold` handlers then start in a row. */
   async function rowAfter(rig: SplitRig, topics: number[], ms: number): Promise<number> {
     rig.readRequests(...topics)
