@@ -127,14 +127,32 @@ describe('a lone request', () => {
     await rig.pass(50)
     expect(rig.endpoint.counters.requestsTimedOut).toBe(0)
   })
+})
 
-  onRig('waits for the end of its task only in the eight tasks after one with several', async (rig) => {
-    await task(rig, 2)
+describe('a lone request after a task with several', () => {
+  /** Runs tasks with so many requests each. Returns how many of ten lone requests then wait for their task's end. */
+  async function waitingAfter(rig: Rig, counts: number[]): Promise<number> {
+    for (const count of counts) await task(rig, count)
     const sendGathered = vi.spyOn(rig.lane.staged!, 'sendGathered')
     const writtenAtOnce: number[] = []
     for (let count = 0; count < 10; count += 1)
       expect(await task(rig, 1, () => writtenAtOnce.push(rig.asked.length))).toEqual([1])
-    expect(writtenAtOnce).toEqual([0, 0, 0, 0, 0, 0, 0, 0, 1, 1])
-    expect(sendGathered).toHaveBeenCalledTimes(8)
+    const waiting = writtenAtOnce.indexOf(1)
+    expect(writtenAtOnce.slice(waiting)).not.toContain(0)
+    expect(sendGathered).toHaveBeenCalledTimes(waiting)
+    return waiting
+  }
+  const lone = (count: number) => Array<number>(count).fill(1)
+
+  onRig('waits in one task after the first such task', async (rig) => {
+    expect(await waitingAfter(rig, [2])).toBe(1)
+  })
+
+  onRig('waits in eight tasks after the second within eight', async (rig) => {
+    expect(await waitingAfter(rig, [...lone(10), 2, ...lone(7), 2])).toBe(8)
+  })
+
+  onRig('waits in one task if the previous such task is older', async (rig) => {
+    expect(await waitingAfter(rig, [2, 2, ...lone(8), 2])).toBe(1)
   })
 })
