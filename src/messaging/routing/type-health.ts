@@ -30,6 +30,8 @@ export class TypeHealth {
   readonly #outliers = new Outliers()
   /** The rounds that take no more calls and await their verdict, oldest first. */
   readonly #closed: Round[] = []
+  /** Whether there are any. Speed: the array changes its shape with the first, so `advance` does not read it. */
+  #awaitsVerdict = false
   #open: Round
   /** The moving average of successful calls. */
   #latencyMs = 0
@@ -44,9 +46,15 @@ export class TypeHealth {
   /** Judges the rounds that are complete or overdue. */
   advance(nowMs: number): void {
     if (nowMs < this.#restUntilMs) return
-    const closed = this.#closed
     const { calls, firstCallMs } = this.#open
     const isFull = calls >= LIMITS.roundCalls || nowMs - firstCallMs >= LIMITS.roundMs
+    if (isFull || this.#awaitsVerdict) this.#advanceRounds(nowMs, isFull)
+  }
+
+  /** Speed: inside `advance`, its rare branches would make V8 discard the compiled code of a call. */
+  #advanceRounds(nowMs: number, isFull: boolean): void {
+    const closed = this.#closed
+    const { calls } = this.#open
     if (isFull && closed.length < LIMITS.roundsMax) {
       closed.push(this.#open)
       this.#open = new Round(nowMs)
@@ -55,6 +63,7 @@ export class TypeHealth {
     }
     while (closed.length > 0 && (closed[0]!.pending === 0 || this.#isOverdue(nowMs - closed[0]!.lastCallMs)))
       this.#judge(closed.shift()!, nowMs)
+    this.#awaitsVerdict = closed.length > 0
   }
 
   /** Returns undefined if the call need not be recorded. */
