@@ -69,7 +69,6 @@ export class AsyncPace {
 
   /** The continuations of those handlers have run, and may have taken long. */
   onLongRead(): void {
-    if (this.batch.length > 0) return
     this.startedAtMs = this.readAtMs
     for (const kind of this.straightKinds.slice(0, this.unmeasured)) {
       this.join(kind)
