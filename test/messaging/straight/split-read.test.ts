@@ -225,6 +225,13 @@ describe('the async handlers of a split read', () => {
     expect(rig.count('handle hold')).toBe(8 + 5)
   })
 
+  onRig('do not count towards the batch of a later read on the general path', async (rig) => {
+    rig.readRequests(...held(3))
+    await rig.pass(1)
+    rig.read(rig.message(), ...held(8).map((topic) => rig.request({ topic })))
+    expect(rig.count('handle hold')).toBe(3 + 8)
+  })
+
   onRig('start eight in a row, and more after a quick batch', async (rig) => {
     rig.readRequests(...held(12))
     expect(rig.count('handle')).toBe(8)
