@@ -159,7 +159,7 @@ export class Rig {
     this.resume()
     this.read(...Object.entries(TOPIC).map(([body, topic]) => this.frame(DataKind.topic, { topic, body })))
     for (const topic of Object.keys(TOPIC)) this.link.send(topic, '')
-    // A staged socket would gather the first request of eight more tasks.
+    // On a staged socket, a task with several requests affects the gathering of eight more tasks.
     for (const count of [3, ...Array(this.setup.isStaged === true ? 8 : 2).fill(1)]) {
       for (let index = 0; index < count; index += 1) void this.router.request('echo', '')
       await this.pass(1)
