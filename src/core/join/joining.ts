@@ -376,9 +376,11 @@ export class Joining {
       this.startOver(this.linked.get(from)?.address, reason, above)
       return
     }
+    // Only a request with a digest gets this refusal, so it answers a repetition of the earlier request.
+    if (!this.sendsConfiguration) return
     const { here, there } = differences(this.context.settings.configuration, configuration)
     const by = this.linked.get(from)
-    if (this.context.settings.enforceConfiguration || !this.sendsConfiguration || by === undefined) {
+    if (this.context.settings.enforceConfiguration || by === undefined) {
       this.context.end('joinRefused', `${reason}: here ${here.join(', ')}; there ${there.join(', ')}`)
       return
     }

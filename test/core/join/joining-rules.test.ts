@@ -151,7 +151,23 @@ it('retries without its configuration digest if a difference is allowed', () => 
     { event: { by: peer(2), here: ['a=1'], there: ['a=2'] } },
     { message: { request: { configuration: undefined } } },
   ])
-  expect(refuse().context.takeEffects()).toMatchObject([
+})
+
+it('ignores the refusal of a repeated request once it has dropped its digest', () => {
+  const { s, joining, ack, step } = setUp({ enforceConfiguration: false, configuration: ['a=1'] })
+  const refuse = s.stepper(() => joining.refused(uid(2), 'incompatibleConfiguration', ['a=2'], undefined))
+  ack(2).effects()
+  expect(step(s.context.settings.joinRetryMs).effects()).toEqual(['join 2'])
+  refuse().effects()
+  expect(refuse().effects()).toEqual([])
+  expect(s.context.ended).toBe(false)
+})
+
+it('ends at a difference of the configuration that is not allowed', () => {
+  const { s, joining, ack } = setUp({ configuration: ['a=1', 'b=1'] })
+  ack(2).effects()
+  joining.refused(uid(2), 'incompatibleConfiguration', ['a=2', 'b=1'], undefined)
+  expect(s.context.takeEffects()).toMatchObject([
     { detail: 'incompatibleConfiguration: here a=1; there a=2' },
   ])
 })
