@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createTransport, type MessageHandler, message } from '../../../src/index.js'
+import { Backlog } from '../../../src/messaging/flow/backlog.js'
 import { deadlineOf } from '../../../src/messaging/message-context.js'
 import { systemClock } from '../../../src/time/clock.js'
 import { Lane } from '../../../src/transport/data/lane.js'
@@ -156,6 +157,8 @@ describe.skipIf(NATIVE_MISSING)('a call on the addon', () => {
       release = resolve
     })
     const { ask } = await connected(() => held)
+    // A busy machine can spend the turn's time. The request would then wait in the backlog, which uses another timer.
+    spyOn(Backlog.prototype, 'hasTimeAt').mockReturnValue(true)
     const onRead = spyOn(Lane.prototype, 'onRead')
     // A lane that the timer in JavaScript watches does not use the addon's. An ack of that timer must have arrived too.
     const isWatched = () => (onRead.mock.contexts as Lane<unknown>[]).some(({ isOwing }) => isOwing)
