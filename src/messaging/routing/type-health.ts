@@ -30,7 +30,7 @@ export class TypeHealth {
   readonly #outliers = new Outliers()
   /** The rounds that take no more calls and await their verdict, oldest first. */
   readonly #closed: Round[] = []
-  /** Whether there are any. Speed: the array changes its shape with the first, so `advance` does not read it. */
+  /** Whether `#closed` has a round. Speed: the array's first element changes its shape, which would deoptimize a call. */
   #awaitsVerdict = false
   #open: Round
   /** The moving average of successful calls. */
