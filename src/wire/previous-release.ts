@@ -1,0 +1,23 @@
+/**
+ * Everything that exists only so that this release can run beside 0.8.0. The release after this one deletes the
+ * file, and sets `PROTOCOL_VERSION_MIN` to 2. See "What 0.8.0 must still receive" in docs/internals/protocol.md.
+ */
+import { DataFlag } from './generated/data-flag.js'
+
+/** A member of 0.8.0 asks the others on this topic which features they have. */
+export const FEATURES_TOPIC = 'skein:snapshots:reads-changes'
+
+/**
+ * Without the first name, 0.8.0 starts new units at the Redis keys without `keyPrefix`. Without the second, it
+ * stops reporting a missing arbiter.
+ */
+export const FEATURES_RESPONSE = 'redisKeyPrefix accessChecks'
+
+/** The flags of every `resume`. For each missing one, 0.8.0 turns off a feature of the lane. */
+export const RESUME_FLAGS =
+  DataFlag.first |
+  DataFlag.reassignsTopics |
+  DataFlag.flowControl |
+  DataFlag.sessionFailures |
+  DataFlag.handlerReports |
+  DataFlag.lateAcks
