@@ -149,6 +149,12 @@ export type { MessageHeaders } from './messaging/headers.js'
 export type { RouterTarget, TransportRouterOptions } from './messaging/instances/targets.js'
 export { InvalidMessageError, type MessageIssue } from './messaging/invalid-message.js'
 export type {
+  MessageTransport,
+  MessageTransportEvent,
+  MessageTransportEventOf,
+  PeerAddress,
+} from './messaging/message-transport.js'
+export type {
   BorrowedBytes,
   ByteContext,
   ByteHandler,
@@ -193,12 +199,8 @@ export type { TransportClosed, TransportShutdownOptions } from './messaging/shut
 export {
   type CreateTransportOptions,
   createTransport,
-  type MessageTransport,
-  type MessageTransportEvent,
-  type MessageTransportEventOf,
   type MessageTransportOptions,
-  type PeerAddress,
-} from './messaging/standalone.js'
+} from './node/create-transport.js'
 export { describeOptions } from './node/describe-join-options.js'
 export { type JoinOptions, joinCluster } from './node/join-cluster.js'
 export { optionsFromEnv } from './node/settings/from-env.js'

@@ -7,7 +7,7 @@ import type { Member } from '../core/model/model.js'
 import type { MessagingEvent } from '../messaging/endpoint.js'
 import type { Messaging } from '../messaging/messaging.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
-import type { MessageTransportOptions } from '../messaging/standalone.js'
+import type { MessageTransportOptions } from '../node/create-transport.js'
 import type { AddressInput, AddressListInput } from '../options/types.js'
 import type { ShardedProxy, ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 

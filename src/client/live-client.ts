@@ -33,7 +33,7 @@ import {
   type RouterOptions,
   resolveRouterOptions,
 } from '../messaging/routing/router-options.js'
-import type { TransportPlan } from '../messaging/standalone.js'
+import type { TransportPlan } from '../node/create-transport.js'
 import { withoutIndex } from '../options/argument.js'
 import { abortSignal, callable } from '../options/checks.js'
 import { DefaultLogger, needsAction } from '../options/default-logger.js'

@@ -8,14 +8,11 @@ import '../platform/node-version.js'
 export { isSkeinError } from '../errors.js'
 export { message } from '../messaging/codecs/message-type.js'
 export type { RouterTarget, TransportRouterOptions } from '../messaging/instances/targets.js'
+export type { MessageTransport } from '../messaging/message-transport.js'
 export type { Router } from '../messaging/routing/router.js'
 export type { TransportClosed, TransportShutdownOptions } from '../messaging/shutdown/transport-shutdown.js'
-export {
-  type CreateTransportOptions,
-  createTransport,
-  type MessageTransport,
-} from '../messaging/standalone.js'
 export type { HandlerContext } from '../messaging/types.js'
+export { type CreateTransportOptions, createTransport } from '../node/create-transport.js'
 export type { TransportFactory } from '../options/types.js'
 export type {
   BadInputReason,

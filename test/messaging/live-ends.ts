@@ -1,8 +1,9 @@
 /** Pairs of real members or transports, with `debugPoison` enabled. */
 import { onTestFinished } from 'vitest'
 import type { MessagingEvent } from '../../src/messaging/endpoint.js'
+import type { MessageTransport } from '../../src/messaging/message-transport.js'
 import type { MessagingOptions } from '../../src/messaging/options.js'
-import { createTransport, type MessageTransport } from '../../src/messaging/standalone.js'
+import { createTransport } from '../../src/node/create-transport.js'
 import { NATIVE_MISSING, Nodes } from '../cluster/support.js'
 
 export type Way = 'native' | 'net' | 'cluster'

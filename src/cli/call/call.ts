@@ -2,7 +2,7 @@
 import { isSkeinError, SkeinError } from '../../errors.js'
 import type { Codec } from '../../messaging/codecs/codec.js'
 import { message } from '../../messaging/codecs/message-type.js'
-import type { MessageTransport } from '../../messaging/standalone.js'
+import type { MessageTransport } from '../../messaging/message-transport.js'
 import { stdoutFlushed } from '../stdout.js'
 import { type Encoding, lineOf } from './encodings.js'
 

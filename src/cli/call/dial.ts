@@ -1,6 +1,6 @@
 /** Tells a service that cannot be reached from one that refuses the handshake. */
 import { isSkeinError, SkeinError } from '../../errors.js'
-import type { MessageTransport } from '../../messaging/standalone.js'
+import type { MessageTransport } from '../../messaging/message-transport.js'
 import { EXIT } from '../exit.js'
 import { OperatorError } from '../operate/operator-error.js'
 import type { Call } from './call.js'

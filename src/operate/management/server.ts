@@ -2,8 +2,8 @@
 
 import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../core/model/address.js'
+import type { MessageTransport } from '../../messaging/message-transport.js'
 import { type ObservedTransport, observedOf } from '../../messaging/observed/observed-transport.js'
-import type { MessageTransport } from '../../messaging/standalone.js'
 import { checkKind, optionsCheck } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { isInstalled } from '../../platform/package-files.js'

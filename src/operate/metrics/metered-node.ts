@@ -2,8 +2,8 @@
 import { laneFacts } from '../../cluster/diagnostics/lane-facts.js'
 import type { Membership } from '../../cluster/membership.js'
 import { LATENCY_BOUNDS_MS } from '../../messaging/call-meter.js'
+import type { MessageTransport } from '../../messaging/message-transport.js'
 import { type ObservedTransport, observedOf } from '../../messaging/observed/observed-transport.js'
-import type { MessageTransport } from '../../messaging/standalone.js'
 import { checkMember } from '../control-socket/check-member.js'
 import { MeteredMember, type MeteredNode, perScrape, type Reading } from './reading.js'
 

@@ -1,7 +1,7 @@
 /** The entry point for applications that have installed `prom-client`. */
 import * as client from 'prom-client'
 import type { Membership } from '../../cluster/membership.js'
-import type { MessageTransport } from '../../messaging/standalone.js'
+import type { MessageTransport } from '../../messaging/message-transport.js'
 import { optionsCheck } from '../../options/argument.js'
 import { type Collected, type CollectOptions, collectWith } from './collecting.js'
 import { meteredNode } from './metered-node.js'

@@ -12,7 +12,7 @@ import {
   type Observable,
 } from '@opentelemetry/api'
 import type { Membership } from '../../cluster/membership.js'
-import type { MessageTransport } from '../../messaging/standalone.js'
+import type { MessageTransport } from '../../messaging/message-transport.js'
 import { optionsCheck } from '../../options/argument.js'
 import { flag } from '../../options/checks.js'
 import { ROUTER_INSTANCES } from '../metrics/calls.js'

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { type Cluster, connectCluster, joinCluster } from '../../../src/index.js'
 import { ExceptionWarnings } from '../../../src/messaging/exception-warnings.js'
-import { createTransport } from '../../../src/messaging/standalone.js'
+import { createTransport } from '../../../src/node/create-transport.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { recordingLogger } from '../support.js'
 

@@ -9,9 +9,9 @@ import { json } from '../../../src/messaging/bytes.js'
 import { withCodec } from '../../../src/messaging/codec-messaging.js'
 import { jsonCodec } from '../../../src/messaging/codecs/json.js'
 import { message } from '../../../src/messaging/codecs/message-type.js'
+import type { MessageTransport, PeerAddress } from '../../../src/messaging/message-transport.js'
 import type { ByteHandler, ByteMessaging, BytePeer } from '../../../src/messaging/messaging.js'
 import type { Router } from '../../../src/messaging/routing/router.js'
-import type { MessageTransport, PeerAddress } from '../../../src/messaging/standalone.js'
 import { ROOT } from '../../repo/source/tree.js'
 
 interface Order {

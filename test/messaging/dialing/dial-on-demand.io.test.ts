@@ -1,10 +1,7 @@
 /** Peers of a standalone transport that crash and restart, on a simulated network and clock. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import {
-  createTransport,
-  type MessageTransport,
-  type MessageTransportOptions,
-} from '../../../src/messaging/standalone.js'
+import type { MessageTransport } from '../../../src/messaging/message-transport.js'
+import { createTransport, type MessageTransportOptions } from '../../../src/node/create-transport.js'
 import { systemClock } from '../../../src/time/clock.js'
 import { MemoryNetwork } from '../../../src/transport/memory/memory-network.js'
 import type { TransportOptions } from '../../../src/transport/transport.js'

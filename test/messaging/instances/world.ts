@@ -8,7 +8,7 @@ import {
   message,
   type Router,
 } from '../../../src/index.js'
-import { startTransport } from '../../../src/messaging/standalone.js'
+import { startTransport } from '../../../src/node/create-transport.js'
 import { testNetwork } from '../../../src/test-cluster/test-network.js'
 import { TestTime } from '../../../src/test-cluster/test-time.js'
 import { sleep } from '../../../src/time/delays.js'

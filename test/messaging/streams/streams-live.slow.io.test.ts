@@ -1,7 +1,8 @@
 /** Streams over real sockets, native and not, and between the two. */
 import { createHash } from 'node:crypto'
 import { afterEach, describe, expect, it } from 'vitest'
-import { createTransport, type MessageTransport } from '../../../src/messaging/standalone.js'
+import type { MessageTransport } from '../../../src/messaging/message-transport.js'
+import { createTransport } from '../../../src/node/create-transport.js'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
 import { pattern } from '../endpoint-world.js'
 

@@ -1,6 +1,6 @@
 /** A malformed frame inside a burst that is larger than the addon's receive buffer. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { createTransport } from '../../../src/messaging/standalone.js'
+import { createTransport } from '../../../src/node/create-transport.js'
 import { Lane } from '../../../src/transport/data/lane.js'
 import { BODY_AT, LANE_AT, LENGTH_AT, SEQUENCE_AT, TOPIC_AT } from '../../../src/wire/data-frame.js'
 import { NATIVE_MISSING } from '../../cluster/support.js'

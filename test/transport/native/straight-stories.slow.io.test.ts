@@ -4,7 +4,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { createTransport } from '../../../src/messaging/standalone.js'
+import { createTransport } from '../../../src/node/create-transport.js'
 import { createRandom, pick, type Random, randomInteger } from '../../../src/time/random.js'
 import { Lane } from '../../../src/transport/data/lane.js'
 import { NATIVE_MISSING } from '../../cluster/support.js'

@@ -1,8 +1,8 @@
 /** The coordinator's handle to a host. A clock comparison every second doubles as a heartbeat. */
 
 import { json } from '../../../messaging/bytes.js'
+import type { MessageTransport } from '../../../messaging/message-transport.js'
 import type { Sender } from '../../../messaging/messaging.js'
-import type { MessageTransport } from '../../../messaging/standalone.js'
 import { Deferred } from '../../../time/deferred.js'
 import { LiveFailure } from '../../live/live-failure.js'
 import { sharedClockMs } from '../../live/shared-clock.js'

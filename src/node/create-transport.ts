@@ -3,6 +3,27 @@
 import { EventEmitter } from 'node:events'
 import { type InspectOptions, inspect } from 'node:util'
 import { type Address, formatAddress, parseAddress, type Uid } from '../core/model/address.js'
+import { readMessaging } from '../messaging/check-options.js'
+import { StandaloneDials } from '../messaging/dialing/standalone-dials.js'
+import type { MessagingEndpoint } from '../messaging/endpoint.js'
+import type { RouterTarget, TransportRouterOptions } from '../messaging/instances/targets.js'
+import { TransportRouters } from '../messaging/instances/transport-routers.js'
+import { type EndpointEnvironment, LiveEndpoint } from '../messaging/live-endpoint.js'
+import type { MessageTransport, MessageTransportEvent, PeerAddress } from '../messaging/message-transport.js'
+import { Messenger } from '../messaging/messenger.js'
+import { OBSERVED, ObservedTransport } from '../messaging/observed/observed-transport.js'
+import { TransportLog } from '../messaging/observed/transport-log.js'
+import type { MessagingOptions, ResolvedMessagingOptions } from '../messaging/options.js'
+import type { PeerLink } from '../messaging/peers/peer-link.js'
+import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
+import type { Router } from '../messaging/routing/router.js'
+import { ProcessHold } from '../messaging/shutdown/process-hold.js'
+import { ShutdownNotices } from '../messaging/shutdown/shutdown-notices.js'
+import {
+  checkShutdown,
+  TransportShutdown,
+  type TransportShutdownOptions,
+} from '../messaging/shutdown/transport-shutdown.js'
 import type { ManagementOptions } from '../operate/management/options.js'
 import { listenerMethod, optionsObject } from '../options/argument.js'
 import { callable, flag, integer, logger, text } from '../options/checks.js'
@@ -41,29 +62,6 @@ import type {
   TransportKind,
   TransportOptions,
 } from '../transport/transport.js'
-import { readMessaging } from './check-options.js'
-import { StandaloneDials } from './dialing/standalone-dials.js'
-import type { Interceptor } from './dispatch/interceptors.js'
-import type { MessagingEndpoint, MessagingEvent } from './endpoint.js'
-import type { RouterTarget, TransportRouterOptions } from './instances/targets.js'
-import { TransportRouters } from './instances/transport-routers.js'
-import { type EndpointEnvironment, LiveEndpoint } from './live-endpoint.js'
-import type { Messaging, Sender } from './messaging.js'
-import { Messenger } from './messenger.js'
-import { OBSERVED, ObservedTransport } from './observed/observed-transport.js'
-import { TransportLog } from './observed/transport-log.js'
-import type { MessagingOptions, ResolvedMessagingOptions } from './options.js'
-import type { PeerLink } from './peers/peer-link.js'
-import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
-import type { Router } from './routing/router.js'
-import { ProcessHold } from './shutdown/process-hold.js'
-import { ShutdownNotices } from './shutdown/shutdown-notices.js'
-import {
-  checkShutdown,
-  type TransportClosed,
-  TransportShutdown,
-  type TransportShutdownOptions,
-} from './shutdown/transport-shutdown.js'
 
 export interface CreateTransportOptions {
   /**
@@ -103,79 +101,6 @@ export interface CreateTransportOptions {
 /** The options of a transport that listens. */
 export interface MessageTransportOptions extends CreateTransportOptions {
   readonly listen: AddressOption
-}
-
-/** The message and connection events of a standalone transport. */
-export type MessageTransportEvent =
-  | MessagingEvent
-  | Exclude<TransportEvent, { type: 'message' | 'laneOpened' | 'laneFailed' }>
-
-export type MessageTransportEventOf<T extends MessageTransportEvent['type']> = Extract<
-  MessageTransportEvent,
-  { type: T }
->
-
-/** Any address that leads to a peer, or the `context.from` of one of its messages. */
-export type PeerAddress = AddressOption | Sender
-
-export interface MessageTransport extends Messaging<PeerAddress>, AsyncDisposable {
-  readonly kind: TransportKind
-  readonly uid: Uid
-  readonly nodeId: string
-  /** The advertised address. Without `listen`, a placeholder that no peer can dial. */
-  readonly address: Address
-  /** Adds an event listener until the signal aborts or the returned registration is called or disposed. */
-  on<T extends MessageTransportEvent['type']>(
-    type: T,
-    listener: (event: MessageTransportEventOf<T>) => void,
-    options: ListenOptions,
-  ): Registration
-  /** Adds an event listener until `off` removes it. */
-  on<T extends MessageTransportEvent['type']>(
-    type: T,
-    listener: (event: MessageTransportEventOf<T>) => void,
-  ): this
-  /** Removes an event listener. */
-  off<T extends MessageTransportEvent['type']>(
-    type: T,
-    listener: (event: MessageTransportEventOf<T>) => void,
-  ): this
-  /**
-   * Adds an interceptor around all incoming and outgoing messages, requests and streams. The first one added
-   * is the outermost. Returns a function that removes it.
-   */
-  use(interceptor: Interceptor, options?: ListenOptions): Registration
-  /** Permanently blocks all communication with this incarnation. */
-  quarantine(uid: Uid): void
-  /** Returns the status of each connected peer. */
-  peers(): readonly PeerStatus[]
-  /** Monotonic counters of the messaging layer, the lanes and the transport. */
-  counters(): Readonly<Record<string, number>>
-  /** Replaces the certificates for new connections. Requires the `tls` option. */
-  setTls(tls: CertificateOptions): void
-  /**
-   * Returns a router that balances calls over the instances of a service. It follows changes of `targets`, and
-   * watches each instance's heartbeats until the router is closed. Calls wait while the first instance is being
-   * found. Throws `ERR_SKEIN_INVALID_OPTION` or `ERR_SKEIN_CLOSED`.
-   *
-   * ```ts
-   * const pricing = transport.router('pricing.internal:7355')
-   * await pricing.request(price, { sku: 'pear' })
-   * ```
-   */
-  router(targets: RouterTarget, options?: TransportRouterOptions): Router
-  /**
-   * Stops gracefully: routers stop choosing this instance, new requests and streams are refused as not handled,
-   * and accepted calls and the transport's own requests finish. Then it closes. It never rejects, and can be called
-   * repeatedly, but not awaited in a handler. Throws `ERR_SKEIN_INVALID_OPTION` synchronously.
-   *
-   * ```ts
-   * process.on('SIGTERM', () => transport.shutdown())
-   * ```
-   */
-  shutdown(options?: TransportShutdownOptions): Promise<TransportClosed>
-  /** Flushes queued messages for up to 1 s, notifies the peers and closes. Idempotent. */
-  close(): Promise<void>
 }
 
 /**
