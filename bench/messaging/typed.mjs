@@ -126,10 +126,8 @@ function lineOf({ name, perSecond, cpuUs, ratio }) {
 /** Runs one case for the duration given by each message from the parent. */
 async function runCase(one) {
   const skein = createRequire(join(one.checkout, 'package.json'))('skein')
-  // Use TCP, because 0.1.0 has neither Unix sockets nor the option.
-  const hasUnix = 'unixSockets' in skein.describeOptions({ name: 'bench', listen: '127.0.0.1:0' })
-  const overTcp = hasUnix ? { unixSockets: false } : {}
-  const start = () => skein.createTransport({ listen: '127.0.0.1:0', ...overTcp, messaging: one.messaging })
+  const start = () =>
+    skein.createTransport({ listen: '127.0.0.1:0', unixSockets: false, messaging: one.messaging })
   const [a, b] = [await start(), await start()]
   if (one.isIntercepted) for (const end of [a, b]) end.use((_, next) => next())
   const peer = a.peer(b.address)

@@ -90,11 +90,7 @@ process.exit(isWorse ? 1 : 0)
  * Returns the checkout's result rows, followed by the CPU time of its process tree from the shell's `times`.
  */
 function measure(checkout) {
-  // Before 0.3.0, the transport benchmark was directly in bench/.
-  const command = existsSync(join(checkout, 'bench/messaging'))
-    ? subject.words
-    : subject.words.replace('messaging/', '')
-  const words = ['-c', '"$@" && times', 'sh', process.execPath, ...command.split(' '), '--json']
+  const words = ['-c', '"$@" && times', 'sh', process.execPath, ...subject.words.split(' '), '--json']
   const { status, stdout, stderr } = spawnSync('sh', words, { cwd: checkout, encoding: 'utf8' })
   if (status !== 0)
     usageError(`the benchmark of ${checkout} ended with ${status}; nothing was compared\n${stderr}`)

@@ -1,6 +1,6 @@
 /**
- * Messages and records as the releases wrote them. Peers and stored data depend on these bytes, so never edit
- * a sample. Most were recorded from a running cluster; rare variants come from the release's encoders.
+ * Messages of the previous release, and records of every release. Peers and stored data depend on these bytes, so
+ * never edit a sample. Most were recorded from a running cluster; rare variants come from the release's encoders.
  */
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -46,8 +46,6 @@ import { decodeAllocation, encodeAllocation, TERM } from '../../../../src/servic
 import { ANSWER, QUERY } from '../../../../src/services/units/sharding/entity-list.js'
 import * as json from '../../../../src/wire/json.js'
 import { RELEASES, samplesOf } from './samples.js'
-
-const SAMPLES = RELEASES['0.2.0']!
 
 type RoundTrip = (sample: Buffer) => string | Uint8Array | Promise<Uint8Array>
 
@@ -133,8 +131,7 @@ describe.each(Object.entries(ROUND_TRIPS))('%s', (format, roundTrip) => {
   const encoding = format.endsWith('Hex') ? 'hex' : 'utf8'
   test.each(samplesOf(format))('sample %# of %s is read, and written back unchanged', async (_, sample) => {
     const written = await roundTrip(Buffer.from(sample, encoding))
-    // `goesByMemory` belongs to the founding rules of 0.2.0. It is accepted and ignored.
-    expect(Buffer.from(written).toString(encoding)).toBe(sample.replace(',"goesByMemory":true', ''))
+    expect(Buffer.from(written).toString(encoding)).toBe(sample)
   })
 })
 
@@ -145,7 +142,7 @@ test('every stored format has a round trip, or a test of its own', () => {
 })
 
 test('the services understand their directory records', () => {
-  const records = SAMPLES['directoryRecord']!.map((sample) => {
+  const records = RELEASES['0.2.0']!['directoryRecord']!.map((sample) => {
     const [key, version, author, value] = JSON.parse(sample)[1]
     return { key, version, author, value }
   })
@@ -161,5 +158,7 @@ test('the services understand their directory records', () => {
 test('a joining node signs the same bytes', () => {
   const self = { nodeId: 'a', uid: '68b352a2f46bba18', address: { host: '127.0.0.1', port: 7355 } }
   const { signature } = proofOf(Buffer.from('0123456789abcdef'), 'shop', self)
-  expect([Buffer.from(signature).toString('hex')]).toEqual(SAMPLES['joinSignatureHex'])
+  expect([Buffer.from(signature).toString('hex')]).toEqual(
+    samplesOf('joinSignatureHex').map(([, sample]) => sample),
+  )
 })

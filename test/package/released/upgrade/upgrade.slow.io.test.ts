@@ -1,5 +1,5 @@
 /**
- * Upgrades three processes of a release one by one and rolls them back, while they do exclusive work. In each
+ * Upgrades three processes of the previous release one by one and rolls them back, while they do exclusive work. In each
  * direction, the coordinator of the mixed cluster is killed.
  */
 import { type ChildProcess, fork } from 'node:child_process'
@@ -11,21 +11,13 @@ import { test } from 'vitest'
 import { ROOT } from '../../../repo/source/tree.js'
 import { folderForFile } from '../../../support/folders.js'
 import { reservePorts } from '../../../support/ports.js'
+import { PREVIOUS_RELEASE } from '../previous.js'
 import { buildRelease, hasCommit } from './build-release.js'
 
-/** Version 0.1.0 has neither locks nor `save()` for entities. */
-const RELEASES = [
-  { version: '0.7.0', commit: '5dfc898' },
-  { version: '0.6.0', commit: 'e16dd79' },
-  { version: '0.5.0', commit: '8bd1117' },
-  { version: '0.4.0', commit: 'ae04a1f' },
-  { version: '0.3.0', commit: 'd4e5976' },
-  { version: '0.2.0', commit: '0aa0a70' },
-]
 const CURRENT = join(ROOT, 'dist/entries/index.js')
 const NODE_IDS = ['a', 'b', 'c']
 const ENTITIES = 6
-/** Only catches a hang. A change of rules may wait for a lease or a removal margin. */
+/** Only catches a hang. A step may wait for a lease or a removal margin. */
 const STEP_TIMEOUT_MS = 120_000
 
 interface Entry {
@@ -145,36 +137,35 @@ function outOfTurn(steps: readonly Entry[]): readonly (readonly [Entry, Entry])[
   })
 }
 
-test.concurrent.for(RELEASES)(
-  'an upgrade from $version and back loses no save, and keeps one owner',
-  { timeout: 10 * STEP_TIMEOUT_MS },
-  async ({ commit }, { expect, skip, onTestFinished }) => {
-    skip(!hasCommit(commit), `the git history lacks ${commit}: run "git fetch --unshallow"`)
-    const released = buildRelease(commit)
-    const service = new Service((await reservePorts(NODE_IDS.length)).map((port) => `127.0.0.1:${port}`))
-    onTestFinished(() => service.close())
-    for (const nodeId of NODE_IDS) service.start(nodeId, released)
-    await service.works()
-    const killed: string[] = []
-    for (const library of [CURRENT, released])
-      for (const nodeId of NODE_IDS) {
-        await service.stop(nodeId)
-        service.start(nodeId, library)
-        await service.works()
-        // One process of the other library is left. It is the oldest, and its successor runs `library`.
-        if (nodeId !== NODE_IDS.at(-2)) continue
-        killed.push(await service.killCoordinator())
-        await service.works()
-      }
+test(`an upgrade from ${PREVIOUS_RELEASE.version} and back loses no save, and keeps one owner`, {
+  timeout: 10 * STEP_TIMEOUT_MS,
+}, async ({ expect, skip, onTestFinished }) => {
+  const { commit } = PREVIOUS_RELEASE
+  skip(!hasCommit(commit), `the git history lacks ${commit}: run "git fetch --unshallow"`)
+  const released = buildRelease(commit)
+  const service = new Service((await reservePorts(NODE_IDS.length)).map((port) => `127.0.0.1:${port}`))
+  onTestFinished(() => service.close())
+  for (const nodeId of NODE_IDS) service.start(nodeId, released)
+  await service.works()
+  const killed: string[] = []
+  for (const library of [CURRENT, released])
+    for (const nodeId of NODE_IDS) {
+      await service.stop(nodeId)
+      service.start(nodeId, library)
+      await service.works()
+      // One process of the other library is left. It is the oldest, and its successor runs `library`.
+      if (nodeId !== NODE_IDS.at(-2)) continue
+      killed.push(await service.killCoordinator())
+      await service.works()
+    }
 
-    const { entries } = service
-    const lists = await service.read()
-    const of = (...types: Entry['type'][]) => entries.filter(({ type }) => types.includes(type))
-    expect(of('saved').filter(({ entity, item }) => !lists[entity]?.includes(item))).toEqual([])
-    expect(outOfTurn(of('tick'))).toEqual([])
-    expect(outOfTurn(of('locked', 'unlocking'))).toEqual([])
-    expect(killed).toEqual([released, CURRENT])
-    expect(of('closed').map(({ reason }) => reason)).toEqual(Array(2 * NODE_IDS.length).fill('left'))
-    expect(of('tick').some(({ label }) => label.includes('current'))).toBe(true)
-  },
-)
+  const { entries } = service
+  const lists = await service.read()
+  const of = (...types: Entry['type'][]) => entries.filter(({ type }) => types.includes(type))
+  expect(of('saved').filter(({ entity, item }) => !lists[entity]?.includes(item))).toEqual([])
+  expect(outOfTurn(of('tick'))).toEqual([])
+  expect(outOfTurn(of('locked', 'unlocking'))).toEqual([])
+  expect(killed).toEqual([released, CURRENT])
+  expect(of('closed').map(({ reason }) => reason)).toEqual(Array(2 * NODE_IDS.length).fill('left'))
+  expect(of('tick').some(({ label }) => label.includes('current'))).toBe(true)
+})
