@@ -6,9 +6,11 @@
 import '../platform/node-version.js'
 
 export { isSkeinError } from '../errors.js'
+export { json, text } from '../messaging/bytes.js'
 export { message } from '../messaging/codecs/message-type.js'
 export type { RouterTarget, TransportRouterOptions } from '../messaging/instances/targets.js'
 export type { MessageTransport } from '../messaging/message-transport.js'
+export { copyBytes } from '../messaging/messaging.js'
 export type { Router } from '../messaging/routing/router.js'
 export type { TransportClosed, TransportShutdownOptions } from '../messaging/shutdown/transport-shutdown.js'
 export type { HandlerContext } from '../messaging/types.js'

@@ -9,7 +9,7 @@ import { folderForFile } from '../../support/folders.js'
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 const EXAMPLE = /Save this as `(\S+)`.*?```\w+\n(.*?)```\s+```sh\nnpx skein ([^\n]+)/gs
 
-it.each(['custom-detectors', 'load-test'])(
+it.each(['benchmark-detectors', 'load-test'])(
   'the examples of the %s guide succeed',
   async (guide) => {
     const folder = folderForFile()
