@@ -1,4 +1,4 @@
-/** A whole application under random features and faults. See "The application test" in docs/contributing.md. */
+/** A whole application under random features and faults. README.md lists the rules that it checks. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { SIZE_THRESHOLDS } from '../../src/core/model/size-thresholds.js'
 import { SNAPSHOT_LIMITS } from '../../src/services/snapshots/limits.js'

@@ -106,59 +106,21 @@ function section({ kinds, rows, ...others }) {
   return { ...LOAD_TEST, ...others, format }
 }
 
-export const loadShop = section({
-  command: `skein load --nodes 1000 ${SHOP} --scenario crash:10`,
-  smoke: '--nodes 8 --scenario crash:1 --rest 1',
-  seconds: 170,
-  kinds: ['form', 'crash'],
-  rows: CALLS,
-})
-
-export const loadPartition = section({
-  command: `skein load ${PARTITION}`,
-  smoke: "--nodes 8 --scenario 'partition:4|4:6s'",
-  seconds: 170,
-  kinds: ['partition'],
-  rows: DETECTION,
-})
-
 export const DILATED = {
-  dilated: section({
-    command: 'skein load --nodes 1000 --scenario form,add:20,crash:10 --dilate auto',
-    smoke: load.smoke,
-    runs: 3,
-    seconds: 450,
-    kinds: ['form', 'add', 'crash'],
-    rows: DILATION,
-  }),
   'dilated-shop': section({
-    command: `${loadShop.command} --dilate auto`,
-    smoke: loadShop.smoke,
+    command: `skein load --nodes 1000 ${SHOP} --scenario crash:10 --dilate auto`,
+    smoke: '--nodes 8 --scenario crash:1 --rest 1',
     runs: 3,
     seconds: 900,
     kinds: ['form', 'crash'],
     rows: { ...CALLS, ...DILATION, ...AT_REST },
   }),
   'dilated-split': section({
-    command: `${loadPartition.command} --dilate auto`,
-    smoke: loadPartition.smoke,
+    command: `skein load ${PARTITION} --dilate auto`,
+    smoke: "--nodes 8 --scenario 'partition:4|4:6s'",
     runs: 3,
     seconds: 900,
     kinds: ['partition'],
     rows: { ...DETECTION, ...DILATION },
-  }),
-  'dilated-growth': section({
-    command: `skein load --nodes 11 ${SHOP} --scenario add:989 --dilate auto`,
-    smoke: '--scenario add:5 --rest 1',
-    seconds: 240,
-    kinds: ['add'],
-    rows: { ...CALLS, ...DILATION },
-  }),
-  'dilated-largest': section({
-    command: 'skein load --nodes 3000 --dilate auto',
-    smoke: load.smoke,
-    seconds: 400,
-    kinds: ['form'],
-    rows: { ...DILATION, 'Memory per node, MiB': measured((line) => line.rssKiBPerNode / 1024) },
   }),
 }

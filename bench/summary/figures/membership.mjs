@@ -76,12 +76,6 @@ export const realAgents = {
   }),
 }
 
-export const realFreezes = {
-  ...realAgents,
-  command: 'bench real-agents --tuned --runs 3 --conditions power-loss,process-pauses',
-  seconds: 400,
-}
-
 const SERF_ROWS = {
   formSeconds: 'Formation, s',
   crashSeconds: 'All nodes detect a killed process, s',

@@ -159,26 +159,6 @@ export const transport = {
   },
 }
 
-export const tlsFormation = {
-  page,
-  command: 'bench transport tls-crowd --rounds 3 --seconds 4',
-  smoke: '--nodes 4 --rounds 1 --seconds 0.1',
-  seconds: 110,
-  needs: ['openssl'],
-  format([[{ nodes, rounds, runs }]]) {
-    const columns = [runs.plain, runs.tls, runs.tlsDefaults]
-    const row = (title, of) => [title, ...columns.map((all) => range(spread(all.map(of))))]
-    const rows = [
-      ['Key exchange group', ...columns.map((all) => all.find(({ group }) => group)?.group ?? '')],
-      row('Formation, s', (run) => (run.failed ? Number.POSITIVE_INFINITY : run.formSeconds)),
-      row('Suspicions by any observer', (run) => run.suspicions),
-      row('False unreachables', (run) => run.unreachable),
-    ]
-    const head = ['Plain', "TLS, this machine's configuration", "TLS, OpenSSL's defaults"]
-    return { text: table([`${nodes} nodes in two processes`, ...head], rows), method: medians(rounds) }
-  },
-}
-
 export const rolling = {
   page,
   command: 'bench rolling --plain',

@@ -9,8 +9,8 @@
 //   showsFailures?  exit code 1 is a result, which `format` must show or reject
 //   format(outputs) -> {text, method?, headline?, files?}; `headline` is a phrase in the README
 
-import { DILATED, load, loadPartition, loadShop } from './load.mjs'
-import { accuracy, detection, realAgents, realFreezes, serf, simulator } from './membership.mjs'
+import { DILATED, load } from './load.mjs'
+import { accuracy, detection, realAgents, serf, simulator } from './membership.mjs'
 import {
   frameworks,
   gateway,
@@ -19,11 +19,10 @@ import {
   rpc,
   service,
   streams,
-  tlsFormation,
   transport,
   workloads,
 } from './messaging.mjs'
-import { locks, saves, savesMillion } from './services.mjs'
+import { locks, saves } from './services.mjs'
 
 export const SECTIONS = {
   detection,
@@ -41,13 +40,8 @@ export const SECTIONS = {
   rolling,
   rpc,
   transport,
-  'tls-formation': tlsFormation,
   frameworks,
-  'saves-million': savesMillion,
-  'load-shop': loadShop,
-  'load-partition': loadPartition,
   'real-agents': realAgents,
-  'real-freezes': realFreezes,
   ...DILATED,
 }
 

@@ -24,14 +24,10 @@ export const saves = {
   smoke: '--entities 100 --seconds 0.1',
   seconds: 95,
   showsFailures: true,
-  format([lines], lastCase = 'plain Redis') {
-    if (lines.at(-1).case !== lastCase || lines.some(({ storageFault }) => storageFault > 0))
+  format([lines]) {
+    if (lines.at(-1).case !== 'plain Redis' || lines.some(({ storageFault }) => storageFault > 0))
       throw new Error('the run ended early or had a storage fault: see bench/results/figures')
-    const names = [
-      ...new Set(
-        lines.filter((line) => 'saves' in line && line.case !== 'failover').map((line) => line.case),
-      ),
-    ]
+    const names = [...new Set(lines.filter((line) => 'saves' in line).map((line) => line.case))]
     const columns = names.map((name) => lines.filter((line) => line.case === name))
     const row = (title, field, cellOf) => [
       title,
@@ -50,24 +46,5 @@ export const saves = {
     ]
     const head = names.map((name) => name.replace(/^\d+/, (count) => figure(Number(count))))
     return { text: table(['', ...head], rows), method: medians(columns[0].length, 'consecutive periods') }
-  },
-}
-
-export const savesMillion = {
-  ...saves,
-  command: 'bench saves --entities 1000000 --rounds 3 --seconds 5 --failover --restarts 1',
-  seconds: 240,
-  format([lines]) {
-    const { text, method } = saves.format([lines], 'close')
-    const steps = ['failover', 'restart'].map((name) => lines.find((line) => line.case === name))
-    const row = (title, of) => [title, ...steps.map((step) => figure(of(step)))]
-    const rows = [
-      row('Until all shards run, s', ({ ms }) => ms / 1000),
-      row('Peak memory of a node, MiB', ({ peakMiB }) => peakMiB),
-      row('`stalled` events', ({ stalled }) => stalled),
-      ['Entities that are lost or outdated', '', figure(steps[1].lost + steps[1].missing)],
-    ]
-    const head = ['One run', 'One node is killed', 'Then all are killed and restarted']
-    return { text: `${text}\n\n${table(head, rows)}`, method }
   },
 }

@@ -1,4 +1,4 @@
-/** Services without a cluster, under random deployments and faults. See docs/contributing.md. */
+/** Services without a cluster, under random deployments and faults. See ../README.md. */
 import { expect, test } from 'vitest'
 import { pick, randomInteger } from '../../../src/time/random.js'
 import { addressOf, World } from '../../messaging/instances/world.js'

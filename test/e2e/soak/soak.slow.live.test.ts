@@ -1,6 +1,6 @@
 /**
  * Real processes with the real store, under steady traffic and occasional kills. The state stays the same size, so
- * nothing may grow. docs/contributing.md describes the two forms and their variables.
+ * nothing may grow. README.md describes the two forms and their variables.
  */
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
