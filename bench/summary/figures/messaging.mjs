@@ -1,7 +1,6 @@
 // The sections on messaging.
 import { install } from '../../lib/install.mjs'
 import { figure, medians, range, table } from '../../lib/markdown.mjs'
-import { spread } from '../../lib/statistics.mjs'
 import { closedTable, httpTable, openTable, ratioTable } from '../../messaging/service/tables.mjs'
 import { streamsTable } from '../../messaging/streams/table.mjs'
 import { plainTable } from '../../scenarios/rolling/plain/table.mjs'
