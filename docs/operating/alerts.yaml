@@ -25,7 +25,7 @@ groups:
           summary: 'There are {{ $value }} other clusters that are named {{ $labels.skein_cluster }}'
           runbook: >-
             The clusters can connect but have not merged. `skein explain` gives the reason: their
-            configurations differ, one was formed by an earlier release, or `onOtherCluster` is `tell`. Fix
+            configurations differ, or `onOtherCluster` is `tell`. Fix
             the cause and restart the smaller cluster, or rename one of them.
 
       - alert: SkeinMemberUnreachable
