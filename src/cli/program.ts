@@ -21,7 +21,6 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
     (await import('./operate/down-unreachable-command.js')).downUnreachableCommand(),
   found: async () => (await import('./operate/found-command.js')).foundCommand(),
   leave: async () => (await import('./operate/leave-command.js')).leaveCommand(),
-  compact: async () => (await import('./compact-command.js')).compactCommand(),
   decide: async () => (await import('./decide/decide-command.js')).decideCommand(),
   simulate: async () => (await import('./simulate/simulate-command.js')).simulateCommand(),
   accuracy: async () => (await import('./accuracy/accuracy-command.js')).accuracyCommand(),
@@ -39,6 +38,10 @@ export async function programFor(words: readonly string[]): Promise<Command> {
   // The shell's completion script runs `skein complete -- <command> ...`.
   const isCompleting = words[0] === 'complete'
   const name = words[isCompleting ? 2 : 0] ?? ''
+  if (words[0] === 'compact')
+    withUsageErrors(program).error(
+      'skein compact no longer exists. Remove it from your script: a dataDir needs no preparation for a backup or a rollback',
+    )
   const wanted = Object.hasOwn(COMMANDS, name) ? [name] : Object.keys(COMMANDS)
   for (const command of await Promise.all(wanted.map((each) => COMMANDS[each]!())))
     program.addCommand(command)

@@ -21,3 +21,10 @@ export const RESUME_FLAGS =
   DataFlag.sessionFailures |
   DataFlag.handlerReports |
   DataFlag.lateAcks
+
+/**
+ * The content of the marker that a store gets before its first saved change. Without that marker, 0.8.0 assumes
+ * after a rollback that a corrupt store has lost no change, and restores older states without waiting for an
+ * intact copy. This release writes the marker, and decides nothing by it.
+ */
+export const CHANGES_MARKER_NOTE = 'This folder marks a store with saved changes. Do not delete it.\n'

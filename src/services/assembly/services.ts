@@ -23,9 +23,7 @@ import { Locks } from '../locks/locks.js'
 import type { LockRuntime } from '../locks/table-server.js'
 import { localInventory } from '../ownership/inventory.js'
 import { OwnershipService } from '../ownership/ownership-service.js'
-import { closingCompaction } from '../snapshots/changes/closing-compaction.js'
 import { LoggedBackend } from '../snapshots/changes/logged-backend.js'
-import { MemberSupport } from '../snapshots/changes/member-support.js'
 import { watchedBackend } from '../snapshots/disk/watched-backend.js'
 import type { FileStore } from '../snapshots/model/backend.js'
 import {
@@ -106,7 +104,6 @@ export class Services {
   readonly #arbiterAccess: ArbiterAccess | undefined
   readonly #storeAccess: StoreAccess | undefined
   #snapshotDisk: LoggedBackend | undefined
-  #compactOnClose: (() => Promise<void>) | undefined
 
   constructor(runtime: ServiceRuntime, given: ServiceResources) {
     const watchdog =
@@ -149,10 +146,9 @@ export class Services {
       ? identifiedStore(resources.snapshots, runtime, this.features)
       : this.#replicated
     runtime.cluster.handle(FEATURES_TOPIC, encodeFeatureList)
-    const support = new MemberSupport(this.features, authority)
     this.#storeAccess = resources.snapshots && new StoreAccess(runtime, resources.snapshots)
     if (this.#storeAccess === undefined) serveWithoutStore(runtime)
-    this.#monitor = this.snapshots && this.#monitorStore(this.snapshots, support)
+    this.#monitor = this.snapshots && this.#monitorStore(this.snapshots)
     this.coordination = new Coordination(runtime, authority, marginsOf(downing), identity.uid)
     this.units = new UnitService(
       {
@@ -188,10 +184,7 @@ export class Services {
 
   /** Reads what the services have stored. Rejects with `ERR_SKEIN_STORAGE`. */
   async load(): Promise<void> {
-    const [disk, storage] = [this.#snapshotDisk, this.#storage]
-    await disk?.load()
-    if (disk && storage?.barEarlierReleases)
-      this.#compactOnClose = closingCompaction(this.#runtime, disk, storage.dataDir)
+    await this.#snapshotDisk?.load()
     await this.directory.load()
     await this.authority.load()
     await this.units.load()
@@ -209,7 +202,6 @@ export class Services {
     await this.units.close()
     await this.authority.close()
     await this.directory.close()
-    await this.#compactOnClose?.()
     await this.#replicated?.close()
   }
 
@@ -275,12 +267,11 @@ export class Services {
     })
   }
 
-  #monitorStore(store: SnapshotStore, support: MemberSupport): StoreMonitor {
+  #monitorStore(store: SnapshotStore): StoreMonitor {
     // The local disk reports its own faults.
     const monitor = new StoreMonitor(
       store,
       this.hasExternalSnapshots ? this.#reportFault : () => {},
-      () => !support.allReadChanges(),
       this.#storeAccess,
     )
     this.#runtime.cluster.on('unitStopped', ({ unit }) => monitor.forget(unit))

@@ -194,8 +194,6 @@ export class FencedStore implements SnapshotStore {
 export class FencedClaim implements SnapshotClaim {
   readonly snapshot: Snapshot | undefined
   readonly damaged: number | undefined
-  /** Only for a shared store with changes: whether earlier releases would refuse the unit's latest version. */
-  readonly barsEarlierReleases: (() => boolean) | undefined
   readonly #backend: SnapshotBackend
   readonly #unit: string
   readonly #origins: readonly Origin[] | undefined
@@ -220,7 +218,6 @@ export class FencedClaim implements SnapshotClaim {
     this.#claim = claim
     this.snapshot = snapshot
     this.damaged = damaged
-    this.barsEarlierReleases = backend.barsEarlierReleases?.bind(backend, unit)
     this.#versions = versions
   }
 

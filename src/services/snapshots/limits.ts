@@ -38,11 +38,6 @@ export const SNAPSHOT_LIMITS = {
   logFactorMax: 4,
   /** Redis also compacts after this many changes, because it deletes them in one script. */
   sharedChangesMax: 8192,
-  /** A closing node compacts this many units at a time, and starts no compaction after this time. */
-  closingUnits: 4,
-  closingMs: 10_000,
-  /** That time for a node that closes without leaving. */
-  abruptClosingMs: 250,
   /** How much of a shard is encoded or decoded without a pause. */
   sliceEntries: 2048,
   sliceBytes: 2 * 1024 * 1024,

@@ -31,7 +31,6 @@ export class StoreMonitor {
   constructor(
     store: SnapshotStore,
     onFault: OnFault,
-    private readonly hasEarlierReaders?: () => boolean,
     private readonly observer?: StoreObserver,
   ) {
     this.#onFault = onFault
@@ -71,7 +70,7 @@ export class StoreMonitor {
         snapshot === undefined ? 'starts without state' : `resumes from snapshot ${snapshot.version}`
       this.#report(`snapshot ${damaged} of unit ${unit} is damaged; the unit ${from}`)
     }
-    return new UnitClaim(claim, this.hasEarlierReaders).addGuard((write) => this.#monitor(unit, write()))
+    return new UnitClaim(claim).addGuard((write) => this.#monitor(unit, write()))
   }
 
   /** Reports the first failure, and no other until all failing units have saved again. */

@@ -11,26 +11,20 @@ export interface UnitStore extends Pick<SnapshotStore, 'holders'> {
 /** Runs a write to the store. It may delay, refuse or observe that write. */
 export type WriteGuard = (write: () => Promise<number>) => Promise<number>
 
-/** `full`: the next save must be a full snapshot. `rewrite`: it is due even if the state is unchanged. */
-export type SaveRequirement = 'none' | 'full' | 'rewrite'
-
 export class UnitClaim {
   readonly fence: number
   /** The restored state, until `takeSnapshot`. */
   snapshot: Snapshot | undefined
-  readonly #claim: SnapshotClaim & Partial<Pick<FencedClaim, 'barsEarlierReleases'>>
+  readonly #claim: SnapshotClaim
   /** `saveChange` would bypass a `save` that user code has wrapped, so such a claim gets full snapshots. */
   readonly #changes: FencedClaim | undefined
-  readonly #hasEarlierReaders: () => boolean
   #guard: WriteGuard = (write) => write()
 
-  /** `hasEarlierReaders` tells whether a member may run a release that reads only full snapshots. */
-  constructor(claim: SnapshotClaim, hasEarlierReaders = () => false) {
+  constructor(claim: SnapshotClaim) {
     this.fence = claim.fence
     this.snapshot = claim.snapshot
     this.#changes = FencedClaim.isUnmodified(claim) ? claim.withoutSnapshot() : undefined
     this.#claim = this.#changes ?? claim
-    this.#hasEarlierReaders = hasEarlierReaders
   }
 
   /** Returns the restored state once, so that the claim does not keep it in memory while the unit runs. */
@@ -45,16 +39,6 @@ export class UnitClaim {
     const inner = this.#guard
     this.#guard = (write) => guard(() => inner(write))
     return this
-  }
-
-  /**
-   * In a shared store, the next owner may run a release that reads only full snapshots (P5 in
-   * docs/internals/rules.md).
-   */
-  requirement(isStopping: boolean): SaveRequirement {
-    const areBarred = this.#claim.barsEarlierReleases?.()
-    if (areBarred === undefined || !(isStopping || this.#hasEarlierReaders())) return 'none'
-    return areBarred ? 'rewrite' : 'full'
   }
 
   /** Resolves and rejects like `SnapshotClaim.save`. */

@@ -140,9 +140,7 @@ export function watchedStorage(storage: Storage, watchdog: DiskWatchdog): Storag
       return parts.get(name)!
     },
     register: (name) => watchedRegister(registerIn(storage, name)),
-    barEarlierReleases:
-      storage.barEarlierReleases &&
-      ((isBarred) => watchdog.run({ isWrite: true }, () => storage.barEarlierReleases!(isBarred))),
+    markChanges: storage.markChanges && (() => watchdog.run({ isWrite: true }, () => storage.markChanges!())),
     close: () => watchdog.close(storage.close()),
   }
 }

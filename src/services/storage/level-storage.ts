@@ -6,12 +6,12 @@ import { join } from 'node:path'
 import { SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { writeChangesMarker } from './changes-marker.js'
 import { addChecksum, verifyChecksum } from './checksummed-value.js'
 import { bytesOf, type Database, type Operation } from './database.js'
 import { type OnFault, reasonOf, storageError, WriteMonitor } from './faults.js'
 import { STORAGE_LIMITS } from './limits.js'
 import { RegisterFile } from './register-file.js'
-import { setBarrier } from './release-barrier.js'
 import type { Change, Register, Storage, StoragePart } from './storage.js'
 
 interface Write {
@@ -74,10 +74,10 @@ export class LevelStorage implements Storage {
     return part
   }
 
-  async barEarlierReleases(isBarred: boolean): Promise<void> {
+  async markChanges(): Promise<void> {
     this.#refuseIfClosed()
     try {
-      await this.#writes.over(() => setBarrier(join(this.dataDir, 'store'), isBarred))
+      await this.#writes.over(() => writeChangesMarker(join(this.dataDir, 'store')))
     } catch (error) {
       throw storageError(`${this.dataDir} cannot be written; its earlier data is intact`, error)
     }

@@ -3,18 +3,16 @@
  * database is moved aside unchanged, and replaced by its readable entries. LevelDB's own repair is not used,
  * because some damage makes it abort the process. The caller must hold the folder's lock.
  */
-import { readdir, rename, rm } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { rename, rm } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { CHANGES_MARKER, writeChangesMarker } from './changes-marker.js'
 import { addChecksum, verifyChecksum } from './checksummed-value.js'
 import type { Level, Operation } from './database.js'
 import { syncFolder } from './durable-file.js'
 import type { OnFault } from './faults.js'
 import type { LoggedWrite } from './level-batch.js'
-import { BARRIER, setBarrier } from './release-barrier.js'
 import { RECOVERY } from './storage.js'
 import { LOG, namesIn, numberOf, readLiveFiles, readWrites, TABLE } from './store-files.js'
-
-const SET_ASIDE = '.damaged-'
 
 export interface CheckOptions {
   /** Checks only what opening reads: the manifest and the logs. */
@@ -37,7 +35,7 @@ export async function recover(
   if (names === undefined) return
   const { files, fault } = await check(
     path,
-    names.filter((name) => name !== BARRIER),
+    names.filter((name) => name !== CHANGES_MARKER),
     options,
   )
   if (fault === undefined) return
@@ -46,25 +44,17 @@ export async function recover(
   try {
     const key = `${RECOVERY.part}\0${RECOVERY.key}`
     const marker: Operation = { type: 'put', key, value: addChecksum(key, new Uint8Array()) }
-    await level.batch(operations.concat((await mayHaveLostChanges(path, names)) ? marker : []), {
-      sync: true,
-    })
+    await level.batch([...operations, marker], { sync: true })
   } finally {
     await level.close()
   }
-  if (names.includes(BARRIER)) await setBarrier(rescued, true)
-  const setAside = `${path}${SET_ASIDE}${new Date().toISOString().replaceAll(':', '')}`
+  if (names.includes(CHANGES_MARKER)) await writeChangesMarker(rescued)
+  const setAside = `${path}.damaged-${new Date().toISOString().replaceAll(':', '')}`
   await rename(path, setAside)
   await rename(rescued, path)
   await syncFolder(dirname(path))
   const outcome = `${operations.length} entries were recovered, and recent changes may be missing`
   onFault({ path, fault: `${fault}; ${outcome}`, setAside })
-}
-
-/** A store without the barrier has no saved changes. But it may have had the marks of an earlier recovery. */
-async function mayHaveLostChanges(path: string, names: readonly string[]): Promise<boolean> {
-  if (names.includes(BARRIER)) return true
-  return (await readdir(dirname(path))).some((name) => name.startsWith(basename(path) + SET_ASIDE))
 }
 
 /** Reads one file at a time, so that the database may be larger than memory. */

@@ -13,8 +13,8 @@ export interface Storage {
   part(name: string): StoragePart
   /** A value in a preallocated file of this name. */
   register?(name: string): Register
-  /** Sets whether releases before 0.4.0 refuse to open the folder. Storage in memory omits it. */
-  readonly barEarlierReleases?: ((isBarred: boolean) => Promise<void>) | undefined
+  /** Writes the marker of a store with saved changes. Storage in memory omits it. */
+  readonly markChanges?: (() => Promise<void>) | undefined
   /** Waits for pending writes. Never rejects. */
   close(): Promise<void>
 }

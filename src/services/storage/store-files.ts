@@ -1,11 +1,11 @@
 /** Lists and reads the files of a closed LevelDB. */
 import { readdir, readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import { CHANGES_MARKER } from './changes-marker.js'
 import { type LoggedWrite, readBatch } from './level-batch.js'
 import { readLog, withoutTornEnd } from './level-log.js'
 import { type LiveFiles, liveFilesOf } from './level-manifest.js'
 import { type Entry, KEY_TRAILER_BYTES, readTable } from './level-table.js'
-import { BARRIER } from './release-barrier.js'
 
 export const LOG = /^\d+\.log$/
 export const TABLE = /^\d+\.(ldb|sst)$/
@@ -30,7 +30,7 @@ export function numberOf(name: string): number {
 
 /** Returns undefined for a new database. Rejects if the manifest is damaged. */
 export async function storeFiles(path: string): Promise<StoreFiles | undefined> {
-  const names = (await readdir(path)).filter((name) => name !== BARRIER)
+  const names = (await readdir(path)).filter((name) => name !== CHANGES_MARKER)
   const { live, fault } = await readLiveFiles(path, names)
   if (fault !== undefined) throw new Error(`${path} has changed since its check: ${fault}. Check the volume`)
   if (live === undefined) return undefined
@@ -79,7 +79,7 @@ export async function readLiveFiles(
   names: readonly string[],
 ): Promise<{ live: LiveFiles | undefined; fault: string | undefined }> {
   const numbers = new Set(
-    names.filter((name) => name !== BARRIER && (LOG.test(name) || TABLE.test(name))).map(numberOf),
+    names.filter((name) => name !== CHANGES_MARKER && (LOG.test(name) || TABLE.test(name))).map(numberOf),
   )
   const manifest = await manifestAmong(path, names)
   if (manifest === undefined) {

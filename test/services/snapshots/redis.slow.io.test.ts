@@ -11,8 +11,6 @@ import { silent } from '../../../src/options/network.js'
 import { claimantOf, withClaimant } from '../../../src/services/snapshots/model/claimant.js'
 import { redisSnapshots } from '../../../src/services/snapshots/object/redis-snapshots.js'
 import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
-import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
-import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import { reservePorts } from '../../support/ports.js'
 import { ownerOf } from './backends.js'
 import { contentsOf, Workload } from './changes/workload.js'
@@ -257,28 +255,6 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     await expect.poll(() => client.del(object)).toBe(1)
     await work.save(claim, 3)
     expect((await contentsIn(store))[0]).toEqual(work.contents)
-  })
-
-  test('a unit becomes readable for earlier releases when one joins, and when it stops', async () => {
-    const client = await connect()
-    const claim = await redisSnapshots(client, { prefix: 'readable/' }).claim('shard', ownerOf('a'))
-    const [key] = (await client.keys('readable/*')) as [string]
-    const [work, stop] = [new Workload(), new AbortController()]
-    let isMixed = false
-    const writer = new StateWriter(new UnitClaim(claim, () => isMixed), undefined, stop.signal)
-    /** Resolves with the version that those releases find. */
-    const save = async (isChanged: boolean) => {
-      if (isChanged) work.states.record('one', Uint8Array.of(work.states.revision))
-      await writer.save(work.states, 'automatic')
-      return JSON.parse((await client.hGet(key, 'bytes'))!).snapshots?.[0].version
-    }
-    expect([await save(true), await save(true)]).toEqual([1, undefined])
-    isMixed = true
-    expect([await save(false), await save(false), await save(true)]).toEqual([3, 3, 4])
-    isMixed = false
-    expect(await save(true)).toBeUndefined()
-    stop.abort()
-    expect(await save(false)).toBe(6)
   })
 
   test.each(clients)('stores binary data with %s', async (name, open) => {

@@ -7,7 +7,6 @@ import type { Level, Operation } from '../../../src/services/storage/database.js
 import type { StorageFault } from '../../../src/services/storage/faults.js'
 import { openStorage } from '../../../src/services/storage/open-storage.js'
 import { recover } from '../../../src/services/storage/recovery.js'
-import { BARRIER } from '../../../src/services/storage/release-barrier.js'
 import { folderForTest } from '../../support/folders.js'
 import { changedAt, loggedBatch, logRecord, tableEntry, tableOf } from './level-files.js'
 import { watchFiles } from './watched-files.js'
@@ -39,9 +38,14 @@ async function storeOf(files: Files) {
     return level as unknown as Level
   }
   const run = () => recover(path, open, (fault) => faults.push(fault))
+  const operations = () => level.batch.mock.calls[0]![0]
+  /** Without the last entry, which records the recovery. */
   const kept = () =>
-    level.batch.mock.calls[0]![0].map((put) => `${put.key}${put.type === 'put' && put.value.at(-1)}`).sort()
-  return { folder, path, level, faults, run, kept }
+    operations()
+      .slice(0, -1)
+      .map((put) => `${put.key}${put.type === 'put' && put.value.at(-1)}`)
+      .sort()
+  return { folder, path, level, faults, run, operations, kept }
 }
 
 test.each<Files>([
@@ -97,14 +101,10 @@ test('the last write to a key wins across files, if its value is intact', async 
   expect(kept()).toEqual(['a5', 'b7', 'e0'])
 })
 
-test.each([
-  ['saved changes', join('store', BARRIER)],
-  ['an earlier recovery', 'store.damaged-1'],
-])('a recovery records a possible loss if the store had %s', async (_, evidence) => {
-  const { run, kept, folder } = await storeOf({ CURRENT: '' })
-  await mkdir(join(folder, evidence))
+test('a recovery records a possible loss', async () => {
+  const { run, operations } = await storeOf({ CURRENT: '' })
   await run()
-  expect(kept()).toEqual([expect.stringMatching(/^recovery/)])
+  expect(operations()).toMatchObject([{ key: expect.stringMatching(/^recovery/) }])
 })
 
 test('a failed recovery closes its database, and moves nothing', async () => {

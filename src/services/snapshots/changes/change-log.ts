@@ -1,6 +1,6 @@
 /**
  * The change records of all units on one disk, in the node's key-value store. Keys are sequence numbers, so
- * that LevelDB rarely has to merge new records with old ones. Rule numbers refer to docs/internals/rules.md.
+ * that LevelDB rarely has to merge new records with old ones.
  */
 import { SkeinError } from '../../../errors.js'
 import { getAll, type Storage, type StoragePart } from '../../storage/storage.js'
@@ -22,7 +22,7 @@ export class ChangeLog {
   readonly #part: StoragePart
   readonly #recent = new RecentChanges()
   #nextSequence = 0
-  #releaseBarrier: Promise<void> | undefined
+  #marked: Promise<void> | undefined
   /** The sequence numbers of failed appends. The records may exist, so the next deletion includes them. */
   readonly #failed = new Set<number>()
 
@@ -94,20 +94,13 @@ export class ChangeLog {
     for (const { recentAt } of links) if (recentAt !== undefined) this.#recent.release(recentAt)
   }
 
-  /** Admits earlier releases again. Call it last, once no version needs a record. */
-  async release(): Promise<void> {
-    await this.delete([])
-    await this.#storage.barEarlierReleases?.(false)
-  }
-
   /** Resolves when the records are synced. */
   async append(entries: readonly LogEntry[]): Promise<readonly Link[]> {
-    // Safety: an earlier release would ignore the log, and start from the last full snapshots (P5).
-    this.#releaseBarrier ??= this.#storage.barEarlierReleases?.(true).catch((error) => {
-      this.#releaseBarrier = undefined
+    this.#marked ??= this.#storage.markChanges?.().catch((error) => {
+      this.#marked = undefined
       throw error
     })
-    await this.#releaseBarrier
+    await this.#marked
     const first = this.#nextSequence
     this.#nextSequence += entries.length
     try {

@@ -210,39 +210,14 @@ export class LoggedBackend implements LoggedDisk {
     return encodeRecord(unit, meta, { base, size: last.size, change: Buffer.concat(changes) })
   }
 
-  /**
-   * Refuses further changes, and writes every retained version as a full snapshot, so that earlier releases
-   * can open the folder. Resolves with false if `limitMs` did not suffice, or if changes wait for their base.
-   * Without a limit, it deletes those changes.
-   */
-  async compactAll(limitMs = Number.POSITIVE_INFINITY): Promise<boolean> {
-    const { clock } = this.#parts
-    const endMs = clock.nowMs() + limitMs
+  /** Refuses further changes, and finishes the writes that have begun. The changes stay in the log. */
+  async close(): Promise<void> {
     this.#isClosed = true
     await Promise.allSettled([...this.#tails.values()].map(({ appending }) => appending))
     await this.#fileQueue.settled()
     await this.#queue.settled()
     await this.#background
-    const units = [...new Set([...this.#links.keys(), ...this.#orphans.keys()])]
-    const work = async () => {
-      for (let unit = units.pop(); unit !== undefined; unit = units.pop()) {
-        if (this.#orphans.has(unit)) await this.#layoutOf(unit)
-        while (this.#links.has(unit) && clock.nowMs() < endMs) await this.#compact(unit)
-        if (this.#orphans.has(unit) && !Number.isFinite(limitMs)) await this.#deleteOrphans(unit)
-      }
-    }
-    const results = await Promise.allSettled(Array.from({ length: SNAPSHOT_LIMITS.closingUnits }, work))
-    for (const result of results) if (result.status === 'rejected') throw result.reason
-    if (this.#links.size + this.#orphans.size > 0) return false
-    await this.#background
-    await this.#deleteGarbage()
-    await this.#log.release()
-    return true
-  }
-
-  close(): Promise<void> {
-    this.#isClosed = true
-    return this.#files.close()
+    await this.#files.close()
   }
 
   /** The reply `{ has }` asks the owner for the changes since that version, or with 0 for the full state. */
@@ -413,14 +388,6 @@ export class LoggedBackend implements LoggedDisk {
       () => true,
       () => false,
     )
-  }
-
-  async #deleteOrphans(unit: string): Promise<void> {
-    const { snapshots, unwritten } = await this.#layoutOf(unit)
-    // Safety: this rejects while the log has the only copy of a readable state.
-    if (unwritten !== undefined) await this.add(unit, snapshots[0]!, unwritten)
-    this.#deleteSoon(unit, this.#orphans.get(unit) ?? [])
-    this.#orphans.delete(unit)
   }
 
   #reportLoss({ header, version }: Link): void {

@@ -138,8 +138,6 @@ export interface SnapshotBackend {
   readonly update?:
     | ((unit: string, meta: SnapshotMeta, update: Update) => Promise<ClaimMeta | undefined>)
     | undefined
-  /** See `FencedClaim`. */
-  readonly barsEarlierReleases?: ((unit: string) => boolean) | undefined
   /** Returns undefined if it is missing or damaged. With `isToClaim`, may reject to prevent a fallback. */
   read(unit: string, meta: SnapshotMeta, isToClaim?: boolean): Promise<Uint8Array | undefined>
   /** Deletes all snapshots, but retains the claim and its tombstone. Resolves like `write`. */

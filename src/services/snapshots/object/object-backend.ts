@@ -83,16 +83,12 @@ export class ObjectBackend implements SnapshotBackend {
   readonly #changes: ChangeStore | undefined
   /** With changes: each unit's record as this process has written it, which saves a read before the swap. */
   readonly #recordCache = new Map<string, Found>()
-  /** The units whose latest version may have changes. */
-  readonly #unitsWithChanges = new Map<string, true>()
   readonly #logs = new Map<string, Log>()
   readonly update: SnapshotBackend['update']
-  readonly barsEarlierReleases: SnapshotBackend['barsEarlierReleases']
 
   constructor(store: ObjectStore, prefix: string, changes?: ChangeStore) {
     this.#changes = changes
     this.update = changes && ((unit, mark, update) => this.#update(unit, mark, update))
-    this.barsEarlierReleases = changes && ((unit) => this.#unitsWithChanges.has(unit))
     this.#store = store
     this.#prefix = prefix
   }
@@ -276,11 +272,8 @@ export class ObjectBackend implements SnapshotBackend {
         json,
         swap.etag === undefined ? { ifNoneMatch: '*' } : { ifMatch: swap.etag },
       )
-    const hasChanges = record.snapshots[0]?.base !== undefined
-    if (hasChanges) evictOldest(this.#unitsWithChanges.set(unit, true))
     const etag = await this.#changes.swap(key, json, swap)
     if (etag === undefined) return false
-    if (!hasChanges) this.#unitsWithChanges.delete(unit)
     evictOldest(this.#recordCache.set(unit, { record, etag }))
     return true
   }

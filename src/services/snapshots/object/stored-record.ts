@@ -1,4 +1,4 @@
-/** The content of a unit's `unit.json` in a shared store. Rule numbers refer to docs/internals/rules.md. */
+/** The content of a unit's `unit.json` in a shared store. */
 import * as json from '../../../wire/json.js'
 import { CLAIM, isPosition, META_FIELDS } from '../format/metadata.js'
 import type { SnapshotMeta, SnapshotPosition, UnitRecord } from '../model/backend.js'
@@ -15,12 +15,9 @@ export interface SharedRecord extends UnitRecord {
 }
 
 interface StoredRecord extends Pick<SharedRecord, 'claim' | 'compacting'> {
-  /**
-   * The full snapshots. Safety: it is absent if the latest version is not one, so earlier releases refuse
-   * (P5).
-   */
+  /** All versions, if each is a full snapshot. A stored record may have both lists; `versions` then applies. */
   readonly snapshots: readonly SnapshotMeta[] | undefined
-  /** All versions, if any of them has changes. Earlier releases drop it. */
+  /** All versions, if any of them has changes. */
   readonly versions?: readonly StoredVersion[] | undefined
   /** Objects to delete, unless a version needs them. */
   readonly unused: readonly SnapshotPosition[]
@@ -51,15 +48,13 @@ export function encodeShared(
   { claim, snapshots, compacting }: SharedRecord,
   unused: readonly SnapshotPosition[],
 ): Buffer {
-  const changed = snapshots.filter(({ base }) => base !== undefined)
-  const suitsEarlierReleases = snapshots[0]?.base === undefined
+  const hasChanges = snapshots.some(({ base }) => base !== undefined)
   const stored = {
     claim,
-    snapshots: suitsEarlierReleases ? snapshots.filter(({ base }) => base === undefined) : undefined,
-    versions: changed.length > 0 ? snapshots : undefined,
+    snapshots: hasChanges ? undefined : snapshots,
+    versions: hasChanges ? snapshots : undefined,
     compacting,
-    // An earlier release then deletes the objects of the versions that it drops.
-    unused: suitsEarlierReleases ? [...unused, ...changed.map(objectOf)] : unused,
+    unused,
   }
   return json.encode(STORED_RECORD, stored)
 }

@@ -120,15 +120,9 @@ export class StateWriter {
     const isChanged = revision !== this.#savedRevision
     // Periodic saves retry a failed first write, so that its report lasts exactly as long as the fault.
     const isWanted = isExplicit || (this.#hasTried && this.stopping?.aborted !== true)
-    let isNeeded = isChanged || (isWanted && !this.#hasWritten)
-    const write = () => {
-      const requirement = this.#claim.requirement(this.stopping?.aborted === true)
-      isNeeded ||= requirement === 'rewrite'
-      this.#hasTried ||= isNeeded
-      const take = () =>
-        requirement === 'none' ? state.checkpoint() : { ...state.checkpoint(), change: undefined }
-      return isNeeded ? this.#claim.save(take) : undefined
-    }
+    const isNeeded = isChanged || (isWanted && !this.#hasWritten)
+    this.#hasTried ||= isNeeded
+    const write = () => (isNeeded ? this.#claim.save(() => state.checkpoint()) : undefined)
     const onSaved = (version: number | undefined) => {
       this.observer?.saved()
       this.#savedRevision = revision

@@ -1,14 +1,13 @@
-import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
+import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { keepMajority } from '../../../../src/core/downing/strategies/keep-majority.js'
-import { compactDataDir } from '../../../../src/services/snapshots/changes/compact-data-dir.js'
 import { diskBackendIn } from '../../../../src/services/snapshots/disk/disk-backend.js'
-import { diskSnapshots } from '../../../../src/services/snapshots/disk/disk-snapshots.js'
 import { folderOf } from '../../../../src/services/snapshots/format/file-names.js'
+import type { SnapshotClaim } from '../../../../src/services/snapshots/snapshot-store.js'
+import { CHANGES_MARKER } from '../../../../src/services/storage/changes-marker.js'
 import type { OnFault } from '../../../../src/services/storage/faults.js'
 import { openStorage } from '../../../../src/services/storage/open-storage.js'
-import { BARRIER } from '../../../../src/services/storage/release-barrier.js'
 import { folderForTest } from '../../../support/folders.js'
 import { changedAt } from '../../storage/level-files.js'
 import { failure } from '../../units/scripted-node.js'
@@ -25,13 +24,16 @@ async function open(folder: string, owner: string) {
   return { claim, faults, [Symbol.asyncDispose]: () => store.close().then(() => storage.close()) }
 }
 
-/** The folder of a killed node. The versions 1 and 2 are files, and 3 to 6 are changes. */
-async function killed() {
+/** The folder of a killed node. The versions 1 and 2 are files, and 3 to 6 are of the given kind. */
+async function killed(kind = 'change') {
   const [folder, work] = [folderForTest(), new Workload()]
   await using node = await open(folder, 'a')
   const versions = [{}, work.contents]
   await node.claim.save(await work.states.checkpoint().bytes())
-  while (versions.length <= 6) versions[await work.save(node.claim)] = work.contents
+  // A wrapped claim gets every state in full.
+  const wrapped = { ...node.claim, save: (bytes: Uint8Array) => node.claim.save(bytes) } as SnapshotClaim
+  const claim = kind === 'file' ? wrapped : node.claim
+  while (versions.length <= 6) versions[await work.save(claim)] = work.contents
   return { folder, versions }
 }
 
@@ -41,7 +43,7 @@ async function damaged(folder: string, within: string, name: RegExp, damage: (by
   const path = join(copy, within, (await readdir(join(copy, within))).find((one) => name.test(one))!)
   await writeFile(path, damage(await readFile(path)))
   await using node = await open(copy, 'b')
-  expect(await readdir(join(copy, 'store'))).toContain(BARRIER)
+  expect(await readdir(join(copy, 'store'))).toContain(CHANGES_MARKER)
   return { contents: contentsOf(node.claim.snapshot?.bytes), isReported: node.faults.length > 0 }
 }
 
@@ -97,8 +99,7 @@ test('a claim on a damaged holder waits for one that is away', async () => {
 describe.each(['file', 'change'])('if the latest %s is corrupt on the only reachable holder', (kind) => {
   /** `b` has an intact copy of version 6 and is away. `a` and `c` are a quorum. */
   async function corrupted({ acceptOlder = false, isRestarted = false, isEveryCopy = false } = {}) {
-    const [{ folder, versions }, copy] = [await killed(), folderForTest()]
-    if (kind === 'file') await compactDataDir(folder, () => {})
+    const [{ folder, versions }, copy] = [await killed(kind), folderForTest()]
     await cp(folder, copy, { recursive: true })
     for (const dataDir of isEveryCopy ? [folder, copy] : [folder]) {
       const within = join(dataDir, kind === 'file' ? join('snapshots', folderOf('shard')) : 'store')
@@ -150,13 +151,15 @@ describe.each(['file', 'change'])('if the latest %s is corrupt on the only reach
   })
 })
 
-test('a store that is corrupted after its compaction causes no wait for an absent holder', async () => {
-  const { folder, versions } = await killed()
-  await compactDataDir(folder, () => {})
+test('a corrupt store causes a wait for an absent holder, even without the marker', async () => {
+  const { folder } = await killed()
+  await rm(join(folder, 'store', CHANGES_MARKER), { recursive: true })
+  for (const name of await readdir(join(folder, 'store')))
+    if (name.endsWith('.log')) await writeFile(join(folder, 'store', name), Buffer.alloc(100, 1))
   await writeFile(join(folder, 'store', 'CURRENT'), '')
   const { a } = linked('a', { disks: { a: await diskIn(folder) } })
   a.directory.put('kept/shard', { fence: 1, version: 1, ...ownerOf('a'), at: ['a', 'b'] })
-  expect(contentsOf((await a.claim('shard')).snapshot?.bytes)).toEqual(versions[6])
+  await expect(a.claim('shard')).rejects.toMatchObject(STORAGE)
 })
 
 test("a repair does not index the copy of a damaged holder's older version", async () => {
@@ -175,20 +178,4 @@ test("a repair does not index the copy of a damaged holder's older version", asy
   await expect(restored).rejects.toMatchObject(STORAGE)
   b.instead = {}
   expect(contentsOf((await a.claim('shard')).snapshot?.bytes)).toEqual(versions[6])
-})
-
-test('compacting a stopped folder leaves only files, and refuses other folders', async () => {
-  const { folder, versions } = await killed()
-  const compact = (path: string) => compactDataDir(path, ({ fault }) => expect.unreachable(fault))
-  await compact(folder)
-  expect(await readdir(join(folder, 'store'))).not.toContain(BARRIER)
-  const files = diskSnapshots(join(folder, 'snapshots'))
-  expect((await files.history('shard')).map(({ bytes }) => contentsOf(bytes))).toEqual([
-    versions[6],
-    versions[5],
-  ])
-  await files.close()
-  await expect(compact(join(folder, 'typo'))).rejects.toThrow('is not the dataDir')
-  await using _running = await open(folder, 'b')
-  await expect(compact(folder)).rejects.toThrow('is in use')
 })

@@ -30,21 +30,21 @@ class Platter {
   /** Delays the writes of files. */
   slowFiles: Promise<void> | undefined
   /** Called before each write. `true` fails it, and `'late'` fails a log write that has taken effect. */
-  fails: (kind: 'file' | 'log' | 'barrier') => boolean | 'late' = () => false
+  fails: (kind: 'file' | 'log' | 'marker') => boolean | 'late' = () => false
 
   constructor(
     readonly files: MemorySnapshots = new Map(),
     readonly log = new Map<string, Uint8Array>(),
-    public isBarred = false,
+    public isMarked = false,
   ) {}
 
   copy(): Platter {
-    return new Platter(new Map(this.files), new Map(this.log), this.isBarred)
+    return new Platter(new Map(this.files), new Map(this.log), this.isMarked)
   }
 
   parts() {
     const { log } = this
-    const write = async (kind: 'file' | 'log' | 'barrier', effect = () => {}) => {
+    const write = async (kind: 'file' | 'log' | 'marker', effect = () => {}) => {
       await nextTurn()
       if (kind === 'file') await this.slowFiles
       const failure = this.fails(kind)
@@ -55,7 +55,7 @@ class Platter {
     const storage: Storage = {
       dataDir: 'data',
       close: async () => {},
-      barEarlierReleases: (isBarred) => write('barrier', () => void Object.assign(this, { isBarred })),
+      markChanges: () => write('marker', () => void Object.assign(this, { isMarked: true })),
       part: () => ({
         get: async (key) => log.get(key),
         async *entries() {
@@ -76,7 +76,7 @@ class Platter {
     return storeOn(files, storage, ({ fault }) => this.faults.push(fault))
   }
 
-  /** Reads the files alone, as an earlier release does. */
+  /** Reads the files alone. */
   withoutLog(): SnapshotStore {
     return new FencedStore(new MemoryBackend(this.files, HEALTHY), () => {})
   }
@@ -111,14 +111,11 @@ test('history() equals that of full snapshots, across owners, compactions and a 
       expect(await historyOf(store)).toEqual(await historyOf(plain))
     }
   }
-  expect([await disk.compactAll(0), platter.isBarred]).toEqual([false, true])
-  expect([await disk.compactAll(), platter.isBarred, platter.log.size, platter.faults]).toEqual([
-    true,
-    false,
-    0,
+  await disk.close()
+  expect([await historyOf((await platter.open()).store), platter.faults]).toEqual([
+    await historyOf(plain),
     [],
   ])
-  expect(await historyOf(platter.withoutLog())).toEqual(await historyOf(plain))
 })
 
 test.each([false, true, 'late'] as const)(
@@ -140,15 +137,15 @@ test.each([false, true, 'late'] as const)(
       }
       isSaving = false
     }
-    await disk.compactAll()
-    expect([acknowledged > 70, moments.length > 90, platter.log.size]).toEqual([true, true, 0])
+    await disk.close()
+    expect([acknowledged > 70, moments.length >= 90]).toEqual([true, true])
     moments.push({ left: platter.copy(), acknowledged })
     for (const { left, acknowledged } of moments) {
       const history = await historyOf((await left.open()).store)
       expect(history[0]?.version ?? 0).toBeGreaterThanOrEqual(acknowledged)
       for (const { fence, version, contents } of history)
         expect(contents).toEqual(versions.get(`${fence} ${version}`))
-      if (!left.isBarred) expect(await historyOf(left.withoutLog())).toEqual(history)
+      if (!left.isMarked) expect(await historyOf(left.withoutLog())).toEqual(history)
       expect(left.faults).toEqual([])
     }
   },
@@ -218,34 +215,31 @@ test('a unit without entities survives the loss of its snapshot file', async () 
 })
 
 test('it stays readable if the disk is also full', async () => {
-  const { platter, store, disk } = await begin()
+  const { platter, store } = await begin()
   const writer = new StateWriter(new UnitClaim(await store.claim('job', ownerOf('a'))))
   for (const value of [1, 2, 3]) await writer.saveBytes(Uint8Array.of(value))
   platter.files.set('job', { ...platter.files.get('job')!, stored: [] })
   platter.fails = (kind) => kind === 'file'
   expect((await store.history('job'))[0]?.bytes).toEqual(Uint8Array.of(3))
-  await expect(disk.compactAll()).rejects.toThrow('full')
   platter.fails = () => false
-  expect(await disk.compactAll()).toBe(true)
+  await store.history('job')
   expect((await platter.withoutLog().history('job'))[0]?.bytes).toEqual(Uint8Array.of(3))
 })
 
-test('changes outlast the loss of their base and a restart, until a newer version or a full compaction', async () => {
+test('changes outlast the loss of their base and a restart, until a newer version', async () => {
   const { platter, work, claim, disk, latest } = await begin()
   await work.save(claim, 3)
   const backup = platter.files.get('shard')!
   platter.files.set('shard', { ...backup, stored: [] })
-  expect([await latest(), await disk.compactAll(60_000), platter.faults.length]).toEqual([
-    undefined,
-    false,
-    1,
-  ])
-  const [restored, saved] = [platter.copy(), await platter.copy().open()]
+  expect([await latest(), platter.faults.length]).toEqual([undefined, 1])
+  await disk.close()
+  const [restored, saved] = [platter.copy(), await platter.open()]
   restored.files.set('shard', backup)
   expect((await historyOf((await restored.open()).store))[0]?.contents).toEqual(work.contents)
   await work.save(await saved.store.claim('shard', ownerOf('b')))
-  expect(await saved.disk.compactAll(60_000)).toBe(true)
-  expect([await disk.compactAll(), platter.log.size, platter.isBarred]).toEqual([true, 0, false])
+  await saved.disk.close()
+  // Only the record of the loss remains.
+  expect([...platter.log.keys()]).toEqual(['shard'])
 })
 
 test('a later claim fences a change', async () => {
@@ -284,14 +278,15 @@ test('a missing record is reported and never skipped, and the next save repairs 
   expect(await latest()).toEqual(work.contents)
 })
 
-test("compaction ends if a unit's only record is missing", async () => {
-  const { platter, work, claim } = await begin(new Workload(1, 100))
-  await work.save(claim)
-  expect(platter.log.size).toBe(1)
+test("compaction ends if a unit's first record is missing", async () => {
+  const { platter } = await withTails('x')
   // After a restart, the change is no longer in memory.
   const { disk } = await platter.open()
   platter.log.clear()
-  expect(await disk.compactAll(1000)).toBe(true)
+  const change = replacementBy(new Uint8Array(3000))!
+  await disk.append(encodeRecord('x', markOf('a', 1, 3), { base: 2, size: 1, change }))
+  await expect.poll(() => platter.faults).toContainEqual(expect.stringContaining('of unit x is lost'))
+  await disk.close()
 })
 
 /** A disk that has version 2 of each unit, and knows that without a listing. */
@@ -404,11 +399,11 @@ test('a change passes a slow lookup only if it needs no file', async () => {
   await waiting
 })
 
-test('a closing disk compacts the changes before its newest file', async () => {
-  const { disk, append } = await withTails('x')
-  await disk.write('x', markOf('a', 1, 3), Uint8Array.of(0))
-  await append('x', 3)
-  expect(await disk.compactAll(10_000)).toBe(true)
+test('a closing disk writes nothing', async () => {
+  const { platter, disk } = await withTails('xy')
+  platter.syncs = 0
+  await disk.close()
+  expect([platter.syncs, platter.log.size]).toEqual([0, 2])
 })
 
 test('a compaction reads no record that this process has just written', async () => {
@@ -447,13 +442,15 @@ test.each([false, true])('a claim waits for the write of an accepted change; it 
   expect(writes).toEqual(['log', 'log', 'file'])
 })
 
-test('a closing disk compacts a change that it is still writing', async () => {
+test('a closing disk finishes a change that it is still writing', async () => {
   const { platter, disk, append } = await withTails('')
   await disk.write('x', markOf('a', 1, 2), Uint8Array.of(0))
   await append('x', 2)
   await nextTurn()
-  expect(await Promise.all([append('x', 3), disk.compactAll()])).toEqual([{}, true])
-  expect((await platter.withoutLog().history('x'))[0]?.version).toBe(3)
+  const appended = append('x', 3)
+  await disk.close()
+  const left = platter.copy()
+  expect([await appended, (await (await left.open()).store.history('x'))[0]?.version]).toEqual([{}, 3])
 })
 
 test('a change does not overtake one that waits in the queue', async () => {
@@ -481,7 +478,8 @@ test('no record is deleted while a compaction holds the changes that it has reca
     await disk.write('x', markOf('a', 1, version), Uint8Array.of(2))
   expect(platter.log.size).toBe(size)
   resumed.open()
-  expect([await disk.compactAll(), platter.log.size]).toEqual([true, 0])
+  await disk.close()
+  expect(platter.log.size).toBe(0)
 })
 
 function entryFor(log: ChangeLog) {
