@@ -2,12 +2,12 @@
 
 const COLUMNS = 100
 
-/** Breaks uncoloured text at spaces into lines of 100 columns. Continuation lines start with `indent`. */
-export function wrapText(text: string, indent = ''): string[] {
+/** Breaks uncoloured text at spaces, without splitting a word. Continuation lines start with `indent`. */
+export function wrapText(text: string, indent = '', columns = COLUMNS): string[] {
   const [first = '', ...words] = text.split(' ')
   const lines = [first]
   for (const word of words) {
-    if (lines.at(-1)!.length + 1 + word.length > COLUMNS) lines.push(indent + word)
+    if (lines.at(-1)!.length + 1 + word.length > columns) lines.push(indent + word)
     else lines[lines.length - 1] += ` ${word}`
   }
   return lines

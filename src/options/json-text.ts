@@ -2,18 +2,10 @@
 import { getHeapStatistics } from 'node:v8'
 
 const MIB = 1024 * 1024
-/** The estimated heap bytes for each part of a text that is parsed and encoded again. */
-const COST = { character: 5, container: 80, item: 8, boxedValue: 16, newKey: 320, tableKey: 96 }
-/** V8 parses an object with more keys into a hash table, which needs no hidden classes. */
-const CLASS_KEYS_MAX = 128
-/** The heap that a command needs for its own code. */
-const COMMAND_BYTES = 16 * MIB
-/** Each distinct key can cost a hidden class. Beyond this many, every other key counts as new. */
-const KEYS_MAX = 4096
+/** A parsed text of empty objects or arrays takes up to 28 times its size. V8 aborts if its heap runs out. */
+const HEAP_BYTES_PER_BYTE = 32
 /** This many significant digits identify any double. */
 const DOUBLE_DIGITS = 17
-/** One such character makes V8 store the whole string with two bytes per character. */
-const WIDE = /[\u0100-\uffff]|\\u(?!00)/
 const NUMBER = /(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?/y
 
 /** The old generation. V8's own figure includes the young one, which matters if the limit was lowered. */
@@ -23,54 +15,14 @@ function heapLimitBytes(): number {
   return Math.min(getHeapStatistics().heap_size_limit, Number(given) * MIB || Number.POSITIVE_INFINITY)
 }
 
-/** A command holds one text at a time. A node gets only half of its heap, because it also runs the application. */
-export function commandBudgetBytes(): number {
-  return Math.max(heapLimitBytes() - COMMAND_BYTES, heapLimitBytes() / 2)
-}
+let knownBytesMax: number | undefined
 
-/** The length above which no text fits the heap of a command. */
-export function parsableLengthMax(): number {
-  return Math.floor(commandBudgetBytes() / COST.character)
-}
-
-/** `who` names this process. */
-export function tooLargeForHeap(who: string): string {
-  return `it is too large for the heap of ${who}; reduce the state, or raise --max-old-space-size in NODE_OPTIONS`
-}
-
-/** The default budget is that of a node. */
-export function fitsHeap(text: string, budgetBytes = () => heapLimitBytes() / 2): boolean {
-  // Speed: any heap has room for a short text.
-  if (text.length * COST.container < MIB) return true
-  const keys = new Set<string>()
-  // The number of keys so far, in the innermost object and in those around it.
-  const outerCounts: number[] = []
-  let [keyCount, stringAt] = [0, 0]
-  let bytes = COST.character * text.length * (WIDE.test(text) ? 2 : 1)
-  const bytesMax = budgetBytes()
-  for (let at = 0; at < text.length && bytes <= bytesMax; at += 1) {
-    const character = text[at]
-    if (character === '"') {
-      stringAt = at
-      at = endOfString(text, at)
-      if (text[at + 1] !== ':') bytes += COST.boxedValue
-    } else if (character === '{') {
-      bytes += COST.container
-      outerCounts.push(keyCount)
-      keyCount = 0
-    } else if (character === '}') keyCount = outerCounts.pop() ?? 0
-    else if (character === '[') bytes += COST.container
-    else if (character === ',') bytes += COST.item
-    else if (character === '.') bytes += COST.boxedValue
-    else if (character === ':' && ++keyCount > CLASS_KEYS_MAX) bytes += COST.tableKey
-    else if (character === ':') {
-      const key = text.slice(stringAt, at)
-      stringAt = at
-      if (!keys.has(key)) bytes += COST.newKey
-      if (keys.size < KEYS_MAX) keys.add(key)
-    }
-  }
-  return bytes <= bytesMax
+/** Describes a JSON text that is too large for this process to parse safely. `who` names this process. */
+export function jsonSizeFault(bytes: number, who: string): string | undefined {
+  knownBytesMax ??= Math.floor(heapLimitBytes() / HEAP_BYTES_PER_BYTE)
+  if (bytes <= knownBytesMax) return undefined
+  const heapMiB = Math.ceil((bytes * HEAP_BYTES_PER_BYTE) / MIB)
+  return `it has ${bytes} bytes, but the heap of ${who} allows ${knownBytesMax} bytes of JSON; make it smaller, or give ${who} NODE_OPTIONS=--max-old-space-size=${heapMiB}`
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Splits certificates, keys and CRLs into PEM blocks, tolerating common encodings and line endings. */
+/** Splits certificates, keys and CRLs into PEM blocks, with any line endings. */
 
 export interface PemBlock {
   /** For example `CERTIFICATE`. */
@@ -11,21 +11,13 @@ const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----\n(?:(?!-----)[^\n]*\n)*-----END \1--
 const BEGIN = /-----BEGIN /g
 const DER_SEQUENCE = 0x30
 
-/**
- * Strips byte order marks, UTF-16 padding and indentation, which is safe because PEM is ASCII. OpenSSL would
- * silently skip a certificate that follows any of them.
- */
-export function plainPem(text: string): string {
-  return text
-    .replaceAll('\0', '')
-    .replace(/[\uFEFF\uFFFD]/g, '')
-    .replace(/\r\n?/g, '\n')
-    .replace(/[^\n]+/g, (line) => line.trim())
-}
-
 /** Returns the blocks, or undefined if one is unterminated, as in a partly written file. */
 export function pemBlocks(text: string): PemBlock[] | undefined {
-  const plain = plainPem(text)
+  // OpenSSL would silently skip a certificate that follows indentation or a byte order mark.
+  const plain = text
+    .split(/\r\n?|\n/)
+    .map((line) => line.trim())
+    .join('\n')
   const blocks = [...plain.matchAll(BLOCK)].map(([block, label]) => ({ label: label!, text: `${block}\n` }))
   return blocks.length === (plain.match(BEGIN)?.length ?? 0) ? blocks : undefined
 }

@@ -223,6 +223,8 @@ function blocksOf(field: string, value: unknown, kind: Kind): string[] {
     if (bytes !== undefined && isDer(bytes)) return [toPem(kind.label, bytes)]
     const text = bytes?.toString('utf8') ?? source
     if (typeof text !== 'string') throw refuse(text === undefined ? 'missing' : 'neither a string nor bytes')
+    // A block in UTF-16 would be skipped silently, if the file also has one in ASCII.
+    if (text.includes('\0') && !text.startsWith('0')) throw refuse(`UTF-16 or binary data, not ASCII${where}`)
     const blocks = pemBlocks(text)
     const wanted = blocks?.filter(({ label }) => kind.labels.test(label)) ?? []
     if (wanted.length > 0) return wanted.map((block) => block.text)

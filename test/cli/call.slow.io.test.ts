@@ -101,6 +101,18 @@ describe.concurrent('skein call', () => {
     expect(await call(words)).toEqual({ code, stdout: '', stderr: expect.stringContaining(text) })
   })
 
+  it.each([['price'], ['echo', '--stream']])(
+    'refuses input for %s that is not UTF-8',
+    async (topic, ...flags) => {
+      const input = Buffer.concat([Buffer.from('{"sku":"Zoë caf'), Buffer.of(0xe9), Buffer.from('"}')])
+      expect(await call([topic, '-', ...flags], input)).toMatchObject({
+        code: 2,
+        stdout: '',
+        stderr: expect.stringMatching(/standard input cannot be read: it is not UTF-8\s+text/),
+      })
+    },
+  )
+
   it('refuses more than 64 MiB of input', async () => {
     const result = await call(['bytes', '-'], Buffer.alloc(2 ** 26 + 1, '1'))
     expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining('64 MiB') })

@@ -109,12 +109,15 @@ describe('a file whose values exceed the heap', () => {
   }
   const vectors = Array(1500).fill({ ...GOOD, notes: Array(1000).fill({}) })
 
-  it('is answered if each situation fits', async () => {
-    expect(await run(['decide', '--vectors'], { vectors })).toMatchObject({ code: 0, lines: vectors.length })
+  it.each(['decide --vectors', 'simulate --plan'])('is refused by %s', async (command) => {
+    const { stderr } = await run(command.split(' '), { vectors })
+    expect(stderr).toMatch(/large\.json.*allows 2097152 bytes of JSON.*--max-old-space-size=\d+/s)
   })
 
-  it.each(['decide --vectors', 'simulate --plan'])('is otherwise refused by %s', async (command) => {
-    const { stderr } = await run(command.split(' '), { vectors: [{ vectors }] })
-    expect(stderr).toMatch(/large\.json.*too large for the heap.*--max-old-space-size=\d+/s)
+  it('is answered just below the limit, even if it has only empty objects', async () => {
+    expect(await run(['decide', '--vectors'], { vectors: vectors.slice(0, 480) })).toMatchObject({
+      code: 0,
+      lines: 480,
+    })
   })
 })

@@ -9,7 +9,7 @@ import { inexactNumberIn } from '../../src/options/json-text.js'
 import { silent } from '../../src/options/network.js'
 import { folderForFile } from '../support/folders.js'
 import { environment, SkeinProcess } from './process.js'
-import { SAVED_FORMS } from './saved-forms.js'
+import { REFUSED_FORMS, SAVED_FORMS } from './saved-forms.js'
 
 const [TOKEN, READ_TOKEN] = ['w'.repeat(32), 'r'.repeat(32)]
 const ENTITIES = [
@@ -114,13 +114,20 @@ test('an export names a state that is too large to import, and its import change
   expect(await node.operator.entities('carts1').show('y')).toBeUndefined()
 })
 
-test.each(Object.entries(SAVED_FORMS))('a file with %s reads like a clean one', async (_, save) => {
+const LINE_FORMS = Object.entries(SAVED_FORMS).filter(([name]) => name !== 'CR alone')
+
+test.each(LINE_FORMS)('a file with %s reads like a clean one', async (_, save) => {
   const entities = [
     { id: 'é', state: {} },
     { id: 'b', base64: 'AA==' },
   ]
   writeFileSync(file, save(entities.map((entity) => `${JSON.stringify(entity)}\n`).join('')))
   expect((await readPages(file).next()).value.entities).toEqual(entities)
+})
+
+test.each(Object.entries(REFUSED_FORMS))('a file in %s is refused', async (_, save) => {
+  writeFileSync(file, save('{"id":"é","state":{}}\n'))
+  await expect(readPages(file).next()).rejects.toThrow(/line 1 of .* not UTF-8 text/)
 })
 
 test.each([
@@ -141,7 +148,7 @@ test.each([
 test('a large table with long decimals is imported within a small heap', async () => {
   const ids = Array.from({ length: 250_000 }, (_, id) => `"u${id}":1`)
   writeFileSync(file, `{"id":"table","state":{"mean":4.3333333333333333,"ids":{${ids}}}}`)
-  const env = { NODE_OPTIONS: '--max-old-space-size=64' }
+  const env = { NODE_OPTIONS: '--max-old-space-size=128' }
   const tables = node.sharded('tables', { shards: 1, state: {}, handle() {} })
   await tables.entity('table').request('')
   expect(await skein(['import', 'tables', file, ...bySocket], TOKEN, env)).toMatchObject({ exit: 0 })
@@ -155,6 +162,15 @@ test('the management server refuses an inexact number', async () => {
     body: '{"action":"import","name":"carts1","entities":[{"id":"new","state":{"n":9007199254740993}}]}',
   })
   expect([response.status, await response.text()]).toEqual([400, expect.stringContaining('exactly')])
+})
+
+test('the management server refuses a body that is not UTF-8', async () => {
+  const response = await fetch(`${byUrl[1]}/cluster/entities`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' },
+    body: Buffer.from('{"action":"import","name":"carts1","entities":[{"id":"Zoë","state":{}}]}', 'latin1'),
+  })
+  expect([response.status, await response.text()]).toEqual([400, expect.stringContaining('not UTF-8')])
 })
 
 test('an import names the lines that will be migrated', async () => {

@@ -1,4 +1,4 @@
-/** Input files parse alike in all common encodings and line endings, or fail with the cause and path. */
+/** Input files parse alike with all common line endings and blanks, or fail with the cause and path. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
@@ -10,14 +10,15 @@ import { membersView } from '../../src/cli/operate/members-view.js'
 import { simulateCommand } from '../../src/cli/simulate/simulate-command.js'
 import { fileDiscovery } from '../../src/discovery/file.js'
 import { createTransport } from '../../src/index.js'
+import { TraceDecoder } from '../../src/lab/accuracy/trace/decode-trace.js'
 import { readTraceFile } from '../../src/lab/accuracy/trace/trace-file.js'
 import { joinOptions } from '../../src/node/settings/settings.js'
-import { PlainBytes, readTextFile } from '../../src/options/text-file.js'
+import { readTextFile } from '../../src/options/text-file.js'
 import { folderForFile } from '../support/folders.js'
 import { testCluster } from '../support/test-cluster.js'
 import { Authority } from '../transport/tls-certificates.js'
 import { SkeinProcess } from './process.js'
-import { SAVED_FORMS } from './saved-forms.js'
+import { REFUSED_FORMS, SAVED_FORMS } from './saved-forms.js'
 
 const folder = folderForFile()
 
@@ -94,7 +95,7 @@ describe.each(Object.entries(SAVED_FORMS))('with %s', (_, form) => {
 })
 
 it('the command reads situations through the same reader', async () => {
-  const skein = new SkeinProcess(['decide', '--vectors', saved(Buffer.from(`\uFEFF${VECTORS}`, 'utf16le'))])
+  const skein = new SkeinProcess(['decide', '--vectors', saved(`\uFEFF${VECTORS}`)])
   expect([await skein.ended, ...skein.lines]).toEqual([0, expect.stringContaining('down C')])
 })
 
@@ -113,31 +114,28 @@ it('certificates are the same in every form, also the second of two authorities'
   }
 })
 
-it('decoding does not depend on chunk boundaries', () => {
-  const text = 'a ü\n🏔 b\n\nc\n'
-  const forms = ['UTF-16 as PowerShell writes it', 'UTF-16 in the other byte order', 'a mark and CRLF']
+it('the lines of a trace do not depend on chunk boundaries', () => {
   fc.assert(
-    fc.property(fc.constantFrom(...forms), fc.integer({ min: 1, max: 9 }), (form, size) => {
-      const bytes = Buffer.from(SAVED_FORMS[form]!(text))
-      const plain = new PlainBytes()
-      const pieces: Buffer[] = []
-      for (let at = 0; at < bytes.length; at += size) pieces.push(plain.push(bytes.subarray(at, at + size)))
-      expect(Buffer.concat([...pieces, plain.end()]).toString()).toBe(text)
-    }),
+    fc.property(
+      fc.constantFrom('a mark and CRLF', 'CR alone'),
+      fc.integer({ min: 1, max: 9 }),
+      (form, size) => {
+        const bytes = Buffer.from(SAVED_FORMS[form]!('seq,send_us,recv_us\n0,0,100\n\n1,x,\n'))
+        const decoder = new TraceDecoder()
+        const read = () => {
+          for (let at = 0; at < bytes.length; at += size) decoder.push(bytes.subarray(at, at + size))
+        }
+        expect(read).toThrow('at line 4')
+      },
+    ),
   )
 })
 
-it.each([
-  ['a spreadsheet', Buffer.from('PK\x03\x04\x14\0'), /zip archive/],
-  ['rich text', Buffer.from('{\\rtf1 a:1}'), /rich text/],
-  ['UTF-32', Buffer.from('\xff\xfe\0\0a\0\0\0', 'latin1'), /UTF-32/],
-  ['UTF-16 appended to UTF-8', Buffer.from('a:1\nb\0:\x002\0'), /line 2, or mixes UTF-8 and UTF-16/],
-])('%s is refused with its cause and its file', async (_, content, cause) => {
-  const path = saved(content)
-  const secret = async (file: string) => agentFlags('--secret-file', file)
-  for (const read of [pointsOf, simulatePlan, secret]) {
-    await expect(read(path)).rejects.toThrow(cause)
+it.each(Object.entries(REFUSED_FORMS))('%s is refused with its file and the remedy', async (_, form) => {
+  const path = saved(form('a:1 # the café of a:1\n'))
+  for (const read of [pointsOf, simulatePlan, readTraceFile]) {
     await expect(read(path)).rejects.toThrow(path)
+    await expect(read(path)).rejects.toThrow(/not UTF-8 text; save it as plain text in UTF-8/)
   }
 })
 

@@ -26,7 +26,6 @@ describe('certificates are normalised', () => {
       'a part of a Uint8Array',
       { cert: new TextEncoder().encode(other.cert + good.cert).subarray(other.cert.length) },
     ],
-    ['UTF-16', { ca: Buffer.from(`\uFEFF${good.ca}`, 'utf16le') }],
     ['lists', { cert: [good.cert], key: [good.key], ca: [Buffer.from(good.ca)], crl: [] }],
     ['DER', { cert: der(good.cert), key: key.export({ type: 'pkcs8', format: 'der' }), ca: der(good.ca) }],
     ['a key as PKCS #1 in DER', { key: key.export({ type: 'pkcs1', format: 'der' }) }],
@@ -48,6 +47,7 @@ describe('certificates are normalised', () => {
 it.each<[string, object]>([
   ['tls.cert is missing', { cert: undefined }],
   ['tls.ca is missing', { ca: undefined }],
+  ['tls.ca is UTF-16', { ca: Buffer.concat([Buffer.from(other.ca), Buffer.from(good.ca, 'utf16le')]) }],
   ['tls.ca is an empty list', { ca: [] }],
   ['tls.ca is empty (item 2 of 2)', { ca: [good.ca, ''] }],
   ['tls.cert is neither a string nor bytes', { cert: 5 }],

@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../errors.js'
 import { STRUCTURED_CODEC } from '../../messaging/codecs/structured.js'
+import { jsonSizeFault } from '../../options/json-text.js'
 import { wrongUsage } from '../operate/operator-error.js'
 import { printable } from './printable.js'
 
@@ -28,14 +29,17 @@ export function bytesOf(input: string, encoding: Encoding, source: string): Uint
   }
 }
 
-/** Returns one line of JSON. Bytes that do not fit the encoding become a string, or `{"base64":…}` if they are no text. */
+/**
+ * Returns one line of JSON. Bytes that do not fit the encoding, or are too many to parse, become a string, or
+ * `{"base64":…}` if they are no text.
+ */
 export function lineOf(bytes: Uint8Array, encoding: Encoding): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   const base64 = () => buffer.toString('base64')
   if (encoding === 'base64') return JSON.stringify(base64())
   const text = isUtf8(buffer) ? buffer.toString() : undefined
   const value =
-    encoding === 'text'
+    encoding === 'text' || jsonSizeFault(buffer.length, 'this command') !== undefined
       ? undefined
       : orUndefined(() => (text === undefined ? structuredLine(buffer) : jsonLine(text)))
   return printable(value ?? JSON.stringify(text ?? { base64: base64() }))

@@ -1,6 +1,7 @@
 /** Reads the values and headers of `skein call`. */
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { LineReader } from '../../operate/control-socket/line-reader.js'
+import { jsonSizeFault } from '../../options/json-text.js'
 import { BadText, decodeText, readTextFile } from '../../options/text-file.js'
 import { readAtMost } from '../../platform/read-at-most.js'
 import { wrongUsage } from '../operate/operator-error.js'
@@ -21,14 +22,18 @@ export async function oneValue(argument: string | undefined, encoding: Encoding)
     return argument === undefined ? new Uint8Array(0) : bytesOf(argument, encoding, 'the value')
   const bytes = await readAtMost(process.stdin, VALUE_BYTES_MAX)
   if (bytes === undefined) throw tooLong('standard input')
-  return encoding === 'text' ? bytes : bytesOf(decodeText(bytes).trim(), encoding, 'standard input')
+  return encoding === 'text'
+    ? bytes
+    : bytesOf(textIn(bytes, encoding, 'standard input').trim(), encoding, 'standard input')
 }
 
 /** Yields a value for each line of standard input that is not blank, as fast as the handler reads them. */
 export async function* valuesOfLines(encoding: Encoding): AsyncGenerator<Uint8Array> {
-  const reader = new LineReader(VALUE_BYTES_MAX, (line) => decodeText(line).replace(/\r$/, ''))
   let count = 0
   const source = () => `line ${count + 1} of standard input`
+  const reader = new LineReader(VALUE_BYTES_MAX, (line) =>
+    textIn(line, encoding, source()).replace(/\r$/, ''),
+  )
   function* valuesIn(chunk: Buffer) {
     reader.push(chunk)
     for (let line = reader.next(); line !== undefined; line = reader.next(), count += 1)
@@ -37,6 +42,18 @@ export async function* valuesOfLines(encoding: Encoding): AsyncGenerator<Uint8Ar
   }
   for await (const chunk of process.stdin) yield* valuesIn(chunk)
   yield* valuesIn(Buffer.from('\n'))
+}
+
+function textIn(bytes: Uint8Array, encoding: Encoding, source: string): string {
+  const refusal = (why: string) => wrongUsage(`${source} cannot be read: ${why}`)
+  const isParsed = encoding === 'json' || encoding === 'structured'
+  const sizeFault = isParsed ? jsonSizeFault(bytes.length, 'this command') : undefined
+  if (sizeFault !== undefined) throw refusal(sizeFault)
+  try {
+    return decodeText(bytes)
+  } catch (error) {
+    throw refusal((error as BadText).message)
+  }
 }
 
 /** Errors never quote a header, which may hold a token. */

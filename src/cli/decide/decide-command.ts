@@ -1,6 +1,6 @@
 /** `skein decide`: a dry run of the downing strategies. */
 import { Command } from 'commander'
-import { BadText, readTextFile } from '../../options/text-file.js'
+import { BadText, readJsonText } from '../../options/text-file.js'
 import { EXIT, exitHelp } from '../exit.js'
 import { printFailure } from '../failure.js'
 import { linePrinter } from '../line-printer.js'
@@ -60,7 +60,7 @@ async function decideAndPrint(vectors: string, json: boolean): Promise<number> {
   const output = new Output(sink, (lines) => `${lines} line(s) before this one could not be written\n`)
   let code: number = EXIT.done
   try {
-    for (const line of decideFile(readTextFile(vectors, FILE_BYTES_MAX))) {
+    for (const line of decideFile(readJsonText(vectors, FILE_BYTES_MAX))) {
       if ('error' in line) code = EXIT.failed
       output.write(`${json ? JSON.stringify(line) : sentence(line)}\n`)
       if (process.stdout.writableNeedDrain) await stdoutFlushed()

@@ -1,9 +1,8 @@
 /** Evaluates each situation in a file. An invalid situation does not affect the others. */
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { spellingOf } from '../../options/spelling.js'
-import { BadText } from '../../options/text-file.js'
+import { BadText, parseJson } from '../../options/text-file.js'
 import type { Answer } from './answer.js'
-import { parseJsonLists } from './json-lists.js'
 import { decideMoment } from './moment.js'
 import { fields, id, list, readMoment } from './situation.js'
 import { playTimeline } from './timeline.js'
@@ -54,8 +53,8 @@ function* decideOne(value: unknown, path: string, decider: Decider): Generator<D
 const rejectMisspelledKeys = spellingOf({ vectors: true, timelines: true })
 
 function readFile(content: string): Record<keyof typeof DECIDERS, Iterable<unknown>> {
-  const { outline: parsed, itemsOf } = parseJsonLists(content)
-  const anyList = (value: unknown, path: string) => itemsOf(list((item) => item)(value, path))
+  const parsed = parseJson(content)
+  const anyList = list((item) => item)
   try {
     const { vectors, timelines } = fields(parsed, 'the file')
     rejectMisspelledKeys(parsed)

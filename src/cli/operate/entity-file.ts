@@ -4,18 +4,10 @@ import { checkStoredEntity, type StoredEntity } from '../../cluster/entity-opera
 import { errorText } from '../../errors.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import { LineReader } from '../../operate/control-socket/line-reader.js'
-import {
-  commandBudgetBytes,
-  fitsHeap,
-  inexactNumberIn,
-  parsableLengthMax,
-  tooLargeForHeap,
-} from '../../options/json-text.js'
-import { decodeText, PlainBytes } from '../../options/text-file.js'
+import { inexactNumberIn, jsonSizeFault } from '../../options/json-text.js'
+import { decodeText } from '../../options/text-file.js'
 import { OPERATOR_LIMITS } from '../../services/units/operator/limits.js'
 import { wrongUsage } from './operator-error.js'
-
-const TOO_LARGE = tooLargeForHeap('this command')
 
 /** Also escapes the control characters and line separators that JSON allows, for terminals and editors. */
 export function jsonText(value: unknown, indent?: number): string {
@@ -70,7 +62,6 @@ export function oversizeText({ id, state, base64 }: StoredEntity): string | unde
 }
 
 function entityIn(line: string): StoredEntity {
-  if (!fitsHeap(line, commandBudgetBytes)) throw new Error(TOO_LARGE)
   const entity = checkStoredEntity(parse(line))
   const fault = inexactNumberIn(line) ?? oversizeText(entity)
   if (fault !== undefined) throw new Error(fault)
@@ -85,19 +76,20 @@ function parse(line: string): unknown {
   }
 }
 
+function decodeLine(line: Buffer): string {
+  const fault = jsonSizeFault(line.length, 'this command')
+  if (fault !== undefined) throw new Error(fault)
+  return decodeText(line)
+}
+
 async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
   const { entityLineBytesMax } = CONTROL_LIMITS
-  const bytesMax = Math.min(entityLineBytesMax, parsableLengthMax())
-  const [plain, lines] = [new PlainBytes(), new LineReader(bytesMax, decodeText)]
+  const lines = new LineReader(entityLineBytesMax, decodeLine)
   function* split(bytes: Buffer) {
     lines.push(bytes)
     for (let line = lines.next(); line !== undefined; line = lines.next()) yield line
-    if (lines.isTooLong)
-      throw new Error(
-        bytesMax < entityLineBytesMax ? TOO_LARGE : `it is longer than ${entityLineBytesMax} bytes`,
-      )
+    if (lines.isTooLong) throw new Error(`it is longer than ${entityLineBytesMax} bytes`)
   }
-  for await (const chunk of input) yield* split(plain.push(chunk))
-  yield* split(Buffer.concat([plain.end(), Buffer.from('\n')]))
-  if (plain.isTorn) throw new Error('it ends in the middle of a character')
+  for await (const chunk of input) yield* split(chunk)
+  yield* split(Buffer.from('\n'))
 }

@@ -8,6 +8,7 @@ import { faultLines } from '../../cluster/text/unit-faults.js'
 import { timedPendingText, waitLines } from '../../cluster/text/waits.js'
 import type { MemberFacts } from '../../core/view/explain.js'
 import type { Paint } from '../style.js'
+import { wrapText } from '../wrap-text.js'
 
 /** A heading with its sentences; one without any is left out. */
 export type Fact = readonly [heading: string, sentences: readonly string[]]
@@ -91,20 +92,7 @@ export function factLines(facts: readonly Fact[], width: number, paint: Paint): 
     sentences.flatMap((sentence, i) => {
       const label = paint('bold', (i === 0 ? heading : '').padEnd(indent))
       const below = ' '.repeat(indent + HANGING)
-      return wrap(sentence, width - below.length).map((line, j) => (j === 0 ? label : below) + line)
+      return wrapText(sentence, '', width - below.length).map((line, j) => (j === 0 ? label : below) + line)
     }),
   )
-}
-
-/** Wraps at spaces, without splitting long words. */
-export function wrap(text: string, width: number): string[] {
-  const lines: string[] = []
-  let line = ''
-  for (const word of text.split(' ')) {
-    if (line !== '' && line.length + 1 + word.length > width) {
-      lines.push(line)
-      line = word
-    } else line = line === '' ? word : `${line} ${word}`
-  }
-  return [...lines, line]
 }

@@ -2,10 +2,10 @@
 
 import type { Command } from 'commander'
 import { overrideObstacle } from '../../operate/control-socket/override.js'
+import { wrapText } from '../wrap-text.js'
 import type { AgentClient } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
-import { wrap } from './explain-lines.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 import { NOT_JOINED, OperatorError } from './operator-error.js'
 
@@ -49,7 +49,7 @@ export async function endWait(
   const { why, remedy } = await waitOf(client)
   const width = process.stderr.columns || Number.POSITIVE_INFINITY
   for (const text of [why, `Warning: ${remedy.risk}`])
-    process.stderr.write(`${wrap(text, width).join('\n')}\n`)
+    process.stderr.write(`${wrapText(text, '', width).join('\n')}\n`)
   if (yes !== true) {
     if (!canAsk()) throw new OperatorError(`nothing changed: repeat it with --yes to ${remedy.action}`)
     await confirm(`Really ${remedy.action}?`)

@@ -4,7 +4,7 @@ import { Command, Option } from 'commander'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { BadPlan, changeSettings, readPlan } from '../../lab/sim/plan/read-plan.js'
 import { PLAN_DEFAULTS, SCENARIOS, type Scenario } from '../../lab/sim/plan/scenarios.js'
-import { BadText, parseJson, readTextFile } from '../../options/text-file.js'
+import { BadText, parseJson, readJsonText } from '../../options/text-file.js'
 import { exitHelp } from '../exit.js'
 import { expectFolder } from '../expect-folder.js'
 import { linePrinter } from '../line-printer.js'
@@ -181,7 +181,7 @@ function generatedPlans(
 function userPlan(command: Command, fileOrJson: string): Plans {
   const isJson = fileOrJson.trimStart().startsWith('{')
   const plan = orError(command, `${isJson ? '' : `${fileOrJson}: `}the plan cannot be used`, () => {
-    const json = isJson ? fileOrJson.trim() : readTextFile(fileOrJson, PLAN_BYTES_MAX)
+    const json = isJson ? fileOrJson.trim() : readJsonText(fileOrJson, PLAN_BYTES_MAX)
     // Its syntax errors name the line.
     parseJson(json)
     return readPlan(json)

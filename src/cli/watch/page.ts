@@ -1,10 +1,11 @@
 /** Renders the screen of `skein watch` from the cluster data and view settings. Pure. */
 import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
 import { logLine } from '../agent-lines.js'
-import { type Fact, factLines, memberFacts, wrap } from '../operate/explain-lines.js'
+import { type Fact, factLines, memberFacts } from '../operate/explain-lines.js'
 import { rowLines, type TableSpace, titleLines } from '../operate/members-table.js'
 import type { MemberRow, MembersView } from '../operate/members-view.js'
 import { type Paint, withoutColours } from '../style.js'
+import { wrapText } from '../wrap-text.js'
 import type { EventLine } from './event-lines.js'
 import { arranged, selectedIndex, type ViewSettings } from './view-settings.js'
 
@@ -89,7 +90,7 @@ function factsOf({ view, explanation }: Seen, { width, height, paint }: RenderCo
 }
 
 function brief(text: string, width: number): string[] {
-  const lines = wrap(text, width)
+  const lines = wrapText(text, '', width)
   if (lines.length <= BRIEF_LINES_MAX) return lines
   const last = lines[BRIEF_LINES_MAX - 1]!.slice(0, width - MORE.length)
   return [...lines.slice(0, BRIEF_LINES_MAX - 1), `${last}${MORE}`]
@@ -138,7 +139,7 @@ function memberPage(
 function eventsPage({ events }: Seen, { skipped }: ViewSettings, { width, height }: RenderContext): string[] {
   const lines: string[] = []
   for (let i = events.length - 1 - skipped; i >= 0 && lines.length < height; i--)
-    lines.unshift(...wrap(lineOf(events[i]!), width))
+    lines.unshift(...wrapText(lineOf(events[i]!), '', width))
   return lines.slice(-height)
 }
 

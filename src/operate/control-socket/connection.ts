@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net'
 import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../core/model/model.js'
-import { fitsHeap, inexactNumberIn, tooLargeForHeap } from '../../options/json-text.js'
+import { inexactNumberIn, jsonSizeFault } from '../../options/json-text.js'
 import { answer, answerEntities, answerUnits, type Controlled } from './commands.js'
 import { SocketEventFeed } from './event-feed.js'
 import type { ServerLimits } from './limits.js'
@@ -106,7 +106,8 @@ export class ControlConnection {
   }
 
   #handleLine(line: string): void {
-    if (!fitsHeap(line)) return this.refuse('ERR_REQUEST_TOO_LONG', tooLargeForHeap('the node'))
+    const sizeFault = jsonSizeFault(Buffer.byteLength(line), 'the node')
+    if (sizeFault !== undefined) return this.refuse('ERR_REQUEST_TOO_LONG', sizeFault)
     const request = parse(line)
     if (request === undefined) {
       return this.refuse('ERR_MALFORMED_REQUEST', 'expected a line such as {"v":1,"id":1,"cmd":"state"}')

@@ -42,7 +42,7 @@ export interface Reply {
 export interface BodyWanted {
   readonly bodyBytesMax: number
   /** Never throws. */
-  take(body: string): Reply | Promise<Reply>
+  take(body: Buffer): Reply | Promise<Reply>
 }
 
 /** Tells the host to subscribe the client to events. */

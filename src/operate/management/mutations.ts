@@ -1,7 +1,7 @@
 /** Validates the bodies of POST requests before executing them. */
 
 import { parseAddress } from '../../core/model/address.js'
-import { fitsHeap, inexactNumberIn, tooLargeForHeap } from '../../options/json-text.js'
+import { inexactNumberIn, jsonSizeFault } from '../../options/json-text.js'
 import type { Answers } from './answers.js'
 import { type Reply, refusal } from './exchange.js'
 import { MANAGEMENT_LIMITS } from './limits.js'
@@ -70,7 +70,7 @@ export function join(answers: Answers, body: string): Reply {
 }
 
 export function entities(answers: Answers, body: string): Reply | Promise<Reply> {
-  const fault = fitsHeap(body) ? inexactNumberIn(body) : tooLargeForHeap('the node')
+  const fault = jsonSizeFault(Buffer.byteLength(body), 'the node') ?? inexactNumberIn(body)
   if (fault !== undefined)
     return refusal(400, 'invalidArgument', `the body is refused, and nothing changed: ${fault}`)
   return withFields(body, ['action', 'name', 'id', 'after', 'entities'], (fields) => answers.entities(fields))

@@ -1,5 +1,6 @@
 /** Routes the requests of either HTTP server (`hosts/`), and applies limits and authorization. */
 
+import { isUtf8 } from 'node:buffer'
 import { wallClockMs } from '../../cluster/events/json.js'
 import { errorText } from '../../errors.js'
 import type { Logger } from '../../options/types.js'
@@ -175,7 +176,10 @@ export class RequestRouter {
       const why = 'send the body as "Content-Type: application/json"; nothing changed'
       return { reply: refusal(415, 'notJson', why) }
     }
-    const take = (body: string) => {
+    const take = (bytes: Buffer) => {
+      if (!isUtf8(bytes))
+        return this.countRefusal(refusal(400, 'badRequest', 'the body is not UTF-8; nothing changed'))
+      const body = bytes.toString()
       const record = (reply: Reply) => {
         if (reply.code === undefined)
           logger.info(

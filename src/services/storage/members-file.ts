@@ -12,8 +12,6 @@ import { type OnFault, reasonOf, WriteMonitor } from './faults.js'
 
 /** Raise this only if an older release would misread a new file. Added fields are ignored. */
 const FORMAT = 1
-/** Some editors prepend it. */
-const BYTE_ORDER_MARK = /^\ufeff/
 
 export function membersFileIn(dataDir: string, cluster: string, onFault: OnFault): MembersFile {
   return new MembersFile(join(dataDir, 'last-members.json'), cluster, onFault)
@@ -49,7 +47,7 @@ export class MembersFile {
   async read(): Promise<readonly LastMember[]> {
     let text: string
     try {
-      text = await readFile(this.#path, 'utf8')
+      text = new TextDecoder().decode(await readFile(this.#path))
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') this.#written = NO_MEMBERS
       else {
@@ -148,7 +146,7 @@ function textOf(members: readonly LastMember[], cluster: string): string {
 function membersIn(text: string, cluster: string): readonly LastMember[] | string {
   let file: unknown
   try {
-    file = JSON.parse(text.replace(BYTE_ORDER_MARK, ''))
+    file = JSON.parse(text)
   } catch {
     return text.trim() === '' ? 'it is empty' : 'it is damaged'
   }

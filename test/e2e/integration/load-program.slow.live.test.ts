@@ -27,7 +27,7 @@ it.concurrent('runs a program and all flow kinds through a crash, and checks the
   const [data, results] = [join(root, 'data'), join(root, 'results')]
   mkdirSync(data)
   const settings = file('settings.json', JSON.stringify({ management: {}, dataDir: data, name: 'shop' }))
-  const limits = file('limits.txt', Buffer.from('\uFEFF# ours\r\n*.units.ownersMax == 1\r\n', 'utf16le'))
+  const limits = file('limits.txt', Buffer.from('\uFEFF# ours\r\n*.units.ownersMax == 1\r\n'))
   const traffic = ['unit:20/s,shards=4', 'session:20/s', 'publish:20/s,timeoutMs=1000', 'request:20/s']
   const run = new SkeinProcess([
     ...['load', '--nodes', '5', '--scenario', 'crash:1', '--rest', '1', '--json', '--results', results],

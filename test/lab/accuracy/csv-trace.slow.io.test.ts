@@ -70,7 +70,7 @@ test.each([
   ['an open quote', `${HEADING}1,2,3\n2,"3,4\n`, 'a quote is never closed'],
   ['two links', 'peer,seq,send_us,recv_us\na,1,0,5\nb,1,3,9\n', 'seq 1 has two different send times'],
   ['numbers that begin again', `${HEADING}1,0,5\n2,10,15\n1,90,95\n`, 'seq 1 has two different send times'],
-  ['a spreadsheet', 'PK\x03\x04', 'it is a zip archive'],
+  ['a spreadsheet', 'PK\x03\x04\x14\0', 'it is not UTF-8 text'],
 ])('%s is refused with the cause and the file, with gzip too', async (_, text, cause) => {
   for (const content of [text, gzipSync(text)]) {
     const error = await read(content).catch((thrown: unknown) => thrown)

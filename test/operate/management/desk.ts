@@ -61,7 +61,7 @@ export function desk(changed: Partial<ManagementLimits> = {}, extras: Management
   const post = (path: string, value: unknown, headers: Request['headers'] = {}) => {
     const outcome = take(path, { method: 'POST', headers: { ...ALLOWED, ...headers } })
     return 'body' in outcome
-      ? (outcome.body.take(JSON.stringify(value)) as Reply)
+      ? (outcome.body.take(Buffer.from(JSON.stringify(value))) as Reply)
       : (outcome as { reply: Reply }).reply
   }
   return { node, outsider, controlled, metrics, feed, lines, limits, router, take, get, post }

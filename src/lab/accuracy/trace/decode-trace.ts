@@ -3,7 +3,7 @@
  * (`tool-rows.ts`). Any input yields either a trace within `TRACE_LIMITS` or `ERR_SKEIN_TRACE`.
  */
 import { SkeinError } from '../../../errors.js'
-import { afterMark, BadText, decodeText, PlainBytes } from '../../../options/text-file.js'
+import { BadText, decodeText } from '../../../options/text-file.js'
 import { quoted } from './csv-numbers.js'
 import { CSV_HEADING, type CsvLink, CsvRows } from './csv-rows.js'
 import { TRACE_FORMAT, TRACE_VERSION } from './encode-trace.js'
@@ -33,7 +33,6 @@ interface LinkState {
 type Json = Readonly<Record<string, unknown>>
 
 export class TraceDecoder {
-  private readonly plain = new PlainBytes()
   private readonly lines = new LineSplitter()
   private readonly linkStates: LinkState[] = []
   private readonly pausesMs = new Map<string, number[]>()
@@ -51,7 +50,7 @@ export class TraceDecoder {
   private isEnded = false
 
   push(chunk: Uint8Array): void {
-    this.readLines(() => this.plain.push(chunk))
+    this.readLines(chunk)
   }
 
   /**
@@ -59,10 +58,9 @@ export class TraceDecoder {
    * line.
    */
   finish(allowTruncated: boolean, endsMidStream = false): Trace {
-    this.readLines(() => this.plain.end())
     // Text files may lack the final newline. In skein's format, only the end marker is complete without one.
-    const isLastWhole = this.format !== 'skein' || END_LINE.test(decodeText(this.lines.unended))
-    if (isLastWhole && !endsMidStream && this.lines.unended.length > 0) this.readLines(() => NEWLINE)
+    const isLastWhole = this.format !== 'skein' || END_LINE.test(Buffer.from(this.lines.unended).toString())
+    if (isLastWhole && !endsMidStream && this.lines.unended.length > 0) this.readLines(NEWLINE)
     if (this.format === 'unknown')
       throw this.firstLine === undefined ? traceError('the file is empty') : this.noHeading()
     if (this.format === 'skein' && !this.isEnded && !allowTruncated) throw truncated(this.beatCount)
@@ -126,12 +124,12 @@ export class TraceDecoder {
     )
   }
 
-  private readLines(bytesOf: () => Uint8Array): void {
+  private readLines(chunk: Uint8Array): void {
     try {
-      if (this.lines.push(bytesOf(), (bytes, from, until) => this.readLine(bytes, from, until))) return
+      if (this.lines.push(chunk, (bytes, from, until) => this.readLine(bytes, from, until))) return
     } catch (error) {
       if (!(error instanceof BadText)) throw error
-      throw this.lines.lineNumber === 0 ? traceError(error.message) : this.lineError(error.message)
+      throw this.lineError(error.message)
     }
     this.lines.lineNumber += 1
     throw this.lineError(`a line is longer than ${TRACE_LIMITS.lineBytesMax} bytes`)
@@ -317,6 +315,11 @@ function text(bytes: Uint8Array, from: number, until: number): string {
 /** Text copied from a web page or a document often contains no-break spaces. */
 function plainSpaces(line: string): string {
   return line.replace(/[^\S\t ]/g, ' ')
+}
+
+/** Returns the offset after the byte order mark at `from`, or `from` if there is none. */
+function afterMark(bytes: Uint8Array, from: number): number {
+  return bytes[from] === 0xef && bytes[from + 1] === 0xbb && bytes[from + 2] === 0xbf ? from + 3 : from
 }
 
 function isBlank(byte: number): boolean {

@@ -205,7 +205,7 @@ export class HttpHost implements Host {
       const { socket } = message
       // The client is not idle while it waits for a command, which has its own timeout.
       socket.setTimeout(0)
-      const reply = wanted.take(Buffer.concat(chunks).toString())
+      const reply = wanted.take(Buffer.concat(chunks))
       const restoreTimeout = () => socket.setTimeout(this.#limits.requestTimeoutMs)
       if (reply instanceof Promise) reply.then(restoreTimeout, restoreTimeout)
       else restoreTimeout()

@@ -204,7 +204,7 @@ export class UwsHost implements Host {
         return answer.send(this.#router.countRefusal(bodyTooLong(wanted)), true)
       // Copy the chunk, which is detached after this callback.
       chunks.push(Buffer.from(new Uint8Array(chunk)))
-      if (isLast) this.#sendWhenReady(answer, wanted.take(Buffer.concat(chunks).toString()))
+      if (isLast) this.#sendWhenReady(answer, wanted.take(Buffer.concat(chunks)))
     }
     answer.response.onData((chunk, isLast) => this.#contain(answer, () => take(chunk, isLast)))
   }

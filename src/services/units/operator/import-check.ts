@@ -1,8 +1,7 @@
 /** Compares a record that is about to be imported with the declaration of its typed state. */
 import { textOf } from '../../../messaging/failures.js'
-import { fitsHeap, tooLargeForHeap } from '../../../options/json-text.js'
+import { jsonSizeFault } from '../../../options/json-text.js'
 import * as json from '../../../wire/json.js'
-import { bufferOf } from '../../snapshots/format/entity-table.js'
 import { refusal } from '../state/state-format.js'
 import type { StateType } from '../state/state-type.js'
 import { readRecord, STRUCTURED_TAG, type StoredRecord } from '../state/stored-record.js'
@@ -21,7 +20,8 @@ export async function checkImport(type: StateType, id: string, bytes: Uint8Array
 async function faultOf(type: StateType, id: string, record: StoredRecord): Promise<string | undefined> {
   const { body } = record
   const isJson = type.format.allowsTrailer && body[0] !== STRUCTURED_TAG
-  if (isJson && !fitsHeap(bufferOf(body).toString())) return tooLargeForHeap('the node that owns it')
+  const sizeFault = isJson ? jsonSizeFault(body.length, 'the node that owns it') : undefined
+  if (sizeFault !== undefined) return sizeFault
   // A later version may have another codec, or another kind of object.
   const isLater = record.version > type.version
   const state = isLater
