@@ -19,21 +19,6 @@ const LOGGERS = [
   ['a silent logger', silent, 0],
 ] as const
 
-it.each(LOGGERS)('a changed result of a state function, with %s', async (_, logger, count) => {
-  const warnings = recordWarnings()
-  const held: { cents: number }[] = []
-  const names = ['quotes', 'rates']
-  const options = { shards: 4, state: () => held[held.push({ cents: 0 }) - 1]!, handle: () => {} }
-  await using test = await testCluster(2, { logger })
-  const [handles] = test.nodes.map((node) => names.map((name) => node.sharded(name, options)))
-  const callAll = () => handles!.flatMap((one) => [...'abcdef'].map((id) => one.entity(id).request('')))
-  await test.advanceUntil(Promise.all(callAll()))
-  for (const quote of held) quote.cents = 120
-  await test.advanceUntil(Promise.all(callAll()))
-  const expected = names.map((name) => expect.stringMatching(`^SKEIN_STATE_FUNCTION .* ${name} .*start hook`))
-  expect(warnings.sort()).toEqual(count === 0 ? [] : expected)
-})
-
 it.each(LOGGERS)('a save that stores nothing, and a stop that hangs, with %s', async (_, logger, count) => {
   const warnings = recordWarnings()
   await using test = await testCluster(1, { logger })

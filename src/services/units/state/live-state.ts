@@ -9,7 +9,7 @@ import type { UnitAnswer } from '../unit.js'
 import { AssignmentWatch } from './assignments.js'
 import { HeldResponse, type TurnResult } from './held-response.js'
 import { matchesOutline, type Outline, outlineOf } from './outline.js'
-import { markAsUsed, type ResultWatch } from './state-function.js'
+import { markAsUsed } from './state-function.js'
 import type { LoadedState, StateType } from './state-type.js'
 import { readRecord, type StoredRecord, writeRecord } from './stored-record.js'
 import { UndoPoint } from './undo-point.js'
@@ -52,7 +52,6 @@ export class LiveState {
   readonly #type: StateType
   readonly #owner: string
   readonly #slot: StateSlot
-  readonly #resultWatch: ResultWatch | undefined
   #value: object
   /** What the slot has. */
   #record: StoredRecord | undefined
@@ -107,14 +106,13 @@ export class LiveState {
     type: StateType,
     owner: string,
     slot: StateSlot,
-    { value, omitted, watch, isSubset = false, isVolatile = false, isFilledIn = false }: LoadedState,
+    { value, omitted, isSubset = false, isVolatile = false, isFilledIn = false }: LoadedState,
     record: StoredRecord | undefined,
   ) {
     this.#type = type
     this.#owner = owner
     this.#slot = slot
     this.#value = value
-    this.#resultWatch = watch
     if (type.isComputed) markAsUsed(value)
     this.alarmAtMs = record?.alarmAtMs
     this.#record = record
@@ -191,7 +189,6 @@ export class LiveState {
         })
       )
     }
-    this.#takeForwardedChanges()
     // An undo must not discard what background work has done before this message.
     const capturesFirst = undoOnError && (this.hasRun || this.changesByItself)
     return capturesFirst ? andThen(this.#captureOrUndo(), () => this.value) : this.value
@@ -256,7 +253,6 @@ export class LiveState {
       return this.#capturing.then(again, again)
     }
     if (this.isDeleted) return this.#captureDeletion()
-    this.#takeForwardedChanges()
     const isAssigned = this.#assignments?.isAssigned === true
     if (isExplicit || isAssigned || this.hasNewMetadata || !this.#matchesOutline()) {
       captureDepth += 1
@@ -267,10 +263,6 @@ export class LiveState {
       }
     }
     this.#mayDiffer = false
-  }
-
-  #takeForwardedChanges(): void {
-    if (this.#resultWatch?.forwardTo(this.#value)) this.changesByItself = true
   }
 
   #matchesOutline(): boolean {

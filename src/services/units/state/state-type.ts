@@ -10,7 +10,7 @@ import { UNIT_LIMITS } from '../limits.js'
 import { lossesBetween } from './losses.js'
 import type { StateOptions } from './options.js'
 import { invalidState, refusal, StateFormat } from './state-format.js'
-import { checkState, type ResultWatch, StateFunction } from './state-function.js'
+import { checkState, StateFunction } from './state-function.js'
 import type { StoredRecord } from './stored-record.js'
 import { copyOf, type Fields, isObject, isPlainObject, isPlainTree, shareObjects } from './values.js'
 
@@ -26,7 +26,6 @@ export interface LoadedState {
   readonly isVolatile?: boolean
   /** It has initial values or defaults, and storing them would neither drop a field nor raise the version. */
   readonly isFilledIn?: boolean
-  readonly watch?: ResultWatch
 }
 
 const UNCHANGED = 'The snapshot is unchanged, and messages fail until'
@@ -86,7 +85,7 @@ export class StateType {
   async create(id: string): Promise<LoadedState> {
     if (this.template !== undefined) return { value: copyOf(this.template), isFilledIn: true }
     const initial = this.#initial
-    if (initial instanceof StateFunction) return { ...(await initial.call(id)), isFilledIn: true }
+    if (initial instanceof StateFunction) return { value: await initial.call(id), isFilledIn: true }
     return { value: structuredClone(initial), isFilledIn: true }
   }
 

@@ -146,41 +146,35 @@ describe.each(['singleton', 'host'] as const)('a %s', (kind) => {
 })
 
 describe('the result of a state function', () => {
-  /** Returns `made` from a function that starts a timer. */
-  const withTimer = (made: object) => () => {
-    clearTimeout(setTimeout(() => {}))
-    return made
-  }
-  const namingStart = (warnings: string[]) => warnings.filter((text) => text.includes('the start hook'))
-
   it.each(KINDS)('is never modified by a handler (%s)', async (kind) => {
     const constant = initial()
-    const { call } = await app({ state: withTimer(constant) }, kind)
+    const { call } = await app({ state: () => constant }, kind)
     await call(set({ isOn: true }))
     constant.nested.n = 1
     await call(({ nested, list }) => list.push(++nested.n))
     expect(constant).toEqual({ ...initial(), nested: { n: 1 } })
   })
 
-  it('is copied with its current content, and without a warning', async () => {
+  it('is copied with its current content', async () => {
     const defaults = { limit: 1 }
-    const { call, read, warnings } = await app({ state: () => defaults })
+    const { call, read } = await app({ state: () => defaults })
     for (const id of ['anna', 'ben']) await read(id)
     defaults.limit = 2
     expect([await call(({ limit }) => limit), await read('cleo')]).toEqual([1, { limit: 2 }])
-    expect(namingStart(warnings)).toEqual([])
   })
 
-  it('is neither modified nor followed if the function only logs', async () => {
-    const [prefs, start] = [{ theme: 'light' }, setTimeout]
+  it.each(KINDS)('is only copied, even if the function starts a timer (%s)', async (kind) => {
+    const [prefs, timers] = [{ theme: 'light' }, [setTimeout, setInterval]]
     const team = { phone: '', prefs }
+    const seen: unknown[] = []
     const state = () => {
-      new Console(new PassThrough()).log('created')
+      seen.push(setTimeout, setInterval)
+      clearTimeout(setTimeout(() => {}))
       return team
     }
-    const { call, warnings } = await app({ state })
+    const { call } = await app({ state }, kind)
     await call(() => {})
-    expect([team.prefs === prefs, setTimeout === start, namingStart(warnings)]).toEqual([true, true, []])
+    expect([team.prefs === prefs, seen.slice(0, 2)]).toEqual([true, timers])
     team.phone = 'ben'
     expect(await call(({ phone }) => phone)).toBe('')
   })
@@ -191,7 +185,7 @@ describe('the result of a state function', () => {
     await first.call((state) => {
       parent = state
     })
-    const second = await app({ state: withTimer(parent) })
+    const second = await app({ state: () => parent })
     await second.call(() => {})
     await first.call(set({ phone: 'anna' }))
     expect(await second.call(({ phone }) => phone)).toBe('')
@@ -211,39 +205,13 @@ describe('the result of a state function', () => {
     expect(warnings.filter((text) => text.includes('a new instance'))).toHaveLength(count)
   })
 
-  it('causes one warning if a later change does not reach the state', async () => {
-    const rows: State = { anna: { n: 0 }, ben: { n: 0 } }
-    const { call, read, warnings } = await app({ state: async (id: string) => rows[id] })
-    for (const id of ['anna', 'ben']) {
-      await read(id)
-      rows[id].n = 1
-      expect(await call(({ n }) => n, id)).toBe(0)
-    }
-    expect(namingStart(warnings)).toHaveLength(1)
-  })
-
-  it.each(KINDS)(
-    'passes on the changes of its timer, except to what a handler has changed (%s)',
-    async (kind) => {
-      const made: State = { mine: 0, gone: 0, nested: { ticks: 0, mine: 0 } }
-      const { call, read, deploy, warnings } = await app({ state: withTimer(made), undoOnError: true }, kind)
-      await call((state) => [state.mine++, state.nested.mine++])
-      Object.assign(made, { mine: 7, added: [1] }).nested.ticks++
-      delete made.gone
-      await expect(call(() => Promise.reject(new Error('undone')))).rejects.toThrow()
-      await deploy()
-      expect(await read()).toEqual({ mine: 1, added: [1], nested: { ticks: 1, mine: 1 } })
-      expect(namingStart(warnings)).toHaveLength(1)
-    },
-  )
-
   it('passes on no change of an object that another entity uses', async () => {
     const [scratch, team, live]: State[] = [{ id: '' }, { members: [] }, {}]
     const resultOf = (id: string) => {
       if (id === 'fork') return live.anna
       return id === 'guest' ? { team } : Object.assign(scratch, { id })
     }
-    const { call, read } = await app({ state: (id: string) => withTimer(resultOf(id))() })
+    const { call, read } = await app({ state: resultOf })
     await call((state) => Object.assign(live, { anna: state }))
     for (const id of ['ben', 'fork', 'guest']) await read(id)
     await call((state) => team.members.push(Object.assign(state, { phone: 1 }).id))
