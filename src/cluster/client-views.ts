@@ -6,12 +6,11 @@
 import { createHash } from 'node:crypto'
 import type { ClusterState, Member } from '../core/model/model.js'
 import { RequestDeclined } from '../messaging/failures.js'
-import { FEATURES } from '../wire/features.js'
 import * as json from '../wire/json.js'
 import type { Membership } from './membership.js'
 
 /** The response is a `View` as JSON, or empty if the version is unchanged. */
-export const VIEW_TOPIC = FEATURES.clientViews.topic
+export const VIEW_TOPIC = 'skein:view'
 const HOLD_MS = 1000
 
 export interface View {

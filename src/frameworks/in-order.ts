@@ -169,8 +169,7 @@ class ReorderBuffer {
 
   #hold(borrowed: Uint8Array): HeldMessage {
     const bytes = new Uint8Array(borrowed)
-    // Version 0.2.0 cancels a marker with an empty body.
-    return { length: bytes.length, deliver: bindContext(() => bytes.length > 0 && this.#deliver(bytes)) }
+    return { length: bytes.length, deliver: bindContext(() => this.#deliver(bytes)) }
   }
 
   #takeBody(number: number): HeldMessage | undefined {

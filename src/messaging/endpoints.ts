@@ -38,10 +38,10 @@ export class Endpoints {
   private readonly live: readonly LiveEndpoint[]
   /**
    * Peers whose system traffic uses the user lanes:
-   * - `released`: the linked peer has no system lanes, for example because it runs an earlier release.
+   * - `standalone`: the linked peer is a standalone transport, which has no system lanes.
    * - `detoured`: the direct route has failed, and no member can relay a system lane.
    */
-  private readonly sharing = new Map<Uid, 'released' | 'detoured'>()
+  private readonly sharing = new Map<Uid, 'standalone' | 'detoured'>()
 
   constructor(
     options: ResolvedMessagingOptions,
@@ -107,11 +107,11 @@ export class Endpoints {
       }
       case 'linkUp':
         deliver(this.user, event)
-        if (event.hasSystemLanes !== true) return this.moveToUserLanes(event.peer.uid, 'released')
+        if (event.hasSystemLanes !== true) return this.moveToUserLanes(event.peer.uid, 'standalone')
         this.forget(event.peer.uid)
         return deliver(this.system, event)
       case 'linkDown':
-        if (this.sharing.get(event.uid) === 'released') this.forget(event.uid)
+        if (this.sharing.get(event.uid) === 'standalone') this.forget(event.uid)
     }
     for (const endpoint of this.both) deliver(endpoint, event)
   }
@@ -142,8 +142,8 @@ export class Endpoints {
     await Promise.all(this.both.map((endpoint) => endpoint.close(...how)))
   }
 
-  private moveToUserLanes(uid: Uid, why: 'released' | 'detoured'): void {
-    if (this.sharing.get(uid) !== 'released') this.sharing.set(uid, why)
+  private moveToUserLanes(uid: Uid, why: 'standalone' | 'detoured'): void {
+    if (this.sharing.get(uid) !== 'standalone') this.sharing.set(uid, why)
     const association = this.system.plane.get(uid)
     if (association === undefined) return
     // Move first: ending the association may release the last claim on the control link.

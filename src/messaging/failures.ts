@@ -289,10 +289,3 @@ export function tooManyRequests(peer: Sender): SkeinError {
 export function isGivenUp(context: MessageContext, nowMs: number): boolean {
   return context instanceof InboundContext && context.isGivenUp(nowMs)
 }
-
-export function tooManyTopics(peer: Sender, topic: string): SkeinError {
-  return new SkeinError(
-    'ERR_SKEIN_INVALID_OPTION',
-    `the limit of distinct topics for ${peerText(peer)} is reached, because it runs a release before 0.4.0; ${JSON.stringify(topic)} was not sent. Upgrade it, or put ids in the message instead of the topic name`,
-  )
-}

@@ -1,8 +1,5 @@
 /** Limits and option defaults of the messaging layer. See `DATA_LIMITS` for frames and lanes. */
 export const MESSAGING_LIMITS = {
-  /** Background requests for the features of members. A failed one is repeated after the same time. */
-  featureRequestsMax: 8,
-  featureTimeoutMs: 2000,
   /** Default and maximum of the option: one frame body. Longer messages use the large lane. */
   largeMessageBytes: 64 * 1024,
   /** Default and maximum of the largest message that can be sent or received. */

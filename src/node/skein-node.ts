@@ -275,7 +275,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     })
     this.directory = this.#services.directory
     this.snapshots = snapshots ?? this.#services.snapshots
-    if (snapshots !== undefined) identifyDirectClaims(runtime, this.#services.features)
+    if (snapshots !== undefined) identifyDirectClaims(runtime)
     const { directory, coordination, units, locks } = this.#services
     this.#waits = new Waits(
       { runtime, directory, coordination, units, locks },

@@ -156,8 +156,6 @@ export const DATA_LIMITS = {
   frameBodyBytesMax: 64 * 1024,
   /** Topic names interned per lane and direction. */
   topicsMax: 4096,
-  /** Of those, the numbers kept for skein's own topics if the peer cannot reassign numbers. */
-  reservedTopics: 32,
   topicBytesMax: 255,
   /** The send window of a lane: bytes sent but not acknowledged. Stream windows can enlarge it. */
   unackedBytesMax: 4 * 1024 * 1024,

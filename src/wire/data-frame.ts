@@ -6,6 +6,7 @@ import { DataFlag } from './generated/data-flag.js'
 import { DataKind } from './generated/data-kind.js'
 import { FailureCode } from './generated/failure-code.js'
 import { Lane } from './generated/lane.js'
+import { RESUME_FLAGS } from './previous-release.js'
 
 export { DataFlag, DataKind, FailureCode, Lane }
 
@@ -42,10 +43,10 @@ export interface Resume {
   readonly frames: number
 }
 
-export function encodeResume(lane: Lane, resume: Resume, flags = DataFlag.none): Uint8Array {
+export function encodeResume(lane: Lane, resume: Resume): Uint8Array {
   const bytes = new Uint8Array(DATA_OVERHEAD_BYTES + RESUME_BYTES)
   const view = writeHeader(bytes, DataKind.resume, lane)
-  bytes[FLAGS_AT] = flags
+  bytes[FLAGS_AT] = RESUME_FLAGS
   view.setUint32(BODY_AT, resume.epoch, true)
   view.setUint32(BODY_AT + 4, resume.seenEpoch, true)
   setU64(view, BODY_AT + 8, resume.received)

@@ -6,9 +6,9 @@ import { ByteBuffer } from 'flatbuffers'
 import { type Address, isUid, type Uid } from '../core/model/address.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
 import type { LaneName } from '../transport/transport.js'
-import { FEATURES } from './features.js'
 import { bitsToUid, encodeFrame, type FrameKind, Lane, uidToBits, viewOf } from './frame.js'
 import { Hello as HelloStruct } from './generated/hello.js'
+import { HelloFeature } from './generated/hello-feature.js'
 import { HelloFlag } from './generated/hello-flag.js'
 
 /** "SKN1" read as bytes. */
@@ -66,7 +66,7 @@ export function encodeHelloBody(hello: Hello): Uint8Array {
   view.setUint16(4, hello.versionMin, true)
   view.setUint16(6, hello.versionMax, true)
   view.setBigUint64(8, uidToBits(hello.uid), true)
-  if (hello.hasSystemLanes === true) view.setUint8(16, FEATURES.systemLanes.bit)
+  if (hello.hasSystemLanes === true) view.setUint8(16, HelloFeature.systemLanes)
   if (hello.hostTag !== undefined) view.setBigUint64(24, uidToBits(hello.hostTag), true)
   view.setUint32(32, hello.dial, true)
   view.setUint8(36, hello.lane === undefined ? Lane.control : Lane[hello.lane])
@@ -149,7 +149,7 @@ export function decodeHello(body: Uint8Array): Hello | undefined {
     ...(lane === Lane.control ? {} : { lane: Lane[lane] as LaneName }),
     ...(nonce === undefined ? {} : { nonce }),
     ...(hostTag === 0n ? {} : { hostTag: bitsToUid(hostTag) }),
-    ...((struct.features() & BigInt(FEATURES.systemLanes.bit)) === 0n ? {} : { hasSystemLanes: true }),
+    ...((struct.features() & BigInt(HelloFeature.systemLanes)) === 0n ? {} : { hasSystemLanes: true }),
   }
 }
 

@@ -28,3 +28,17 @@ export const RESUME_FLAGS =
  * intact copy. This release writes the marker, and decides nothing by it.
  */
 export const CHANGES_MARKER_NOTE = 'This folder marks a store with saved changes. Do not delete it.\n'
+
+/**
+ * A transport that listens sends this byte on each link that it has dialled. Without it, 0.8.0 first dials the
+ * advertised address of the caller, which may be out of reach.
+ */
+export const DIAL_BACK_OFFER = 0
+
+/** Part of every broadcast question. Without it, 0.8.0 omits the properties of a handler's error. */
+export const QUESTION_FIELDS = { wantsDetails: true } as const
+
+/** The faults in a member's record of its waits. 0.8.0 writes some of them under a second key. */
+export function faultsIn(record: { readonly faults: unknown; readonly moreFaults?: unknown }): unknown[] {
+  return [record.moreFaults, record.faults].flat()
+}

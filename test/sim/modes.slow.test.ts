@@ -6,7 +6,6 @@ import { SCENARIOS } from '../../src/lab/sim/plan/scenarios.js'
 import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 import { SimulatedMember } from '../../src/lab/sim/services/member.js'
 import { BroadcastQueue } from '../../src/services/directory/broadcast-queue.js'
-import { FEATURES } from '../../src/wire/features.js'
 
 const runOf = (plan: object) => new Run(readPlan(JSON.stringify({ seed: 1, ...plan })))
 
@@ -46,7 +45,7 @@ it.each([
   using sizeCheck = vi.spyOn(Context.prototype, 'isLarge', 'get')
   await runOf({ nodes: 4, settings: { shards: 4, ...thresholds }, faultsMs: 1000 }).go()
   expect([
-    request.mock.calls.some(([, topic]) => topic === FEATURES.indexRelay.topic),
+    request.mock.calls.some(([, topic]) => topic === 'skein:snapshots:index'),
     sizeCheck.mock.results.some(({ value }) => value),
     broadcast.mock.calls.length > 0,
   ]).toEqual([isLarge, isLarge, isLarge])

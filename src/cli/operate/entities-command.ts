@@ -14,7 +14,7 @@ import { connectAgent } from './connect.js'
 import { jsonText, oversizeText, readPages } from './entity-file.js'
 import { ImportReview, warn } from './import-review.js'
 import { OPERATE_MEANINGS, type OperatorFlags, operatorCommand } from './operator-command.js'
-import { OperatorError, UNSUPPORTED } from './operator-error.js'
+import { OperatorError } from './operator-error.js'
 
 interface Call {
   readonly client: AgentClient
@@ -47,11 +47,7 @@ export function entitiesCommand(): Command {
 }
 
 async function ask(client: AgentClient, request: EntityRequest): Promise<EntityResult> {
-  const { result } = await client.ask({ cmd: 'entities', request }).catch((error: OperatorError) => {
-    if (!UNSUPPORTED.includes(error.code)) throw error
-    const message = `${client.place} has no commands for entities; use a node that runs 0.5.0 or later`
-    throw new OperatorError(message, 'ERR_UNKNOWN_COMMAND')
-  })
+  const { result } = await client.ask({ cmd: 'entities', request })
   for (const id of result!.stale ?? []) warn(`${printable('', staleText(id))}`)
   return result!
 }

@@ -19,7 +19,6 @@ const WAITS_LISTED_MAX = 10
 /** Healthy members are counted but not listed. */
 export function clusterFacts(explanation: ClusterExplanation): Fact[] {
   const { cluster, self, phase, members, badLinks, admissions, quarantined } = explanation
-  // Nodes of earlier releases omit these fields.
   const { otherClusters = [], shortages = [], snapshots, lanes, zones = [], dataCenters = [] } = explanation
   const listed = members.filter((m) => m.status !== 'up' || m.reachability !== 'reachable')
   const healthyCount = `${members.length - listed.length} of ${members.length} are up and reachable`

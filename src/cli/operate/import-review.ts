@@ -10,7 +10,6 @@ const RANGES_LISTED = 20
 export class ImportReview {
   #migrated: [first: number, last: number][] = []
   #version = 0
-  #isSupported = true
 
   constructor(
     private readonly path: string,
@@ -19,7 +18,7 @@ export class ImportReview {
 
   /** Rejects with `OperatorError` if a line is refused. */
   async check({ entities, lineNumbers }: EntityPage): Promise<void> {
-    if (!this.#isSupported || entities.length === 0) return
+    if (entities.length === 0) return
     const findings = await this.findingsOf(entities).catch((error) => this.#onError(error, lineNumbers))
     for (const { index, fault, migratesTo = 0 } of findings) {
       const line = lineNumbers[index]!
@@ -46,16 +45,10 @@ export class ImportReview {
     )
   }
 
-  #onError(error: unknown, lineNumbers: readonly number[]): [] {
+  #onError(error: unknown, lineNumbers: readonly number[]): never {
     if (!(error instanceof OperatorError)) throw error
-    // Release 0.5.0 refuses the action by its name.
-    if (!/\baction\b.*\bcheck\b/.test(error.message)) {
-      const what = `${sourceText(this.path)} could not be checked up to line ${lineNumbers.at(-1)}`
-      throw new OperatorError(`${what}: ${error.message}`, error.code, error.exit)
-    }
-    this.#isSupported = false
-    warn('the node runs 0.5.0, which checks neither the kinds nor the versions of states')
-    return []
+    const what = `${sourceText(this.path)} could not be checked up to line ${lineNumbers.at(-1)}`
+    throw new OperatorError(`${what}: ${error.message}`, error.code, error.exit)
   }
 }
 

@@ -18,9 +18,6 @@ export class OperatorError extends Error {
 /** The node is not in a cluster. The message gives the reason. */
 export const NOT_JOINED = 'ERR_NOT_JOINED'
 
-/** How the control socket and the management server of an earlier release reject a later command. */
-export const UNSUPPORTED = ['ERR_UNKNOWN_COMMAND', 'ERR_SKEIN_NOT_MEMBER']
-
 /** No node could be reached, or several match. */
 export class NoAgent extends OperatorError {
   constructor(message: string) {

@@ -6,7 +6,6 @@ import { tableLines } from '../table.js'
 import { wrapText } from '../wrap-text.js'
 import { connectAgent } from './connect.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
-import { OperatorError, UNSUPPORTED } from './operator-error.js'
 
 export function unitsCommand(): Command {
   return operatorCommand(
@@ -22,11 +21,7 @@ async function units(
   print: (line: string) => void,
 ): Promise<void> {
   const client = await connectAgent(flags)
-  const { ownership } = await client.ask({ cmd: 'units', prefix }).catch((error: OperatorError) => {
-    if (!UNSUPPORTED.includes(error.code)) throw error
-    const message = `${client.place} does not report ownership; use a node that runs 0.3.0 or later`
-    throw new OperatorError(message, 'ERR_UNKNOWN_COMMAND')
-  })
+  const { ownership } = await client.ask({ cmd: 'units', prefix })
   print(flags.json ? JSON.stringify(ownership) : ownershipText(ownership!))
 }
 

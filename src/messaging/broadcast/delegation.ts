@@ -11,6 +11,7 @@ import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { Deadline } from '../../time/deadlines.js'
 import { queueMicrotask } from '../../time/unfaked.js'
+import { QUESTION_FIELDS } from '../../wire/previous-release.js'
 import { ASK_TOPIC } from '../dispatch/topics.js'
 import { abortedError, about, isRefusal, remoteFailure, timeoutError } from '../failures.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
@@ -218,7 +219,7 @@ export class Delegation {
       topic: this.asked.topic,
       timeoutMs: this.remainingMs,
       floor: this.numbering.floor,
-      wantsDetails: true as const,
+      ...QUESTION_FIELDS,
     }
   }
 

@@ -15,7 +15,7 @@ interface Terms {
   readonly topic: string
   readonly timeoutMs: number
   readonly floor: number
-  /** Set by callers that understand `failedWithDetails`. A delegate of version 0.2.0 drops it. */
+  /** See `QUESTION_FIELDS`. A delegate forwards it. */
   readonly wantsDetails?: true | undefined
 }
 

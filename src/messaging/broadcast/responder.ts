@@ -76,7 +76,7 @@ export class Responder {
     const entry: CachedRequest = { asker, number: question.number, context, deadline, reply: undefined }
     this.addToCache(entry)
     plane.set(deadline, untilMs)
-    return this.cacheReply(entry, this.handle(bytes, context, question.wantsDetails === true))
+    return this.cacheReply(entry, this.handle(bytes, context))
   }
 
   cancel(asker: Uid, number: number, from: Sender): void {
@@ -134,11 +134,7 @@ export class Responder {
     this.drop(oldest)
   }
 
-  private handle(
-    bytes: Uint8Array,
-    context: InboundContext,
-    wantsDetails: boolean,
-  ): Uint8Array | Promise<Uint8Array> {
+  private handle(bytes: Uint8Array, context: InboundContext): Uint8Array | Promise<Uint8Array> {
     const { endpoint } = this.ports
     const { topics } = endpoint
     const { topic } = context
@@ -153,7 +149,7 @@ export class Responder {
       reply(REPLY.answered, bytesFor(topic, answer ?? NO_BYTES))
     const threw = (error: unknown) => {
       const code = endpoint.handlerFailed(error, context)
-      if (!wantsDetails || code !== FailureCode.remoteError) return failureReply(code, failureText(error))
+      if (code !== FailureCode.remoteError) return failureReply(code, failureText(error))
       return failureReply(
         code,
         failureText(error),

@@ -4,11 +4,8 @@
  * *routes* gets its turn. Either way the data plane gets one outcome per dial.
  *
  * That control message is one byte: the number of the lane. It may never arrive, because a NAT gateway can forget
- * the link, and releases before 0.7.0 do not ask. For liveness, the caller therefore probes its open lanes while a
- * response is late, and dials the large lane as a precaution.
- *
- * Before 0.8.0, a transport that listens ignores the request. Later ones therefore announce that they respond, with
- * the byte `OFFER`. Without that offer, the peer's advertised address is tried first.
+ * the link. For liveness, the caller therefore probes its open lanes while a response is late, and dials the large
+ * lane as a precaution.
  */
 import { type Address, isDialable, type Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -21,19 +18,20 @@ import type {
   TransportEvent,
 } from '../../transport/transport.js'
 import { Lane } from '../../wire/data-frame.js'
+import { DIAL_BACK_OFFER } from '../../wire/previous-release.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { InboundPeers } from './inbound-peers.js'
 import type { Peer, PeerNames } from './peer-names.js'
 
 const LANES: readonly DataLane[] = ['ordinary', 'large']
-const OFFER = 0
 
 type Route = Address | 'ask'
 
 interface Link {
   /** The peer as this node has dialled it. */
   dialled?: PeerHello
-  hasOffered?: true
+  /** False for a member, which ignores a request to dial. Its advertised address is tried first. */
+  dialsBack: boolean
   /** The failed lane dials, which select the route. */
   failures: number
 }
@@ -92,7 +90,7 @@ export class DialBack {
     const routes: Route[] = this.ports.names.of(peer)
     const claim = this.ports.inbound.claimOf(peer)
     if (claim !== undefined)
-      routes.push(...(link?.hasOffered ? ['ask' as const, claim] : [claim, 'ask' as const]))
+      routes.push(...(link?.dialsBack ? ['ask' as const, claim] : [claim, 'ask' as const]))
     else if (routes.length === 0 || peer.advertised !== undefined) routes.push('ask')
     return routes[(link?.failures ?? 0) % routes.length]!
   }
@@ -103,23 +101,22 @@ export class DialBack {
   }
 
   private onLinkUp({ peer, isInbound, hasSystemLanes }: Extract<TransportEvent, { type: 'linkUp' }>): void {
-    const link: Link = { ...this.links.get(peer.uid), failures: 0 }
+    const link: Link = { ...this.links.get(peer.uid), dialsBack: hasSystemLanes !== true, failures: 0 }
     this.links.set(peer.uid, link)
     if (isInbound === true) return
     link.dialled = peer
     this.callees.add(peer.uid)
     this.scheduleTick()
     // A member would take the byte for a malformed message of the cluster.
-    if (this.ports.listens && hasSystemLanes !== true)
-      this.ports.transport.send(peer.uid, Uint8Array.of(OFFER))
+    if (this.ports.listens && link.dialsBack)
+      this.ports.transport.send(peer.uid, Uint8Array.of(DIAL_BACK_OFFER))
   }
 
   private onByte(uid: Uid, byte: number | undefined): void {
     const link = this.links.get(uid)
     if (link === undefined) return
     const lane = LANES.find((name) => Lane[name] === byte)
-    if (byte === OFFER) link.hasOffered = true
-    else if (lane !== undefined) this.open(uid, link, lane)
+    if (lane !== undefined) this.open(uid, link, lane)
   }
 
   private onTimeout(peer: Peer): void {

@@ -6,7 +6,6 @@ import type { Uid } from '../../core/model/address.js'
 import type { Lane } from '../../transport/data/lane.js'
 import type { DataLane } from '../../transport/transport.js'
 import { DataKind } from '../../wire/data-frame.js'
-import { FEATURES } from '../../wire/features.js'
 import { decodeFlowFrame, encodeFlowFrame } from '../flow/frames.js'
 import type { Sender, Topic } from '../types.js'
 
@@ -18,7 +17,7 @@ const UNACKED_FRAMES_MAX = 4096
 
 interface ReportLink {
   readonly sender: Sender
-  readonly association: { readonly ended: unknown; hasFlag(flag: number): boolean }
+  readonly association: { readonly ended: unknown }
   readonly endpoint: { readonly plane: { readonly isClosing: boolean; nowMs(): number } }
   lane(name: DataLane): Lane<Topic>
   queued(lane: Lane<Topic>): void
@@ -64,7 +63,6 @@ export function queryHandler(link: ReportLink | undefined, topic: string): boole
 function write(link: ReportLink, kind: DataKind, topic: string, numbers: readonly number[]): boolean {
   const { association, endpoint } = link
   if (association.ended !== undefined || endpoint.plane.isClosing) return false
-  if (!association.hasFlag(FEATURES.handlerReports.bit)) return false
   const lane = link.lane('ordinary')
   if (lane.outbox.unackedFrames < UNACKED_FRAMES_MAX) {
     const body = encodeFlowFrame(topic, numbers)

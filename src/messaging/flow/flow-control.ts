@@ -14,7 +14,6 @@ import type { RunningWork } from './running-work.js'
 
 interface FlowPeer {
   readonly client: { readonly flows: { notify(key: string): void; open(key: string): OutboundFlow } }
-  hasFlag(flag: number): boolean
 }
 
 /** The user endpoint of the node's current incarnation. */

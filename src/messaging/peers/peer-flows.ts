@@ -4,7 +4,6 @@ import { Deadline } from '../../time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
 import type { DataLane } from '../../transport/transport.js'
 import { DataKind } from '../../wire/data-frame.js'
-import { FEATURES } from '../../wire/features.js'
 import type { Payload } from '../bytes.js'
 import { peerText } from '../failures.js'
 import { decodeFlowFrame, encodeFlowFrame, topicOfKey } from '../flow/frames.js'
@@ -49,7 +48,7 @@ export class PeerFlows {
 
   /** Asks the peer to send a query: its messages are piling up here, or they have room again. */
   notify(key: string): void {
-    if (this.link.association.hasFlag(FEATURES.flowControl.bit)) this.write(DataKind.flowNotice, key, [])
+    this.write(DataKind.flowNotice, key, [])
   }
 
   onNotice(body: Uint8Array): void {

@@ -131,7 +131,7 @@ export class Transfers {
     if (kind !== DataKind.response && (isFull || !this.link.outboxes.admitLarge(bytes.length)))
       throw this.link.outboxFull(lane)
     // Assign the topic number first, because that can throw.
-    this.link.numberOf(lane, topic, kind)
+    this.link.numberOf(lane, topic)
     const id = this.takeId()
     const body = new OutgoingBody(bytes.length, bytes)
     // Without a socket, the message may have to move to another link, which needs all of its chunks.
@@ -398,7 +398,7 @@ export class Transfers {
     const lane = this.link.lane('large')
     const { id, kind, correlation, timeoutCode, headers, body } = message
     const isFirst = body.sent === 0
-    const topic = isFirst ? this.link.numberOf(lane, message.topic, kind) : 0
+    const topic = isFirst ? this.link.numberOf(lane, message.topic) : 0
     const unsentBefore = unsentOf(message)
     if (isFirst && headers !== undefined) this.link.writeHeaders(lane, headers)
     const at = body.appendChunk(lane.outbox, topic, id)

@@ -100,11 +100,10 @@ export class StreamTable implements StreamHost {
   /** Takes over the streams of a table whose lane has never had a socket. Those that do not fit stay there. */
   takeOver(other: StreamTable): void {
     for (const stream of [...other.opened.values()]) {
-      const number = this.lane.topicNumber(stream.topic)
-      if (number === undefined || this.size >= this.link.endpoint.options.streamsMax) return
+      if (this.size >= this.link.endpoint.options.streamsMax) return
       stream.moveTo(this)
       this.link.endpoint.counters.streamsOpened -= 1
-      this.add(stream, number)
+      this.add(stream, this.lane.topicNumber(stream.topic))
       if (stream.outgoing.isEnded) this.writeEnd(stream)
     }
   }

@@ -153,7 +153,7 @@ export class AccessCheck {
     try {
       return (await this.runtime.cluster.request({ uid }, this.ports.topic, '', { timeoutMs }))[0] === 1
     } catch (error) {
-      // A member of an earlier release cannot tell. It counts only against what may be a bad upgrade.
+      // A member without such a store cannot tell. It counts only against what may be a bad new configuration.
       return !this.hasWorked && isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER'
     }
   }

@@ -5,7 +5,6 @@
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
-import type { MemberFeatures } from '../../messaging/peers/member-features.js'
 import { contextNeutral } from '../../platform/async-context.js'
 import type { ArbiterObserver } from '../authority/arbiter-client.js'
 import type { ArbiterResult } from '../authority/protocol/machine-io.js'
@@ -23,7 +22,6 @@ const FAILED_WRITES = 2
 export interface ArbiterAccessParts {
   readonly runtime: ServiceRuntime
   readonly directory: Directory
-  readonly features: MemberFeatures
   readonly arbiter: Arbiter
   leaseMs(): number
 }
@@ -100,11 +98,10 @@ export class ArbiterAccess implements ArbiterObserver {
   }
 
   #announce(): void {
-    const { runtime, directory, features } = this.parts
+    const { runtime, directory } = this.parts
     const { nodeId, uid } = runtime.cluster.self
     const hasFault = this.#check.ownFault !== undefined || this.#cancelWriteFault !== undefined
-    // A member of an earlier release would go on following this node.
-    const value = hasFault && features.all('accessChecks', 'reachable') !== false ? uid : undefined
+    const value = hasFault ? uid : undefined
     if (directory.get(PREFIX + nodeId)?.value !== value) this.#write(nodeId, value)
   }
 

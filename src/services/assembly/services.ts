@@ -8,8 +8,7 @@ import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../core/model/downing-strategy.js'
-import { MemberFeatures } from '../../messaging/peers/member-features.js'
-import { encodeFeatureList, FEATURES_TOPIC } from '../../wire/features.js'
+import { FEATURES_RESPONSE, FEATURES_TOPIC } from '../../wire/previous-release.js'
 import { ArbiterAccess } from '../access/arbiter-access.js'
 import { StoreAccess, serveWithoutStore } from '../access/store-access.js'
 import { Authority } from '../authority/authority.js'
@@ -88,7 +87,6 @@ export function createServices(runtime: ServiceRuntime, resources: ServiceResour
 export class Services {
   readonly directory: LiveDirectory
   readonly authority: Authority
-  readonly features: MemberFeatures
   /** Undefined without an external store, if the node has no `dataDir` or uses an arbiter. */
   readonly snapshots: SnapshotStore | undefined
   readonly coordination: Coordination
@@ -115,7 +113,6 @@ export class Services {
     this.#storage = storage
     this.#watchdog = watchdog
     const directory = new LiveDirectory(runtime, identity, storage)
-    this.features = new MemberFeatures(runtime.cluster, runtime.clock)
     this.#arbiterAccess = arbiter && this.#watchArbiter(runtime, directory, arbiter)
     const authority = new Authority({
       runtime,
@@ -142,10 +139,8 @@ export class Services {
     this.#replicated = this.#createReplicatedStore(resources)
     // A node that holds no snapshots still counts in the quorum of the index of their holders.
     if (this.#replicated === undefined) witnessSnapshots(runtime, directory, authority)
-    this.snapshots = resources.snapshots
-      ? identifiedStore(resources.snapshots, runtime, this.features)
-      : this.#replicated
-    runtime.cluster.handle(FEATURES_TOPIC, encodeFeatureList)
+    this.snapshots = resources.snapshots ? identifiedStore(resources.snapshots, runtime) : this.#replicated
+    runtime.cluster.handle(FEATURES_TOPIC, () => FEATURES_RESPONSE)
     this.#storeAccess = resources.snapshots && new StoreAccess(runtime, resources.snapshots)
     if (this.#storeAccess === undefined) serveWithoutStore(runtime)
     this.#monitor = this.snapshots && this.#monitorStore(this.snapshots)
@@ -280,7 +275,7 @@ export class Services {
 
   #watchArbiter(runtime: ServiceRuntime, directory: LiveDirectory, arbiter: Arbiter): ArbiterAccess {
     const leaseMs = () => this.authority.leaseMs
-    return new ArbiterAccess({ runtime, directory, arbiter, features: this.features, leaseMs })
+    return new ArbiterAccess({ runtime, directory, arbiter, leaseMs })
   }
 
   #lockRuntime(): LockRuntime {

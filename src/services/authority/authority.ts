@@ -12,7 +12,6 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { authorityText, authorityWaitText, pendingWaitText } from '../../cluster/text/authority.js'
 import type { Uid } from '../../core/model/address.js'
 import type { DowningStrategy } from '../../core/model/downing-strategy.js'
-import { FEATURES } from '../../wire/features.js'
 import type { SyncedDirectory } from '../directory/directory.js'
 import { type Register, registerIn, type Storage } from '../storage/storage.js'
 import { ArbiterClient, type ArbiterObserver } from './arbiter-client.js'
@@ -31,7 +30,7 @@ import { StaleStart } from './stale-start.js'
 import { WaitNotice } from './wait-notice.js'
 
 /** Nodes with and without an arbiter use different topics, so a mixed cluster falls back to margins. */
-const TOPICS = { quorum: FEATURES.leases.topic, arbiter: 'skein:authority:arbiter' } as const
+const TOPICS = { quorum: 'skein:authority', arbiter: 'skein:authority:arbiter' } as const
 
 export interface AuthorityOptions {
   readonly runtime: ServiceRuntime

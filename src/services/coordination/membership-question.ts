@@ -3,10 +3,8 @@
  * pause-check.ts for when it asks.
  */
 import type { ServiceCluster } from '../../cluster/service-runtime.js'
-import { isSkeinError } from '../../errors.js'
-import { FEATURES } from '../../wire/features.js'
 
-const TOPIC = FEATURES.membershipQuestions.topic
+const TOPIC = 'skein:member'
 const [YES, NO] = [Uint8Array.of(1), Uint8Array.of(0)]
 /** The oldest reachable members are asked, so the coordinator is normally among them. */
 const ASKED_MAX = 3
@@ -30,11 +28,7 @@ export async function askMembership(cluster: ServiceCluster): Promise<boolean> {
     .sort((a, b) => a.upNumber - b.upNumber)
     .slice(0, ASKED_MAX)
   const confirmations = asked.map(async ({ uid }) => {
-    const answer = await cluster.request({ uid }, TOPIC, NO, { timeoutMs: TIMEOUT_MS }).catch((error) => {
-      // Version 0.1.0 does not know the question, but would not talk to a node that it has removed.
-      if (isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER') return YES
-      throw error
-    })
+    const answer = await cluster.request({ uid }, TOPIC, NO, { timeoutMs: TIMEOUT_MS })
     if (answer[0] === NO[0]) throw new Error('not a member')
   })
   return Promise.any(confirmations).then(

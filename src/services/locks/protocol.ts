@@ -1,7 +1,6 @@
 /** The JSON messages between members and the lock table. The field names are the keys on the wire. */
 
 import { readUtf8 } from '../../platform/utf8.js'
-import { FEATURES } from '../../wire/features.js'
 import * as json from '../../wire/json.js'
 import { LOCK_TABLE_UNIT } from '../units/allocation/offer.js'
 import { LOCK_LIMITS } from './limits.js'
@@ -11,7 +10,7 @@ export const TABLE_UNIT = LOCK_TABLE_UNIT
 /** Reserved topics: reports to the table of a coordinator or of a unit, and notices to the members. */
 export const COORDINATOR_TOPIC = 'skein:lock-coordinator'
 export const TABLE_TOPIC = 'skein:lock-table'
-export const HOLDER_TOPIC = FEATURES.locks.topic
+export const HOLDER_TOPIC = 'skein:lock-holder'
 
 /** `fence` is 0 while the claim waits. */
 export type ClaimEntry = readonly [id: number, name: string, fence: number, isTry: boolean]

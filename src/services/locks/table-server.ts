@@ -9,7 +9,6 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import { memberByUid } from '../../core/model/member-index.js'
 import type { Member } from '../../core/model/model.js'
-import { isSkeinError } from '../../errors.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { backoffMs, sleep } from '../../time/delays.js'
 import { queueMicrotask } from '../../time/unfaked.js'
@@ -54,8 +53,6 @@ export class LockTableServer {
   readonly #host: TableHost
   readonly #table: LockTable
   readonly #control = new AbortController()
-  /** Members of earlier releases that use no locks. */
-  readonly #withoutLocks = new Set<Uid>()
   /** Members with a notice in flight. */
   readonly #notifying = new Set<Uid>()
   /** Claimants that were downed or removed, or whose lease has ended. */
@@ -246,7 +243,6 @@ export class LockTableServer {
   }
 
   #onClaimantDown(uid: Uid): void {
-    this.#withoutLocks.delete(uid)
     if (!this.#table.knows(uid)) return
     this.#table.endWaits(uid)
     this.#lostClaimants.add(uid)
@@ -294,7 +290,7 @@ export class LockTableServer {
     const { members } = this.#parts.runtime.cluster.state
     const others = this.#host.shared === undefined ? members.map(({ uid }) => uid) : []
     const asked = this.#isComplete ? [...this.#table.claimants()] : [...(mayRun ?? []), ...others]
-    const silent = asked.filter((uid) => !this.#table.hasReported(uid) && !this.#withoutLocks.has(uid))
+    const silent = asked.filter((uid) => !this.#table.hasReported(uid))
     for (const uid of silent) void this.#notify(uid)
     if (!this.#isComplete && mayRun !== undefined && silent.length === 0) this.#markComplete()
     this.awaited = this.#isComplete ? [] : [...new Set(silent)]
@@ -324,8 +320,7 @@ export class LockTableServer {
           this.#notice(verdicts, update),
           options,
         )
-      } catch (error) {
-        if (isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER') this.#withoutLocks.add(uid)
+      } catch {
         this.#table.requeue(uid, verdicts)
         await this.#pause(LIMITS.retryMs)
       }

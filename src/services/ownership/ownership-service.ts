@@ -8,7 +8,6 @@ import { isSkeinError, SkeinError } from '../../errors.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { optionsCheck } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { FEATURES } from '../../wire/features.js'
 import type { Directory } from '../directory/directory.js'
 import { TABLE_UNIT } from '../locks/protocol.js'
 import { ownerOf, UNIT_PREFIX, type UnitOwner } from '../units/delivery/locate.js'
@@ -17,7 +16,7 @@ import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
 import { mergeOwnership } from './merge.js'
 
 /** The request is the name prefix in UTF-8, and the response is an `Inventory`. */
-const TOPIC = FEATURES.ownershipQueries.topic
+const TOPIC = 'skein:ownership'
 
 const checkNames = optionsCheck<OwnershipOptions>({ prefix: true })
 
@@ -105,8 +104,5 @@ function targetsOf(
 }
 
 function failureText(error: unknown): string {
-  if (!isSkeinError(error)) return 'sent a malformed report'
-  return error.code === 'ERR_SKEIN_NO_HANDLER'
-    ? 'does not report ownership, which requires release 0.3.0'
-    : `did not answer (${error.code})`
+  return isSkeinError(error) ? `did not answer (${error.code})` : 'sent a malformed report'
 }

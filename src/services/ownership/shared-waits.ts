@@ -9,6 +9,7 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { memberByUid } from '../../core/model/member-index.js'
 import { contextNeutral } from '../../platform/async-context.js'
 import * as json from '../../wire/json.js'
+import { faultsIn } from '../../wire/previous-release.js'
 import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'
 import { DIRECTORY_LIMITS } from '../directory/limits.js'
 import type { LocalFault } from '../units/operator/fault-tracker.js'
@@ -90,13 +91,12 @@ export class SharedWaits {
     return this.#directory.list(PREFIX).flatMap((record) => {
       const author = memberByUid(members, uidOf(record) ?? '')
       if (author?.reachability !== 'reachable' || author.uid === self.uid) return []
-      const { waits, omitted, faults, moreFaults, disk } = record.value as unknown as ReturnType<
-        typeof recordOf
-      >
+      const value = record.value as unknown as WaitReport
+      const { waits, omitted, disk } = value
       const report = {
         waits: Array.isArray(waits) ? waits.filter(isWait) : [],
         omitted: Number.isSafeInteger(omitted) ? omitted : 0,
-        faults: [moreFaults, faults].flat().flatMap((fault) => json.read(FAULT, fault) ?? []),
+        faults: faultsIn(value).flatMap((fault) => json.read(FAULT, fault) ?? []),
         disk: typeof disk?.fault === 'string' && Number.isFinite(disk.sinceMs) ? disk : undefined,
       }
       return { nodeId: author.nodeId, ...shifted(report, this.#arrivals.get(record.key) ?? nowMs) }
@@ -117,7 +117,7 @@ export class SharedWaits {
       : JSON.stringify({ uid, ...report }, (key, value) => (key === 'sinceMs' ? undefined : value))
     if (content === this.#writtenContent) return
     this.#writtenContent = content
-    this.#write(PREFIX + nodeId, isEmpty ? undefined : JSON.parse(JSON.stringify(recordOf(uid, report))))
+    this.#write(PREFIX + nodeId, isEmpty ? undefined : JSON.parse(JSON.stringify({ uid, ...report })))
   }
 
   #write(key: string, value?: JsonValue): void {
@@ -127,17 +127,6 @@ export class SharedWaits {
     } catch (err) {
       this.#runtime.logger.debug({ err }, 'the waits of a node were not recorded in the directory')
     }
-  }
-}
-
-/** Release 0.5.0 discards all `faults` if one has a reason that it does not know, so those have their own key. */
-function recordOf(uid: string, { faults, ...rest }: WaitReport) {
-  const isKnownToAll = ({ reason }: LocalFault) => reason === 'load' || reason === 'hang'
-  return {
-    uid,
-    ...rest,
-    faults: faults.filter(isKnownToAll),
-    moreFaults: faults.filter((one) => !isKnownToAll(one)),
   }
 }
 

@@ -75,8 +75,6 @@ export class Inbox implements ReceiverPorts {
     } else this.open(from, session, base, isDurable)
     const { receiver } = this.entries.get(session)!
     const { incoming } = receiver
-    receiver.reportsFailures = this.ports.readsFailures?.(from.uid) ?? true
-    if (!receiver.reportsFailures) incoming.forgetFailures()
     this.ports.send(from.uid, welcomeFrame(session, incoming.epoch, incoming.resumesAfter))
   }
 

@@ -8,7 +8,6 @@ import { DeadLetterBox } from '../../messaging/dispatch/dead-letters.js'
 import type { Handler } from '../../messaging/messaging.js'
 import { pollUntil } from '../../messaging/shutdown/request-drain.js'
 import { nextTick } from '../../time/unfaked.js'
-import { FEATURES } from '../../wire/features.js'
 import type { Storage } from '../storage/storage.js'
 import { type HandledTopic, SESSION_TOPIC, type SessionPorts } from './ports.js'
 import type { Session } from './session.js'
@@ -92,8 +91,6 @@ function portsOf(runtime: ServiceRuntime, topicOf: SessionRuntime['topicOf']): O
       }
     },
     memberOf: (nodeId) => newest(cluster.state.members.filter((member) => member.nodeId === nodeId)),
-    readsFailures: (uid) =>
-      runtime.flow.endpoint?.plane.get(uid)?.hasFlag(FEATURES.sessionFailures.bit) === true,
     isMember: (uid) => cluster.state.members.some((member) => member.uid === uid),
     isFenced: () => {
       const { fenced, members } = cluster.state

@@ -30,8 +30,6 @@ export interface SessionPorts {
   topicOf(name: string): HandledTopic
   /** The newest member with this nodeId. */
   memberOf(nodeId: string): Sender | undefined
-  /** Whether this sender reads `failed` frames. Default: true. */
-  readsFailures?(uid: Uid): boolean
   isMember(uid: Uid): boolean
   /** True while this node is not a member or has fenced itself. Delivery to handlers pauses. */
   isFenced(): boolean

@@ -85,7 +85,6 @@ export class SessionReceiver {
   isEnding = false
   /** The sender has closed or moved the session, and so takes care of the unacknowledged messages. */
   isWithdrawn = false
-  reportsFailures = true
   /** Delivery pauses until the sender has confirmed the messages that have failed. */
   awaitsSender = false
   /** Set while the current message is being retried. */
@@ -244,7 +243,7 @@ export class SessionReceiver {
     if ((isNotTaken && policy === undefined) || refusedIssues(error) !== undefined) this.isDeclined = true
     else if (policy === undefined) {
       this.isPending = false
-      if (this.reportsFailures) incoming.fail(this.sequence, nowMs)
+      incoming.fail(this.sequence, nowMs)
       this.awaitsSender = !incoming.hasRoomForFailure
     } else if (attempts < policy.attempts) {
       const atMs = nowMs + backoffMs(policy.backoffMinMs, policy.backoffMaxMs, attempts - 1)

@@ -1,14 +1,12 @@
 /** Tells the lock table which nodes may still run exclusive work. The allocation of units knows that. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
-import { isSkeinError } from '../../errors.js'
-import { FEATURES } from '../../wire/features.js'
 import * as json from '../../wire/json.js'
 import type { Coordination } from '../coordination/coordination.js'
 import type { AllocationMachine } from './allocation/machine.js'
 import { UNIT_LIMITS } from './limits.js'
 
-const TOPIC = FEATURES.mayRunQueries.topic
+const TOPIC = 'skein:may-run'
 
 export class MayRun {
   constructor(
@@ -37,8 +35,8 @@ export class MayRun {
 
   /** Asks the coordinator. Resolves with undefined if the nodes are unknown. */
   async ask(): Promise<ReadonlySet<Uid> | undefined> {
-    const { cluster, clock } = this.runtime
-    const { authority, permit, margins } = this.coordination
+    const { cluster } = this.runtime
+    const { authority, permit } = this.coordination
     const up = cluster.state.members.filter(({ status }) => status === 'up')
     const uid = permit.usesLease ? authority.coordinator : up.sort((a, b) => a.upNumber - b.upNumber)[0]?.uid
     if (uid === undefined) return undefined
@@ -47,12 +45,9 @@ export class MayRun {
       const answer = await cluster.request({ uid }, TOPIC, term, { timeoutMs: UNIT_LIMITS.requestTimeoutMs })
       const uids = json.decode(json.list(json.uid), answer)
       return uids && new Set(uids)
-    } catch (error) {
-      // A coordinator of an earlier release has no handler for this topic.
-      if (permit.usesLease || !isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return undefined
-      const upForMs = margins.removalMarginMs + UNIT_LIMITS.detectionSkewMs
-      const uids = this.machine().mayRunAsSeen(clock.nowMs(), upForMs)
-      return uids && new Set(uids)
+    } catch {
+      // The caller asks again. A new coordinator may not have registered its handler yet.
+      return undefined
     }
   }
 }

@@ -114,11 +114,6 @@ export class Association<T, C> {
     return this.uid < uid || (!this.linked && !this.hasSocket)
   }
 
-  /** Whether the peer has announced a feature in a `resume`. That precedes all of its messages. */
-  hasFlag(flag: number): boolean {
-    return (((this.ordinary?.peerFlags ?? 0) | (this.large?.peerFlags ?? 0)) & flag) !== 0
-  }
-
   /** Returns the lanes created so far. */
   lanes(): Lane<T>[] {
     const lanes: Lane<T>[] = []

@@ -117,11 +117,7 @@ export class DormantPeers<T, C extends AssociationClient<T>> {
   private makeDormant(association: Association<T, C>): void {
     const { uid, nodeId, address } = association
     const lanes: DormantPeer<T>['lanes'] = {}
-    for (const lane of association.lanes()) {
-      const record = lane.toRecord()
-      if (record === undefined) return
-      lanes[lane.name] = record
-    }
+    for (const lane of association.lanes()) lanes[lane.name] = lane.toRecord()
     this.plane.end(association, 'closed')
     if (this.byUid.size >= DATA_LIMITS.associationsMax) this.take(this.byUid.keys().next().value!)
     this.byUid.set(uid, { nodeId, address, lanes })

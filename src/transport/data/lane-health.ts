@@ -25,8 +25,6 @@ export interface HealthPorts<T, C> {
   queued(association: Association<T, C>, lane: Lane<T>): void
   /** The lane has stalled, or has recovered if its `progress.stall` is undefined. */
   onChange(association: Association<T, C>, lane: Lane<T>): void
-  /** The lane has no pending work, and is no longer watched. */
-  onSettled(association: Association<T, C>, lane: Lane<T>): void
 }
 
 export class LaneHealth<T, C> {
@@ -91,7 +89,6 @@ export class LaneHealth<T, C> {
     } else {
       lane.isWatched = false
       this.watched.delete(lane)
-      ports.onSettled(association, lane)
     }
   }
 

@@ -1,6 +1,6 @@
 /**
- * The topic numbers of a lane. Once all are in use, they are reassigned round-robin if the peer supports
- * that, so both ends hold at most `topicsMax` names.
+ * The topic numbers of a lane. Once all are in use, they are reassigned round-robin, so both ends hold at
+ * most `topicsMax` names.
  *
  * A frame carries a number instead of its topic's name. A `topic` frame announces each assignment.
  */
@@ -38,10 +38,6 @@ export class OutgoingTopics {
   private former: FormerName[] = []
 
   constructor(private readonly outbox: Outbox) {}
-
-  get hasReassigned(): boolean {
-    return this.former.length > 0
-  }
 
   /** Gives the next number to a new topic, and queues the frame that tells the peer. */
   assign(name: string): number {

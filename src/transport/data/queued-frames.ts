@@ -16,8 +16,6 @@ interface QueuedFrame {
 /** Removes those frames from the outbox. The lane must then be abandoned. */
 export function takeQueued<T>(lane: Lane<T>): QueuedFrame[] {
   const { outbox, queuedFrom } = lane
-  // The frames could have more topics than the peer has numbers.
-  if (lane.hasUnreadableTopics) return []
   const queued: QueuedFrame[] = []
   const nameOf = lane.topicsOut?.namerFrom(queuedFrom)
   outbox.eachFrom(queuedFrom, (frame) => {
@@ -34,7 +32,7 @@ export function takeQueued<T>(lane: Lane<T>): QueuedFrame[] {
 
 export function requeue<T>(lane: Lane<T>, queued: readonly QueuedFrame[]): void {
   for (const { kind, flags, topic, correlation, body } of queued) {
-    const number = topic === '' ? 0 : lane.topicNumber(topic)!
+    const number = topic === '' ? 0 : lane.topicNumber(topic)
     lane.outbox.append(kind, flags, number, correlation, body, 0, body.length)
   }
 }

@@ -64,7 +64,7 @@ export function writeStraight<T>(
   isGathered: boolean,
 ): boolean {
   const { socket, staged, outbox, incoming, owner } = lane
-  if (socket === undefined || !lane.streamAllowed || lane.isMuted || !lane.reassignsTopics) return false
+  if (socket === undefined || !lane.streamAllowed || lane.isMuted) return false
   if (typeof payload !== 'string' && !(payload instanceof Uint8Array)) return false
   // One UTF-16 code unit takes at most three bytes.
   const bytesMax = typeof payload === 'string' ? 3 * payload.length : payload.length

@@ -1,7 +1,6 @@
 /** Only a transport's own dial binds a name to a process. On the in-memory network, with both control planes. */
 import { describe, expect, it } from 'vitest'
 import { type CreateTransportOptions, message, type Sender } from '../../../src/index.js'
-import type { TransportOptions } from '../../../src/transport/transport.js'
 import { errorOf } from '../../support/errors.js'
 import { addressOf, ENGINES, World, work } from '../instances/world.js'
 
@@ -27,17 +26,6 @@ describe.each(ENGINES)('on the %s engine', (engine) => {
   }
 
   const claims = (name: string) => () => ({ advertise: addressOf(name) })
-
-  /** Like a release before 0.8.0 that listens, it neither offers to dial nor responds if asked. */
-  const earlier = (world: World): CreateTransportOptions => ({
-    transport: (given: TransportOptions) => {
-      const transport = world.network.transport(given)
-      const start = transport.start.bind(transport)
-      transport.send = () => 'sent'
-      transport.start = (sink) => start((batch) => sink(batch.filter(({ type }) => type !== 'message')))
-      return transport
-    },
-  })
 
   it.each([true, false])('a claim diverts no call and no router (known before: %s)', async (isKnown) => {
     const { world, orders, senders, call } = await setUp(claims('stock'))
@@ -144,12 +132,6 @@ describe.each(ENGINES)('on the %s engine', (engine) => {
     world.network.reset(addressOf('orders'), addressOf('stock'))
     await world.run(5000)
     expect(await world.answers(router)).toEqual(['stock'])
-  })
-
-  it('an earlier release is dialled at its claim, without a delay', async () => {
-    const { world, orders, caller, senders } = await setUp(earlier)
-    expect(await world.settle(caller.request('orders:7355', greet, 0), 100)).toBe(LARGE)
-    expect(await world.settle(orders.request(senders[0]!, echo, LARGE), 100)).toBe(LARGE)
   })
 
   it('a caller that has released its link is found at its claim', async () => {

@@ -2,8 +2,6 @@
 import { expect, it } from 'vitest'
 import { UNIT_TOPIC } from '../../../src/messaging/dispatch/topics.js'
 import { deadlineOf, sheddingDeadlineOf } from '../../../src/messaging/message-context.js'
-import { DataKind, FLAGS_AT, KIND_AT } from '../../../src/wire/data-frame.js'
-import { FEATURES } from '../../../src/wire/features.js'
 import { LaneWorld } from '../../transport/data/lane-world.js'
 import { addEndpoint } from '../endpoint-world.js'
 import { range, trio } from './support.js'
@@ -73,18 +71,8 @@ it('behind sends, a request is still shed, and a send still expires', async () =
 it.each([
   ['requests', true],
   ['sends', false],
-  ['sends beside an earlier release', false],
-  ['calls of an earlier release', false],
 ])('on the topic of units, a lane sheds %s: %s', async (kind, isShed) => {
   const world = new LaneWorld()
-  if (kind.endsWith('an earlier release'))
-    world.prepare = (socket) => {
-      const write = socket.write.bind(socket)
-      socket.write = (bytes, from, to) => {
-        if (bytes[from + KIND_AT] === DataKind.resume) bytes[from + FLAGS_AT]! &= ~FEATURES.markedSends.bit
-        return write(bytes, from, to)
-      }
-    }
   const [a, b] = [addEndpoint(world, 0), addEndpoint(world, 1)]
   let isTimed = false
   const deadlines: number[] = []
@@ -98,8 +86,8 @@ it.each([
       .request('connect', '')
       .catch(() => {}),
   )
-  const options = { timeoutMs: 1000, isOneWay: kind.startsWith('sends') }
+  const options = { timeoutMs: 1000, isOneWay: kind === 'sends' }
   await world.settle(Promise.allSettled(range(COUNT).map(() => a.to(b).request(UNIT_TOPIC, 'x', options))))
   expect([deadlines.length < COUNT, deadlines.some(Number.isFinite)]).toEqual([isShed, isShed])
-  expect(isTimed).toBe(kind !== 'sends beside an earlier release')
+  expect(isTimed).toBe(true)
 })

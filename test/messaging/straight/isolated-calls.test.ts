@@ -1,7 +1,6 @@
 /** The cost of calls that come one at a time, and who notices a failed link when acks travel with them. */
 import { expect, test } from 'vitest'
 import { DISTANCE } from '../../../src/messaging/peers/local-reachability.js'
-import { DataFlag, DataKind, FLAGS_AT, KIND_AT } from '../../../src/wire/data-frame.js'
 import { LaneWorld } from '../../transport/data/lane-world.js'
 import { addEndpoint, eventsOf, monitorRelays, pattern, textOf } from '../endpoint-world.js'
 
@@ -105,24 +104,12 @@ test('a one-way message beside a response is acknowledged after 50 ms', async ()
   expect(outbox.unackedBytes).toBe(0)
 })
 
-test.each(['an earlier release', 'a small outbox'])(
-  'with %s, responses are acknowledged promptly',
-  async (why) => {
-    const world = new LaneWorld()
-    if (why === 'an earlier release')
-      world.prepare = (socket) => {
-        const write = socket.write.bind(socket)
-        socket.write = (bytes, from, to) => {
-          if (bytes[from + KIND_AT] === DataKind.resume) bytes[from + FLAGS_AT]! &= ~DataFlag.lateAcks
-          return write(bytes, from, to)
-        }
-      }
-    const { call, outbox } = await pair(world, why === 'a small outbox' ? { outboxMessagesMax: 8 } : {})
-    await world.settle(call())
-    await world.pass(51)
-    expect(outbox.unackedBytes).toBe(0)
-  },
-)
+test('with a small outbox, responses are acknowledged promptly', async () => {
+  const { world, call, outbox } = await pair(new LaneWorld(), { outboxMessagesMax: 8 })
+  await world.settle(call())
+  await world.pass(51)
+  expect(outbox.unackedBytes).toBe(0)
+})
 
 test('a node that leaves or closes gets the late ack without waiting for it', async () => {
   const { world, callee, call, outbox } = await pair()

@@ -41,13 +41,10 @@ import {
 /** The peer's numbers for the endpoint's topics. `hold` responds at `release`, and `slow` takes 20 ms. */
 export const TOPIC = { echo: 1, sync: 2, hold: 3, slow: 4, typed: 5 }
 export const TYPED = message('typed')
-export const ALL_FEATURES = 0xff
 
 export interface Setup {
   readonly isStaged?: boolean
   readonly options?: Partial<ResolvedMessagingOptions>
-  /** The flags of the peer's `resume`. */
-  readonly features?: number
 }
 
 export interface Fields {
@@ -194,7 +191,7 @@ export class Rig {
     const { outbox } = this.link.lane(lane)
     const position = { received: outbox.ackedPosition, frames: outbox.frames - outbox.unackedFrames }
     const resume = { epoch: 1, seenEpoch: outbox.epoch, ...position }
-    this.readOn(lane, encodeResume(Lane[lane], resume, (this.setup.features ?? ALL_FEATURES) as never))
+    this.readOn(lane, encodeResume(Lane[lane], resume))
   }
 
   /** Makes the peer's next frame. */

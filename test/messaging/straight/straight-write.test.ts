@@ -2,10 +2,8 @@
 import { describe } from 'vitest'
 import { STAGE_BODY_BYTES, STAGE_HEADERS_BYTES } from '../../../src/transport/data/stage.js'
 import { DATA_LIMITS } from '../../../src/transport/limits.js'
-import { DataKind } from '../../../src/wire/data-frame.js'
-import { FEATURES } from '../../../src/wire/features.js'
 import { pattern } from '../endpoint-world.js'
-import { ALL_FEATURES, type Rig, TOPIC, testsOf } from './straight-rig.js'
+import { type Rig, TOPIC, testsOf } from './straight-rig.js'
 
 const { takes, declines } = testsOf('write')
 const STAGED = { isStaged: true }
@@ -100,9 +98,7 @@ describe('the straight write of a request', () => {
     )
     declines('invalid headers', (rig) => rig.ask('x', { headers: { name: 5 as never } }))
     declines('the large lane', (rig) => rig.ask('x', { lane: 'large' }))
-    declines('a one-way message to a unit', (rig) => rig.ask('x', { isOneWay: true }), {
-      features: ALL_FEATURES & ~FEATURES.markedSends.bit,
-    })
+    declines('a one-way message to a unit', (rig) => rig.ask('x', { isOneWay: true }))
     declines('an aborted signal', (rig) => rig.ask('x', { signal: AbortSignal.abort() }))
     for (const timeoutMs of [0, 1.5, 2 ** 31, 5n as never])
       declines(`the timeout ${timeoutMs}`, (rig) => rig.ask('x', { timeoutMs }))
@@ -129,17 +125,6 @@ describe('the straight write of a request', () => {
       await rig.pass(1)
       rig.resume()
     })
-    declines(
-      'a peer that cannot reassign topic numbers, and runs out of them',
-      async (rig) => {
-        const { topicsMax, reservedTopics } = DATA_LIMITS
-        await rig.pass(2 * DATA_LIMITS.healthTickMs)
-        const topics = Array.from({ length: topicsMax - reservedTopics }, (_, index) => index + 1)
-        rig.read(...topics.map((topic) => rig.frame(DataKind.topic, { topic, body: 'echo' })))
-        rig.ask()
-      },
-      { features: ALL_FEATURES & ~FEATURES.reassignsTopics.bit },
-    )
   })
 
   describe('beside a backlog or a limit', () => {
@@ -263,8 +248,8 @@ describe('the straight write of a response', () => {
   const { unawaitedFramesMax, unawaitedBytesMax } = DATA_LIMITS
   takes('one with a late ack', (rig) => respond(rig))
   takes('one of a synchronous handler', (rig) => rig.read(rig.request({ topic: TOPIC.sync })), STAGED)
-  takes('one for a peer without late acks', (rig) => respond(rig), {
-    features: ALL_FEATURES & ~FEATURES.lateAcks.bit,
+  takes('one from a small outbox, without a late ack', (rig) => respond(rig), {
+    options: { outboxMessagesMax: 128 },
   })
   takes('one whose request is acknowledged already', async (rig) => {
     rig.read(rig.request({ topic: TOPIC.hold }))

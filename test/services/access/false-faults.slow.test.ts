@@ -87,7 +87,7 @@ test('a member that may use only the keys of its units is ready, unless it loses
 
 test('a member that cannot be asked counts only against one whose store has never worked', async () => {
   const { handle } = TopicTable.prototype
-  // Releases before 0.5.0 lack these handlers.
+  // A member without such a store lacks its handler.
   const spy = vi.spyOn(TopicTable.prototype, 'handle').mockImplementation(function (
     this: TopicTable,
     ...given

@@ -83,21 +83,19 @@ const never = () => false
 
 describe('an owner that was paused for longer than the removal margin', () => {
   test('saves nothing until a member confirms it', async () => {
-    for (const word of [Uint8Array.of(1), new SkeinError('ERR_SKEIN_NO_HANDLER', 'of an older release')]) {
-      const node = running()
-      await node.loop.turn(1000)
-      expect(node.asked).toBe(0)
-      node.loop.stall(LIMIT_MS + 1000)
-      expect(node.permit.isValid).toBe(false)
-      const kept = outcome(node.permit.require('job', never))
-      await settled()
-      node.word = word
-      await node.loop.turn(1000)
-      expect(await kept).toBe('kept')
-      expect(node.permit.isValid).toBe(true)
-      await node.loop.turn(TIMEOUT_MS)
-      expect(node.stops).toBe(0)
-    }
+    const node = running()
+    await node.loop.turn(1000)
+    expect(node.asked).toBe(0)
+    node.loop.stall(LIMIT_MS + 1000)
+    expect(node.permit.isValid).toBe(false)
+    const kept = outcome(node.permit.require('job', never))
+    await settled()
+    node.word = Uint8Array.of(1)
+    await node.loop.turn(1000)
+    expect(await kept).toBe('kept')
+    expect(node.permit.isValid).toBe(true)
+    await node.loop.turn(TIMEOUT_MS)
+    expect(node.stops).toBe(0)
   })
 
   test('stops each time that confirmation is missing or denied', async () => {

@@ -106,12 +106,12 @@ test('a node that reaches no member does not count as alone', async () => {
   expect(permit.isValid).toBe(false)
 })
 
-test('a missing handler on an earlier release counts as confirmation', async () => {
+test('a missing handler is no confirmation', async () => {
   const { node, permit, lose } = owner()
   await lose(6000)
   node.calls[0]?.fail(failure('ERR_SKEIN_NO_HANDLER'))
   await settled()
-  expect(permit.isValid).toBe(true)
+  expect(permit.isValid).toBe(false)
 })
 
 test.each(['confirmed', 'aborted', 'idle'])(

@@ -1,7 +1,6 @@
 /** Locks and elections on whole nodes, in virtual time. */
 import { describe, expect, it } from 'vitest'
 import { type Cluster, keepMajority, type Lock, manual, type Tenure } from '../../../src/index.js'
-import type { TopicTable } from '../../../src/messaging/dispatch/topics.js'
 import type { TestCluster } from '../../../src/subpaths/testing.js'
 import { createRandom } from '../../../src/time/random.js'
 import { testCluster } from '../../support/test-cluster.js'
@@ -154,21 +153,6 @@ describe('a lock', () => {
     await test.advance(10_000)
     void lock.release()
     expect((await take(test, a)).fence).toBeGreaterThan(lock.fence)
-  })
-
-  it('waits for the removal margin once if the coordinator runs an earlier release', async () => {
-    // Like an earlier release, the coordinator has no quorum rule for leases.
-    const { isEnough: _, ...withoutLeases } = downing
-    const each = (index: number) => (index === 0 ? { downing: withoutLeases } : undefined)
-    await using test = await testCluster(3, { downing, each })
-    const [a, b] = test.nodes
-    b.singleton('wakes-the-coordinator', () => {})
-    await test.advance(1000)
-    ;(a as unknown as { topics: TopicTable }).topics.named('skein:may-run').handler = undefined
-    const sinceMs = test.nowMs
-    await take(test, b)
-    expect(test.nowMs - sinceMs).toBeGreaterThan(12_000)
-    expect(test.nowMs - sinceMs).toBeLessThan(15_000)
   })
 
   const seeds = Array.from({ length: Number(process.env['SKEIN_LOCK_SEEDS'] ?? 1) }, (_, index) => index + 1)

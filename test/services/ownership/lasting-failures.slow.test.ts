@@ -92,8 +92,8 @@ test('failing alarms are reported until they succeed, or are removed or postpone
   expect(await metric('alarms_failing')).toBe(0)
 })
 
-test('one failure hides no other, here or from release 0.5.0', async () => {
-  const { run, worker, hooks, lots, metric, expectReport, expectCalm } = await service()
+test('one failure hides no other', async () => {
+  const { run, hooks, lots, metric, expectReport, expectCalm } = await service()
   Object.assign(hooks, { alarm: fail, read: () => run.sleep(50_000) })
   lots.entity('a').send(remind, 1)
   lots.entity('b').send(read, null)
@@ -103,9 +103,6 @@ test('one failure hides no other, here or from release 0.5.0', async () => {
   await expectReport(/^Entities cannot load: lots. Failing alarms: lots. Hung handlers: lots$/, /"b"/)
   for (const name of ['entities_unloadable', 'alarms_failing', 'handlers_hung'])
     expect(await metric(name)).toBe(1)
-  expect(worker.directory.get('waits/node-2')?.value).toMatchObject({
-    faults: [{ reason: 'load' }, { reason: 'hang' }],
-  })
   delete hooks.start
   delete hooks.alarm
   lots.entity('c').send(set, 1)

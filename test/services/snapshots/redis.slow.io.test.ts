@@ -108,13 +108,12 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
   })
 
   /** Claims a unit for `cluster`, and saves that name. Returns the previous state and the warnings. */
-  async function visit(store: SnapshotStore, cluster: string, isMixed = false) {
+  async function visit(store: SnapshotStore, cluster: string) {
     const warnings: string[] = []
     const claim = await store.claim(
       'job',
       withClaimant(ownerOf('a'), {
         cluster,
-        hasMemberWithoutKeyPrefix: async () => isMixed,
         warn: (kind) => void warnings.push(kind),
       }),
     )
@@ -133,7 +132,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
       { prefix },
     )
     const two = redisSnapshots(pool, { prefix })
-    expect([await visit(one, 'one', true), await visit(two, 'two'), await visit(one, 'one')]).toEqual([
+    expect([await visit(one, 'one'), await visit(two, 'two'), await visit(one, 'one')]).toEqual([
       [''],
       [''],
       ['one'],
@@ -153,18 +152,6 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     expect(await visit(await open('one:'), 'one')).toEqual(['one', 'unprefixedKeys'])
     for (const key of await admin.keys(`${prefix}*`)) await admin.rename(key, `one:${key}`)
     expect(await visit(await open('one:'), 'one')).toEqual(['one'])
-  })
-
-  test('a member of an earlier release finds a unit that has started beside it', async () => {
-    await visit(redisSnapshots(await connect({ keyPrefix: 'one:' }), { prefix: 'mixed/' }), 'one', true)
-    expect(await redisSnapshots(await connect(), { prefix: 'mixed/' }).history('job')).toHaveLength(1)
-  })
-
-  test('a rolling upgrade keeps the keys that another cluster has claimed', async () => {
-    const open = async (keyPrefix: string) =>
-      redisSnapshots(await connect({ keyPrefix }), { prefix: 'second/' })
-    await visit(await open('one:'), 'one', true)
-    expect(await visit(await open('two:'), 'two', true)).toEqual(['one', 'unprefixedKeys', 'otherCluster'])
   })
 
   test('reports a state that an earlier release has stored after a rollback', async () => {

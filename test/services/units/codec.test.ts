@@ -48,20 +48,6 @@ test('every message is read as it was written', () => {
   )
 })
 
-test('decodes a report of release 0.1.0, without refusals and hosts', () => {
-  const { refusals: _, ...old } = {
-    type: 'report',
-    term: { number: 1, coordinator: makeUid(1, 1) },
-    number: 1,
-    order: 0,
-    offers: [],
-    holds: [],
-    downed: [{ uid: makeUid(2, 1), nodeId: 'a', forMs: 5 }],
-    refusals: [],
-  }
-  expect(decodeAllocation(wireJson(old))).toEqual({ ...old, refusals: [] })
-})
-
 test('decoding malformed input never throws', () => {
   const broken = fc.tuple(message, fc.string(), fc.jsonValue()).map(([sent, key, value]) => {
     const keys = Object.keys(sent)

@@ -1,6 +1,5 @@
 /** The public API of entities and hosted units, and their building blocks. */
 import { describe, expect, test, vi } from 'vitest'
-import { SkeinError } from '../../../src/errors.js'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../../src/options/invalid-option.js'
 import {
@@ -24,7 +23,7 @@ import { type ShardedOptions, sharded } from '../../../src/services/units/shardi
 import { singleton } from '../../../src/services/units/singleton.js'
 import { withTimeout } from '../../../src/time/with-timeout.js'
 import { entityHead } from './heads.js'
-import { failure, gate, lower, outcome, ScriptedNode, settled } from './scripted-node.js'
+import { gate, lower, outcome, ScriptedNode, settled } from './scripted-node.js'
 import { working } from './scripted-service.js'
 import { statesIn } from './shard.js'
 
@@ -208,18 +207,6 @@ describe('a list of entities', () => {
   test.each(['count', 'running', 'resting'])('is refused without %s', async (key) => {
     const answer = Buffer.from(JSON.stringify({ count: 0, running: [], resting: [], [key]: null }))
     await expect(listOf(async () => answer).count()).rejects.toMatchObject({ code: 'ERR_SKEIN_REMOTE_ERROR' })
-  })
-
-  test('distinguishes an earlier release from other failures', async () => {
-    const [cause, other] = [
-      new SkeinError('ERR_SKEIN_REMOTE_ERROR', 'this message names no entity'),
-      failure('ERR_SKEIN_TIMEOUT'),
-    ]
-    await expect(listOf(() => Promise.reject(cause)).count()).rejects.toMatchObject({
-      code: cause.code,
-      cause,
-    })
-    await expect(listOf(() => Promise.reject(other)).count()).rejects.toBe(other)
   })
 })
 

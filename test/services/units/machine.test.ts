@@ -354,12 +354,6 @@ describe('a message', () => {
     expect(read(message)).toEqual(message)
   })
 
-  test('of an earlier release has no assignment numbers', () => {
-    expect(read({ ...assignment, assignmentNumbers: undefined })).toEqual({
-      ...assignment,
-      assignmentNumbers: [],
-    })
-  })
   const wrongGone = [{ uid: 'f' }, { forMs: -1 }, { forMs: gone.forMs + 1 }]
   test.each<object>([
     { type: 'other' },

@@ -22,7 +22,6 @@ function quietLanes(length: number, excused = 0) {
     redial: (_, lane) => redialled.push(lane),
     queued: () => {},
     onChange: () => {},
-    onSettled: () => {},
   })
   const outbox = { unackedBytes: 1, awaitsAck: true, ackedPosition: 0 } as Outbox
   const lanes = Array.from(

@@ -8,8 +8,6 @@ import type { SnapshotOwner } from '../snapshot-store.js'
 
 export interface Claimant {
   readonly cluster: string
-  /** Whether a member runs a release that ignores the `keyPrefix` of the package `redis`. */
-  hasMemberWithoutKeyPrefix(): Promise<boolean>
   /** Reports the first warning of each kind. */
   warn(kind: 'otherCluster' | 'unprefixedKeys' | 'twoStates' | 'replicaReads', text: string): void
 }

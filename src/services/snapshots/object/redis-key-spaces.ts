@@ -36,14 +36,13 @@ export function keySpaceStore(bare: KeySpace, prefixed: KeySpace, prefix: string
     const recorded = hasPrefixed ? prefixed : await recordedChoice(unit)
     if (found === 'denied') return recorded ?? prefixed
     const cluster = found && decodeShared(found.bytes)?.record.claim?.cluster
-    const isOfEarlierRelease = found !== undefined && cluster === undefined
-    if (recorded === prefixed && isOfEarlierRelease)
+    const isBare = found !== undefined && cluster === undefined
+    if (recorded === prefixed && isBare)
       claimant?.warn(
         'twoStates',
         `unit ${unit} uses its state under the client's keyPrefix, and ignores the state that an earlier release has stored at ${key}. Unless that belongs to another cluster, stop all nodes and keep one of the two under the keyPrefix`,
       )
     if (recorded !== undefined) return recorded
-    const isBare = isOfEarlierRelease || (await claimant?.hasMemberWithoutKeyPrefix())
     if (!isBare && cluster !== undefined)
       claimant?.warn(
         'otherCluster',

@@ -7,7 +7,6 @@ import type { ServiceCluster } from '../../../cluster/service-runtime.js'
 import { isSkeinError, SkeinError } from '../../../errors.js'
 import { text } from '../../../options/checks.js'
 import type { ShellClock } from '../../../time/clock.js'
-import { FEATURES } from '../../../wire/features.js'
 import { parse } from '../../../wire/json.js'
 import type { Authority } from '../../authority/authority.js'
 import type { Stamp } from '../../authority/protocol/record.js'
@@ -29,19 +28,19 @@ export const WIRE_TOPICS = {
   /** The requests of type `Question`. */
   ask: 'skein:snapshots',
   /** The requests `look` and `holders`, for a member that stores no snapshots. */
-  witness: FEATURES.snapshotWitnesses.topic,
+  witness: 'skein:snapshots:witness',
   /** The requests of `IndexRelay`. Releases before 0.3.0 do not have it. */
-  index: FEATURES.indexRelay.topic,
+  index: 'skein:snapshots:index',
   /** A new full snapshot from its owner. The reply is a `Verdict`. */
   keep: 'skein:snapshots:keep',
   /** Like `keep`, for a repair. It is accepted even after a later claim. */
-  copy: FEATURES.snapshotRepairs.topic,
+  copy: 'skein:snapshots:copy',
   read: 'skein:snapshots:read',
   /**
    * A batch of change records, as a request or a stream. The reply has an `Appended` for each, or null if the
    * disk has failed. Releases before 0.4.0 do not have it.
    */
-  append: FEATURES.appendedChanges.topic,
+  append: 'skein:snapshots:append',
   appendLarge: 'skein:snapshots:append-large',
 }
 

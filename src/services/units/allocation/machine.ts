@@ -64,7 +64,6 @@ export class AllocationMachine {
   /** F6: this node has just formed a cluster, and listens for a running one. It asks again at this time. */
   #listensUntilMs: number | undefined
   #termBegunMs = Number.NEGATIVE_INFINITY
-  #upSinceMs = Number.POSITIVE_INFINITY
   #hasReceivedReport = false
   #effects: AllocationEffect[] = []
   /** Messages to this member itself. */
@@ -130,16 +129,6 @@ export class AllocationMachine {
     this.#margins.discountLocalPause(nowMs)
     const uids = this.#coordinator.mayRunOn(nowMs)
     return onlyHoldersWork(this.#view.mode) ? uids : this.#withMembers(uids)
-  }
-
-  /**
-   * Like `mayRun`, from local knowledge. Undefined until this member has been up for `upForMs`, because it
-   * has not seen earlier removals.
-   */
-  mayRunAsSeen(nowMs: number, upForMs: number): readonly Uid[] | undefined {
-    this.#margins.discountLocalPause(nowMs)
-    if (nowMs < this.#upSinceMs + upForMs) return undefined
-    return this.#withMembers(this.#margins.list(nowMs).map(({ uid }) => uid))
   }
 
   #withMembers(removed: readonly Uid[] | undefined): readonly Uid[] | undefined {
@@ -240,7 +229,6 @@ export class AllocationMachine {
       UNIT_LIMITS.repeatMs,
       (1000 * state.members.length) / UNIT_LIMITS.repeatedReportsPerSecond,
     )
-    if (state.self.status === 'up') this.#upSinceMs = Math.min(this.#upSinceMs, nowMs)
     const newest = newestUid(state.members)
     if (newest !== '') this.#date.see(newest, nowMs)
     if (this.#refusals.see(state, this.#margins)) this.#runner.changed()

@@ -1,7 +1,6 @@
 /**
  * The JSON codec of allocation messages. Decoding never throws: malformed input yields undefined.
- * `json.keyed` gives a field's name on the wire, which other releases read. Fields that earlier releases omit
- * are normalized.
+ * `json.keyed` gives a field's name on the wire.
  */
 
 import { isUid } from '../../../core/model/address.js'
@@ -37,7 +36,6 @@ const downed = json.object<DownedEntry>({
 })
 const refusal = json.object<Refusal>({ uid: json.uid, forMs })
 
-const orEmpty = (list: unknown) => list ?? []
 const unlessEmpty = (list: unknown) =>
   Array.isArray(list) && list.length === 0 ? undefined : (list ?? undefined)
 
@@ -51,14 +49,14 @@ const MESSAGE = json.variants<AllocationMessage>({
     offers: json.list(offer, offersMax),
     holds: json.list(name, unitsMax),
     downed: json.keyed('mourned', json.list(downed, downedMax)),
-    refusals: json.normalized(json.optional(json.list(refusal, downedMax)), orEmpty),
+    refusals: json.list(refusal, downedMax),
   },
   orders: {
     term: TERM,
     number: json.count,
     report: json.count,
     units: json.list(name, unitsMax),
-    assignmentNumbers: json.keyed('gifts', json.normalized(perUnit, orEmpty)),
+    assignmentNumbers: json.keyed('gifts', perUnit),
     fences: json.normalized(json.optional(perUnit), unlessEmpty),
     mismatched: json.keyed('unlike', json.list(name, offersMax)),
   },

@@ -14,7 +14,6 @@ import { text } from '../../../options/checks.js'
 import { needsAction } from '../../../options/default-logger.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { Reader } from '../../../options/reader.js'
-import { FEATURES } from '../../../wire/features.js'
 import * as json from '../../../wire/json.js'
 import type { Directory } from '../../directory/directory.js'
 import { shardOf } from '../allocation/offer.js'
@@ -109,9 +108,8 @@ export class LiveEntityOperator implements CheckingEntityOperator {
     return findings.sort((a, b) => a.index - b.index)
   }
 
-  /** An owner that runs 0.5.0 ignores the command, and so finds nothing. */
   #findingsOf(batch: Batch): Promise<readonly Row[]> {
-    return this.#sendAll(batch, (shard, rows) => this.#request(shard, { type: 'check', rows }))
+    return this.#sendAll(batch, (shard, rows) => this.#ask(shard, { type: 'check', rows }))
   }
 
   async #admit(batch: Batch): Promise<void> {
@@ -136,15 +134,15 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   }
 
   /** Settles only when no command is in flight, so that no write overtakes the caller's next step. */
-  async #sendAll(batch: Batch, send: (shard: number, rows: Row[]) => Promise<ShardReply | undefined>) {
+  async #sendAll(batch: Batch, send: (shard: number, rows: Row[]) => Promise<ShardReply>) {
     const messages = this.#messagesOf(batch)
-    const replies: (ShardReply | undefined)[] = []
+    const replies: ShardReply[] = []
     while (messages.length > 0) {
       const sent = messages.splice(0, LIMITS.writesMax).map(({ shard, rows }) => send(shard, rows))
       await Promise.allSettled(sent)
       replies.push(...(await Promise.all(sent)))
     }
-    return replies.flatMap((reply) => reply?.rows ?? [])
+    return replies.flatMap((reply) => reply.rows)
   }
 
   #messagesOf({ entries }: Batch) {
@@ -182,19 +180,14 @@ export class LiveEntityOperator implements CheckingEntityOperator {
     return shardNumberOf(entityIdCheck(id, 'id'), this.#shards)
   }
 
-  /** Resolves with undefined if the owner does not know the command. */
-  async #request(shard: number, command: ShardCommand): Promise<ShardReply | undefined> {
+  async #ask(shard: number, command: ShardCommand): Promise<ShardReply> {
     const unit = this.#sender.unit(shardOf(this.#name, shard))
     const query = shardQuery(JSON.stringify(COMMAND.write(command)))
-    return json.decode(REPLY, await unit.request(query, { idempotent: true }))
-  }
-
-  async #ask(shard: number, command: ShardCommand): Promise<ShardReply> {
-    const reply = await this.#request(shard, command)
+    const reply = json.decode(REPLY, await unit.request(query, { idempotent: true }))
     if (reply !== undefined) return reply
     throw new SkeinError(
       'ERR_SKEIN_REMOTE_ERROR',
-      `${shardOf(this.#name, shard)} runs on a release before ${FEATURES.entityCommands.since}, which has ignored this command; repeat it when all nodes are upgraded`,
+      `${shardOf(this.#name, shard)} sent a malformed response to a command`,
     )
   }
 

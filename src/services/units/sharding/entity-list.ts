@@ -1,7 +1,6 @@
 /** Lists entities by querying each shard in bounded pages. Listing starts no entity. */
 
-import { isSkeinError, SkeinError } from '../../../errors.js'
-import { FEATURES } from '../../../wire/features.js'
+import { SkeinError } from '../../../errors.js'
 import * as json from '../../../wire/json.js'
 import { hashOf } from '../allocation/placement.js'
 import { shardQuery } from '../delivery/protocol.js'
@@ -44,16 +43,8 @@ export const ANSWER = json.object<Answer>({
 
 export function entityList(shards: readonly string[], unitOf: (name: string) => Unit): EntityList {
   const ask = async (shard: string, query: Query): Promise<Answer> => {
-    try {
-      const answer = await unitOf(shard).request(shardQuery(JSON.stringify(QUERY.write(query))), {
-        idempotent: true,
-      })
-      return readAnswer(shard, answer)
-    } catch (error) {
-      throw isSkeinError(error) && error.message.includes(FEATURES.entityLists.text)
-        ? tooOld(shard, error)
-        : error
-    }
+    const request = shardQuery(JSON.stringify(QUERY.write(query)))
+    return readAnswer(shard, await unitOf(shard).request(request, { idempotent: true }))
   }
   return {
     count: async () => {
@@ -89,11 +80,6 @@ export function answerQuery(bytes: Uint8Array, all: Iterable<EntityInfo>, count:
 /** Skips the low bits of the hash, which have already selected the shard. */
 function partOf(id: string, parts: number): number {
   return (hashOf(id) >>> 12) % parts
-}
-
-function tooOld(shard: string, cause: SkeinError): SkeinError {
-  const what = `${shard} runs on a node of an earlier release, which cannot list its entities`
-  return new SkeinError('ERR_SKEIN_REMOTE_ERROR', `${what}; ask again when all nodes are upgraded`, { cause })
 }
 
 function readAnswer(shard: string, bytes: Uint8Array): Answer {
