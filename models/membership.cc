@@ -26,7 +26,7 @@ using View = uint64_t;  // One set per field. A merge is a bitwise or.
 
 enum Variant {
   Design,
-  Earlier,               // The rules of 0.6.0, in which every step is full.
+  FullSteps,             // The settings of all nodes exclude quorum steps.
   AnyView,               // Q1: an ack counts in any view.
   VotersOnly,            // Q2: only a quorum of the voters.
   CommittedOnly,         // Q2: only a quorum of the committed members.
@@ -43,7 +43,7 @@ enum Variant {
   RestartSkipsAnyVoter,  // Q4: the side may lack any committed voters.
   NoneCommitted,         // Q4: uncommitted voters need only a quorum.
   UnmarkedRemoval,       // Q5: a full step removes a silent exiting member without a mark.
-  NoFallback,            // A step leaves out voters although a member runs an earlier release.
+  NoFallback,            // A step leaves out voters although a member takes only full steps.
 };
 enum Strategy { Majority, MajorityJoinersLowest, Oldest, OldestEvenAlone, Referee, Static2, Static3, STRATEGIES };
 const char* STRATEGY_NAMES[] = {"majority", "majority, joiners lowest", "oldest", "oldest even alone", "referee", "static 2", "static 3"};
@@ -51,7 +51,7 @@ enum Feature {
   Exits = 1,        // A voter confirms its exit, at any time.
   Restarts = 2,     // A voter or joiner restarts quickly, at any time.
   SilentExits = 4,  // An exiting member falls silent.
-  Mixed = 8,        // One node, each in turn, runs an earlier release.
+  MixedSteps = 8,   // One node, each in turn, takes only full steps.
   GossipAcks = 16,  // Every ack brings its sender's state, as in a small cluster. Otherwise it is only a digest.
 };
 struct Row {
@@ -66,11 +66,11 @@ struct Row {
 constexpr int NODES_MAX = 5;
 Row row;
 int nodes;
-Set all, earlier;
+Set all, fullOnly;
 bool isEnough[1 << NODES_MAX][1 << NODES_MAX];  // By the members, and those of them that are reached.
 bool is(Variant variant) { return row.variant == variant; }
 bool has(Feature feature) { return row.features & feature; }
-bool tracksLeaders() { return (has(GossipAcks) && !is(Earlier) && !is(JointOnly)) || is(LeadersByDigest); }
+bool tracksLeaders() { return (has(GossipAcks) && !is(FullSteps) && !is(JointOnly)) || is(LeadersByDigest); }
 
 // LED holds only the leaders whose steps commit a voter. A real node knows of more, and so skips fewer tests.
 // DOWNED holds the members that were removed without an exit confirmation.
@@ -97,7 +97,7 @@ bool strategyAccepts(Strategy strategy, Set members, Set here) {
   }
 }
 
-// The guard of 0.6.0 for unmarked removals: the other side may have removed the exiting members that are here.
+// The guard of full steps for unmarked removals: the other side may have removed the exiting members that are here.
 bool mayOtherSideSurvive(View view, Set voters, Set here) {
   Set exiting = get(view, EXITING) & ~get(view, MARKED), staying = voters & ~(exiting & here), others = staying & ~here;
   return staying != voters && others & ~exiting && isEnough[staying][others] && !isEnough[staying][staying & here];
@@ -177,8 +177,8 @@ template <class Found> void possibleSteps(const State& s, const std::vector<View
         if (own & ~view || acks & get(view, MARKED)) continue;
         if (acked & ~view & (put(EXITED, all) | put(REMOVED, all))) continue;
         Set voters = votersOf(view), hidden = get(acked & ~view, UP);
-        bool isEarlier = is(Earlier) || earlier >> leader & 1;
-        bool isFull = isEarlier || (earlier & voters && !is(NoFallback));
+        bool isFullOnly = is(FullSteps) || fullOnly >> leader & 1;
+        bool isFull = isFullOnly || (fullOnly & voters && !is(NoFallback));
         if (hidden & acks || (hidden && !isFull && !is(MarkHides) && !is(LeaveHides))) continue;  // Q3
         // Q2: the leader knows of every commitment if no former leader is missing. A downed member may have been one.
         Set missing = (get(view, LED) & ~acks & ~get(view, EXITED)) | (is(ForgetsLeaders) ? 0 : get(view, DOWNED));
@@ -187,10 +187,10 @@ template <class Found> void possibleSteps(const State& s, const std::vector<View
           // A restart is proven only if the old process has had no time to mark a member of this side.
           Set marked = 0;
           EACH_NODE(n, restarted) marked |= get(s.views[n], MARKED);
-          if (marked & acks || (!isEarlier && !hasWitnesses(view, restarted, acks))) continue;
+          if (marked & acks || (!isFullOnly && !hasWitnesses(view, restarted, acks))) continue;
           bool countsJoiners = restarted & voters || !(voters & get(view, COMMITTED));
           if (acks & ~voters && !countsJoiners) continue;
-          if (isQuorumOf(view, voters & ~restarted, acks, isEarlier || knowsAllCommits))
+          if (isQuorumOf(view, voters & ~restarted, acks, isFullOnly || knowsAllCommits))
             found(Step{int(leader), acks, view, is(LeaveHides) ? 0 : hidden, is(RestartBeforeMark) ? 0 : restarted & ~voters, isFull});
         }
       }
@@ -200,7 +200,7 @@ template <class Found> void possibleSteps(const State& s, const std::vector<View
 // The states after a step whose epoch began in the view `begun`. `LeaderActions` in src/core/convergence.
 template <class Emit> void outcomes(const State& s, const std::vector<View>& merges, const Step& step, View begun, Emit emit) {
   auto [leader, acks, view, hidden, ended, isFull] = step;
-  bool removesUnmarked = has(SilentExits) && (is(Earlier) || is(UnmarkedRemoval));
+  bool removesUnmarked = has(SilentExits) && (is(FullSteps) || is(UnmarkedRemoval));
   EACH_SUBSET(removed, all & ~acks & ~get(view, REMOVED))
     EACH_SUBSET(exiting, removesUnmarked ? votersOf(begun) & (acks | removed) : 0) {
       Set unmarked = removed & exiting;
@@ -208,12 +208,12 @@ template <class Emit> void outcomes(const State& s, const std::vector<View>& mer
       View concluded = view | start | put(COMMITTED, votersOf(start) & ~get(start, MARKED));
       View lateMarks = put(MARKED, votersOf(view) & ~acks & ~unmarked);
       if (isFull || unmarked) concluded |= lateMarks;
-      if (exiting && !isQuorumOf(view | start, votersOf(view), acks, is(Earlier))) continue;
+      if (exiting && !isQuorumOf(view | start, votersOf(view), acks, is(FullSteps))) continue;
       // Q2: while only the founder is committed, there is one batch of new voters.
       bool isFirstBatch = hasOnlyFounder(concluded) && !is(FounderBatches);
       bool mayPromote = !isFirstBatch || votersOf(concluded) == 1;
       EACH_SUBSET(promoted, mayPromote ? all & ~get(concluded, UP) & ~get(concluded, MARKED) & ~removed : 0) {
-        bool needsFullStep = (promoted & earlier && !is(NoFallback)) || (promoted && is(RestartBesideJoiners));
+        bool needsFullStep = (promoted & fullOnly && !is(NoFallback)) || (promoted && is(RestartBesideJoiners));
         View downed = tracksLeaders() ? put(DOWNED, removed & ~get(view, EXITED)) : 0;
         View result = concluded | removal(removed) | downed | put(UP, promoted) | (needsFullStep ? lateMarks : 0);
         if (std::ranges::find(merges, result) != merges.end()) continue;
@@ -317,7 +317,7 @@ const char* search(bool isVerbose, size_t& count, bool& isCut) {
     std::vector<size_t> path;
     for (size_t i = states.size() - 1; i; i = parents[i]) path.insert(path.begin(), i);
     for (size_t i : path) print(states[i]);
-    print("   can act:", sides[0]), print("and", sides[1]), print("earlier release:", earlier), puts("");
+    print("   can act:", sides[0]), print("and", sides[1]), print("only full steps:", fullOnly), puts("");
   }
   return broken;
 }
@@ -331,7 +331,7 @@ bool check(bool isVerbose) {
   for (; strategy < STRATEGIES && !broken; strategy++) {
     for (Set members = 0; members < 1 << NODES_MAX; members++)
       EACH_SUBSET(here, members) isEnough[members][here] = here == members || strategyAccepts(Strategy(strategy), members, here);
-    for (int n = 0; n < (has(Mixed) ? nodes : 1) && !broken; n++) earlier = has(Mixed) << n, broken = search(isVerbose, count, isCut);
+    for (int n = 0; n < (has(MixedSteps) ? nodes : 1) && !broken; n++) fullOnly = has(MixedSteps) << n, broken = search(isVerbose, count, isCut);
   }
   printf("%-48s members %d, joiners %d, moves %2d: %9zu states, ", row.name, row.members, row.joiners, row.moves, count);
   if (broken) printf("%s (%s)\n", broken, STRATEGY_NAMES[strategy - 1]);
@@ -357,11 +357,11 @@ const Row ROWS[] = {
   {"Q4: a restart counts without the joiners", false, RestartSkipsJoiners, 2, 3, 3, Restarts},
   {"Q4: uncommitted voters go on alone", false, NoneCommitted, 2, 2, 4, Exits},
   {"Q5: a silent leaver is removed without a mark", false, UnmarkedRemoval, 3, 1, 2, SilentExits | GossipAcks},
-  {"no fallback beside an earlier release", false, NoFallback, 3, 1, 3, Mixed | Restarts | GossipAcks},
-  {"0.6.0, competing promotions", false, Earlier, 3, 2, 3, GossipAcks},
-  {"0.6.0, a hidden promotion", false, Earlier, 3, 1, 3},
-  {"0.6.0, a silent leaver", false, Earlier, 3, 1, 2, SilentExits | GossipAcks},
-  {"0.6.0, otherwise", true, Earlier, 3, 1, 4, Restarts | GossipAcks},
+  {"no fallback beside full steps", false, NoFallback, 3, 1, 3, MixedSteps | Restarts | GossipAcks},
+  {"full steps, competing promotions", false, FullSteps, 3, 2, 3, GossipAcks},
+  {"full steps, a hidden promotion", false, FullSteps, 3, 1, 3},
+  {"full steps, a silent leaver", false, FullSteps, 3, 1, 2, SilentExits | GossipAcks},
+  {"full steps, otherwise", true, FullSteps, 3, 1, 4, Restarts | GossipAcks},
   {"the design", true, Design, 3, 1, 20},
   {"the design", true, Design, 2, 2, 4},
   {"the design", true, Design, 3, 2, 3},
@@ -379,7 +379,7 @@ const Row ROWS[] = {
   {"the design, small cluster", true, Design, 1, 3, 4, GossipAcks | Exits | Restarts},
   {"the design, restarts beside joiners", true, Design, 4, 1, 4, GossipAcks | Restarts},
   {"the design, restarts beside joiners", true, Design, 2, 2, 5, GossipAcks | Restarts},
-  {"the design, beside 0.6.0", true, Design, 3, 1, 4, Mixed | Restarts | GossipAcks},
+  {"the design, beside full steps", true, Design, 3, 1, 4, MixedSteps | Restarts | GossipAcks},
   {"deep: one joiner", true, Design, 3, 1, 5, Exits | Restarts},
   {"deep: one joiner of five", true, Design, 4, 1, 3, Exits | Restarts},
   {"deep: two joiners", true, Design, 2, 2, 5},

@@ -72,7 +72,7 @@ export class Bootstrap {
 
   /** This node's answer to a probe while it is no member. */
   answer(): ContactAnswer {
-    return this.#coordinator.answer(this.#parts.clock.nowMs())
+    return this.#coordinator.answer()
   }
 
   /** Another node has probed this one. `from` is its self-description. */

@@ -5,6 +5,7 @@
 import { type Address, formatAddress, isUid, parseAddress, type Uid } from '../core/model/address.js'
 import type { ClusterState, DiscoveredNode, MemberStatus } from '../core/model/model.js'
 import * as json from '../wire/json.js'
+import { CONTACT_ANSWER_EXTRAS } from '../wire/previous-release.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
 /** The response of `GET /bootstrap/contact`. */
@@ -16,11 +17,9 @@ export interface ContactAnswer {
   readonly address: Address
   /** At most five members that admit joiners. Empty if this node knows no cluster to join. */
   readonly members: readonly Address[]
-  /** The uids of `members`, in the same order. Absent from 0.4.0 and older. */
+  /** The uids of `members`, in the same order. */
   readonly memberUids?: readonly Uid[] | undefined
   readonly mayFound: boolean
-  /** The lowest candidate, once enough contact points answer. Only 0.2.0 and older read it, as a vote. */
-  readonly founder: Uid | undefined
 }
 
 /** The answer of a member, else undefined. It lists itself first, to spread joiners over the members. */
@@ -40,7 +39,6 @@ export function memberContact({ cluster, self, members }: ClusterState): Contact
     members: named.map((member) => member.address),
     memberUids: named.map((member) => member.uid),
     mayFound: false,
-    founder: undefined,
   }
 }
 
@@ -66,11 +64,12 @@ const ANSWER = json.object<ContactAnswer>({
   members: json.list(ADDRESS, BOOTSTRAP_LIMITS.membersNamedMax),
   memberUids: json.optional(json.list(json.uid, BOOTSTRAP_LIMITS.membersNamedMax)),
   mayFound: json.flag,
-  founder: json.nullable(json.uid),
 })
 
-export const contactJson = (answer: ContactAnswer) =>
-  ANSWER.write(answer) as Readonly<Record<string, unknown>>
+export const contactJson = (answer: ContactAnswer): Readonly<Record<string, unknown>> => ({
+  ...(ANSWER.write(answer) as object),
+  ...CONTACT_ANSWER_EXTRAS,
+})
 
 /** Parses a response body. Returns undefined if it is invalid. */
 export const readContact = (text: string) => json.decode(ANSWER, text)

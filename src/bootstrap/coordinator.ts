@@ -97,10 +97,9 @@ export class Coordinator {
   }
 
   /** This node's answer to a probe while it is no member. */
-  answer(nowMs: number): ContactAnswer {
+  answer(): ContactAnswer {
     const { cluster, self, newClusterEnabled } = this.#settings
-    const founder = this.#isOver ? undefined : this.#expectedFounder(nowMs)?.uid
-    return { cluster, ...self, members: [], mayFound: newClusterEnabled && !this.#isOver, founder }
+    return { cluster, ...self, members: [], mayFound: newClusterEnabled && !this.#isOver }
   }
 
   #start(nowMs: number): void {

@@ -4,12 +4,11 @@
  */
 
 import { type InspectOptions, inspect } from 'node:util'
-import { decideAll, type WhatIf } from '../core/downing/decide-all.js'
+import { decideAll } from '../core/downing/decide-all.js'
 import { formationFacts } from '../core/founding/formation-facts.js'
 import { formatAddress, type UniqueAddress } from '../core/model/address.js'
 import type { ClusterState, Member, Metadata } from '../core/model/model.js'
 import type { IdentityRules } from '../core/model/settings.js'
-import type { Troubles } from '../core/view/troubles.js'
 import { SkeinError } from '../errors.js'
 import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.js'
 import type { Payload } from '../messaging/bytes.js'
@@ -39,7 +38,7 @@ import { assignCounters } from './diagnostics/counter-sums.js'
 import { DEFAULT_DOWNING_ADVICE, warnOfDefaultDowning } from './diagnostics/default-downing.js'
 import { type ClusterExplanation, explanationOf } from './diagnostics/explanation.js'
 import { type Health, HealthWatch } from './diagnostics/health.js'
-import { type BeatListener, HeartbeatRecorder } from './diagnostics/heartbeat-recorder.js'
+import { HeartbeatRecorder } from './diagnostics/heartbeat-recorder.js'
 import { explainLanes } from './diagnostics/lane-facts.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
 import type { UnitFault } from './diagnostics/unit-faults.js'
@@ -238,10 +237,6 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#incarnation.detection.silenceMs
   }
 
-  troubles(): Troubles {
-    return this.operator.troubles()
-  }
-
   /** A member without services has no lease. */
   protected authorityFacts(): AuthorityFacts | undefined {
     return undefined
@@ -267,10 +262,6 @@ export class MemberNode extends NodeEvents implements Membership {
   /** A member without services has no units or locks. */
   protected async queryOwnership(_options: OwnershipOptions): Promise<Ownership> {
     return { units: [], locks: [], unanswered: 0, isTruncated: false }
-  }
-
-  whatIf(): readonly WhatIf[] {
-    return this.operator.whatIf()
   }
 
   get closed(): Promise<Closed> {
@@ -429,10 +420,6 @@ export class MemberNode extends NodeEvents implements Membership {
   queuedBytes(): Readonly<Record<'control' | DataLane | 'system', number>> {
     const control = this.peers().reduce((sum, { outboxBytes }) => sum + outboxBytes, 0)
     return { control, ...this.#incarnation.endpoints.queuedBytes() }
-  }
-
-  recordBeats(listener: BeatListener): () => void {
-    return this.operator.recordBeats(listener)
   }
 
   counters(): Readonly<Record<string, number>> {

@@ -1,7 +1,5 @@
 /** The public membership and messaging API of a node. `MemberNode` implements it. */
-import type { WhatIf } from '../core/downing/decide-all.js'
 import type { ClusterState, Member } from '../core/model/model.js'
-import type { Troubles } from '../core/view/troubles.js'
 import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.js'
 import type { Payload } from '../messaging/bytes.js'
 import type { Fixed, Sendable } from '../messaging/codecs/message-type.js'
@@ -15,7 +13,6 @@ import type { DeathWatchHandle, WatchOptions } from './death-watches.js'
 import type { DetectionReport } from './detection/report.js'
 import type { ClusterExplanation } from './diagnostics/explanation.js'
 import type { Health } from './diagnostics/health.js'
-import type { BeatListener } from './diagnostics/heartbeat-recorder.js'
 import type { Closed, EventOf, ShellEventType, StreamItem } from './events/events.js'
 import type { NodeReference } from './messaging/member-lookup.js'
 import type { Operator } from './operator.js'
@@ -53,12 +50,8 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   readonly operator: Operator
   /** Explains the current state: convergence blockers, suspicions and pending downing decisions. */
   explain(): ClusterExplanation
-  /** @deprecated `cluster.operator.troubles()` */
-  troubles(): Troubles
   /** Returns the targets, settings and measured accuracy of failure detection. */
   detection(): DetectionReport
-  /** @deprecated `cluster.operator.whatIf()` */
-  whatIf(): readonly WhatIf[]
   /** Resolves with the reason once the node has stopped permanently. Never rejects. */
   readonly closed: Promise<Closed>
 
@@ -235,9 +228,6 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
 
   /** Returns the outbound bytes for all peers that are unwritten or, on data lanes, unacknowledged. */
   queuedBytes(): Readonly<Record<'control' | DataLane | 'system', number>>
-
-  /** @deprecated `cluster.operator.recordBeats(listener)` */
-  recordBeats(listener: BeatListener): () => void
 
   /**
    * Returns monotonic counters:

@@ -6,7 +6,6 @@
 import { Commands } from './commands.js'
 import { ComponentRegistry } from './component-registry.js'
 import { Context } from './context/context.js'
-import { Announcement } from './convergence/announcement.js'
 import { EpochAcks } from './convergence/epoch-acks.js'
 import { Epochs } from './convergence/epochs.js'
 import { LeaderActions } from './convergence/leader-actions.js'
@@ -63,7 +62,6 @@ export class Components {
   readonly clusterMerge: ClusterMerge
   readonly leaderActions: LeaderActions
   readonly pruning: TombstonePruning
-  readonly announcement: Announcement
   readonly downing: DowningDriver
   readonly system: SystemMessages
   readonly deathWatch: DeathWatch
@@ -114,7 +112,6 @@ export class Components {
     this.admission = registry.add(this.makeAdmission())
     this.leaderActions = registry.add(new LeaderActions(context, this.epochs, () => this.rollCall.timedOut()))
     this.pruning = registry.add(new TombstonePruning(context, this.epochs))
-    this.announcement = registry.add(new Announcement(context))
     this.downing = registry.add(new DowningDriver(context, this.epochs, isFenced))
     const deliver = this.receiveNotice.bind(this)
     this.system = registry.add(new SystemMessages(context, this.quarantine, { isLinked, deliver }))

@@ -142,7 +142,6 @@ export class Rules {
     selfQuarantine.evaluate()
     // Before admission, which stops during a cluster shutdown.
     followShutdown(context)
-    this.components.announcement.evaluate()
     epochs.acknowledge()
     admission.evaluate()
     clusterMerge.evaluate(downing.isDue)

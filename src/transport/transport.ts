@@ -26,7 +26,7 @@ export type RefusalReason =
   | 'shuttingDown'
   | 'unauthenticated'
 
-export type QuarantineReason = 'removedAfterDown' | 'reliableDeliveryFailed' | 'deathWatch' | 'operator'
+export type QuarantineReason = 'removedAfterDown' | 'deathWatch' | 'operator'
 
 /** Why a connection was closed for invalid input. Each reason has a `badInput.<reason>` counter. */
 export type BadInputReason =

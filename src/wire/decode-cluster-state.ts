@@ -85,7 +85,6 @@ export class Views {
 }
 
 const LENGTH_OF = {
-  voteless: 'votelessLength',
   recordHolders: 'recordHoldersLength',
   announcers: 'announcersLength',
 } as const

@@ -147,7 +147,12 @@ class RowReader {
       const status = nameOf(RowStatus, this.record.status(), 'rows.status')
       if (status === 'reachable') malformed('rows.status: reachable has no row')
       const quarantine = nameOf(QuarantineCause, this.record.quarantine(), 'rows.quarantine')
-      rows.push({ subject, status, quarantine })
+      // No node gives this cause. Only its number is reserved.
+      rows.push({
+        subject,
+        status,
+        quarantine: quarantine === 'reliableDeliveryFailed' ? 'operator' : quarantine,
+      })
     }
     return rows
   }
@@ -163,7 +168,6 @@ function readPresences(root: Message, tables: DecodeTables): PresenceEntry[] {
   const record = new PresenceRecord()
   const seen = new SeenOnce()
   const views = new Views(root)
-  const voteless = readFlagged(root, tables, 'voteless')
   const recordHolders = readFlagged(root, tables, 'recordHolders')
   const announcers = readFlagged(root, tables, 'announcers')
   for (let i = 0, count = root.presencesLength(); i < count; i++) {
@@ -185,7 +189,6 @@ function readPresences(root: Message, tables: DecodeTables): PresenceEntry[] {
       floor: tables.uidOrNone(record.floor(), 'presences.floor'),
     }
     if (view !== undefined) entry.view = view
-    if (voteless?.has(uid)) entry.isVoteless = true
     if (recordHolders?.has(uid)) entry.hasRecord = true
     if (announcers?.has(uid)) entry.knowsQuorumSteps = true
     presences.push(sharedPresence(entry))

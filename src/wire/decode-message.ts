@@ -224,7 +224,6 @@ function readJoin(root: Root, tables: DecodeTables): JoinRequest {
     appVersion: tables.stringOrNone(root.joinVersion(), CORE_LIMITS.appVersionBytesMax, 'joinVersion'),
     configuration: digest === null ? undefined : { high: digest.high(), low: digest.low() },
     proof: readProof(root),
-    ...(root.reply() && { redraws: true }),
     ...(root.knowsQuorumSteps() && { knowsQuorumSteps: true }),
   }
 }

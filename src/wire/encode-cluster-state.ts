@@ -23,7 +23,6 @@ export function writeClusterState(builder: Builder, tables: EncodeTables, delta:
           builder,
           settled.map((member) => uid(tables, member, 'settled')),
         )
-  const votelessAt = writeFlagged(builder, tables, delta, 'isVoteless')
   const holdersAt = writeFlagged(builder, tables, delta, 'hasRecord')
   const announcersAt = writeFlagged(builder, tables, delta, 'knowsQuorumSteps')
   const views = writeViews(builder, delta)
@@ -31,7 +30,6 @@ export function writeClusterState(builder: Builder, tables: EncodeTables, delta:
   const decider = yieldsBy === undefined ? 0 : uid(tables, yieldsBy, 'yieldsBy')
   return () => {
     Root.addSettled(builder, settledAt)
-    Root.addVoteless(builder, votelessAt)
     Root.addRecordHolders(builder, holdersAt)
     Root.addAnnouncers(builder, announcersAt)
     if (settledTo !== undefined) {
@@ -84,11 +82,11 @@ function writeFlagged(
   builder: Builder,
   tables: EncodeTables,
   { presences }: Delta,
-  flag: 'isVoteless' | 'hasRecord' | 'knowsQuorumSteps',
+  flag: 'hasRecord' | 'knowsQuorumSteps',
 ): Offset {
   const references: number[] = []
   for (const entry of presences) if (entry[flag]) references.push(uid(tables, entry.uid, flag))
-  return references.length === 0 ? 0 : Root.createVotelessVector(builder, references)
+  return references.length === 0 ? 0 : Root.createRecordHoldersVector(builder, references)
 }
 
 /** Writes each distinct view digest once. */

@@ -47,6 +47,7 @@ import { VectorRecord } from './generated/vector-record.js'
 import { withLabels } from './labels.js'
 import { WIRE_LIMITS } from './limits.js'
 import { pooledCopy } from './pool.js'
+import { JOIN_REPLY_FLAG } from './previous-release.js'
 import { isSameMessage } from './same-message.js'
 
 type Vector = readonly (readonly [origin: Uid, seq: number])[]
@@ -268,14 +269,7 @@ function encodeAck(
 
 type EncodedRequest = Handled<
   JoinRequest,
-  | 'roles'
-  | 'appVersion'
-  | 'site'
-  | 'unknownLabels'
-  | 'knowsQuorumSteps'
-  | 'configuration'
-  | 'proof'
-  | 'redraws'
+  'roles' | 'appVersion' | 'site' | 'unknownLabels' | 'knowsQuorumSteps' | 'configuration' | 'proof'
 >
 
 function encodeJoin(builder: Builder, tables: EncodeTables, request: EncodedRequest): Uint8Array {
@@ -289,7 +283,7 @@ function encodeJoin(builder: Builder, tables: EncodeTables, request: EncodedRequ
     Root.addSignature(builder, signatureAt)
     Root.addJoinRoles(builder, roles)
     Root.addJoinVersion(builder, version)
-    Root.addReply(builder, request.redraws === true)
+    Root.addReply(builder, JOIN_REPLY_FLAG)
     Root.addKnowsQuorumSteps(builder, request.knowsQuorumSteps === true)
     if (request.configuration !== undefined)
       Root.addDigest(builder, createHalves(builder, request.configuration))
@@ -470,7 +464,6 @@ type EncodedPresence = Handled<
   | 'reportNumber'
   | 'reportLeader'
   | 'exitConfirmed'
-  | 'isVoteless'
   | 'hasRecord'
   | 'knowsQuorumSteps'
   | 'shuttingDown'

@@ -104,7 +104,6 @@ type ComparedPresence = Handled<
   | 'reportNumber'
   | 'reportLeader'
   | 'exitConfirmed'
-  | 'isVoteless'
   | 'hasRecord'
   | 'knowsQuorumSteps'
   | 'shuttingDown'
@@ -120,7 +119,6 @@ const presences = new EntryCache<ComparedPresence>(
     a.reportNumber === b.reportNumber &&
     a.reportLeader === b.reportLeader &&
     a.exitConfirmed === b.exitConfirmed &&
-    a.isVoteless === b.isVoteless &&
     a.hasRecord === b.hasRecord &&
     a.knowsQuorumSteps === b.knowsQuorumSteps &&
     a.shuttingDown === b.shuttingDown &&

@@ -42,3 +42,12 @@ export const QUESTION_FIELDS = { wantsDetails: true } as const
 export function faultsIn(record: { readonly faults: unknown; readonly moreFaults?: unknown }): unknown[] {
   return [record.moreFaults, record.faults].flat()
 }
+
+/** The field `reply` of a join request. Without it, 0.8.0 assumes that the joiner cannot retry with a higher uid. */
+export const JOIN_REPLY_FLAG = true
+
+/** 0.8.0 rejects the answer of a contact point that lacks this key. */
+export const CONTACT_ANSWER_EXTRAS = { founder: null } as const
+
+/** Part of each call and status of the authority. Without it, 0.8.0 switches the cluster to the basic rules. */
+export const AUTHORITY_EXTRAS = { rules: 2 } as const

@@ -12,5 +12,5 @@ export const nodeOf = (number: number) => ({
 })
 
 export function answerOf(number: number, fields: Partial<ContactAnswer> = {}): ContactAnswer {
-  return { cluster: 'w', ...nodeOf(number), members: [], mayFound: true, founder: undefined, ...fields }
+  return { cluster: 'w', ...nodeOf(number), members: [], mayFound: true, ...fields }
 }

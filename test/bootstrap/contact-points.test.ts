@@ -9,7 +9,7 @@ const at = (number: number) => ({ host: `10.0.0.${number}`, port: 7626 })
 const times = { probeIntervalMs: 1000, probeTimeoutMs: 3000, random: () => 1 }
 const answerOf = (number: number): ContactAnswer => ({
   ...{ cluster: 'w', uid: uidOf(number), nodeId: `n${number}`, address: at(number) },
-  ...{ members: [], mayFound: true, founder: undefined },
+  ...{ members: [], mayFound: true },
 })
 
 function pointsOf(count: number): { points: ContactPoints; all: readonly ContactPoint[] } {

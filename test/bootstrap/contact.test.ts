@@ -23,11 +23,10 @@ it('a member lists five admitting members, itself first', () => {
     cluster: 'orders',
     nodeId: 'n1',
     mayFound: false,
-    founder: undefined,
   })
 })
 
-it.each([answerOf(1), answerOf(1, { founder: uidOf(2), members: [1, 2, 3, 4, 5].map(addressOf) })])(
+it.each([answerOf(1), answerOf(1, { members: [1, 2, 3, 4, 5].map(addressOf) })])(
   'an answer survives a round trip (%#)',
   (answer) => {
     expect(readContact(JSON.stringify(contactJson(answer)))).toEqual(answer)
@@ -44,7 +43,6 @@ it.each([
   { members: ['a'] },
   { members: Array(6).fill('a:1') },
   { mayFound: 1 },
-  { founder: 'x' },
 ])('rejects an answer with %j', (change) => {
   expect(readContact(JSON.stringify({ ...contactJson(answerOf(1)), ...change }))).toBeUndefined()
 })
@@ -90,4 +88,8 @@ describe('options', () => {
     for (const value of [min - 1, max + 1])
       expect(() => resolveBootstrapOptions({ ...given, [key]: value })).toThrow(key)
   })
+})
+
+it('an answer has the key `founder`, which the previous release requires', () => {
+  expect(contactJson(answerOf(1))).toHaveProperty('founder', null)
 })

@@ -39,7 +39,6 @@ function answered(number: number, fields: Partial<ContactAnswer> = {}): Bootstra
     address,
     members: [],
     mayFound: true,
-    founder: undefined,
     ...fields,
   }
   return { type: 'answered', contactPoint: point(number), answer }

@@ -164,12 +164,12 @@ describe('the end', () => {
     expect(effects.find(({ type }) => type === 'decided')).toMatchObject({
       seeds: [6, 7, 16, 17, 26].map(addressOf),
     })
-    expect(node.answer(1)).toEqual(answerOf(5, { mayFound: false }))
+    expect(node.answer()).toEqual(answerOf(5, { mayFound: false }))
   })
 
   it('is a join if an operator names other nodes as well as this one', () => {
     expect(rig().at(0, { type: 'seedsGiven', seeds: [5, 6].map(addressOf) })).toBe('join,over')
-    expect(rig({ newClusterEnabled: false }).node.answer(0).mayFound).toBe(false)
+    expect(rig({ newClusterEnabled: false }).node.answer().mayFound).toBe(false)
   })
 
   it('comes at the timeout, and later inputs are ignored', () => {
@@ -199,15 +199,6 @@ it('names the remembered members that are missing while too few contact points a
   at(0, found(6, 7))
   expect(at(1, answered(6), silent(7))).toBe('waits lastMembers')
   expect(waitingText(node.waiting!)).toMatch(/missing: n7\./)
-})
-
-it('names the lowest candidate to older releases, once enough contact points answer', () => {
-  const { node, at } = rig({ requiredContactPoints: 3 })
-  at(0, found(3, 4))
-  at(1, answered(4))
-  expect(node.answer(1).founder).toBeUndefined()
-  at(2, answered(3, { mayFound: false }))
-  expect(node.answer(2).founder).toBe(uidOf(4))
 })
 
 it('F4: reports a contact point that rejects this node', () => {

@@ -164,7 +164,7 @@ export class World {
 
   #answer(number: number): ContactAnswer {
     const { coordinator, process } = this.#node(number)
-    return memberContact(process!.state) ?? coordinator.answer(this.nowMs)
+    return memberContact(process!.state) ?? coordinator.answer()
   }
 }
 

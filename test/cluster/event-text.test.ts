@@ -83,10 +83,6 @@ it.each<[ShellEvent, RegExp]>([
   [{ ...other, outcome: 'waits' }, /^warn/],
   [waits, /^warn .*7001, and there.*never forms one without them\./],
   [
-    { ...waits, hasVote: false },
-    /^warn waiting for other members of the previous cluster.*no answer from .*7001\. Start the missing/,
-  ],
-  [
     { ...waits, heard: Array(6).fill(b.address), foundsInMs: 1 },
     /in 1 s \(also waiting: (\S+ ){5}and 1 more/,
   ],

@@ -146,7 +146,7 @@ describe('the next incarnation', () => {
   it('keeps heartbeat listeners, and excludes itself from sendToAll', async () => {
     const { node, life, run } = await member(rejoin)
     const listener = vi.fn()
-    const stop = node.recordBeats(listener)
+    const stop = node.operator.recordBeats(listener)
     life().end('quarantined')
     const records = vi.spyOn(life().transport, 'recordBeats')
     await run()
@@ -240,7 +240,7 @@ describe('commands', () => {
       () => node.quarantine(OTHER),
       () => node.prepareShutdown(),
       () => node.router('r'),
-      () => node.recordBeats(() => {}),
+      () => node.operator.recordBeats(() => {}),
       () => node.sendToAll('t', NOTHING),
       () => node.send('nobody', 't', NOTHING),
     ])

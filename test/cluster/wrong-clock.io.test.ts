@@ -54,13 +54,6 @@ describe('a node that is refused as an older incarnation', () => {
       expect(comebacks.after({ ...refused, next }, outsider)).toMatchObject({ delayMs: 0, ...next })
     expect(comebacks.after({ ...refused, next }, outsider)).toBeUndefined()
   })
-
-  it('retries an hour, a day and a month ahead if members report no uid, then fails', () => {
-    const comebacks = new RejoinPolicy(false, () => 0)
-    for (const hours of [1, 24, 31 * 24])
-      expect(comebacks.after(refused, outsider)).toMatchObject({ delayMs: 0, aheadMs: hours * HOUR_MS })
-    expect(comebacks.after(refused, outsider)).toBeUndefined()
-  })
 })
 
 describe('a node that was a member', () => {

@@ -7,6 +7,7 @@ import type { Message } from '../../src/core/model/messages.js'
 import type { Delta, MemberEntry } from '../../src/core/model/model.js'
 import { settingsOf } from './machines.js'
 import { at, delta, entry, numberOf, peer, presence, range, type Setup, summarize, uid } from './scene.js'
+import { FULL_STEPS } from './steps.js'
 
 const JOIN: Message = {
   type: 'join',
@@ -94,7 +95,7 @@ describe('node 3 forwards a promotion by node 4', () => {
     ['exits in the same delta', [marked], [exiting, promotion], 'joining'],
     ['stays', [marked], [marked, promotion], 'up'],
     ['is exiting, and node 4 is not marked', [exiting], [promotion], 'up'],
-    ['follows the earlier rules', [exiting, marked], [promotion], 'up', { hasOnlyFullSteps: true }],
+    ['takes only full steps', [exiting, marked], [promotion], 'up', FULL_STEPS],
   ])('and %s', (_, known, members, expected, setup) => {
     const { did, status } = setUpWith(known, setup)
     did(gossip({ members }, 3))
@@ -129,13 +130,7 @@ function welcomeFor({ run }: ReturnType<typeof setUp>, join = JOIN): Delta | und
   return undefined
 }
 
-it('repeats its announcement after the removal of a member of an earlier release', () => {
-  const scene = setUp()
-  scene.run(2000, changed(3, { status: 'removed', cause: 'left' }))
-  expect(welcomeFor(scene)?.presences).toMatchObject([{ uid: uid(1), knowsQuorumSteps: true }])
-})
-
-it('admits a joiner with the labels of a later release', () => {
+it('admits a joiner with unknown labels', () => {
   const unknownLabels = ['\x1cnew']
   const request = { roles: [], appVersion: '', configuration: undefined, proof: undefined, unknownLabels }
   const welcome = welcomeFor(setUp(), { type: 'join', request })
@@ -260,7 +255,8 @@ it('joins through the given seeds, and then offers admission to waiting peers', 
 
 it('forgets a joiner and another cluster when their links close', () => {
   const { machine, did } = setUp(3, { yieldsToOthers: false })
-  did(link(8, 3), from(8, JOIN), link(9), from(9, { type: 'initJoinAck' }))
+  const evidence = { isVouched: true, seeds: [], incarnations: [] }
+  did(link(8, 3), from(8, JOIN), link(9), from(9, { type: 'initJoinAck', evidence }))
   expect(machine.explain(100)).toMatchObject({
     admissions: [{ ...peer(8, 3), heldBy: [uid(3)], forMs: 90 }],
     otherClusters: [peer(9)],

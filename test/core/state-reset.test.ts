@@ -182,7 +182,8 @@ it('another cluster is listed while one of its members is linked', () => {
   const lineage = { generation: 0, founder: stranger.uid, peak: 3 }
   const configuration = digestOf(settingsOf(self).configuration)
   for (const session of [1, 2]) {
-    const message = { type: 'initJoinAck', lineage, configuration } as const
+    const evidence = { isVouched: true, seeds: [], incarnations: [] }
+    const message = { type: 'initJoinAck', lineage, configuration, evidence } as const
     node.handle(
       [
         { type: 'linkUp', peer: stranger, session },
@@ -201,7 +202,7 @@ it('a quarantine is published once, and an unanswered membership check is repeat
   const context = withPeer()
   const quarantine = new Quarantine(context)
   const inquiry = new MembershipCheck(context)
-  inquiry.begin({ number: 1, byVector: false })
+  inquiry.begin(1)
   for (const number of [3, 4]) {
     quarantine.add(nodeOf(number), 'operator')
     for (const _ of [1, 2]) quarantine.publish()

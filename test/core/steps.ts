@@ -2,9 +2,18 @@
 import { EpochAcks } from '../../src/core/convergence/epoch-acks.js'
 import { Epochs } from '../../src/core/convergence/epochs.js'
 import { LeaderActions } from '../../src/core/convergence/leader-actions.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import type { Uid } from '../../src/core/model/address.js'
 import type { MemberEntry } from '../../src/core/model/model.js'
 import { numberOf, Scene, type Setup, uid } from './scene.js'
+
+/** The default strategy of the tests, but with its down-all deadline set explicitly. That selects full steps. */
+export const FULL_STEPS: Setup = {
+  downing: keepMajority({
+    stableAfterMs: 5000,
+    downAllWhenUnstableMs: keepMajority({ stableAfterMs: 5000 }).downAllWhenUnstableMs,
+  }),
+}
 
 export class AnnouncedScene extends Scene {
   override add(n: number, more: Partial<MemberEntry> = {}): void {

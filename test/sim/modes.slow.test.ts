@@ -1,4 +1,4 @@
-/** Random faults in mixed releases, under margins and churn, and in the code of large clusters. */
+/** Random faults with mixed steps, under margins and churn, and in the code of large clusters. */
 import { expect, it, vi } from 'vitest'
 import { Context } from '../../src/core/context/context.js'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
@@ -10,7 +10,6 @@ import { BroadcastQueue } from '../../src/services/directory/broadcast-queue.js'
 const runOf = (plan: object) => new Run(readPlan(JSON.stringify({ seed: 1, ...plan })))
 
 it.each([
-  ['upgrades', 6, 5],
   ['margins', 6, 5],
   ['defaults', 4, 4],
   ['thresholds', 20, 7],
@@ -23,17 +22,31 @@ it.each([
   }
 })
 
-it('the rules switch after the last upgrade from 0.3.0, and back after the first rollback', async () => {
+it.each([
+  [0, true],
+  [0b100, false],
+])('with explicitDownAllHosts %i, a member leaves beside a paused one: %s', async (hosts, hasLeft) => {
   const faults = [
-    { kind: 'upgrade', atMs: 6000, forMs: 500, nodes: [1, 2] },
-    { kind: 'upgrade', atMs: 15_000, forMs: 500, nodes: [3] },
-    { kind: 'rollback', atMs: 20_000, forMs: 500, nodes: [2] },
+    { kind: 'pause', atMs: 15_000, forMs: 30_000, nodes: [5] },
+    { kind: 'leave', atMs: 15_000, nodes: [4] },
   ]
-  const run = runOf({ nodes: 3, settings: { shards: 1, release: '0.3.0' }, faults, faultsMs: 25_000 })
+  const settings = { explicitDownAll: false, explicitDownAllHosts: hosts, stableAfterMs: 60_000 }
+  const run = runOf({ nodes: 5, settings, faults, faultsMs: 50_000 })
+  let ending: string | undefined
+  run.sim.clock.schedule(30_000, () => {
+    ending = run.sim.nodes.find(({ nodeId }) => nodeId === 'n4')?.ended
+  })
   await run.go()
-  const { votes } = run.processes!.byUid.get(run.sim.nodes[0]!.uid)!.disk
-  const rulesAt = (ms: number) => votes.findLast(({ atMs }) => atMs < ms)!.record.rules
-  expect([15_000, 20_000, 25_000].map(rulesAt)).toEqual([undefined, 2, undefined])
+  expect(ending === 'left').toBe(hasLeft)
+})
+
+it.each([
+  [{ settings: { release: '0.6.0' } }, /settings\.release no longer exists.*set explicitDownAllHosts/],
+  [{ settings: { upgradedHosts: 5 } }, /settings\.upgradedHosts no longer exists.*Remove it/],
+  [{ faults: [{ kind: 'upgrade', atMs: 0, nodes: [1] }] }, /faults\[0\]\.kind "upgrade".*Use "deploy"/],
+  [{ faults: [{ kind: 'rollback', atMs: 0, nodes: [1] }] }, /"rollback".*Use "deploy"/],
+])('a plan with %j is refused with the remedy', (part, message) => {
+  expect(() => runOf({ nodes: 3, faultsMs: 1, ...part })).toThrow(message)
 })
 
 it.each([

@@ -128,18 +128,11 @@ function presence(uid: Uid, pool: readonly Uid[]): fc.Arbitrary<PresenceEntry> {
     floor: fc.constantFrom(NO_UID, ...pool),
   })
   return fc
-    .tuple(
-      rest,
-      report,
-      optional('view', viewDigest),
-      optional('isVoteless', fc.constant(true as const)),
-      optional('hasRecord', fc.constant(true as const)),
-    )
-    .map(([own, reported, announced, vote, record]) => ({
+    .tuple(rest, report, optional('view', viewDigest), optional('hasRecord', fc.constant(true as const)))
+    .map(([own, reported, announced, record]) => ({
       ...own,
       ...reported,
       ...announced,
-      ...vote,
       ...record,
     }))
 }

@@ -59,7 +59,7 @@ const ALIKE: readonly (readonly Message[])[] = [
   [
     {},
     ...['seq', 'rollCall', 'cut', 'reportNumber'].map((name) => ({ [name]: 9 })),
-    ...['exitConfirmed', 'isVoteless', 'hasRecord', 'shuttingDown'].map((name) => ({ [name]: true })),
+    ...['exitConfirmed', 'hasRecord', 'shuttingDown'].map((name) => ({ [name]: true })),
     ...['reportLeader', 'floor'].map((name) => ({ [name]: uid(9) })),
     { view: { high: 9, low: 1 } },
     { view: { high: 1, low: 9 } },

@@ -11,7 +11,7 @@ import { THIS_MACHINE } from '../../lab/load/machines/this-machine.js'
 import { loadReport } from '../../lab/load/report/load-report.js'
 import type { LoadReport, Measured } from '../../lab/load/report/report-data.js'
 import type { HostFacts, LoadResult } from '../../lab/load/result.js'
-import { needsServices, type SetupFacts } from '../../lab/load/setup/node-setup.js'
+import type { SetupFacts } from '../../lab/load/setup/node-setup.js'
 import { dilationNote } from '../../lab/load/verdicts/dilation.js'
 import { figuresOf } from '../../lab/load/verdicts/figures.js'
 import { checkLimits, type Limit, readLimit } from '../../lab/load/verdicts/limits.js'
@@ -149,15 +149,9 @@ class LoadRunner {
   }
 
   private printResult(result: LoadResult): void {
-    const { config, output } = this
+    const { output } = this
     if (!output.json) return this.print(resultLines(result, this.paint, output.details))
-    const { setup } = config.plans[0]!
-    // For compatibility, a membership-only test prints only the fields of `LoadLine`.
-    const isMembershipOnly =
-      !needsServices(setup) && setup.downing === undefined && config.limits.length === 0
-    this.print([
-      JSON.stringify(isMembershipOnly && result.downed.length === 0 ? result.line : figuresOf(result)),
-    ])
+    this.print([JSON.stringify(figuresOf(result))])
     if (result.advice !== undefined) this.printToStderr(`${result.line.scenario}: ${result.advice.text}`)
   }
 

@@ -9,7 +9,6 @@ const RATE_MIN = 0.001
 /** The threshold for reporting an extended timeout. A detector that is warming up already adds up to 40%. */
 const STRETCHED = 1.5
 
-/** The sentence for feasible targets keeps its 0.1.0 wording, which released examples print. */
 export function detectionText({ asked, set, nearest, links }: Omit<DetectionReport, 'why'>): string {
   const { intervalMs, silenceMs, basis, expected } = set
   const how = `beats every ${intervalMs} ms, suspicion after ${silenceMs} ms of silence`

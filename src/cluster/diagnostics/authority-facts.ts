@@ -67,7 +67,7 @@ export interface AuthorityFacts {
   readonly durableVoters: number
   /** Undefined unless exclusive work waits. */
   readonly wait: AuthorityWait | undefined
-  /** Of the waits for a lease, it lists only the 16 oldest. A node of release 0.3.0 does not report it. */
+  /** Of the waits for a lease, it lists only the 16 oldest. */
   readonly pending?: readonly PendingWait[] | undefined
   /** The state in words, with the remedy if work waits. */
   readonly why: string

@@ -9,8 +9,6 @@ export interface Rejoin {
   readonly delayMs: number
   /** The next uid must exceed this one. */
   readonly above?: Uid | undefined
-  /** The next uid is drawn as if the clock were this far ahead. */
-  readonly aheadMs?: number | undefined
   /** Addresses to ask before the seeds. */
   readonly firstSeeds: readonly Address[]
 }
@@ -29,8 +27,6 @@ const DELAY_MAX_MS = 30_000
 const BACKOFF_RESET_MS = 30_000
 /** Several new uids may be needed, because each member may know a higher uid than the previous one. */
 const UID_RETRIES_MAX = 16
-/** Members of 0.1.0 do not report the uid to exceed, so try clock errors of an hour, a day and a month. */
-const AHEAD_MS = [3_600_000, 86_400_000, 31 * 86_400_000] as const
 /** Refusals that persist until the configuration changes or another node stops. */
 const PERMANENT_REFUSALS: ReadonlySet<JoinRefusal | undefined> = new Set<JoinRefusal>([
   'duplicateNodeId',
@@ -72,8 +68,9 @@ export class RejoinPolicy {
     if (reason === 'left' || ending.isFault === true) return undefined
     if (next?.seeds !== undefined) this.#sentTo = { firstSeeds: next.seeds }
     if (reason === 'joinRefused' && STALE_UID_REFUSALS.has(refusalOf(detail))) {
-      const uidConstraints = this.#higherUid(next?.above)
-      if (uidConstraints !== undefined) return { delayMs: 0, ...uidConstraints, ...this.#sentTo }
+      this.#uidRetries += 1
+      if (next?.above !== undefined && this.#uidRetries <= UID_RETRIES_MAX)
+        return { delayMs: 0, above: next.above, ...this.#sentTo }
     }
     if (reason === 'joinRefused' && refusalOf(detail) === 'uidCollision') {
       // Nodes that start in the same millisecond can draw the same uid. The next draw differs.
@@ -100,13 +97,6 @@ export class RejoinPolicy {
     this.#permanentRefusals = 0
     this.#sentTo = { firstSeeds: [] }
     if (memberForMs >= BACKOFF_RESET_MS) this.#attempts = 0
-  }
-
-  #higherUid(above: Uid | undefined): Pick<Rejoin, 'above' | 'aheadMs'> | undefined {
-    const aheadMs = AHEAD_MS[this.#uidRetries]
-    this.#uidRetries += 1
-    if (above !== undefined) return this.#uidRetries <= UID_RETRIES_MAX ? { above } : undefined
-    return aheadMs === undefined ? undefined : { aheadMs }
   }
 
   #isFinal(refusal: JoinRefusal | undefined): boolean {

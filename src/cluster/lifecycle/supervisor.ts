@@ -45,7 +45,7 @@ export interface NodeParts extends IncarnationParts {
 }
 
 /** The address, certificates and uid constraints of the next incarnation. */
-export interface NextPlace extends Pick<Rejoin, 'above' | 'aheadMs'> {
+export interface NextPlace extends Pick<Rejoin, 'above'> {
   /** The previous address. Undefined if it was never bound. */
   readonly address: Address | undefined
   readonly tls: TlsOptions | undefined

@@ -74,7 +74,7 @@ export function authorityText(facts: Omit<AuthorityFacts, 'why'>): string {
   const { wait, basis, voters, durableVoters } = facts
   if (wait !== undefined) return authorityWaitText(wait)
   if (basis === 'margins')
-    return `${WORK} rely on removal margins instead of leases, because a member runs a release before 0.3.0 or has other \`downing\` or \`arbiter\` options`
+    return `${WORK} rely on removal margins instead of leases, because a member has other \`downing\` or \`arbiter\` options`
   if (!facts.hasLease)
     return `this node has no lease at the moment, so it runs no ${WORK.replace(' and ', ' or ')}`
   const backing =

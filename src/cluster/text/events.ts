@@ -43,7 +43,6 @@ export function joinRefusalText(reason: JoinRefusal): string {
 
 const QUARANTINE_CAUSES: Record<QuarantineCause, string> = {
   removedAfterDown: 'it was removed after having been down',
-  reliableDeliveryFailed: 'reliable delivery to it failed',
   deathWatch: 'a death watch fired',
   operator: 'an operator requested it',
 }
@@ -338,12 +337,7 @@ export function formingText({ present, minMembers, missingByRole }: EventOf<'for
 const FOUNDING_REMEDY =
   'Start the missing nodes. If you are sure that no cluster of this name is running, use `skein found`'
 
-function foundingText({ heard, missing, foundsInMs, hasVote }: EventOf<'foundingWaits'>): string {
-  if (hasVote === false) {
-    const outside = heard.length === 0 ? '' : `; also waiting (see their logs): ${addressesText(heard)}`
-    const silent = missing.length === 0 ? '' : `; no answer from ${addressesText(missing)}`
-    return `waiting for other members of the previous cluster to form the next one${outside}${silent}. ${FOUNDING_REMEDY}`
-  }
+function foundingText({ heard, missing, foundsInMs }: EventOf<'foundingWaits'>): string {
   const when =
     foundsInMs === undefined
       ? 'This node never forms one without them'

@@ -275,7 +275,7 @@ export class Context {
 
   /**
    * Hashes the bitmaps of roll call answers, or returns 0 once a `PresenceEntry` answers the newest roll
-   * call. Earlier releases send no hash.
+   * call.
    */
   private rollCallHash(): number {
     const { answers, newest } = this.state

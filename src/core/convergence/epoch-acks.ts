@@ -24,10 +24,7 @@ export function ackTimeoutMs(context: EffectContext): number {
   return ACK_TIMEOUT_MS + context.scaledDelayMs(PACE.ackMs)
 }
 
-/**
- * Limit on distinct views per epoch. There are only a few while a change spreads. Members of 0.1.0 and older
- * send none.
- */
+/** Limit on distinct views per epoch. There are only a few while a change spreads. */
 const VIEWS_MAX = 8
 
 /** The members that acknowledged with the same view. */

@@ -33,7 +33,7 @@ export class LocalMembers {
     const exported = this.context
       .currentMembers()
       .filter(({ upNumber, site }) => upNumber > 0 && site?.dataCenter === this.name)
-      // The other centre may run an earlier release, which would show the mark of a silent leaver.
+      // The other centre shows the status as it arrives, so hide the mark of a silent leaver.
       .map((entry) => (isSilentLeaver(entry) ? { ...entry, status: shownStatus(entry) } : entry))
     this.entries = new Map(exported.map((entry) => [entry.uid, entry]))
     this.metadata = new Map([...state.metadata].filter(([uid]) => this.entries.has(uid)))

@@ -114,8 +114,8 @@ export class UnstableSide {
 
   /**
    * Returns the time after which the leader downs members. It is shortly before the deadline, so that the
-   * decision stops the timers of members that would not survive it: earlier releases, and those without the
-   * lease. An earlier deadline or decision does not postpone it for a member that is still unreachable.
+   * decision stops the timers of members that would not survive it: those with an explicit deadline, and those
+   * without the lease. An earlier deadline or decision does not postpone it for a member that is still unreachable.
    *
    * A lease holder decides early enough that, if it dies first, its lease expires while its side still waits.
    */

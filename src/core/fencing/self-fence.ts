@@ -33,11 +33,6 @@ export class SelfFence {
   /** The number of the current membership check. */
   private questionNumber = 0
   private checking = false
-  /**
-   * With members of 0.1.0, which answer no questions: a stamp of this node that a neighbour's vector must
-   * contain.
-   */
-  private legacyStamp: number | undefined
   private answered = false
   private hasJustStarted = false
   /** The `membersVersion` at the last question. */
@@ -113,7 +108,6 @@ export class SelfFence {
     this.hasJustStarted = true
     this.answered = false
     this.questionNumber++
-    this.legacyStamp = undefined
     this.searchUntilMs = undefined
     this.ask()
   }
@@ -123,15 +117,12 @@ export class SelfFence {
    * before it.
    */
   receive(from: Uid, message: MemberMessage): void {
-    const { state, self, formed } = this.context
+    const { state, formed } = this.context
     const status = state.currentMember(from)?.status
     if (!this.isChecking || status === undefined || status === 'down') return
     // A joiner cannot confirm anything: it may know only what this node told it.
     if (formed && (status === 'joining' || status === 'weaklyUp')) return
     if (message.type === 'digest') this.answered ||= message.answers === this.questionNumber
-    if (message.type !== 'vector' || this.legacyStamp === undefined) return
-    const known = message.vector.find(([origin]) => origin === self)?.[1] ?? 0
-    this.answered ||= known >= this.legacyStamp
   }
 
   /** Advances the membership check, and suspends or resumes work. Called by `rules.ts`. */
@@ -210,7 +201,6 @@ export class SelfFence {
     }
     this.searchUntilMs = undefined
     this.checking = false
-    this.legacyStamp = undefined
     this.answered = false
     this.quorumCheck = undefined
     this.links.checkMembership(undefined)
@@ -232,23 +222,12 @@ export class SelfFence {
 
   /** Asks again after a membership change, since an answer given before its sender was up did not count. */
   private askAgain(): void {
-    const isSame = this.askedVersion === this.context.state.membersVersion
-    if (!isSame || (this.legacyStamp === undefined && this.hasLegacyMembers())) this.ask()
+    if (this.askedVersion !== this.context.state.membersVersion) this.ask()
   }
 
   private ask(): void {
-    const { state, self } = this.context
-    this.askedVersion = state.membersVersion
-    // Use one stamp per pause. A newer one would invalidate the answers in flight.
-    if (this.legacyStamp === undefined && this.hasLegacyMembers()) {
-      state.putPresence(state.ownPresence)
-      this.legacyStamp = state.vector.get(self)
-    }
-    this.links.checkMembership({ number: this.questionNumber, byVector: this.legacyStamp !== undefined })
-  }
-
-  private hasLegacyMembers(): boolean {
-    return !this.context.voters.hasNoLegacyVoter()
+    this.askedVersion = this.context.state.membersVersion
+    this.links.checkMembership(this.questionNumber)
   }
 
   /** Whether this sole member knows of other nodes. They may have formed a new cluster during its pause. */

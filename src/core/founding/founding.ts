@@ -133,12 +133,10 @@ export class Founding {
 
   /** The peer has asked or answered. */
   heard(peer: Peer): void {
-    const { isCandidate, answer, uid } = peer
-    if (isCandidate || (answer !== undefined && (answer.named ?? uid) === uid))
-      this.possibleCandidates.add(peer)
+    if (isCandidate(peer)) this.possibleCandidates.add(peer)
   }
 
-  /** The lowest candidate that this node hears. Nodes of 0.2.0 count it as a vote. */
+  /** The lowest candidate that this node hears. Its peers then defer to that one even without a link. */
   lowestCandidate(): Uid {
     const all = [...this.candidates(), ...(this.isCandidate ? [this.context.settings.self] : [])]
     return all.sort((a, b) => compareAddress(a.address, b.address))[0]?.uid ?? NO_UID
@@ -214,9 +212,7 @@ export class Founding {
   /** F3. With discovery a lower candidate may still have its whole `stableMarginMs` to wait. */
   private deferMs(): number {
     const { peers, context, discovered } = this
-    const before = this.candidates().filter(
-      (peer) => this.isLower(peer.address) || this.isLegacyFounder(peer),
-    )
+    const before = this.candidates().filter((peer) => this.isLower(peer.address))
     const listed = discovered?.isComplete ? discovered.candidates.filter((at) => this.isLower(at)) : []
     const turns = new Set([...before.map(({ address }) => address), ...listed].map(addressKey))
     // A peer may name a lower candidate to which this node has no link.
@@ -228,16 +224,7 @@ export class Founding {
   private candidates(): readonly Peer[] {
     for (const peer of this.possibleCandidates)
       if (this.peers.get(peer.uid) !== peer) this.possibleCandidates.delete(peer)
-    return [...this.possibleCandidates].filter(
-      (peer) => peer.isCandidate || peer.answer?.named === peer.uid || this.isLegacyFounder(peer),
-    )
-  }
-
-  /** In 0.1.0, which names no candidate, the first seed founds the cluster regardless of its address. */
-  private isLegacyFounder({ answer, address }: Peer): boolean {
-    const [first] = this.context.seeds
-    if (first === undefined || answer === undefined || answer.named !== undefined) return false
-    return sameAddress(this.context.dials.resolve(first), address)
+    return [...this.possibleCandidates].filter(isCandidate)
   }
 
   private isLower(address: Address): boolean {
@@ -265,4 +252,9 @@ export class Founding {
       foundsInMs: this.foundAtMs === NEVER ? undefined : this.foundAtMs - nowMs,
     })
   }
+}
+
+/** Whether the peer has announced, in a question or in an answer, that it is about to found a cluster. */
+function isCandidate(peer: Peer): boolean {
+  return peer.isCandidate === true || peer.answer?.named === peer.uid
 }

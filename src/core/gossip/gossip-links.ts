@@ -18,7 +18,7 @@ import { AntiEntropy, type DigestMessage } from './anti-entropy.js'
 import { CommittedSummary } from './committed-summary.js'
 import { GossipPeers } from './gossip-peers.js'
 import { Link } from './link.js'
-import { MembershipCheck, type Question } from './membership-check.js'
+import { MembershipCheck } from './membership-check.js'
 import { TREE_HOPS } from './timing.js'
 
 /** The number of peers to which a terminating node sends the full state, which is O(members) in size. */
@@ -200,7 +200,7 @@ export class GossipLinks {
   /**
    * Starts a membership check among current and future neighbours, or stops it if `question` is undefined.
    */
-  checkMembership(question: Question | undefined): void {
+  checkMembership(question: number | undefined): void {
     this.isDirty = true
     this.membershipCheck.begin(question)
   }
@@ -268,10 +268,8 @@ export class GossipLinks {
     if (!link.vectorSent) this.sendVector(link, link.vectorOwed || link.hasUnfollowed)
     else if (isDue) this.push(link)
     const { question } = this.membershipCheck
-    if (question === undefined || (question.byVector && !this.isUpToDate(link))) return
-    if (!this.membershipCheck.mayAsk(link.uid)) return
-    if (question.byVector) this.sendVector(link, true)
-    else this.context.send(link.uid, { ...this.context.digestMessage(), asks: question.number })
+    if (question !== undefined && this.membershipCheck.mayAsk(link.uid))
+      this.context.send(link.uid, { ...this.context.digestMessage(), asks: question })
   }
 
   /** Returns when the next push is due on all links, or undefined if nothing has changed. */
@@ -353,10 +351,6 @@ export class GossipLinks {
   private mayGossipWith(uid: Uid): boolean {
     const entry = this.context.state.members.get(uid)
     return entry !== undefined && entry.cause !== 'downed'
-  }
-
-  private isUpToDate({ cursor }: Link): boolean {
-    return cursor !== undefined && cursor >= this.context.state.log.end
   }
 
   private sendVector(link: Link, reply: boolean): void {

@@ -11,17 +11,12 @@ import { PACE } from '../model/pacing.js'
 import { ROUND_TRIP_HOPS } from '../reachability/timing.js'
 import { MEMBERSHIP_CHECK_MS, MEMBERSHIP_CHECK_MS_MAX } from './timing.js'
 
-export interface Question {
-  readonly number: number
-  /** Ask by a vector exchange, because members of 0.1.0 do not answer numbered questions. */
-  readonly byVector: boolean
-}
-
 /** The number of neighbours asked per round. */
 const ASKED_PER_ROUND = 2
 
 export class MembershipCheck {
-  question: Question | undefined
+  /** The number of the open question. An answer repeats it. */
+  question: number | undefined
   /** No answer has come, although even lagging peers have had time for one. */
   isOverdue = false
   private sinceMs = 0
@@ -36,7 +31,7 @@ export class MembershipCheck {
     return this.question !== undefined
   }
 
-  begin(question: Question | undefined): void {
+  begin(question: number | undefined): void {
     if (!this.isOpen) this.sinceMs = this.context.nowMs
     this.question = question
     this.isOverdue &&= question !== undefined

@@ -28,17 +28,10 @@ interface PendingJoin {
   readonly askedMs: number
 }
 
-/** The last three fields only decide on the admission. The others go into the member entry. */
+/** The last two fields only decide on the admission. The others go into the member entry. */
 type AdmittedRequest = Handled<
   JoinRequest,
-  | 'roles'
-  | 'appVersion'
-  | 'site'
-  | 'unknownLabels'
-  | 'knowsQuorumSteps'
-  | 'configuration'
-  | 'proof'
-  | 'redraws'
+  'roles' | 'appVersion' | 'site' | 'unknownLabels' | 'knowsQuorumSteps' | 'configuration' | 'proof'
 >
 
 export interface AdmissionHooks {
@@ -344,9 +337,8 @@ export class Admission {
     if (known?.status === 'removed') return 'removedIncarnation'
     if (known !== undefined) return 'uidCollision'
     if (this.context.state.isForgotten(peer.uid)) return 'olderIncarnation'
-    // These two refusals are precautions, so they apply only to a joiner that retries with a higher uid.
-    if (request.redraws === true && this.mayBeForgotten(peer.uid)) return 'olderIncarnation'
-    if (request.redraws === true && this.wouldReplaceInVain(peer)) return 'olderIncarnation'
+    // These two refusals are precautions. The joiner retries with a higher uid.
+    if (this.mayBeForgotten(peer.uid) || this.wouldReplaceInVain(peer)) return 'olderIncarnation'
     if (shutdownPhase(this.context) !== 'none') return 'shuttingDown'
     if (request.configuration !== undefined && !this.isConfiguredAs(request.configuration))
       return 'incompatibleConfiguration'
@@ -358,12 +350,9 @@ export class Admission {
     ) {
       return 'clusterFull'
     }
-    for (const member of this.context.state.members.values()) {
-      if (member.nodeId !== peer.nodeId || member.uid < peer.uid) continue
-      // The member is probed only once the joiner has the higher uid.
-      const isOlder = request.redraws === true || member.status === 'removed' || member.status === 'down'
-      return isOlder ? 'olderIncarnation' : 'duplicateNodeId'
-    }
+    // A member with this nodeId is probed only once the joiner has the higher uid.
+    for (const { nodeId, uid } of this.context.state.members.values())
+      if (nodeId === peer.nodeId && uid >= peer.uid) return 'olderIncarnation'
     return undefined
   }
 

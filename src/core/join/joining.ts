@@ -475,7 +475,7 @@ export class Joining {
   /** F1: asks whether the peer is a member. */
   private sendInitJoin(peer: Peer): void {
     if (++peer.unanswered > UNANSWERED_MAX) return
-    // F3: only higher addresses defer. A lower node of 0.2.0 would wait for this one if it got the flag.
+    // F3: only higher addresses defer.
     const isAboutToFound =
       this.founding.isCandidate && compareAddress(this.context.settings.self.address, peer.address) < 0
     this.context.send(peer.uid, { type: 'initJoin', ...(isAboutToFound && { isAboutToFound }) })
@@ -502,7 +502,7 @@ export class Joining {
     const { roles, appVersion, site, configuration, proof } = this.context.settings
     const digest = this.sendsConfiguration ? digestOf(configuration) : undefined
     const optional = { ...(site && { site }), ...announcementOf(this.context) }
-    return { roles, appVersion, configuration: digest, proof, redraws: true, ...optional }
+    return { roles, appVersion, configuration: digest, proof, ...optional }
   }
 
   private sendJoinRequest(): void {

@@ -44,8 +44,8 @@ export class SelfQuarantine {
 
   /**
    * Whether this node survives a quarantine by a death watch: the strategy has a quorum rule, and the members
-   * other than those watchers are a quorum. Earlier releases quarantine without a quorum. A watcher that had
-   * one also downs this node.
+   * other than those watchers are a quorum. A watcher without a quorum rule quarantines on its own. A
+   * watcher that had a quorum also downs this node.
    */
   private survivesWatchOf(watcher: Uid): boolean {
     const { context, watchers } = this

@@ -25,6 +25,8 @@ const EVIDENCE_MAX = 16
 /** Beyond this, the oldest proof is forgotten. */
 const RELATED_MAX = 256
 
+const NO_EVIDENCE: IdentityEvidence = { isVouched: false, seeds: [], incarnations: [] }
+
 export class ClusterIdentity {
   /** The peers that are proven to belong to this deployment, oldest proof first. */
   private readonly related = new Set<Uid>()
@@ -73,13 +75,9 @@ export class ClusterIdentity {
     }
   }
 
-  /**
-   * Whether the peer belongs to this deployment. Nodes of 0.2.0 and older send no evidence. They are
-   * accepted, as they accept each other.
-   */
-  accepts(peer: UniqueAddress, evidence: IdentityEvidence | undefined): boolean {
+  /** Whether the peer belongs to this deployment. */
+  accepts(peer: UniqueAddress, evidence: IdentityEvidence = NO_EVIDENCE): boolean {
     const isRelated =
-      evidence === undefined ||
       evidence.isVouched ||
       this.hasLocalProof(peer) ||
       evidence.seeds
@@ -126,8 +124,8 @@ export class ClusterIdentity {
   }
 
   /**
-   * Until a node has joined, it also trusts the addresses that it was sent to: by its previous incarnation, by
-   * an operator, or by a contact point of 0.4.0 or older. Where discovery names an incarnation, only that counts.
+   * Until a node has joined, it also trusts the addresses that it was sent to: by its previous incarnation or
+   * by an operator. Where discovery names an incarnation, only that counts.
    */
   private trustedAddresses(): readonly Address[] {
     const { isMember, seeds } = this.context

@@ -430,13 +430,13 @@ export class ClusterMerge {
         outcome: 'stays',
         why: 'its members are configured differently: give all the same configuration, and restart one of the two',
       }
-    // A cluster formed by 0.1.0 or older has no lineage, so the two cannot be ranked.
+    // Two clusters cannot be ranked without their lineages.
     if (card.lineage === undefined || own === undefined) {
       if (isAlone) return { outcome: 'yields', why: 'this node is alone, and joins it' }
       if (!this.isPastJoinerGrace(contact)) return undefined
       return {
         outcome: 'stays',
-        why: 'one of the two was founded by an older release: restart the members of the smaller one',
+        why: 'the two cannot be ranked, because one has no lineage: restart the members of the smaller one',
       }
     }
     return this.compareLineages(contact, own, card.lineage)
@@ -579,13 +579,10 @@ function isSameList(a: readonly OtherCluster[], b: readonly OtherCluster[]): boo
   return key(a) === key(b)
 }
 
-/**
- * Raises the lineage's peak size; the leader calls this on convergence. A cluster founded by 0.1.0 gets a
- * lineage once no member runs that release.
- */
-export function notePeak({ state, voters, self }: Context, committedCount: number): void {
+/** Raises the lineage's peak size; the leader calls this on convergence. */
+export function notePeak({ state, self }: Context, committedCount: number): void {
   const { lineage } = state
-  if (state.yieldsTo.length > 0 || (lineage === undefined && !voters.hasNoLegacyVoter())) return
+  if (state.yieldsTo.length > 0) return
   if (committedCount > (lineage?.peak ?? 0))
     state.lineage = { generation: 0, founder: self, ...lineage, peak: committedCount }
 }

@@ -23,8 +23,7 @@ export class StaleYield {
   markIfStale(from: Uid, { yieldsBy }: Delta): boolean {
     const { state } = this
     if (yieldsBy === undefined || state.currentMember(from) === undefined) return false
-    // A member of 0.1.0 would relay the shutdown anyway, but without the target.
-    if (state.newest.shuttingDown || state.hasSeenLegacyAck) return false
+    if (state.newest.shuttingDown) return false
     if (state.members.get(yieldsBy)?.status !== 'removed' && !state.isForgotten(yieldsBy)) return false
     this.ignored = [...this.ignored.filter((uid) => state.currentMember(uid) !== undefined), from]
     return true

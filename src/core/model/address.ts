@@ -92,7 +92,7 @@ function isBareIpv6(host: string, port: number): boolean {
   )
 }
 
-/** A hello needs a port other than 0. This is the discard port, in case a peer before 0.7.0 dials it. */
+/** A hello needs a port other than 0. This is the discard port. */
 const DISCARD_PORT = 9
 
 /**

@@ -113,8 +113,6 @@ export interface DowningStrategy {
    * downs itself instead of requesting it.
    */
   readonly forgetsRemoved?: boolean
-  /** Declares that only the side with one designated member survives. Has no effect since 0.3.0. */
-  readonly keepsOne?: boolean
   /**
    * The quorum rule: whether the `reached` members may continue without the rest. `members` lists all voting
    * members, ordered by address; at least one is not reached.

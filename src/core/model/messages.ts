@@ -27,10 +27,7 @@ export type Message =
       readonly founder?: Uid | undefined
       readonly evidence?: IdentityEvidence | undefined
     } & ClusterCard)
-  /**
-   * The sender cannot admit joiners. `named` is its choice of founder, or `NO_UID` for none. 0.1.0 and older
-   * omit it.
-   */
+  /** The sender cannot admit joiners. `named` is its choice of founder, or `NO_UID` for none. */
   | {
       readonly type: 'initJoinNack'
       readonly reason: 'notJoined' | 'closing'

@@ -38,9 +38,9 @@ export interface MemberEntry extends UniqueAddress {
   /** The node's `appVersion` option, or `''` if it has none. */
   readonly appVersion: string
   readonly site?: Site | undefined
-  /** Labels of a later release, which this node only forwards (`wire/labels.ts`). */
+  /** Labels that this node does not know, and only forwards (`wire/labels.ts`). */
   readonly unknownLabels?: readonly string[] | undefined
-  /** The member has announced quorum steps. Releases up to 0.6.0 drop this (`convergence/announcement.ts`). */
+  /** The member's settings allow quorum steps (`convergence/announcement.ts`). */
   readonly knowsQuorumSteps?: true | undefined
   readonly status: MemberStatus
   /** The order in which members came up, from 1. 0 if it was never up. */
@@ -90,17 +90,15 @@ export interface PresenceEntry {
   readonly reportLeader: Uid
   /** Set by an exiting or downed node once it has stopped its work. */
   readonly exitConfirmed: boolean
-  /** Set and read only by 0.2.0. Later releases relay it. */
-  readonly isVoteless?: true
   /** The node has had an authority record on its disk. Joiners learn it with their admission (A7a). */
   readonly hasRecord?: true
-  /** Repeats the announcement in this node's member entry, which an earlier release may have dropped. */
+  /** Counts like the field of the member entry. This node reads and relays it, but never sets it. */
   readonly knowsQuorumSteps?: true
   /** This node knows that the whole cluster is about to be shut down. */
   readonly shuttingDown: boolean
   /** This node's tombstone watermark; see `ReplicatedState.floor`. */
   readonly floor: Uid
-  /** Digest of the view in which this node acknowledged the epoch. Nodes of 0.1.0 and older send none. */
+  /** Digest of the view in which this node acknowledged the epoch. */
   readonly view?: Digest | undefined
 }
 
@@ -217,10 +215,6 @@ export interface JoinRequest {
   readonly configuration: Digest | undefined
   /** Undefined if the joiner has no key. */
   readonly proof: IdentityProof | undefined
-  /**
-   * If refused for its uid, the joiner retries with a higher one. Nodes of 0.1.0 and older terminate instead.
-   */
-  readonly redraws?: boolean
 }
 
 /** Proves that a joiner has the key to which its nodeId is bound. The I/O layer verifies it. */
@@ -243,7 +237,7 @@ export interface ClusterCard {
   readonly configuration?: Digest | undefined
   /** The leader's address, or undefined if the sender is the leader. */
   readonly leader?: Address | undefined
-  /** The reachable members (`merge/refusal.ts`). Absent from 0.4.0 and older, like the next field. */
+  /** The reachable members (`merge/refusal.ts`). */
   readonly members?: readonly MemberKey[] | undefined
   /** The cluster prepares to shut down, and admits no node. */
   readonly isShuttingDown?: boolean | undefined
@@ -285,7 +279,7 @@ export interface Blocker extends UniqueAddress {
 /** Why a death watch fired. `ended` means that the node announced its own exit. */
 export type TerminationCause = 'ended' | 'left' | 'downed' | 'failed'
 
-export type QuarantineCause = 'removedAfterDown' | 'reliableDeliveryFailed' | 'deathWatch' | 'operator'
+export type QuarantineCause = 'removedAfterDown' | 'deathWatch' | 'operator'
 
 export interface QuarantinedNode extends UniqueAddress {
   readonly reason: QuarantineCause
@@ -430,8 +424,6 @@ export type ClusterEvent =
       readonly heard: readonly Address[]
       readonly missing: readonly Address[]
       readonly foundsInMs: number | undefined
-      /** Never set since 0.3.0, in which every former member may found a cluster. */
-      readonly hasVote?: false
     }
   /**
    * This node formed a cluster, for the reason in `why`. `returning` lists the nodeIds of an earlier
@@ -503,7 +495,7 @@ export interface ReportedDate {
   readonly atMs: number
 }
 
-/** F5: what a member sends to show which deployment it belongs to. Absent from 0.2.0 and older. */
+/** F5: what a member sends to show which deployment it belongs to. */
 export interface IdentityEvidence {
   /** The sender has proof already that the receiver belongs to the same deployment. */
   readonly isVouched: boolean

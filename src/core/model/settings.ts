@@ -124,8 +124,6 @@ export interface MachineSettings extends IdentityRules {
   readonly random: Random
   /** Only the simulator sets them. */
   readonly sizes?: SizeThresholds | undefined
-  /** The node follows the rules of 0.6.0, in which every step is full. Only the simulator sets it. */
-  readonly hasOnlyFullSteps?: boolean
   /** Receives the verdicts on which each round of the rules acts. Only the simulator sets it. */
   readonly onVerdicts?: (verdicts: ReadonlyMap<Uid, RowStatus>) => void
   /** Check the invariants after every evaluation, at O(members) each. For tests and simulations. */

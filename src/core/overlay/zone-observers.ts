@@ -3,8 +3,7 @@
  * - up to three predecessors in its own zone, which detect its failure without cross-zone traffic;
  * - one observer in another zone, if the rings give it none, which detects the loss of its whole zone.
  *
- * Every node derives the same assignment. It applies only if all members have a zone, because a member
- * without one may run a release that lacks this feature.
+ * Every node derives the same assignment. It applies only if all members have a zone.
  */
 import type { Uid } from '../model/address.js'
 import { ringPosition } from '../model/hash.js'

@@ -12,11 +12,9 @@ import type { MachineSettings } from '../model/settings.js'
  */
 export type StepRules = 'quorum' | 'manual' | 'full'
 
-export function stepRulesOf(
-  settings: Pick<MachineSettings, 'downing' | 'aggregation' | 'hasOnlyFullSteps'>,
-): StepRules {
-  const { downing, aggregation, hasOnlyFullSteps = false } = settings
-  if (hasOnlyFullSteps || aggregation !== 'quorum' || downing.decidesByLease === true) return 'full'
+export function stepRulesOf(settings: Pick<MachineSettings, 'downing' | 'aggregation'>): StepRules {
+  const { downing, aggregation } = settings
+  if (aggregation !== 'quorum' || downing.decidesByLease === true) return 'full'
   if (downing.stableAfterMs === 0) return downing.isEnough === undefined ? 'manual' : 'full'
   return sparesQuorum(downing) ? 'quorum' : 'full'
 }

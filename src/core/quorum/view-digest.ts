@@ -2,7 +2,7 @@
  * Digests of a node's *view*: which members are up, down or have confirmed their exit. An epoch ack counts only
  * if its sender had one of the leader's views.
  *
- * There are two formats. The *basic* digest is that of earlier releases. It does not show whether a member that
+ * There are two formats. The *basic* digest is that of full steps. It does not show whether a member that
  * is down or leaves was promoted before, so an ack can hide a voter from the leader. The *exact* digest does
  * (Q3 in `docs/internals/membership-protocol.md`). The two never match each other.
  */

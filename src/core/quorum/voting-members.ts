@@ -122,9 +122,9 @@ export class VotingMembers {
     return status !== 'removed' && !this.isOver(member) && !this.isDownedByLeaseHolder(member)
   }
 
-  /** Whether all voters are committed. Also true while a voter runs 0.1.0. */
+  /** Whether all voters are committed. */
   get isSettled(): boolean {
-    return this.currentVoters().committedCount === this.counted().length || !this.hasNoLegacyVoter()
+    return this.currentVoters().committedCount === this.counted().length
   }
 
   counted(): readonly MemberEntry[] {
@@ -142,7 +142,7 @@ export class VotingMembers {
   get needsWitnesses(): boolean {
     if (this.rules !== 'quorum') return false
     const { all, restarted, committedCount } = this.currentVoters()
-    return all.length > 0 && (restarted.length > 0 || (committedCount === 0 && this.hasNoLegacyVoter()))
+    return all.length > 0 && (restarted.length > 0 || committedCount === 0)
   }
 
   /**
@@ -156,7 +156,7 @@ export class VotingMembers {
     const lacking = this.state.counted().members.filter((m) => !this.hasEnded(m) && !reached(m.uid))
     if (lacking.length === 0) return true
     const before = [...all, ...restarted]
-    if (this.committedOf(before).length === 0 && this.hasNoLegacyVoter()) return false
+    if (this.committedOf(before).length === 0) return false
     if (this.isQuorumOf(before, (uid) => !this.isRestarted(uid) && reached(uid), knowsAllCommits)) return true
     return this.isQuorumOf(all, reached, knowsAllCommits) && this.mayEndVotes(before, lacking)
   }
@@ -190,7 +190,7 @@ export class VotingMembers {
     for (const { uid } of voters) if (reached(uid)) here.add(uid)
     if (!this.isQuorum(voters, here)) return false
     const committed = this.committedOf(voters)
-    if (committed.length < voters.length && this.hasNoLegacyVoter()) {
+    if (committed.length < voters.length) {
       if (!this.isQuorum(committed, here)) return false
       // Q2: another leader may have committed exactly those new voters that this side lacks.
       const worst = voters.filter(({ uid }) => this.state.committed.has(uid) || !here.has(uid))
@@ -230,15 +230,6 @@ export class VotingMembers {
   /** A member downed by the lease holder does not vote: the lease has one holder, and records removals. */
   private isDownedByLeaseHolder({ status, downReason }: MemberEntry): boolean {
     return this.strategy.decidesByLease === true && status === 'down' && downReason === 'strategy'
-  }
-
-  /** False while a voter runs 0.1.0, which does not relay the committed set. */
-  hasNoLegacyVoter(): boolean {
-    if (!this.state.hasSeenLegacyAck) return true
-    return this.currentVoters().all.every(({ uid }) => {
-      const presence = this.state.presences.get(uid)
-      return presence === undefined || presence.reportNumber === 0 || presence.view !== undefined
-    })
   }
 
   private currentVoters(): Voters {

@@ -1,8 +1,8 @@
 /**
  * Writes roll calls and answers to the replicated state (rule D5 in `docs/internals/membership-protocol.md`).
  *
- * A small cluster answers in presences (`PresenceEntry`), and a large one in bitmaps. Releases before 0.3.0
- * know only presences. So once any member has answered a roll call in its presence, all members do.
+ * A small cluster answers in presences (`PresenceEntry`), and a large one in bitmaps. Members can disagree
+ * on the cluster's size. So once any member has answered a roll call in its presence, all members do.
  *
  * A roll call is a numbered, cluster-wide liveness probe (`roll-call.ts`).
  */
@@ -19,16 +19,13 @@ export function openRollCall({ state, isLarge, self }: Context, rollCall: number
 /** Answers the newest roll call, unless this node has done so. */
 export function answerRollCall(context: Context): void {
   const { state, self } = context
-  const { rollCall, rollCallInPresences, rollCallInRows } = state.newest
+  const { rollCall, rollCallInPresences } = state.newest
   const own = state.ownPresence
   if (own.rollCall >= rollCall) return
   if (!context.isLarge || own.rollCall < rollCallInPresences) {
-    // Repeating that number, and not a newer one, lets the cluster return to bitmaps after an upgrade.
+    // Repeating that number, and not a newer one, lets the cluster return to bitmaps when it has grown.
     state.putPresence({ ...own, rollCall: context.isLarge ? rollCallInPresences : rollCall })
     if (state.ownPresence.rollCall === rollCall) return
   }
   if (state.answers.of(self) < rollCall) state.answers.add(self, rollCall)
-  // The opener has been removed. A joiner of an earlier release must still see the roll call to answer it.
-  if (rollCallInRows < rollCall && context.memberCounts().lowestUp?.uid === self)
-    openRollCall(context, rollCall)
 }

@@ -35,8 +35,7 @@ export class HighWaterMarks {
    * have been removed.
    */
   rollCall = 0
-  /** The highest roll call in a rows entry, and in a presence. Releases before 0.3.0 see only these. */
-  rollCallInRows = 0
+  /** The highest roll call in a presence. */
   rollCallInPresences = 0
   /** True if any member has announced a cluster shutdown. */
   shuttingDown = false
@@ -44,7 +43,6 @@ export class HighWaterMarks {
   hasRecord = false
 
   noteRows({ rollCall }: RowsEntry): void {
-    if (rollCall > this.rollCallInRows) this.rollCallInRows = rollCall
     this.noteRollCall(rollCall)
   }
 

@@ -101,8 +101,8 @@ export class ReplicatedState {
   /** Incremented when the floor rises. */
   floorVersion = 0
   /**
-   * Identifies the cluster; undefined if a node of 0.1.0 or older formed it. The lineage has no stamp and is
-   * piggybacked on deltas, so code that changes it must make a stamped change in the same step.
+   * Identifies the cluster; undefined until this node founds or joins one. The lineage has no stamp and
+   * is piggybacked on deltas, so code that changes it must make a stamped change in the same step.
    */
   lineage: Lineage | undefined
   /** Addresses of the cluster that this one yields to. Spreads like the lineage. */
@@ -139,9 +139,6 @@ export class ReplicatedState {
 
   /** The neighbour that delivered the highest epoch, or undefined if this node started it. */
   newestEpochFrom: Uid | undefined
-
-  /** True once a member has acknowledged an epoch without a view digest, as 0.1.0 and older do. */
-  hasSeenLegacyAck = false
 
   private cachedMembers = countMembers([])
   private countedVersion = 0
@@ -297,8 +294,7 @@ export class ReplicatedState {
       if (uid > floor) break
       if (vector.has(uid) || status === 'removed') continue
       if ((vector.get(origin) ?? (origin > floor ? 0 : seq)) < seq) continue
-      // A 0.1.0 joiner drops even recent tombstones below the floor, so this member may have just left
-      // gracefully.
+      // The peer's tombstone is gone, so only this node's entry shows whether the member left gracefully.
       const downReason = this.presences.get(uid)?.exitConfirmed === true ? 'none' : 'strategy'
       if (shownStatus(entry) === 'exiting')
         this.changeMember(uid, { status: 'removed', cause: 'left', downReason })
@@ -504,7 +500,6 @@ export class ReplicatedState {
       this.announcers.add(entry.uid)
       this.announcersVersion++
     }
-    this.hasSeenLegacyAck ||= entry.reportNumber !== 0 && entry.view === undefined
     const isAnswer = entry.rollCall <= this.newest.rollCall && onlyAnswers(before, entry)
     this.presences.put(slot, entry)
     this.presencesVersion++

@@ -1,5 +1,5 @@
 /**
- * A health summary for `cluster.troubles()`. It is much cheaper than `explain`, which visits every member's
+ * A health summary for `operator.troubles()`. It is much cheaper than `explain`, which visits every member's
  * observers.
  */
 import type { ReadonlyContext } from '../context/context.js'

@@ -99,22 +99,17 @@ export function unsupportedScenario(why: string): SkeinError {
   return capacityError(why, 'remove these scenarios')
 }
 
-/**
- * Returns advice if event loop lag exceeded `lagMaxMs`. The deprecated numeric fields assume that lag grows
- * with the square of the node count and falls with the core count.
- */
+/** Returns advice if event loop lag exceeded `lagMaxMs`. */
 export function adviceFor(
-  { line: { nodes, loopLagP99Ms, dilation: factor = 1 }, coresUsed }: ViewResult,
+  { line: { loopLagP99Ms, dilation: factor = 1 }, coresUsed }: ViewResult,
   lagMaxMs: number,
   machines: readonly Capacity[],
 ): Advice | undefined {
   if (loopLagP99Ms <= lagMaxMs) return undefined
   const cores = coresOf(machines)
   const excess = loopLagP99Ms / lagMaxMs
-  const nodesMax = Math.max(1, roundedDown(nodes / Math.sqrt(excess)))
   // Lag at low CPU use means that the nodes could not get the cores.
   const isStarved = coresUsed < CPU_BOUND_SHARE * cores
-  const coresNeeded = Math.max(1, Math.ceil((isStarved ? coresUsed : cores) * excess))
   const dilation = fittingFactor(factor, excess)
   const text = [
     `Event loop lag was ${loopLagP99Ms} ms (p99); timings are reliable up to ${lagMaxMs} ms.`,
@@ -123,17 +118,11 @@ export function adviceFor(
       ? `Use --dilate ${dilation} (or auto; both need Linux), stop other programs, raise --processes, or look for code that blocks the event loop.`
       : `Use --dilate ${dilation} (or auto; both need Linux), fewer --nodes, or more machines (--hosts).`,
   ].join(' ')
-  return { nodesMax, coresNeeded, isCpuBound: !isStarved, dilation, text }
+  return { isCpuBound: !isStarved, dilation, text }
 }
 
 export function coresOf(machines: readonly Capacity[]): number {
   return machines.reduce((sum, machine) => sum + (machine.cores ?? 1), 0)
-}
-
-/** Rounds down to two significant digits. */
-function roundedDown(value: number): number {
-  const unit = 10 ** Math.max(0, Math.floor(Math.log10(value)) - 1)
-  return unit * Math.floor(value / unit)
 }
 
 function capacityError(why: string, remedy: string): SkeinError {

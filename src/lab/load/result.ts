@@ -173,10 +173,6 @@ export interface Suspected {
 
 /** Describes an overload and its remedy. */
 export interface Advice {
-  /** @deprecated Varies too much between runs to be useful. Kept for readers of 0.2.0 result files. */
-  readonly nodesMax: number
-  /** @deprecated See `nodesMax`. */
-  readonly coresNeeded: number
   /** True if the nodes themselves used up the CPU. Otherwise the lag says nothing about scale. */
   readonly isCpuBound: boolean
   /** The factor of `--dilate` at which the test would fit. */

@@ -33,8 +33,6 @@ export class Deploy {
     if (number === undefined) return
     const [node] = this.fleet.newest([number])
     if (node === undefined) return this.restartNext()
-    if (this.fault.kind === 'upgrade') this.fleet.upgraded.add(node.nodeId)
-    if (this.fault.kind === 'rollback') this.fleet.upgraded.delete(node.nodeId)
     if (node.ended === undefined) this.sim.command(node, { type: 'leave', uid: node.uid })
     this.pollUntil(
       () => node.ended !== undefined,

@@ -65,8 +65,6 @@ export class SimulatedFleet {
   readonly knownAddresses = new KnownAddresses()
   /** Ended, and about to be started again. */
   readonly returning = new Set<SimNode>()
-  /** The nodeIds of the hosts whose next process runs the current release, instead of the plan's. */
-  readonly upgraded = new Set<string>()
 
   constructor(
     private readonly sim: Simulation,
@@ -83,11 +81,6 @@ export class SimulatedFleet {
       if (node === undefined) return []
       return [{ node, lives, isPresent: node.ended === undefined || this.returning.has(node) }]
     })
-  }
-
-  /** The release of the host's next process. */
-  releaseOf(nodeId: string): Plan['settings']['release'] {
-    return this.upgraded.has(nodeId) ? 'current' : this.plan.settings.release
   }
 
   startOf(node: SimNode): Start | undefined {
@@ -130,18 +123,13 @@ export class SimulatedFleet {
       lives: [],
     }
     this.hosts.set(number, host)
-    if ((this.plan.settings.upgradedHosts >> ((number - 1) % 16)) & 1) this.upgraded.add(nodeId)
     this.startIncarnation(host, address)
   }
 
   /** Starts a second process with an existing nodeId. It is never restarted. */
   startCopy(nodeId: string): void {
     const uid = makeUid(Math.floor(EPOCH_MS + this.sim.nowMs), randomInteger(this.random, 0, 2 ** 22 - 1))
-    const settings = { hasOnlyFullSteps: this.releaseOf(nodeId) !== 'current' }
-    this.knownAddresses.learn(
-      this.sim.start({ nodeId, ...this.nextAddress(), uid, settings }),
-      this.sim.seeds,
-    )
+    this.knownAddresses.learn(this.sim.start({ nodeId, ...this.nextAddress(), uid }), this.sim.seeds)
     this.started()
   }
 
@@ -207,8 +195,7 @@ export class SimulatedFleet {
     if (rejoinPlan === undefined || host.lifecycle === undefined) host.lifecycle = this.startProcess(host)
     const { nodeId } = host
     const { inherited } = host.lifecycle
-    const hasOnlyFullSteps = this.releaseOf(nodeId) !== 'current'
-    const settings = { ...inherited, seeds: [...inherited.clusterAt, ...host.seeds], hasOnlyFullSteps }
+    const settings = { ...inherited, seeds: [...inherited.clusterAt, ...host.seeds] }
     const uid = this.drawUid(host, rejoinPlan)
     const contactAddresses = [...settings.seeds, ...inherited.lastMembers.map(({ address }) => address)]
     this.startInProgress = { startedMs: this.sim.nowMs, isComeback: rejoinPlan !== undefined }
@@ -225,7 +212,7 @@ export class SimulatedFleet {
    * refusal.
    */
   private drawUid({ aheadMs, lives }: Host, rejoinPlan: Rejoin | undefined): Uid {
-    const clockMs = Math.floor(EPOCH_MS + this.sim.nowMs + aheadMs + (rejoinPlan?.aheadMs ?? 0))
+    const clockMs = Math.floor(EPOCH_MS + this.sim.nowMs + aheadMs)
     const above = rejoinPlan?.above
     const earliestMs = above === undefined ? 0 : startOf(above) + 1 + randomInteger(this.random, 0, SPREAD_MS)
     const last = rejoinPlan === undefined ? undefined : lives.at(-1)?.uid

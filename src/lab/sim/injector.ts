@@ -42,7 +42,7 @@ const ACCESS_FAULTS: Partial<Record<Fault['kind'], 'arbiter' | 'sharedStore'>> =
 
 const KILLS: ReadonlySet<Fault['kind']> = new Set(['crash', 'move', 'diskLoss', 'replace', 'crashBeforeSync'])
 
-const DEPLOYS: ReadonlySet<Fault['kind']> = new Set(['deploy', 'deployElsewhere', 'upgrade', 'rollback'])
+const DEPLOYS: ReadonlySet<Fault['kind']> = new Set(['deploy', 'deployElsewhere'])
 
 export class Injector {
   readonly fleet: SimulatedFleet

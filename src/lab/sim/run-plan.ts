@@ -114,7 +114,7 @@ export class Run {
       latency: { minMs: settings.latencyMinMs, maxMs: settings.latencyMaxMs },
       driftPpmMax: settings.driftPpmMax,
       seeds: settings.seeds,
-      settingsOf: (nodeId) => siteSettings(settings, 0, nodeId),
+      settingsOf: (nodeId) => ({ ...siteSettings(settings, 0, nodeId), ...deadlineSettings(plan, nodeId) }),
       downing: downingOf(plan),
       settings: {
         aggregation: settings.aggregation,
@@ -284,11 +284,17 @@ export class Run {
   }
 }
 
-function downingOf({ settings, nodes }: Plan): DowningStrategy {
+/** The strategy of a host in `explicitDownAllHosts`. Host N has the nodeId `nN`. */
+function deadlineSettings(plan: Plan, nodeId: string): { readonly downing?: DowningStrategy } {
+  const bit = 1 << ((Number(nodeId.slice(1)) - 1) % 16)
+  return (plan.settings.explicitDownAllHosts & bit) === 0 ? {} : { downing: downingOf(plan, true) }
+}
+
+function downingOf({ settings, nodes }: Plan, isExplicit = settings.explicitDownAll): DowningStrategy {
   return strategyOf({
     name: settings.strategy,
     stableAfterMs: settings.stableAfterMs,
-    downAllWhenUnstableMs: settings.explicitDownAll ? settings.downAllWhenUnstableMs : undefined,
+    downAllWhenUnstableMs: isExplicit ? settings.downAllWhenUnstableMs : undefined,
     quorumSize: quorumOf(nodes),
     referee: formatAddress(REFEREE),
   })

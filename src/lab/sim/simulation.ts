@@ -22,7 +22,6 @@ import type { HeartbeatOptions } from '../../transport/transport.js'
 import { decodeMessage, encodeMessage } from '../../wire/messages.js'
 import { sumWork } from '../report/work-per-node.js'
 import { AsyncRunner } from './async-runner.js'
-import { earlierCodec } from './earlier-codec.js'
 import { ScriptedFormation } from './formed.js'
 import { SimulatedLease, type SimulatedLeaseOptions } from './lease.js'
 import { NodeClock } from './node-clock.js'
@@ -221,7 +220,7 @@ export class Simulation {
     const node = new SimNode(nodeId, uid, address, machine, transport, clock)
     if (watched) machine.watcher = (...step) => this.note(node, step)
     this.nodes.push(node)
-    this.run(node, settings.hasOnlyFullSteps === true ? earlierCodec(this.codec) : this.codec)
+    this.run(node)
     return node
   }
 
@@ -360,7 +359,8 @@ export class Simulation {
     return driftPpmMax === 0 ? 0 : (2 * this.random() - 1) * driftPpmMax
   }
 
-  private run(node: SimNode, codec: MessageCodec): void {
+  private run(node: SimNode): void {
+    const { codec } = this
     const time = this.clockOf(node)
     const driver = new Driver(node.machine, node.transport, node.transport, codec, time, {
       batch: (apply) => apply(),

@@ -11,7 +11,6 @@ function all<T extends string>(names: Readonly<Record<T, 0>>): readonly T[] {
 
 export const QUARANTINE_CAUSES = all<QuarantineCause>({
   removedAfterDown: 0,
-  reliableDeliveryFailed: 0,
   deathWatch: 0,
   operator: 0,
 })

@@ -73,8 +73,6 @@ export interface ServiceResources {
   readonly messageBytesMax?: number
   /** The simulator compacts changes early, because its states are small. */
   readonly compactBytesMin?: number
-  /** The simulator imitates release 0.3.0 with it. */
-  readonly lacksIsolatingRules?: boolean | undefined
   /** Called on the coordinator for each committed record. */
   readonly onCommitted?: (record: AuthorityRecord) => void
 }
@@ -124,7 +122,6 @@ export class Services {
       arbiterObserver: this.#arbiterAccess,
       failoverAfterMs: resources.failoverAfterMs,
       detectionMs,
-      lacksIsolatingRules: resources.lacksIsolatingRules,
       onCommitted,
     })
     // The coordinator has just assigned the unit, and has a lane to every member for their leases.

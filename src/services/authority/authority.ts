@@ -45,8 +45,6 @@ export interface AuthorityOptions {
   readonly failoverAfterMs?: number | undefined
   /** After how long a silent member is suspected. */
   detectionMs(): number
-  /** The simulator imitates release 0.3.0 with it. */
-  readonly lacksIsolatingRules?: boolean | undefined
   /** Called on the coordinator for each committed record. */
   readonly onCommitted?: ((record: AuthorityRecord) => void) | undefined
 }
@@ -261,8 +259,7 @@ export class Authority {
 
   /**
    * B3: the next record of this coordinator's term names these members as having a copy of its table of units
-   * and locks. A later call replaces one that is not written yet. It has no effect under the rules of release
-   * 0.3.0.
+   * and locks. A later call replaces one that is not written yet. It has no effect under the basic rules.
    */
   proposeCopies(uids: readonly Uid[]): void {
     const term = this.committed?.term
@@ -368,7 +365,6 @@ export class Authority {
       hasArbiter: arbiter !== undefined,
       hasFastFailover: failoverAfterMs !== undefined,
       marginMs: stableAfterMs + downRemovalMarginMs,
-      lacksIsolatingRules: this.#options.lacksIsolatingRules,
       formation: runtime.formation,
       leaseMs: () => this.leaseMs,
       isIndexBehind: () => storage?.fault !== undefined,

@@ -2,14 +2,13 @@
  * The JSON form of authority messages and stored state. The field names below are the keys on the wire and on
  * disk, and never change. Each decoder returns undefined for anything that does not fit.
  *
- * A node can be downgraded to release 0.3.0, so a stored record has two layers (see `Layered`). Large calls
- * may arrive compressed. Rule numbers refer to docs/internals/rules.md.
+ * A stored record has two layers (see `Layered`). Large calls arrive compressed.
+ * Rule numbers refer to docs/internals/rules.md.
  */
 import { deflateSync, inflateSync } from 'node:zlib'
 import type { Address } from '../../core/model/address.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import * as json from '../../wire/json.js'
-import { basicPart, isBackwardCompatible, placeholderFor } from './protocol/compatibility.js'
 import type { ArbiterValue, VoterState } from './protocol/machine-io.js'
 import {
   type Accept,
@@ -23,6 +22,7 @@ import {
 } from './protocol/messages.js'
 import {
   type AuthorityRecord,
+  basicPart,
   HISTORY_REASONS,
   type History,
   ISOLATING_RULES,
@@ -96,7 +96,7 @@ const wait = openObject<Wait>({
   missingCount: count,
   detail: optional(text),
 })
-const round = { rules: optional(count), round: count, stamp: optional(stamp), patch: optional(patch) }
+const round = { round: count, stamp: optional(stamp), patch: optional(patch) }
 const message = json.either(
   openObject<Accept>({
     type: oneOf('accept'),
@@ -139,7 +139,6 @@ const status = openObject<Status>({
   force: oneOf('operator', 'timer', undefined),
   usesMargins: flag,
   isDiskBehind: flag,
-  rules: optional(count),
   isIndexBehind: optional(flag),
   isRetiring: optional(flag),
 })
@@ -150,12 +149,13 @@ export interface StoredState extends VoterState {
 }
 
 /**
- * On disk and in the arbiter, `record` is what release 0.3.0 may see, and `full` turns it into the real one.
- * That release keeps `full` when it rewrites its file, but the patch then no longer applies.
+ * On disk and in the arbiter, `record` has the basic fields, and `full` turns it into the real one. Releases
+ * 0.4.0 to 0.8.0 may have stored a placeholder as `record`. Release 0.3.0 kept `full` when it rewrote its file,
+ * but the patch then no longer applies.
  */
 type Layered<T> = T & { readonly full?: RecordPatch | undefined }
 
-/** `fullId` is the real id, if `id` is one that release 0.3.0 may use without knowing the record (A2). */
+/** Beside a placeholder, `fullId` is the real id. `id` is then the next one, which release 0.3.0 could use (A2). */
 type StateFile = Layered<StoredState> & { readonly fullId?: string | undefined }
 
 /** Directory records travel in the directory's own JSON form, each beside its key. */
@@ -215,7 +215,6 @@ export function encode(value: Message | Status | IndexRequest | IndexReply | rea
 const ZLIB_HEADER = 0x78
 const INFLATED_BYTES_MAX = 16 * 1024 * 1024
 
-/** Only for members with `ISOLATING_RULES`. Release 0.3.0 reads plain JSON. */
 export function compress(encoded: Uint8Array): Uint8Array {
   return encoded.length > INFLATED_BYTES_MAX ? encoded : deflateSync(encoded, { level: 1 })
 }
@@ -252,9 +251,7 @@ const decodeArbiterObject = decoder(
 )
 
 export function encodeState(state: StoredState): Buffer {
-  const { id, record: real } = state
-  const ids = real === undefined || isBackwardCompatible(real) ? {} : { id: nextVoterId(id), fullId: id }
-  return Buffer.from(JSON.stringify({ ...state, ...ids, ...(real && layersOf(real)) }))
+  return Buffer.from(JSON.stringify({ ...state, ...(state.record && layersOf(state.record)) }))
 }
 
 export function decodeState(bytes: Uint8Array): StoredState | undefined {
@@ -279,8 +276,8 @@ export function decodeArbiterValue(bytes: Uint8Array): ArbiterValue | undefined 
 
 function layersOf(real: AuthorityRecord): Layered<{ readonly record: AuthorityRecord }> {
   if (real.holders === undefined) return { record: real }
-  const visible = isBackwardCompatible(real) ? basicPart(real) : placeholderFor(real)
-  return { record: visible, full: patchOf(real, visible) }
+  const basic = basicPart(real)
+  return { record: basic, full: patchOf(real, basic) }
 }
 
 function decoder<T>(format: json.Format<T>): (bytes: Uint8Array) => T | undefined {

@@ -210,7 +210,7 @@ export class AuthorityDriver {
     // Liveness: such a call blocks the next one, and if it is lost it must be repeated well within one lease.
     const timeoutMs = Math.ceil(this.machine.leaseMs / (mustNotOverlap ? 2 : 1))
     // As plain JSON, a record of 400 voters would open a large lane to every member.
-    const payload = isLarge && this.machine.hasIsolatingRules(to) ? compressedOnce(encoded) : encoded
+    const payload = isLarge ? compressedOnce(encoded) : encoded
     runtime.cluster.request({ uid: to }, topic, payload, { timeoutMs }).then(
       (bytes) => {
         const wasCallWithheld = mustNotOverlap && this.#exclusiveCalls.get(to) === true

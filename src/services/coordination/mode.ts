@@ -6,7 +6,7 @@ import { type AuthorityRecord, isIsolating } from '../authority/protocol/record.
 /**
  * - `withStandby`: the coordinator hosts the lock table, and copies all grants to a standby (B1 to B4).
  * - `withoutStandby`: the lock table is a unit, and a new coordinator waits for the report of every holder.
- *   The record says so while a release before 0.4.0 is a member.
+ *   A stored record says so until its switch from the basic rules.
  */
 export type TableMode = 'withStandby' | 'withoutStandby'
 

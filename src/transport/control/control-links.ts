@@ -171,7 +171,7 @@ export class ControlLinks {
 
   raiseQuarantinedBy(uid: Uid, address: Address, wireReason: number): void {
     const known = WireQuarantineReason[wireReason]
-    const reason = known === undefined || known === 'none' ? 'operator' : (known as QuarantineReason)
+    const reason = known === 'removedAfterDown' || known === 'deathWatch' ? known : 'operator'
     this.context.emit({ type: 'quarantinedBy', uid, address, reason })
   }
 

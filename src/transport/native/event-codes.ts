@@ -97,7 +97,7 @@ export const DATA_LANES: readonly (LaneName | undefined)[] = [
 export const QUARANTINE_REASONS: readonly (QuarantineReason | undefined)[] = [
   undefined,
   'removedAfterDown',
-  'reliableDeliveryFailed',
+  undefined,
   'deathWatch',
   'operator',
 ]

@@ -208,7 +208,7 @@ export class EventDecoder {
       case EventCode.identityChanged:
         return { type: 'identityChanged', address, expected: uid, actual: this.peerAt(at) }
       case EventCode.quarantinedBy:
-        return { type: 'quarantinedBy', uid, address, reason: nameOfCode(QUARANTINE_REASONS, reason) }
+        return { type: 'quarantinedBy', uid, address, reason: QUARANTINE_REASONS[reason] ?? 'operator' }
       case EventCode.badInput:
         return {
           type: 'badInput',

@@ -45,7 +45,8 @@ it('asks the cluster that it was sent to again after a collision', () => {
 it('counts collisions apart from clock corrections, and anew after a membership', () => {
   const policy = new RejoinPolicy(true, () => 0)
   for (let i = 0; i < 16; i++) policy.after(refused('uidCollision'), newcomer)
-  expect(policy.after(refused('olderIncarnation'), newcomer)).toMatchObject({ aheadMs: 3_600_000 })
+  const next = { above: aMember(2).uid }
+  expect(policy.after({ ...refused('olderIncarnation'), next }, newcomer)).toMatchObject(next)
   policy.after(downed, member)
   expect(policy.after(refused('uidCollision'), outside)).toEqual({ delayMs: 0, firstSeeds: [] })
 })
@@ -65,9 +66,9 @@ it.each(['duplicateNodeId', 'notTheOwner', 'incompatibleConfiguration: here a'])
 )
 
 it('a removed incarnation draws a new uid', () => {
-  expect(new RejoinPolicy(false, () => 0).after(refused('removedIncarnation'), newcomer)).toMatchObject({
-    delayMs: 0,
-  })
+  const next = { above: aMember(2).uid }
+  const ending = { ...refused('removedIncarnation'), next }
+  expect(new RejoinPolicy(false, () => 0).after(ending, newcomer)).toMatchObject({ delayMs: 0, ...next })
 })
 
 it('jitter shortens the delay by up to half, and the uid to exceed is passed on', () => {

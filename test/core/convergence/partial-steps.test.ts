@@ -7,7 +7,7 @@ import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum
 import { compareMemberEntries } from '../../../src/core/state/entry-order.js'
 import { SILENT_LEAVER } from '../../../src/core/state/member-status.js'
 import { delta, entry, peer, type Setup, uid } from '../scene.js'
-import { stepsOf } from '../steps.js'
+import { FULL_STEPS, stepsOf } from '../steps.js'
 
 const JOINER = { status: 'joining', upNumber: 0, knowsQuorumSteps: true } as const
 
@@ -61,7 +61,7 @@ describe('Q1: an epoch converges without the unreachable voters', () => {
 
   it.each([
     [{}, [3], [2, 3]],
-    [{ hasOnlyFullSteps: true }, [], [3]],
+    [FULL_STEPS, [], [3]],
   ])('a failure that prevents any step starts no epoch: %j', (setup, before, after) => {
     const { s, epochs, step } = stepsOf(3, setup)
     s.setVerdicts(before)
@@ -195,7 +195,7 @@ describe('Q5: a member that falls silent while exiting', () => {
     expect(step(2).status(3)).toBe('removed')
   })
 
-  it('needs the mark as soon as the last member of an earlier release is removed', () => {
+  it('needs the mark as soon as the last member with only full steps is removed', () => {
     const { s, step } = stepsOf(3)
     s.add(4, { knowsQuorumSteps: undefined, status: 'down', downReason: 'strategy' })
     s.add(5, { status: 'exiting' })
@@ -210,7 +210,7 @@ describe('Q5: a member that falls silent while exiting', () => {
     expect(s.state.members.get(uid(1))).toMatchObject({ status: 'removed', cause: 'left' })
   })
 
-  it('is removed at once beside an earlier release', () => {
+  it('is removed at once beside a member with only full steps', () => {
     const { s, step } = withAbsentee(3)
     s.admit(4, { knowsQuorumSteps: undefined })
     s.move(3, 'exiting')
@@ -226,7 +226,7 @@ describe('Q5: a member that falls silent while exiting', () => {
     expect(step(2, 3).status(6)).toBe('removed')
   })
 
-  it('is still exiting for other data centres, which may run an earlier release', () => {
+  it('is still exiting for other data centres, which show the status that they receive', () => {
     const { s } = stepsOf(2)
     s.add(3, { ...SILENT_LEAVER, site: { dataCenter: 'east' } })
     expect(new LocalMembers(s.context, 'east').changes()?.members).toMatchObject([{ status: 'exiting' }])
@@ -350,7 +350,7 @@ it('a full step keeps the last voters until their successor is up', () => {
 describe('a full step on an epoch from before a mark', () => {
   it.each<[string, Setup]>([
     ['quorum steps', {}],
-    ['only full steps', { hasOnlyFullSteps: true }],
+    ['only full steps', FULL_STEPS],
   ])('keeps the leaver that is needed to remove the marked member, with %s', (_, setup) => {
     const { s, act, step } = stepsOf(3, { self: peer(2), ...setup })
     s.setVerdicts([1])
@@ -377,7 +377,7 @@ describe('under manual downing, while a voter is unreachable', () => {
     ['after an explicit weaklyUpAfterMs', { isWeaklyUpExplicit: true }, [3], 'joining'],
     ['after the wait if no voter is unreachable', {}, [], 'joining'],
     ['after the wait if it leads only itself', { self: peer(4) }, [1, 2, 3], 'joining'],
-    ['after the wait under the earlier rules', { hasOnlyFullSteps: true }, [3], 'joining'],
+    ['after the wait if its settings select full steps', { aggregation: 'any' }, [3], 'joining'],
   ])('M1: a joiner becomes weakly up %s', (_, setup, absent, status) => {
     const { s, act } = stepsOf(3, { downing, ...setup })
     s.state.merge(delta({ members: [entry(4, { status: 'joining', upNumber: 0 })] }), uid(2))

@@ -38,7 +38,7 @@ it.each([
 })
 
 it('a paused holder keeps the lease from a member that is cut off', () => {
-  // The other members of its side cannot take over, like those of an earlier release.
+  // The other members of its side cannot take over.
   const { sim, nodes, crash, pause } = start(5, {}, ({ nodeId }) => nodeId === 'n1' || nodeId === 'n4')
   const [holder, cutOff] = [nodes[0] as SimNode, nodes[3] as SimNode]
   crash(4, 0)

@@ -5,7 +5,7 @@ import { IsolatedLeaver } from '../../../src/core/fencing/isolated-leaver.js'
 import { Leaving } from '../../../src/core/leave/leaving.js'
 import { SILENT_LEAVER } from '../../../src/core/state/member-status.js'
 import { peer, range, type Setup, uid } from '../scene.js'
-import { stepsOf } from '../steps.js'
+import { FULL_STEPS, stepsOf } from '../steps.js'
 
 function setUp(count: number, setup: Setup = {}) {
   const { s, epochs } = stepsOf(count, setup)
@@ -41,7 +41,7 @@ it('leaves the decision to the strategy if that comes within 2 s', () => {
   expect([downAt(7000), downAt(7001)]).toEqual([[], [4, 5]])
 })
 
-it('waits for the down-all deadline beside an earlier release', () => {
+it('waits for the down-all deadline beside a member with only full steps', () => {
   const { s, miss, downAt } = setUp(5)
   s.admit(6, { knowsQuorumSteps: undefined })
   miss(0, 5)
@@ -73,7 +73,7 @@ it('gives an exiting member the mark of a silent leaver, without an event', () =
   expect(s.state.members.get(uid(5))).toMatchObject(SILENT_LEAVER)
 })
 
-it('gives that mark to no member beside an earlier release, which would show it', () => {
+it('gives that mark to no member beside one with only full steps', () => {
   const { s, miss, downAt } = setUp(5)
   s.admit(6, { knowsQuorumSteps: undefined })
   s.move(5, 'exiting')
@@ -98,7 +98,7 @@ it('a silent leaver that learns of its mark has left', () => {
 
 it.each([
   [{}, 2000],
-  [{ hasOnlyFullSteps: true }, undefined],
+  [FULL_STEPS, undefined],
 ])('a leaver without a quorum suspends its work even beside a member that stays: %j', (setup, overdueMs) => {
   const { s } = stepsOf(5, { self: peer(5), ...setup })
   const leaver = new IsolatedLeaver(s.context)

@@ -4,7 +4,6 @@ import { keepMajority } from '../../../src/core/downing/strategies/keep-majority
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import { SelfFence } from '../../../src/core/fencing/self-fence.js'
 import { GossipLinks } from '../../../src/core/gossip/gossip-links.js'
-import { NO_UID } from '../../../src/core/model/address.js'
 import { at, peer, range, Scene, type Setup, uid } from '../scene.js'
 
 function setUp(count = 3, setup: Setup = {}) {
@@ -121,23 +120,6 @@ it("accepts a joiner's answer before the cluster has formed", () => {
   answer(2, 1)
   expect(step().effects()).toEqual(['selfConfirmed'])
   expect(s.state.newest.rollCall).toBe(0)
-})
-
-it('checks with an older release by one new stamp per pause', () => {
-  const { s, fence, step } = setUp()
-  const hear = (seq: number) =>
-    fence.receive(uid(2), { type: 'vector', vector: [[uid(1), seq]], floor: NO_UID, reply: false })
-  const own = s.state.vector.get(uid(1)) ?? 0
-  fence.paused(5000)
-  hear(own)
-  s.setPresence(2, { reportNumber: 1 })
-  step()
-  fence.paused(5000)
-  hear(own + 1)
-  s.admit(4)
-  expect(step().effects()).toEqual(['selfFenced'])
-  hear(own + 2)
-  expect(step().effects()).toEqual(['selfConfirmed'])
 })
 
 it.each<Setup>([{ seeds: [at(2)] }, { lastMembers: [peer(2)] }])(

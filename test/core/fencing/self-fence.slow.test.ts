@@ -1,8 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
-import { NO_UID } from '../../../src/core/model/address.js'
-import type { Message } from '../../../src/core/model/messages.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { TestMachines, type TestNode } from '../machines.js'
 
@@ -65,37 +63,6 @@ describe('a paused node', () => {
       { type: 'digest', asks: 1 },
       { type: 'digest', asks: 1 },
     ])
-  })
-
-  it('checks with a new stamp if a member runs 0.1.0', () => {
-    const net = new TestMachines(SLOW_DOWNING)
-    const [sleeper, peer, other] = net.form(3) as [TestNode, TestNode, TestNode]
-    for (const node of [peer, other]) node.alive = false
-    const session = sleeper.linked.get(peer.self.uid) ?? 0
-    const hear = (message: Message) => {
-      net.input(sleeper, { type: 'message', from: peer.self.uid, session, message })
-      net.run(20)
-    }
-    const nothing = { members: [], rows: [], metadata: [], broadcasts: [], vector: [] }
-    const fields = { rollCall: 0, cut: 0, exitConfirmed: false, shuttingDown: false }
-    const report = { reportNumber: 1, reportLeader: sleeper.self.uid, view: undefined }
-    const presence = { uid: peer.self.uid, seq: 1000, floor: NO_UID, ...fields, ...report }
-    hear({ type: 'gossip', delta: { ...nothing, presences: [presence] } })
-    net.input(sleeper, { type: 'paused', gapMs: 60_000 })
-    for (const [seq, fenced] of [
-      [1, true],
-      [1000, false],
-    ] as const) {
-      const vector = [[sleeper.self.uid, seq] as const, [peer.self.uid, 1] as const]
-      hear({ type: 'vector', vector, floor: NO_UID, reply: false })
-      expect(sleeper.machine.state().fenced).toBe(fenced)
-    }
-    net.input(sleeper, { type: 'paused', gapMs: 60_000 })
-    const stamp = sleeper.machine['context'].state.ownPresence
-    // A membership change meanwhile needs no new stamp.
-    net.input(sleeper, { type: 'down', uid: other.self.uid })
-    net.run(20)
-    expect(sleeper.machine['context'].state.ownPresence).toBe(stamp)
   })
 
   it('is not confirmed by a node removed with it, after a pause longer than stableAfterMs', () => {

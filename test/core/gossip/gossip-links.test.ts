@@ -217,14 +217,12 @@ it('lists committed members explicitly in its last push', () => {
   expect(s.sent()).toMatchObject([{ delta: { settled: [4, 5, 6].map(uid) } }])
 })
 
-it('checks membership by vector only with up-to-date peers, and retries', () => {
-  const { links, step, update } = setUp()
-  update()
-  links.checkMembership({ number: 1, byVector: true })
-  expect(step().effects()).toEqual([])
-  expect(step(10).effects()).toEqual(['gossip 2', 'vector 2'])
+it('repeats an unanswered membership check', () => {
+  const { links, step } = setUp()
+  links.checkMembership(1)
+  expect(step().sent()).toMatchObject([{ type: 'digest', asks: 1 }])
   expect(links.nextDeadline()).toBe(100)
-  expect(step(100).effects()).toEqual(['vector 2'])
+  expect(step(100).sent()).toMatchObject([{ type: 'digest', asks: 1 }])
 })
 
 it('asks two neighbours at a time, and backs off up to ten seconds', () => {
@@ -235,13 +233,13 @@ it('asks two neighbours at a time, and backs off up to ten seconds', () => {
     step(ms)
     return [2, 3, 4].filter((n) => check.mayAsk(uid(n)))
   }
-  check.begin({ number: 1, byVector: false })
+  check.begin(1)
   expect([0, 99, 100, 200].map(asked)).toEqual([[2, 3], [], [4], [2, 3]])
   expect(check.nextDeadline()).toBe(400)
   for (const _ of range(1, 20)) asked(check.nextDeadline())
   expect(check.nextDeadline()).toBe(s.context.nowMs + 10_000)
   for (const n of range(4, 60)) s.add(n)
-  check.begin({ number: 2, byVector: false })
+  check.begin(2)
   expect([asked(), check.nextDeadline()]).toEqual([[2, 3], s.context.nowMs + 120])
 })
 

@@ -3,6 +3,7 @@ import { RestartDetection } from '../../../src/core/leave/restart-detection.js'
 import type { UniqueAddress } from '../../../src/core/model/address.js'
 import type { DownReason } from '../../../src/core/model/model.js'
 import { at, entry, peer, Scene, uid } from '../scene.js'
+import { FULL_STEPS } from '../steps.js'
 
 function setUp(joiners: UniqueAddress[] = [], isWatched = true, downReason: DownReason = 'replaced') {
   const s = new Scene(3)
@@ -125,7 +126,7 @@ it('accepts no proof for a member that was downed before this node joined', () =
 
 it.each([
   [{}, ['probe 4']],
-  [{ hasOnlyFullSteps: true }, []],
+  [FULL_STEPS, []],
 ])('probes a replaced joiner until it has proof, if Q4 applies: %j', (setup, effects) => {
   const s = new Scene(3, setup)
   const restarts = new RestartDetection(

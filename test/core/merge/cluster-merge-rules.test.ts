@@ -238,7 +238,7 @@ it('is left over while it is fenced and all others are down or elsewhere', () =>
   expect(step().effects().at(-1)).toBe('terminate yielded')
 })
 
-it('joins a cluster of 0.1.0 if alone, and otherwise only reports it', () => {
+it('joins a cluster without a lineage if alone, and otherwise only reports it', () => {
   const [alone, three] = [setUp(1), setUp()]
   for (const { clusterMerge } of [alone, three]) clusterMerge.receiveCard(peer(9), {})
   expect(alone.step().context.ended).toBe(true)
@@ -304,17 +304,13 @@ it.each([
   },
 )
 
-it('raises the peak, except beside 0.1.0 or while yielding', () => {
+it('raises the peak, except while yielding', () => {
   const { s } = setUp()
   notePeak(s.context, 5)
   notePeak(s.context, 4)
   s.state.yieldsTo = [at(9)]
   notePeak(s.context, 6)
   expect(s.state.lineage?.peak).toBe(5)
-  const old = new Scene(2)
-  old.setPresence(2, { reportNumber: 1 })
-  notePeak(old.context, 2)
-  expect(old.state.lineage).toBeUndefined()
 })
 
 it.each([true, false])(

@@ -5,7 +5,6 @@ import { describe, expect, it } from 'vitest'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { unsafeAutoDown } from '../../../src/core/downing/strategies/unsafe-auto-down.js'
 import type { Address } from '../../../src/core/model/address.js'
-import type { ReplicatedState } from '../../../src/core/state/replicated-state.js'
 import {
   type NodeOptions,
   type SimNode,
@@ -55,20 +54,6 @@ describe('two clusters meet', () => {
       true,
     )
     expect(second.ended).toBeUndefined()
-  })
-
-  it('a cluster founded by 0.1.0 gets a lineage once all members are upgraded', () => {
-    const { sim } = world()
-    const nodes = sim.form(3)
-    const stateOf = (node: SimNode) =>
-      (node.machine as unknown as { context: { state: ReplicatedState } }).context.state
-    for (const node of nodes) stateOf(node).lineage = undefined
-    sim.start()
-    sim.runUntil(() => sim.agree(4), 5000, 'a newcomer')
-    sim.runFor(1000)
-    const lineages = sim.running.map((node) => stateOf(node).lineage)
-    expect(lineages[0]).toMatchObject({ generation: 0, peak: 4 })
-    expect(lineages.every((lineage) => JSON.stringify(lineage) === JSON.stringify(lineages[0]))).toBe(true)
   })
 
   it('the whole smaller cluster yields', () => {

@@ -33,9 +33,8 @@ it('accepts and relays the decision of a member', () => {
   expect(wholeState(state)).toMatchObject({ yieldsTo: [at(9)], yieldsBy: uid(3) })
 })
 
-it.each(['shuts down already', 'has a released member'])('a cluster that %s ignores no member', (how) => {
+it('a cluster that shuts down already ignores no member', () => {
   const { state, staleYield } = withoutTheFourth()
-  if (how === 'has a released member') state.hasSeenLegacyAck = true
-  else state.putPresence({ ...state.ownPresence, shuttingDown: true })
+  state.putPresence({ ...state.ownPresence, shuttingDown: true })
   expect(staleYield.markIfStale(uid(2), decidedBy(4))).toBe(false)
 })

@@ -9,9 +9,7 @@ import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum.js'
 import { stepRulesOf } from '../../../src/core/quorum/step-rules.js'
 import { numberOf, peer, range, type Setup, uid } from '../scene.js'
-import { AnnouncedScene, stepsOf } from '../steps.js'
-
-const EARLIER: Setup = { hasOnlyFullSteps: true }
+import { AnnouncedScene, FULL_STEPS, stepsOf } from '../steps.js'
 
 it.each<[string, Setup, string]>([
   ['the defaults of a quorum strategy', {}, 'quorum'],
@@ -36,10 +34,10 @@ describe('Q2: new voters count against a side first', () => {
   it('a side needs a quorum of the committed members and the new voters that it lacks', () => {
     const { s } = promoted(3, 5)
     expect([s.hasQuorum(2, 3, 4), s.hasQuorum(1, 2, 4), s.hasQuorum(2, 3, 4, 5)]).toEqual([false, true, true])
-    expect(promoted(3, 5, EARLIER).s.hasQuorum(2, 3, 4)).toBe(true)
+    expect(promoted(3, 5, FULL_STEPS).s.hasQuorum(2, 3, 4)).toBe(true)
   })
 
-  it('that test applies beside an earlier release too', () => {
+  it('that test applies beside a member with only full steps too', () => {
     const { s } = promoted(3, 5)
     s.admit(6, { knowsQuorumSteps: undefined })
     expect(s.hasQuorum(2, 3, 4)).toBe(false)
@@ -58,7 +56,7 @@ describe('Q2: new voters count against a side first', () => {
 
   it.each([
     [{}, 'joining'],
-    [EARLIER, 'up'],
+    [FULL_STEPS, 'up'],
   ])('the founder promotes no second batch before it has committed the first: %j', (setup, status) => {
     const { s, agree, act, step } = stepsOf(1, setup)
     s.admit(3)
@@ -99,7 +97,7 @@ describe('Q2: new voters count against a side first', () => {
     expect(s.hasQuorum(1, 2, 3, 4, 5)).toBe(commits)
   })
 
-  it('that exception does not apply beside an earlier release', () => {
+  it('that exception does not apply beside a member with only full steps', () => {
     const { s, step } = promoted(2, 8)
     s.admit(9, { knowsQuorumSteps: undefined })
     for (const n of [6, 7, 8]) s.move(n, 'down')
@@ -109,7 +107,7 @@ describe('Q2: new voters count against a side first', () => {
 
   it.each([
     [{}, false],
-    [EARLIER, true],
+    [FULL_STEPS, true],
     [{ sizes: { largeFromMembers: 3, fewPeersMax: 1, densePeersMax: 1 } }, true],
   ])('only the leader of a large cluster counts acks that bring no state: %j', (setup, counts) => {
     const { s, acks, epochs, agree } = stepsOf(3, setup)
@@ -197,7 +195,7 @@ describe('Q4: lost witnesses', () => {
 
   it.each([
     [{}, false],
-    [EARLIER, true],
+    [FULL_STEPS, true],
   ])('a restarted member that was a quorum without an absent one keeps its vote: %j', (setup, hasQuorum) => {
     const s = new AnnouncedScene(4, { self: peer(2), downing: keepOldest({ downIfAlone: false }), ...setup })
     s.restart(1)
@@ -210,15 +208,6 @@ describe('Q4: lost witnesses', () => {
     s.admit(3)
     s.remove(1)
     expect([s.hasQuorum(2), s.hasQuorum(2, 3)]).toEqual([false, true])
-  })
-
-  it('but not beside a voter of 0.1.0, which forwards no commitments', () => {
-    const s = new AnnouncedScene(0)
-    for (const n of range(1, 5)) s.add(n + 1)
-    s.setPresence(3, { reportNumber: 1, reportLeader: uid(2) })
-    expect([s.context.voters.needsWitnesses, s.hasQuorum(2, 3, 4)]).toEqual([false, true])
-    s.restart(6)
-    expect(s.hasQuorum(2, 3, 4)).toBe(true)
   })
 
   it('joiners that have outlived all voters need no witnesses', () => {

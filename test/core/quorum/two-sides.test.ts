@@ -1,15 +1,15 @@
 /**
- * The counterexamples of models/membership.cc against the rules of 0.6.0, on the real components. Each node is a
+ * The counterexamples of models/membership.cc against full steps, on the real components. Each node is a
  * replica with scripted verdicts, and the test decides which gossip arrives.
  */
 import { expect, it } from 'vitest'
 import { wholeState } from '../../../src/core/state/deltas.js'
 import { withPromotion } from '../../../src/core/state/entry-order.js'
 import { entry, numberOf, peer, range, type Setup, uid } from '../scene.js'
-import { stepsOf } from '../steps.js'
+import { FULL_STEPS, stepsOf } from '../steps.js'
 
 const RULES: [string, Setup, boolean][] = [
-  ['the rules of 0.6.0', { hasOnlyFullSteps: true }, true],
+  ['full steps', FULL_STEPS, true],
   ['quorum steps', {}, false],
 ]
 
@@ -106,7 +106,7 @@ it.each(RULES)('a silent leaver under %s', (_, setup, bothSurvive) => {
   expect([removesOthers(2), removesOthers(3, 1, 4)]).toEqual([true, bothSurvive])
 })
 
-it('a silent leaver, if only one side knows of a joiner of an earlier release', () => {
+it('a silent leaver, if only one side knows of a joiner with only full steps', () => {
   const { at, step, removesOthers } = replicas(3, {})
   at(1).s.move(3, 'exiting')
   step(1, 2, 3)

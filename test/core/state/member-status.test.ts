@@ -10,7 +10,7 @@ const isEnough = (s: Scene, ...reached: number[]) =>
   s.context.voters.hasQuorum((of) => reached.includes(numberOf(of)))
 const counted = (s: Scene) => s.context.voters.counted().map((m) => numberOf(m.uid))
 
-it('needs a quorum of both all voters and the committed ones, or only of all with an older release', () => {
+it('needs a quorum of both all voters and the committed ones', () => {
   const s = new Scene(3)
   s.add(4)
   s.add(5)
@@ -18,8 +18,6 @@ it('needs a quorum of both all voters and the committed ones, or only of all wit
   expect([isEnough(s, 1, 2), isEnough(s, 1, 4, 5), isEnough(s, 1, 2, 4), s.context.voters.isSettled]).toEqual(
     [false, false, true, false],
   )
-  s.setPresence(2, { reportNumber: 1 })
-  expect([isEnough(s, 1, 4, 5), s.context.voters.isSettled]).toEqual([true, true])
 })
 
 it('does not count members downed by the lease holder', () => {

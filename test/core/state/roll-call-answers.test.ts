@@ -75,7 +75,7 @@ it('lets digests reveal a missing answer', () => {
   expect(a.context.matchesDigest(b.context.digestMessage())).toBe(true)
 })
 
-it('answers in its presence too once a member of an earlier release has, but only for that roll call', () => {
+it('answers in its presence too once another member has, but only for that roll call', () => {
   const s = new Scene(SIZE)
   const answer = () => {
     answerRollCall(s.context)
@@ -92,14 +92,4 @@ it('answers in its presence too once a member of an earlier release has, but onl
   openRollCall(s.context, 3)
   s.setPresence(2, { rollCall: 2 })
   expect(answer()).toEqual([3, 2])
-})
-
-it('keeps a roll call visible to earlier releases after its opener is removed', () => {
-  const s = withAnswers([
-    [2, 7],
-    [3, 7],
-  ])
-  s.remove(2)
-  answerRollCall(s.context)
-  expect(s.state.rows.get(uid(1))).toMatchObject({ rollCall: 7, rows: [] })
 })

@@ -86,8 +86,6 @@ describe('the summary', () => {
     expect(adviceFor(result({ loopLagP99Ms: 500 }), 500, [machine])).toBeUndefined()
     const advice = adviceFor(late, 500, [machine])
     expect(advice).toMatchObject({
-      nodesMax: 500,
-      coresNeeded: 8,
       text: expect.stringMatching(/^Event loop lag was 2000 ms.*more machines \(--hosts\)\.$/),
     })
     const { answers } = summaryOf(measured([result({ nodes: 200 }), { ...late, advice }]))

@@ -17,6 +17,24 @@ import { releasedSnippets } from './snippets.js'
  */
 const INTENDED_BREAKS: readonly string[] = [
   // One entry per line.
+  'Cluster troubles',
+  'Cluster whatIf',
+  'Cluster recordBeats',
+  'TestSide troubles',
+  'TestSide whatIf',
+  'TestSide recordBeats',
+  '* node.troubles',
+  '* node.whatIf',
+  '* node.recordBeats',
+  '* cluster.troubles',
+  '* cluster.whatIf',
+  '* cluster.recordBeats',
+  '* <foundingWaits>.hasVote',
+  '* =reliableDeliveryFailed',
+  '* <quarantinedBy>.reason=reliableDeliveryFailed',
+  '* reason=reliableDeliveryFailed',
+  '* quarantine=reliableDeliveryFailed',
+  '* keepsOne',
 ]
 
 const RELEASED: { values: Api; declarations: Api } = JSON.parse(

@@ -7,12 +7,10 @@ import {
   decodeMessage,
   decodeState,
   decodeStatus,
-  encode,
   encodeArbiterValue,
   encodeState,
 } from '../../../src/services/authority/codec.js'
 import type { AuthorityRecord, Voter } from '../../../src/services/authority/protocol/record.js'
-import { patchOf } from '../../../src/services/authority/protocol/record-patch.js'
 
 const UID = '"00000000000000a1"'
 const VOTER = `{"id":"v","uid":${UID},"nodeId":"a","address":{"host":"h","port":1},"roles":[],"upNumber":1,"isDurable":true,"since":7}`
@@ -89,42 +87,29 @@ test('a file of release 0.4.0 is read', () => {
   })
 })
 
-test('release 0.3.0 gets a record whose voters are its holders, without the fields that it does not know', () => {
-  const object = encodeArbiterValue({ coordinator: a.uid, record: isolating })
-  expect([fileOf(isolating).id, fileOf(isolating).record, JSON.parse(object).record]).toEqual([
-    'v1',
-    basic,
-    basic,
-  ])
-  expect(patchOf(isolating).voters).toEqual(basic.voters)
-  expect(decodeState(encodeState(stateOf(isolating)))).toEqual(stateOf(isolating))
-  expect(decodeArbiterValue(Buffer.from(object))?.record).toEqual(isolating)
-})
-
 test.each<[string, Partial<AuthorityRecord>]>([
+  ['voters that are its holders', {}],
   ['a holder without a vote', { voters: [a, b] }],
   ['a voter without a lease', { holders: [a, b] }],
-  ['a quorum of durable voters', { voters: [a, b, c, diskless], holders: [a, b, c, diskless] }],
-  ['such a quorum in its old voters', { previous: [a, b, c, diskless], previousRules: 2 }],
-])('release 0.3.0 sees neither the vote nor the record if it has %s', (_, change) => {
-  const guarded = { ...isolating, ...change }
-  expect(fileOf(guarded)).toMatchObject({
-    id: 'v1.1',
-    promisedTerm: 7,
-    record: { term: 0, voters: [{ id: '', isDurable: true }] },
-  })
-  expect(
-    JSON.parse(encode({ type: 'prepare', round: 1, patch: patchOf(guarded) }).toString()).patch,
-  ).not.toHaveProperty('voters')
-  expect(decodeState(encodeState(stateOf(guarded)))).toEqual(stateOf(guarded))
+  ['old voters', { previous: [a, b, c, diskless], previousRules: 2 }],
+])('a record with %s is stored in two layers, and read back', (_, change) => {
+  const real = { ...isolating, ...change }
+  const object = encodeArbiterValue({ coordinator: a.uid, record: real })
+  for (const layers of [fileOf(real), JSON.parse(object)]) {
+    expect(layers.record).toEqual({ ...basic, voters: real.voters, previous: real.previous })
+    expect(layers.full).toMatchObject({ rules: 2, revocations: real.revocations })
+  }
+  expect(decodeState(encodeState(stateOf(real)))).toEqual(stateOf(real))
+  expect(decodeArbiterValue(Buffer.from(object))?.record).toEqual(real)
 })
 
-test('the new fields of a file no longer count once release 0.3.0 has replaced the record or the id', () => {
+test('the second layer of a file no longer counts once release 0.3.0 has replaced the record or the id', () => {
   const later = { ...basic, term: 8 }
   expect(decodeState(bytesOf({ ...fileOf(isolating), record: later }))).toEqual(stateOf(later))
-  const guarded = fileOf({ ...isolating, voters: [a, b] })
+  const guarded = { ...fileOf(isolating), id: 'v1.1', fullId: 'v1' }
+  expect(decodeState(bytesOf(guarded))).toEqual(stateOf(isolating))
   expect(decodeState(bytesOf({ ...guarded, record: later }))).toEqual({ ...stateOf(later), id: 'v1.1' })
-  expect(decodeState(bytesOf({ ...guarded, id: 'v1.2' }))).toMatchObject({ id: 'v1.2', record: { term: 0 } })
+  expect(decodeState(bytesOf({ ...guarded, id: 'v1.2' }))).toEqual({ ...stateOf(basic), id: 'v1.2' })
 })
 
 test('a compressed call is read, and refused if it is cut short or inflates beyond 16 MiB', () => {

@@ -1,7 +1,8 @@
 /** Voters fail between the two commits of a change of voters (A4). The test ends each index copy. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
-import { holdersOf } from '../../../src/services/authority/protocol/record.js'
+import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
+import { type AuthorityRecord, holdersOf } from '../../../src/services/authority/protocol/record.js'
 import { aMember } from '../../support/members.js'
 import { LEASE_MS, Voters } from './machines.js'
 
@@ -57,39 +58,83 @@ test('while the index copy hangs, the new voters renew no lease, and the wait is
   expect(coordinator.follower.wait).toMatchObject(MISSING)
 })
 
-test.each([
-  ['under the rules of 0.3.0', [1, 2], [1, 2, 3, 4, 5], [undefined, undefined]],
-  ['in a switch to those rules', [1], [1, 2, 3, 4, 5], [2, undefined]],
-  ['in a switch from those rules', [1, 2], [1, 3, 4, 5], [undefined, 2]],
-])('a change %s waits for failed disks, and drops no lease holder', (_, before, after, rules) => {
-  const voters = new Voters()
-  const coordinator = voters.machines[0]!
-  voters.earlier.add('n2')
-  voters.show(before.map((number) => aMember(number)))
-  voters.advance(LEASE_MS)
-  voters.joinTogether(after.map((number) => aMember(number)))
-  const joint = coordinator.committed!
-  expect([joint.previous?.length, joint.previousRules, joint.rules]).toEqual([before.length, ...rules])
+const votersOf = (...numbers: number[]) =>
+  numbers.map((number) => {
+    const { uid, nodeId, address, roles, upNumber } = aMember(number)
+    return { id: nodeId, uid, nodeId, address, roles, upNumber, isDurable: true, since: 1 }
+  })
+const ALL = votersOf(1, 2, 3, 4, 5)
 
-  for (const nodeId of ['n3', 'n4', 'n5']) voters.failing.add(nodeId)
-  voters.advance(LEASE_MS)
-  voters.endCopy(true)
-  voters.advance(10)
-  const leased = voters.members.filter((_, at) => voters.machines[at]!.follower.lease.untilMs > voters.nowMs)
-  const holders = holdersOf(coordinator.committed!).map(({ uid }) => uid)
-  expect(leased.filter(({ uid }) => !holders.includes(uid))).toEqual([])
-  expect(coordinator.committed?.voters).toEqual(joint.voters)
+/** Five members start from a stored record under the basic rules, as release 0.3.0 wrote it. */
+function startFrom(fields: Partial<AuthorityRecord>): Voters {
+  const history = { id: 'h', reason: 'firstStart', term: 1, startedBy: ALL[0]!.uid, replaces: [] } as const
+  const voters = new Voters(5, { history, term: 1, version: 3, leaseMs: LEASE_MS, voters: ALL, ...fields })
+  voters.joinTogether(voters.members)
+  return voters
+}
+
+const STORED_CHANGES: [string, Partial<AuthorityRecord>, (2 | undefined)[]][] = [
+  ['a record', { voters: votersOf(1, 2) }, [undefined, 2]],
+  ['a joint record', { previous: votersOf(1, 2) }, [undefined, undefined]],
+  ['a switch to them', { previous: votersOf(1, 2), previousRules: 2, holders: ALL }, [2, undefined]],
+]
+
+test.each(STORED_CHANGES)('the basic rules, stored in %s, switch to the isolating ones', (_, stored) => {
+  const voters = startFrom(stored)
+  for (let change = 0; change < 2; change++) {
+    voters.endCopy(true)
+    voters.advance(LEASE_MS)
+  }
+  const holders = ALL.map(({ id }) => ({ id }))
+  for (const { record, follower } of voters.machines) {
+    expect(record).toMatchObject({ history: { id: 'h' }, rules: 2, holders, previous: undefined })
+    expect(follower.lease.untilMs).toBeGreaterThan(voters.nowMs)
+  }
 })
 
-test('under the rules of 0.3.0, a new voter gets its first lease only after the index is copied', () => {
-  const voters = new Voters()
+test.each(STORED_CHANGES)(
+  'the change after %s waits for failed disks, and drops no holder',
+  (_, stored, rules) => {
+    const voters = startFrom(stored)
+    const coordinator = voters.machines[0]!
+    const joint = coordinator.committed!
+    expect([joint.previous?.length, joint.previousRules, joint.rules]).toEqual([2, ...rules])
+
+    for (const nodeId of ['n3', 'n4', 'n5']) voters.failing.add(nodeId)
+    voters.advance(LEASE_MS)
+    voters.endCopy(true)
+    voters.advance(10)
+    const leased = voters.members.filter(
+      (_, at) => voters.machines[at]!.follower.lease.untilMs > voters.nowMs,
+    )
+    const holders = holdersOf(coordinator.committed!).map(({ uid }) => uid)
+    expect(leased.filter(({ uid }) => !holders.includes(uid))).toEqual([])
+    expect(coordinator.committed?.voters).toEqual(joint.voters)
+  },
+)
+
+test('under the basic rules, a new voter gets its first lease only after the index is copied', () => {
+  const voters = startFrom({ previous: votersOf(1, 2) })
   const hasLease = () => voters.machines[2]!.follower.lease.untilMs > voters.nowMs
-  voters.earlier.add('n2')
-  voters.show(voters.members.slice(0, 2))
-  voters.advance(LEASE_MS)
-  voters.joinTogether(voters.members)
   expect([voters.machines[0]!.committed?.previous?.length, hasLease()]).toEqual([2, false])
   voters.endCopy(true)
   voters.advance(LEASE_MS)
   expect(hasLease()).toBe(true)
+})
+
+test('every call and status names the rules, without which the previous release switches to the basic ones', () => {
+  using handle = vi.spyOn(AuthorityMachine.prototype, 'handle')
+  const voters = new Voters(2)
+  voters.show(voters.members)
+  voters.advance(LEASE_MS)
+  const sent = handle.mock.calls
+    .flatMap(([inputs]) => inputs)
+    .flatMap((input): object[] => {
+      if (input.type === 'status') return [{ type: 'status', ...input.status }]
+      return input.type === 'message' && 'round' in input.message ? [input.message] : []
+    })
+  const kinds = sent.map((one) => JSON.stringify(one, ['type', 'rules']))
+  expect([...new Set(kinds)].sort()).toEqual(
+    ['accept', 'prepare', 'status'].map((type) => JSON.stringify({ type, rules: 2 })),
+  )
 })

@@ -36,8 +36,6 @@ export class Voters {
   /** The nodeIds of the members whose answers are held until `deliverLate`. */
   readonly late = new Set<string>()
   readonly #held: [at: number, AuthorityInput][] = []
-  /** The nodeIds of the members that announce no rules, like release 0.3.0. */
-  readonly earlier = new Set<string>()
   /** The nodeIds of the members whose disks refuse the index. */
   readonly failing = new Set<string>()
   /** The nodeIds of the members whose disks never finish a write. */
@@ -48,13 +46,14 @@ export class Voters {
   copying: AuthorityRecord | undefined
   nowMs = 0
 
-  constructor(count = 5) {
+  /** All machines start with the record `stored` on their disks. */
+  constructor(count = 5, stored?: AuthorityRecord) {
     this.members = Array.from({ length: count }, (_, at) => aMember(at + 1))
     this.machines = this.members.map(
       ({ nodeId }) =>
         new AuthorityMachine(
           { ...SETTINGS, leaseMs: () => this.leaseMs, isIndexBehind: () => this.failing.has(nodeId) },
-          { id: nodeId, promisedTerm: 0, promisedTo: '', discarded: [] },
+          { id: nodeId, promisedTerm: stored?.term ?? 0, promisedTo: '', discarded: [], record: stored },
         ),
     )
   }
@@ -92,7 +91,6 @@ export class Voters {
     for (const [at, ...inputs] of queue) {
       if (queue.length > INPUTS_MAX) throw new Error('the machines do not come to rest')
       const { uid: from, nodeId } = this.members[at]!
-      const hidden = this.earlier.has(nodeId) && { rules: undefined }
       for (const effect of this.machines[at]?.handle(inputs, this.nowMs) ?? []) {
         if (effect.type === 'send') {
           const to = this.members.findIndex(({ uid }) => uid === effect.to)
@@ -100,7 +98,7 @@ export class Voters {
           queue.push([to, { type: 'message', from, message: effect.message, ticket: at }])
         } else if (effect.type === 'reply' && effect.status !== undefined) {
           const target = this.late.has(nodeId) ? this.#held : queue
-          target.push([effect.ticket, { type: 'status', from, status: { ...effect.status, ...hidden } }])
+          target.push([effect.ticket, { type: 'status', from, status: effect.status }])
         } else if (effect.type === 'store' && !this.hung.has(nodeId))
           queue.push([at, { type: 'stored', isWritten: true }])
         else if (effect.type === 'copyIndex') this.copying = effect.record

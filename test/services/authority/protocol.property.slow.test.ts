@@ -1,8 +1,8 @@
 /**
  * The pure machine against an adversary. Each node is shown arbitrary members, as if every verdict of the
  * failure detector could be wrong. Messages are lost, repeated and reordered. Nodes pause, and crash before
- * a sync, and change their lease time. The seed decides on fast failover, on volatile voters, and on members
- * that announce no new rules.
+ * a sync, and change their lease time. The seed decides on fast failover, on volatile voters, and on a stored
+ * record under the basic rules.
  */
 import { expect, test } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
@@ -37,8 +37,6 @@ interface Host {
   readonly rate: number
   readonly isDurable: boolean
   disk: Uint8Array
-  /** Its statuses look like those of release 0.3.0, so the coordinator switches the rules. */
-  hidesRules: boolean
   pausedUntilMs: number
   /** Its disk refuses the index, and maybe its votes too. */
   diskFault?: 'index' | 'all' | undefined
@@ -76,12 +74,21 @@ class World {
         cluster: 'c',
       })
       const rate = 1 + 0.019 * this.random()
-      return { index, isDurable, disk, rate, hidesRules: false, ...this.#process({ index, isDurable, disk }) }
+      return { index, isDurable, disk, rate, ...this.#process({ index, isDurable, disk }) }
     })
   }
 
+  /** Restarts all nodes from files that have only the basic layer of their record, like those of release 0.3.0. */
+  restartUnderBasicRules(): void {
+    for (const host of this.hosts) {
+      const { full: _, ...file } = JSON.parse(Buffer.from(host.disk).toString())
+      host.disk = Buffer.from(JSON.stringify(file))
+      this.restart(host)
+    }
+  }
+
   restart(host: Host): void {
-    Object.assign(host, this.#process(host), { hidesRules: this.seed % 3 === 0 && this.random() < 0.3 })
+    Object.assign(host, this.#process(host))
   }
 
   /** The host sees `others` as reachable members, and some of the rest as unreachable ones. */
@@ -184,7 +191,7 @@ class World {
       this.#deliver(to, { type: 'message', from, ticket, message: decodeMessage(encode(message))! })
     } else if (effect.type === 'reply' && effect.status !== undefined) {
       const caller = this.#callers[effect.ticket]!
-      const status = host.hidesRules ? { ...effect.status, rules: undefined } : effect.status
+      const { status } = effect
       this.#deliver(
         caller.host,
         { type: 'status', from, status: decodeStatus(encode(status))! },
@@ -236,6 +243,7 @@ test('every lease holder is in the newest record, there is one history, and all 
       expect(hosts.filter((host) => !world.hasLease(host)).length, `seed ${seed}`).toBe(0)
     }
     reunite(LEASE_MS)
+    if (seed % 3 === 0 && seed % 5 !== 0) world.restartUnderBasicRules()
     world.isHostile = true
     for (let change = 0; change < 40; change++) {
       for (const host of hosts) {
@@ -251,8 +259,7 @@ test('every lease holder is in the newest record, there is one history, and all 
       clock.runFor(random() ** 3 * 4 * LEASE_MS)
     }
     world.isHostile = false
-    // A quorum of earlier releases cannot continue a record that they would misread.
-    for (const host of hosts) Object.assign(host, { hidesRules: false, diskFault: undefined })
+    for (const host of hosts) host.diskFault = undefined
     reunite(12 * LEASE_MS)
     expect(world.faults.slice(0, 1), `seed ${seed}`).toEqual([])
     expect(new Set(world.commits.map(({ history }) => history.id)).size, `seed ${seed}`).toBe(1)

@@ -56,7 +56,7 @@ function changeOfVoters(isQuorumAtRisk: boolean, disk: Partial<Status> = {}) {
   const rules = ISOLATING_RULES
   const followers = ['a', 'b', 'c'].map((id) => ({
     member: { uid: id, nodeId: id, address: { host: id, port: 1 }, status: id === 'a' ? 'up' : 'leaving' },
-    status: { id, rules, ...(id === 'a' && disk) },
+    status: { id, ...(id === 'a' && disk) },
   })) as AnsweredPeer[]
   const all = followers.map((peer) => voterOf(peer, 1))
   const joint: AuthorityRecord = {

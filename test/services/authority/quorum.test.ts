@@ -37,9 +37,12 @@ test.each([
   [3, '0124', true, true],
   [2, '56', false, false],
   [2, '0123', true, true],
-])('with %i durable voters, %s are a quorum: %s, and in release 0.3.0: %s', (durable, ids, ...expected) => {
-  const verdicts = [ISOLATING_RULES, undefined].map((rules) =>
-    isQuorumOfSet(MAJORITY, votersWith(durable), rules, new Set(ids)),
-  )
-  expect(verdicts).toEqual(expected)
-})
+])(
+  'with %i durable voters, %s are a quorum: %s, and under the basic rules: %s',
+  (durable, ids, ...expected) => {
+    const verdicts = [ISOLATING_RULES, undefined].map((rules) =>
+      isQuorumOfSet(MAJORITY, votersWith(durable), rules, new Set(ids)),
+    )
+    expect(verdicts).toEqual(expected)
+  },
+)

@@ -1,4 +1,4 @@
-/** Quorum steps in whole simulated nodes: the situations that they must not make worse, and an upgrade. */
+/** Quorum steps in whole simulated nodes: the situations that they must not make worse, and their start. */
 import { expect, it } from 'vitest'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { SIZE_THRESHOLDS } from '../../../src/core/model/size-thresholds.js'
@@ -60,12 +60,13 @@ it('the lowest of three survives a quick restart of the second while the third i
 })
 
 it.each([SIZE_THRESHOLDS, { largeFromMembers: 3, fewPeersMax: 1, densePeersMax: 1 }])(
-  'quorum steps begin after the last earlier member has left, although it dropped the announcements: %j',
+  'quorum steps begin after the last member with only full steps has left: %j',
   (sizes) => {
-    const settingsOf = (nodeId: string) => ({ hasOnlyFullSteps: nodeId === 'n1' })
+    const explicit = keepMajority({ stableAfterMs: downing.stableAfterMs, downAllWhenUnstableMs: 30_000 })
+    const settingsOf = (nodeId: string) => (nodeId === 'n1' ? { downing: explicit } : {})
     const sim = new Simulation({ seed: 1, downing, settings: { sizes }, settingsOf })
-    const [earlier, , , leaver, lost] = sim.form(5) as [SimNode, SimNode, SimNode, SimNode, SimNode]
-    sim.command(earlier, { type: 'leave', uid: earlier.uid })
+    const [first, , , leaver, lost] = sim.form(5) as [SimNode, SimNode, SimNode, SimNode, SimNode]
+    sim.command(first, { type: 'leave', uid: first.uid })
     sim.runFor(5000)
     vanish(sim, lost)
     sim.command(leaver, { type: 'leave', uid: leaver.uid })

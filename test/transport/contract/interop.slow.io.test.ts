@@ -138,9 +138,9 @@ function interop(makeA: Factory, makeB: Factory): void {
 
   it('notify each other of quarantine, and refuse later dials', async () => {
     const [a, b] = await linked()
-    a.transport.quarantine(b.uid, 'reliableDeliveryFailed')
+    a.transport.quarantine(b.uid, 'deathWatch')
     await harness.waitFor(() => eventsOf(b, 'quarantinedBy').length === 1, 'the news')
-    expect(eventsOf(b, 'quarantinedBy')[0]).toMatchObject({ uid: a.uid, reason: 'reliableDeliveryFailed' })
+    expect(eventsOf(b, 'quarantinedBy')[0]).toMatchObject({ uid: a.uid, reason: 'deathWatch' })
     await harness.waitFor(() => eventsOf(b, 'linkDown').length === 1, 'linkDown')
     expect(eventsOf(b, 'linkDown')[0]!.reason).toBe('quarantined')
     b.transport.probe(a.uid, a.address)

@@ -20,7 +20,6 @@ export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
     name: 'keepReferee',
     ...timesOf(options),
     settings: { address: referee, downAllIfLessThanNodes },
-    keepsOne: true,
     isEnough: (members, reached) => {
       // Use the referee's newest incarnation: an earlier one may still be a voter.
       const incarnations = members.filter((m) => isAt(m, parsed)).map((m) => m.uid)

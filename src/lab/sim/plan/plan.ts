@@ -32,6 +32,11 @@ export interface PlanSettings extends SizeThresholds {
    * the deadline. Quorum steps need that.
    */
   readonly explicitDownAll: boolean
+  /**
+   * The hosts that set the deadline even without `explicitDownAll`, and so take only full steps. Each bit is a
+   * host: 1 is host 1, and 4 is host 3. The bits repeat after 16 hosts.
+   */
+  readonly explicitDownAllHosts: number
   readonly aggregation: AggregationPolicy
   readonly observersMax: number
   readonly latencyMinMs: number
@@ -79,13 +84,6 @@ export interface PlanSettings extends SizeThresholds {
   readonly locks: boolean
   /** With `shards`, and where margins apply: the same. */
   readonly marginLocks: boolean
-  /**
-   * The release that a host imitates before an `upgrade`, and after a `rollback`. The membership of every
-   * earlier release is that of 0.6.0.
-   */
-  readonly release: (typeof SIMULATED_RELEASES)[number]
-  /** The hosts that begin on the current release instead, as bits: 1 is host 1, and 4 is host 3. They repeat after 16. */
-  readonly upgradedHosts: number
   /** With `shards`, and where leases apply: some owners save unchanged state, and one discards snapshots. */
   readonly discards: boolean
   /**
@@ -100,8 +98,6 @@ export interface PlanSettings extends SizeThresholds {
   /** Extra latency between zones and between data centres. */
   readonly distanceMs: number
 }
-
-export const SIMULATED_RELEASES = ['current', '0.6.0', '0.4.0', '0.3.0'] as const
 
 /** The order of the seed list: the same everywhere, each seed with itself first, or shuffled per node. */
 export const SEED_ORDERS = ['same', 'ownFirst', 'shuffled'] as const
@@ -144,8 +140,6 @@ export const FAULT_KINDS = {
   restart: 'leaves, and is started again after forMs: killed first, if it is still there',
   deploy: 'one after another, the nodes leave, and are started again forMs after they have ended',
   deployElsewhere: 'the same, but nodes that are no seeds get another address',
-  upgrade: 'a deploy of the current release',
-  rollback: 'a deploy of the release in the settings',
   down: 'an operator marks it as down at the first of others, else at any other member',
 } as const
 export type FaultKind = keyof typeof FAULT_KINDS

@@ -7,7 +7,6 @@ import {
   type Plan,
   type PlanSettings,
   SEED_ORDERS,
-  SIMULATED_RELEASES,
   TRIGGER_EVENTS,
 } from './plan.js'
 import { PLAN_DEFAULTS } from './scenarios.js'
@@ -23,9 +22,12 @@ const CHOICES: Readonly<Partial<Record<keyof PlanSettings, readonly string[]>>> 
   aggregation: ['quorum', 'any'],
   strategy: DOWNING_NAMES,
   seedOrder: SEED_ORDERS,
-  release: SIMULATED_RELEASES,
   dataDir: ['kept', 'lost', 'none'],
 }
+
+/** A plan that names one of these gets an error with the remedy. */
+const REMOVED_SETTINGS = ['release', 'upgradedHosts']
+const REMOVED_FAULT_KINDS: readonly unknown[] = ['upgrade', 'rollback']
 
 /** Settings that are left out have their defaults. Throws `BadPlan`. */
 export function readPlan(json: string): Plan {
@@ -50,6 +52,11 @@ export function readPlan(json: string): Plan {
 
 /** Returns `before` with the given overrides. Throws `BadPlan`. */
 export function changeSettings(before: PlanSettings, value: unknown): PlanSettings {
+  const removed = REMOVED_SETTINGS.find((name) => Object.hasOwn(value ?? {}, name))
+  if (removed !== undefined)
+    throw new BadPlan(
+      `settings.${removed} no longer exists, because all simulated nodes run the same code. Remove it. To mix full and quorum steps, set explicitDownAllHosts`,
+    )
   const given = readObject(value, 'settings', Object.keys(PLAN_DEFAULTS))
   for (const [name, setting] of Object.entries(given)) {
     const choices = CHOICES[name as keyof PlanSettings]
@@ -66,12 +73,10 @@ export function changeSettings(before: PlanSettings, value: unknown): PlanSettin
       'settings: tombstoneKeepMs must be longer than joinTimeoutMs, and latencyMaxMs not below latencyMinMs',
     )
   readInteger(settings.seeds, 'settings.seeds', 1, PLAN_LIMITS.seedsMax)
-  readInteger(settings.upgradedHosts, 'settings.upgradedHosts', 0, 0xffff)
+  readInteger(settings.explicitDownAllHosts, 'settings.explicitDownAllHosts', 0, 0xffff)
   readInteger(settings.zones, 'settings.zones', 0, PLAN_LIMITS.nodesMax)
   readInteger(settings.otherCenters, 'settings.otherCenters', 0, PLAN_LIMITS.otherCentersMax)
   readInteger(settings.fewPeersMax, 'settings.fewPeersMax', 1, PLAN_LIMITS.nodesMax)
-  if (settings.release === '0.3.0' && settings.arbiter)
-    throw new BadPlan('settings: release 0.3.0 is not imitated with an arbiter; set arbiter to false')
   return settings
 }
 
@@ -82,9 +87,11 @@ export function isConsistent(settings: PlanSettings): boolean {
 
 function readFault(value: unknown, path: string): Fault {
   const fault = readObject(value, path, ['kind', 'atMs', 'on', 'forMs', 'nodes', 'others'])
-  const { on } = fault
+  const { on, kind } = fault
+  if (REMOVED_FAULT_KINDS.includes(kind))
+    throw new BadPlan(`${path}.kind "${kind}" no longer exists. Use "deploy" instead`)
   return {
-    kind: oneOf(fault['kind'], `${path}.kind`, Object.keys(FAULT_KINDS) as Fault['kind'][]),
+    kind: oneOf(kind, `${path}.kind`, Object.keys(FAULT_KINDS) as Fault['kind'][]),
     atMs: readInteger(fault['atMs'], `${path}.atMs`, 0, PLAN_LIMITS.faultsMsMax),
     ...(on === undefined ? {} : { on: oneOf(on, `${path}.on`, TRIGGER_EVENTS) }),
     forMs: readInteger(fault['forMs'] ?? 0, `${path}.forMs`, 0, PLAN_LIMITS.faultsMsMax),

@@ -6,13 +6,13 @@ import { nativeAvailable } from '../../../transport/native/load.js'
 import { drawAmbush } from './ambush.js'
 import { withBusyLoop } from './busy-loops.js'
 import { drawChurn } from './churn.js'
-import { drawUpgrades, withLowThresholds, withMargins } from './modes.js'
+import { withLowThresholds, withMargins } from './modes.js'
 import { drawOperations, drawWithProductDefaults } from './operations.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import { withAuthorityFaults } from './recovery-faults.js'
 import { drawStaggered } from './staggered.js'
 import { drawSwarm, type PlanOptions } from './swarm.js'
-import { deadlineOf, withMixedReleases } from './variations.js'
+import { deadlineOf, withMixedSteps } from './variations.js'
 import { withZones } from './zones.js'
 
 export interface Scenario {
@@ -31,6 +31,7 @@ export const PLAN_DEFAULTS: PlanSettings = {
   stableAfterMs: 5000,
   downAllWhenUnstableMs: 4000,
   explicitDownAll: true,
+  explicitDownAllHosts: 0,
   aggregation: 'quorum',
   observersMax: 10,
   latencyMinMs: 0.1,
@@ -55,8 +56,6 @@ export const PLAN_DEFAULTS: PlanSettings = {
   shards: 0,
   locks: false,
   marginLocks: false,
-  release: 'current',
-  upgradedHosts: 0,
   discards: false,
   isolation: false,
   sharedStore: false,
@@ -87,10 +86,6 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     description:
       'deploys, crash loops, scale-in, a busy coordinator, bad disks and lost stores, under G1 to G4',
     draw: (options) => drawOperations(options, PLAN_DEFAULTS),
-  },
-  upgrades: {
-    description: 'upgrades from an imitated release and rollbacks, with crashes and partitions',
-    draw: (options) => drawUpgrades(options, PLAN_DEFAULTS),
   },
   margins: {
     description: 'units and locks under a strategy without a quorum',
@@ -153,8 +148,8 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     draw: (options) => drawChurn(options, PLAN_DEFAULTS),
   },
   mixed: {
-    description: 'swarm, operations and sustained-churn in turn, with hosts that imitate 0.6.0',
-    draw: (options) => withMixedReleases(drawMixable(options)),
+    description: 'swarm, operations and sustained-churn in turn, with some hosts that take only full steps',
+    draw: (options) => withMixedSteps(drawMixable(options)),
   },
   'one-bad-link': scenario(
     'the link between two nodes fails; all other links work',

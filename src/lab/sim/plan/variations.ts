@@ -25,10 +25,10 @@ export function deadlineOf({
   return { explicitDownAll: isDeadlineGiven || variationsOf(seed).explicitDownAll }
 }
 
-/** Makes a random subset of the hosts imitate 0.6.0. In half of the plans, all later hosts are upgraded. */
-export function withMixedReleases(plan: Plan): Plan {
+/** Makes a random subset of the hosts take only full steps. In half of the plans, no later host does. */
+export function withMixedSteps(plan: Plan): Plan {
   const random = createRandom(~plan.seed ^ SALT)
-  const later = random() < 0.5 ? (0xffff << Math.min(16, plan.nodes)) & 0xffff : 0
-  const upgradedHosts = randomInteger(random, 1, 0xfffe) | later
-  return { ...plan, settings: { ...plan.settings, release: '0.6.0', upgradedHosts, explicitDownAll: false } }
+  const eligible = random() < 0.5 ? 2 ** Math.min(16, plan.nodes) - 1 : 0xffff
+  const explicitDownAllHosts = randomInteger(random, 1, eligible)
+  return { ...plan, settings: { ...plan.settings, explicitDownAll: false, explicitDownAllHosts } }
 }

@@ -31,7 +31,8 @@ export class HealthyMembersStay implements Rule {
 
 function sparesQuorum({ nodes, settings, faults }: Plan): boolean {
   const needsFirst = NEEDS_FIRST_NODE[settings.strategy]
-  if (settings.explicitDownAll || needsFirst === undefined) return false
+  if (settings.explicitDownAll || settings.explicitDownAllHosts !== 0 || needsFirst === undefined)
+    return false
   if (!faults.every(({ kind }) => kind === 'crash' || kind === 'pause')) return false
   const victims = new Set(faults.flatMap((fault) => fault.nodes))
   return victims.size * 2 < nodes && !(needsFirst && victims.has(1))

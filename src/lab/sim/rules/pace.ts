@@ -26,7 +26,7 @@ export class StepsKeepPace implements Rule {
     const restarts = settings.restartAfterMs > 0 || settings.rejoin
     // A static quorum limits the number of voters, so a joiner may rightly wait longer.
     const isPlain =
-      settings.release === 'current' && settings.strategy !== 'staticQuorum' && settings.shards === 0
+      settings.explicitDownAllHosts === 0 && settings.strategy !== 'staticQuorum' && settings.shards === 0
     this.applies = isPlain && !restarts && faults.every(isChurn)
     for (const { kind, nodes, atMs } of faults.toSorted((a, b) => b.atMs - a.atMs))
       if (kind !== 'join') for (const number of nodes) this.goesAtMs.set(`n${number}`, atMs)

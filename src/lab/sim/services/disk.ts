@@ -25,7 +25,6 @@ import {
 } from '../../../services/snapshots/model/order.js'
 import { UnitQueue } from '../../../services/snapshots/unit-queue.js'
 import type { Register, Storage, StoragePart } from '../../../services/storage/storage.js'
-import type { SimulatedRelease } from './release.js'
 
 interface Stored {
   readonly mark: SnapshotMeta
@@ -80,16 +79,12 @@ export class OpenDisk implements FileStore, Storage {
     /** Resolves when a write is synced; never, if the process is killed first. */
     private readonly sync: () => Promise<SyncResult>,
     private readonly nowMs: () => number,
-    private readonly release: SimulatedRelease,
   ) {}
 
   register(name: string): Register {
     const [records, key] = [this.recordsOf(name), 'register']
     return {
-      read: async () => {
-        const bytes = records.get(key)
-        return bytes && this.release.authorityJson(bytes)
-      },
+      read: async () => records.get(key),
       write: async (value) => {
         await this.sync()
         records.set(key, value)

@@ -22,7 +22,6 @@ import { forgetAbort, whenAborted } from '../../../options/signals.js'
 import type { ShellClock } from '../../../time/clock.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import type { ServiceNetwork } from './network.js'
-import type { SimulatedRelease } from './release.js'
 
 type Chunks = AsyncIterable<Uint8Array>
 type Outcome = Uint8Array | SkeinErrorCode
@@ -58,7 +57,6 @@ export class SimulatedMember implements ServiceCluster {
     private readonly sim: Simulation,
     private readonly network: ServiceNetwork,
     private readonly memberOf: (uid: Uid) => SimulatedMember | undefined,
-    readonly release: SimulatedRelease,
   ) {}
 
   get state(): ClusterState {
@@ -85,9 +83,7 @@ export class SimulatedMember implements ServiceCluster {
   }
 
   handle(topic: string, handler: Handler, options?: ListenOptions): () => void {
-    const own = this.release.handlerFor(topic, handler)
-    if (own === undefined) return () => {}
-    return registered(() => this.topics.handle(topic, own), options?.signal)
+    return registered(() => this.topics.handle(topic, handler), options?.signal)
   }
 
   /** Each direction of a stream is sent as one message. */
@@ -153,10 +149,7 @@ export class SimulatedMember implements ServiceCluster {
       const onLost = () => void this.schedule(LOSS_NOTICED_AFTER_MS, () => settle('ERR_SKEIN_UNREACHABLE'))
       const onArrival = async (other: SimulatedMember) => {
         const { node } = other
-        const knownToBoth = (sent: Uint8Array) =>
-          other.release.message(topic, this.release.message(topic, sent))
-        const answer = await other.answer(from, topic, knownToBoth(bytes))
-        const outcome = typeof answer === 'string' ? answer : knownToBoth(answer)
+        const outcome = await other.answer(from, topic, bytes)
         other.transmit(node, from.uid, topic, () => settle(outcome), onLost)
       }
       this.transmit(from, uid, topic, onArrival, onLost)

@@ -24,7 +24,6 @@ import { connectArbiter, connectStore } from './external-stores.js'
 import { LockUser } from './lock-user.js'
 import { SimulatedMember } from './member.js'
 import type { SimProcesses } from './processes.js'
-import { SimulatedRelease } from './release.js'
 import { UnitRun } from './unit-run.js'
 
 const START_MS = 50
@@ -63,8 +62,7 @@ export class SimProcess {
     readonly disk: SimulatedDisk,
   ) {
     const { sim } = all
-    const release = new SimulatedRelease(all.fleet.releaseOf(node.nodeId))
-    const member = new SimulatedMember(node, sim, all.network, (uid) => all.byUid.get(uid)?.member, release)
+    const member = new SimulatedMember(node, sim, all.network, (uid) => all.byUid.get(uid)?.member)
     this.shutdown = new ShutdownSequence(member.clock, logger)
     const runtime = this.runtimeOf(member)
     this.member = member
@@ -72,7 +70,6 @@ export class SimProcess {
       disk,
       () => this.sync(),
       () => sim.nowMs,
-      release,
     )
     this.services = createServices(runtime, {
       identity: { nodeId: node.nodeId, uid: node.uid },
@@ -88,7 +85,6 @@ export class SimProcess {
       compactBytesMin: COMPACT_BYTES,
       arbiter: connectArbiter(this),
       failoverAfterMs: (usesLeases(all.plan) && all.plan.settings.failoverAfterMs) || undefined,
-      lacksIsolatingRules: release.lacks('isolatingRules'),
       onCommitted: (record) => all.notify((rule) => rule.committed?.(this, record)),
     })
     this.directory = this.services.directory

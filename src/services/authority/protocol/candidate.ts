@@ -6,12 +6,13 @@
  * docs/internals/rules.md.
  */
 import { type Address, formatAddress } from '../../../core/model/address.js'
+import { AUTHORITY_EXTRAS } from '../../../wire/previous-release.js'
 import { ENDED_HISTORIES_MAX } from './acceptor.js'
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Context } from './context.js'
 import { endedHistories, missingVoters, reasonToStart, winnerOf } from './histories.js'
 import { type Missing, type Prepare, type Wait, waitFor } from './messages.js'
-import { type AnsweredPeer, canRead, hasIsolatingRules, idsOf, isInReach, type Peer } from './peers.js'
+import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
 import { isQuorum, isQuorumOf } from './quorum.js'
 import { mayBecomeHolder, voterOf } from './reconfiguration.js'
 import { type AuthorityRecord, type HistoryReason, ISOLATING_RULES, nextVoterId, stampOf } from './record.js'
@@ -76,9 +77,9 @@ export class Candidate {
     return this.#reportWaitIfSlow(context, 'members', membersBesides(context, promised))
   }
 
-  /** `unsupported`: the members that do not speak this protocol. They are not called again. */
-  poll(context: Context, unsupported: ReadonlySet<string>): void {
-    const [legacy] = unsupported
+  /** `withoutLeases`: the members that lack this protocol's handler. They are not called again. */
+  poll(context: Context, withoutLeases: ReadonlySet<string>): void {
+    const [firstWithoutLeases] = withoutLeases
     const { peers, nowMs, retryMs } = context
     if (nowMs >= this.#polledAtMs + 2 * retryMs) {
       this.#polledAtMs = nowMs
@@ -90,21 +91,22 @@ export class Candidate {
     const known = record ?? (wait === undefined ? this.own : undefined)
     const call: Prepare = {
       type: 'prepare',
-      rules: ISOLATING_RULES,
+      ...AUTHORITY_EXTRAS,
       round: peers.round,
       stamp: known && stampOf(known),
       term,
       wait,
-      legacy,
+      legacy: firstWithoutLeases,
     }
     let withRecord: Prepare | undefined
     const callOf = (peer: Peer): Prepare => {
       if (record === undefined || peer.status === undefined || peer.status.stamp !== undefined) return call
-      if (!canRead(peer, record)) return call
       withRecord ??= { ...call, patch: patchOf(record) }
       return withRecord
     }
-    context.wakeAt(Math.min(peers.call(callOf, nowMs, retryMs, unsupported), this.#polledAtMs + 2 * retryMs))
+    context.wakeAt(
+      Math.min(peers.call(callOf, nowMs, retryMs, withoutLeases), this.#polledAtMs + 2 * retryMs),
+    )
   }
 
   /** A1: `base` is at least as new as the record of each voter that has promised. */
@@ -249,10 +251,5 @@ function firstRecord(
     .filter(mayBecomeHolder)
     .map((peer) => voterOf(peer, term, peer.status.stamp && nextVoterId(peer.status.id)))
   if (voters.length === 0) return undefined
-  const record = { history, term, version: 0, leaseMs, voters }
-  return {
-    record: answered.every(hasIsolatingRules)
-      ? { ...record, rules: ISOLATING_RULES, holders: voters }
-      : record,
-  }
+  return { record: { history, term, version: 0, leaseMs, voters, rules: ISOLATING_RULES, holders: voters } }
 }

@@ -12,7 +12,6 @@ import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import { memoized } from '../../../core/model/memoized.js'
 import type { Member } from '../../../core/model/model.js'
-import { isBackwardCompatible } from './compatibility.js'
 import type { Call } from './messages.js'
 import { type AuthorityRecord, isIsolating } from './record.js'
 import { overdueMs } from './timing.js'
@@ -26,24 +25,19 @@ export class CoordinatorChoice {
    * The last other member that has granted a lease, and when it is passed over unless it renews that lease.
    */
   #grantor: { readonly uid: Uid; readonly fromMs: number; readonly untilMs: number } | undefined
-  /** Members of release 0.3.0 that have called this node. */
-  readonly #oldReleaseMembers = new Set<Uid>()
 
   see(members: readonly Member[], declining?: ReadonlySet<Uid>): void {
     const willing = declining?.size ? members.filter(({ uid }) => !declining.has(uid)) : members
     this.#members = oldestOf(willing) === undefined ? members : willing
     this.#oldest = oldestOf(this.#members)?.uid
-    for (const uid of this.#oldReleaseMembers)
-      if (memberByUid(members, uid) === undefined) this.#oldReleaseMembers.delete(uid)
   }
 
   /**
    * `accepted`: the caller's record, if this node has accepted it. The caller keeps its role until `untilMs`.
    */
   called(from: Uid, call: Call, accepted: AuthorityRecord | undefined, untilMs: number): void {
-    if (call.rules === undefined) this.#oldReleaseMembers.add(from)
     if (call.type !== 'accept' || accepted === undefined) return
-    // Liveness: members of release 0.3.0 or of another history follow only the oldest member.
+    // Liveness: members of another history, and those under the basic rules, follow only the oldest member.
     this.#incumbent = isIsolating(accepted) && call.losers.length === 0 ? { uid: from, untilMs } : undefined
   }
 
@@ -65,17 +59,13 @@ export class CoordinatorChoice {
   /**
    * Liveness: a coordinator that has stopped calling loses its precedence, so that all choices agree again.
    */
-  choose(record: AuthorityRecord | undefined, nowMs: number): Uid | undefined {
+  choose(nowMs: number): Uid | undefined {
     const { uid = '', untilMs = nowMs } = this.#incumbent ?? {}
     const grantor = this.#grantor
     if (grantor?.uid === uid && nowMs >= grantor.fromMs && nowMs < grantor.untilMs)
       return oldestOf(this.#members.filter((member) => member.uid !== uid))?.uid ?? this.#oldest
     const incumbent = nowMs < untilMs ? memberByUid(this.#members, uid) : undefined
-    if (incumbent?.status === 'up' && incumbent.reachability === 'reachable') return uid
-    if (this.#oldReleaseMembers.size === 0 || record === undefined || isBackwardCompatible(record))
-      return this.#oldest
-    // A member of release 0.3.0 cannot read this record, so it cannot coordinate.
-    return oldestOf(this.#members.filter((member) => !this.#oldReleaseMembers.has(member.uid)))?.uid
+    return incumbent?.status === 'up' && incumbent.reachability === 'reachable' ? uid : this.#oldest
   }
 }
 

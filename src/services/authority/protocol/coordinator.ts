@@ -4,6 +4,7 @@
  * what it writes, and `LeaseGrants` which members get a lease. Its term ends if it sees a higher one, loses
  * its quorum, or is not confirmed for one lease time. Rule numbers refer to docs/internals/rules.md.
  */
+import { AUTHORITY_EXTRAS } from '../../../wire/previous-release.js'
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Victory } from './candidate.js'
 import type { Context } from './context.js'
@@ -11,12 +12,11 @@ import { winnerOf } from './histories.js'
 import { LeaseGrants } from './lease-grants.js'
 import type { Accept } from './messages.js'
 import { NextRecord } from './next-record.js'
-import { type AnsweredPeer, canRead, idsOf, isInReach, type Peer } from './peers.js'
+import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
 import { isQuorum } from './quorum.js'
 import {
   type AuthorityRecord,
   holdersOf,
-  ISOLATING_RULES,
   isStampOf,
   stampOf,
   type TableCopies,
@@ -282,7 +282,7 @@ export class Coordinator {
     peers.learn(record)
     const call: Accept = {
       type: 'accept',
-      rules: ISOLATING_RULES,
+      ...AUTHORITY_EXTRAS,
       round: peers.round,
       stamp: stampOf(record),
       isCommitted: this.committed === record,
@@ -292,9 +292,8 @@ export class Coordinator {
       stuck: this.#next.change.stuck,
     }
     const byBase = new Map<AuthorityRecord | undefined, Accept>()
-    const callOf = (peer: Peer): Accept => {
-      const { status } = peer
-      if (isStampOf(status?.stamp, record) || !canRead(peer, record)) return call
+    const callOf = ({ status }: Peer): Accept => {
+      if (isStampOf(status?.stamp, record)) return call
       const base = this.#bases.find((one) => isStampOf(status?.stamp, one))
       const withPatch = byBase.get(base) ?? { ...call, patch: patchOf(record, base) }
       byBase.set(base, withPatch)

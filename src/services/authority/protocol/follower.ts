@@ -4,18 +4,12 @@
  * refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../core/model/address.js'
+import { AUTHORITY_EXTRAS } from '../../../wire/previous-release.js'
 import type { Acceptor } from './acceptor.js'
 import { HeldLease } from './held-lease.js'
 import type { AuthoritySettings, Emit } from './machine-io.js'
 import type { Accept, Call, Grant, Prepare, Status, Wait } from './messages.js'
-import {
-  type AuthorityRecord,
-  allVoters,
-  compareRecords,
-  holdersOf,
-  ISOLATING_RULES,
-  stampOf,
-} from './record.js'
+import { type AuthorityRecord, allVoters, compareRecords, holdersOf, stampOf } from './record.js'
 import { patchOf } from './record-patch.js'
 
 /**
@@ -101,7 +95,7 @@ export class Follower {
   }
 
   /**
-   * `mayVote` is false while this node knows of a member that does not speak the protocol. Returns true if
+   * `mayVote` is false while this node knows of a member without leases. Returns true if
    * this member has accepted the caller's record.
    */
   called(from: Uid, call: Call, ticket: number, mayVote: boolean, nowMs: number): boolean {
@@ -180,7 +174,7 @@ export class Follower {
       force: this.#isForced ? 'operator' : foundedBy,
       usesMargins: this.protection === 'margins',
       isDiskBehind: !acceptor.isStored,
-      rules: settings.lacksIsolatingRules ? undefined : ISOLATING_RULES,
+      ...AUTHORITY_EXTRAS,
       isIndexBehind: settings.isIndexBehind() || acceptor.hasWriteFailed || undefined,
       isRetiring: this.#isRetiring || undefined,
     }

@@ -67,7 +67,7 @@ export function reasonToStart(
     if (peers.some(({ status }) => status.usesMargins)) return 'upgrade'
     const { isAllowed, missesRemembered, listensForMs = 0 } = formation.firstStart()
     if (listensForMs > 0) return undefined
-    // The remembered members may run an earlier release, which stops its work only after the margin.
+    // The remembered members may run without leases, and then stop their work only after the margin.
     if (isAllowed && (!missesRemembered || waitedMs >= settings.marginMs)) return 'firstStart'
   }
   if (peers.some(({ status }) => status.force === 'operator')) return 'override'

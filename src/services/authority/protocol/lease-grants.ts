@@ -33,7 +33,7 @@ export class LeaseGrants {
   /** Safety (A5, R1): a lease goes only to a holder that both records have, and that neither revokes. */
   setRecords(committed: AuthorityRecord, written: AuthorityRecord): void {
     const { voters, previous, holders = voters } = written
-    // Under the rules of release 0.3.0, a holder must be in both sets of a joint record.
+    // Under the basic rules, a holder must be in both sets of a joint record.
     const earlier = (written.holders === undefined && previous) || (committed.holders ?? committed.voters)
     const sinceOf = new Map(earlier.map(({ uid, since }) => [uid, since]))
     for (const uid of this.#granted.keys()) if (!sinceOf.has(uid)) this.#granted.delete(uid)

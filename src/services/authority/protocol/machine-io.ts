@@ -16,8 +16,6 @@ export interface AuthoritySettings {
   readonly hasArbiter: boolean
   /** The work of an unreachable member moves when its lease has ended, even if it is not downed. */
   readonly hasFastFailover: boolean
-  /** The simulator imitates release 0.3.0 with it. */
-  readonly lacksIsolatingRules?: boolean | undefined
   /** How long a node without leases can go on working after it was cut off. */
   readonly marginMs: number
   readonly formation: Pick<FormationFacts, 'firstStart' | 'absenceOf' | 'explicitFoundAloneAfterMs'>

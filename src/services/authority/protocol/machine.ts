@@ -15,7 +15,7 @@ import { CoordinatorChoice } from './coordinator-choice.js'
 import { Follower } from './follower.js'
 import type { AuthorityEffect, AuthorityInput, AuthoritySettings, View, VoterState } from './machine-io.js'
 import { type Grant, type Message, waitFor } from './messages.js'
-import { hasIsolatingRules, Peers } from './peers.js'
+import { Peers } from './peers.js'
 import { type Pending, PendingWaits } from './pending.js'
 import { quorumNeedsLeavers } from './reconfiguration.js'
 import type { AuthorityRecord } from './record.js'
@@ -27,8 +27,8 @@ const OWN_TICKET = -1
 
 export class AuthorityMachine {
   follower: Follower
-  /** Members that do not speak this protocol. */
-  readonly legacy = new Set<Uid>()
+  /** The members whose `downing` has no quorum, or whose `arbiter` differs. They lack this protocol's handler. */
+  readonly #withoutLeases = new Set<Uid>()
   readonly #settings: AuthoritySettings
   readonly #acceptor: Acceptor
   readonly #peers: Peers
@@ -107,12 +107,6 @@ export class AuthorityMachine {
     return follower.isDismissed || (follower.lease.grant === undefined && !follower.isListed)
   }
 
-  /** False for a member of release 0.3.0, and before the member's first answer. */
-  hasIsolatingRules(uid: Uid): boolean {
-    const peer = this.#peers.get(uid)
-    return peer !== undefined && hasIsolatingRules(peer)
-  }
-
   pending(nowMs: number): readonly Pending[] {
     return this.#view
       ? this.#pending.list(this.#contextOf(this.#view, nowMs), this.follower, this.record)
@@ -169,7 +163,7 @@ export class AuthorityMachine {
       case 'status':
         return this.#peers.receive(input.from, input.status)
       case 'unsupported':
-        return this.#noteLegacy(input.from)
+        return this.#noteWithoutLeases(input.from)
       case 'stored':
         return this.#acceptor.stored(input.isWritten)
       case 'indexCopied':
@@ -208,9 +202,9 @@ export class AuthorityMachine {
     }
     this.#view = view
     this.#peers.setMembers(view.members)
-    for (const uid of this.legacy) {
+    for (const uid of this.#withoutLeases) {
       if (this.#peers.has(uid)) continue
-      this.legacy.delete(uid)
+      this.#withoutLeases.delete(uid)
       this.follower.hasNews = true
     }
     this.#choice.see(view.members, this.#declining)
@@ -218,15 +212,15 @@ export class AuthorityMachine {
   }
 
   #chooseCoordinator(nowMs: number): void {
-    this.follower.follow(this.#choice.choose(this.record, nowMs - this.#pausedMs))
+    this.follower.follow(this.#choice.choose(nowMs - this.#pausedMs))
   }
 
   #receive(from: Uid, message: Message, ticket: number, nowMs: number): void {
     const isMember = this.#peers.has(from)
     if (isMember && (message.type === 'prepare' || message.type === 'accept')) {
-      if (message.type === 'prepare' && message.legacy !== undefined) this.#noteLegacy(message.legacy)
+      if (message.type === 'prepare' && message.legacy !== undefined) this.#noteWithoutLeases(message.legacy)
       if (message.type === 'accept' && message.isCommitted) this.#waitsSinceMs = undefined
-      const isAccepted = this.follower.called(from, message, ticket, this.legacy.size === 0, nowMs)
+      const isAccepted = this.follower.called(from, message, ticket, this.#withoutLeases.size === 0, nowMs)
       const accepted = isAccepted ? this.record : undefined
       const untilMs = nowMs - this.#pausedMs + precedenceMs(this.record?.leaseMs ?? 0)
       return this.#choice.called(from, message, accepted, untilMs)
@@ -244,10 +238,10 @@ export class AuthorityMachine {
     this.#choice.granted(other, grant.leaseMs, nowMs - this.#pausedMs)
   }
 
-  #noteLegacy(uid: Uid): void {
+  #noteWithoutLeases(uid: Uid): void {
     if (!this.#peers.has(uid)) return
-    if (this.legacy.size === 0) this.#role = this.#waitsSinceMs = undefined
-    this.legacy.add(uid)
+    if (this.#withoutLeases.size === 0) this.#role = this.#waitsSinceMs = undefined
+    this.#withoutLeases.add(uid)
     this.follower.useMargins()
   }
 
@@ -285,9 +279,8 @@ export class AuthorityMachine {
       this.#role instanceof Candidate
         ? this.#role
         : new Candidate(context, this.#usedTerm, this.#acceptor.votes.record)
-    const [legacy] = this.legacy
     const waitedMs = context.nowMs - (this.#waitsSinceMs ?? context.nowMs)
-    const victory = legacy === undefined ? candidate.tryToWin(context, waitedMs) : undefined
+    const victory = this.#withoutLeases.size === 0 ? candidate.tryToWin(context, waitedMs) : undefined
     if (victory !== undefined) {
       this.#usedTerm = victory.record.term
       this.#role = new Coordinator(context, victory)
@@ -297,13 +290,13 @@ export class AuthorityMachine {
     this.#role = candidate
     if (this.#arbiter?.isKnown === false && this.#arbiter.failure !== undefined)
       candidate.wait = waitFor('arbiter', [], this.#arbiter.failure)
-    candidate.poll(context, this.legacy)
+    candidate.poll(context, this.#withoutLeases)
   }
 
   /** Repeats until the coordinator has called. This also starts the protocol there. */
   #wakeCoordinator(context: Context): void {
     const { follows: to, hasNews } = this.follower
-    if (to === undefined || !hasNews || this.legacy.has(to)) {
+    if (to === undefined || !hasNews || this.#withoutLeases.has(to)) {
       this.#wakeSentAtMs = Number.NEGATIVE_INFINITY
       return
     }

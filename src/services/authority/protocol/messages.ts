@@ -34,8 +34,6 @@ export function waitFor(reason: Wait['reason'], nodes: readonly Missing[], detai
 }
 
 interface Round {
-  /** The newest rules that the caller knows. Release 0.3.0 does not send it. */
-  readonly rules?: number | undefined
   /** Rises with each round. A status with this number was written after the round began. */
   readonly round: number
   /** The coordinator's record. A member returns its own only if that is newer or of another history. */
@@ -52,7 +50,7 @@ export interface Prepare extends Round {
   readonly type: 'prepare'
   readonly term?: number | undefined
   readonly wait?: Wait | undefined
-  /** A member that does not speak this protocol. All members then fall back to removal margins. */
+  /** A member without leases. All members then fall back to removal margins. The name is a key on the wire. */
   readonly legacy?: Uid | undefined
 }
 
@@ -102,7 +100,7 @@ export interface Status {
   readonly promisedTo: Uid
   readonly stamp?: Stamp | undefined
   readonly record?: RecordPatch | undefined
-  /** Histories whose record this member has discarded in a downgrade. */
+  /** Histories whose record this member has discarded when it fell back to margins. */
   readonly discarded: readonly string[]
   /** The member's own choice of coordinator. */
   readonly follows?: Uid | undefined
@@ -116,8 +114,6 @@ export interface Status {
   readonly usesMargins: boolean
   /** Its disk refuses or delays a write, so the votes above are behind. */
   readonly isDiskBehind: boolean
-  /** The newest rules that it knows. Release 0.3.0 sends neither this field nor the next two. */
-  readonly rules?: number | undefined
   /** Its disk hangs, or has refused the last write to the index or of its votes. */
   readonly isIndexBehind?: boolean | undefined
   /** It is leaving, and gives up its vote although it still works (V2). */

@@ -3,18 +3,18 @@
  *
  * The voters change in two steps, through a joint record that also lists the `previous` ones (A4). An
  * *isolating* record lists its holders apart from its voters, so holders can change in any record. Under the
- * rules of release 0.3.0 they are one list. Rule numbers refer to docs/internals/rules.md.
+ * basic rules they are one list. Rule numbers refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../core/model/address.js'
-import { basicPart } from './compatibility.js'
 import type { Context } from './context.js'
 import type { LeaseGrants } from './lease-grants.js'
-import { type AnsweredPeer, hasIsolatingRules, idsOf, isInReach, type Peer } from './peers.js'
+import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
 import { isQuorum } from './quorum.js'
 import { countedVoters, nextHolders, withEntriesOf } from './reconfiguration.js'
 import {
   type AuthorityRecord,
   allVoters,
+  basicPart,
   holdersOf,
   ISOLATING_RULES,
   isIsolating,
@@ -119,8 +119,7 @@ export class NextRecord {
       context.wakeAt(expiresAtMs)
       return nowMs >= expiresAtMs
     }
-    const able = isIsolating(record) ? followers.filter(hasIsolatingRules) : followers
-    return nextHolders(holdersOf(record), { term: record.term, followers: able, loserTerm, hasLeft })
+    return nextHolders(holdersOf(record), { term: record.term, followers, loserTerm, hasLeft })
   }
 
   /**
@@ -149,25 +148,19 @@ export class NextRecord {
       this.change.end()
       return next
     }
-    if (context.arbiter !== undefined) return isIsolating(wanted) ? wanted : basicPart(wanted)
+    if (context.arbiter !== undefined) return wanted
     const joint = { ...wanted, previous: term.record.voters, previousRules: term.record.rules }
     return this.change.mayStart(context, joint, term.followers) ? joint : next
   }
 
   /** The record that the change would end with. Undefined: the voters and their rules stay. */
   #targetRecord(context: Context, term: Term, next: AuthorityRecord): AuthorityRecord | undefined {
-    const { peers, arbiter } = context
     if (!isIsolating(next)) {
       const voters = this.#nextHolders(context, term)
-      if (peers.all.every(hasIsolatingRules))
-        return { ...next, voters, holders: voters, rules: ISOLATING_RULES }
-      return voters === next.voters ? undefined : { ...next, voters }
+      return { ...next, voters, holders: voters, rules: ISOLATING_RULES }
     }
-    const holders = holdersOf(next)
-    // A member runs release 0.3.0, in which every holder is a voter.
-    if (peers.all.some((peer) => isPresent(peer) && peer.status !== undefined && !hasIsolatingRules(peer)))
-      return { ...basicPart(next), voters: holders, holders }
-    const voters = arbiter === undefined ? countedVoters(next.voters, holders, context) : next.voters
+    if (context.arbiter !== undefined) return undefined
+    const voters = countedVoters(next.voters, holdersOf(next), context)
     return voters === next.voters ? undefined : { ...next, voters }
   }
 
@@ -181,6 +174,7 @@ export class NextRecord {
     if (!this.change.mayFinish(context, record)) return next
     this.change.end()
     const finished = { ...next, previous: undefined, previousRules: undefined }
+    // A stored joint record may end under the basic rules. The next change then switches them.
     return isIsolating(finished) ? finished : basicPart(finished)
   }
 }

@@ -3,7 +3,6 @@
 import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import type { Member } from '../../../core/model/model.js'
-import { isBackwardCompatible } from './compatibility.js'
 import type { Emit } from './machine-io.js'
 import type { Call, Status } from './messages.js'
 import { type AuthorityRecord, compareRecords } from './record.js'
@@ -93,7 +92,7 @@ export class Peers {
     // Speed: a copy that adds a field would get a hidden class of its own, and slow every later visit.
     peer.status = status.record === undefined ? status : { ...status, record: undefined }
     peer.isOutdated = !isInReach(peer)
-    // The call may have lacked the record, because the member's release was not known.
+    // A candidate's first call lacks the record, which this member may need.
     if (last === undefined) peer.isDue = true
   }
 
@@ -158,14 +157,4 @@ export function idsOf(peers: readonly AnsweredPeer[]): ReadonlySet<string> {
 
 export function isInReach({ member }: Peer): boolean {
   return member.reachability !== 'unreachable'
-}
-
-/** False for a member of release 0.3.0, and before the member's first answer. */
-export function hasIsolatingRules({ status }: Peer): boolean {
-  return status?.rules !== undefined
-}
-
-/** Release 0.3.0 does not answer a call with a record that it cannot read. */
-export function canRead(peer: Peer, record: AuthorityRecord): boolean {
-  return hasIsolatingRules(peer) || isBackwardCompatible(record)
 }

@@ -58,7 +58,7 @@ const DURABLE_VOTERS_MIN = 3
 
 /**
  * True if V3 applies: all durable voters together are a quorum, and every other quorum needs one of them. So
- * a cluster recovers once its disks are back. `rules` is undefined for release 0.3.0, which lacks V3.
+ * a cluster recovers once its disks are back. `rules` is undefined under the basic rules, which lack V3.
  */
 export function hasDurableQuorums(voters: readonly Voter[], rules: number | undefined): boolean {
   return rules !== undefined && voters.filter(({ isDurable }) => isDurable).length >= DURABLE_VOTERS_MIN

@@ -2,7 +2,6 @@
  * Encodes a record as a difference from an earlier one. An optimisation: without it, one join would make
  * the coordinator send N voters to each of N members.
  */
-import { isBackwardCompatible } from './compatibility.js'
 import { type AuthorityRecord, isStampOf, type Stamp, stampOf, type Voter } from './record.js'
 
 /** A voter, or a range of the list that the patch refers to. */
@@ -13,7 +12,7 @@ export interface RecordPatch extends Omit<AuthorityRecord, 'voters' | 'previous'
   readonly base?: Stamp | undefined
   /** Ranges refer to the voters of `base`. */
   readonly voters?: readonly PatchItem[] | undefined
-  /** Replaces `voters` if release 0.3.0 would misread the record. That release then rejects the whole message. */
+  /** Another name of `voters`, which is read but never written. Stored patches have it since release 0.4.0. */
   readonly guardedVoters?: readonly PatchItem[] | undefined
   /** The ranges of these two refer to the voters of this record. */
   readonly previous?: readonly PatchItem[] | undefined
@@ -21,11 +20,10 @@ export interface RecordPatch extends Omit<AuthorityRecord, 'voters' | 'previous'
 }
 
 export function patchOf(record: AuthorityRecord, base?: AuthorityRecord): RecordPatch {
-  const voters = pack(record.voters, base?.voters ?? [])
   return {
     ...record,
     base: base && stampOf(base),
-    ...(isBackwardCompatible(record) ? { voters } : { voters: undefined, guardedVoters: voters }),
+    voters: pack(record.voters, base?.voters ?? []),
     previous: record.previous && pack(record.previous, record.voters),
     holders: record.holders && pack(record.holders, record.voters),
   }

@@ -36,8 +36,11 @@ export interface History {
 }
 
 /**
- * Names the rules V1 to V3, R1 to R4 and B1 to B4, which release 0.3.0 does not know. They keep one member's
- * failure from stopping other work, with separate holders, revocations and a standby.
+ * Names the rules V1 to V3, R1 to R4 and B1 to B4. They keep one member's failure from stopping other work,
+ * with separate holders, revocations and a standby.
+ *
+ * A stored record of release 0.3.0 follows the *basic* rules, which lack all of these. Its first coordinator
+ * switches it to the isolating rules, and no record switches back.
  */
 export const ISOLATING_RULES = 2
 
@@ -68,12 +71,12 @@ export interface AuthorityRecord {
   readonly voters: readonly Voter[]
   /** The old voters, if this is the joint record of a reconfiguration (A4). */
   readonly previous?: readonly Voter[] | undefined
-  /** The rules of `voters` and of `previous`. Undefined: those of release 0.3.0. */
+  /** The rules of `voters` and of `previous`. Undefined: the basic rules. */
   readonly rules?: typeof ISOLATING_RULES | undefined
   readonly previousRules?: typeof ISOLATING_RULES | undefined
   /**
    * The incarnations that may have a lease, whether or not they vote (V1). Ordered by address. Undefined
-   * under the rules of release 0.3.0, so use `holdersOf`.
+   * under the basic rules, so use `holdersOf`.
    */
   readonly holders?: readonly Voter[] | undefined
   readonly revocations?: readonly Revocation[] | undefined
@@ -112,11 +115,15 @@ export function holdersOf(record: AuthorityRecord): readonly Voter[] {
   return record.holders ?? allVoters(record)
 }
 
-/**
- * False under the rules of release 0.3.0, to which the coordinator switches while such a member is present.
- */
+/** False for a stored record that still follows the basic rules. */
 export function isIsolating({ rules }: AuthorityRecord): boolean {
   return rules === ISOLATING_RULES
+}
+
+/** The fields that a record has under the basic rules. */
+export function basicPart(record: AuthorityRecord): AuthorityRecord {
+  const { history, term, version, leaseMs, voters, previous } = record
+  return { history, term, version, leaseMs, voters, previous }
 }
 
 /**

@@ -6,7 +6,7 @@
  */
 import type { Context } from './context.js'
 import { type Wait, waitFor } from './messages.js'
-import { type AnsweredPeer, canRead, idsOf } from './peers.js'
+import { type AnsweredPeer, idsOf } from './peers.js'
 import { isQuorumOfSet } from './quorum.js'
 import type { AuthorityRecord } from './record.js'
 import { renewalMs } from './timing.js'
@@ -27,7 +27,7 @@ export class VoterChange {
 
   /** Liveness: a joint record needs both quorums, so its new voters must be able to finish the change. */
   mayStart(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): boolean {
-    const able = ableIds(context, joint, followers)
+    const able = ableIds(context, followers)
     if (isQuorumOfSet(context.settings.rule, joint.voters, joint.rules, able)) return true
     this.noteWait(context, joint, followers)
     return false
@@ -39,11 +39,11 @@ export class VoterChange {
   mustTurnBack(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): boolean {
     const { settings, nowMs, leaseMs } = context
     const { voters, rules, previous, previousRules } = joint
-    // Safety: under the rules of release 0.3.0, the new voters would be dropped while they hold leases.
+    // Safety: under the basic rules, the new voters would be dropped while they hold leases.
     // During a switch of rules, each set would also be counted under the rules of the other.
     if (previous === undefined || rules === undefined || previousRules === undefined) return false
     if (nowMs < (this.#waitingSinceMs ?? nowMs) + renewalMs(leaseMs)) return false
-    const able = ableIds(context, joint, followers)
+    const able = ableIds(context, followers)
     return (
       !isQuorumOfSet(settings.rule, voters, rules, able) &&
       isQuorumOfSet(settings.rule, previous, previousRules, able)
@@ -78,7 +78,7 @@ export class VoterChange {
     const { nowMs, leaseMs } = context
     this.#waitingSinceMs ??= nowMs
     if (nowMs < this.#waitingSinceMs + 2 * renewalMs(leaseMs)) return
-    const able = ableIds(context, joint, followers)
+    const able = ableIds(context, followers)
     this.stuck = waitFor(
       'voters',
       joint.voters.filter(({ id }) => !able.has(id)),
@@ -87,15 +87,11 @@ export class VoterChange {
 }
 
 /**
- * The voters that can store this record and the index. A write is also late if the voter is merely overloaded.
+ * The voters that can store a record and the index. A write is also late if the voter is merely overloaded.
  * So while the quorum is at risk (V2), only a disk that has failed or hangs rules a voter out.
  */
-function ableIds(
-  { isQuorumAtRisk }: Context,
-  record: AuthorityRecord,
-  followers: readonly AnsweredPeer[],
-): ReadonlySet<string> {
+function ableIds({ isQuorumAtRisk }: Context, followers: readonly AnsweredPeer[]): ReadonlySet<string> {
   const isAble = (peer: AnsweredPeer) =>
-    (isQuorumAtRisk || !peer.status.isDiskBehind) && !peer.status.isIndexBehind && canRead(peer, record)
+    (isQuorumAtRisk || !peer.status.isDiskBehind) && !peer.status.isIndexBehind
   return idsOf(followers.filter(isAble))
 }

@@ -100,7 +100,7 @@ export class HistoriesHaveReasons implements ServiceRule {
       case 'override':
         return hasOverridden ? undefined : 'no operator asked for it'
       case 'upgrade':
-        return 'no member ran an earlier release'
+        return 'no member ran without leases'
     }
   }
 

@@ -21,7 +21,7 @@ export function hasQuorum(
     const durable = all.filter(({ isDurable }) => isDurable)
     const isAccepted = isAcceptedByStrategy(plan, all, all.filter(isPresent))
     // V3: with three or more durable voters, a quorum is all of them, or an accepted set with one of them. A
-    // record without `rules` follows release 0.3.0, which lacks V3.
+    // record without `rules` follows the basic rules, which lack V3.
     if (!usesDurableQuorums || durable.length < 3) return isAccepted
     return durable.every(isPresent) || (isAccepted && durable.some(isPresent))
   }
