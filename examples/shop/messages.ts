@@ -7,18 +7,16 @@ const Item = Sku.extend({ count: z.int().positive() })
 const Price = Sku.extend({ cents: z.int() })
 const Stock = Sku.extend({ count: z.int() })
 
-// The two services. With `validateOutput`, the purchase price stays in the catalogue's process.
+// The two services. An `output` schema keeps the purchase price in the catalogue's process.
 export const getPrice = message('catalog.price', {
   input: Sku,
   output: Price,
-  validateOutput: true,
   errors: { NOT_FOUND: Sku },
 })
 export const listPrices = message('catalog.list', {
   stream: 'server',
   input: z.object({ prefix: z.string() }),
   output: Price,
-  validateOutput: true,
 })
 export const reserve = message('stock.reserve', { input: Item, output: Stock, errors: { SOLD_OUT: Stock } })
 export const addStock = message('stock.add', { stream: 'bidi', input: Item, output: Stock })

@@ -130,7 +130,7 @@ describe('a typed stream', () => {
   it('is validated at both ends', async () => {
     const code = 'ERR_SKEIN_INVALID_MESSAGE'
     await expect(read(a.stream(b.self, count, [10]))).rejects.toMatchObject({ cause: { code } })
-    await expect(read(a.stream(b.self, count, [6]))).rejects.toMatchObject({ code })
+    await expect(read(a.stream(b.self, count, [6]))).rejects.toMatchObject({ cause: { code } })
   })
 
   it('stops its handler when the reader leaves the loop', async () => {

@@ -11,7 +11,7 @@ import { InvalidMessageError, type MessageIssue } from '../invalid-message.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { DeclaredError, originOf, UNDELIVERED } from '../remote-error.js'
 import { stringifyJson } from './json.js'
-import { withKnownFields } from './known-fields.js'
+import { KnownFields } from './known-fields.js'
 import { type StandardSchema, schemaOf, validate } from './shape.js'
 
 /** For each code, the schema of its details, or `true` for details that are not validated. */
@@ -168,10 +168,14 @@ export class ErrorTable {
         throw refuse([{ message: `JSON cannot represent them (${textOf(error)})`, path: [] }])
       }
     }
-    const copy = (value: unknown) => parse(stringify(value))
-    const json = stringify(
-      withKnownFields(details, { copy, refuse, validate: (value) => this.#validate(code, value) }),
-    )
+    const fields = new KnownFields({
+      decoded: (value) => parse(stringify(value)),
+      validate: (value) => this.#validate(code, value),
+      refuse,
+      onlyDropsFields: () => false,
+      isJson: true,
+    })
+    const json = stringify(fields.conform(details))
     const bytes = Buffer.byteLength(json)
     if (bytes <= BYTES_MAX) return json
     throw refuse([{ message: `they have ${bytes} bytes as JSON, and the limit is ${BYTES_MAX}`, path: [] }])

@@ -2,74 +2,128 @@
  * Applies a schema at the sender, and removes the fields that it does not know.
  *
  * The receiver applies the schema too, so the schema's result cannot be sent: a transform would run twice. The
- * sender therefore keeps its own values, and takes only the set of fields from that result.
+ * sender therefore keeps its own values. It removes a field if the result lacks that field, and if the schema has
+ * the same result without it. A field that a transform renames fails the second test, and stays.
  */
-import { isDeepStrictEqual } from 'node:util'
-import { andThen, type NowOrLater, whenDone } from '../../platform/now-or-later.js'
+import { andThen, type NowOrLater } from '../../platform/now-or-later.js'
 import type { MessageIssue } from '../invalid-message.js'
+import { differences, isJsonPart, prune } from './field-walks.js'
+
+/** The most fields that are tested one by one for one value, and the most that are remembered as needed. */
+const TESTED_PATHS_MAX = 256
+/** A generated default, such as a random choice of two, may repeat itself for some runs of the schema. */
+const RERUNS_MAX = 8
 
 const RESHAPED: MessageIssue = {
   message:
-    'the schema renames or combines fields, so its unknown fields cannot be removed. Move that transform out of the schema',
+    'the schema reshapes the value, so its unknown fields cannot be removed. Move that transform out of the schema',
   path: [],
 }
 
 export interface SchemaSteps {
-  /** Returns a value as the receiver would decode it. */
-  copy(value: unknown): unknown
+  /** Returns a value as the receiver would decode it. It may share objects with `value`, unless `mustCopy` is set. */
+  decoded(value: unknown, mustCopy: boolean): unknown
   /** Returns the schema's result. Throws or rejects if the value is invalid. */
   validate(value: unknown): NowOrLater<unknown>
   refuse(issues: readonly MessageIssue[]): Error
+  /** True if the schema never changes its input, and if it ignores every field that its result lacks. */
+  onlyDropsFields(): boolean
+  /** The values are JSON, so they have no cycles. */
+  readonly isJson: boolean
 }
 
-/** Returns a copy without unknown fields, for which the schema has the same result. Throws if there is none. */
-export function withKnownFields(
-  value: unknown,
-  { copy, validate, refuse }: SchemaSteps,
-): NowOrLater<unknown> {
-  const given = copy(value)
-  // Some libraries delete unknown fields in place, so `given` is not passed to the schema.
-  return andThen(validate(copy(value)), (result) => {
-    const pruned = prune(given, result)
-    if (isDeepStrictEqual(pruned, given)) return given
-    const firstEquivalent = (...[candidate, ...others]: unknown[]): NowOrLater<unknown> => {
-      const next = () => {
-        if (others.length === 0) throw refuse([RESHAPED])
-        return firstEquivalent(...others)
-      }
-      return whenDone(
-        () => validate(copy(candidate)),
-        (again) => (isDeepStrictEqual(again, result) ? copy(candidate) : next()),
-        next,
-      )
+/** Yields each result of the schema, and gets it back once it has settled. */
+type Validations<T> = Generator<NowOrLater<unknown>, T, unknown>
+
+export class KnownFields {
+  readonly #steps: SchemaSteps
+  /** The paths that the schema has needed although its result lacked them. Speed: they are not tested again. */
+  readonly #needed = new Set<string>()
+
+  constructor(steps: SchemaSteps) {
+    this.#steps = steps
+  }
+
+  /** Returns the value without unknown fields. Throws or rejects if it is invalid. */
+  readonly conform = (value: unknown): NowOrLater<unknown> => {
+    const steps = this.#steps
+    if (!steps.onlyDropsFields()) return run(this.#conformByTests(steps.decoded(value, true)))
+    const given = steps.decoded(value, false)
+    return andThen(steps.validate(given), (result) =>
+      steps.isJson && isJsonPart(result, given) ? result : prune(given, result, () => true).value,
+    )
+  };
+
+  *#conformByTests(given: unknown): Validations<unknown> {
+    const result = yield this.#validateCopy(given)
+    if (this.#steps.isJson && isJsonPart(given, result)) return given
+    const trial = { given, result, generated: new Set<string>() }
+    let pruned = prune(given, result, (path) => !this.#needed.has(path))
+    if (pruned.hasRemoved && !(yield* this.#hasSameResult(pruned.value, trial))) {
+      const unknown = yield* this.#findUnknown(trial)
+      pruned = prune(given, result, (path) => unknown.has(path))
     }
-    // The result itself serves a schema with a default that differs each time.
-    return firstEquivalent(pruned, result)
-  })
+    if (pruned.isUncertain) throw this.#steps.refuse([RESHAPED])
+    return pruned.hasRemoved ? pruned.value : given
+  }
+
+  /** Removes one path after another, and returns those that the schema can do without. */
+  *#findUnknown(trial: Trial): Validations<Set<string>> {
+    const { given, result } = trial
+    const unknown = new Set<string>()
+    const isUnknown = (path: string) => unknown.has(path)
+    let { absent } = prune(given, result, isUnknown)
+    let tests = 0
+    for (const path of [...absent]) {
+      // A path is gone once a field around it is removed.
+      if (this.#needed.has(path) || !absent.has(path)) continue
+      if (++tests > TESTED_PATHS_MAX) throw this.#steps.refuse([RESHAPED])
+      unknown.add(path)
+      const pruned = prune(given, result, isUnknown)
+      if (yield* this.#hasSameResult(pruned.value, trial)) absent = pruned.absent
+      else {
+        unknown.delete(path)
+        if (this.#needed.size < TESTED_PATHS_MAX) this.#needed.add(path)
+      }
+    }
+    return unknown
+  }
+
+  /** Ignores the parts of the result that also differ between two runs on the same value. */
+  *#hasSameResult(candidate: unknown, { given, result, generated }: Trial): Validations<boolean> {
+    let changed: string[]
+    try {
+      changed = [...differences(result, yield this.#validateCopy(candidate))]
+    } catch {
+      return false
+    }
+    for (let reruns = 0; !changed.every((path) => generated.has(path)); reruns++) {
+      if (reruns === RERUNS_MAX) return false
+      for (const path of differences(result, yield this.#validateCopy(given))) generated.add(path)
+    }
+    return true
+  }
+
+  /** Some libraries and transforms change their input. */
+  #validateCopy(value: unknown): NowOrLater<unknown> {
+    return this.#steps.validate(this.#steps.decoded(value, true))
+  }
 }
 
-/** Copies `given` with only the fields that `result` has too. `ancestors` ends the cycles of structured values. */
-function prune(given: unknown, result: unknown, ancestors = new Set<unknown>()): unknown {
-  if (typeof given !== 'object' || given === null || ancestors.has(given)) return given
-  ancestors.add(given)
-  const pruned = mapFields(given, result, (field, kept) => prune(field, kept, ancestors))
-  ancestors.delete(given)
-  return pruned
+interface Trial {
+  readonly given: unknown
+  readonly result: unknown
+  /** The paths at which the schema generates values, such as ids and times. */
+  readonly generated: Set<string>
 }
 
-function mapFields(given: object, result: unknown, map: (field: unknown, kept: unknown) => unknown): unknown {
-  if (given instanceof Map) {
-    const kept = result instanceof Map ? result : new Map()
-    return new Map(Array.from(given, ([key, field]) => [key, map(field, kept.get(key))]))
-  }
-  if (Array.isArray(given) || given instanceof Set) {
-    const kept = Array.isArray(result) || result instanceof Set ? [...result] : []
-    const items = Array.from(given, (item, at) => map(item, kept[at]))
-    return given instanceof Set ? new Set(items) : items
-  }
-  // A date, an error or bytes.
-  if (Object.prototype.toString.call(given) !== '[object Object]') return given
-  const kept: Record<string, unknown> = Object(result)
-  const fields = Object.entries(given).filter(([name]) => Object.hasOwn(kept, name))
-  return Object.fromEntries(fields.map(([name, field]) => [name, map(field, kept[name])]))
+/** Stays synchronous as long as the schema does. */
+function run<T>(validations: Validations<T>, first = validations.next()): NowOrLater<T> {
+  let step = first
+  while (step.done !== true && !(step.value instanceof Promise)) step = validations.next(step.value)
+  if (step.done === true) return step.value
+  return (step.value as Promise<unknown>).then(
+    (result) => run(validations, validations.next(result)),
+    (error) => run(validations, validations.throw(error)),
+  )
 }

@@ -25,7 +25,9 @@ interface ZodSchema<Result> {
   clone(): ZodSchema<Result>
 }
 
-const OPAQUE_KINDS: readonly unknown[] = ['custom', 'transform', 'lazy', 'promise']
+const ASYNC_KINDS: readonly unknown[] = ['custom', 'transform', 'lazy', 'promise']
+/** Each of these can change its input, or need a field that its result lacks. */
+const RESHAPING_KINDS = [...ASYNC_KINDS, 'pipe', 'catch', 'overwrite', 'readonly', 'success']
 
 /** Bounds the search of a schema, whose getters can create new nodes without end. */
 const NODES_MAX = 1000
@@ -38,9 +40,14 @@ export function zodValidator<Result>(given: Pick<ZodSchema<Result>, '~standard'>
   return (value: unknown) => {
     // Decide on first use, because a schema can refer to one that is declared later.
     // Speed: only the standard entry uses zod's compiled parsers.
-    validate ??= mayBeAsync(schema, new Set()) ? singleRun(schema) : schema['~standard'].validate
+    validate ??= mayHave(ASYNC_KINDS, schema) ? singleRun(schema) : schema['~standard'].validate
     return validate(value)
   }
+}
+
+/** True for a zod 4 schema that only checks values, converts primitives, adds defaults and drops unknown fields. */
+export function onlyDropsFields(schema: unknown): boolean {
+  return (schema as ZodNode)._zod?.def !== undefined && !mayHave(RESHAPING_KINDS, schema)
 }
 
 function singleRun<Result>(schema: ZodSchema<Result>): (value: unknown) => Result | Promise<Result> {
@@ -62,13 +69,12 @@ function singleRun<Result>(schema: ZodSchema<Result>): (value: unknown) => Resul
   }
 }
 
-function mayBeAsync(node: unknown, seen: Set<unknown>): boolean {
+function mayHave(kinds: readonly unknown[], node: unknown, seen = new Set<unknown>()): boolean {
   const definition = (node as ZodNode | null | undefined)?._zod?.def
   if (definition === undefined || seen.has(node)) return false
   const { type, check, transform, shape } = definition
-  if (OPAQUE_KINDS.includes(type ?? check) || transform !== undefined || seen.add(node).size > NODES_MAX)
-    return true
+  if (kinds.includes(type ?? check) || transform !== undefined || seen.add(node).size > NODES_MAX) return true
   // Skip getters, because that of a default value calls the application.
   const parts = Object.values(Object.getOwnPropertyDescriptors(definition)).flatMap(({ value }) => value)
-  return [...parts, ...Object.values(shape ?? {})].some((part) => mayBeAsync(part, seen))
+  return [...parts, ...Object.values(shape ?? {})].some((part) => mayHave(kinds, part, seen))
 }

@@ -1,4 +1,4 @@
-/** The options `errors` and `validateOutput` of a message type. The contract of callers has their basic rows. */
+/** The options `errors` and `output` of a message type. The contract of callers has their basic rows. */
 import { describe, expect, expectTypeOf, it } from 'vitest'
 import { z } from 'zod'
 import { dispatch, type MessageType, message, on, text } from '../../../src/index.js'
@@ -180,7 +180,7 @@ describe('a declared error', () => {
   )
 })
 
-describe('validateOutput', () => {
+describe('an output schema', () => {
   const secret = { passwordHash: 'x' }
   const Item = z.object({ cents: z.number().transform((euros) => 100 * euros) })
 
@@ -197,7 +197,7 @@ describe('validateOutput', () => {
     ['no response', z.void(), undefined, undefined],
   ])('sends no unknown field, and transforms once: %s', async (_, output, result, expected) => {
     const { world, service, caller, call } = await start()
-    const type = message('get', { output: output as z.ZodType, validateOutput: true })
+    const type = message('get', { output: output as z.ZodType })
     service.handle(type, () => result)
     expect(await call(type)).toEqual(expected)
     expect(text(await world.settle(caller.request(service.address, 'get', '')))).not.toContain('passwordHash')
@@ -207,20 +207,18 @@ describe('validateOutput', () => {
     const { service, call } = await start()
     const output = z.map(z.string(), z.object({ at: z.date() }))
     const at = new Date(0)
-    const type = message('get', { output, encoding: 'structured', validateOutput: true })
+    const type = message('get', { output, encoding: 'structured' })
     service.handle(type, () => new Map([['a', { at, ...secret }]]))
     expect(await call(message('get', { encoding: 'structured' }))).toEqual(new Map([['a', { at }]]))
   })
 
-  it('refuses to guess for a schema that renames fields', async () => {
+  it('is left to the caller with validateOutput: false', async () => {
     const { service, call } = await start()
-    const output = z.object({ a: z.string().optional() }).transform(({ a }) => ({ b: a }))
-    const type = message('get', { output, validateOutput: true })
-    service.handle(type, () => ({ a: 'a', ...secret }))
-    expect((await errorOf(call(type))).message).toMatch(/renames or combines fields/)
+    service.handle(message('get', { output: Item, validateOutput: false }), () => ({ cents: 1, ...secret }))
+    expect(await call(message('get'))).toEqual({ cents: 1, ...secret })
   })
 
-  it('needs a schema', () => {
+  it('is required by validateOutput: true', () => {
     expect(() => message('t', { validateOutput: true })).toThrow(/option output .* for validateOutput/)
   })
 })

@@ -45,7 +45,7 @@ describe.each(WAYS)('a message type, %s', (way) => {
     'with %s accepts valid input and reports the path of each issue',
     async (name) => {
       const { a, b, to } = await ends(way)
-      const echo = message('echo', { input: SCHEMAS[name]!, output: SCHEMAS[name]! })
+      const echo = message('echo', { input: SCHEMAS[name]!, output: SCHEMAS[name]!, validateOutput: false })
       const handler = vi.fn((basket: Basket) => (basket.items.length === 0 ? BAD : basket))
       b.handle(echo, handler)
       expect(await a.request(to, echo, GOOD)).toEqual(GOOD)

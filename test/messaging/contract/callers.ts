@@ -71,7 +71,6 @@ export const work = message<string, string>('work')
 export const inspect = message('inspect', {
   input: z.enum(['declared', 'leaky', 'invalid', 'remaining', 'poll']),
   output: z.object({ remainingMs: z.number() }),
-  validateOutput: true,
   errors: { NOT_FOUND: z.object({ id: z.string() }) },
 })
 

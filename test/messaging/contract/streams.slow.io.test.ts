@@ -25,7 +25,6 @@ const watch = message('watch', {
   stream: 'server',
   input: z.enum(['tenant', 'remaining', 'hold', 'invalid', 'declared']),
   output: z.object({ value: z.unknown().refine((value) => value !== null) }),
-  validateOutput: true,
   errors,
 })
 const onlyRequests = message<string, string>('onlyRequests')

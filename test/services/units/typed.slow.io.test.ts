@@ -133,7 +133,8 @@ test('an invalid response, or an invalid message sent by the handler, counts as 
   )
   a.singleton('front', () => ({ handle }))
   await expect(a.unit('front').request(add, { item: 'fig' })).rejects.toMatchObject({
-    code: 'ERR_SKEIN_INVALID_MESSAGE',
+    code: 'ERR_SKEIN_REMOTE_ERROR',
+    cause: { code: 'ERR_SKEIN_INVALID_MESSAGE' },
     maybeHandled: true,
   })
   await expect(a.unit('front').request(list, undefined)).rejects.toMatchObject({
