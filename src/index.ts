@@ -163,7 +163,6 @@ export type {
   ByteStreamHandler,
   DeadLetter,
   DeadLetterReason,
-  DeclaredStreamOptions,
   Handler,
   HandlerContext,
   MessageContext,
@@ -188,7 +187,6 @@ export type { AvoidedMember } from './messaging/routing/pools.js'
 export type { Router, RouterCounters } from './messaging/routing/router.js'
 export type {
   RoleRouterOptions,
-  RouterDeclaredStreamOptions,
   RouterOptions,
   RouterRequestOptions,
   RouterSendOptions,
@@ -210,7 +208,7 @@ export type { ManagementOptions } from './operate/management/options.js'
 export { InvalidOptionError } from './options/invalid-option.js'
 export type { AddressInput, AddressListInput, AddressOption, Logger, OptionOrigin } from './options/types.js'
 export type { Directory, DirectoryRecord, JsonValue } from './services/directory/directory.js'
-export type { Election, Lock, LockOptions, Tenure } from './services/locks/lock.js'
+export type { Election, ElectionOptions, Lock, LockOptions, Tenure } from './services/locks/lock.js'
 export type { SessionOptions } from './services/sessions/options.js'
 export type { SessionLoss } from './services/sessions/outgoing-io.js'
 export type { Undelivered } from './services/sessions/ports.js'

@@ -34,11 +34,11 @@ import {
   resolveRouterOptions,
 } from '../messaging/routing/router-options.js'
 import type { TransportPlan } from '../node/create-transport.js'
-import { withoutIndex } from '../options/argument.js'
 import { abortSignal, callable } from '../options/checks.js'
 import { DefaultLogger, needsAction } from '../options/default-logger.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { plainTls } from '../options/network.js'
+import { synchronous } from '../options/predicate.js'
 import { Reader } from '../options/reader.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { refuseUnknownEvent } from '../options/spelling.js'
@@ -116,7 +116,6 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   #contact: Uid | undefined
   #starting: Promise<unknown> | undefined
   #closing: Promise<void> | undefined
-  #hasWarnedOfPredicate = false
 
   constructor(parts: ClientParts, contacts: readonly Address[], settings: ClientSettings) {
     super()
@@ -223,13 +222,12 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     topic: AnyTopic,
     value?: unknown,
     options?: RequestOptions,
-    next?: unknown,
   ): Promise<Out> {
     return this.#recovery.request(
       (...call) => super.request(to, ...call),
       topic,
       value,
-      withoutIndex(options, next),
+      options,
     ) as Promise<Out>
   }
 
@@ -242,17 +240,12 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     return this.#recovery.protect(createRouter(resolveRouterOptions(role, options), this.#routing))
   }
 
-  requestAll<Out>(
-    topic: AnyTopic,
-    value: unknown,
-    options: RequestAllOptions = {},
-    next?: unknown,
-  ): Answers<Out> {
+  requestAll<Out>(topic: AnyTopic, value: unknown, options: RequestAllOptions = {}): Answers<Out> {
     this.#refuseIfClosed()
-    return this.#allMembers.ask(topic, value, withoutIndex(options, next) ?? {}) as Answers<Out>
+    return this.#allMembers.ask(topic, value, options) as Answers<Out>
   }
 
-  shardedProxy(name: string, options: ShardedProxyOptions = {}, next?: unknown): Promise<ShardedProxy> {
+  shardedProxy(name: string, options: ShardedProxyOptions = {}): Promise<ShardedProxy> {
     const router =
       this.#shardRouters.get(name) ??
       new ShardRouter(name, this, this.#environment.clock, this.#parts.log, (letter) => this.#publish(letter))
@@ -261,7 +254,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       this.#refuseIfClosed()
       return router.hostedShards()
     }
-    return openProxy(name, withoutIndex(options, next) ?? {}, {
+    return openProxy(name, options, {
       post: router.post,
       clock: this.#environment.clock,
       hostedShards,
@@ -273,7 +266,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     holds: (members: readonly Member[]) => unknown,
     options: WaitOptions = {},
   ): Promise<readonly Member[]> {
-    callable()(holds, 'predicate')
+    holds = synchronous(holds, 'predicate')
     const reader = new Reader(options, '', ['timeoutMs', 'signal'], new Map())
     const timeoutMs = reader.optional('timeoutMs', timeoutCheck, undefined)
     const signal = reader.optional('signal', abortSignal, undefined)
@@ -294,9 +287,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
             'ERR_SKEIN_ABORTED',
             'the wait of until() was aborted by its signal; the client is still open',
           )
-        const answer = holds(this.members)
-        if (answer instanceof Promise) this.#warnOfAsyncPredicate()
-        if (answer) return this.members
+        if (holds(this.members)) return this.members
         this.#refuseIfClosed()
         if (isLate)
           throw new SkeinError(
@@ -404,16 +395,6 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
 
   #calleesOf({ isSystem }: MessagingEndpoint): OnDemandDialer {
     return isSystem ? this.#systemCallees : this.#callees
-  }
-
-  /** A member rejects such a predicate. A client only warns, because 0.3.0 accepted it. */
-  #warnOfAsyncPredicate(): void {
-    if (this.#hasWarnedOfPredicate) return
-    this.#hasWarnedOfPredicate = true
-    process.emitWarning(
-      'until() did not wait, because its predicate returned a promise; it must be synchronous',
-      { type: 'SkeinWarning', code: 'SKEIN_ASYNC_PREDICATE' },
-    )
   }
 
   #refuseIfClosed(): void {

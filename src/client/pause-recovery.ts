@@ -14,7 +14,6 @@ import type { RequestOptions } from '../messaging/messaging.js'
 import type { AnyTopic } from '../messaging/messenger.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { withParent } from '../messaging/requests/parent.js'
-import { withoutIndex } from '../options/argument.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import type { ShellClock } from '../time/clock.js'
 import { Deferred } from '../time/deferred.js'
@@ -100,7 +99,6 @@ export class PauseRecovery {
       const { signal, timeoutMs: inheritedMs } = withParent(
         { ...own, timeoutMs: undefined },
         topic,
-        undefined,
       ) as RequestOptions
       // `send` applies the parent's deadline again, so a shorter one needs no attention here.
       const defaultUntilMs =
@@ -109,15 +107,17 @@ export class PauseRecovery {
       await this.#wait(refreshed, untilMs, signal ?? undefined)
       const timeoutMs = Math.floor(untilMs - this.#clock.nowMs())
       if (timeoutMs < 1) throw error
-      return send(topic, copy, { ...own, timeoutMs })
+      // The copy also has the names of a router's options, which a peer refuses.
+      const given = Object.entries(own).filter(([, value]) => value !== undefined)
+      return send(topic, copy, { ...Object.fromEntries(given), timeoutMs })
     })
   }
 
   /** Adds the retry to the `request` method of a router or peer. */
   protect<T extends { request: unknown }>(sender: T): T {
     const send = (sender.request as SendRequest).bind(sender)
-    const request = (topic: AnyTopic, value: unknown, options?: RequestOptions, next?: unknown) =>
-      this.request(send, topic, value, withoutIndex(options, next))
+    const request = (topic: AnyTopic, value: unknown, options?: RequestOptions) =>
+      this.request(send, topic, value, options)
     return Object.assign(sender, { request })
   }
 

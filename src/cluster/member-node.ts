@@ -22,7 +22,7 @@ import type { Router } from '../messaging/routing/router.js'
 import type { RoleRouterOptions, RouterOptions } from '../messaging/routing/router-options.js'
 import { drainOnShutdown, unanswered } from '../messaging/shutdown/request-drain.js'
 import { ShutdownSequence } from '../messaging/shutdown/shutdown-sequence.js'
-import { AWAIT_IT, listenerMethod, notOptions, withoutIndex } from '../options/argument.js'
+import { AWAIT_IT, isEventArgument, listenerMethod, notOptions } from '../options/argument.js'
 import { integer } from '../options/checks.js'
 import { DefaultLogger } from '../options/default-logger.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
@@ -284,18 +284,15 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#incarnation.found()
   }
 
-  async leave(
-    first?: NodeReference | LeaveOptions,
-    second: LeaveOptions = {},
-    next?: unknown,
-  ): Promise<void> {
+  async leave(first?: NodeReference | LeaveOptions, second: LeaveOptions = {}): Promise<void> {
+    if (isEventArgument(first) && !this.state.members.some(({ nodeId }) => nodeId === first))
+      return this.leave()
     // A falsy value may stand for a member that was not found, so it must not make this node leave.
     if (first === null || !['undefined', 'string', 'object'].includes(typeof first))
       throw notOptions(first, ['timeoutMs'], AWAIT_IT)
     const hasNodeArgument =
       typeof first === 'string' || (first !== undefined && ('uid' in first || 'host' in first))
-    const options = hasNodeArgument ? (second ?? {}) : (first ?? {})
-    METHOD_CHECKS.leave(options, next)
+    const options = METHOD_CHECKS.leave(hasNodeArgument ? second : first)
     const timeoutMs = leaveTimeoutCheck(options.timeoutMs ?? RUNTIME_LIMITS.leaveTimeoutMs, 'timeoutMs')
     if (this.#supervisor.ending !== undefined && !hasNodeArgument) return this.#awaitOwnRemoval(timeoutMs)
     this.refuseIfEnded()
@@ -320,25 +317,17 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   /** It can be passed directly to `process.on`. */
-  readonly shutdown = listenerMethod(
-    'shutdown',
-    METHOD_CHECKS.shutdown,
-    (options: ShutdownOptions = {}): Promise<Closed> => {
-      METHOD_CHECKS.shutdown(options)
-      const timeoutMs = shutdownTimeoutCheck(
-        options.timeoutMs ?? RUNTIME_LIMITS.shutdownTimeoutMs,
-        'timeoutMs',
-      )
-      this.#closeAtMs = Math.min(
-        this.#closeAtMs ?? Number.POSITIVE_INFINITY,
-        this.#parts.clock.nowMs() + timeoutMs,
-      )
-      if (timeoutMs === 0) this.#supervisor.end()
-      else if (!this.#supervisor.isMember) this.#supervisor.retreat()
-      else this.#leaveAndClose(timeoutMs)
-      return this.closed
-    },
-  )
+  readonly shutdown = listenerMethod('shutdown', 'timeoutMs', (options: ShutdownOptions): Promise<Closed> => {
+    const timeoutMs = shutdownTimeoutCheck(options.timeoutMs ?? RUNTIME_LIMITS.shutdownTimeoutMs, 'timeoutMs')
+    this.#closeAtMs = Math.min(
+      this.#closeAtMs ?? Number.POSITIVE_INFINITY,
+      this.#parts.clock.nowMs() + timeoutMs,
+    )
+    if (timeoutMs === 0) this.#supervisor.end()
+    else if (!this.#supervisor.isMember) this.#supervisor.retreat()
+    else this.#leaveAndClose(timeoutMs)
+    return this.closed
+  })
 
   async [Symbol.asyncDispose](): Promise<void> {
     await (this.#options.onDispose === 'leave' ? this.shutdown() : this.close())
@@ -349,9 +338,9 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#incarnation.submit({ type: 'quarantine', uid })
   }
 
-  watch(node: NodeReference, options: WatchOptions = {}, next?: unknown): DeathWatchHandle {
+  watch(node: NodeReference, options: WatchOptions = {}): DeathWatchHandle {
     const member = this.#otherMember(node, 'use `closed` to watch this node')
-    options = METHOD_CHECKS.watch(options, next)
+    options = METHOD_CHECKS.watch(options)
     const { failAfterMs } = options
     if (failAfterMs !== undefined) failAfterCheck(failAfterMs, 'failAfterMs')
     return this.#watches.open(member, failAfterMs)
@@ -382,22 +371,17 @@ export class MemberNode extends NodeEvents implements Membership {
     return registered(() => this.#shutdown.add('userTasks', () => task()))
   }
 
-  sendToAll(topic: AnyTopic, value: unknown, options: SendToAllOptions = {}, next?: unknown): number {
+  sendToAll(topic: AnyTopic, value: unknown, options: SendToAllOptions = {}): number {
     this.refuseIfEnded()
-    options = METHOD_CHECKS.sendToAll(options, next)
+    options = METHOD_CHECKS.sendToAll(options)
     if (typeof topic === 'string') return this.#messaging.sendToAll(topic, value as Payload, options)
     const type = typeOf(topic)
     return this.#messaging.sendToAll(type.topic, type.input.encode(value), options)
   }
 
-  requestAll<Out>(
-    topic: AnyTopic,
-    value: unknown,
-    options: RequestAllOptions = {},
-    next?: unknown,
-  ): Answers<Out> {
+  requestAll<Out>(topic: AnyTopic, value: unknown, options: RequestAllOptions = {}): Answers<Out> {
     this.#requireInCluster()
-    return this.#messaging.requestAll(topic, value, withoutIndex(options, next) ?? {}) as Answers<Out>
+    return this.#messaging.requestAll(topic, value, options) as Answers<Out>
   }
 
   router(role?: string | RoleRouterOptions, options: RouterOptions = {}): Router {

@@ -1,7 +1,9 @@
 /** Implements `until` and the promise form of `once`, with timeouts, abort signals and rejection on close. */
+
 import type { ClusterState } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
-import { abortSignal, callable, integer } from '../options/checks.js'
+import { abortSignal, integer } from '../options/checks.js'
+import { synchronous } from '../options/predicate.js'
 import { Reader } from '../options/reader.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { refuseUnknownEvent } from '../options/spelling.js'
@@ -45,14 +47,12 @@ export class Waits {
   }
 
   async until(predicate: (state: ClusterState) => unknown, options: WaitOptions): Promise<ClusterState> {
-    callable()(predicate, 'predicate')
+    const holds = synchronous(predicate, 'predicate')
     return this.#wait('the state that until() asks for', options, (resolve, reject) => {
       const check = (): void => {
         try {
           const state = this.#state()
-          const answer = predicate(state)
-          if (answer instanceof Promise) throw asyncPredicateError(answer)
-          if (answer) resolve(state)
+          if (holds(state)) resolve(state)
         } catch (error) {
           reject(error)
         }
@@ -98,15 +98,6 @@ export class Waits {
       for (const cleanup of cleanups) cleanup()
     })
   }
-}
-
-/** Rejects an async predicate, whose promise would always be truthy. */
-function asyncPredicateError(answer: Promise<unknown>): SkeinError {
-  answer.catch(() => {})
-  return new SkeinError(
-    'ERR_SKEIN_INVALID_OPTION',
-    'the predicate of until() returned a promise; it must be synchronous',
-  )
 }
 
 function timeoutError(what: string, timeoutMs: number, { members, unreachable }: ClusterState): SkeinError {

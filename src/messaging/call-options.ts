@@ -10,7 +10,7 @@ import { copyHeaders } from './headers.js'
 import type { RequestOptions, SendOptions, StreamOptions } from './types.js'
 
 export const SEND_NAMES = { lane: true, headers: true } as const
-export const REQUEST_NAMES = { ...SEND_NAMES, timeoutMs: true, signal: true } as const
+export const REQUEST_NAMES = { ...SEND_NAMES, timeoutMs: true, signal: true, parent: true } as const
 
 /** The options that several kinds of call have in common. Headers are validated when they are encoded. */
 interface CommonOptions {
@@ -20,39 +20,25 @@ interface CommonOptions {
   readonly signal?: unknown
 }
 
-/**
- * Throws `ERR_SKEIN_INVALID_OPTION` for an invalid value of an option in `names`. Other options are ignored,
- * because an application may pass one object to several kinds of call.
- */
-export function checkCallValues(options: CommonOptions, names: CommonOptions): void {
-  const { lane, timeoutMs, attemptTimeoutMs, signal } = options
-  if (typeof lane === 'string' && lane !== 'large' && lane !== 'ordinary' && names.lane)
+/** Throws `ERR_SKEIN_INVALID_OPTION` for an invalid value. */
+export function checkCallValues({ lane, timeoutMs, attemptTimeoutMs, signal }: CommonOptions): void {
+  if (typeof lane === 'string' && lane !== 'large' && lane !== 'ordinary')
     throw new InvalidOptionError('lane', lane, "'ordinary' or 'large'")
-  if (timeoutMs !== undefined && names.timeoutMs) timeoutCheck(timeoutMs, 'timeoutMs')
-  if (attemptTimeoutMs !== undefined && names.attemptTimeoutMs)
-    timeoutCheck(attemptTimeoutMs, 'attemptTimeoutMs')
-  if (signal !== undefined && names.signal) abortSignal(signal, 'signal')
+  if (timeoutMs !== undefined) timeoutCheck(timeoutMs, 'timeoutMs')
+  if (attemptTimeoutMs !== undefined) timeoutCheck(attemptTimeoutMs, 'attemptTimeoutMs')
+  if (signal !== undefined) abortSignal(signal, 'signal')
 }
 
-/**
- * Creates the check of one kind of call from its option names. Run it before anything is queued. `parent` is not
- * among the names, because a released program may pass a key of its own such as `parents`.
- */
-export function callCheck<Options extends CommonOptions>(
-  names: Readonly<Record<Exclude<keyof Options, 'parent'>, true>>,
-): (
-  options: Options | null,
-  topic: string | { readonly topic: string },
-  next?: unknown,
-  warnings?: { checkOptions(options: unknown): void },
-) => void {
+/** Creates the check of one kind of call from its option names. Run it before anything is queued. */
+export function callCheck<Options extends object>(
+  names: Readonly<Record<keyof Options, true>>,
+): (options: Options | undefined, topic: string | { readonly topic: string }) => Options {
   const checkOptions = optionsCheck(names, 'timeoutMs' in names ? AWAIT_IT : undefined)
-  return (options, topic, next, warnings) => {
-    if (options === null) return
+  return (given, topic) => {
     try {
-      checkOptions(options, next)
-      checkCallValues(options, names)
-      warnings?.checkOptions(options)
+      const options = checkOptions(given)
+      checkCallValues(options)
+      return options
     } catch (error) {
       throw about(error, undefined, typeof topic === 'string' ? topic : topic.topic, false)
     }
@@ -63,8 +49,8 @@ export function callCheck<Options extends CommonOptions>(
 export function hasOnlyTimeout(options: CallOptions): boolean {
   if (typeof options !== 'object' || options === null) return false
   for (const name in options) if (name !== 'timeoutMs') return false
-  // The loop does not see the getters of a class.
-  const { lane, timeoutMs = 1, attemptTimeoutMs, signal, headers, parent, key, idempotent } = options
+  // The loop does not see the getters of a class. A `Date` or a `Map` has no keys either, but lacks `timeoutMs`.
+  const { lane, timeoutMs, attemptTimeoutMs, signal, headers, parent, key, idempotent } = options
   if (headers !== undefined || parent !== undefined || key !== undefined || idempotent !== undefined)
     return false
   if (lane !== undefined || attemptTimeoutMs !== undefined || signal !== undefined) return false
@@ -73,27 +59,8 @@ export function hasOnlyTimeout(options: CallOptions): boolean {
 
 export const checkSend = callCheck<SendOptions>(SEND_NAMES)
 export const checkRequest = callCheck<RequestOptions>(REQUEST_NAMES)
-export const STREAM_NAMES = { headers: true, signal: true } as const
-export const checkStream = streamCheck<StreamOptions>(STREAM_NAMES)
-
-/** Like `callCheck`, for streams. Only a declared stream has the option `timeoutMs`. */
-export function streamCheck<Options extends StreamOptions>(
-  names: Readonly<Record<Exclude<keyof Options, 'parent'>, true>>,
-): (
-  options: Options | null,
-  topic: string | { readonly topic: string },
-  next: unknown,
-  warnings: { checkOptions(options: unknown): void; onIgnoredStreamTimeout(topic: string): void } | undefined,
-) => void {
-  const undeclared = callCheck<Options>(names)
-  const declared = callCheck<Options>({ ...names, timeoutMs: true })
-  return (options, topic, next, warnings) => {
-    if (Object(topic).stream !== undefined) return declared(options, topic, next, warnings)
-    undeclared(options, topic, next, warnings)
-    if ((options as CallOptions | null)?.timeoutMs !== undefined)
-      warnings?.onIgnoredStreamTimeout(Object(topic).topic ?? topic)
-  }
-}
+export const STREAM_NAMES = { headers: true, timeoutMs: true, signal: true, parent: true } as const
+export const checkStream = callCheck<StreamOptions>(STREAM_NAMES)
 
 /** The options of all kinds of call. */
 export interface CallOptions extends RequestOptions {
@@ -120,15 +87,21 @@ export function copyOptions<Options extends CallOptions>(
   return copy satisfies Record<keyof CallOptions, unknown> as Options
 }
 
+/** A symbol, so that the check of the public option names does not see it. */
+export const IS_ONE_WAY = Symbol('isOneWay')
+
 export interface InternalRequestOptions extends RequestOptions {
   /** Set for calls to units. A one-way message must not be shed, because nobody would retry it. */
-  readonly isOneWay?: boolean | undefined
+  readonly [IS_ONE_WAY]?: boolean | undefined
 }
 
 /** Copies the options field by field, because adding a property to a spread copy is slow in V8. */
 export function replaceHeaders(
   options:
-    | Handled<InternalRequestOptions, 'lane' | 'timeoutMs' | 'signal' | 'isOneWay' | 'headers' | 'parent'>
+    | Handled<
+        InternalRequestOptions,
+        'lane' | 'timeoutMs' | 'signal' | typeof IS_ONE_WAY | 'headers' | 'parent'
+      >
     | undefined,
   headers: SendOptions['headers'],
 ): InternalRequestOptions {
@@ -136,7 +109,7 @@ export function replaceHeaders(
     lane: options?.lane,
     timeoutMs: options?.timeoutMs,
     signal: options?.signal,
-    isOneWay: options?.isOneWay,
+    [IS_ONE_WAY]: options?.[IS_ONE_WAY],
     headers,
   }
 }

@@ -1,6 +1,5 @@
 /** `withCodec`: wraps a byte messaging API so that it sends and receives values. */
 
-import { withoutIndex } from '../options/argument.js'
 import { type Codec, decodeValue, encodeValue } from './codecs/codec.js'
 import type { TypedStream } from './codecs/typed-stream.js'
 import { decodeStream, encodeStream } from './codecs/value-stream.js'
@@ -84,37 +83,18 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
     this.#responseCodec = responseCodec
   }
 
-  send(to: To, topic: string, value: In, options?: SendOptions, next?: unknown): boolean {
-    return this.#messaging.send(
-      to,
-      topic,
-      encodeValue(this.#requestCodec, topic, value),
-      withoutIndex(options, next),
-    )
+  send(to: To, topic: string, value: In, options?: SendOptions): boolean {
+    return this.#messaging.send(to, topic, encodeValue(this.#requestCodec, topic, value), options)
   }
 
-  async request(to: To, topic: string, value: In, options?: RequestOptions, next?: unknown): Promise<Out> {
+  async request(to: To, topic: string, value: In, options?: RequestOptions): Promise<Out> {
     const bytes = encodeValue(this.#requestCodec, topic, value)
-    return decodeValue(
-      this.#responseCodec,
-      topic,
-      await this.#messaging.request(to, topic, bytes, withoutIndex(options, next)),
-    )
+    return decodeValue(this.#responseCodec, topic, await this.#messaging.request(to, topic, bytes, options))
   }
 
-  stream(
-    to: To,
-    topic: string,
-    source?: AsyncIterable<In>,
-    options?: StreamOptions,
-    next?: unknown,
-  ): TypedStream<Out> {
+  stream(to: To, topic: string, source?: AsyncIterable<In>, options?: StreamOptions): TypedStream<Out> {
     const chunks = source === undefined ? undefined : encodeStream(this.#requestCodec, topic, source)
-    return new DecodedStream(
-      this.#messaging.stream(to, topic, chunks, withoutIndex(options, next)),
-      this.#responseCodec,
-      topic,
-    )
+    return new DecodedStream(this.#messaging.stream(to, topic, chunks, options), this.#responseCodec, topic)
   }
 
   handle(topic: string, handler: TypedHandler<In, Out>, options?: HandleOptions): () => void {

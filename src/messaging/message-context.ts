@@ -14,15 +14,12 @@ export const TIME_LEFT = Symbol.for('skein.timeLeft')
 export const CURRENT_TURN = Symbol.for('skein.currentTurn')
 /** A symbol, so that a program can still serialize a context. */
 const TIMER = Symbol('timer')
-const WARN = Symbol('warn')
 
 /** Gives a context with a deadline its clock. */
 export interface ContextTimer {
   nowMs(): number
   /** Called when the handler of a running call first reads `signal`. */
   watch?(context: InboundContext): void
-  /** Called when the handler reads a property that only a context of gRPC has. */
-  onAbsent?(name: 'deadline' | 'metadata'): void
 }
 
 export class InboundContext implements HandlerContext {
@@ -85,30 +82,6 @@ export class InboundContext implements HandlerContext {
     return () => Math.max(0, Math.floor(this[TIME_LEFT]() - roundingMs))
   }
 
-  set remainingMs(value: unknown) {
-    assign(this, 'remainingMs', value)
-  }
-
-  get deadline(): undefined {
-    return void this[WARN]('deadline')
-  }
-
-  set deadline(value: unknown) {
-    assign(this, 'deadline', value)
-  }
-
-  get metadata(): undefined {
-    return void this[WARN]('metadata')
-  }
-
-  set metadata(value: unknown) {
-    assign(this, 'metadata', value)
-  }
-
-  [WARN](name: 'deadline' | 'metadata'): void {
-    this[TIMER]?.onAbsent?.(name)
-  }
-
   /** True if the caller has canceled the request or timed out. */
   isGivenUp(nowMs: number): boolean {
     return this.aborted || nowMs >= this.deadlineMs
@@ -164,22 +137,9 @@ export class InterceptedContext extends InboundContext {
     return this.original.remainingMs ?? noDeadline
   }
 
-  override set remainingMs(value: unknown) {
-    assign(this, 'remainingMs', value)
-  }
-
-  override [WARN](name: 'deadline' | 'metadata'): void {
-    if (this.original instanceof InboundContext) this.original[WARN](name)
-  }
-
   override get signal(): AbortSignal {
     return this.original.signal
   }
-}
-
-/** A released program may keep a value of its own on a context, under the name of an accessor. */
-function assign(context: InboundContext, name: string, value: unknown): void {
-  Object.defineProperty(context, name, { value, writable: true, enumerable: true, configurable: true })
 }
 
 /** The `remainingMs` of a message without a deadline. */

@@ -22,7 +22,6 @@ import type { MessageHeaders } from './headers.js'
 import type { ListenOptions, Registration } from './registration.js'
 import type {
   BorrowedBytes,
-  DeclaredStreamOptions,
   Handler,
   HandlerContext,
   MessageContext,
@@ -72,7 +71,7 @@ export interface Peer {
   stream<Given, Out>(
     type: StreamType<'server', unknown, Out, Given, never>,
     request: Fixed<Given>,
-    options?: DeclaredStreamOptions,
+    options?: StreamOptions,
   ): TypedStream<Out>
   /** Opens a server stream whose input is `void`. */
   stream<Out>(type: StreamType<'server', unknown, Out, void, never>): TypedStream<Out>
@@ -80,7 +79,7 @@ export interface Peer {
   stream<Given, Out>(
     type: StreamType<'bidi', unknown, Out, Given, never>,
     source?: StreamSource<Fixed<Given>>,
-    options?: DeclaredStreamOptions,
+    options?: StreamOptions,
   ): TypedStream<Out>
   /**
    * Opens a bidirectional stream and reads `source` as fast as the peer consumes it. Throws
@@ -89,8 +88,7 @@ export interface Peer {
    * `_CLOSED`.
    */
   stream(
-    topic: string &
-      Hint<"a type with stream: 'server' takes one value, others an iterable; timeoutMs needs the option stream">,
+    topic: string & Hint<"a type with stream: 'server' takes one value, others an iterable">,
     source?: AsyncIterable<Payload>,
     options?: StreamOptions,
   ): MessageStream
@@ -157,7 +155,7 @@ export interface Messaging<To> {
     to: To,
     type: StreamType<'server', unknown, Out, Given, never>,
     request: Fixed<Given>,
-    options?: DeclaredStreamOptions,
+    options?: StreamOptions,
   ): TypedStream<Out>
   /** Opens a server stream whose input is `void`. */
   stream<Out>(to: To, type: StreamType<'server', unknown, Out, void, never>): TypedStream<Out>
@@ -166,13 +164,12 @@ export interface Messaging<To> {
     to: To,
     type: StreamType<'bidi', unknown, Out, Given, never>,
     source?: StreamSource<Fixed<Given>>,
-    options?: DeclaredStreamOptions,
+    options?: StreamOptions,
   ): TypedStream<Out>
   /** Opens a bidirectional stream. Read the result with `for await`. See `Peer.stream` for the errors. */
   stream(
     to: To,
-    topic: string &
-      Hint<"a type with stream: 'server' takes one value, others an iterable; timeoutMs needs the option stream">,
+    topic: string & Hint<"a type with stream: 'server' takes one value, others an iterable">,
     source?: AsyncIterable<Payload>,
     options?: StreamOptions,
   ): MessageStream

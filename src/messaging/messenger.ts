@@ -37,14 +37,8 @@ import { withParent } from './requests/parent.js'
 /** The topic parameter of the implementations. The public overloads tie each topic to its value type. */
 export type AnyTopic = string | AnyMessageType
 
-function readRequestOptions(
-  options: RequestOptions,
-  topic: AnyTopic,
-  next: unknown,
-  { warnings }: TopicTable,
-) {
-  checkRequest(options, topic, next, warnings)
-  return withParent(options, typeof topic === 'string' ? topic : topic.topic, warnings)
+function readRequestOptions(options: RequestOptions, topic: AnyTopic): RequestOptions {
+  return withParent(checkRequest(options, topic), typeof topic === 'string' ? topic : topic.topic)
 }
 
 export abstract class Messenger<To> implements Messaging<To> {
@@ -70,24 +64,17 @@ export abstract class Messenger<To> implements Messaging<To> {
     return this.#topics
   }
 
-  send(to: To, topic: AnyTopic, value: unknown, options?: SendOptions, next?: unknown): boolean {
-    if (options !== undefined) checkSend(options, topic, next, this.#topics.warnings)
+  send(to: To, topic: AnyTopic, value: unknown, options?: SendOptions): boolean {
+    if (options !== undefined) checkSend(options, topic)
     if (typeof topic === 'string') return this.#linkFor(to, topic).send(topic, value as Payload, options)
     const type = typeOf(topic)
     return this.#linkFor(to, type.topic).send(type.topic, payloadOf(type.input, value), options)
   }
 
-  request<Out>(
-    to: To,
-    topic: AnyTopic,
-    value?: unknown,
-    options?: RequestOptions,
-    next?: unknown,
-  ): Promise<Out> {
+  request<Out>(to: To, topic: AnyTopic, value?: unknown, options?: RequestOptions): Promise<Out> {
     try {
       const type = typeof topic === 'string' ? undefined : typeOf(topic)
-      if (options !== undefined && !hasOnlyTimeout(options))
-        options = readRequestOptions(options, topic, next, this.#topics)
+      if (options !== undefined && !hasOnlyTimeout(options)) options = readRequestOptions(options, topic)
       if (type === undefined)
         return this.#linkFor(to, topic as string).request(
           topic as string,
@@ -101,15 +88,9 @@ export abstract class Messenger<To> implements Messaging<To> {
     }
   }
 
-  stream<Stream>(
-    to: To,
-    topic: StreamTopic,
-    source?: unknown,
-    options?: StreamOptions,
-    next?: unknown,
-  ): Stream {
-    if (options !== undefined) checkStream(options, topic, next, this.#topics.warnings)
-    return openStream(topic, source, options, this.#topics.warnings, (name, chunks, own) =>
+  stream<Stream>(to: To, topic: StreamTopic, source?: unknown, options?: StreamOptions): Stream {
+    if (options !== undefined) checkStream(options, topic)
+    return openStream(topic, source, options, (name, chunks, own) =>
       this.#linkFor(to, name, true).stream(name, chunks, own),
     )
   }
@@ -179,18 +160,17 @@ class NamedPeer<To> implements Peer {
     this.#link = resolve(to)
   }
 
-  send(topic: AnyTopic, value: unknown, options?: SendOptions, next?: unknown): boolean {
-    if (options !== undefined) checkSend(options, topic, next, this.#link.endpoint.topics.warnings)
+  send(topic: AnyTopic, value: unknown, options?: SendOptions): boolean {
+    if (options !== undefined) checkSend(options, topic)
     if (typeof topic === 'string') return this.#current(topic).send(topic, value as Payload, options)
     const type = typeOf(topic)
     return this.#current(type.topic).send(type.topic, payloadOf(type.input, value), options)
   }
 
-  request<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions, next?: unknown): Promise<Out> {
+  request<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
     try {
       const type = typeof topic === 'string' ? undefined : typeOf(topic)
-      if (options !== undefined && !hasOnlyTimeout(options))
-        options = readRequestOptions(options, topic, next, this.#link.endpoint.topics)
+      if (options !== undefined && !hasOnlyTimeout(options)) options = readRequestOptions(options, topic)
       if (type === undefined)
         return this.#current(topic as string).request(
           topic as string,
@@ -204,10 +184,9 @@ class NamedPeer<To> implements Peer {
     }
   }
 
-  stream<Stream>(topic: StreamTopic, source?: unknown, options?: StreamOptions, next?: unknown): Stream {
-    const { warnings } = this.#link.endpoint.topics
-    if (options !== undefined) checkStream(options, topic, next, warnings)
-    return openStream(topic, source, options, warnings, (name, chunks, own) =>
+  stream<Stream>(topic: StreamTopic, source?: unknown, options?: StreamOptions): Stream {
+    if (options !== undefined) checkStream(options, topic)
+    return openStream(topic, source, options, (name, chunks, own) =>
       this.#current(name).stream(name, chunks, own),
     )
   }

@@ -19,11 +19,7 @@ import { type ListenOptions, type Registration, registered, signalOf } from '../
 import type { Router } from '../messaging/routing/router.js'
 import { ProcessHold } from '../messaging/shutdown/process-hold.js'
 import { ShutdownNotices } from '../messaging/shutdown/shutdown-notices.js'
-import {
-  checkShutdown,
-  TransportShutdown,
-  type TransportShutdownOptions,
-} from '../messaging/shutdown/transport-shutdown.js'
+import { TransportShutdown, type TransportShutdownOptions } from '../messaging/shutdown/transport-shutdown.js'
 import type { ManagementOptions } from '../operate/management/options.js'
 import { listenerMethod, optionsObject } from '../options/argument.js'
 import { callable, flag, integer, logger, text } from '../options/checks.js'
@@ -425,7 +421,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   }
 
   /** It can be passed directly to `process.on`. */
-  readonly shutdown = listenerMethod('shutdown', checkShutdown, (options?: TransportShutdownOptions) =>
+  readonly shutdown = listenerMethod('shutdown', 'timeoutMs', (options: TransportShutdownOptions) =>
     this.#drain.run(options),
   )
 

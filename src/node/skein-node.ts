@@ -23,7 +23,6 @@ import type { Membership } from '../cluster/membership.js'
 import type { NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { ResolvedOptions } from '../cluster/options/member-options.js'
 import type { UniqueAddress } from '../core/model/address.js'
-import { withoutIndex } from '../options/argument.js'
 import { callable, oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { contextNeutral } from '../platform/async-context.js'
@@ -33,7 +32,7 @@ import type { Directory } from '../services/directory/directory.js'
 import type { KnownNode } from '../services/directory/known-node.js'
 import type { LiveDirectory } from '../services/directory/live-directory.js'
 import { NodeRegistry } from '../services/directory/node-registry.js'
-import type { Election, Lock, LockOptions } from '../services/locks/lock.js'
+import type { Election, ElectionOptions, Lock, LockOptions } from '../services/locks/lock.js'
 import { Waits } from '../services/ownership/waits.js'
 import { sessionsOn } from '../services/sessions/live-sessions.js'
 import type { SessionOptions } from '../services/sessions/options.js'
@@ -197,7 +196,7 @@ export interface Cluster extends TopicSource, Membership {
    * Makes this node a candidate in the named election. One candidate leads until it steps down, loses its
    * lease or leaves the cluster. Throws like `host`.
    */
-  election(name: string): Election
+  election(name: string, options?: ElectionOptions): Election
   /** The snapshot store, for inspection. Undefined if none is configured. */
   readonly snapshots: SnapshotStore | undefined
 }
@@ -372,12 +371,12 @@ export class SkeinNode extends MemberNode implements Cluster {
     return sharded(this.#services.units, this.#lazyServices, name, options, stored)
   }
 
-  shardedProxy(name: string, options: ShardedProxyOptions = {}, next?: unknown): Promise<ShardedProxy> {
+  shardedProxy(name: string, options: ShardedProxyOptions = {}): Promise<ShardedProxy> {
     const hostedShards = async () => {
       this.refuseIfEnded()
       return recordedShardCount(this.directory, name)
     }
-    return openProxy(name, withoutIndex(options, next) ?? {}, {
+    return openProxy(name, options, {
       post: this.#lazyServices,
       clock: this.#services.units.clock,
       hostedShards,
@@ -385,8 +384,8 @@ export class SkeinNode extends MemberNode implements Cluster {
     })
   }
 
-  lock(name: string, options: LockOptions = {}, next?: unknown): Promise<Lock> {
-    return this.#takeLock(name, options, false, next) as Promise<Lock>
+  lock(name: string, options: LockOptions = {}, task?: unknown): Promise<Lock> {
+    return this.#takeLock(name, options, false, task) as Promise<Lock>
   }
 
   async withLock<T>(
@@ -403,24 +402,24 @@ export class SkeinNode extends MemberNode implements Cluster {
     }
   }
 
-  tryLock(name: string, options: LockOptions = {}, next?: unknown): Promise<Lock | undefined> {
-    return this.#takeLock(name, options, true, next)
+  tryLock(name: string, options: LockOptions = {}, task?: unknown): Promise<Lock | undefined> {
+    return this.#takeLock(name, options, true, task)
   }
 
-  election(name: string): Election {
+  election(name: string, options?: ElectionOptions): Election {
     this.refuseIfEnded()
-    return this.#services.election(name)
+    return this.#services.election(name, options)
   }
 
   async #takeLock(
     name: string,
     options: LockOptions,
     isTry: boolean,
-    next: unknown,
+    task: unknown,
   ): Promise<Lock | undefined> {
     this.refuseIfEnded()
     this.#waits.watch()
-    return this.#services.locks.take(name, options, isTry, next)
+    return this.#services.locks.take(name, options, isTry, task)
   }
 
   protected override queryOwnership(options: OwnershipOptions): Promise<Ownership> {

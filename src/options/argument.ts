@@ -1,6 +1,7 @@
-/** Checks the kind of the argument in which a public call takes its options. */
-import { InvalidOptionError } from './invalid-option.js'
-import { spellingOf } from './spelling.js'
+/** The rule for the options of every public call: they are an object or absent, and an unknown name throws. */
+import { constants } from 'node:os'
+import { type InvalidOptionError, refusal, refuseUnknownKeys } from './invalid-option.js'
+import { intendedName } from './nearest.js'
 
 /** For each kind of bare value, the options that it may have been meant for, most likely first. */
 const LIKELY_NAMES: Readonly<Record<string, readonly string[]>> = {
@@ -9,25 +10,16 @@ const LIKELY_NAMES: Readonly<Record<string, readonly string[]>> = {
     ...['intervalMs', 'keepMs', 'downMs', 'concurrency', 'bufferMax', 'seed'],
   ],
   string: [
-    'listen',
-    'name',
-    'address',
-    'role',
-    'group',
-    'path',
-    'prefix',
-    'key',
-    'lane',
-    'strategy',
-    'encoding',
-    'after',
+    ...['listen', 'name', 'address', 'role', 'group', 'path', 'prefix'],
+    ...['key', 'lane', 'strategy', 'encoding', 'after'],
   ],
   boolean: ['readOnly', 'receipt', 'oneWay', 'includeSelf', 'idempotent', 'onePerGroup'],
   function: ['validate', 'where', 'factory', 'run', 'onFault', 'onConflict'],
+  AbortSignal: ['signal'],
+  Date: ['timeoutMs'],
+  Map: ['headers', 'metadata'],
+  Headers: ['headers'],
 }
-
-/** A lower number is no lifetime of a lease, but an index, as from `Array.from(paths, fileLease)`. */
-const TTL_MIN_MS = 100
 
 /** The most option names that a message lists. */
 const LISTED_NAMES_MAX = 4
@@ -35,14 +27,26 @@ const LISTED_NAMES_MAX = 4
 /** The advice for a callback that is passed to a call with a promise. */
 export const AWAIT_IT = 'This call takes no callback: await its result'
 
-function likelyName(value: unknown, known: readonly string[]): string | undefined {
-  const name = LIKELY_NAMES[typeof value]?.find((one) => known.includes(one))
-  return name === 'ttlMs' && Number(value) < TTL_MIN_MS ? undefined : name
+const ADVICE: Readonly<Record<string, string>> = {
+  number: 'If map or forEach passes this index, call through an arrow function',
+  Promise: 'Await it first',
 }
 
-function expectedObject(value: unknown, known: readonly string[]): string {
-  const names = likelyName(value, known) ?? known.slice(0, LISTED_NAMES_MAX).join(', ')
-  return names === '' ? 'an object' : `an object, such as { ${names} }`
+/** Returns `Object` for a literal or an instance of the program's own class, and otherwise the name of the type. */
+function kindOf(value: unknown): string {
+  if (typeof value !== 'object') return typeof value
+  if (value === null) return 'null'
+  if (Object.getPrototypeOf(value) === Object.prototype) return 'Object'
+  // A polyfill may have no tag.
+  if ('aborted' in value && 'addEventListener' in value) return 'AbortSignal'
+  if (typeof Object(value).then === 'function') return 'Promise'
+  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1)
+  return tag === 'Module' ? 'Object' : tag
+}
+
+/** False for a primitive, a function, and a built-in object such as an array, a signal, a `Map` or a promise. */
+export function isOptionsObject(value: unknown): value is object {
+  return kindOf(value) === 'Object'
 }
 
 /** The error for a value in the place of options. `callbackAdvice` names the call that suits a function. */
@@ -50,90 +54,87 @@ export function notOptions(
   value: unknown,
   known: readonly string[],
   callbackAdvice?: string,
-  path = 'options',
 ): InvalidOptionError {
-  const advice = typeof value === 'function' && callbackAdvice !== undefined ? `. ${callbackAdvice}` : ''
-  return new InvalidOptionError(path, value, expectedObject(value, known) + advice)
-}
-
-/** The option names of the calls that have warned. */
-const warned = new Set<string>()
-
-/** The warning never quotes the value, which may be a secret. */
-function warnOfIgnored(value: unknown, known: readonly string[]): void {
-  const call = known.join()
-  if (warned.has(call)) return
-  warned.add(call)
-  const kind = Array.isArray(value) ? 'an array' : `a ${typeof value}`
-  process.emitWarning(
-    `${kind} in the place of options is ignored. Pass ${expectedObject(value, known)}. If map, forEach or an event emitter passes that argument, call through an arrow function that omits it`,
-    { type: 'SkeinWarning', code: 'SKEIN_OPTIONS_IGNORED' },
+  const kind = kindOf(value)
+  const names =
+    LIKELY_NAMES[kind]?.find((name) => known.includes(name)) ?? known.slice(0, LISTED_NAMES_MAX).join(', ')
+  const advice = kind === 'function' ? callbackAdvice : ADVICE[kind]
+  // A string or an object may hold a secret.
+  const isHidden = kind === 'string' || (typeof value === 'object' && value !== null)
+  return refusal(
+    'options',
+    isHidden ? `(${kind})` : value,
+    `an object, such as { ${names} }${advice === undefined ? '' : `. ${advice}`}`,
   )
 }
 
 /**
- * Checks a value that is no options object. A function throws `ERR_SKEIN_INVALID_OPTION`, because its work
- * would be skipped, unless it has options as properties, like a class with static methods. The caller ignores
- * any other value. That causes a warning, unless the value is falsy, as from `condition && { … }`, or a `true`
- * that suits no option of the call, such as the `isBinary` that a WebSocket gives a listener.
+ * Checks only the kind of the options, and returns an empty object if they are absent. `condition && { … }` gives
+ * absent options, except for 0, which may be a timeout or an index.
  */
-export function checkKind(value: unknown, known: readonly string[], callbackAdvice?: string): void {
-  if (typeof value === 'object' || !value) return
-  if (value === true && likelyName(value, known) === undefined) return
-  if (typeof value !== 'function') warnOfIgnored(value, known)
-  else if (!known.some((name) => name !== 'name' && name in value))
-    throw notOptions(value, known, callbackAdvice)
+export function optionsObject<T>(
+  given: T,
+  known: readonly string[],
+  callbackAdvice?: string,
+): NonNullable<T> {
+  if (isOptionsObject(given)) return given
+  if (given === undefined || given === null || given === false || given === '') return {} as NonNullable<T>
+  throw notOptions(given, known, callbackAdvice)
 }
 
-/** For a call that refuses unknown keys. Returns an empty object instead of a value that is ignored. */
-export function optionsObject<T>(value: T, known: readonly string[]): T {
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value
-  if (typeof value === 'function') throw notOptions(value, known)
-  if (value) warnOfIgnored(value, known)
-  return {} as T
-}
-
-/** Drops the index or key that `map` and `forEach` pass as `options`. Their collection is the `next` argument. */
-export function withoutIndex<T>(options: T, next: unknown): T | undefined {
-  if (typeof next !== 'object' || next === null || typeof options === 'object') return options
-  const isCollection = Symbol.iterator in next || Object.hasOwn(next, options as PropertyKey)
-  return isCollection ? undefined : options
+/** True for the context of a handler, unit or entity, also for one that a test has built. */
+export function isHandlerContext(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null || !('signal' in value)) return false
+  return typeof Object(value).remainingMs === 'function' || ('from' in value && 'topic' in value)
 }
 
 /**
- * Returns the options, or an empty object for `null`. Throws `ERR_SKEIN_INVALID_OPTION`. `next` is the argument
- * after the options, for `withoutIndex`.
+ * Applies the rule, and returns the options or an empty object. A handler's context is valid in a call that takes
+ * its `signal` or its `headers`. Throws `ERR_SKEIN_INVALID_OPTION`.
  */
-export type OptionsCheck = <T>(options: T, next?: unknown) => T
+export function checkOptions<T>(given: T, known: readonly string[], callbackAdvice?: string): NonNullable<T> {
+  // As in `fetch`, a controller stands for `{ signal }`.
+  if (given instanceof AbortController && known.includes('signal')) return given
+  const options = optionsObject(given, known, callbackAdvice)
+  if (!isHandlerContext(options)) refuseUnknownKeys(options, known, '')
+  else if (!known.includes('signal') && !known.includes('headers'))
+    throw refusal('options', "(a handler's context)", `an object, such as { ${known[0]} }`)
+  return options
+}
 
-/** Creates the check of a call that ignores unrelated keys. It refuses a function and misspelled names. */
+/** Returns the options, or an empty object if they are absent. Throws `ERR_SKEIN_INVALID_OPTION`. */
+export type OptionsCheck = <T>(options: T) => NonNullable<T>
+
+/** Creates the check of one call. The compiler checks that `names` is complete. */
 export function optionsCheck<T>(
   names: Readonly<Record<keyof T, true>>,
   callbackAdvice?: string,
 ): OptionsCheck {
-  const checkSpelling = spellingOf(names)
   const known = Object.keys(names)
-  return (options, next) => {
-    if (typeof options === 'object') checkSpelling(options)
-    else checkKind(withoutIndex(options, next), known, callbackAdvice)
-    return options ?? ({} as typeof options)
-  }
+  return (options) => checkOptions(options, known, callbackAdvice)
+}
+
+/** True for what a listener gets from `process`, an `EventTarget` or a rejected promise. */
+export function isEventArgument(value: unknown): boolean {
+  if (typeof value === 'string') return Object.hasOwn(constants.signals, value)
+  return value instanceof Event || kindOf(value) === 'Error' || value instanceof Error
 }
 
 /**
- * Creates a method that also serves as a listener, to which an emitter or a promise may pass any value. It
- * runs `check` only if it is called on an object that has it as `name`, and not for the name of a signal.
+ * Creates a method with the one option `option`, which also serves as a listener. An emitter or a promise may pass
+ * it any value. So unless the program calls it on its object, only a value that names the option counts as options.
  */
 export function listenerMethod<Options, Result>(
   name: string,
-  check: (options: unknown) => void,
-  run: (options?: Options) => Result,
+  option: keyof Options & string,
+  run: (options: Options) => Result,
 ): (options?: Options) => Result {
-  function method(this: Readonly<Record<string, unknown>> | undefined, options?: Options): Result {
-    if (typeof options === 'object') return run(options ?? undefined)
-    const isSignal = typeof options === 'string' && /^SIG[A-Z\d]+$/.test(options)
-    if (this?.[name] === method && !isSignal) check(options)
-    return run()
+  const known = [option]
+  const namesOption = (given: unknown) =>
+    isOptionsObject(given) && (option in given || Object.keys(given).some((key) => intendedName(key, known)))
+  function method(this: Readonly<Record<string, unknown>> | undefined, given?: Options): Result {
+    const isOptions = this?.[name] === method ? !isEventArgument(given) : namesOption(given)
+    return run(checkOptions(isOptions ? given : undefined, known, AWAIT_IT))
   }
   return Object.assign(method, { bind: bindWithoutThis })
 }

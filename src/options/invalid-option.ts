@@ -1,6 +1,8 @@
 /** The error that option validation throws, and helpers for unknown option names. */
+
 import { inspect } from 'node:util'
 import { brandClass, SkeinError } from '../errors.js'
+import { adviceFor, equivalentOf } from './foreign-names.js'
 import { intendedName, nearest, relatedNames } from './nearest.js'
 
 /** An error quotes at most this many characters of a value. */
@@ -34,14 +36,21 @@ function quote(value: unknown): string {
   return text.length <= QUOTED_VALUE_MAX ? text : `${text.slice(0, QUOTED_VALUE_MAX)}...`
 }
 
-/** Throws for the first key that is not known, naming the nearest one that is. */
+/** The error of a check that runs before the call does anything. */
+export function refusal(path: string, value: unknown, expectation: string): InvalidOptionError {
+  return Object.assign(new InvalidOptionError(path, value, expectation), { maybeHandled: false })
+}
+
+/** Throws for the first key that is not known, also an inherited one, and names what to write instead. */
 export function refuseUnknownKeys(source: object, known: readonly string[], prefix: string): void {
-  for (const key of Object.keys(source)) {
-    if (known.includes(key)) continue
-    const near = intendedName(key, known) ?? nearest(key, known)
+  for (const key in source) {
+    if (known.includes(key) || (key in Object.prototype && !Object.hasOwn(source, key))) continue
     const value = (source as Record<string, unknown>)[key]
-    if (near !== undefined) throw unknownOption(prefix, key, value, near)
-    throw new InvalidOptionError(`${prefix}${key}`, redacted(value), choicesFor(key, known))
+    const advice = known.length <= LISTED_NAMES_MAX ? adviceFor(key, known) : undefined
+    const meant =
+      intendedName(key, known) ?? equivalentOf(key, known) ?? (advice ? undefined : nearest(key, known))
+    if (meant !== undefined) throw unknownOption(prefix, key, value, meant)
+    throw refusal(prefix + key, redacted(value), choicesFor(key, known) + (advice ? `. ${advice}` : ''))
   }
 }
 
@@ -57,11 +66,7 @@ export function unknownOption(
   value: unknown,
   meant: string,
 ): InvalidOptionError {
-  return new InvalidOptionError(
-    `${prefix}${key}`,
-    redacted(value),
-    `${prefix}${meant} (no option has this name)`,
-  )
+  return refusal(prefix + key, redacted(value), `${prefix}${meant} (no option has this name)`)
 }
 
 /** An unknown key may be a misspelled `secret`, `token` or `tls`, so strings and objects are hidden. */

@@ -22,7 +22,6 @@ import {
 } from '../transport/transport.js'
 import { address, type Check, integer, isUnspecified, listOf, oneOf, real, text } from './checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
-import { intendedName } from './nearest.js'
 import type { Reader } from './reader.js'
 import type { Logger, TransportFactory } from './types.js'
 
@@ -144,17 +143,11 @@ export const oneSecret: Check<Uint8Array> = (value, path) => {
   return secretList(value, path)[0] as Uint8Array
 }
 
-/** Validates and normalizes TLS options. Unknown fields are rejected unless `pass` accepts them. */
-export function tlsOption(
-  value: unknown,
-  path: string,
-  check = checkTls,
-  pass = (_name: string) => false,
-): TlsOptions {
+/** Validates and normalizes TLS options. Unknown fields are refused. */
+export function tlsOption(value: unknown, path: string, check = checkTls): TlsOptions {
   if (typeof value === 'object' && value !== null && !Array.isArray(value) && !ArrayBuffer.isView(value)) {
     // Hide the values: a misspelled field may contain a private key.
-    const names = Object.keys(value).filter((name) => !pass(name))
-    const hidden = Object.fromEntries(names.map((name) => [name, '(not shown)']))
+    const hidden = Object.fromEntries(Object.keys(value).map((name) => [name, '(not shown)']))
     refuseUnknownKeys(hidden, TLS_FIELDS, `${path}.`)
   }
   try {
@@ -166,9 +159,9 @@ export function tlsOption(
   }
 }
 
-/** Validates the argument of `setTls`. Unknown fields are allowed unless they look like typos. */
+/** Validates the argument of `setTls`. */
 export function plainTls(tls: CertificateOptions): TlsOptions {
-  return tlsOption(tls, 'tls', checkTls, (name) => intendedName(name, TLS_FIELDS) === undefined)
+  return tlsOption(tls, 'tls')
 }
 
 /** Reads the credentials that authenticate peers. */

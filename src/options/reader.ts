@@ -1,8 +1,8 @@
 /** Reads an options object, rejects unknown keys and records each value's origin in `origins`, if given. */
 
-import { optionsObject } from './argument.js'
+import { checkOptions, isOptionsObject } from './argument.js'
 import type { Check } from './checks.js'
-import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
+import { refusal, refuseUnknownKeys } from './invalid-option.js'
 import type { OptionOrigin } from './types.js'
 
 /** Returns the option names of `T`. The compiler checks that the table is complete. */
@@ -16,11 +16,11 @@ export class Reader {
   readonly #origins: Map<string, OptionOrigin> | undefined
 
   constructor(given: unknown, prefix: string, known: readonly string[], origins?: Map<string, OptionOrigin>) {
-    const source = prefix === '' ? optionsObject(given, known) : given
-    if (typeof source !== 'object' || source === null || Array.isArray(source))
-      throw new InvalidOptionError(prefix.slice(0, -1), source, 'an object')
-    refuseUnknownKeys(source, known, prefix)
-    this.#source = source as Record<string, unknown>
+    if (prefix === '') this.#source = checkOptions(given, known) as Record<string, unknown>
+    else if (isOptionsObject(given)) {
+      refuseUnknownKeys(given, known, prefix)
+      this.#source = given as Record<string, unknown>
+    } else throw refusal(prefix.slice(0, -1), given, 'an object')
     this.#prefix = prefix
     this.#origins = origins
   }

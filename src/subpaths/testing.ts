@@ -14,7 +14,7 @@ import '../platform/node-version.js'
 import { optionsCheck } from '../options/argument.js'
 import { integer } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { readPlan, TEST_LIMITS } from '../test-cluster/options.js'
+import { checkLatency, readPlan, TEST_LIMITS } from '../test-cluster/options.js'
 import type {
   AdvanceOptions,
   DiskFault,
@@ -24,7 +24,7 @@ import type {
   TestNodes,
   TestSide,
 } from '../test-cluster/test-cluster.js'
-import { networkSpelling, type TestNetwork, testNetwork } from '../test-cluster/test-network.js'
+import { type TestNetwork, testNetwork } from '../test-cluster/test-network.js'
 import { VirtualCluster } from '../test-cluster/virtual-cluster.js'
 import { RealClock } from '../time/virtual-clock.js'
 import type { End, LatencyRange, WayOptions } from '../transport/memory/link-faults.js'
@@ -90,6 +90,6 @@ export function memoryNetwork(
   options: { readonly latency?: LatencyRange; readonly seed?: number } = {},
 ): TestNetwork {
   options = checkOptionNames(options)
-  networkSpelling(options.latency, 'latency.')
+  checkLatency(options.latency)
   return testNetwork({ ...options, clock: new RealClock() })
 }

@@ -1,8 +1,11 @@
 /** The limits and option checks of a test cluster. `joinCluster` validates the options of each node. */
 
-import { optionsObject } from '../options/argument.js'
+import { OPTION_NAMES } from '../cluster/options/resolve.js'
+import { refuseMisplacedOptions } from '../node/misplaced-options.js'
+import { checkOptions } from '../options/argument.js'
 import { callable, integer, real } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
+import { namesOf, Reader } from '../options/reader.js'
 import type { LatencyRange } from '../transport/memory/link-faults.js'
 import type { OfSockets, TestClusterOptions, TestNodeOptions } from './test-cluster.js'
 
@@ -26,6 +29,8 @@ export const TEST_LIMITS = {
   /** The virtual time allowed for closing. After that, closing continues in real time. */
   closeMs: 60_000,
 } as const
+
+const CLUSTER_NAMES = ['each', 'latency', 'seed', 'startDateMs']
 
 const SOCKET_OPTIONS: readonly OfSockets[] = [
   'listen',
@@ -51,15 +56,26 @@ export function dateStep(ms: number, fromMs: number): number {
   return Math.ceil(ms)
 }
 
+export function checkLatency(latency: LatencyRange | undefined): void {
+  if (latency === undefined) return
+  const reader = new Reader(latency, 'latency.', namesOf<LatencyRange>({ minMs: true, maxMs: true }))
+  reader.required('maxMs', real(reader.required('minMs', duration), Number.MAX_SAFE_INTEGER))
+}
+
 export function readPlan(given: TestClusterOptions | TestClusterOptions['each']): TestPlan {
   const options = typeof given === 'function' ? { each: given } : given
-  const { each, latency, seed = 1, startDateMs, ...common } = nodeOptions<TestClusterOptions>(options)
+  const {
+    each,
+    latency,
+    seed = 1,
+    startDateMs,
+    ...common
+  } = nodeOptions<TestClusterOptions>(options, CLUSTER_NAMES)
   if (each !== undefined) callable()(each, 'each')
   integer(0, Number.MAX_SAFE_INTEGER)(seed, 'seed')
   if (startDateMs !== undefined)
     integer(TEST_LIMITS.dateMinMs, TEST_LIMITS.dateMaxMs)(startDateMs, 'startDateMs')
-  if (latency !== undefined)
-    real(duration(latency?.minMs, 'latency.minMs'), Number.MAX_SAFE_INTEGER)(latency.maxMs, 'latency.maxMs')
+  checkLatency(latency)
   return {
     network: { seed, ...(latency && { latency }) },
     startDateMs,
@@ -68,8 +84,12 @@ export function readPlan(given: TestClusterOptions | TestClusterOptions['each'])
 }
 
 /** Validates node options and drops undefined values, which would otherwise override shared options. */
-export function nodeOptions<Options extends TestNodeOptions>(given: Options | undefined): Options {
-  const entries = Object.entries(optionsObject(given, ['roles', 'setup']) ?? {}).filter(
+export function nodeOptions<Options extends TestNodeOptions>(
+  given: Options | undefined,
+  others: readonly string[] = [],
+): Options {
+  refuseMisplacedOptions(given)
+  const entries = Object.entries(checkOptions(given, [...OPTION_NAMES, ...others])).filter(
     ([, value]) => value !== undefined,
   )
   const refused = SOCKET_OPTIONS.find((name) => entries.some(([key]) => key === name))

@@ -4,7 +4,6 @@ import type { Address } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
 import type { Cluster } from '../node/skein-node.js'
-import { withoutIndex } from '../options/argument.js'
 import { integer, oneOf } from '../options/checks.js'
 import { DefaultLogger } from '../options/default-logger.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
@@ -107,8 +106,7 @@ export class VirtualCluster implements TestCluster {
   readonly sleep = (ms: number): Promise<void> =>
     new Promise((resolve) => void this.#time.schedule(Math.max(1, duration(ms, 'ms')), resolve))
 
-  cut(a: TestSide, b?: TestSide, given?: WayOptions, next?: unknown): void {
-    const options = withoutIndex(given, next)
+  cut(a: TestSide, b?: TestSide, options?: WayOptions): void {
     for (const [from, to] of this.#linksBetween(a, b)) this.network.cut(from, to, options)
   }
 

@@ -1,4 +1,4 @@
-/** Every API rejects misspelled options and events, and accepts unrelated keys. */
+/** Every API names the right spelling of an option or event. */
 import { on, once } from 'node:events'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import * as skein from '../../src/index.js'
@@ -93,24 +93,6 @@ test('a refused request is a rejection, and says that nothing was handled', asyn
   await expect(a.request(b, 't', '', { lane: 'larg' } as never)).rejects.toMatchObject(refused)
   await cluster.advance(100)
   expect(handled).toBe(0)
-})
-
-test('one wider object serves several calls', async () => {
-  const shared = {
-    timeoutMs: 500,
-    timeout: 1,
-    key: 'k',
-    idempotent: true,
-    name: 'mine',
-    line: 7,
-    header: none,
-  }
-  a.send(b, 't', '', shared as skein.RequestOptions)
-  await cluster.advanceUntil(a.request(b, 't', '', shared))
-  await cluster.advanceUntil(a.router('api').request('t', '', shared))
-  expect(handled).toBe(3)
-  const settings = { name: 'orders', roles: ['api'], stableAfterMs: 3000, quorumSize: 2 }
-  expect(skein.keepMajority(settings).stableAfterMs).toBe(3000)
 })
 
 test.each(['name', 'line', 'late', 'leaders', 'retries', 'attemptTimeoutMs', 'rule', 'ms', ''])(

@@ -107,6 +107,7 @@ export const THROWING: Calls = {
   'Membership.router': (o, { a }) => a.router('api', o),
   'Membership.router client': (o, { client }) => client.router('api', o),
   'ClusterClient.on': (o, { client }) => client.on('deadLetter', task, o),
+  'Cluster.election': (o, { a }) => a.election('e', o),
   'Cluster.host': (o, { a }) => a.host('h', o),
   'Cluster.sharded': (o, { a }) => a.sharded('s', o),
   'Cluster.singleton': (o, { a }) => a.singleton('s', typeof o === 'function' ? none : o),

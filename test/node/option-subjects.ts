@@ -31,22 +31,3 @@ export async function closeSubjects({ test, transport, client }: Subjects): Prom
   await test.advanceUntil(Promise.all([transport.close(), client.close()]))
   await test.close()
 }
-
-type Call = (given: never, subjects: Subjects) => unknown
-
-/** Returns the message of an error that the options have caused. */
-export async function refusalOf(call: Call, given: unknown, subjects: Subjects): Promise<string | undefined> {
-  let refusal: string | undefined
-  const calling = async () => {
-    const result = (await call(given as never, subjects)) as
-      | { close?(): unknown; stop?(): unknown }
-      | undefined
-    if (result !== subjects.a && !Object.hasOwn(Object(result), 'self'))
-      await (result?.close ?? result?.stop)?.call(result)
-  }
-  calling().catch((error) => {
-    if (error instanceof TypeError || error.code === 'ERR_SKEIN_INVALID_OPTION') refusal = error.message
-  })
-  await subjects.test.advance(10)
-  return refusal
-}

@@ -1,11 +1,11 @@
 /** Evaluates each situation in a file. An invalid situation does not affect the others. */
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { spellingOf } from '../../options/spelling.js'
 import { BadText, parseJson } from '../../options/text-file.js'
 import type { Answer } from './answer.js'
 import { decideMoment } from './moment.js'
 import { fields, id, list, readMoment } from './situation.js'
 import { playTimeline } from './timeline.js'
+import { typoCheck } from './typo-check.js'
 
 export type DecideLine = { readonly id: string } & (
   | Answer
@@ -50,7 +50,7 @@ function* decideOne(value: unknown, path: string, decider: Decider): Generator<D
   }
 }
 
-const rejectMisspelledKeys = spellingOf({ vectors: true, timelines: true })
+const rejectMisspelledKeys = typoCheck({ vectors: true, timelines: true })
 
 function readFile(content: string): Record<keyof typeof DECIDERS, Iterable<unknown>> {
   const parsed = parseJson(content)

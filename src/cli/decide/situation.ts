@@ -14,7 +14,7 @@ import { CORE_LIMITS } from '../../core/model/limits.js'
 import { type MemberStatus, ROW_STATUSES } from '../../core/model/model.js'
 import { address, type Check, flag, integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { spellingOf } from '../../options/spelling.js'
+import { typoCheck } from './typo-check.js'
 
 /** A member as the file describes it. Its reachability is derived later. */
 export type SituationMember = Omit<ObservedMember, 'reachable'> & {
@@ -71,7 +71,7 @@ const TIMES_MAX_MS = 3_600_000
 
 export const id: Check<string> = text(CORE_LIMITS.nodeIdBytesMax)
 
-const checkSituationSpelling = spellingOf({
+const checkSituationSpelling = typoCheck({
   strategy: true,
   settings: true,
   self: true,
@@ -85,7 +85,7 @@ const checkSituationSpelling = spellingOf({
   event: true,
   events: true,
 })
-const checkMemberSpelling = spellingOf({
+const checkMemberSpelling = typoCheck({
   nodeId: true,
   status: true,
   reachability: true,
@@ -95,7 +95,7 @@ const checkMemberSpelling = spellingOf({
   host: true,
   port: true,
 })
-const checkSettingsSpelling = spellingOf({
+const checkSettingsSpelling = typoCheck({
   role: true,
   quorumSize: true,
   downIfAlone: true,

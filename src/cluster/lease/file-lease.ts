@@ -12,7 +12,7 @@ export interface FileLeaseOptions {
   readonly ttlMs?: number | undefined
 }
 
-const checkSpelling = optionsCheck<FileLeaseOptions>({ ttlMs: true })
+const checkOptionNames = optionsCheck<FileLeaseOptions>({ ttlMs: true })
 
 /**
  * Creates a lease for processes on one machine. The file is created if missing. Do not use a network file
@@ -22,8 +22,7 @@ const checkSpelling = optionsCheck<FileLeaseOptions>({ ttlMs: true })
  * it is deleted.
  */
 export function fileLease(path: string, options: FileLeaseOptions = {}): Lease {
-  // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  options = checkSpelling(options, arguments[2])
+  options = checkOptionNames(options)
   return fileLeaseBy(machineClock(), path, options)
 }
 

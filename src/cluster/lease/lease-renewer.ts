@@ -7,7 +7,7 @@ import { LEASE_ANSWER_MS } from '../../core/downing/timing.js'
 import { isStrayPromise } from '../../core/model/boolean-result.js'
 import type { LeaseAnswer } from '../../core/model/machine-io.js'
 import { errorText } from '../../errors.js'
-import { resultWarning } from '../../options/result-warning.js'
+import { requireAnswer } from '../../options/predicate.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Lease } from './lease.js'
 
@@ -173,7 +173,6 @@ export class LeaseRenewer {
 
 /** Turns the exceptions and invalid replies of a custom lease into rejections, which the renewer handles. */
 function guarded(lease: Lease): Lease {
-  const checked = resultWarning('renew() of the lease', 'the lease is not renewed')
   return {
     ttlMs: lease.ttlMs,
     async acquire(holder, onLost) {
@@ -185,7 +184,7 @@ function guarded(lease: Lease): Lease {
         return reply
       throw new TypeError('acquire() must resolve with an object whose field granted is true or false')
     },
-    renew: async (token) => checked(await lease.renew(token)),
+    renew: async (token) => requireAnswer(await lease.renew(token), 'renew() of the lease'),
     release: async (token) => lease.release(token),
     ...(lease.note && { note: async (token, removed) => lease.note?.(token, removed) }),
   }

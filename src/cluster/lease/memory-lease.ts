@@ -10,11 +10,11 @@ export interface MemoryLeaseOptions {
   readonly ttlMs?: number | undefined
 }
 
-const checkSpelling = optionsCheck<MemoryLeaseOptions>({ ttlMs: true })
+const checkOptionNames = optionsCheck<MemoryLeaseOptions>({ ttlMs: true })
 
 /** Creates a lease for nodes that run in one process. Pass the same object to every node. */
 export function memoryLease(options: MemoryLeaseOptions = {}): Lease {
-  options = checkSpelling(options)
+  options = checkOptionNames(options)
   const { ttlMs = TTL_MS } = options
   const state = new LeaseState()
   const now = () => performance.now()

@@ -17,7 +17,7 @@ export interface LeasedStrategy extends DowningStrategy, LeaseTerms {
   readonly lease: Lease
 }
 
-const checkSpelling = optionsCheck<LeaseMajorityOptions>({
+const checkOptionNames = optionsCheck<LeaseMajorityOptions>({
   ...TIME_NAMES,
   lease: true,
   role: true,
@@ -30,7 +30,7 @@ const checkSpelling = optionsCheck<LeaseMajorityOptions>({
  * reach the lease downs itself, so host the lease outside the cluster's failure domains.
  */
 export function leaseMajority(options: LeaseMajorityOptions): LeasedStrategy {
-  options = checkSpelling(options)
+  options = checkOptionNames(options)
   const { lease, ...rule } = options
   return withRecipe(withLease(rule, lease), options)
 }

@@ -36,7 +36,6 @@ export const METHOD_CHECKS = {
     'To add a listener, call on(type, listener)',
   ),
   leave: optionsCheck<LeaveOptions>({ timeoutMs: true }, AWAIT_IT),
-  shutdown: optionsCheck<ShutdownOptions>({ timeoutMs: true }, AWAIT_IT),
   watch: optionsCheck<WatchOptions>(
     { failAfterMs: true },
     'This call takes no callback: await the `terminated` of its result',

@@ -1,5 +1,5 @@
 /**
- * The public downing strategy factories. Each checks for misspelled options, then calls the core's factory.
+ * The public downing strategy factories. Each checks its options, then calls the core's factory.
  */
 import { downAll as downAllRule } from '../../core/downing/strategies/down-all.js'
 import {
@@ -34,7 +34,7 @@ export const TIME_NAMES = {
   downRemovalMarginMs: true,
 } as const
 
-const SPELLING = {
+const CHECKS = {
   keepMajority: optionsCheck<KeepMajorityOptions>({ ...TIME_NAMES, role: true }),
   keepOldest: optionsCheck<KeepOldestOptions>({ ...TIME_NAMES, role: true, downIfAlone: true }),
   keepReferee: optionsCheck<KeepRefereeOptions>({
@@ -53,7 +53,7 @@ const SPELLING = {
  * members are downed.
  */
 export function keepMajority(options: KeepMajorityOptions = {}): DowningStrategy {
-  options = SPELLING.keepMajority(options)
+  options = CHECKS.keepMajority(options)
   return withRecipe(keepMajorityRule(options), options)
 }
 
@@ -63,7 +63,7 @@ export function keepMajority(options: KeepMajorityOptions = {}): DowningStrategy
  * the oldest member ambiguous, all members are downed.
  */
 export function keepOldest(options: KeepOldestOptions = {}): DowningStrategy {
-  options = SPELLING.keepOldest(options)
+  options = CHECKS.keepOldest(options)
   return withRecipe(keepOldestRule(options), options)
 }
 
@@ -72,7 +72,7 @@ export function keepOldest(options: KeepOldestOptions = {}): DowningStrategy {
  * than `downAllIfLessThanNodes`, all are downed.
  */
 export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
-  options = SPELLING.keepReferee(options)
+  options = CHECKS.keepReferee(options)
   return withRecipe(keepRefereeRule(options), options)
 }
 
@@ -82,13 +82,13 @@ export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
  * `downingWarning`, and any partition downs all members.
  */
 export function staticQuorum(options: StaticQuorumOptions): DowningStrategy {
-  options = SPELLING.staticQuorum(options)
+  options = CHECKS.staticQuorum(options)
   return withRecipe(staticQuorumRule(options), options)
 }
 
 /** Downs all members if any stays unreachable. Use it if a restart is cheaper than a repair. */
 export function downAll(options: DowningOptions = {}): DowningStrategy {
-  options = SPELLING.downAll(options)
+  options = CHECKS.downAll(options)
   return withRecipe(downAllRule(options), options)
 }
 
@@ -97,6 +97,6 @@ export function downAll(options: DowningOptions = {}): DowningStrategy {
  * side downs the other and keeps running. Intended only as a baseline for comparisons.
  */
 export function unsafeAutoDown(options: UnsafeAutoDownOptions): DowningStrategy & UnsafeAutoDownOptions {
-  options = SPELLING.unsafeAutoDown(options)
+  options = CHECKS.unsafeAutoDown(options)
   return withRecipe(unsafeAutoDownRule(options), options)
 }

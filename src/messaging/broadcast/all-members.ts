@@ -5,12 +5,11 @@
  */
 
 import type { Uid } from '../../core/model/address.js'
-import { isStrayPromise } from '../../core/model/boolean-result.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import type { Member } from '../../core/model/model.js'
 import { isInService } from '../../core/model/serving.js'
-import { callable, flag, integer, text } from '../../options/checks.js'
-import { resultWarning } from '../../options/result-warning.js'
+import { flag, integer, text } from '../../options/checks.js'
+import { synchronous } from '../../options/predicate.js'
 import { bytesFor, type Payload } from '../bytes.js'
 import { callCheck, copyOptions } from '../call-options.js'
 import { readAnswer, typeOf } from '../codecs/message-type.js'
@@ -37,6 +36,7 @@ const checkOptions = callCheck<RequestAllOptions>({
   includeSelf: true,
   timeoutMs: true,
   signal: true,
+  parent: true,
   headers: true,
   directMax: true,
 })
@@ -85,9 +85,8 @@ export class AllMembers {
     const type = typeof given === 'string' ? undefined : typeOf(given)
     const topic = type?.topic ?? (given as string)
     const bytes = endpoint.checkMessage(topic, type?.input.encode(value) ?? (value as Payload))
-    const { warnings } = endpoint.topics
-    checkOptions(options, topic, undefined, warnings)
-    const { headers, signal, timeoutMs: givenMs } = copyOptions(withParent(options, topic, warnings))
+    options = checkOptions(options, topic)
+    const { headers, signal, timeoutMs: givenMs } = copyOptions(withParent(options, topic))
     const { directMax = REQUEST_ALL_LIMITS.directMax } = options
     // Only validates the headers.
     encodeHeaders(headers)
@@ -121,16 +120,13 @@ export class AllMembers {
   private selectMembers({ role, zone, where, includeSelf = true }: RequestAllOptions): readonly Member[] {
     if (role !== undefined) text(CORE_LIMITS.roleBytesMax)(role, 'role')
     if (zone !== undefined) text(CORE_LIMITS.siteNameBytesMax)(zone, 'zone')
-    if (where !== undefined) callable()(where, 'where')
+    const isSelected = where === undefined ? () => true : synchronous(where, 'where')
     const excludedUid = flag(includeSelf, 'includeSelf') ? undefined : this.ports.endpoint.self?.uid
     return this.ports.state().members.filter((member) => {
       // An unreachable member is included, so that the caller learns that its answer is missing.
       if (!isInService(member) || member.uid === excludedUid) return false
       if (zone !== undefined && member.zone !== zone) return false
-      return (
-        (role === undefined || member.roles.includes(role)) &&
-        (where === undefined || isSelected(where, member))
-      )
+      return (role === undefined || member.roles.includes(role)) && isSelected(member)
     })
   }
 
@@ -185,12 +181,4 @@ export class AllMembers {
         return this.delegate.end(from.uid, head.id)
     }
   }
-}
-
-const checkedPromise = resultWarning('the option where', 'it excludes no member')
-const checkedSelection = resultWarning('the option where', 'the member is not asked')
-
-function isSelected(where: (member: Member) => boolean, member: Member): boolean {
-  const result = where(member)
-  return isStrayPromise(result) ? checkedPromise(result) : checkedSelection(result)
 }

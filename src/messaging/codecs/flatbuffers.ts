@@ -3,7 +3,7 @@
 import { Builder, ByteBuffer, type Offset } from 'flatbuffers'
 import { optionsCheck } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { resultWarning } from '../../options/result-warning.js'
+import { requireAnswer, synchronous } from '../../options/predicate.js'
 import type { Codec } from './codec.js'
 
 export interface FlatbuffersCodecOptions<T> {
@@ -51,7 +51,7 @@ export function flatbuffersCodec<T>(options: FlatbuffersCodecOptions<T>): Codec<
   if (identifier !== undefined && !IDENTIFIER.test(identifier)) {
     throw new InvalidOptionError('identifier', identifier, 'four ASCII characters')
   }
-  const checked = resultWarning('verify() of a FlatBuffers codec', 'the codec accepts the buffer')
+  const verify = options.verify && synchronous(options.verify, 'verify')
   return {
     name: options.name ?? 'flatbuffers',
     borrows,
@@ -67,7 +67,7 @@ export function flatbuffersCodec<T>(options: FlatbuffersCodecOptions<T>): Codec<
       if (identifier !== undefined && !buffer.__has_identifier(identifier)) {
         throw new TypeError(`not a buffer with the identifier ${identifier}`)
       }
-      if (options.verify && checked(options.verify(own)) === false)
+      if (verify && !requireAnswer(verify(own), 'verify()'))
         throw new TypeError('the verifier rejected the buffer')
       return options.decode(buffer)
     },

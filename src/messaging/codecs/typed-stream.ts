@@ -2,7 +2,6 @@
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { Payload } from '../bytes.js'
-import type { ProgramWarnings } from '../dispatch/program-warnings.js'
 import { withDeclaredErrors } from '../dispatch/stream-errors.js'
 import { DECLARERS } from '../dispatch/topics.js'
 import { copyHeaders } from '../headers.js'
@@ -10,7 +9,7 @@ import { refusedRequest } from '../invalid-message.js'
 import { withParent } from '../requests/parent.js'
 import { IncomingHalf } from '../streams/incoming.js'
 import { isAsyncIterable, type OpenOptions } from '../streams/stream.js'
-import type { DeclaredStreamOptions, MessageContext, MessageStream, StreamHandler } from '../types.js'
+import type { MessageContext, MessageStream, StreamHandler, StreamOptions } from '../types.js'
 import {
   type AnyMessageType,
   type AnyStreamType,
@@ -65,11 +64,10 @@ const FRAMING = 'message'
 export function openStream<Stream>(
   given: StreamTopic,
   source: unknown,
-  options: DeclaredStreamOptions | undefined,
-  warnings: ProgramWarnings | undefined,
+  options: StreamOptions | undefined,
   open: Open,
 ): Stream {
-  const own = readOptions(given, options ?? {}, warnings)
+  const own = readOptions(given, options ?? {})
   if (isStreamType(given)) return openDeclared(given, source, own, open) as Stream
   if (typeof given === 'string')
     return open(given, source as AsyncIterable<Payload> | undefined, own) as Stream
@@ -81,13 +79,8 @@ export function openStream<Stream>(
 }
 
 /** Copies the options, because a router's stream may wait for an instance, or move to another. */
-function readOptions(
-  given: StreamTopic,
-  { headers, signal, parent, timeoutMs }: DeclaredStreamOptions,
-  warnings: ProgramWarnings | undefined,
-): OpenOptions {
-  const own = { signal, parent, timeoutMs: isStreamType(given) ? timeoutMs : undefined }
-  const inherited = withParent(own, Object(given).topic ?? given, warnings)
+function readOptions(given: StreamTopic, { headers, signal, parent, timeoutMs }: StreamOptions): OpenOptions {
+  const inherited = withParent({ signal, parent, timeoutMs }, Object(given).topic ?? given)
   return { headers: copyHeaders(headers), signal: inherited.signal, timeoutMs: inherited.timeoutMs }
 }
 

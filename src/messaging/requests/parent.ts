@@ -1,8 +1,10 @@
 /** The call option `parent`, through which a call inherits the deadline and the cancellation of a handler. */
+
 import { SkeinError } from '../../errors.js'
+import { isHandlerContext } from '../../options/argument.js'
+import { redacted, refusal } from '../../options/invalid-option.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { type CallOptions, copyOptions } from '../call-options.js'
-import type { ProgramWarnings } from '../dispatch/program-warnings.js'
 import { about } from '../failures.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { CURRENT_TURN, TIME_LEFT } from '../message-context.js'
@@ -20,20 +22,13 @@ interface Parent extends ParentContext {
 export function withParent<Options extends CallOptions | undefined>(
   options: Options,
   topic: string,
-  warnings: ProgramWarnings | undefined,
 ): Options {
-  const given = options?.parent
-  if (given === undefined || given === null) return options
-  // A released program may keep a `parent` of its own in its options, such as a span.
-  if (!isContext(given)) {
-    warnings?.onUnknownParent()
-    return options
-  }
-  const parent = given[CURRENT_TURN] === undefined ? given : given[CURRENT_TURN].request
-  const own = copyOptions<CallOptions>(options!)
+  if (options?.parent === undefined || options.parent === null) return options
+  const parent = parentOf(options.parent)
+  const own = copyOptions<CallOptions>(options)
   own.parent = undefined
   if (parent === undefined) return own as Options
-  const leftMs = Math.ceil(parent[TIME_LEFT]?.() ?? parent.remainingMs?.() ?? Number.POSITIVE_INFINITY)
+  const leftMs = timeLeftOf(parent)
   if (leftMs <= 0) throw expired(topic)
   if (Number.isFinite(leftMs))
     own.timeoutMs = Math.min(leftMs, own.timeoutMs ?? MESSAGING_LIMITS.timeoutMsMax)
@@ -42,10 +37,20 @@ export function withParent<Options extends CallOptions | undefined>(
   return own as Options
 }
 
-export function isContext(value: unknown): value is Parent {
-  const context = value as Parent | undefined
-  if (typeof context?.signal?.addEventListener !== 'function') return false
-  return typeof context.remainingMs === 'function' || ('headers' in context && 'lane' in context)
+/**
+ * Validates the option `parent`, and returns the context to follow. The context of a unit or entity stands for
+ * the request that it is handling, if any.
+ */
+export function parentOf(given: Parent | undefined): Parent | undefined {
+  if (given === undefined || given === null) return undefined
+  if (!isHandlerContext(given) || typeof given.signal?.addEventListener !== 'function')
+    throw refusal('parent', redacted(given), "a handler's context, which the handler gets after the value")
+  return given[CURRENT_TURN] === undefined ? given : given[CURRENT_TURN].request
+}
+
+/** The whole milliseconds until the parent's caller has certainly timed out. It can be negative or infinite. */
+export function timeLeftOf(parent: Parent): number {
+  return Math.ceil(parent[TIME_LEFT]?.() ?? parent.remainingMs?.() ?? Number.POSITIVE_INFINITY)
 }
 
 function expired(topic: string): SkeinError {

@@ -7,23 +7,17 @@ import type { ContextTimer, InboundContext } from '../message-context.js'
 import type { Endpoint } from '../ports.js'
 
 export class RequestDeadlines implements ContextTimer {
-  readonly #endpoint: Endpoint
   readonly #plane: Endpoint['plane']
   readonly #expire: (context: InboundContext) => void
   #timers: Map<InboundContext, Deadline> | undefined
 
   constructor(endpoint: Endpoint, expire: (context: InboundContext) => void) {
-    this.#endpoint = endpoint
     this.#plane = endpoint.plane
     this.#expire = expire
   }
 
   nowMs(): number {
     return this.#plane.writes.readClock()
-  }
-
-  onAbsent(name: 'deadline' | 'metadata'): void {
-    this.#endpoint.topics.warnings.onAbsentInContext(name)
   }
 
   watch(context: InboundContext): void {

@@ -2,7 +2,6 @@
 import type { Member } from '../../core/model/model.js'
 import type { SkeinError } from '../../errors.js'
 import { queryHandler } from '../dispatch/handler-reports.js'
-import type { ProgramWarnings } from '../dispatch/program-warnings.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { about } from '../failures.js'
 import type { Reach } from '../peers/local-reachability.js'
@@ -27,7 +26,6 @@ export interface RouterPorts extends PoolPorts {
   endpoint(): MessagingEndpoint
   /** The timeout of requests without `timeoutMs`. */
   readonly requestTimeoutMs: number
-  readonly warnings?: ProgramWarnings
   /** Set for the router of a transport without a cluster. */
   readonly targets?: RoutedTargets
   /** Set for a client. Resolves once its list shows that `member` is out of service, or the wait has ended. */
@@ -80,7 +78,6 @@ export function routerPorts({ endpoint, linkTo, ...node }: RoutingNode): RouterP
     pools,
     endpoint,
     requestTimeoutMs: endpoint().options.requestTimeoutMs,
-    warnings: endpoint().topics.warnings,
     nowMs: () => endpoint().plane.writes.nowMs(),
     existingLink: (uid) => endpoint().plane.get(uid)?.client,
     linkTo: (member, topic) => {

@@ -1,12 +1,13 @@
 /** The options of routers and routed calls, and their validation. Times are in milliseconds. */
 
 import { CORE_LIMITS } from '../../core/model/limits.js'
+import { optionsObject } from '../../options/argument.js'
 import { type Check, flag, integer, oneOf, real, text } from '../../options/checks.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
+import { InvalidOptionError, refusal } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import type { Resolved } from '../../options/types.js'
-import { callCheck, REQUEST_NAMES, SEND_NAMES, STREAM_NAMES, streamCheck } from '../call-options.js'
-import type { DeclaredStreamOptions, RequestOptions, SendOptions, StreamOptions } from '../types.js'
+import { callCheck, REQUEST_NAMES, SEND_NAMES, STREAM_NAMES } from '../call-options.js'
+import type { RequestOptions, SendOptions, StreamOptions } from '../types.js'
 import { ROUTING_LIMITS as LIMITS } from './limits.js'
 import { ROUTING_STRATEGIES, type RoutingStrategyName } from './strategy.js'
 
@@ -65,13 +66,11 @@ export interface RouterSendOptions extends SendOptions {
   readonly key?: string | undefined
 }
 
+/** Options of a routed stream. `timeoutMs` covers all attempts together. */
 export interface RouterStreamOptions extends StreamOptions {
   /** Equal keys reach one member, unless the router names a strategy other than `rendezvous`. */
   readonly key?: string | undefined
 }
-
-/** Options of a routed stream whose message type declares it. `timeoutMs` covers all attempts together. */
-export interface RouterDeclaredStreamOptions extends RouterStreamOptions, DeclaredStreamOptions {}
 
 /** Options of a routed request. `timeoutMs` covers all attempts together. */
 export interface RouterRequestOptions extends RequestOptions {
@@ -97,7 +96,7 @@ const KNOWN = namesOf<RouterOptions>({
 })
 
 export const checkRouterSend = callCheck<RouterSendOptions>({ ...SEND_NAMES, key: true })
-export const checkRouterStream = streamCheck<RouterStreamOptions>({ ...STREAM_NAMES, key: true })
+export const checkRouterStream = callCheck<RouterStreamOptions>({ ...STREAM_NAMES, key: true })
 export const checkRouterRequest = callCheck<RouterRequestOptions>({
   ...REQUEST_NAMES,
   key: true,
@@ -121,8 +120,10 @@ export function resolveRouterOptions(
   options: RouterOptions,
   knowsCenters = false,
 ): ResolvedRouterOptions {
-  if (typeof roleName === 'object' && roleName !== null && !Array.isArray(roleName)) {
-    const { role: named, ...rest } = roleName
+  if (typeof roleName === 'object' && roleName !== null) {
+    const { role: named, ...rest } = optionsObject(roleName, ['role'])
+    if (Object.keys(optionsObject(options, KNOWN)).length > 0)
+      throw refusal('options', '(a second object)', 'one object, or router(role, options)')
     return resolveRouterOptions(named === undefined ? named : role(named, 'role'), rest, knowsCenters)
   }
   const reader = new Reader(options, '', KNOWN, new Map())

@@ -1,6 +1,5 @@
 /** `shutdown()` of a transport without a cluster: it notifies routers, and runs a member's drain. */
 import { isDialable } from '../../core/model/address.js'
-import { AWAIT_IT, optionsCheck } from '../../options/argument.js'
 import { integer } from '../../options/checks.js'
 import { needsAction } from '../../options/default-logger.js'
 import { silent } from '../../options/network.js'
@@ -34,7 +33,6 @@ export interface TransportClosed {
   readonly cutOff?: readonly string[]
 }
 
-export const checkShutdown = optionsCheck<TransportShutdownOptions>({ timeoutMs: true }, AWAIT_IT)
 const timeoutCheck = integer(0, TIMER_DELAY_MAX_MS)
 
 interface ShutdownPorts {
@@ -89,7 +87,6 @@ export class TransportShutdown {
 
   /** A later call can only bring the deadline forward. Throws `ERR_SKEIN_INVALID_OPTION`. */
   run(options: TransportShutdownOptions = {}): Promise<TransportClosed> {
-    checkShutdown(options)
     const timeoutMs = timeoutCheck(options.timeoutMs ?? SHUTDOWN_LIMITS.timeoutMs, 'timeoutMs')
     const { clock, close } = this.#ports
     if (timeoutMs === 0) void close()

@@ -14,13 +14,13 @@ import type { MessageHeaders } from '../headers.js'
 import { encodeIssues, refusedRequestIssues } from '../invalid-message.js'
 import { type ContextTimer, InboundContext } from '../message-context.js'
 import type { Endpoint } from '../ports.js'
-import type { DeclaredStreamOptions, MessageStream, Sender, StreamHandler } from '../types.js'
+import type { MessageStream, Sender, StreamHandler, StreamOptions } from '../types.js'
 import { IncomingHalf, type IncomingOwner } from './incoming.js'
 import { OutgoingHalf, type OutgoingOwner } from './outgoing.js'
 import { ReceiveWindow } from './windows.js'
 
-/** The options of one attempt to open a stream. Its `timeoutMs` always applies. */
-export interface OpenOptions extends Omit<DeclaredStreamOptions, 'parent'> {
+/** The options of one attempt to open a stream. */
+export interface OpenOptions extends Omit<StreamOptions, 'parent'> {
   /** Called if the stream fails and discards its unread chunks. */
   readonly onDiscarded?: ((error: unknown) => void) | undefined
 }

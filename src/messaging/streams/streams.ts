@@ -239,10 +239,6 @@ export class StreamTable implements StreamHost {
     return this.timers.writes.readClock()
   }
 
-  onAbsent(name: 'deadline' | 'metadata'): void {
-    this.link.endpoint.topics.warnings.onAbsentInContext(name)
-  }
-
   paceFor(topic: string): LoopPace | undefined {
     const { backlog } = this.link.endpoint
     return backlog.isTimed && !topic.startsWith(RESERVED_TOPICS) ? new LoopPace(backlog) : undefined

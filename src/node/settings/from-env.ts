@@ -1,11 +1,13 @@
 /** Reads a node's options from `SKEIN_*` variables, for `optionsFromEnv` and `skein agent --from-env`. */
+import { OPTION_NAMES } from '../../cluster/options/resolve.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
-import { checkKind } from '../../options/argument.js'
+import { checkOptions } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { warnOfSetting } from '../../options/setting-warning.js'
 import { checkServerTls, checkTls } from '../../transport/tls-options.js'
 import type { JoinOptions } from '../join-options.js'
 import { noteUnmerged } from '../lost-settings.js'
+import { refuseMisplacedOptions } from '../misplaced-options.js'
 import { BadSetting } from './bad-setting.js'
 import { CertificateFiles, type CertificateSources } from './certificate-files.js'
 import { mergedOptions, withPrerequisites } from './defaults.js'
@@ -64,8 +66,8 @@ function complete(settings: Partial<NodeSettings>): NodeSettings {
  */
 export function optionsFromEnv(env: Environment = process.env, defaults?: Partial<JoinOptions>): JoinOptions {
   if (typeof env !== 'object') throw new InvalidOptionError('env', env, 'an object, such as process.env')
-  checkKind(defaults, ['name', 'listen', 'downing'])
-  const code = defaults ?? {}
+  refuseMisplacedOptions(defaults)
+  const code = checkOptions(defaults, OPTION_NAMES)
   warnOfUnknownVariables(env, code.secret)
   const settings = complete(withPrerequisites(readVariables(env), code))
   const sources = sourcesOf(settings, env)

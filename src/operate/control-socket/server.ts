@@ -40,8 +40,7 @@ export async function serveControl(
   cluster: Membership,
   options: ControlOptions = {},
 ): Promise<ControlSocket> {
-  // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  options = checkOptionNames(options, arguments[2])
+  options = checkOptionNames(options)
   const { cluster: name } = checkMember(cluster, NEEDS_A_CLUSTER).state
   const outsider = new Outsider(cluster, { hasStarted: true })
   const socket = await openControl(

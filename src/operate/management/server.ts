@@ -4,8 +4,9 @@ import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../core/model/address.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'
 import { type ObservedTransport, observedOf } from '../../messaging/observed/observed-transport.js'
-import { checkKind, optionsCheck } from '../../options/argument.js'
+import { checkOptions, optionsCheck } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { synchronous } from '../../options/predicate.js'
 import { isInstalled } from '../../platform/package-files.js'
 import type { CertificateOptions } from '../../transport/transport.js'
 import { checkMember } from '../control-socket/check-member.js'
@@ -114,8 +115,8 @@ export async function openManagement(
   limits: ManagementLimits = MANAGEMENT_LIMITS,
 ): Promise<ManagementServer> {
   extras = checkOptionNames(extras)
-  checkKind(limits, [])
-  if (typeof limits !== 'object' || limits === null) limits = MANAGEMENT_LIMITS
+  if (extras.join !== undefined) extras = { ...extras, join: synchronous(extras.join, 'join') }
+  limits = { ...MANAGEMENT_LIMITS, ...checkOptions(limits, Object.keys(MANAGEMENT_LIMITS)) }
   return open(given, limits, {
     answers: (metrics) => new Answers(controlled, extras, metrics, limits.answerAgeMaxMs),
     names: () => {

@@ -19,7 +19,6 @@ export function collectCluster(
   cluster: Membership | MessageTransport,
   options: CollectOptions = {},
 ): Collected {
-  // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  options = checkOptionNames(options, arguments[2])
+  options = checkOptionNames(options)
   return collectWith(client, meteredNode(cluster, '_'), options)
 }

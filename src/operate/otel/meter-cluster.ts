@@ -45,8 +45,7 @@ const checkOptionNames = optionsCheck<MeterOptions>({ meterProvider: true, rpcDu
  * closes, its counters remain and `skein.ready` is 0 until you call `stop`.
  */
 export function meterCluster(cluster: Membership | MessageTransport, options: MeterOptions = {}): Metered {
-  // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  options = checkOptionNames(options, arguments[2])
+  options = checkOptionNames(options)
   const meter = (options.meterProvider ?? metrics).getMeter('skein')
   const node = meteredNode(cluster, '.')
   const instruments = METRICS.filter((metric) => isOf(metric, node)).map((metric) => ({

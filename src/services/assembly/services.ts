@@ -17,7 +17,7 @@ import { Coordination } from '../coordination/coordination.js'
 import { marginsOf } from '../coordination/mode.js'
 import { LiveDirectory } from '../directory/live-directory.js'
 import { LiveElection } from '../locks/election.js'
-import type { Election } from '../locks/lock.js'
+import type { Election, ElectionOptions } from '../locks/lock.js'
 import { Locks } from '../locks/locks.js'
 import type { LockRuntime } from '../locks/table-server.js'
 import { localInventory } from '../ownership/inventory.js'
@@ -170,8 +170,8 @@ export class Services {
     return this.snapshots !== this.#replicated
   }
 
-  election(name: string): Election {
-    return new LiveElection(name, this.#lockRuntime(), this.units)
+  election(name: string, options?: ElectionOptions): Election {
+    return new LiveElection(name, this.#lockRuntime(), this.units, options)
   }
 
   /** Reads what the services have stored. Rejects with `ERR_SKEIN_STORAGE`. */

@@ -2,14 +2,19 @@
  * Leader election. An election is a unit that does nothing and stays with its owner, which is the leader. So
  * it gets its failover and its fencing tokens from the unit service.
  */
+
 import type { Member } from '../../core/model/model.js'
+import { SkeinError } from '../../errors.js'
+import { parentOf } from '../../messaging/requests/parent.js'
+import { optionsCheck } from '../../options/argument.js'
 import { text } from '../../options/checks.js'
 import { lastFence } from '../units/allocation/fencing-token.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/delivery/locate.js'
 import { UNIT_LIMITS } from '../units/limits.js'
 import type { RunningUnit, UnitContext } from '../units/unit.js'
 import { LOCK_LIMITS } from './limits.js'
-import type { Election, Tenure } from './lock.js'
+import type { Election, ElectionOptions, Tenure } from './lock.js'
+import { endOf, type ParentEnd, watchParent } from './parent-watch.js'
 import type { LockUnits } from './table-hosts.js'
 import type { LockRuntime } from './table-server.js'
 
@@ -17,6 +22,7 @@ import type { LockRuntime } from './table-server.js'
 const ENDED_PREFIX = 'election-ended/'
 
 const checkElectionName = text(LOCK_LIMITS.electionBytesMax)
+const checkOptions = optionsCheck<ElectionOptions>({ parent: true }, 'Iterate over its result with for await')
 
 export class LiveElection implements Election {
   readonly name: string
@@ -30,10 +36,16 @@ export class LiveElection implements Election {
   #endIteration: (() => void) | undefined
   #wake: (() => void) | undefined
   #closing: Promise<void> | undefined
+  /** What the loop throws after the parent has ended. */
+  #failure: SkeinError | undefined
   readonly #unlisten: () => void
+  readonly #unwatchParent: (() => void) | undefined
 
-  constructor(name: string, parts: LockRuntime, units: LockUnits) {
+  constructor(name: string, parts: LockRuntime, units: LockUnits, options?: ElectionOptions) {
     this.name = checkElectionName(name, 'name')
+    const parent = parentOf(checkOptions(options).parent)
+    const ended = endOf(parent)
+    if (ended !== undefined) throw this.#errorOf(ended)
     this.#unit = `skein:election/${name}`
     this.#parts = parts
     this.#units = units
@@ -46,6 +58,7 @@ export class LiveElection implements Election {
       },
     )
     this.#unlisten = parts.runtime.cluster.on('closed', () => void this.close(), {})
+    this.#unwatchParent = parent && watchParent(parent, parts.runtime.clock, (end) => this.#onParentEnd(end))
   }
 
   get isLeader(): boolean {
@@ -69,8 +82,8 @@ export class LiveElection implements Election {
   }
 
   close(): Promise<void> {
-    if (this.#closing !== undefined) return this.#closing
-    this.#closing = this.#units.withdraw(this.#unit)
+    this.#closing ??= this.#units.withdraw(this.#unit)
+    this.#unwatchParent?.()
     this.#unlisten()
     this.#endIteration?.()
     this.#wake?.()
@@ -79,6 +92,20 @@ export class LiveElection implements Election {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  /** Steps down as in a graceful handoff, so the next leader starts after the current iteration. */
+  #onParentEnd(end: ParentEnd): void {
+    this.#failure = this.#errorOf(end)
+    this.#closing = this.#units.withdraw(this.#unit).finally(this.#unlisten)
+    this.#wake?.()
+  }
+
+  #errorOf({ code, why }: ParentEnd): SkeinError {
+    return new SkeinError(
+      code,
+      `this node is no candidate in the election ${JSON.stringify(this.name)}: ${why}`,
+    )
   }
 
   #start({ fence, signal, ready }: UnitContext): RunningUnit {
@@ -116,6 +143,7 @@ export class LiveElection implements Election {
         yield tenure
         this.#endIteration?.()
       }
+      if (this.#failure !== undefined) throw this.#failure
     } finally {
       await this.close()
     }

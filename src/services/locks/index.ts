@@ -5,4 +5,4 @@
 import '../../platform/node-version.js'
 
 export { type CronCoordinator, cronCoordinator } from './cron.js'
-export type { Election, Lock, LockOptions, Tenure } from './lock.js'
+export type { Election, ElectionOptions, Lock, LockOptions, Tenure } from './lock.js'

@@ -1,11 +1,26 @@
 /** Public types of locks and elections. */
+
 import type { Member } from '../../core/model/model.js'
+import type { ParentContext } from '../../messaging/types.js'
 
 export interface LockOptions {
   /** How long to wait for the lock, in milliseconds. Default: 60,000. */
   readonly timeoutMs?: number | undefined
   /** Cancels the wait with `ERR_SKEIN_ABORTED`. It does not release a lock that is already held. */
   readonly signal?: AbortSignal | undefined
+  /**
+   * The context of the handler that needs the lock. Its deadline replaces the default timeout. That deadline and
+   * its cancellation end the wait, or abort the `signal` of a lock that is held.
+   */
+  readonly parent?: ParentContext | undefined
+}
+
+export interface ElectionOptions {
+  /**
+   * The context of the handler that runs the election. Its deadline and its cancellation end the candidacy: the
+   * leader's `signal` aborts, and the loop throws `ERR_SKEIN_TIMEOUT` or `_ABORTED`.
+   */
+  readonly parent?: ParentContext | undefined
 }
 
 /** The period during which this node holds a lock or leads an election. */
@@ -17,8 +32,8 @@ export interface Tenure {
    */
   readonly fence: number
   /**
-   * Aborts when the work must stop: this node has lost its lease, is leaving, or has closed. Releasing a lock
-   * also aborts it.
+   * Aborts when the work must stop: this node has lost its lease, is leaving, or has closed, or the `parent`
+   * has ended. Releasing a lock also aborts it.
    */
   readonly signal: AbortSignal
   /**

@@ -9,6 +9,8 @@ import { isSkeinError, SkeinError } from '../../errors.js'
 import { timeoutCheck } from '../../messaging/check-options.js'
 import { textOf } from '../../messaging/failures.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import { parentOf, timeLeftOf } from '../../messaging/requests/parent.js'
+import type { ParentContext } from '../../messaging/types.js'
 import { optionsCheck } from '../../options/argument.js'
 import { abortSignal, text } from '../../options/checks.js'
 import { needsAction } from '../../options/default-logger.js'
@@ -19,6 +21,7 @@ import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/delivery/locate.js'
 import { HeldLock } from './held-lock.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
 import type { Lock, LockOptions } from './lock.js'
+import { endOf, type ParentEnd, watchParent } from './parent-watch.js'
 import {
   type ClaimEntry,
   COORDINATOR_TOPIC,
@@ -41,6 +44,8 @@ interface Claim {
   readonly sinceMs: number
   /** Settles the caller's promise. */
   readonly settle: (outcome: Lock | Error | undefined) => void
+  readonly parent: ParentContext | undefined
+  readonly unwatchParent: (() => void) | undefined
   lock?: HeldLock
   /** The nodeId of the holder at the time of the claim. */
   holder?: string
@@ -48,7 +53,10 @@ interface Claim {
 
 const USE_WITH_LOCK = 'To run a task under the lock, call withLock(name, task, options)'
 const checkLockName = text(LIMITS.nameBytesMax)
-const checkOptionNames = optionsCheck<LockOptions>({ timeoutMs: true, signal: true }, USE_WITH_LOCK)
+const checkOptionNames = optionsCheck<LockOptions>(
+  { timeoutMs: true, signal: true, parent: true },
+  USE_WITH_LOCK,
+)
 const entryOf = ({ id, name, lock, isTry }: Claim): ClaimEntry => [id, name, lock?.fence ?? 0, isTry]
 
 const reportedBytes = (claims: readonly Claim[]) =>
@@ -115,15 +123,20 @@ export class Locks {
     cluster.on('closed', () => this.#close())
   }
 
-  /** Acquires a lock. With `isTry`, resolves with undefined if it is held. `next` is the caller's third argument. */
-  take(name: string, options: LockOptions, isTry: boolean, next?: unknown): Promise<Lock | undefined> {
+  /** Acquires a lock. With `isTry`, resolves with undefined if it is held. */
+  take(name: string, options: LockOptions, isTry: boolean, task?: unknown): Promise<Lock | undefined> {
     checkLockName(name, 'name')
-    options = checkOptionNames(options, next)
+    options = checkOptionNames(options)
     // Web Locks takes its task after the options.
-    if (typeof next === 'function') checkOptionNames(next)
-    const timeoutMs = timeoutCheck(options.timeoutMs ?? LIMITS.timeoutMs, 'timeoutMs')
+    if (typeof task === 'function') checkOptionNames(task)
+    const parent = parentOf(options.parent)
+    const leftMs = parent === undefined ? Number.POSITIVE_INFINITY : timeLeftOf(parent)
+    const defaultMs = Number.isFinite(leftMs) ? MESSAGING_LIMITS.timeoutMsMax : LIMITS.timeoutMs
+    const timeoutMs = timeoutCheck(options.timeoutMs ?? defaultMs, 'timeoutMs')
     const signal = abortSignal(options.signal, 'signal')
     if (signal?.aborted === true) throw lockError('ERR_SKEIN_ABORTED', name, 'the wait was aborted')
+    const ended = endOf(parent)
+    if (ended !== undefined) throw lockError(ended.code, name, ended.why)
     if (this.#isClosed) throw lockError('ERR_SKEIN_CLOSED', name, 'this node is closed')
     if (this.#isLeaving) throw lockError('ERR_SKEIN_CLOSED', name, 'this node is leaving')
     if (this.#claims.size >= LIMITS.claimsMax)
@@ -136,7 +149,8 @@ export class Locks {
     return new Promise((resolve, reject) => {
       const onAbort = () => this.#refuse(claim, lockError('ERR_SKEIN_ABORTED', name, 'the wait was aborted'))
       const { runtime, coordination } = this.#parts
-      const timer = runtime.clock.schedule(timeoutMs + coordination.authority.seedWaitMs, () =>
+      const waitMs = Math.min(timeoutMs + coordination.authority.seedWaitMs, MESSAGING_LIMITS.timeoutMsMax)
+      const timer = runtime.clock.schedule(waitMs, () =>
         this.#refuse(
           claim,
           lockError('ERR_SKEIN_TIMEOUT', name, `after ${timeoutMs} ms ${this.#timeoutReason(claim)}`),
@@ -154,6 +168,8 @@ export class Locks {
         isTry,
         sinceMs: this.#parts.runtime.clock.nowMs(),
         settle,
+        parent,
+        unwatchParent: parent && watchParent(parent, runtime.clock, (end) => this.#onParentEnd(claim, end)),
       }
       whenAborted(signal, onAbort)
       this.#claims.set(claim.id, claim)
@@ -216,6 +232,13 @@ export class Locks {
     return timeoutReason(coordination, runtime.cluster.state, holder, table)
   }
 
+  /** Safety: a held lock stays held until its holder has stopped and releases it. */
+  #onParentEnd(claim: Claim, { code, why }: ParentEnd): void {
+    if (claim.lock !== undefined) claim.lock.abort(lockError(code, claim.name, why))
+    else if (code === 'ERR_SKEIN_ABORTED') this.#refuse(claim, lockError(code, claim.name, why))
+    else this.#refuse(claim, lockError(code, claim.name, `${why}, and ${this.#timeoutReason(claim)}`))
+  }
+
   #refuse(claim: Claim, outcome: Error | undefined): void {
     void this.#end(claim)
     claim.settle(outcome)
@@ -223,6 +246,7 @@ export class Locks {
 
   #end(claim: Claim): Promise<void> {
     if (!this.#claims.delete(claim.id)) return Promise.resolve()
+    claim.unwatchParent?.()
     if (!this.#unreported.delete(claim) && !this.#needsFullReport) this.#endedIds.push(claim.id)
     if (this.#claims.size === 0) this.#onEmpty?.()
     const reported = new Promise<void>((resolve) => void this.#reportWaiters.push(resolve))
@@ -262,6 +286,9 @@ export class Locks {
   }
 
   #grant(claim: Claim, fence: number): void {
+    // After a blocked event loop, the grant can precede the timer of the deadline.
+    const ended = endOf(claim.parent)
+    if (ended !== undefined) return this.#onParentEnd(claim, ended)
     const { coordination } = this.#parts
     const lock = new HeldLock(claim.name, fence, coordination.permit, () => this.#end(claim))
     claim.lock = lock

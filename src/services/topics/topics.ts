@@ -14,7 +14,7 @@ import { checkHeaders } from '../../messaging/headers.js'
 import type { SendOptions } from '../../messaging/messaging.js'
 import { nearestOf } from '../../messaging/peers/local-reachability.js'
 import { registered } from '../../messaging/registration.js'
-import { checkKind } from '../../options/argument.js'
+import { optionsObject } from '../../options/argument.js'
 import { flag, integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
@@ -259,7 +259,7 @@ function readSubscription(reader: Reader) {
 }
 
 function readMessagesOptions(options: TopicMessagesOptions): ReaderSettings {
-  checkKind(options, ['group', 'bufferMax'], 'To add a handler, call subscribe(handler)')
+  optionsObject(options, ['group', 'bufferMax'], 'To add a handler, call subscribe(handler)')
   const reader = new Reader(
     options,
     '',

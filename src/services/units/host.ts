@@ -1,6 +1,6 @@
 /** `host`: a named unit whose state is persisted across owners and restarts. */
 
-import { checkKind } from '../../options/argument.js'
+import { optionsObject } from '../../options/argument.js'
 import { callable, flag, integer } from '../../options/checks.js'
 import { refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
@@ -82,12 +82,12 @@ const interval = integer(10, 86_400_000)
 const delayCheck = integer(0, 86_400_000)
 
 export function host<State>(units: UnitService, name: string, options: HostOptions<State>): HostedUnit {
-  checkKind(options, ['state', 'run', 'create'])
-  for (const method of ['create', 'snapshot', 'restore'] as const) isFunction(options?.[method], method)
-  for (const method of ['run', 'handle', 'stop'] as const)
-    if (options[method] !== undefined) isFunction(options[method], method)
+  options = optionsObject(options, ['state', 'run', 'create'])
   // A class instance may have additional properties.
   if (Object.getPrototypeOf(options) === Object.prototype) refuseUnknownKeys(options, KEYS, '')
+  for (const method of ['create', 'snapshot', 'restore'] as const) isFunction(options[method], method)
+  for (const method of ['run', 'handle', 'stop'] as const)
+    if (options[method] !== undefined) isFunction(options[method], method)
   return offerPersisted(units, name, 'home', options, startOf(options))
 }
 

@@ -2,7 +2,7 @@
 import type { EventOf } from '../../cluster/events/events.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isSkeinError } from '../../errors.js'
-import { AWAIT_IT, listenerMethod, optionsCheck } from '../../options/argument.js'
+import { listenerMethod } from '../../options/argument.js'
 
 /** Describes where a saved state is stored. */
 export interface SaveReceipt {
@@ -42,26 +42,15 @@ export function reportIgnoredSave(
   publish({ type: 'saveIgnored', unit, reason })
 }
 
-const checkOptionNames = optionsCheck({ receipt: true }, AWAIT_IT)
-
-/** True for an object like `{ receipt: true }`. Only those are checked for misspelling. */
-function isOneFlag(given: unknown): boolean {
-  if (given === undefined || given === null || Object.getPrototypeOf(given) !== Object.prototype) return false
-  const values = Object.values(given)
-  return values.length === 1 && values[0] === true
-}
-
 export function withReceipt(
   save: () => Promise<number | undefined | typeof NOT_STORED>,
   copies: () => SaveReceipt['copies'],
 ): Save {
-  // `save` may be used as an event listener, so it must accept any object.
-  return listenerMethod('save', checkOptionNames, (options?: { readonly receipt?: unknown }) => {
-    if (isOneFlag(options)) checkOptionNames(options)
+  return listenerMethod('save', 'receipt', (options: { readonly receipt?: unknown }) => {
     const saved: Promise<unknown> = save().then(
       (result) => {
         const version = result === NOT_STORED ? undefined : result
-        if (options?.receipt !== true) return version
+        if (options.receipt !== true) return version
         return { version, copies: result === NOT_STORED ? undefined : copies() }
       },
       (error) => {

@@ -1,4 +1,5 @@
 /** `singleton`: one instance in the cluster, on the oldest member that declares it. */
+import { isOptionsObject } from '../../options/argument.js'
 import { callable } from '../../options/checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf } from '../../options/reader.js'
@@ -73,7 +74,7 @@ export function singleton(
 }
 
 function startOf(options: SingletonOptions | SingletonHandler): UnitProgram['start'] {
-  if (typeof options !== 'object' || options === null)
+  if (!isOptionsObject(options))
     throw new InvalidOptionError('factory', options, 'a function, or an object with a method run or handle')
   // A class instance may have additional properties.
   if (Object.getPrototypeOf(options) === Object.prototype) refuseUnknownKeys(options, KEYS, '')

@@ -102,10 +102,6 @@ it('sends requests by role, by name and to all members without affecting members
   expect(answers.map(({ value }) => text(value)).sort()).toEqual(['a', 'b', 'c'])
   expect(client.counters()).toMatchObject({ beatsIn: 0, beatsOut: 0 })
 
-  const warned = new Promise((resolve) => process.once('warning', resolve))
-  await client.until(async () => false)
-  expect(await warned).toMatchObject({ code: 'SKEIN_ASYNC_PREDICATE' })
-
   const waiting = client.until(() => false).catch((error) => error.code)
   await client.close()
   expect(await waiting).toBe('ERR_SKEIN_CLOSED')

@@ -1,6 +1,6 @@
-/** How a call reads its options: at once, with its parent, and with a warning for those of gRPC. */
-import { describe, expect, it, vi } from 'vitest'
-import { dispatch, type Interceptor, type MessageTransport, message, on } from '../../../src/index.js'
+/** How a call reads its options: at once, and with its parent. */
+import { describe, expect, it } from 'vitest'
+import { dispatch, type Interceptor, type MessageContext, message, on } from '../../../src/index.js'
 import { sleep } from '../../../src/time/delays.js'
 import { codeOf } from '../../support/errors.js'
 import { testCluster } from '../../support/test-cluster.js'
@@ -77,66 +77,49 @@ describe('a parent', () => {
   })
 })
 
-describe('a warning', () => {
-  it.each([
-    [{ metadata: { token: 'secret' } }, /`metadata` is ignored. Pass `headers`/],
-    [{ deadline: new Date(0) }, /`deadline` is ignored. Pass `timeoutMs`/],
-    [{ parent: 'a span', parents: [] }, /`parent` is ignored/],
-  ])('names the remedy for %o, once', async (options, warning) => {
+describe("a handler's context as options", () => {
+  it.each(['request', 'stream', 'intercepted request'])('passes on the headers of a %s', async (kind) => {
     const world = new World()
-    const { router, caller } = await world.service('a')
-    await world.settle(router.request(work, {}, options as never))
-    expect(await world.settle(caller.request(addressOf('a'), work, {}, options as never))).toBe('a')
-    expect(world.warnings).toEqual([expect.stringMatching(warning)])
+    const [service, caller] = [await world.instance('service'), await world.start()]
+    const tenants: string[] = []
+    const handler = async (_: unknown, context: MessageContext) =>
+      void tenants.push(await service.request(service.address, whose, undefined, context))
+    service.handle(whose, (_, { headers }) => headers['tenant']!)
+    service.handle('use', handler)
+    service.handleStream('use', handler)
+    if (kind === 'intercepted request') service.use((_, next) => next())
+    const [peer, options] = [caller.peer(service.address), { headers: { tenant: 'anna' } }]
+    await world.settle<unknown>(
+      kind === 'stream'
+        ? peer.stream('use', undefined, options)[Symbol.asyncIterator]().next()
+        : peer.request('use', '', options),
+    )
+    expect(tenants).toEqual(['anna'])
   })
+})
 
-  describe.each(['request', 'stream', 'intercepted request'])('for the context of a %s', (kind) => {
-    async function warningsOf(use: (context: Record<string, unknown>, service: MessageTransport) => unknown) {
-      const world = new World()
-      const [service, caller] = [await world.instance('service'), await world.start()]
-      const handler = async (_: unknown, context: object) => void (await use(context as never, service))
-      service.handle('use', handler)
-      service.handleStream('use', handler)
-      if (kind === 'intercepted request') service.use((_, next) => next())
-      const peer = caller.peer(service.address)
-      for (let call = 0; call < 2; call++)
-        await world.settle<unknown>(
-          kind === 'stream' ? peer.stream('use')[Symbol.asyncIterator]().next() : peer.request('use', ''),
-        )
-      return world.warnings
-    }
+it.each([
+  ['a plain topic', 'file'],
+  ['a type without the option stream', message('rows')],
+])('a stream of %s ends after its timeoutMs', async (_, given) => {
+  const topic = given as string
+  const world = new World()
+  const [service, caller] = [await world.instance('service'), await world.start()]
+  const signals: AbortSignal[] = []
+  service.handleStream(topic, (_, { signal }) => new Promise<void>(() => void signals.push(signal)))
+  for (const sender of [caller.peer(service.address), caller.router([service.address])]) {
+    const stream = sender.stream(topic, undefined, { timeoutMs: 500 })
+    expect(await world.settle(codeOf(stream[Symbol.asyncIterator]().next()), 1000)).toBe('ERR_SKEIN_TIMEOUT')
+  }
+  await world.until(() => signals.length === 2 && signals.every(({ aborted }) => aborted))
+})
 
-    it.each([
-      ['deadline', /no `deadline`.*remainingMs\(\).*parent: context/],
-      ['metadata', /no `metadata`.*context.headers/],
-    ])('names the remedy for its %s, once', async (name, warning) => {
-      const warnings = await warningsOf((context) => expect(context[name]).toBeUndefined())
-      expect(warnings).toEqual([expect.stringMatching(warning)])
-    })
-
-    it('is absent if the program adds values of its own, or passes it as options', async () => {
-      const own = { deadline: 1, metadata: 2, remainingMs: 3 }
-      const warnings = await warningsOf(async (context, service) => {
-        await service.request(service.address, work, {}, context)
-        expect({ ...Object.assign(context, own) }).toMatchObject(own)
-      })
-      expect(warnings).toEqual([])
-    })
-  })
-
+describe('a warning', () => {
   it('names handleStream for a generator that handles requests', async () => {
     const world = new World()
     const service = await world.instance('service')
     service.handle(message('pages'), async function* () {})
     expect(world.warnings).toEqual([expect.stringMatching(/"pages" is a generator.*handleStream/)])
-  })
-
-  it('is a process warning without a logger', async () => {
-    using emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-    const world = new World()
-    const [service, caller] = [await world.instance('service'), await world.start({ logger: undefined })]
-    caller.send(service.address, work, {}, { metadata: {} } as never)
-    expect(emitWarning.mock.calls).toMatchObject([[/metadata/, { code: 'SKEIN_OPTIONS_IGNORED' }]])
   })
 
   it.each<[string, Interceptor, number]>([

@@ -25,8 +25,8 @@ function flood(from: EndpointNode, to: EndpointNode, lane: 'ordinary' | 'large')
     const requests: Promise<unknown>[] = []
     for (const index of ALL) {
       const [topic, bytes] = [`row.${Math.floor(index / 30)}`, numbered(index, 4 + ((index * 7919) % 12_000))]
-      const options = { lane, timeoutMs: 600_000, headers: index % 5 === 0 ? { n: `${index}` } : undefined }
-      if (index % 7 === 0) requests.push(link.request(topic, bytes, options))
+      const options = { lane, headers: index % 5 === 0 ? { n: `${index}` } : undefined }
+      if (index % 7 === 0) requests.push(link.request(topic, bytes, { ...options, timeoutMs: 600_000 }))
       else if (!link.send(topic, bytes, options)) await link.drain()
     }
     await Promise.all(requests)

@@ -1,5 +1,7 @@
 /** No queue sheds a one-way message, even if it predicts that the message will be late. */
+
 import { expect, it } from 'vitest'
+import { IS_ONE_WAY } from '../../../src/messaging/call-options.js'
 import { UNIT_TOPIC } from '../../../src/messaging/dispatch/topics.js'
 import { deadlineOf, sheddingDeadlineOf } from '../../../src/messaging/message-context.js'
 import { LaneWorld } from '../../transport/data/lane-world.js'
@@ -86,7 +88,7 @@ it.each([
       .request('connect', '')
       .catch(() => {}),
   )
-  const options = { timeoutMs: 1000, isOneWay: kind === 'sends' }
+  const options = { timeoutMs: 1000, [IS_ONE_WAY]: kind === 'sends' }
   await world.settle(Promise.allSettled(range(COUNT).map(() => a.to(b).request(UNIT_TOPIC, 'x', options))))
   expect([deadlines.length < COUNT, deadlines.some(Number.isFinite)]).toEqual([isShed, isShed])
   expect(isTimed).toBe(true)

@@ -1,5 +1,7 @@
 /** Each condition of the straight write, against the general path. */
+
 import { describe } from 'vitest'
+import { IS_ONE_WAY } from '../../../src/messaging/call-options.js'
 import { STAGE_BODY_BYTES, STAGE_HEADERS_BYTES } from '../../../src/transport/data/stage.js'
 import { DATA_LIMITS } from '../../../src/transport/limits.js'
 import { pattern } from '../endpoint-world.js'
@@ -66,7 +68,7 @@ describe('the straight write of a request', () => {
     'calls to units, whose ids are even',
     async (rig) => {
       for (let count = 0; count < 2; count += 1) {
-        rig.ask('x', { isOneWay: false })
+        rig.ask('x', { [IS_ONE_WAY]: false })
         await rig.pass(1)
         rig.read(rig.response(), rig.ack())
       }
@@ -98,7 +100,7 @@ describe('the straight write of a request', () => {
     )
     declines('invalid headers', (rig) => rig.ask('x', { headers: { name: 5 as never } }))
     declines('the large lane', (rig) => rig.ask('x', { lane: 'large' }))
-    declines('a one-way message to a unit', (rig) => rig.ask('x', { isOneWay: true }))
+    declines('a one-way message to a unit', (rig) => rig.ask('x', { [IS_ONE_WAY]: true }))
     declines('an aborted signal', (rig) => rig.ask('x', { signal: AbortSignal.abort() }))
     for (const timeoutMs of [0, 1.5, 2 ** 31, 5n as never])
       declines(`the timeout ${timeoutMs}`, (rig) => rig.ask('x', { timeoutMs }))

@@ -53,7 +53,6 @@ function types(node: Cluster, router: Router): void {
   router.stream(search)
   // @ts-expect-error: a bidirectional stream takes many values
   router.stream(chat, 'a')
-  // @ts-expect-error: an undeclared stream has no timeout
   router.stream(plain, ['a'], { timeoutMs: 1 })
   // @ts-expect-error: a response is an object
   node.handleStream(search, async function* (query) {

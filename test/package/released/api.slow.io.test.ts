@@ -35,6 +35,8 @@ const INTENDED_BREAKS: readonly string[] = [
   '* reason=reliableDeliveryFailed',
   '* quarantine=reliableDeliveryFailed',
   '* keepsOne',
+  'DeclaredStreamOptions',
+  'RouterDeclaredStreamOptions',
 ]
 
 const RELEASED: { values: Api; declarations: Api } = JSON.parse(

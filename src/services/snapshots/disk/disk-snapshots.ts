@@ -27,8 +27,7 @@ const checkOptionNames = optionsCheck<DiskSnapshotsOptions>({ onFault: true, onC
  * needed, and only one process can use it at a time. The first call waits up to 30 s for another to release it.
  */
 export function diskSnapshots(folder: string, options: DiskSnapshotsOptions = {}): SnapshotStore {
-  // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  options = checkOptionNames(options, arguments[2])
+  options = checkOptionNames(options)
   const { onFault = () => {}, onConflict = () => {} } = options
   return new FencedStore(new DiskBackend(resolve(folder), onFault, STORAGE_LIMITS.lockWaitMs), onConflict)
 }

@@ -1,6 +1,6 @@
 // The public snapshot store for S3 and similar object stores.
 
-import { optionsCheck, withoutIndex } from '../../../options/argument.js'
+import { optionsCheck } from '../../../options/argument.js'
 import { integer, text } from '../../../options/checks.js'
 import type { SnapshotStoreOptions } from '../disk/disk-snapshots.js'
 import { FencedStore } from '../fenced-store.js'
@@ -22,7 +22,7 @@ export interface ObjectSnapshotsOptions extends SnapshotStoreOptions {
 
 export const DEFAULT_PREFIX = 'skein/'
 
-const checkOptionNames = optionsCheck<ObjectSnapshotsOptions>({
+export const checkSnapshotOptions = optionsCheck<ObjectSnapshotsOptions>({
   prefix: true,
   timeoutMs: true,
   onConflict: true,
@@ -32,8 +32,7 @@ const checkOptionNames = optionsCheck<ObjectSnapshotsOptions>({
  * Stores snapshots in an object store that all nodes share, such as S3. They are as durable as its objects.
  */
 export function objectSnapshots(store: ObjectStore, options: ObjectSnapshotsOptions = {}): SnapshotStore {
-  // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  return sharedSnapshots(store, withoutIndex(options, arguments[2]) ?? {})
+  return sharedSnapshots(store, checkSnapshotOptions(options))
 }
 
 /** `changesWith` is for a store that can also keep changes. */
@@ -42,7 +41,6 @@ export function sharedSnapshots(
   options: ObjectSnapshotsOptions,
   changesWith?: (timer: RequestTimer) => ChangeStore,
 ): SnapshotStore {
-  checkOptionNames(options)
   const timer = new RequestTimer(timeoutOf(options))
   const { prefix = DEFAULT_PREFIX, onConflict = () => {} } = options
   return new FencedStore(

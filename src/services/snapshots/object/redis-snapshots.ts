@@ -1,10 +1,10 @@
 // The public snapshot store for Redis. It implements `ObjectStore` with hashes and Lua scripts.
 import { randomUUID } from 'node:crypto'
 import { SkeinError } from '../../../errors.js'
-import { withoutIndex } from '../../../options/argument.js'
 import { claimantOf } from '../model/claimant.js'
 import type { SnapshotStore } from '../snapshot-store.js'
 import {
+  checkSnapshotOptions,
   DEFAULT_PREFIX,
   type ObjectSnapshotsOptions,
   sharedSnapshots,
@@ -46,8 +46,7 @@ export function redisSnapshots(
   client: RedisClient | IoRedisClient,
   options: RedisSnapshotsOptions = {},
 ): SnapshotStore {
-  // biome-ignore lint/complexity/noArguments: only `map` and `forEach` pass this argument
-  options = withoutIndex(options, arguments[2]) ?? {}
+  options = checkSnapshotOptions(options)
   const send = senderOf(client)
   const keySpace = (sender: Send) => ({
     store: sharedSnapshots(redisObjects(sender), options, (timer) => redisChanges(sender, timer)),

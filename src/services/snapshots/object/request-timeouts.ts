@@ -5,7 +5,7 @@
  */
 
 import { SkeinError } from '../../../errors.js'
-import { resultWarning } from '../../../options/result-warning.js'
+import { requireAnswer } from '../../../options/predicate.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { ObjectStore } from './object-store.js'
 
@@ -39,7 +39,7 @@ export class RequestTimer {
 }
 
 export function withTimeouts(store: ObjectStore, timer: RequestTimer): ObjectStore {
-  const checked = resultWarning('put() of the object store', 'the write counts as refused')
+  const checked = (isWritten: boolean) => requireAnswer(isWritten, 'put() of the object store')
   return {
     get: (key) => timer.read(key, key.endsWith('.snapshot'), (signal) => store.get(key, signal)),
     put: (key, bytes, condition) =>

@@ -11,7 +11,7 @@ import { memberByUid } from '../../../core/model/member-index.js'
 import type { ClusterState } from '../../../core/model/model.js'
 import { isSkeinError } from '../../../errors.js'
 import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
-import { checkCallValues, type InternalRequestOptions } from '../../../messaging/call-options.js'
+import { checkCallValues, type InternalRequestOptions, IS_ONE_WAY } from '../../../messaging/call-options.js'
 import {
   type AnyMessageType,
   type Fixed,
@@ -24,10 +24,9 @@ import { payloadOf } from '../../../messaging/codecs/shape.js'
 import { about, UnsentError } from '../../../messaging/failures.js'
 import { checkHeaders, type MessageHeaders, stringifyHeaders } from '../../../messaging/headers.js'
 import type { DeadLetter, ParentContext, Sender } from '../../../messaging/messaging.js'
-import { isContext, withParent } from '../../../messaging/requests/parent.js'
+import { withParent } from '../../../messaging/requests/parent.js'
 import { retryRule } from '../../../messaging/routing/retry-rules.js'
 import { flag, text } from '../../../options/checks.js'
-import { InvalidOptionError, redacted } from '../../../options/invalid-option.js'
 import { namesOf, Reader } from '../../../options/reader.js'
 import { forgetAbort, whenAborted } from '../../../options/signals.js'
 import { contextNeutral } from '../../../platform/async-context.js'
@@ -116,8 +115,9 @@ export interface Unit {
 
 const unitName = text(DELIVERY_LIMITS.nameBytesMax)
 
-const OPTIONS = { timeoutMs: true, idempotent: true, signal: true, headers: true, parent: true } as const
-const OPTION_NAMES = namesOf<UnitRequestOptions>(OPTIONS)
+const SEND_OPTIONS = { timeoutMs: true, idempotent: true, headers: true } as const
+const SEND_NAMES = namesOf<UnitSendOptions>(SEND_OPTIONS)
+const REQUEST_NAMES = namesOf<UnitRequestOptions>({ ...SEND_OPTIONS, signal: true, parent: true })
 
 const NO_OPTIONS: UnitRequestOptions = {}
 const DEFAULTS = {
@@ -137,17 +137,14 @@ function preceded<Given extends unknown[]>(first: () => void, then: (...given: G
 /** A one-way message outlives its sender's handler, so it inherits nothing. */
 function readOptions(options: UnitRequestOptions, to: string | Addressee, isOneWay: boolean) {
   if (options === NO_OPTIONS || options === null) return DEFAULTS
-  const reader = new Reader(options, '', OPTION_NAMES)
-  checkCallValues(options, OPTIONS)
-  const { parent } = options
-  if (parent !== undefined && parent !== null && !isContext(parent))
-    throw new InvalidOptionError('parent', redacted(parent), "a handler's context")
+  const reader = new Reader(options, '', isOneWay ? SEND_NAMES : REQUEST_NAMES)
+  checkCallValues(options)
   const { timeoutMs, signal } =
-    isOneWay || !parent ? options : withParent(options, typeof to === 'string' ? to : topicOf(to), undefined)
+    options.parent === undefined ? options : withParent(options, typeof to === 'string' ? to : topicOf(to))
   return {
     timeoutMs: timeoutMs ?? DELIVERY_LIMITS.unitTimeoutMs,
     idempotent: reader.optional('idempotent', flag, false),
-    signal: signal ?? undefined,
+    signal: isOneWay ? undefined : (signal ?? undefined),
     // Copy the headers, because they may be sent later.
     headers: reader.optional('headers', (given) => ({ ...checkHeaders(given) }), undefined),
   }
@@ -476,17 +473,19 @@ export class UnitMessages {
     const frame = pending.frameFor(tenure)
     pending.sentTo = uid
     pending.maybeHandled = true
-    this.#runtime.cluster.request({ uid }, UNIT_TOPIC, frame, { timeoutMs, signal, headers, isOneWay }).then(
-      (answer) => {
-        if (attempt !== pending.attempt) return
-        const from = this.#remove(pending)
-        if (from !== undefined) pending.resolve(answer)
-        if (from === 'buffer') this.#stepBuffer([{ type: 'answered', id: pending.id }])
-      },
-      (error) => {
-        if (attempt === pending.attempt) this.#onError(pending, error, maybeHandled)
-      },
-    )
+    this.#runtime.cluster
+      .request({ uid }, UNIT_TOPIC, frame, { timeoutMs, signal, headers, [IS_ONE_WAY]: isOneWay })
+      .then(
+        (answer) => {
+          if (attempt !== pending.attempt) return
+          const from = this.#remove(pending)
+          if (from !== undefined) pending.resolve(answer)
+          if (from === 'buffer') this.#stepBuffer([{ type: 'answered', id: pending.id }])
+        },
+        (error) => {
+          if (attempt === pending.attempt) this.#onError(pending, error, maybeHandled)
+        },
+      )
   }
 
   /** `wasMaybeHandled` covers the attempts before this one. */

@@ -78,7 +78,7 @@ export async function openProxy(
 ): Promise<ShardedProxy> {
   const { clock } = ports
   text(UNIT_LIMITS.nameBytesMax)(name, 'name')
-  checkNames(options)
+  options = checkNames(options)
   const given = options.shards === undefined ? undefined : shardCount(options.shards, 'shards')
   const timeoutMs = timeoutCheck(options.timeoutMs ?? TIMEOUT_MS, 'timeoutMs')
   const untilMs = clock.nowMs() + timeoutMs + (ports.hindrance().extraMs ?? 0)
