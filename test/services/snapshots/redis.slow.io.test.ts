@@ -1,12 +1,12 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Redis } from 'ioredis'
 import { createClient, createClientPool, createCluster, createSentinel } from 'redis'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { joinCluster } from '../../../src/index.js'
+import { dispatch, joinCluster, message, on } from '../../../src/index.js'
 import { silent } from '../../../src/options/network.js'
 import { claimantOf, withClaimant } from '../../../src/services/snapshots/model/claimant.js'
 import { redisSnapshots } from '../../../src/services/snapshots/object/redis-snapshots.js'
@@ -152,6 +152,35 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     expect(await visit(await open('one:'), 'one')).toEqual(['one', 'unprefixedKeys'])
     for (const key of await admin.keys(`${prefix}*`)) await admin.rename(key, `one:${key}`)
     expect(await visit(await open('one:'), 'one')).toEqual(['one'])
+  })
+
+  /** One node of 0.4.0 has stopped, and one has crashed with changes. Their client had the keyPrefix `shop:`. */
+  test('the entities that 0.4.0 has stored open under its keyPrefix, also after they have changed', async () => {
+    const admin = await connect()
+    const stored = new URL('../../package/released/data/redis-0.4.0.json', import.meta.url)
+    const hashes: Record<string, Record<string, string>> = JSON.parse(await readFile(stored, 'utf8'))
+    for (const [key, fields] of Object.entries(hashes))
+      for (const [field, base64] of Object.entries(fields))
+        await admin.hSet(key, field, Buffer.from(base64, 'base64'))
+    const add = message<string, string>('add')
+    for (const added of ['d', 'de']) {
+      const snapshots = redisSnapshots(await connect({ keyPrefix: 'shop:' }))
+      await using node = await joinCluster({ name: 'kept', listen: '127.0.0.1:0', snapshots, logger: silent })
+      for (const name of ['stopped', 'crashed']) {
+        const group = node.sharded(name, {
+          shards: 2,
+          state: { items: [] as string[] },
+          handle: dispatch(
+            on(add, (item, { items }) => {
+              items.push(item)
+              return items.join('')
+            }),
+          ),
+        })
+        for (const id of ['anna', 'ben', 'cleo'])
+          expect(await group.entity(id).request(add, added.at(-1)!)).toBe(`${id}bc${added}`)
+      }
+    }
   })
 
   test('reports a state that an earlier release has stored after a rollback', async () => {
