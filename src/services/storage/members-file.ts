@@ -10,7 +10,7 @@ import { DiskWatchdog } from './disk-watchdog.js'
 import { makeFolder, syncFolder, writeDurably } from './durable-file.js'
 import { type OnFault, reasonOf, WriteMonitor } from './faults.js'
 
-/** Raise this only if an older release would misread a new file. Added fields are ignored. */
+/** Raise this only if a reader of this format would misread a new file. Added fields are ignored. */
 const FORMAT = 1
 
 export function membersFileIn(dataDir: string, cluster: string, onFault: OnFault): MembersFile {
@@ -129,7 +129,7 @@ function textOf(members: readonly LastMember[], cluster: string): string {
     members
       .filter((member) => member.isSeed !== true && (member.isFormer ?? false) === isFormer)
       .map(({ nodeId, address, uid }) => ({ nodeId, address: formatAddress(address), uid }))
-  // Former members have their own key, so that older releases do not count them.
+  // Former members have their own key, so that they do not count as members.
   const former = entriesOf(true)
   const seeds = members.flatMap(({ isSeed, address }) => (isSeed === true ? formatAddress(address) : []))
   const file = {

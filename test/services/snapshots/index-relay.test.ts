@@ -255,15 +255,12 @@ test("a member that sends one unit's entry for another does not count towards th
   expect(await soon(Promise.race([...'xy'].map((unit) => node('a').claim(unit, 10))))).toBe('pending')
 })
 
-test.each(['margins', 'both'])(
-  'under the protection %s, all requests are those of 0.2.0',
-  async (protection) => {
-    const { authority, counts, save } = cluster()
-    authority.protection = protection
-    await save('a', 10)
-    expect(counts()).toEqual({ look: 28, claim: 14, keep: 2, holders: 14 })
-  },
-)
+test.each(['margins', 'both'])('under the protection %s, no request is relayed', async (protection) => {
+  const { authority, counts, save } = cluster()
+  authority.protection = protection
+  await save('a', 10)
+  expect(counts()).toEqual({ look: 28, claim: 14, keep: 2, holders: 14 })
+})
 
 test.each([
   null,

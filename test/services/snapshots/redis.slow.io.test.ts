@@ -273,6 +273,19 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     expect((await contentsIn(store))[0]).toEqual(work.contents)
   })
 
+  test('a shutdown writes no saved state again', async () => {
+    const client = await connect()
+    const snapshots = redisSnapshots(client, { prefix: 'stop/' })
+    await using node = await joinCluster({ name: 'one', listen: '127.0.0.1:0', snapshots, logger: silent })
+    const carts = node.sharded('carts', { shards: 1, state: { n: 0 }, handle: (cart) => void cart.n++ })
+    for (const id of 'abc') await carts.entity(id).request('')
+    const stored = async () =>
+      Promise.all((await client.keys('stop/*')).sort().map((key) => client.hGetAll(key)))
+    const before = await stored()
+    await node.shutdown()
+    expect(await stored()).toEqual(before)
+  })
+
   test.each(clients)('stores binary data with %s', async (name, open) => {
     const store = redisSnapshots(await open(), { prefix: `bytes-${name}/` })
     const all = Uint8Array.from({ length: 70_000 }, (_, i) => i)

@@ -172,7 +172,7 @@ describe('copies', () => {
     },
   )
 
-  test('are made for and instead of members of an earlier release', async () => {
+  test('are made for and instead of members that cannot list their snapshots', async () => {
     const { a, b, c } = await holding('abc', 'ab')
     for (const old of [a, c]) old.instead['newest'] = UNKNOWN
     await round(b)
@@ -182,7 +182,7 @@ describe('copies', () => {
   test.each([
     [false, 'ab'],
     [true, 'a'],
-  ])('go to one with a later claim, unless it is of an earlier release: %s', async (isOld, at) => {
+  ])('go to one with a later claim, unless it cannot list its snapshots: %s', async (isOld, at) => {
     const { a, b, having } = await holding('ab')
     await b.disk.claim('job', markOf('b', 2))
     if (isOld) b.instead['newest'] = UNKNOWN
@@ -241,11 +241,11 @@ describe('new holders', () => {
   test.each([
     ['has come back with an empty disk', 'abc'],
     ['is silent', 'abcd'],
-    ['is of an earlier release, and silent', 'abcd'],
+    ['cannot list its snapshots, and is silent', 'abcd'],
   ])('beside one that %s are %s', async (what, at) => {
     const { a, d } = await holding('abcd', 'abc')
     a.believe(markOf('a'), 'abcd')
-    if (what.endsWith('silent')) d.instead = { newest: what.includes('release') ? UNKNOWN : LATE, look: LATE }
+    if (what.endsWith('silent')) d.instead = { newest: what.includes('list') ? UNKNOWN : LATE, look: LATE }
     await round(a)
     expect(a.store.holders?.('job')?.join('')).toBe(at)
   })

@@ -1,7 +1,6 @@
 /**
  * The snapshot of a shard. Each entry is: id length (16 bits, little endian), state length (32 bits), id,
- * state. Passivated entities come last, and the first of them is written twice as a marker. Release 0.1.0 reads
- * them all as running.
+ * state. Passivated entities come last, and the first of them is written twice as a marker.
  */
 import { type Sliced, visitAll } from '../changes/slices.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'

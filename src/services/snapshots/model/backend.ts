@@ -9,7 +9,7 @@ import type { SnapshotOwner } from '../snapshot-store.js'
 export interface ClaimMeta {
   readonly fence: number
   readonly owner: SnapshotOwner
-  /** The owner's cluster, in a shared store. Claims of 0.4.0 and older lack it. */
+  /** The owner's cluster, in a shared store. A stored claim may lack it. */
   readonly cluster?: string | undefined
   /** The highest version at the time of the claim. A higher one by an earlier owner is a conflict. */
   readonly from: number
@@ -29,7 +29,7 @@ export interface SnapshotPosition {
 
 /** The position in a tombstone or an index entry. */
 export interface HistoryPosition extends SnapshotPosition {
-  /** The history that wrote it (A8). Absent without a lease. Releases before 0.4.0 drop this field. */
+  /** The history that wrote it (A8). Absent without a lease. */
   readonly history?: string | undefined
 }
 
@@ -64,7 +64,7 @@ export interface Fork {
 export interface SnapshotMeta extends ClaimMeta {
   readonly version: number
   readonly savedAtMs: number
-  /** The snapshots of earlier clusters that it descends from, newest first. 0.1.0 drops this field. */
+  /** The snapshots of earlier clusters that it descends from, newest first. */
   readonly origins?: readonly Origin[] | undefined
   /** Absent if it was saved without a lease. */
   readonly branch?: Branch | undefined
@@ -107,7 +107,7 @@ export interface Appended {
   readonly later?: ClaimMeta | undefined
   /** The disk needs the change since this version. 0 asks for the full state. */
   readonly has?: number | undefined
-  /** On one answer of a message: how long the member has waited for its disk. Releases before 0.7.0 omit it. */
+  /** On one answer of a message: how long the member has waited for its disk. */
   readonly diskMs?: number | undefined
   /** P7: how often the member has sealed an index entry of this writer. Absent if it never has. */
   readonly seals?: number | undefined

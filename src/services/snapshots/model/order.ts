@@ -43,7 +43,7 @@ export function mergeRecords(
   for (const meta of metas) {
     if (isDiscarded(meta, discarded) && !spared.includes(meta)) continue
     const key = `${meta.fence} ${meta.owner.uid} ${meta.version}`
-    // Members of 0.1.0 report the same snapshot without its origins.
+    // A stored copy of the same snapshot may lack its origins.
     if (snapshots.get(key)?.origins === undefined) snapshots.set(key, meta)
   }
   return { claim: claim && { ...claim, discarded }, snapshots: [...snapshots.values()].sort(newestFirst) }

@@ -1,6 +1,6 @@
 /**
  * Chooses between a unit's keys with and without the `keyPrefix` of a `redis` client, which 0.4.0 and older
- * ignore. A unit that such a release has claimed, or may claim, stays at its bare keys. Safety: owners fence each
+ * ignore. A unit that such a release has claimed stays at its bare keys. Safety: owners fence each
  * other only at the same keys, so the first claim records the choice with a conditional write.
  */
 import { errorText } from '../../../errors.js'
@@ -69,7 +69,7 @@ export function keySpaceStore(bare: KeySpace, prefixed: KeySpace, prefix: string
       if (choice === bare)
         claimant?.warn(
           'unprefixedKeys',
-          `the client's keyPrefix does not apply to unit ${unit}, because an earlier release ignored it. To apply it, upgrade and stop all nodes, and rename the keys ${prefix}* to start with it`,
+          `the client's keyPrefix does not apply to unit ${unit}, because an earlier release ignored it. To apply it, stop all nodes, and rename the keys ${prefix}* to start with it`,
         )
       return choice.store.claim(unit, owner, fence)
     },

@@ -4,7 +4,7 @@
  * owner or the holders, not with each save: every later snapshot goes to the same members.
  *
  * The entry of a discarded unit is a tombstone, written here as a holding without holders. It has other JSON
- * keys, so that releases before 0.4.0 see no entry.
+ * keys.
  *
  * The directory has one entry per unit, and a returning disk or a merge can replace it with that of another
  * cluster, or of another history (sequence of authority records). So this class also remembers the entries of
@@ -191,7 +191,7 @@ export class HolderIndex {
     return this.#recordOf(unit)?.version
   }
 
-  /** P7: false for the entry of an earlier release, whose writer ignores seals. */
+  /** P7: false for a stored entry without `renews`, whose writer has ignored seals. */
   isRenewable(unit: string): boolean {
     return (this.#recordOf(unit)?.value as { readonly renews?: unknown } | undefined)?.renews === true
   }

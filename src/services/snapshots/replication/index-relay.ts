@@ -68,7 +68,6 @@ export class IndexRelay {
     )
   }
 
-  /** Leases apply only if no member runs a release before 0.3.0, so all members then know these requests. */
   get isInUse(): boolean {
     const { runtime, authority } = this.#parts
     return (

@@ -40,7 +40,7 @@ const REPAIR_EVENTS = [
 /** A member's newest snapshot of each queried unit, in the order of the query. */
 interface MemberSnapshots {
   readonly member: Member
-  /** False for a member of an earlier release that does not repair replicas. */
+  /** False for a member that cannot list its snapshots, for example because its disk fails. */
   readonly canRepair: boolean
   readonly newest: readonly (SnapshotMeta | undefined)[]
 }
@@ -518,7 +518,7 @@ export class ReplicaRepair {
       unit,
       meta,
       at.map(({ nodeId }) => nodeId),
-      // For an earlier release, silence looks like an empty disk.
+      // Without a listing, silence looks like an empty disk.
       lacking.filter(({ canRepair }) => canRepair).map(({ member }) => member.nodeId),
     )
   }

@@ -53,7 +53,7 @@ export class ReplicaClient {
   readonly #diskless = new Set<string>()
   /** Incarnations that have answered the last snapshot with an error. */
   readonly #refusing = new Set<string>()
-  /** Incarnations that accept no changes, such as those of earlier releases. */
+  /** Incarnations that have no handler for changes. */
   readonly #fullOnly = new Set<Uid>()
   /** The pending streams, with their targets. */
   readonly #streams = new Map<AbortController, Uid>()
@@ -180,8 +180,8 @@ export class ReplicaClient {
   }
 
   /**
-   * Sends an index entry, and returns true once it is stored. Members of 0.1.0 reject the request, and get
-   * the entry from the directory. So a rejection counts as stored, unless voters are counted (`stamp`).
+   * Sends an index entry, and returns true once it is stored. Unless voters are counted (`stamp`), a rejection
+   * counts as stored, because that member gets the entry from the directory.
    */
   async sendIndexEntry({ uid }: Member, unit: string, record: unknown, stamp?: Stamp): Promise<boolean> {
     try {

@@ -29,7 +29,7 @@ export const WIRE_TOPICS = {
   ask: 'skein:snapshots',
   /** The requests `look` and `holders`, for a member that stores no snapshots. */
   witness: 'skein:snapshots:witness',
-  /** The requests of `IndexRelay`. Releases before 0.3.0 do not have it. */
+  /** The requests of `IndexRelay`. */
   index: 'skein:snapshots:index',
   /** A new full snapshot from its owner. The reply is a `Verdict`. */
   keep: 'skein:snapshots:keep',
@@ -38,7 +38,7 @@ export const WIRE_TOPICS = {
   read: 'skein:snapshots:read',
   /**
    * A batch of change records, as a request or a stream. The reply has an `Appended` for each, or null if the
-   * disk has failed. Releases before 0.4.0 do not have it.
+   * disk has failed.
    */
   append: 'skein:snapshots:append',
   appendLarge: 'skein:snapshots:append-large',
@@ -57,16 +57,16 @@ export type Question =
       readonly stamp?: Stamp | undefined
     }
   | { readonly type: 'claim' | 'discard'; readonly unit: string; readonly claim: ClaimMeta }
-  /** P7. Releases before 0.7.0 reject it. */
+  /** Appoints a stand-in (P7). */
   | { readonly type: 'appoint'; readonly unit: string; readonly appointment: Appointment }
 
-/** What a member reports about a unit besides its snapshots. Members of 0.1.0 send none of these fields. */
+/** What a member reports about a unit besides its snapshots. */
 export interface WitnessReport {
   /** Its index entry. */
   readonly holders?: unknown
   /** The latest index entry written by an owner in this cluster. */
   readonly ownHolders?: unknown
-  /** The latest index entry of its history, or else of any. Releases before 0.4.0 do not send it. */
+  /** The latest index entry of its history, or else of any. */
   readonly preferred?: unknown
   /** The nodeIds that its disk had before. */
   readonly formerly?: unknown

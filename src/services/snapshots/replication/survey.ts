@@ -23,7 +23,7 @@ export interface Located {
 
 /**
  * The index covers everything that members have saved under leases. But a member can bring other snapshots
- * on its disk, from an earlier release or another history. So each incarnation is asked about each unit.
+ * on its disk, saved without a lease or in another history. So each incarnation is asked about each unit.
  */
 export class SurveyCoverage {
   /** Numbers the members in the order in which this node has seen them. */

@@ -35,7 +35,7 @@ export interface StateOptions<State extends object> {
    * Returns the current shape of a state that was stored with the lower version `from`. It runs before the
    * schema, at each load until the next write.
    */
-  // biome-ignore lint/suspicious/noExplicitAny: the shapes of earlier releases have no type in this one
+  // biome-ignore lint/suspicious/noExplicitAny: the stored shapes of earlier versions have no type
   readonly migrate?: ((stored: any, from: number) => object | Promise<object>) | undefined
 }
 

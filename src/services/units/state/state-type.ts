@@ -144,7 +144,7 @@ export class StateType {
     }
   }
 
-  /** The `deleted` of a new record. `earlier` may name fields that only another release declares. */
+  /** The `deleted` of a new record. `earlier` may name fields that only another deployment declares. */
   deletedIn(value: object, earlier: readonly string[] | undefined): readonly string[] | undefined {
     if (!this.format.allowsTrailer && this.version === 0) return undefined
     const known = this.#fields && earlier?.length ? [...new Set([...earlier, ...this.#fields])] : this.#fields

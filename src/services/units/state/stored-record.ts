@@ -3,7 +3,7 @@
  * docs/internals/saved-changes.md.
  *
  * Metadata that other readers may ignore is a trailer of whitespace, so the record remains plain JSON. A
- * version or an alarm must not be ignored. It goes into a header, which release 0.4.0 cannot decode.
+ * version or an alarm must not be ignored. It goes into a header, which is not valid JSON.
  */
 import * as json from '../../../wire/json.js'
 import { bufferOf } from '../../snapshots/format/entity-table.js'
