@@ -104,6 +104,8 @@ core::ControlPlaneOptions PlaneOptionsOf(const Napi::Object& object) {
   const Napi::Value standalone = object.Get("isStandalone");
   options.is_standalone = standalone.IsBoolean() && standalone.As<Napi::Boolean>().Value();
   options.secrets = SecretsOf(object.Get("secrets"));
+  const Napi::Value trusted = object.Get("isNetworkTrusted");
+  options.is_network_trusted = trusted.IsBoolean() && trusted.As<Napi::Boolean>().Value();
   return options;
 }
 

@@ -63,6 +63,8 @@ struct ControlPlaneOptions {
   DialOptions dial;
   // Shared secrets for mutual authentication. Empty disables it. The caller enforces the limits.
   std::vector<std::vector<uint8_t>> secrets{};
+  // Peers without secrets are admitted too. See `isNetworkTrusted` in src/transport/transport.ts.
+  bool is_network_trusted = false;
   uint64_t random_seed = 0;
   // Identifies this host in lane hellos. With 0, lanes stay on TCP.
   uint64_t host_tag = 0;
@@ -258,6 +260,7 @@ class ControlPlane {
 
   // --- control_plane_auth.cc: shared-secret authentication
   bool WantsProofs() const { return !options_.secrets.empty(); }
+  bool RequiresProofs() const { return WantsProofs() && !options_.is_network_trusted; }
   void AddNonce(Hello* hello);
   Proof ProofOf(std::string_view label, size_t secret, Bytes transcript) const;
   static void BeginAdmission(Connection& connection, Bytes hello_body);

@@ -84,7 +84,7 @@ bool ControlPlane::AdmitDialler(const Connection& connection, Bytes ready_body) 
 }
 
 void ControlPlane::WriteReady(Connection& connection) {
-  if (!WantsProofs()) return WriteFrame(connection, EncodeHead(FrameKind::kReady, 0, 0, {}), {});
+  if (connection.admission == nullptr) return WriteFrame(connection, EncodeHead(FrameKind::kReady, 0, 0, {}), {});
   const Admission& admission = *connection.admission;
   const Proof proof = ProofOf(kDiallerLabel, admission.secret, admission.transcript);
   WriteFrame(connection, EncodeHead(FrameKind::kReady, 0, 0, proof), proof);
@@ -102,9 +102,9 @@ std::vector<uint8_t> ControlPlane::RefusalProofs(Bytes hello_body, const Refusal
   return proofs;
 }
 
-// Whether the refusal of our hello is authenticated. Always true without secrets.
+// Whether the refusal of our hello is authenticated. Always true if no proofs are required.
 bool ControlPlane::IsProven(const Connection& connection, Bytes refusal_body) const {
-  if (!WantsProofs()) return true;
+  if (!RequiresProofs()) return true;
   const std::optional<Bytes> proofs = DecodeProofs(refusal_body.subspan(sizeof(RefusalBody)));
   if (!proofs.has_value()) return false;
   std::vector<uint8_t> transcript = connection.admission->transcript;

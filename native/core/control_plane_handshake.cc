@@ -108,7 +108,7 @@ std::optional<RefusalReason> ControlPlane::WhyRefuse(const Connection& connectio
   if (!VersionsOverlap(hello)) return RefusalReason::kVersionUnsupported;
   if (hello.cluster != options_.cluster) return RefusalReason::kClusterMismatch;
   if (hello.uid == options_.uid) return RefusalReason::kSameUid;
-  if (WantsProofs() && !hello.nonce.has_value()) return RefusalReason::kUnauthenticated;
+  if (RequiresProofs() && !hello.nonce.has_value()) return RefusalReason::kUnauthenticated;
   if (!options_.is_standalone && !effects_->CertMatches(connection.id, hello.advertised.host)) {
     return RefusalReason::kUnauthenticated;
   }
@@ -160,7 +160,8 @@ std::optional<BadInputReason> ControlPlane::WhyRejectAck(Connection& connection,
   if (hello.cluster != options_.cluster) return BadInputReason::kClusterMismatch;
   if (hello.uid == options_.uid) return BadInputReason::kSameUid;
   const Bytes signed_ack = body.first(body.size() - rest.size());
-  const bool admitted = !WantsProofs() || AdmitAcceptor(connection, signed_ack, *proofs);
+  if (!RequiresProofs() && !hello.nonce.has_value()) connection.admission.reset();
+  const bool admitted = connection.admission == nullptr || AdmitAcceptor(connection, signed_ack, *proofs);
   return admitted ? std::nullopt : std::optional(BadInputReason::kUnauthenticated);
 }
 
@@ -241,7 +242,7 @@ void ControlPlane::OnExpectedAck(Connection& connection, Target& target, uint64_
 }
 
 void ControlPlane::OnReady(Connection& connection, const FrameView& frame, uint64_t now_us) {
-  if (WantsProofs() && !AdmitDialler(connection, frame.Body())) {
+  if (RequiresProofs() && !AdmitDialler(connection, frame.Body())) {
     return Refuse(connection, RefusalReason::kUnauthenticated, now_us);
   }
   connection.counts_as_pending = false;

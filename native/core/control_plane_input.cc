@@ -88,7 +88,7 @@ void ControlPlane::HandleFrame(Connection& connection, const FrameView& frame, u
     case Phase::kAwaitReady:
       if (kind == FrameKind::kReady) return OnReady(connection, frame, now_us);
       // Accept the notice only on a control connection. With secrets, the dialler is not authenticated yet.
-      if (kind == FrameKind::kQuarantined && !WantsProofs() && connection.lane == Lane::kControl) {
+      if (kind == FrameKind::kQuarantined && !RequiresProofs() && connection.lane == Lane::kControl) {
         return OnQuarantined(connection, frame, now_us);
       }
       if (kind == FrameKind::kGoodbye) return OnGoodbye(connection, frame, now_us);

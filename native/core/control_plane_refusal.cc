@@ -85,7 +85,7 @@ void ControlPlane::RefuseHello(Connection& connection, RefusalReason reason, Hel
   const std::optional<BadInputReason> bad = BadInputOf(reason);
   if (!bad.has_value()) return CloseConnection(connection, Draining::kDrop, now_us);
   // Distinguish a missing secret from a certificate mismatch.
-  const bool lacks_secret = bad == BadInputReason::kUnauthenticated && WantsProofs() && !can_prove;
+  const bool lacks_secret = bad == BadInputReason::kUnauthenticated && RequiresProofs() && !can_prove;
   if (!lacks_secret) return BadInput(connection, *bad, now_us);
   const PeerIdentity stranger = IdentityOf(std::move(hello));
   BadInput(connection, *bad, now_us, SecretMismatch::kOnlyHere, &stranger);

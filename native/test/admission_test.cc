@@ -105,6 +105,41 @@ TEST("a node with a secret rejects a node without one") {
   CHECK(!IsIn(open, world.now_us) && !IsIn(closed, world.now_us));
 }
 
+TEST("a node that trusts its network admits peers without secrets, and downgrades no other node") {
+  struct Row {
+    Secrets dialler;
+    Secrets acceptor;
+    bool links;
+  };
+  const Secrets both = {kOld, kNoSecret};
+  const std::vector<Row> rows = {{both, {}, true},      {{}, both, true},     {both, both, true},
+                                 {both, {kOld}, true},  {{kOld}, both, true}, {both, {kNew, kNoSecret}, true},
+                                 {both, {kNew}, false}, {{kNew}, both, false}};
+  for (const Row& row : rows) {
+    World world(1);
+    WorldNode& a = world.Add(kLow, row.dialler);
+    WorldNode& b = world.Add(kHigh, row.acceptor);
+    a.plane->Connect(b.address, 0, world.now_us);
+    world.Run(kSecondUs);
+    a.plane->OpenLane(b.uid, Lane::kOrdinary, 1, world.now_us);
+    b.plane->OpenLane(a.uid, Lane::kLarge, 1, world.now_us);
+    world.Run(kSecondUs);
+    CHECK(a.LinkedTo(b.uid, world.now_us) == row.links && b.LinkedTo(a.uid, world.now_us) == row.links);
+    CHECK(a.lanes.size() == (row.links ? 2 : 0) && b.lanes.size() == (row.links ? 2 : 0));
+    CHECK((a.Count(EventType::kBadInput) == 0) == row.links);
+  }
+}
+
+TEST("a node that trusts its network obeys the refusal of a peer without secrets") {
+  World world(1);
+  WorldNode& a = world.Add(kLow, {kOld, kNoSecret});
+  WorldNode& b = world.Add(kHigh);
+  b.plane->Quarantine(a.uid, core::QuarantineReason::kOperator, world.now_us);
+  a.plane->Connect(b.address, 0, world.now_us);
+  world.Run(kSecondUs);
+  CHECK(a.Count(EventType::kQuarantinedBy) == 1);
+}
+
 TEST("both sides' proofs match the protocol specification") {
   for (const Lane lane : {Lane::kControl, Lane::kOrdinary}) {
     World world(1);

@@ -19,6 +19,7 @@ WorldNode::WorldNode(World* world, core::Uid node_uid, uint16_t port, Secrets se
   options.uid = uid;
   options.bind = options.advertised = address;
   options.heartbeat = {.interval_ms = 100, .acceptable_pause_ms = 500};
+  options.is_network_trusted = std::ranges::find(secrets, kNoSecret) != secrets.end();
   options.secrets = std::move(secrets);
   options.random_seed = node_uid;
   plane = std::make_unique<core::ControlPlane>(options, this, &counters, auth_.get());

@@ -37,6 +37,8 @@ struct HeldLane {
 };
 
 using Secrets = std::vector<std::vector<uint8_t>>;
+// Stands for `false` in a list of secrets: the node also admits peers without secrets.
+inline const std::vector<uint8_t> kNoSecret(16, 'f');
 
 class World;
 

@@ -221,6 +221,11 @@ export interface TransportOptions {
    * so peers need no secret.
    */
   readonly secrets?: readonly Uint8Array[]
+  /**
+   * Peers without secrets are admitted, even beside `secrets`. A listener beyond loopback needs this, `secrets`
+   * or `tls`. Default false.
+   */
+  readonly isNetworkTrusted?: boolean
   /** Enables mutual TLS 1.3. The `memory` transport rejects it with `ERR_SKEIN_INVALID_OPTION`. */
   readonly tls?: TlsOptions
 }

@@ -84,7 +84,7 @@ export class Handshake {
       return this.refuse(connection, 'malformed')
     }
     const received = { hello, body: frame.body }
-    const canProve = this.context.admission === undefined || hello.nonce !== undefined
+    const canProve = !this.context.requiresProofs || hello.nonce !== undefined
     const fault = this.faultOf(connection, hello, () => canProve)
     if (fault !== undefined) {
       const sharesNoSecret = fault === 'unauthenticated' && !canProve
@@ -120,7 +120,7 @@ export class Handshake {
         return this.onReady(connection, frame)
       case FrameKind.quarantined: {
         // With secrets, the dialler is not authenticated yet, so its notice cannot be trusted.
-        const isUntrusted = this.context.admission !== undefined || connection.lane !== undefined
+        const isUntrusted = this.context.requiresProofs || connection.lane !== undefined
         if (isUntrusted) return this.closeForBadInput(connection, 'unexpectedFrame')
         const outcome = this.links.onQuarantined(connection, frame)
         return outcome === 'ok' ? undefined : this.closeForBadInput(connection, outcome)
@@ -194,10 +194,10 @@ export class Handshake {
   }
 
   private onReady(connection: Connection, frame: Frame): void {
-    const { admission } = this.context
+    const { admission, requiresProofs } = this.context
     const { transcript } = connection
     connection.transcript = undefined
-    if (admission !== undefined && !admission.admits(transcript!, frame.body)) {
+    if (requiresProofs && !admission!.admits(transcript!, frame.body)) {
       this.context.countBadInput(connection, 'unauthenticated')
       return this.refuse(connection, 'unauthenticated')
     }
@@ -213,7 +213,7 @@ export class Handshake {
   ): boolean {
     const { admission } = this.context
     if (admission === undefined) return true
-    if (answer === undefined) return false
+    if (answer === undefined) return !this.context.requiresProofs
     const { hello } = connection.transcript!
     const transcript = { hello, ack: ackBody.subarray(0, answer.coveredBytes) }
     connection.proof = admission.diallerProof(transcript, answer.proofs)
@@ -257,7 +257,7 @@ export class Handshake {
       this.dialler.onAnswer(target, hello.uid)
       return this.dialler.onFinalRefusal(connection, hello.uid)
     }
-    const sharesNoSecret = fault === 'unauthenticated' && this.lacksProof(connection)
+    const sharesNoSecret = fault === 'unauthenticated' && this.lacksProof(connection, hello)
     if (sharesNoSecret) return this.rejectAcceptor(connection, hello)
     if (fault !== undefined) return this.closeForBadInput(connection, fault)
     connection.hello = hello
@@ -279,8 +279,10 @@ export class Handshake {
     this.context.write(connection, encodeQuarantined(uid, reason))
   }
 
-  private lacksProof(connection: Connection): boolean {
-    return this.context.admission !== undefined && connection.proof === undefined
+  private lacksProof(connection: Connection, hello: Hello): boolean {
+    const { admission, requiresProofs } = this.context
+    const isExpected = requiresProofs || (admission !== undefined && hello.nonce !== undefined)
+    return isExpected && connection.proof === undefined
   }
 
   /** Rejects an acceptor that shares no secret, with a goodbye so that it can log the cause. */
@@ -347,13 +349,13 @@ export class Handshake {
     this.afterRefusal(connection, reason, refusal)
   }
 
-  /** Whether the refusal is authenticated. Always true without secrets. */
+  /** Whether the refusal is authenticated. Always true if no proofs are required. */
   private isProven(connection: Connection, body: Uint8Array): boolean {
-    const { admission } = this.context
-    if (admission === undefined) return true
+    const { admission, requiresProofs } = this.context
+    if (!requiresProofs) return true
     const proofs = decodeProofs(body, REFUSAL_STRUCT_BYTES)
     const struct = body.subarray(0, REFUSAL_STRUCT_BYTES)
-    return proofs !== undefined && admission.provesRefusal(connection.transcript!.hello, struct, proofs)
+    return proofs !== undefined && admission!.provesRefusal(connection.transcript!.hello, struct, proofs)
   }
 
   /**

@@ -80,6 +80,11 @@ export class PlaneContext {
     this.admission = secrets === undefined ? undefined : new Authenticator(auth!, secrets)
   }
 
+  /** Whether a peer must prove that it knows a secret. */
+  get requiresProofs(): boolean {
+    return this.admission !== undefined && this.options.isNetworkTrusted !== true
+  }
+
   get uid(): string {
     return this.options.identity.uid
   }

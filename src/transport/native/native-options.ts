@@ -26,6 +26,7 @@ export function toNativeOptions(options: TransportOptions, randomSeed: string): 
     ...(options.isStandalone === true && { isStandalone: true }),
     ...(options.dialsOnly === true && { dialsOnly: true }),
     secrets: options.secrets ?? [],
+    ...(options.isNetworkTrusted === true && { isNetworkTrusted: true }),
   }
 }
 

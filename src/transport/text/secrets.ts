@@ -2,9 +2,10 @@
 import type { SecretMismatch } from '../transport.js'
 
 const MISMATCHES: Record<SecretMismatch, string> = {
-  onlyHere: 'it has no secret, and this node has one; all nodes of a cluster need the same `secret`, or none',
+  onlyHere:
+    'it has no secret, and this node has one; give both the same `secret`. While a secret is rolled out, use `secret: [secret, false]`',
   onlyThere:
-    'it has a secret, and this node has none; all nodes of a cluster need the same `secret`, or none',
+    'it has a secret, and this node has none; give both the same `secret`. While a secret is rolled out, use `secret: [secret, false]`',
   differ:
     'its secret differs from that of this node; give both the same `secret`. If you read it from a file, remove any byte order mark or trailing newline',
 }
