@@ -4,6 +4,7 @@
 export const DESCRIPTION = [
   'Inspects and operates one node of a cluster. GET routes other than /events also accept HEAD.',
   'Every path returns 403 (foreignHost) if the Host header is not allowed.',
+  'Beyond loopback, every GET outside /health/, /metrics and /bootstrap/contact requires a token, and returns 403 (readsOff) if the server has none.',
   'If the server has a readToken, every GET outside /health/ requires a token, as a bearer token or a Basic password, and returns 401 (unauthorized) without it.',
   'A transport without a cluster serves only /metrics, /health/ and this description. Its other paths return 501 (notInstalled).',
   'A later release may add fields to any response.',

@@ -1,10 +1,10 @@
 /**
  * Checks the Host header against DNS rebinding, in which a web page points its own domain at this machine so
- * that the browser lets it read the responses. A server that is not on loopback accepts any name, unless
- * `allowedHosts` is set.
+ * that the browser lets it read the responses. A server beyond loopback relies on its tokens, and
+ * accepts any name unless `allowedHosts` is set.
  */
 import { isIP } from 'node:net'
-import { type Check, isLoopback, listOf } from '../../options/checks.js'
+import { type Check, listOf } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { MANAGEMENT_LIMITS } from './limits.js'
 
@@ -35,10 +35,15 @@ export class AllowedHosts {
   readonly #isOwn: (name: string) => boolean
 
   /** `isOwn` recognizes the node's advertised and discovered names, normalized by `plainName`. */
-  constructor(listenHost: string, given: readonly string[] | undefined, isOwn: (name: string) => boolean) {
+  constructor(
+    listenHost: string,
+    isExposed: boolean,
+    given: readonly string[] | undefined,
+    isOwn: (name: string) => boolean,
+  ) {
     const listen = plainName(listenHost)
     // Remote clients use names that this node cannot know, such as those of services and load balancers.
-    const isChecked = given !== undefined || isLoopback(listen)
+    const isChecked = given !== undefined || !isExposed
     this.#patterns = isChecked ? [...ALWAYS_ALLOWED, listen, ...(given ?? [])] : [WILDCARD]
     this.#isOwn = isOwn
   }

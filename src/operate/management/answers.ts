@@ -41,6 +41,9 @@ const REFUSALS: Readonly<Record<string, readonly [status: number, code: ErrorCod
 
 const NO_BOOTSTRAP = refusal(501, 'notInstalled', 'this node was started without a bootstrap')
 
+/** A member's reason can quote the errors of its storage, its units or its discovery. */
+const REASON_WITHHELD = 'send a token of this server to see the reason'
+
 function refusalOf({ code, message }: Pick<ControlRefusal, 'code' | 'message'>): Reply {
   const [status, name] = REFUSALS[code] ?? [500, 'unknown']
   return refusal(status, name, message)
@@ -193,15 +196,16 @@ export class Answers {
     return json(200, { alive: true })
   }
 
-  ready(): Reply {
-    const why = this.#whyNotReady()
+  ready(isStranger = false): Reply {
+    const reason = this.#whyNotReady()
+    const why = isStranger && reason !== undefined ? REASON_WITHHELD : reason
     const certificateExpiresAt = this.cluster?.health().certificateExpiresAt
     return json(why === undefined ? 200 : 503, { ready: why === undefined, why, certificateExpiresAt })
   }
 
-  startup(): Reply {
+  startup(isStranger = false): Reply {
     if (this.cluster !== undefined) return json(200, { started: true })
-    return json(503, { started: false, why: this.#notInClusterText() })
+    return json(503, { started: false, why: isStranger ? REASON_WITHHELD : this.#notInClusterText() })
   }
 
   #whyNotReady(): string | undefined {

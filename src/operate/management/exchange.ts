@@ -75,6 +75,8 @@ export type ErrorCode =
   | 'invalidArgument'
   /** The server has no token, so it is read-only. */
   | 'mutationsOff'
+  /** The server listens beyond loopback and has no token, so it serves only health, metrics and bootstrap. */
+  | 'readsOff'
   | 'unauthorized'
   | 'foreignOrigin'
   /** The Host header is not allowed. */

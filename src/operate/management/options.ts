@@ -13,8 +13,8 @@ import type { MetricsRegistry } from './metrics.js'
 
 export interface ManagementOptions {
   /**
-   * The address to listen on. Default: `127.0.0.1:7626`. On other interfaces, consider `tls` and `readToken`.
-   * Port 0 selects a free port.
+   * The address to listen on. Default: `127.0.0.1:7626`. Port 0 selects a free port. Beyond loopback, only
+   * health checks, metrics and bootstrap probes are served without `token` or `readToken`.
    */
   readonly listen?: AddressInput | undefined
   /**
@@ -25,8 +25,8 @@ export interface ManagementOptions {
   readonly token?: string | readonly string[] | undefined
   /**
    * If set, every read outside `/health/` requires this token or `token`. Browsers prompt for it as a
-   * password, and `bootstrap` sends it to other nodes. It has the same format as `token`. Default: reads need
-   * no token.
+   * password, and `bootstrap` sends it to other nodes. It has the same format as `token`. Default: none; see
+   * `listen`.
    */
   readonly readToken?: string | readonly string[] | undefined
   /**

@@ -13,7 +13,7 @@ import type { Files } from './files.js'
 import type { ManagementLimits } from './limits.js'
 import { RequestRate } from './request-rate.js'
 import { ENTITIES, EVENTS, ROUTES, type Route } from './routes.js'
-import type { TokenAuth } from './token-auth.js'
+import { HEALTH, type TokenAuth } from './token-auth.js'
 
 export interface RouterParts {
   readonly allowedHosts: AllowedHosts
@@ -31,9 +31,6 @@ const WITH_PARAMETER = Object.entries(ROUTES).flatMap(([path, route]) => {
   const at = path.indexOf('{')
   return at === -1 ? [] : [{ prefix: path.slice(0, at), route }]
 })
-
-/** Health probes need no token. */
-const HEALTH = '/health/'
 
 interface Found {
   readonly route: Route
@@ -90,9 +87,11 @@ export class RequestRouter {
     }
   }
 
-  /** Converts a handler's exception to a 500 response. */
+  /** Converts a handler's exception to a 500 response. Beyond loopback, only the log gets its text. */
   fault(error: unknown): Reply {
-    const message = errorText(error)
+    const { auth, boundary } = this.#parts
+    if (auth.isExposed) boundary.note(error)
+    const message = auth.isExposed ? 'see the log of this node' : errorText(error)
     return this.countRefusal(refusal(500, 'unknown', `internal error: ${message}`))
   }
 
@@ -144,8 +143,8 @@ export class RequestRouter {
   #serveGet(request: Request, read: NonNullable<Route['GET']>, parameter: string): Outcome {
     const { answers, auth, files, feed, logger } = this.#parts
     const { path, remote, headers } = request
-    const refused = path.startsWith(HEALTH) ? undefined : auth.refuseReading(headers.authorization)
-    if (refused !== undefined) {
+    const refused = auth.refuseReading(headers.authorization)
+    if (refused !== undefined && !auth.isPublic(path)) {
       if (this.#warningRate.admits('', performance.now()))
         logger.warn(
           { path, remote },
@@ -154,7 +153,9 @@ export class RequestRouter {
       return { reply: refused }
     }
     const query = new URLSearchParams(request.query)
-    const outcome = read({ request, query, parameter, answers, files, counters: () => this.counters() })
+    const isStranger = auth.isExposed && refused !== undefined
+    const counters = () => this.counters()
+    const outcome = read({ request, query, parameter, answers, files, counters, isStranger })
     if (!('subscribe' in outcome) || !feed.isFull) return outcome
     const why = `the limit of ${feed.size} event subscribers is reached`
     return { reply: refusal(503, 'tooManySubscribers', why) }

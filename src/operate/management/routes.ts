@@ -17,6 +17,8 @@ export interface RouteContext {
   readonly parameter: string
   readonly answers: Answers
   readonly files: Files
+  /** The request may come from another machine, and has no valid token. */
+  readonly isStranger: boolean
   /** The management server's own counters. */
   counters(): Readonly<Record<string, number>>
 }
@@ -56,8 +58,8 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   '/bootstrap/contact': getRoute(contact),
   '/bootstrap/explain': getRoute(({ answers }) => answers.bootstrap()),
   '/health/alive': getRoute(({ answers }) => answers.alive()),
-  '/health/ready': getRoute(({ answers }) => answers.ready()),
-  '/health/startup': getRoute(({ answers }) => answers.startup()),
+  '/health/ready': getRoute(({ answers, isStranger }) => answers.ready(isStranger)),
+  '/health/startup': getRoute(({ answers, isStranger }) => answers.startup(isStranger)),
   [EVENTS]: { GET: events },
   '/metrics': getRoute(({ answers }) => answers.metrics()),
   '/openapi.json': getRoute(({ files }) => files.description()),

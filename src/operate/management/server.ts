@@ -6,6 +6,7 @@ import type { MessageTransport } from '../../messaging/message-transport.js'
 import { type ObservedTransport, observedOf } from '../../messaging/observed/observed-transport.js'
 import { checkOptions, optionsCheck } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { isBeyondLoopback } from '../../options/open-listener.js'
 import { synchronous } from '../../options/predicate.js'
 import { isInstalled } from '../../platform/package-files.js'
 import type { CertificateOptions } from '../../transport/transport.js'
@@ -150,19 +151,21 @@ async function open(
       tls,
       'certificates; true, which reuses those of the node, works only in the options of joinCluster and createTransport',
     )
+  // If the name does not resolve, `openHost` reports that.
+  const isExposed = await isBeyondLoopback(options.listen.host).catch(() => true)
   const boundary = new ErrorBoundary(options.logger)
   const feed = new SharedEventFeed(limits, boundary)
   const metrics = new Metrics(options.registry)
   const answers = node.answers(metrics)
   const isOwn = (name: string) => node.names().some((own) => plainName(own) === name)
   const router = new RequestRouter({
-    allowedHosts: new AllowedHosts(options.listen.host, options.allowedHosts, isOwn),
+    allowedHosts: new AllowedHosts(options.listen.host, isExposed, options.allowedHosts, isOwn),
     boundary,
     answers,
     feed,
     limits,
     logger: options.logger,
-    auth: new TokenAuth(options.tokens, options.readTokens),
+    auth: new TokenAuth(options.tokens, options.readTokens, isExposed),
     files: new Files(options.dashboard ? node.dashboard : undefined),
   })
   const host = await openHost({ ...options, tls }, router, limits)

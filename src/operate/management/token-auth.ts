@@ -1,19 +1,34 @@
-/** Authorizes reads and changes by token. */
+/** Authorizes reads and changes by token, and decides which routes need none. */
 import { createHash, timingSafeEqual } from 'node:crypto'
 import { type Reply, refusal } from './exchange.js'
 
 const BEARER = /^Bearer +([\x21-\x7e]+) *$/i
 const BASIC = /^Basic +([\w+/=]+) *$/i
 
+/** Health probes need no token. */
+export const HEALTH = '/health/'
+
+/** Scrapers and the bootstrap of other nodes need a token only if the server has a read token. */
+const FOR_MACHINES = ['/metrics', '/bootstrap/contact']
+
 export class TokenAuth {
+  /** Other machines can reach the server. */
+  readonly isExposed: boolean
   /** Digests have a fixed length, so comparing them does not leak a token's length. */
   readonly #writeDigests: readonly Buffer[]
-  /** Empty if reading requires no token. */
   readonly #readDigests: readonly Buffer[]
+  readonly #hasReadToken: boolean
 
-  constructor(tokens: readonly string[], readTokens: readonly string[] = []) {
+  constructor(tokens: readonly string[], readTokens: readonly string[] = [], isExposed = false) {
+    this.isExposed = isExposed
     this.#writeDigests = tokens.map(digest)
-    this.#readDigests = readTokens.length === 0 ? [] : [...readTokens, ...tokens].map(digest)
+    this.#readDigests = [...readTokens, ...tokens].map(digest)
+    this.#hasReadToken = readTokens.length > 0
+  }
+
+  /** Whether anyone may read this path. */
+  isPublic(path: string): boolean {
+    return path.startsWith(HEALTH) || (!this.#hasReadToken && FOR_MACHINES.includes(path))
   }
 
   /**
@@ -35,7 +50,12 @@ export class TokenAuth {
    * for the dashboard. Browsers attach that to cross-site requests too, so it never authorizes a change.
    */
   refuseReading(authorization = ''): Reply | undefined {
-    if (this.#readDigests.length === 0) return undefined
+    if (!this.#hasReadToken && !this.isExposed) return undefined
+    if (this.#readDigests.length === 0) {
+      const why =
+        'beyond loopback, the management server needs a token for everything but health checks, metrics and bootstrap; set management.readToken or management.token (agent: --management-read-token-file or --management-token-file)'
+      return refusal(403, 'readsOff', why)
+    }
     const bearer = BEARER.exec(authorization)?.[1]
     if (isAmong(this.#readDigests, bearer ?? passwordIn(authorization))) return undefined
     const why =

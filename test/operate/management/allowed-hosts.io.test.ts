@@ -9,6 +9,7 @@ import { managementFault, managementOptions } from '../../../src/node/settings/m
 import { MANAGEMENT_SETTINGS } from '../../../src/node/settings/table.js'
 import { AllowedHosts } from '../../../src/operate/management/allowed-hosts.js'
 import { resolveManagementOptions } from '../../../src/operate/management/options.js'
+import { isLoopback } from '../../../src/options/checks.js'
 import { QUICK } from '../../cluster/support.js'
 import { reservePorts } from '../../support/ports.js'
 
@@ -17,7 +18,10 @@ const NAME = '0x7f000001'
 
 function allows(options: object, header: string | undefined): boolean {
   const { listen, allowedHosts } = resolveManagementOptions(options)
-  return new AllowedHosts(listen.host, allowedHosts, () => false).foreignName(header) === undefined
+  return (
+    new AllowedHosts(listen.host, !isLoopback(listen.host), allowedHosts, () => false).foreignName(header) ===
+    undefined
+  )
 }
 
 test.each([

@@ -45,7 +45,7 @@ export function desk(changed: Partial<ManagementLimits> = {}, extras: Management
   const boundary = new ErrorBoundary(logger)
   const feed = new SharedEventFeed(limits, boundary)
   const router = new RequestRouter({
-    allowedHosts: new AllowedHosts('0.0.0.0', undefined, () => false),
+    allowedHosts: new AllowedHosts('0.0.0.0', true, undefined, () => false),
     boundary,
     answers: new Answers(controlled, extras, metrics, limits.answerAgeMaxMs),
     auth: new TokenAuth(['the-token-before-it', TOKEN]),

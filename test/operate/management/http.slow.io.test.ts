@@ -1,4 +1,5 @@
 import { describe } from 'vitest'
+import { describeAccess } from './access-contract.js'
 import { describeAnswers } from './answers-contract.js'
 import { describeClients } from './clients-contract.js'
 import { describeEvents } from './events-contract.js'
@@ -8,3 +9,4 @@ describe('answers on node:http', () => describeAnswers('http'))
 describe('events on node:http', () => describeEvents('http'))
 describe('clients of node:http', () => describeClients('http'))
 describe('invalid input on node:http', () => describeHostile('http'))
+describe('access to node:http', () => describeAccess('http'))
