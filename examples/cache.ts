@@ -3,8 +3,14 @@ import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
 import { joinCluster, keepMajority, message } from 'skein'
 
-const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, PORT = '8080' } = process.env
-const cluster = await joinCluster({ name: 'cache', listen, seeds: SEEDS.split(','), downing: keepMajority() })
+const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
+const cluster = await joinCluster({
+  name: 'cache',
+  listen,
+  secret,
+  seeds: SEEDS.split(','),
+  downing: keepMajority(),
+})
 const cache = new Map<string, string>()
 const forget = message<string>('cache.forget')
 cluster.handle(forget, (key) => cache.delete(key))

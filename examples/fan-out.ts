@@ -4,8 +4,14 @@ import { joinCluster, keepMajority } from 'skein'
 import { WebSocketServer } from 'ws'
 import { z } from 'zod'
 
-const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, PORT = '8080' } = process.env
-const cluster = await joinCluster({ name: 'chat', listen, seeds: SEEDS.split(','), downing: keepMajority() })
+const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
+const cluster = await joinCluster({
+  name: 'chat',
+  listen,
+  secret,
+  seeds: SEEDS.split(','),
+  downing: keepMajority(),
+})
 const chat = cluster.topic('chat', z.string())
 const server = new WebSocketServer({ host: '127.0.0.1', port: Number(PORT), maxPayload: 4096 })
 server.on('listening', () => console.log('serving %j', server.address()))

@@ -8,7 +8,7 @@ import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinCluster, keepMajority } from 'skein'
 
-const { LISTEN = '127.0.0.1:7355', SEEDS = LISTEN, PORT = '8080' } = process.env
+const { LISTEN = '127.0.0.1:7355', SEEDS = LISTEN, SKEIN_SECRET, PORT = '8080' } = process.env
 
 // The first signal starts the shutdown. A second one exits at once.
 const stop = new AbortController()
@@ -18,6 +18,7 @@ for (const name of ['SIGTERM', 'SIGINT']) process.on(name, onSignal)
 const cluster = await joinCluster({
   name: 'shop',
   listen: LISTEN,
+  secret: SKEIN_SECRET,
   seeds: SEEDS.split(','),
   downing: keepMajority(),
   signal: stop.signal, // a signal may arrive during the join

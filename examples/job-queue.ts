@@ -4,8 +4,14 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinCluster, keepMajority, message } from 'skein'
 
-const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, NODE_ID = 'a', WORKER = 'a' } = process.env
-const options = { listen, seeds: SEEDS.split(','), downing: keepMajority() }
+const {
+  LISTEN: listen = '127.0.0.1:7355',
+  SEEDS = listen,
+  SKEIN_SECRET: secret,
+  NODE_ID = 'a',
+  WORKER = 'a',
+} = process.env
+const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
 const cluster = await joinCluster({ name: 'jobs', nodeId: NODE_ID, dataDir: `data/${NODE_ID}`, ...options })
 for (const name of ['SIGTERM', 'SIGINT']) process.on(name, () => cluster.shutdown())
 cluster.closed.then(({ reason }) => process.exit(reason === 'left' ? 0 : 1))

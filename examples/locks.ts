@@ -4,9 +4,9 @@ import cron from 'node-cron'
 import { joinCluster, keepMajority } from 'skein'
 import { cronCoordinator } from 'skein/locks'
 
-const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen } = process.env
+const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret } = process.env
 const downing = keepMajority({ stableAfterMs: 4000 })
-const cluster = await joinCluster({ name: 'books', listen, seeds: SEEDS.split(','), downing })
+const cluster = await joinCluster({ name: 'books', listen, secret, seeds: SEEDS.split(','), downing })
 for (const name of ['SIGTERM', 'SIGINT'])
   process.on(name, () => cron.shutdown().then(() => cluster.shutdown()))
 

@@ -4,8 +4,8 @@ import { type Context, ServiceBroker } from 'moleculer'
 import { keepMajority } from 'skein'
 import { SkeinDiscoverer, SkeinTransporter } from 'skein/moleculer'
 
-const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, PORT = '8080' } = process.env
-const node = { name: 'greeters', listen, seeds: SEEDS.split(','), downing: keepMajority() }
+const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
+const node = { name: 'greeters', listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
 const broker = new ServiceBroker({
   transporter: new SkeinTransporter(node),
   registry: { discoverer: new SkeinDiscoverer(), preferLocal: false },

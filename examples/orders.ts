@@ -3,11 +3,11 @@ import { createServer } from 'node:http'
 import { type Cluster, joinCluster, keepMajority, message } from 'skein'
 import { z } from 'zod'
 
-const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, PORT = '8080' } = process.env
+const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
 const Order = z.object({ id: z.int(), from: z.string() })
 const getOrder = message('order.get', { input: Order.pick({ id: true }), output: Order })
 const setup = (node: Cluster) => node.handle(getOrder, ({ id }) => ({ id, from: node.self.nodeId }))
-const options = { listen, seeds: SEEDS.split(','), downing: keepMajority() }
+const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
 const cluster = await joinCluster({ name: 'orders', setup, ...options })
 const orders = cluster.router({ strategy: 'roundRobin' })
 

@@ -2,8 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { dispatch, joinCluster, keepMajority, message, on } from 'skein'
 
-const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen } = process.env
-const cluster = await joinCluster({ name: 'feed', listen, seeds: SEEDS.split(','), downing: keepMajority() })
+const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret } = process.env
+const cluster = await joinCluster({
+  name: 'feed',
+  listen,
+  secret,
+  seeds: SEEDS.split(','),
+  downing: keepMajority(),
+})
 const whoPolls = message<void, { nodeId: string; fence: number }>('poller.who')
 
 cluster.singleton('poller', {

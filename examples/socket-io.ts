@@ -4,8 +4,14 @@ import { joinCluster, keepMajority } from 'skein'
 import { createAdapter } from 'skein/socket.io'
 import { Server } from 'socket.io'
 
-const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, PORT = '8080' } = process.env
-const cluster = await joinCluster({ name: 'chat', listen, seeds: SEEDS.split(','), downing: keepMajority() })
+const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
+const cluster = await joinCluster({
+  name: 'chat',
+  listen,
+  secret,
+  seeds: SEEDS.split(','),
+  downing: keepMajority(),
+})
 const http = createServer()
 const io = new Server(http, { adapter: createAdapter(cluster) })
 

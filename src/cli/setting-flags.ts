@@ -23,7 +23,8 @@ export function addSettingFlags(command: Command, settings: SettingTable): Comma
     if (name in TLS_SETTINGS) option.env(variableOf(name))
     FLAG_RULES[name]?.(option)
     command.addOption(option).on(`option:${option.name()}`, (text: string | undefined) => {
-      if (text?.trim() === '') warnOfSetting(`${option.long} is empty. Give it a value or remove it`)
+      if (text?.trim() === '' && !(name in TLS_SETTINGS))
+        warnOfSetting(`${option.long} is empty. Give it a value or remove it`)
       if (given.has(name) && given.get(name) !== text && setting.isRepeatable !== true)
         warnOfSetting(`${option.long} is repeated, and only its last value applies. Give it once`)
       given.set(name, text)
@@ -43,10 +44,8 @@ export function warnOfUnusedVariables(command: Command, env: Environment): void 
     if (given?.has(name)) {
       if (given.get(name) !== text && flags[name] !== BOOLEANS.get(text.toLowerCase()))
         ignored(`${flagOf(name, setting)} takes precedence. Remove one of the two`)
-    } else if (flags['fromEnv'] !== true) {
-      if (!(name in TLS_SETTINGS)) ignored('the agent reads it only with --from-env')
-      else if (text === '') ignored('it is empty. Set it or remove it')
-    }
+    } else if (flags['fromEnv'] !== true && !(name in TLS_SETTINGS))
+      ignored('the agent reads it only with --from-env')
   }
 }
 

@@ -8,6 +8,7 @@ import { timeoutCheck } from '../messaging/check-options.js'
 import { planTransport } from '../node/create-transport.js'
 import { abortSignal, address, addressList, isUnspecified, text } from '../options/checks.js'
 import { readAdmission } from '../options/network.js'
+import { refuseOpenListener } from '../options/open-listener.js'
 import { namesOf, Reader } from '../options/reader.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { systemClock } from '../time/clock.js'
@@ -70,6 +71,7 @@ export async function connectWithEnvironment(
   const contactOutcomes = new SeedOutcomes(contacts)
   const addresses = await ownAddresses(reader, contacts)
   const plan = planTransport({ ...rest, dial, ...addresses }, true, environment.nextUid)
+  if (typeof options.transport !== 'function') await refuseOpenListener(plan.settings)
   const transport = (plan.create ?? createNetTransport)(plan.settings)
   const client = new LiveClient({ ...plan, transport, identity: plan.settings.identity }, contacts, {
     ...environment,

@@ -6,6 +6,7 @@ import { MACHINE_DEFAULTS, type MachineSettings } from '../core/model/settings.j
 import { siteOf } from '../core/model/site.js'
 import { isLoopback } from '../options/checks.js'
 import { admissionOf } from '../options/network.js'
+import { refuseOpenListener } from '../options/open-listener.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { inCleanContext } from '../platform/async-context.js'
 import type { ShellClock } from '../time/clock.js'
@@ -67,6 +68,8 @@ export async function startMember<Node extends MemberNode>(
 ): Promise<Node> {
   const load = environment.loadAddon ?? loadAddon
   const { options } = resolveOptions(given, () => canLoadAddon(load))
+  if (typeof options.transport === 'string')
+    await refuseOpenListener({ listen: options.listen, ...admissionOf(options) })
   const appVersion = await awaitVersion(options)
   const choice = chooseTransport(options.transport, load)
   const { random, dateMs, alarmDateMs, nextUid } = environment.sources ?? systemSources

@@ -34,9 +34,10 @@ import {
   readHeartbeat,
   readTransport,
 } from '../options/network.js'
+import { refuseOpenListener } from '../options/open-listener.js'
 import { namesOf, Reader } from '../options/reader.js'
 import { refuseUnknownListener } from '../options/spelling.js'
-import type { AddressOption, Logger, TransportFactory } from '../options/types.js'
+import type { AddressOption, Logger, SecretOption, TransportFactory } from '../options/types.js'
 import { inCleanContext } from '../platform/async-context.js'
 import { backgroundClock, type ShellClock, systemClock } from '../time/clock.js'
 import { callerAddress } from '../transport/caller-address.js'
@@ -79,8 +80,8 @@ export interface CreateTransportOptions {
   readonly unixSockets?: boolean | undefined
   readonly heartbeat?: Partial<HeartbeatOptions> | undefined
   readonly dial?: Partial<DialOptions> | undefined
-  /** Shared secrets, see `JoinOptions.secret`. */
-  readonly secret?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
+  /** Shared secrets, see `JoinOptions.secret`. Listening beyond loopback needs `secret` or `tls`. */
+  readonly secret?: SecretOption | undefined
   readonly tls?: CertificateOptions | undefined
   readonly messaging?: MessagingOptions | undefined
   readonly logger?: Logger | undefined
@@ -132,6 +133,7 @@ export async function startTransport(
   const { setup, management } = options
   if (setup !== undefined) callable()(setup, 'setup')
   const { create, settings, log, dial, messaging } = planTransport(options, false, createUid)
+  if (typeof options.transport !== 'function') await refuseOpenListener(settings)
   const listens = options.listen !== undefined
   // Load the HTTP modules and the `net` transport only if they are needed.
   const serve =

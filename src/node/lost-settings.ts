@@ -8,11 +8,6 @@ import type { JoinOptions } from './join-options.js'
 /** The options that have fields. A spread replaces each as a whole. */
 const GROUPS = ['management', 'bootstrap', 'tls', 'downing', 'metadata'] as const
 
-const PROTECTIONS = {
-  secret: ['SKEIN_SECRET', 'SKEIN_SECRET_FILE'],
-  tls: ['SKEIN_TLS_DIR', 'SKEIN_TLS_CERT', 'SKEIN_TLS_CERT_FILE', 'SKEIN_TLS_PFX_FILE'],
-} as const
-
 /** The result of `optionsFromEnv` to which each group belongs. */
 const RESULTS = processWide('unmergedOptions', new WeakMap<object, JoinOptions>())
 
@@ -21,19 +16,12 @@ export function noteUnmerged(result: JoinOptions): void {
   for (const group of GROUPS) if (result[group] !== undefined) RESULTS.set(result[group], result)
 }
 
-export function warnOfLostSettings(options: JoinOptions, env = process.env): void {
+export function warnOfLostSettings(options: JoinOptions): void {
   const spread = GROUPS.filter((group) => (RESULTS.get(options[group] ?? {}) ?? options) !== options)
   if (spread.length > 0)
     warnOfSetting(
       `The result of optionsFromEnv() was spread, which discards anything that the code has set in ${spread.join(', ')}. Call optionsFromEnv(process.env, options) to merge the two`,
     )
-  for (const option of ['secret', 'tls'] as const) {
-    const variable = PROTECTIONS[option].find((name) => env[name])
-    if (variable !== undefined && options[option] === undefined)
-      warnOfSetting(
-        `${variable} is set, but this node has no ${option}. Set the option ${option}, or use optionsFromEnv() with ${option === 'secret' ? 'SKEIN_SECRET_FILE' : variable}`,
-      )
-  }
   for (const [key, value] of Object.entries(recipeOf(options.downing) ?? {}))
     if (value !== undefined && OPTION_NAMES.includes(key) && !(key in options))
       warnOfSetting(`The downing strategy ignores ${key}. Pass it to joinCluster() instead`)

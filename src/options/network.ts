@@ -122,25 +122,38 @@ export function readDial(parent: Reader, withinMs = Number.POSITIVE_INFINITY): D
 
 const { secretsMax, secretBytesMin, secretBytesMax } = TRANSPORT_LIMITS
 
+/** In a list of secrets, `false` admits peers that have none. */
+export type Secrets = readonly (Uint8Array | false)[]
+
+const SECRET_FORM = `a string or Uint8Array of ${secretBytesMin} to ${secretBytesMax} bytes`
+
+/** Returns undefined for an invalid or blank secret. */
+function secretBytes(secret: unknown): Uint8Array | undefined {
+  const bytes = typeof secret === 'string' && secret.trim() !== '' ? new TextEncoder().encode(secret) : secret
+  const fits = bytes instanceof Uint8Array && bytes.length >= secretBytesMin && bytes.length <= secretBytesMax
+  return fits ? bytes : undefined
+}
+
 /** Accepts a secret or a list of secrets, with the preferred one first. Errors never quote the value. */
-const secretList: Check<readonly Uint8Array[]> = (value, path) => {
+const secretList: Check<Secrets> = (value, path) => {
   const list: unknown[] = Array.isArray(value) ? value : [value]
+  const secrets = Array.from(list, (secret) => secret !== false && secretBytes(secret))
+  if (secrets.length > 0 && secrets.length <= secretsMax && !secrets.includes(undefined))
+    return secrets as Secrets
   const hidden = Array.isArray(value) ? `(a list of ${value.length})` : '(a secret)'
-  const expected = `1 to ${secretsMax} strings or Uint8Arrays of ${secretBytesMin} to ${secretBytesMax} bytes`
-  if (list.length === 0 || list.length > secretsMax) throw new InvalidOptionError(path, hidden, expected)
-  return list.map((secret) => {
-    const bytes = typeof secret === 'string' ? new TextEncoder().encode(secret) : secret
-    const fits =
-      bytes instanceof Uint8Array && bytes.length >= secretBytesMin && bytes.length <= secretBytesMax
-    if (!fits) throw new InvalidOptionError(path, hidden, expected)
-    return bytes
-  })
+  throw new InvalidOptionError(
+    path,
+    hidden,
+    `${SECRET_FORM}, false, or a list of 1 to ${secretsMax} of these`,
+  )
 }
 
 /** Accepts exactly one secret, with the length limits of a cluster secret. */
 export const oneSecret: Check<Uint8Array> = (value, path) => {
   if (Array.isArray(value)) throw new InvalidOptionError(path, '(a list)', 'one secret')
-  return secretList(value, path)[0] as Uint8Array
+  const bytes = secretBytes(value)
+  if (bytes === undefined) throw new InvalidOptionError(path, '(a secret)', SECRET_FORM)
+  return bytes
 }
 
 /** Validates and normalizes TLS options. Unknown fields are refused. */
@@ -166,7 +179,7 @@ export function plainTls(tls: CertificateOptions): TlsOptions {
 
 /** Reads the credentials that authenticate peers. */
 export function readAdmission(reader: Reader): {
-  readonly secrets: readonly Uint8Array[] | undefined
+  readonly secrets: Secrets | undefined
   readonly tls: TlsOptions | undefined
 } {
   return {
@@ -175,10 +188,17 @@ export function readAdmission(reader: Reader): {
   }
 }
 
+/** Stands for `false` in a handshake, so that two lists with `false` always have a secret in common. */
+const PUBLIC_SECRET = new TextEncoder().encode('skein: the network is trusted')
+
 /** Converts credentials to transport options. */
 export function admissionOf(
   given: ReturnType<typeof readAdmission>,
-): Pick<TransportOptions, 'secrets' | 'tls'> {
-  const { secrets, tls } = given
-  return { ...(secrets === undefined ? {} : { secrets }), ...(tls === undefined ? {} : { tls }) }
+): Pick<TransportOptions, 'secrets' | 'isNetworkTrusted' | 'tls'> {
+  const { secrets = [], tls } = given
+  return {
+    ...(secrets.some(Boolean) && { secrets: secrets.map((secret) => secret || PUBLIC_SECRET) }),
+    ...(secrets.includes(false) && { isNetworkTrusted: true }),
+    ...(tls !== undefined && { tls }),
+  }
 }

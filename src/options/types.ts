@@ -16,6 +16,9 @@ export interface Logger {
 /** Creates a custom implementation of `Transport`. */
 export type TransportFactory = (options: TransportOptions) => Transport
 
+/** A shared secret, or a list of up to four. `false` admits peers that have no secret. */
+export type SecretOption = string | Uint8Array | false | readonly (string | Uint8Array | false)[]
+
 /** `'host:port'`, `'[v6]:port'` or `{ host, port }`. */
 export type AddressOption = Address | string
 

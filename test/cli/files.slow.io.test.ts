@@ -64,7 +64,7 @@ const TRACE = `{"format":"skein-trace","version":1}
 describe.each(Object.entries(SAVED_FORMS))('with %s', (_, form) => {
   it('secrets and tokens are the same', () => {
     const content = form(`${SECRETS.join('\n')}\n`)
-    expect(secretsOf(content).slice(0, 2)).toEqual(SECRETS)
+    expect(secretsOf(content)).toEqual(SECRETS)
     expect(agentFlags('--management-token-file', saved(content)).managementTokenFile).toEqual(SECRETS)
   })
 
@@ -145,39 +145,22 @@ it('a JSON error names its line, and file size is limited', async () => {
   expect(() => readTextFile(saved('123456'), 5)).toThrow('longer than 5 bytes')
 })
 
-describe('a secret file that 0.1.0 reads byte for byte', () => {
-  const asReleased = (content: Buffer | string) => content.toString().split(/\r?\n/).filter(Boolean)
+describe('a secret file', () => {
   const [secret] = SECRETS as [string]
 
-  it('lets a new node into a cluster with those nodes, and with one that has a clean file', async () => {
-    const content = `\uFEFF${secret} \r\n`
-    const secrets = [secretsOf(content), asReleased(content)]
-    await using rolling = await testCluster(2, (index) => ({ secret: secrets[index] }))
-    expect(rolling.nodes[1].state.members).toHaveLength(2)
-    expect(secrets[0]).toContain(secret)
-  })
-
-  it.each([
-    ['UTF-16', Buffer.from(`\uFEFF${secret}`, 'utf16le')],
-    ['a secret that is long enough with its mark only', '\uFEFFfourteen-bytes\n'],
-    ['three lines with blanks', [1, 2, 3].map((n) => `${secret}${n} \n`).join('')],
-  ])('keeps a secret in common: %s', (_, content) => {
-    expect(secretsOf(content)).toContain(asReleased(content)[0])
-    expect(secretsOf(content).length).toBeLessThanOrEqual(4)
-  })
-
-  it('is used whole if it contains random bytes', () => {
+  it('is refused if it is binary, because a line of it could be a weak secret', () => {
     const content = Buffer.from('f1e2d3c4b5a6978801f9eadb0dccbdae9f80f1e2d3c4b5a6', 'hex')
-    expect(secretsOf(content)).toEqual(asReleased(content))
+    expect(() => secretsOf(content)).toThrow(/brought-\d+.*(binary|UTF-8)/)
   })
 
   it('never makes a secret of a line of blanks', () => {
     expect(secretsOf(`${secret}\n${' '.repeat(16)}\n`)).toEqual([secret])
+    expect(() => secretsOf(`${' '.repeat(16)}\n`)).toThrow('there is nothing in it')
   })
 
   it('gives the remedy for too many secrets or an invalid line', () => {
-    const four = [1, 2, 3, 4].map((n) => `${secret}${n} \n`).join('')
-    expect(() => secretsOf(four)).toThrow(/brought-\d+.*blanks or a byte order mark.*Remove one line/)
+    const five = [1, 2, 3, 4, 5].map((n) => `${secret}${n}\n`).join('')
+    expect(() => secretsOf(five)).toThrow(/brought-\d+.*5 lines: expected 1 to 4/)
     expect(() => secretsOf(`${secret}\nshort\n`)).toThrow(/brought-\d+.*secret 2 has 5 bytes/)
   })
 })

@@ -1,9 +1,16 @@
 /** Options as environment variables give them: string values, `optionsFromEnv` and `agent --from-env`. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { agentCommand, flagsOf } from '../../src/cli/agent-command.js'
-import { describeOptions, joinCluster, manual, optionsFromEnv } from '../../src/index.js'
+import {
+  createTransport,
+  describeOptions,
+  joinCluster,
+  type MessageTransport,
+  manual,
+  optionsFromEnv,
+} from '../../src/index.js'
 import { joinOptions } from '../../src/node/settings/settings.js'
 import { folderForTest } from '../support/folders.js'
 import { Authority } from '../transport/tls-certificates.js'
@@ -68,14 +75,16 @@ it('the agent reads variables only with --from-env, and flags override them', ()
 
 it.each(
   Object.entries({
-    SKEIN_CLUSTER: '',
-    SKEIN_LISTEN: '',
     SKEIN_MIN_MEMBERS: '3x',
     SKEIN_REJOIN: 'maybe',
     SKEIN_DOWNING: 'majority',
     SKEIN_QUORUM_SIZE: '2',
     SKEIN_DISCOVERY: 'other:x',
+    SKEIN_SECRET: '',
     SKEIN_SECRET_FILE: '',
+    SKEIN_MANAGEMENT_TOKEN_FILE: '',
+    SKEIN_TLS_CERT: '',
+    SKEIN_TLS_CRL: ' ',
     SKEIN_TLS_DIR: '',
     SKEIN_TLS_CERT_FILE: 'missing.crt',
   }),
@@ -102,12 +111,18 @@ it('starts a node with a secret file and certificates', async () => {
   expect(node.health()).toEqual({ ready: true, certificateExpiresAt: expect.any(String) })
 })
 
-it('warns if empty variables leave TLS off', () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-  onTestFinished(() => warn.mockRestore())
-  optionsFromEnv(REQUIRED)
-  expect(optionsFromEnv({ ...REQUIRED, SKEIN_TLS_CERT: '', SKEIN_TLS_KEY: '' }).tls).toBeUndefined()
-  expect(warn.mock.calls).toMatchObject([
-    [expect.stringContaining('SKEIN_TLS_CERT, SKEIN_TLS_KEY.'), { code: 'SKEIN_TLS_EMPTY' }],
-  ])
+it.each(['SKEIN_CLUSTER', 'SKEIN_LISTEN'])('a member names %s if it is missing', async (variable) => {
+  await expect(joinCluster(optionsFromEnv({ ...REQUIRED, [variable]: undefined }))).rejects.toThrow(variable)
+})
+
+it('serves transports, which need neither a name nor an address', async () => {
+  const env = { SKEIN_SECRET: '6f1c0d2a9b8e47c3a5d4e3f2a1b0c9d8' }
+  await using service = await createTransport({
+    ...optionsFromEnv({ ...env, SKEIN_LISTEN: '127.0.0.1:0' }),
+    setup: (transport) => transport.handle('ping', () => 'pong'),
+  })
+  await using caller = await createTransport(optionsFromEnv(env, { setup: (_: MessageTransport) => {} }))
+  await using stranger = await createTransport(optionsFromEnv({}))
+  expect(await caller.request(service.address, 'ping', '')).toHaveLength(4)
+  await expect(stranger.request(service.address, 'ping', '')).rejects.toThrow('secret')
 })

@@ -1,6 +1,7 @@
 /** A setting that is present is applied, refused or warned about. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import { agentCommand, flagsOf } from '../../src/cli/agent-command.js'
 import { staticDiscovery } from '../../src/discovery/index.js'
@@ -17,8 +18,10 @@ import {
 } from '../../src/index.js'
 import { warnOfLostSettings } from '../../src/node/lost-settings.js'
 import { flagOf, type SettingTable, variableOf } from '../../src/node/settings/kinds.js'
-import { readClusterSecrets, readSecrets } from '../../src/node/settings/secret-file.js'
+import { parseClusterSecrets, readClusterSecrets, readSecrets } from '../../src/node/settings/secret-file.js'
+import { joinOptions } from '../../src/node/settings/settings.js'
 import { SETTINGS } from '../../src/node/settings/table.js'
+import { sourcesOf } from '../../src/node/settings/tls.js'
 import { folderForTest } from '../support/folders.js'
 import { Authority } from '../transport/tls-certificates.js'
 
@@ -40,15 +43,26 @@ function reportOf(action: () => unknown): string {
   return lines.join('\n')
 }
 
-function agentReport(args: readonly string[], env = {}): string {
+function agentOptions(args: readonly string[], env: Record<string, string>): JoinOptions {
   const command = agentCommand()
     .exitOverride()
     .configureOutput({ writeErr: () => {} })
     .action(() => {})
-  return reportOf(() =>
-    flagsOf(command.parse(['--cluster', 'c', '--listen', 'a:1', ...args], { from: 'user' }), env),
-  )
+  // Commander reads the TLS variables from the process.
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value)
+  try {
+    const flags = flagsOf(
+      command.parse(['--cluster', 'c', '--listen', 'a:1', ...args], { from: 'user' }),
+      env,
+    )
+    sourcesOf(flags, env)
+    return joinOptions(flags)
+  } finally {
+    vi.unstubAllEnvs()
+  }
 }
+
+const agentReport = (args: readonly string[], env = {}) => reportOf(() => agentOptions(args, env))
 
 function fileWith(content: unknown, name = 'file', folder = folderForTest()): string {
   writeFileSync(join(folder, name), content as string)
@@ -131,6 +145,7 @@ const OVERRIDES: Record<keyof typeof SETTINGS, Row> = {
   unixSockets: ['true', 'unixSockets'],
   metadata: ['rack=env', 'metadata.rack'],
   secretFile: [secretFile, 'secret'],
+  secret: [SECRET, 'secret'],
   tlsDir: [tlsFolder, 'tls'],
   tlsCertFile: [() => fileWith(OTHER_TLS.cert), /SKEIN_TLS_(KEY|CERT)_FILE/],
   tlsKeyFile: [() => fileWith(OTHER_TLS.key), /SKEIN_TLS_KEY_FILE/],
@@ -199,7 +214,7 @@ describe.each(Object.entries(SETTINGS as SettingTable))('%s', (name, setting) =>
 })
 
 it.each([
-  ['', { SKEIN_SECRET: SECRET }, /SKEIN_SECRET is ignored.*SKEIN_SECRET_FILE/],
+  ['', { SKEIN_SECRET: SECRET }, /SKEIN_SECRET is ignored.*--from-env/],
   ['', { SKEIN_SECRET_FILE: 'file' }, /SKEIN_SECRET_FILE is ignored.*--from-env/],
   ['--from-env --zone a', { SKEIN_ZONE: 'b' }, /--zone takes precedence/],
   ['--seeds a:1 --seeds b:1', {}, /--seeds is repeated/],
@@ -221,10 +236,9 @@ it('reports a certificate that a file overrides', () => {
 
 it('reports settings that do not reach the node', () => {
   const env = { ...REQUIRED, SKEIN_MANAGEMENT: 'a:1' }
-  const report = (options: JoinOptions, more = {}) => reportOf(() => warnOfLostSettings(options, more))
+  const report = (options: JoinOptions) => reportOf(() => warnOfLostSettings(options))
   expect([optionsFromEnv(env), { ...optionsFromEnv(env, {}) }].map((one) => report(one))).toEqual(['', ''])
   expect(report({ ...optionsFromEnv(env) })).toContain('management')
-  expect(report(optionsFromEnv(env), { SKEIN_SECRET: SECRET })).toContain('has no secret')
   const downing = keepMajority({ failoverAfterMs: 3000 } as object)
   expect(report(optionsFromEnv(env, { downing }))).toContain('ignores failoverAfterMs')
 })
@@ -233,17 +247,51 @@ it.each([
   '# rotated in January',
   '-----BEGIN PRIVATE KEY-----',
   '================',
-  `SKEIN_SECRET=${SECRET}`,
-  `"${SECRET}"`,
+  `#${SECRET}`,
+  '#production-secret',
+  '// the secret of orders',
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: a substitution that did not happen
+  ...['${ORDERS_CLUSTER_SECRET}', '"${SECRET:-some-default}"', 'SKEIN_SECRET=${SECRET}'],
+  '$ORDERS_CLUSTER_SECRET',
+  '$(openssl rand -hex 32)',
+  '<your secret goes here>',
+  'CHANGE_ME_BEFORE_USE',
   `${SECRET} # new`,
   '{{ .Values.secret }}',
-])('reports the line %j of a secret file, without quoting it', (line) => {
+])('refuses the line %j of a secret file, without quoting it', (line) => {
   const file = fileWith(Buffer.from(`\ufeff${SECRET}\r\n\r\n${line}\r\n`, 'utf16le'))
   for (const read of [readSecrets, readClusterSecrets]) {
-    const report = reportOf(() => read(file))
-    expect(report).toContain(`Line 3 of ${file}`)
-    expect(report).not.toContain(line)
+    expect(() => read(file)).toThrow(/line 3 has a (comment|placeholder)/)
+    expect(reportOf(() => read(file))).not.toContain(line)
   }
+  expect(() => optionsFromEnv({ SKEIN_SECRET: line })).toThrow('SKEIN_SECRET is invalid: line 1 has a')
+})
+
+it('accepts random secrets of the usual alphabets', () => {
+  const printable = Array.from({ length: 94 }, (_, i) => String.fromCharCode(33 + i))
+  const secrets = [/[\da-f]/, /[a-z]/, /[\w-]/, /[a-z\d+/]/i, /./].flatMap((alphabet) => {
+    const unit = fc.constantFrom(...printable.filter((one) => alphabet.test(one)))
+    return fc.sample(fc.noBias(fc.string({ unit, minLength: 16, maxLength: 16 })), { seed: 1, numRuns: 5000 })
+  })
+  expect(secrets.flatMap(parseClusterSecrets)).toEqual(secrets)
+})
+
+it.each<[string, Record<string, string>, JoinOptions['secret']]>([
+  ['', {}, undefined],
+  ['--no-secret', {}, false],
+  ['--secret-file FILE --no-secret', {}, [SECRET, false]],
+  ['--from-env', { SKEIN_SECRET: 'false' }, false],
+  ['--from-env', { SKEIN_SECRET: `${SECRET}\n` }, [SECRET]],
+  ['--from-env', { SKEIN_SECRET: `${SECRET}\nfalse` }, [SECRET, false]],
+  ['--from-env --secret-file FILE', { SKEIN_SECRET: 'false' }, [SECRET, false]],
+])('an agent with %j and %j has the secret %j', (line, env, secret) => {
+  const args = line.replace('FILE', secretFile()).split(' ').filter(Boolean)
+  expect(agentOptions(args, env).secret).toEqual(secret)
+})
+
+it('keeps a SKEIN_SECRET that the program passes on by itself', () => {
+  const secret = `${SECRET}\n`
+  expect(optionsFromEnv({ SKEIN_SECRET: secret }, { secret }).secret).toBe(secret)
 })
 
 it.each([SECRET, '//8keyAbCdEf0123456789==', '#x7!Qp2$Lm9&Zr4*', 'correct horse battery staple'])(

@@ -60,13 +60,14 @@ async function until(is, what, boundMs = 30_000) {
 }
 
 async function start(listen, options = {}) {
-  const node = await createTransport({ listen, transport, ...PATIENT, ...options })
+  const node = await createTransport({ listen, transport, secret: false, ...PATIENT, ...options })
   node.handle('who', () => node.uid)
   return node
 }
 
 const who = async (node, to) => new TextDecoder().decode(await node.request(to, 'who', ''))
-const member = (options) => joinCluster({ name: 'story', transport, joinTimeoutMs: 30_000, ...options })
+const member = (options) =>
+  joinCluster({ name: 'story', transport, secret: false, joinTimeoutMs: 30_000, ...options })
 const inOrder = async (name) =>
   (await lookup(name, { all: true, verbatim: true })).map(({ address }) => address)
 

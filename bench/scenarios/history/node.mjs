@@ -44,7 +44,14 @@ function setup(node) {
 }
 
 const downing = keepMajority({ stableAfterMs })
-const cluster = await joinCluster({ name: 'history', rejoin: true, downing, setup, ...options })
+const cluster = await joinCluster({
+  name: 'history',
+  secret: false,
+  rejoin: true,
+  downing,
+  setup,
+  ...options,
+})
 
 async function call(type, id) {
   const beganMs = now()

@@ -11,6 +11,7 @@ subscribe('skein:event', ({ event }) => event.type === 'clusterFounded' && say('
 
 const cluster = await joinCluster({
   name: 'one',
+  secret: false,
   downing: keepMajority(),
   rejoin: true,
   bootstrap: contactPoints && {

@@ -16,6 +16,7 @@ const work = async (bytes) => {
 }
 const cluster = await joinCluster({
   name: 'rolling',
+  secret: false,
   roles: ['worker'],
   downing: keepMajority(),
   ...options,

@@ -8,7 +8,13 @@ const TICK_MS = 10
 const { workMs, workers, rate, ways, strategy, ...options } = JSON.parse(process.argv[2])
 process.on('disconnect', () => process.exit(1))
 // This node joins last, so a worker coordinates the units.
-const node = await joinCluster({ name: 'rolling', nodeId: 'asks', downing: keepMajority(), ...options })
+const node = await joinCluster({
+  name: 'rolling',
+  secret: false,
+  nodeId: 'asks',
+  downing: keepMajority(),
+  ...options,
+})
 const router = node.router('worker', { strategy })
 const carts = ways.includes('entity') ? node.sharded('carts', CARTS(workMs)) : undefined
 const encoder = new TextEncoder()

@@ -24,6 +24,7 @@ const journal = (kept) => {
 let carts
 const node = await joinCluster({
   name: 'zones',
+  secret: false,
   downing: keepMajority({ stableAfterMs }),
   rejoin: true,
   ...options,

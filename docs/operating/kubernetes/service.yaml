@@ -40,7 +40,7 @@ data:
       nodeId: POD_NAME,
       // Routers connect to this address directly, once the Service has led them here.
       listen: `[${POD_IP}]:7355`,
-      secret: SERVICES_SECRET ?? '', // a missing secret must fail
+      secret: SERVICES_SECRET,
       management: { listen: `[${POD_IP}]:7626` },
       setup(transport) {
         transport.handle(message('price'), ({ sku }) => ({ cents: 30 * sku.length, by: POD_NAME }))

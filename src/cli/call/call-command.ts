@@ -12,7 +12,7 @@ import { checkTls } from '../../transport/tls-options.js'
 import { exitHelp } from '../exit.js'
 import { linePrinter } from '../line-printer.js'
 import { wrongUsage } from '../operate/operator-error.js'
-import { clusterSecretsIn } from '../secret-file.js'
+import { clusterSecretsIn, secretsFromEnv } from '../secret-file.js'
 import { addSettingFlags } from '../setting-flags.js'
 import { whole } from '../whole.js'
 import { type Call, request, stream } from './call.js'
@@ -86,7 +86,7 @@ export function callCommand(): Command {
     .option('--name <name>', "the service's name option (default: transport)")
     .addOption(new Option('--cluster <name>', "the name of the member's cluster").conflicts('name'))
     .addOption(
-      new Option('--secret-file <path>', 'file with the shared secret')
+      new Option('--secret-file <path>', 'file with the shared secret (default: $SKEIN_SECRET)')
         .env('SKEIN_SECRET_FILE')
         .argParser(clusterSecretsIn),
     )
@@ -136,7 +136,7 @@ async function run(
   const value = readsLines ? undefined : await oneValue(argument, encoding)
   const transport = await createTransport({
     name: flags.name ?? flags.cluster,
-    secret: flags.secretFile,
+    secret: flags.secretFile ?? secretsFromEnv(),
     tls,
     logger: silent,
   })

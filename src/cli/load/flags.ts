@@ -1,4 +1,5 @@
 /** Validates the flags of `skein load` and turns them into test plans. */
+
 import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -12,6 +13,7 @@ import { type NamedScenario, readScenarios } from '../../lab/load/scenarios.js'
 import type { NamedDowning, NodeSetup, PROFILES } from '../../lab/load/setup/node-setup.js'
 import { limitLines } from '../../lab/load/verdicts/limits.js'
 import { type DowningFlags, misplacedFlag } from '../../node/settings/downing.js'
+import { isLoopback, isUnspecified } from '../../options/checks.js'
 import { parseJson, readTextFile } from '../../options/text-file.js'
 
 /** An unparsed pass criterion from `--expect` or `--limits`, with its file and line if it has one. */
@@ -182,12 +184,10 @@ function addressError(
 ): string | undefined {
   const names = given.flatMap((address) => address?.host ?? [])
   if (host?.port === 0) return "--host requires the coordinator's port"
-  if (names.some((name) => name === '0.0.0.0' || name === '::'))
-    return 'use an address that other machines can connect to, not 0.0.0.0 or ::'
-  const isLoopback = names.every((name) => /^(127\.[\d.]+|::1|localhost)$/.test(name))
-  return isLoopback || secretFile !== undefined
+  if (names.some(isUnspecified)) return 'use an address that other machines can connect to, not 0.0.0.0 or ::'
+  return names.every(isLoopback) || secretFile !== undefined
     ? undefined
-    : '--secret-file is required outside loopback, because a host runs any program that its coordinator names'
+    : '--secret-file is required outside loopback, because a host runs any program that its coordinator names. Make a secret with `openssl rand -hex 32`'
 }
 
 function plansOf(flags: LoadFlags): readonly LoadPlan[] {

@@ -134,8 +134,9 @@ function authoritiesFor({ protocol }: URL, caFile: string | undefined): string |
 }
 
 function tokenFromEnv(): string | undefined {
-  const token = process.env['SKEIN_TOKEN'] ?? ''
-  return token === '' ? undefined : validToken(token, 'SKEIN_TOKEN')
+  const token = process.env['SKEIN_TOKEN']
+  if (token === '') throw wrongUsage('SKEIN_TOKEN is empty; set it or remove it')
+  return token && validToken(token, 'SKEIN_TOKEN')
 }
 
 /** Checks that the token is valid in a header. The error never contains it. */

@@ -1,6 +1,8 @@
 /** Lists a member's effective options and the origin of each value. */
+
 import { formatAddress } from '../../core/model/address.js'
 import type { DetectionTargets } from '../../detectors/quality/configurator.js'
+import type { Secrets } from '../../options/network.js'
 import type { OptionOrigin } from '../../options/types.js'
 import { nativeAvailable } from '../../transport/native/load.js'
 import type { MemberOptions, ResolvedOptions } from './member-options.js'
@@ -41,7 +43,7 @@ function shown(o: ResolvedOptions, path: string): unknown {
   if (path === 'dataCenterContacts') return o.dataCenterContacts.map(formatAddress)
   if (path === 'downing') return o.downing.name
   if (path === 'transport') return typeof o.transport === 'function' ? 'custom' : o.transport
-  if (path === 'secret') return o.secrets === undefined ? undefined : `${o.secrets.length} (not shown)`
+  if (path === 'secret') return o.secrets && secretsShown(o.secrets)
   if (path === 'nodeSecret') return o.nodeSecret === undefined ? undefined : '(not shown)'
   if (path === 'tls') return o.tls !== undefined
   if (path === 'messaging.handlers') return Object.keys(o.messaging.handlers)
@@ -51,4 +53,9 @@ function shown(o: ResolvedOptions, path: string): unknown {
     return o.detection?.targets[path.slice('detection.'.length) as keyof DetectionTargets]
   const [group, key] = path.split('.') as [keyof ResolvedOptions, string | undefined]
   return key === undefined ? o[group] : (o[group] as unknown as Record<string, unknown>)[key]
+}
+
+function secretsShown(secrets: Secrets): string | false {
+  const count = secrets.filter(Boolean).length
+  return count > 0 && `${count} (not shown)${secrets.includes(false) ? ', or none' : ''}`
 }

@@ -6,11 +6,13 @@ import type { Metadata } from '../../core/model/model.js'
 import type { AggregationPolicy } from '../../core/model/settings.js'
 import type { DetectionTargets } from '../../detectors/quality/configurator.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from '../../messaging/options.js'
+import type { Secrets } from '../../options/network.js'
 import type {
   AddressInput,
   AddressListInput,
   Logger,
   Resolved,
+  SecretOption,
   TransportFactory,
 } from '../../options/types.js'
 import type {
@@ -103,10 +105,11 @@ export interface MemberOptions {
   readonly dial?: Partial<DialOptions> | undefined
   /**
    * The shared secret that authenticates nodes, 16 to 256 bytes, or a list of up to four. A peer must know
-   * one of them. To rotate, add the new secret on all nodes, then remove the old one. Default: none, so any
-   * node can join unless `tls` is set.
+   * one of them. A node that listens beyond loopback needs `secret` or `tls`. `false` states that the network
+   * is trusted, and admits peers without a secret. To add or rotate a secret, list the old and the new value on
+   * all nodes, then remove the old one.
    */
-  readonly secret?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
+  readonly secret?: SecretOption | undefined
   /**
    * A per-node secret of 16 to 256 bytes, which must stay the same across restarts. After the first join,
    * only a node with this secret can use the `nodeId`. Requires an explicit `nodeId`.
@@ -219,7 +222,7 @@ interface ConvertedOptions {
 export interface ResolvedOptions
   extends Omit<Resolved<MemberOptions>, keyof ConvertedOptions | 'secret'>,
     ConvertedOptions {
-  readonly secrets: readonly Uint8Array[] | undefined
+  readonly secrets: Secrets | undefined
   /**
    * True if `joinTimeoutMs` was set explicitly, so it also limits the first join's waits for `minMembers` and
    * for silent peers.

@@ -107,6 +107,7 @@ export const OPTION_NAMES = namesOf<MemberOptions & Record<NodeOptionName, unkno
 export function resolveOptions(options: MemberOptions, nativeAvailable: NativeProbe): Resolution {
   const origins = new Map<string, OptionOrigin>()
   const reader = new Reader(options, '', OPTION_NAMES, origins)
+  requireNameAndAddress(reader)
   const name = reader.required('name', text(TRANSPORT_LIMITS.clusterNameBytesMax))
   const addresses = readAddresses(reader)
   const seeds = reader.optional('seeds', seedList, undefined, 'derived')
@@ -190,6 +191,18 @@ function readEnds(reader: Reader): Pick<ResolvedOptions, 'onOtherCluster' | 'rej
     rejoin: reader.optional('rejoin', flag, false),
     onDispose: reader.optional('onDispose', oneOf(['close', 'leave']), 'close'),
   }
+}
+
+/** `optionsFromEnv` cannot require these two, because it also serves transports. */
+function requireNameAndAddress(reader: Reader): void {
+  if (!reader.given('name'))
+    throw new InvalidOptionError('name', undefined, 'the cluster name (SKEIN_CLUSTER for optionsFromEnv)')
+  if (!reader.given('listen'))
+    throw new InvalidOptionError(
+      'listen',
+      undefined,
+      "an address such as '127.0.0.1:7355' (SKEIN_LISTEN for optionsFromEnv)",
+    )
 }
 
 /** Requires an explicit `nodeId`, because a secret cannot protect an ID that changes on each start. */

@@ -53,7 +53,7 @@ const AVAILABILITY_EVENTS = [
  *
  * ```js
  * transporter: new SkeinTransporter({
- *   name: 'shop', listen: '10.0.0.1:7355', seeds, downing: keepMajority(),
+ *   name: 'shop', listen: '10.0.0.1:7355', seeds, secret, downing: keepMajority(),
  * })
  * ```
  */

@@ -16,6 +16,8 @@ export interface NodePlace {
 export interface ProcessConfig {
   readonly cluster: string
   readonly seeds: readonly string[]
+  /** A random secret for nodes beyond loopback whose options have neither `secret` nor `tls`. */
+  readonly secret?: string | undefined
   /** The initial cluster size. */
   readonly nodes: number
   /** The size after all `add` scenarios. */

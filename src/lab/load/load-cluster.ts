@@ -3,6 +3,7 @@
  * A `LoadHost` is one such process, whereas its field `host` is the index of its machine. Durations are
  * in cluster time.
  */
+import { randomBytes } from 'node:crypto'
 import type { Uid } from '../../core/model/address.js'
 import { Deferred } from '../../time/deferred.js'
 import { LiveFailure } from '../live/live-failure.js'
@@ -85,7 +86,7 @@ export class LoadCluster {
       expired: this.#aborted.reject,
     })
     this.elapsed = time.stopwatch()
-    this.#processConfig = terms
+    this.#processConfig = { ...terms, secret: randomBytes(32).toString('hex') }
     this.members = terms.nodes
     this.#facts = facts
     this.#environment = environment

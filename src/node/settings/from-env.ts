@@ -5,6 +5,7 @@ import { checkOptions } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { warnOfSetting } from '../../options/setting-warning.js'
 import { checkServerTls, checkTls } from '../../transport/tls-options.js'
+import type { CreateTransportOptions } from '../create-transport.js'
 import type { JoinOptions } from '../join-options.js'
 import { noteUnmerged } from '../lost-settings.js'
 import { refuseMisplacedOptions } from '../misplaced-options.js'
@@ -25,7 +26,8 @@ export function settingsFromEnv(env: Environment, explicit: Partial<NodeSettings
   return complete(readVariables(env, explicit))
 }
 
-function readVariables(env: Environment, explicit: Partial<NodeSettings> = {}): Partial<NodeSettings> {
+/** Reads the variables of the settings that `explicit` lacks. Throws like `settingsFromEnv`. */
+export function readVariables(env: Environment, explicit: Partial<NodeSettings> = {}): Partial<NodeSettings> {
   const settings: Record<string, unknown> = { ...explicit }
   for (const [name, setting] of Object.entries(SETTINGS)) {
     const variable = variableOf(name)
@@ -52,24 +54,46 @@ function complete(settings: Partial<NodeSettings>): NodeSettings {
 }
 
 /**
- * Reads the options of `joinCluster` from environment variables. They are named after the flags of
- * `skein agent`: `--node-id` is `SKEIN_NODE_ID`, and `--no-unix-sockets` is `SKEIN_UNIX_SOCKETS=false`.
- * A variable overrides one field of `defaults`, so `SKEIN_MANAGEMENT` keeps `management.token`. One of the two
- * must give the cluster name and the address to listen on.
+ * Reads the options of `joinCluster` or `createTransport` from environment variables. They are named after the
+ * flags of `skein agent`: `--node-id` is `SKEIN_NODE_ID`, and `--no-secret` is `SKEIN_SECRET=false`.
+ * `SKEIN_SECRET` can also hold the secret itself. A variable overrides one field of `defaults`, so
+ * `SKEIN_MANAGEMENT` keeps `management.token`. For a member, one of the two must give the cluster name and the
+ * address to listen on.
  *
- * An unknown or empty variable causes a warning, but an empty path for a secret, token or certificate is an
- * error. Secret and certificate files are read once. Throws `ERR_SKEIN_INVALID_OPTION`.
+ * An unknown or empty variable causes a warning, but an empty secret, token or TLS variable is an error. Secret
+ * and certificate files are read once. Throws `ERR_SKEIN_INVALID_OPTION`.
  *
  * ```ts
  * const cluster = await joinCluster(optionsFromEnv(process.env, { downing: keepMajority() }))
  * ```
  */
-export function optionsFromEnv(env: Environment = process.env, defaults?: Partial<JoinOptions>): JoinOptions {
+export function optionsFromEnv(
+  env?: Environment,
+  defaults?: Partial<JoinOptions>,
+): JoinOptions & CreateTransportOptions
+/** The same call, with the options of a transport as `defaults`. */
+export function optionsFromEnv(
+  env: Environment | undefined,
+  defaults: CreateTransportOptions,
+): CreateTransportOptions
+/** The same call. `Parameters` and `ReturnType` read this signature. */
+export function optionsFromEnv(env?: Environment, defaults?: Partial<JoinOptions>): JoinOptions
+export function optionsFromEnv(
+  env: Environment = process.env,
+  defaults?: Partial<JoinOptions> | CreateTransportOptions,
+): JoinOptions | CreateTransportOptions {
   if (typeof env !== 'object') throw new InvalidOptionError('env', env, 'an object, such as process.env')
   refuseMisplacedOptions(defaults)
-  const code = checkOptions(defaults, OPTION_NAMES)
-  warnOfUnknownVariables(env, code.secret)
-  const settings = complete(withPrerequisites(readVariables(env), code))
+  const code = checkOptions(defaults as Partial<JoinOptions> | undefined, OPTION_NAMES)
+  warnOfUnknownVariables(env)
+  // A program that passes the variable on by itself uses it untrimmed, and its peers expect that.
+  const isPassedOn =
+    code.secret !== undefined && code.secret === env['SKEIN_SECRET'] && code.secret !== 'false'
+  const { secret, ...others } = readVariables(env)
+  const settings = withPrerequisites(
+    { ...others, ...(secret && !isPassedOn && { secret }) },
+    code,
+  ) as NodeSettings
   const sources = sourcesOf(settings, env)
   const fault = settingsFault(settings, { ...sources, node: sources.node ?? (code.tls && {}) })
   if (fault !== undefined) throw new SkeinError('ERR_SKEIN_INVALID_OPTION', withVariableNames(fault))

@@ -1,111 +1,67 @@
-/** Reads secrets from a file, one per line. A file has several lines during a rotation. */
-
-import { warnOfSetting } from '../../options/setting-warning.js'
-import { BadText, readBytes, textOf } from '../../options/text-file.js'
+/** Reads secrets and tokens, one per line. There are several lines during a rotation. */
+import { BadText, readTextFile } from '../../options/text-file.js'
 import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import { BadSetting } from './bad-setting.js'
 
 const FILE_BYTES_MAX = 64 * 1024
 const { secretsMax, secretBytesMin, secretBytesMax } = TRANSPORT_LIMITS
 
-/** Lines that a person did not mean as a secret. The padding of Base64 is no assignment. */
+const HOW_TO_MAKE = 'Keep only secrets, one per line; `openssl rand -hex 32` makes one'
+
+/** Lines that others could know or guess. No pattern may match a random secret of any usual alphabet. */
 const NO_SECRETS: readonly (readonly [pattern: RegExp, kind: string])[] = [
-  [/^(#|\/\/|;|--|REM\b).*\s|^#[a-z_-]+([:=].*)?$/i, 'a comment or a header'],
-  [/^([^a-z0-9])\1+$|^\[[\w .-]+\]$|^[a-z _-]+:$/i, 'a heading or a separator'],
-  [/^(export |set )?[\w.-]*(secret|token|password|key)[\w.-]*\s*[=:]\s*[^=]/i, 'an assignment'],
-  [/^(\$\{.*\}|\$\(.*\)|\$[A-Z_]+|\{\{.*\}\}|<[\w -]+>)$/, 'a placeholder'],
-  [/^(["']).*\1,?$|^[{[]\s*"/, 'quoted text'],
-  [/\s(#|\/\/)\s/, 'a value with a comment'],
+  [/(?!\t)\p{Cc}/u, 'binary data'],
+  [/^(#|\/\/|\/\*|<!--|;|--|REM\b).*\s|\s(#|\/\/)\s/, 'a comment'],
+  [/^#+([a-z_-]+|[\da-f]{32,})$|^(\W)\2+$|^\[[a-z .-]+\]$|^[a-z _-]+:$/, 'a comment'],
+  [
+    /^((export )?[A-Z_]+=)?["']?(\$\{[\w.]+(:?[-?=].*)?\}|\$\((\w+|.* .*)\)|\$[A-Z_][A-Z\d_]*|%[A-Z_]+%|\$?\{\{.*\}\}|<[A-Za-z _-]+>)["']?$/,
+    'a placeholder',
+  ],
+  [/^(export )?[A-Z_]*(SECRET|TOKEN)[A-Z_]*=$/, 'a placeholder'],
+  [/^(change|replace)[ _-]?(me|this|with)/i, 'a placeholder'],
 ]
 
-/** Such a line still counts, because it may be the only secret that this node shares with the others. */
-function warnOfNoSecrets(file: string, bytes: Buffer): void {
-  if (plainLinesOrNone(bytes).length === 0) return
-  for (const [i, line] of textOf(bytes).split('\n').entries()) {
-    const [, kind] = NO_SECRETS.find(([pattern]) => pattern.test(line.trim())) ?? []
-    if (kind !== undefined)
-      return warnOfSetting(
-        `Line ${i + 1} of ${file} looks like ${kind}, but the whole line counts as a secret. Keep only the secrets in that file, one per line`,
-      )
+/** Strips whitespace around each line. Errors never quote a line. */
+function secretLines(text: string): readonly string[] {
+  const lines = text.split('\n').map((line) => line.trim())
+  for (const [i, line] of lines.entries()) {
+    const [, kind] = NO_SECRETS.find(([pattern]) => pattern.test(line)) ?? []
+    if (kind !== undefined) throw new BadSetting(`line ${i + 1} has ${kind}. ${HOW_TO_MAKE}`)
   }
-}
-
-function readFile(file: string): Buffer {
-  const bytes = orBadSetting(() => readBytes(file, FILE_BYTES_MAX))
-  warnOfNoSecrets(file, bytes)
-  return bytes
-}
-
-/** Strips byte order marks and surrounding whitespace. */
-export function readSecrets(file: string): readonly string[] {
-  return orBadSetting(() => plainLines(readFile(file)))
-}
-
-/**
- * Reads the cluster secrets. Version 0.1.0 keeps byte order marks and whitespace, and accepts binary files.
- * Its reading of the file is appended, so that old and new nodes share a secret.
- */
-export function readClusterSecrets(file: string): readonly string[] {
-  const bytes = readFile(file)
-  const verbatim = verbatimLines(bytes)
-  if (verbatim.length === 0) return checkSecrets(orBadSetting(() => plainLines(bytes)))
-  const plain = plainLinesOrNone(bytes).filter(hasValidLength).slice(0, secretsMax)
-  if (plain.length === secretsMax && !verbatim.some((line) => plain.includes(line))) {
-    throw new BadSetting(
-      `each of its ${secretsMax} secrets has blanks or a byte order mark around it, which older nodes treat as part of the secret. Accepting both forms would exceed the limit. Remove one line`,
-    )
-  }
-  return [...new Set([...plain, ...verbatim])].slice(0, secretsMax)
-}
-
-function plainLines(bytes: Buffer): readonly string[] {
-  const lines = textOf(bytes)
-    .split('\n')
-    .map((line) => line.trim())
   const secrets = lines.filter((line) => line !== '')
   if (secrets.length === 0) throw new BadSetting('there is nothing in it')
   return secrets
 }
 
-/** Returns nothing for a binary file, in which a "line" would be a weaker secret than intended. */
-function plainLinesOrNone(bytes: Buffer): readonly string[] {
+function textIn(file: string): string {
   try {
-    const lines = plainLines(bytes)
-    return lines.some((line) => /(?!\t)\p{Cc}/u.test(line)) ? [] : lines
-  } catch (error) {
-    if (error instanceof BadText) return []
-    throw error
-  }
-}
-
-/** The secrets as 0.1.0 reads them, or none if it rejects the file. Blank lines are guessable, and dropped. */
-function verbatimLines(bytes: Buffer): readonly string[] {
-  const lines = bytes
-    .toString()
-    .split(/\r?\n/)
-    .filter((line) => line !== '')
-  if (lines.length > secretsMax || !lines.every(hasValidLength)) return []
-  return lines.filter((line) => line.replaceAll('\0', '').trim() !== '')
-}
-
-function hasValidLength(secret: string): boolean {
-  const bytes = Buffer.byteLength(secret)
-  return bytes >= secretBytesMin && bytes <= secretBytesMax
-}
-
-function checkSecrets(secrets: readonly string[]): readonly string[] {
-  const expected = `expected 1 to ${secretsMax} lines, each a secret of ${secretBytesMin} to ${secretBytesMax} bytes`
-  if (secrets.length > secretsMax) throw new BadSetting(`it has ${secrets.length} lines: ${expected}`)
-  const wrong = secrets.findIndex((secret) => !hasValidLength(secret))
-  if (wrong === -1) return secrets
-  const bytes = Buffer.byteLength(secrets[wrong]!)
-  throw new BadSetting(`secret ${wrong + 1} has ${bytes} bytes: ${expected}`)
-}
-
-function orBadSetting<T>(read: () => T): T {
-  try {
-    return read()
+    return readTextFile(file, FILE_BYTES_MAX)
   } catch (error) {
     throw error instanceof BadText ? new BadSetting(`it cannot be read: ${error.message}`) : error
   }
+}
+
+export function readSecrets(file: string): readonly string[] {
+  return secretLines(textIn(file))
+}
+
+export function readClusterSecrets(file: string): readonly string[] {
+  return checkSecrets(readSecrets(file))
+}
+
+/** Parses `SKEIN_SECRET`. It has the lines of a secret file, and a line may be `false`. */
+export function parseClusterSecrets(text: string): readonly (string | false)[] {
+  return checkSecrets(secretLines(text).map((line) => line.toLowerCase() !== 'false' && line))
+}
+
+function checkSecrets<Secret extends string | false>(secrets: readonly Secret[]): readonly Secret[] {
+  const expected = `expected 1 to ${secretsMax} lines, each a secret of ${secretBytesMin} to ${secretBytesMax} bytes`
+  if (secrets.length > secretsMax) throw new BadSetting(`it has ${secrets.length} lines: ${expected}`)
+  for (const [i, secret] of secrets.entries()) {
+    if (secret === false) continue
+    const bytes = Buffer.byteLength(secret)
+    if (bytes < secretBytesMin || bytes > secretBytesMax)
+      throw new BadSetting(`secret ${i + 1} has ${bytes} bytes: ${expected}`)
+  }
+  return secrets
 }

@@ -14,12 +14,21 @@ export interface NodeSettings extends ValuesOf<typeof SETTINGS> {
 
 /** Describes the first conflict between settings, if there is one. */
 export function settingsFault(
-  flags: NodeSettings,
+  flags: Partial<NodeSettings>,
   certificates: ReturnType<typeof sourcesOf>,
 ): string | undefined {
   const fault = misplacedFlag(flags) ?? managementFault(flags)
   if (fault !== undefined || flags.managementTls !== true || certificates.node !== undefined) return fault
   return '--management-tls goes with certificates: set --tls-dir, or pass a folder as its value'
+}
+
+/** Combines the secrets of the file with those of `SKEIN_SECRET`, or with the `false` of `--no-secret`. */
+export function secretOf({
+  secretFile = [],
+  secret = true,
+}: Pick<NodeSettings, 'secretFile' | 'secret'>): JoinOptions['secret'] {
+  const all = [...new Set([...secretFile, ...(secret === true ? [] : secret || [false as const])])]
+  return all.length === 0 ? undefined : all.some(Boolean) && all
 }
 
 /** Unset flags stay unset, so that the library's defaults apply and are reported as defaults. */
@@ -37,7 +46,7 @@ export function joinOptions(flags: NodeSettings): JoinOptions {
     dataCenterContacts: flags.dataCenterContacts,
     metadata: flags.metadata,
     minMembers: flags.minMembers,
-    secret: flags.secretFile,
+    secret: secretOf(flags),
     downing: downingOf(flags),
     ...managementOptions(flags),
     joinTimeoutMs: flags.joinTimeoutMs,

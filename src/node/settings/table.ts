@@ -20,7 +20,7 @@ import {
   parsePair,
   text,
 } from './kinds.js'
-import { readClusterSecrets, readSecrets } from './secret-file.js'
+import { parseClusterSecrets, readClusterSecrets, readSecrets } from './secret-file.js'
 
 type Pairs = Readonly<Record<string, string>>
 
@@ -45,9 +45,15 @@ export const MEMBER_SETTINGS = {
   minMembers: count('wait for this many members before any of them becomes up'),
   secretFile: parsed(
     '<path>',
-    'file with the shared cluster secret (default: any node may join)',
+    'file with the shared cluster secret; beyond loopback, a node needs a secret or TLS',
     readClusterSecrets,
   ),
+  secret: {
+    help: 'trust the network: admit nodes without a secret, also beside --secret-file',
+    isNegated: true,
+    // The flag gives a boolean. Only the variable can hold secrets, because all users can see arguments.
+    parseVariable: (value: string): boolean | readonly (string | false)[] => parseClusterSecrets(value),
+  },
 }
 
 export const TLS_SETTINGS = {
@@ -97,7 +103,7 @@ export const MANAGEMENT_SETTINGS = {
   ),
   managementReadTokenFile: parsed(
     '<path>',
-    'file with the token required to read anything except health checks (default: no token needed)',
+    'file with the token required to read anything except health checks',
     readSecrets,
   ),
   managementTls: {

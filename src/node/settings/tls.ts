@@ -1,10 +1,11 @@
 /** Locates certificates from flags or environment variables. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { SkeinError } from '../../errors.js'
 import { warnOfSetting } from '../../options/setting-warning.js'
 import type { CertificateField, CertificateSources, Source } from './certificate-files.js'
-import type { ValuesOf } from './kinds.js'
-import type { TLS_SETTINGS } from './table.js'
+import { flagOf, type ValuesOf, variableOf } from './kinds.js'
+import { TLS_SETTINGS } from './table.js'
 
 export type TlsFlags = ValuesOf<typeof TLS_SETTINGS>
 
@@ -27,8 +28,12 @@ const INLINE_FIELDS = ['cert', 'key', 'ca', 'crl', 'passphrase'] as const
 const inlineVariable = (field: CertificateField) => TLS_VARIABLES + field.toUpperCase()
 export const INLINE_TLS_VARIABLES = INLINE_FIELDS.map(inlineVariable)
 
-/** For each field, prefers its own file, then the directory, then a variable. Undefined means no TLS. */
+/**
+ * For each field, prefers its own file, then the directory, then a variable. Undefined means no TLS. Throws
+ * `ERR_SKEIN_INVALID_OPTION` for an empty value.
+ */
 export function nodeSources(flags: TlsFlags, env = process.env): CertificateSources | undefined {
+  refuseEmpty(flags, env)
   const sources: Partial<Record<CertificateField, Source>> = flags.tlsDir ? inFolder(flags.tlsDir) : {}
   for (const [field, flag] of TLS_FILES) {
     const variable = inlineVariable(field)
@@ -36,9 +41,19 @@ export function nodeSources(flags: TlsFlags, env = process.env): CertificateSour
     if (path) sources[field] = { name: `--tls-${field}-file ${path}`, path }
     else if (text) sources[field] ??= { name: variable, text }
   }
-  // An empty path, as from a failed substitution, must not start a node without encryption.
-  const isWanted = flags.tlsDir !== undefined || TLS_FILES.some(([, flag]) => flags[flag] !== undefined)
-  return isWanted || Object.keys(sources).length > 0 ? sources : undefined
+  return Object.keys(sources).length > 0 ? sources : undefined
+}
+
+/** A failed substitution must not switch off encryption or revocation. */
+function refuseEmpty(flags: TlsFlags, env: NodeJS.ProcessEnv): void {
+  const paths: (keyof TlsFlags)[] = ['tlsDir', ...TLS_FILES.map(([, flag]) => flag)]
+  const flag = paths.find((name) => flags[name]?.trim() === '')
+  const empty =
+    flag === undefined
+      ? INLINE_TLS_VARIABLES.find((name) => env[name]?.trim() === '')
+      : `${flagOf(flag, TLS_SETTINGS[flag])} or ${variableOf(flag)}`
+  if (empty !== undefined)
+    throw new SkeinError('ERR_SKEIN_INVALID_OPTION', `${empty} is empty; set it or remove it`)
 }
 
 /** `ca.crt` is optional here, because only bootstrap needs it. */
@@ -61,24 +76,11 @@ export function sourcesOf(flags: TlsFlags & { readonly managementTls?: string | 
   }
 }
 
-/** Only a warning, because deployments may pass empty variables to run without TLS. */
 export function warnOfIgnoredTls(flags: TlsFlags, env = process.env): void {
   const sources = nodeSources(flags, env)
-  if (sources === undefined) return warnOfEmptyTls(env)
   for (const field of INLINE_FIELDS) {
-    const [variable, source] = [inlineVariable(field), sources[field]]
-    if (env[variable] === undefined || source?.name === variable) continue
-    warnOfSetting(
-      `${variable} is ignored, because ${source === undefined ? 'it is empty' : 'a file takes precedence'}. Remove it`,
-    )
+    const variable = inlineVariable(field)
+    if (env[variable] !== undefined && sources?.[field]?.name !== variable)
+      warnOfSetting(`${variable} is ignored, because a file takes precedence. Remove it`)
   }
-}
-
-function warnOfEmptyTls(env: NodeJS.ProcessEnv): void {
-  const empty = INLINE_TLS_VARIABLES.filter((name) => env[name] === '')
-  if (empty.length === 0) return
-  process.emitWarning(
-    `The environment does not enable TLS, because these variables are empty: ${empty.join(', ')}. Set them to encrypt this node's traffic, or remove them`,
-    { type: 'SkeinWarning', code: 'SKEIN_TLS_EMPTY' },
-  )
 }

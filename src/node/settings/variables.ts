@@ -19,11 +19,10 @@ function isServiceLink(variable: string, value: string): boolean {
   )
 }
 
-/** `secret` is the option, for which the application may have read a variable of its own. */
-export function warnOfUnknownVariables(env: Environment, secret?: unknown): void {
+export function warnOfUnknownVariables(env: Environment): void {
   for (const [variable, value] of Object.entries(env)) {
     if (value === undefined || !/^SKEIN_/i.test(variable) || KNOWN.includes(variable)) continue
-    if (OTHER_USES.test(variable) || isServiceLink(variable, value) || value === secret) continue
+    if (OTHER_USES.test(variable) || isServiceLink(variable, value)) continue
     const meant = intendedVariable(variable)
     const advice = meant === undefined ? 'Remove it, or see `skein agent --help`' : `Did you mean ${meant}?`
     warnOfSetting(`${variable} is ignored, because skein has no such variable. ${advice}`)

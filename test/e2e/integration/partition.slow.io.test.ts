@@ -35,7 +35,7 @@ async function form(stableAfterMs: number): Promise<HostNetwork> {
   agents = Array.from({ length: SIZE }, (_, host) => {
     const own = ['--listen', `${network.address(host)}:7355`, '--node-id', `host-${host}`]
     const rest = ['--cluster', 'racks', '--seeds', seeds, '--json', '--downing', 'keepMajority']
-    const alone = ['--no-memory', '--no-rejoin']
+    const alone = ['--no-memory', '--no-rejoin', '--no-secret']
     const command = ['agent', ...own, ...rest, ...alone, '--stable-after-ms', `${stableAfterMs}`]
     const wrap: Wrap = (words) => {
       const [first = '', ...rest] = network.command(host, words)

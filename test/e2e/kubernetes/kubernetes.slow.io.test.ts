@@ -166,6 +166,7 @@ describe('the discovery', () => {
     const joining = ports.map(async (port) => {
       const node = await joinCluster({
         name: 'orders',
+        secret: SECRET,
         listen: on(listen, 0),
         advertise: on(advertise, 0),
         management: { listen: on(management, port) },

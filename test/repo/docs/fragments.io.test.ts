@@ -26,7 +26,7 @@ it('the Compose file gives each node valid options', () => {
   const secretFile = join(folder, 'secret')
   writeFileSync(secretFile, 'ab'.repeat(32))
   const text = blocksOf('docs/operating/compose.md')[0]!.body.join('\n')
-  const { services } = parse(text.replace('/run/secrets/cluster', secretFile), { merge: true })
+  const { services } = parse(text.replace(/\/run\/secrets\/\w+/g, secretFile), { merge: true })
   for (const nodeId of ['a', 'b', 'c']) {
     const options = optionsFromEnv(services[nodeId].environment)
     expect(options).toMatchObject({ nodeId, dataDir: expect.any(String), secret: expect.anything() })

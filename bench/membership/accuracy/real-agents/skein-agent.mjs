@@ -8,6 +8,7 @@ serve({
   async join() {
     cluster = await joinCluster({
       name: 'real-agents',
+      secret: false,
       transport: 'native',
       downing: manual(),
       ...JSON.parse(process.argv[2]),

@@ -9,7 +9,13 @@ const ATTEMPTS = 3
 
 const skein = (transport) => ({
   async serve({ host, tls }, work) {
-    const options = { listen: `${host}:${PORT}`, transport, tls, messaging: { handlers: { work } } }
+    const options = {
+      listen: `${host}:${PORT}`,
+      transport,
+      tls,
+      secret: false,
+      messaging: { handlers: { work } },
+    }
     return (await createTransport(options)).shutdown
   },
   async connect({ name, tls }, onAttempt) {

@@ -65,6 +65,8 @@ async function join({ cluster, nodes: places, seeds, settings }: Extract<HostCom
       listen,
       seeds,
       transport,
+      // The nodes listen on loopback, or in network namespaces that nothing else reaches.
+      secret: false,
       downing: manual(),
     })
     for (const kind of VERDICTS)

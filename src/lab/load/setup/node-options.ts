@@ -6,6 +6,7 @@ import { DOWNING_NAMES, strategyOf } from '../../../core/downing/by-name.js'
 import { parseAddress } from '../../../core/model/address.js'
 import type { DowningStrategy } from '../../../core/model/downing-strategy.js'
 import type * as Skein from '../../../index.js'
+import { isLoopback } from '../../../options/checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../../options/invalid-option.js'
 import type { ProgramNode } from '../../../subpaths/load.js'
 import { LARGE_TEST_NODES } from '../bounds.js'
@@ -50,8 +51,11 @@ export function nodeOptions(
   const userEntries = Object.entries(others).filter(([name]) => !ASSIGNED_OPTIONS.includes(name))
   const { nodeId, listen } = place
   const { cluster: name, seeds, host, dilation = 1 } = config
+  const needsSecret =
+    given['tls'] === undefined && !seeds.every((seed) => isLoopback(parseAddress(seed)!.host))
   return {
     joinTimeoutMs: JOIN_TIMEOUT_MS,
+    ...(needsSecret && { secret: config.secret }),
     ...Object.fromEntries(userEntries),
     ...{ name, nodeId, listen, seeds, downing: strategyFrom(downing, seeds) },
     ...(dataDir !== undefined && {
@@ -146,6 +150,6 @@ function managementAt(given: unknown, listen: string): Skein.ManagementOptions {
   const options = given as Skein.ManagementOptions
   if (typeof given !== 'object' || given === null) return options
   const wanted = typeof options.listen === 'string' ? parseAddress(options.listen) : options.listen
-  const isLoopback = wanted === undefined || /^(127\.|::1$|localhost$)/.test(wanted.host)
-  return { ...options, listen: { host: isLoopback ? '127.0.0.1' : parseAddress(listen)!.host, port: 0 } }
+  const isLocal = wanted === undefined || isLoopback(wanted.host)
+  return { ...options, listen: { host: isLocal ? '127.0.0.1' : parseAddress(listen)!.host, port: 0 } }
 }
