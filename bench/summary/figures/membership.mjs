@@ -65,7 +65,7 @@ export const accuracy = {
 }
 
 export const realAgents = {
-  page: 'docs/reference/accuracy.md',
+  page: 'bench/README.md',
   command: 'bench real-agents --runs 3',
   smoke: '--runs 1 --conditions power-loss',
   seconds: 1400,
