@@ -197,7 +197,6 @@ export type { TransportClosed, TransportShutdownOptions } from './messaging/shut
 export {
   type CreateTransportOptions,
   createTransport,
-  type MessageTransportOptions,
 } from './node/create-transport.js'
 export { describeOptions } from './node/describe-join-options.js'
 export { type JoinOptions, joinCluster } from './node/join-cluster.js'
@@ -231,8 +230,9 @@ export type { HostedUnit, HostOptions, StandByOptions } from './services/units/h
 export type { Save, SaveReceipt } from './services/units/save.js'
 export type { Entity, EntityContext, EntityFactory } from './services/units/sharding/entity.js'
 export type { EntityInfo, EntityList } from './services/units/sharding/entity-list.js'
+export type { ShardedOptions } from './services/units/sharding/ports.js'
 export type { ShardedProxy, ShardedProxyOptions } from './services/units/sharding/proxy.js'
-export type { EntityPeer, Sharded, ShardedOptions } from './services/units/sharding/sharded.js'
+export type { EntityPeer, Sharded } from './services/units/sharding/sharded.js'
 export type {
   Singleton,
   SingletonDefinition,

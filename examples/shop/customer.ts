@@ -1,9 +1,14 @@
 /** Calls the gateway in each way that it offers, and prints the outcomes. */
-import { createTransport, isSkeinError, type RouterTarget } from 'skein/transport'
+import {
+  type CreateTransportOptions,
+  createTransport,
+  isSkeinError,
+  type RouterTarget,
+} from 'skein/transport'
 import { browse, buy, deliver, whenAvailable } from './messages.js'
 
-export async function visit(gateway: RouterTarget, secret: string | undefined): Promise<void> {
-  await using transport = await createTransport({ secret })
+export async function visit(gateway: RouterTarget, credentials: CreateTransportOptions): Promise<void> {
+  await using transport = await createTransport(credentials)
   const shop = transport.router(gateway)
   const asAnna = { headers: { authorization: 'Bearer anna-token' }, timeoutMs: 30_000 }
 

@@ -31,6 +31,15 @@ export function catalog(transport: MessageTransport): void {
   })
 }
 
+/** Admits only the caller whose certificate has this name. Other holders of the same authority are refused. */
+export function admitOnly(transport: MessageTransport, name: string): void {
+  transport.use((call, next) => {
+    if (call.direction === 'in' && call.certificate?.checkHost(name) === undefined)
+      throw new Error(`only ${name} may call this service`)
+    return next()
+  })
+}
+
 export function stock(transport: MessageTransport): void {
   const counts = new Map([['pear', 1000]])
   const deliveries = new EventEmitter().setMaxListeners(0)

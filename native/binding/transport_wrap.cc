@@ -46,10 +46,12 @@ Napi::Function TransportWrap::Define(Napi::Env env) {
                          InstanceMethod<&TransportWrap::NoteAwaited>("noteAwaited"),
                          InstanceMethod<&TransportWrap::SetHeartbeat>("setHeartbeat"),
                          InstanceMethod<&TransportWrap::SetTls>("setTls"),
+                         InstanceMethod<&TransportWrap::WithdrawTrust>("withdrawTrust"),
                          InstanceMethod<&TransportWrap::SetServerName>("setServerName"),
                          InstanceMethod<&TransportWrap::Sample>("sample"),
                          InstanceMethod<&TransportWrap::RecordBeats>("recordBeats"),
                          InstanceMethod<&TransportWrap::AdoptLane>("adoptLane"),
+                         InstanceMethod<&TransportWrap::CertificateOfLane>("certificateOfLane"),
                          InstanceMethod<&TransportWrap::Close>("close"),
                          InstanceMethod<&TransportWrap::Dispose>("dispose"),
                          InstanceMethod<&TransportWrap::Available>("available"),
@@ -193,6 +195,10 @@ Napi::Value TransportWrap::SetTls(const Napi::CallbackInfo& info) {
   return env.Undefined();
 }
 
+void TransportWrap::WithdrawTrust(const Napi::CallbackInfo&) {
+  if (attached_) host_->WithdrawTrust();
+}
+
 void TransportWrap::RecordBeats(const Napi::CallbackInfo& info) {
   if (attached_) host_->RecordBeats(info[0].IsBoolean() && info[0].As<Napi::Boolean>().Value());
 }
@@ -205,6 +211,15 @@ Napi::Value TransportWrap::AdoptLane(const Napi::CallbackInfo& info) {
     if (handed.socket.IsOpen()) index = EnvState::Of(info.Env())->Lanes()->Table()->Adopt(std::move(handed));
   }
   return Napi::Number::New(info.Env(), index);
+}
+
+Napi::Value TransportWrap::CertificateOfLane(const Napi::CallbackInfo& info) {
+  const Napi::Env env = info.Env();
+  const int32_t index = info[0].IsNumber() ? info[0].As<Napi::Number>().Int32Value() : -1;
+  const io::TlsSession* tls = EnvState::Of(env)->Lanes()->Table()->TlsOf(index);
+  if (tls == nullptr) return env.Undefined();
+  const std::vector<uint8_t> der = tls->PeerCertificate();
+  return Napi::Buffer<uint8_t>::Copy(env, der.data(), der.size());
 }
 
 void TransportWrap::Close(const Napi::CallbackInfo&) {

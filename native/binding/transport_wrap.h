@@ -43,7 +43,9 @@ class TransportWrap final : public Napi::ObjectWrap<TransportWrap> {
   Napi::Value SetTls(const Napi::CallbackInfo& info);
   void Sample(const Napi::CallbackInfo& info);
   void SetServerName(const Napi::CallbackInfo& info);
+  void WithdrawTrust(const Napi::CallbackInfo& info);
   void RecordBeats(const Napi::CallbackInfo& info);
+  Napi::Value CertificateOfLane(const Napi::CallbackInfo& info);
   void Close(const Napi::CallbackInfo& info);
   void Dispose(const Napi::CallbackInfo& info);
   // Ring positions, exact as numbers up to 2^53 bytes.

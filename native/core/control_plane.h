@@ -144,6 +144,8 @@ class ControlPlane {
 
   std::vector<PeerStatus> Peers(uint64_t now_us) const;
   DialPriority PriorityOf(ConnectionId id, uint64_t now_us);
+  // Whether the connection is a link, or a superseded one that still drains.
+  bool DeliversMessages(ConnectionId id);
 
  private:
   // When a dial that has become necessary may begin.

@@ -32,6 +32,13 @@ void ControlPlane::SendGoodbye(Connection& connection, GoodbyeReason reason) {
   WriteStruct(connection, FrameKind::kGoodbye, 0, 0, GoodbyeBody{reason});
 }
 
+bool ControlPlane::DeliversMessages(ConnectionId id) {
+  const Connection* connection = FindConnection(id);
+  if (connection == nullptr) return false;
+  const Phase phase = connection->phase;
+  return phase == Phase::kComplete || (phase == Phase::kClosing && connection->draining == Draining::kDeliver);
+}
+
 Pair* ControlPlane::PairLinkedBy(const Connection& connection) {
   Pair* pair = FindPair(connection.peer.uid);
   return pair != nullptr && pair->link == connection.id ? pair : nullptr;

@@ -132,6 +132,20 @@ void NodeHost::SetTls(std::shared_ptr<const TlsContext> tls) {
   tls_.swap(tls);
 }
 
+void NodeHost::WithdrawTrust() {
+  thread_->Call([this] {
+    const uint64_t now_us = Begin();
+    std::vector<core::ConnectionId> ids;
+    for (const auto& [id, socket] : sockets_) {
+      socket->Distrust();
+      ids.push_back(id);
+    }
+    for (const core::ConnectionId id : ids) EndIfLinked(id, now_us);
+    const std::lock_guard<std::mutex> lock(mutex_);
+    hand_overs_.clear();
+  });
+}
+
 HandedOver NodeHost::TakeHandOver(core::ConnectionId id) {
   const std::lock_guard<std::mutex> lock(mutex_);
   auto entry = hand_overs_.extract(id);
@@ -327,6 +341,10 @@ void NodeHost::MaybeFinish() {
   Emit({.type = core::EventType::kClosed});
 }
 
+void NodeHost::EndIfLinked(core::ConnectionId id, uint64_t now_us) {
+  if (plane_->DeliversMessages(id)) plane_->OnEnd(id, core::EndKind::kError, now_us);
+}
+
 std::unique_ptr<Socket> NodeHost::NewSocket(core::ConnectionId id, std::optional<std::string> dialled) {
   auto socket = std::make_unique<Socket>(thread_->Loop(), this, id);
   if (!has_tls_) return socket;
@@ -389,7 +407,7 @@ void NodeHost::Destroy(core::ConnectionId id) { sockets_.Take(id); }
 
 void NodeHost::HandOver(core::ConnectionId id, const core::LaneHandOver& lane, core::Bytes unread) {
   HandedOver handed;
-  if (Socket* socket = FindSocket(id)) {
+  if (Socket* socket = FindSocket(id); socket != nullptr && !socket->IsDistrusted()) {
     handed.socket = socket->HandOver();
     handed.tls = socket->TakeSession();
   }
@@ -497,7 +515,11 @@ void NodeHost::OnSocketConnected(Socket& socket) {
 
 void NodeHost::OnSocketData(Socket& socket, core::Bytes bytes) {
   const uint64_t now_us = Begin();
-  plane_->OnData(socket.Id(), bytes, now_us);
+  // The control plane may delete the socket.
+  const core::ConnectionId id = socket.Id();
+  const bool is_distrusted = socket.IsDistrusted();
+  plane_->OnData(id, bytes, now_us);
+  if (is_distrusted) EndIfLinked(id, now_us);
 }
 
 void NodeHost::OnSocketEnd(Socket& socket, core::EndKind kind) {

@@ -60,6 +60,8 @@ class NodeHost final : public core::Effects,
   void RecordBeats(bool on);
   // Replaces the certificates for new connections. The transport must have started with TLS.
   void SetTls(std::shared_ptr<const TlsContext> tls);
+  // Ends the connections that began before the last SetTls, except adopted lanes. See `setTls` in transport.ts.
+  void WithdrawTrust();
   // The certificates of later dials to `address` must name `name` instead of its host. An empty name ends that.
   void SetServerName(const core::Endpoint& address, std::string name);
   // See `sample` in src/transport/transport.ts.
@@ -177,6 +179,7 @@ class NodeHost final : public core::Effects,
   void NoteLinkAddress(const core::Event& link_up);
   void AllowSends(const core::Event& link_up);
   void MaybeFinish();
+  void EndIfLinked(core::ConnectionId id, uint64_t now_us);
   // Creates a socket, with TLS if enabled. `dialled` is the host name to verify, or nullopt for an acceptor.
   std::unique_ptr<Socket> NewSocket(core::ConnectionId id, std::optional<std::string> dialled);
   Socket* FindSocket(core::ConnectionId id) const;

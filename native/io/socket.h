@@ -55,6 +55,9 @@ class Socket {
 
   // Enables TLS. Call before Connect or Open.
   void Secure(std::unique_ptr<TlsChannel> tls) { tls_ = std::move(tls); }
+  // Records that the TLS settings of this connection trust more than the current ones.
+  void Distrust() { is_distrusted_ = true; }
+  bool IsDistrusted() const { return is_distrusted_; }
   // Whether the peer's certificate is valid for `host`. Always true without TLS.
   bool CertMatches(const std::string& host);
   // See `Effects::CertifiedInsteadOf`.
@@ -130,6 +133,7 @@ class Socket {
   uint64_t answered_us_ = 0;                        // when a handshake step last produced output
   bool dialled_ = false;
   bool name_mismatch_ = false;
+  bool is_distrusted_ = false;
   bool drops_input_ = false;  // the TLS session has ended
   bool open_ = false;  // connected, and not found broken
   bool writing_ = false;

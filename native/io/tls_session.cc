@@ -223,6 +223,15 @@ void TlsSession::SealEnd(std::vector<uint8_t>* wire) {
   if (SSL_shutdown(ssl_) < 0) ERR_clear_error();
 }
 
+std::vector<uint8_t> TlsSession::PeerCertificate() const {
+  const InsideOpenssl inside;
+  const X509* certificate = SSL_get0_peer_certificate(ssl_);
+  std::vector<uint8_t> der(static_cast<size_t>(std::max(0, i2d_X509(certificate, nullptr))));
+  uint8_t* to = der.data();
+  i2d_X509(certificate, &to);
+  return der;
+}
+
 void TlsSession::KeepBuffers() {
   const InsideOpenssl inside;
   SSL_clear_mode(ssl_, SSL_MODE_RELEASE_BUFFERS);

@@ -61,6 +61,8 @@ class TlsSession {
   bool CanSeal() const { return can_seal_; }
   bool CertMatches(const std::string& host) const { return hosts_.Include(host); }
   std::string AnyHost() const { return hosts_.Any(); }
+  // The peer's certificate as DER. Call it only after a successful handshake.
+  std::vector<uint8_t> PeerCertificate() const;
 
   // Advances the handshake, which can take milliseconds. Returns the number of bytes consumed.
   size_t Handshake(core::Bytes sealed, std::vector<uint8_t>* wire);

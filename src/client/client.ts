@@ -7,12 +7,12 @@ import type { Member } from '../core/model/model.js'
 import type { MessagingEvent } from '../messaging/endpoint.js'
 import type { Messaging } from '../messaging/messaging.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
-import type { MessageTransportOptions } from '../node/create-transport.js'
+import type { CreateTransportOptions } from '../node/create-transport.js'
 import type { AddressInput, AddressListInput } from '../options/types.js'
 import type { ShardedProxy, ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 
 export interface ConnectOptions
-  extends Omit<MessageTransportOptions, 'name' | 'listen' | 'heartbeat' | 'setup' | 'management'> {
+  extends Omit<CreateTransportOptions, 'name' | 'listen' | 'heartbeat' | 'setup' | 'management'> {
   /** The cluster name. */
   readonly name: string
   /** The addresses of 1 to 64 members, under any host name that reaches them. One must respond. */
@@ -57,6 +57,21 @@ export interface ClusterClient
     listener: (event: Extract<ClientEvent, { type: T }>) => void,
     options?: ListenOptions,
   ): Registration
+  /** Resolves with the next event of this type. Rejects with `ERR_SKEIN_TIMEOUT`, `_ABORTED` or `_CLOSED`. */
+  once<T extends ClientEvent['type']>(
+    type: T,
+    options?: WaitOptions,
+  ): Promise<Extract<ClientEvent, { type: T }>>
+  /** Calls `listener` for the next event of this type. */
+  once<T extends ClientEvent['type']>(
+    type: T,
+    listener: (event: Extract<ClientEvent, { type: T }>) => void,
+  ): this
+  /** Removes a listener. */
+  off<T extends ClientEvent['type']>(
+    type: T,
+    listener: (event: Extract<ClientEvent, { type: T }>) => void,
+  ): this
   /**
    * Addresses the entities of `sharded(name)` without hosting any. Resolves once their number of shards is
    * known. Rejects with `ERR_SKEIN_TIMEOUT`, `_INVALID_OPTION` or `_CLOSED`.

@@ -1,7 +1,7 @@
 /** Implements `ClusterClient`: messaging to the members that a `Follower` reports. */
 
 import { type InspectOptions, inspect } from 'node:util'
-import { CertificateMonitor } from '../cluster/diagnostics/certificate-monitor.js'
+import { NodeCertificates, warnOfCertificate } from '../cluster/diagnostics/node-certificates.js'
 import type { NodeSources } from '../cluster/lifecycle/sources.js'
 import { findMember, type NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { WaitOptions } from '../cluster/waits.js'
@@ -16,6 +16,8 @@ import { OnDemandDialer } from '../messaging/dialing/dial-on-demand.js'
 import { Redials } from '../messaging/dialing/redials.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { Endpoints } from '../messaging/endpoints.js'
+import { type AnyListener, Listeners } from '../messaging/events/listeners.js'
+import { PendingWaits } from '../messaging/events/pending-waits.js'
 import { ExceptionWarnings } from '../messaging/exception-warnings.js'
 import { peerText } from '../messaging/failures.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
@@ -24,7 +26,7 @@ import { type AnyTopic, Messenger } from '../messaging/messenger.js'
 import { warnOfMissingHandler } from '../messaging/missing-handler.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { logEvent, StallReach } from '../messaging/peers/stalled-lanes.js'
-import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
+import type { ListenOptions, Registration } from '../messaging/registration.js'
 import { type RouterPorts, routerPorts } from '../messaging/routing/ports.js'
 import type { RoutedState } from '../messaging/routing/routees.js'
 import { createRouter, type Router } from '../messaging/routing/router.js'
@@ -34,10 +36,8 @@ import {
   resolveRouterOptions,
 } from '../messaging/routing/router-options.js'
 import type { TransportPlan } from '../node/create-transport.js'
-import { abortSignal, callable } from '../options/checks.js'
-import { DefaultLogger, needsAction } from '../options/default-logger.js'
-import { InvalidOptionError } from '../options/invalid-option.js'
-import { plainTls } from '../options/network.js'
+import { abortSignal } from '../options/checks.js'
+import { DefaultLogger } from '../options/default-logger.js'
 import { synchronous } from '../options/predicate.js'
 import { Reader } from '../options/reader.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
@@ -46,7 +46,7 @@ import { inCleanContext } from '../platform/async-context.js'
 import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 import type { ShellClock } from '../time/clock.js'
 import { Deadline } from '../time/deadlines.js'
-import { nextTick, throwLater } from '../time/unfaked.js'
+import { nextTick } from '../time/unfaked.js'
 import type {
   CertificateOptions,
   PeerStatus,
@@ -101,12 +101,12 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #links: ContactLinks
   readonly #follower: Follower
   readonly #recovery: PauseRecovery
-  readonly #certificate: CertificateMonitor | undefined
+  readonly #certificates: NodeCertificates
   /** The number of the follower's pending requests on each link. */
   readonly #polls = new WeakMap<PeerLink, number>()
   readonly #linked = new Map<Uid, Sender>()
-  /** Each listener with the type of its event. */
-  readonly #listeners = new Map<(event: ClientEvent) => void, ClientEvent['type']>()
+  readonly #listeners = new Listeners<ClientEvent>(EVENT_TYPES)
+  readonly #waits: PendingWaits
   readonly #exceptions: ExceptionWarnings
   /** Wake the pending `until` calls when the members change or the client closes. */
   readonly #looks = new Set<() => void>()
@@ -125,6 +125,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     const environment = { clock, random, defer: nextTick }
     this.#environment = settings
     this.#parts = parts
+    this.#waits = new PendingWaits(clock)
     this.#exceptions = new ExceptionWarnings(identity.nodeId)
     this.#state = { self: { uid: identity.uid, zone }, members: [] }
     const redialsOf = (side: 'user' | 'system') => {
@@ -138,7 +139,8 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       links: (isSystem) => redials[isSystem ? 'system' : 'user'].links,
       emit: (event) => this.#publish(event),
     })
-    for (const one of this.#endpoints.both) one.certificateNote = (peer) => this.#certificate?.noteFor(peer)
+    for (const one of this.#endpoints.both)
+      one.certificateNote = (peer) => this.#certificates.monitor?.noteFor(peer)
     const endpoint = this.#endpoints.user
     endpoint.topics.warnings.logger = parts.log
     this.#callees = new OnDemandDialer(endpoint, transport, redials.user)
@@ -168,15 +170,13 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     this.#recovery = new PauseRecovery(clock, settings.dateMs, messaging.requestTimeoutMs, (ms) =>
       inCleanContext(() => this.#onPause(ms)),
     )
-    this.#certificate =
-      tls &&
-      new CertificateMonitor(tls, {
-        of: 'node',
-        host,
-        clock,
-        publish: (event) =>
-          needsAction(parts.log, 'SKEIN_CERTIFICATE_FAULT', event.fault).warn({ event }, event.message),
-      })
+    this.#certificates = new NodeCertificates(tls, {
+      host,
+      clock,
+      publish: (event) => warnOfCertificate(parts.log, event),
+      transport: () => transport,
+      endpoints: () => this.#endpoints.both,
+    })
     this.serve(
       endpoint.topics,
       (to) => linkTo(findMember(this.members, to)),
@@ -212,7 +212,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     const { uid, nodeId } = this.#parts.identity
     this.#endpoints.introduce({ uid, nodeId, address, bind: address })
     this.#recovery.start()
-    this.#certificate?.start()
+    this.#certificates.monitor?.start()
     this.#follower.search()
     await this.until((members) => members.length > 0)
   }
@@ -306,14 +306,22 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     }
   }
 
-  on(type: ClientEvent['type'], listener: (event: never) => void, options?: ListenOptions): Registration {
+  on(type: string, listener: AnyListener, options?: ListenOptions): Registration {
     refuseUnknownEvent(type, EVENT_TYPES)
-    callable()(listener, 'listener')
-    const own = (event: ClientEvent) => listener(event as never)
-    return registered(() => {
-      this.#listeners.set(own, type)
-      return () => this.#listeners.delete(own)
-    }, signalOf(options))
+    return this.#listeners.on(type, listener, options)
+  }
+
+  once(type: string, options?: WaitOptions): Promise<never>
+  once(type: string, listener: AnyListener): this
+  once(type: string, second: AnyListener | WaitOptions = {}): this | Promise<never> {
+    if (typeof second !== 'function') return this.#listeners.next(type, second, this.#waits)
+    this.#listeners.once(type, second)
+    return this
+  }
+
+  off(type: string, listener: AnyListener): this {
+    this.#listeners.off(type, listener)
+    return this
   }
 
   peers(): readonly PeerStatus[] {
@@ -325,11 +333,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   }
 
   setTls(tls: CertificateOptions): void {
-    const { transport } = this.#parts
-    if (transport.setTls === undefined)
-      throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport does not support TLS')
-    if (this.#certificate === undefined) transport.setTls(plainTls(tls))
-    else this.#certificate.replace(plainTls(tls), (next) => transport.setTls?.(next))
+    this.#certificates.replace(tls)
   }
 
   close(): Promise<void> {
@@ -404,7 +408,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
 
   #receive(event: TransportEvent): void {
     this.#endpoints.onTransportEvent(event, (endpoint, own) => this.#calleesOf(endpoint).receive(own))
-    if (event.type === 'badInput') this.#certificate?.noteRejection(event)
+    if (event.type === 'badInput') this.#certificates.monitor?.noteRejection(event)
     if (event.type === 'identityChanged') this.#links.onReplaced(event.address)
     if (event.type === 'linkDown') this.#linked.delete(event.uid)
     if (event.type !== 'linkUp') return
@@ -452,25 +456,18 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   #publish(event: ClientEvent): void {
     const { log, identity } = this.#parts
     logEvent(log, identity.nodeId, event)
-    const listeners = [...this.#listeners].filter(([, type]) => type === event.type)
-    if (listeners.length === 0 && log instanceof DefaultLogger) {
+    if (!this.#listeners.has(event.type) && log instanceof DefaultLogger) {
       this.#exceptions.onEvent(event)
       if (event.type === 'deadLetter') warnOfMissingHandler(log, identity.nodeId, event)
     }
-    for (const [listener] of listeners) {
-      try {
-        inCleanContext(() => listener(event))
-      } catch (error) {
-        throwLater(error)
-      }
-    }
+    this.#listeners.emit(event)
   }
 
   async #shutDown(): Promise<void> {
     for (const router of this.#shardRouters.values()) router.close()
     this.#follower.stop()
     this.#recovery.stop()
-    this.#certificate?.stop()
+    this.#certificates.monitor?.stop()
     for (const look of [...this.#looks]) look()
     await this.#starting?.catch(() => {})
     await this.#endpoints.close(
@@ -478,5 +475,6 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
       MESSAGING_LIMITS.closeTimeoutMs,
     )
     await this.#parts.transport.close()
+    this.#waits.end('closed')
   }
 }

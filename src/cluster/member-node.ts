@@ -26,20 +26,19 @@ import { AWAIT_IT, isEventArgument, listenerMethod, notOptions } from '../option
 import { integer } from '../options/checks.js'
 import { DefaultLogger } from '../options/default-logger.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { plainTls } from '../options/network.js'
 import type { CertificateOptions, DataLane, PeerStatus } from '../transport/transport.js'
 import { checkGivenUp } from './check-go-on-without.js'
 import { serveView } from './client-views.js'
 import { DeathWatches, type DeathWatchHandle, type WatchOptions } from './death-watches.js'
 import type { DetectionReport } from './detection/report.js'
 import type { AuthorityFacts } from './diagnostics/authority-facts.js'
-import { CertificateMonitor } from './diagnostics/certificate-monitor.js'
 import { assignCounters } from './diagnostics/counter-sums.js'
 import { DEFAULT_DOWNING_ADVICE, warnOfDefaultDowning } from './diagnostics/default-downing.js'
 import { type ClusterExplanation, explanationOf } from './diagnostics/explanation.js'
 import { type Health, HealthWatch } from './diagnostics/health.js'
 import { HeartbeatRecorder } from './diagnostics/heartbeat-recorder.js'
 import { explainLanes } from './diagnostics/lane-facts.js'
+import { NodeCertificates } from './diagnostics/node-certificates.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
 import type { UnitFault } from './diagnostics/unit-faults.js'
 import type { WorkWaits } from './diagnostics/work-waits.js'
@@ -106,7 +105,7 @@ export class MemberNode extends NodeEvents implements Membership {
   readonly #removals: Removals
   readonly #supervisor: Supervisor
   readonly #health: HealthWatch
-  readonly #certificate: CertificateMonitor | undefined
+  readonly #certificates: NodeCertificates
   #isSetUp = false
   /** The latest metadata, which the next incarnation inherits. */
   #metadata: Metadata
@@ -153,17 +152,17 @@ export class MemberNode extends NodeEvents implements Membership {
     serveView(this)
     if (warns) emitWarnings(logger, identity.nodeId, hub, clock, state)
     if (!options.isDowningGiven) warnOfDefaultDowning(hub, clock, state)
-    this.#certificate =
-      options.tls &&
-      new CertificateMonitor(options.tls, {
-        of: 'node',
-        host: options.advertise.host,
-        clock,
-        publish: (event) => hub.publish(event),
-      })
-    hub.on('connectionRejected', (event) => this.#certificate?.noteRejection(event))
-    hub.once('listening', () => this.#certificate?.start())
-    hub.once('closed', () => this.#certificate?.stop())
+    this.#certificates = new NodeCertificates(options.tls, {
+      host: options.advertise.host,
+      clock,
+      publish: (event) => hub.publish(event),
+      transport: () => this.#incarnation.transport,
+      endpoints: () => this.#incarnation.endpoints.both,
+      onReplaced: (tls) => this.#supervisor.noteTls(tls),
+    })
+    hub.on('connectionRejected', (event) => this.#certificates.monitor?.noteRejection(event))
+    hub.once('listening', () => this.#certificates.monitor?.start())
+    hub.once('closed', () => this.#certificates.monitor?.stop())
   }
 
   /** Resolves once this node is up or weakly up. If the join fails, closes the node and rejects. */
@@ -204,8 +203,9 @@ export class MemberNode extends NodeEvents implements Membership {
 
   health(): Health {
     const state = this.#supervisor.ending === undefined ? this.state : undefined
-    const health = this.#health.of(state, this.#certificate?.expiry ?? this.workFault())
-    return { ...health, ...(this.#certificate && { certificateExpiresAt: this.#certificate.expiresAt }) }
+    const { monitor } = this.#certificates
+    const health = this.#health.of(state, monitor?.expiry ?? this.workFault())
+    return { ...health, ...(monitor && { certificateExpiresAt: monitor.expiresAt }) }
   }
 
   /** Identifies the node in logs, without internal state or secrets. */
@@ -390,11 +390,7 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   setTls(tls: CertificateOptions): void {
-    if (this.#incarnation.transport.setTls === undefined)
-      throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport does not support TLS')
-    // Without the `tls` option, the transport reports the error.
-    if (this.#certificate === undefined) this.#supervisor.setTls(plainTls(tls))
-    else this.#certificate.replace(plainTls(tls), (next) => this.#supervisor.setTls(next))
+    this.#certificates.replace(tls)
   }
 
   peers(): readonly PeerStatus[] {
@@ -464,7 +460,7 @@ export class MemberNode extends NodeEvents implements Membership {
       hub: this.#hub,
       topics,
       beats: this.#heartbeatRecorder,
-      certificateNote: (address) => this.#certificate?.noteFor(address),
+      certificateNote: (address) => this.#certificates.monitor?.noteFor(address),
       watches: this.#watches,
       takeSetup: () => {
         const setup = this.#isSetUp ? undefined : this.#parts.setup

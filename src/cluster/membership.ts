@@ -215,7 +215,8 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   /** Creates a load balancer over the reachable members with `role`. Throws `ERR_SKEIN_INVALID_OPTION`. */
   router(role: string, options?: RouterOptions): Router
   /**
-   * Replaces the certificates for new connections. Requires the `tls` option.
+   * Replaces the certificates for new connections. Requires the `tls` option. If `ca` loses an authority or `crl`
+   * changes, it also ends the existing connections. Valid peers reconnect, and lose no call.
    *
    * Throws `ERR_SKEIN_INVALID_OPTION`, and keeps the old certificate, if the new one is expired, not yet
    * valid, not for the advertised host or not signed by `ca`. A fault that the old one shares is only

@@ -1,10 +1,10 @@
 /** A node's event subscription API: listeners, iterators, promises and support for `node:events`. */
 import type { ClusterState } from '../core/model/model.js'
 import { Messenger } from '../messaging/messenger.js'
-import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
-import { abortSignal, callable, integer } from '../options/checks.js'
+import type { ListenOptions, Registration } from '../messaging/registration.js'
+import { abortSignal, integer } from '../options/checks.js'
 import { intendedName } from '../options/nearest.js'
-import { refuseUnknownEvent, refuseUnknownListener } from '../options/spelling.js'
+import { refuseUnknownEvent } from '../options/spelling.js'
 import type { ShellClock } from '../time/clock.js'
 import type { EventOf, ShellEventType, StreamItem } from './events/events.js'
 import { type EventHub, internal, type Listener } from './events/hub.js'
@@ -44,18 +44,8 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
   on<T extends ShellEventType>(type: T, listener: Listener<T>, options: ListenOptions): Registration
   on<T extends ShellEventType>(type: T, listener: Listener<T>): this
   on<T extends ShellEventType>(type: T, listener: Listener<T>, options?: ListenOptions): this | Registration {
-    refuseUnknownListener(type, EVENT_TYPES)
-    if (options === undefined) {
-      this.#hub.on(type, listener)
-      return this
-    }
-    callable()(listener, 'listener')
-    // Wrap the listener, so that each registration of the same function can be removed independently.
-    const own: Listener<T> = (event) => listener(event)
-    return registered(() => {
-      this.#hub.on(type, own)
-      return () => this.#hub.off(type, own)
-    }, signalOf(options))
+    const registration = this.#hub.listeners.on(type, listener, options)
+    return options === undefined ? this : registration
   }
 
   once<T extends ShellEventType>(type: T, options?: WaitOptions): Promise<EventOf<T>>
@@ -65,13 +55,11 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
     second: Listener<T> | WaitOptions = {},
   ): this | Promise<EventOf<T>> {
     if (typeof second !== 'function') return this.#waits.once(type, second)
-    refuseUnknownListener(type, EVENT_TYPES)
     this.#hub.once(type, second)
     return this
   }
 
   off<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this {
-    refuseUnknownListener(type, EVENT_TYPES)
     this.#hub.off(type, listener)
     return this
   }

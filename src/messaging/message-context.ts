@@ -1,9 +1,11 @@
 /**
  * The `MessageContext` implementations. One is allocated per request, so its abort signal is created lazily.
  */
+import type { X509Certificate } from 'node:crypto'
 import { sharedController } from '../options/signals.js'
 import type { DataLane } from '../transport/transport.js'
 import { decodeTimeout, shortestTimeoutOf, UNTIMED } from '../wire/data-frame.js'
+import { certificateOf } from './caller-certificate.js'
 import { type MessageHeaders, NO_HEADERS } from './headers.js'
 import type { HandlerContext, MessageContext, Sender, SessionPlace } from './types.js'
 
@@ -80,6 +82,10 @@ export class InboundContext implements HandlerContext {
     const code = this.timeoutCode
     const roundingMs = code === UNTIMED ? 0 : decodeTimeout(code) - shortestTimeoutOf(code)
     return () => Math.max(0, Math.floor(this[TIME_LEFT]() - roundingMs))
+  }
+
+  get certificate(): X509Certificate | undefined {
+    return certificateOf(this.from)
   }
 
   /** True if the caller has canceled the request or timed out. */

@@ -5,6 +5,7 @@ import type { AddressOption } from '../options/types.js'
 import type { CertificateOptions, PeerStatus, TransportEvent, TransportKind } from '../transport/transport.js'
 import type { Interceptor } from './dispatch/interceptors.js'
 import type { MessagingEvent } from './endpoint.js'
+import type { WaitOptions } from './events/pending-waits.js'
 import type { RouterTarget, TransportRouterOptions } from './instances/targets.js'
 import type { Messaging, Sender } from './messaging.js'
 import type { ListenOptions, Registration } from './registration.js'
@@ -41,6 +42,16 @@ export interface MessageTransport extends Messaging<PeerAddress>, AsyncDisposabl
     type: T,
     listener: (event: MessageTransportEventOf<T>) => void,
   ): this
+  /** Resolves with the next event of this type. Rejects with `ERR_SKEIN_TIMEOUT`, `_ABORTED` or `_CLOSED`. */
+  once<T extends MessageTransportEvent['type']>(
+    type: T,
+    options?: WaitOptions,
+  ): Promise<MessageTransportEventOf<T>>
+  /** Calls `listener` for the next event of this type. */
+  once<T extends MessageTransportEvent['type']>(
+    type: T,
+    listener: (event: MessageTransportEventOf<T>) => void,
+  ): this
   /** Removes an event listener. */
   off<T extends MessageTransportEvent['type']>(
     type: T,
@@ -57,7 +68,7 @@ export interface MessageTransport extends Messaging<PeerAddress>, AsyncDisposabl
   peers(): readonly PeerStatus[]
   /** Monotonic counters of the messaging layer, the lanes and the transport. */
   counters(): Readonly<Record<string, number>>
-  /** Replaces the certificates for new connections. Requires the `tls` option. */
+  /** See `Cluster.setTls`. Requires the `tls` option. */
   setTls(tls: CertificateOptions): void
   /**
    * Returns a router that balances calls over the instances of a service. It follows changes of `targets`, and

@@ -1,11 +1,13 @@
 /** `createTransport`: messaging without cluster membership, with peers identified by address. */
 
-import { EventEmitter } from 'node:events'
 import { type InspectOptions, inspect } from 'node:util'
+import { NodeCertificates, warnOfCertificate } from '../cluster/diagnostics/node-certificates.js'
 import { type Address, formatAddress, parseAddress, type Uid } from '../core/model/address.js'
 import { readMessaging } from '../messaging/check-options.js'
 import { StandaloneDials } from '../messaging/dialing/standalone-dials.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
+import { type AnyListener, Listeners } from '../messaging/events/listeners.js'
+import { PendingWaits, type WaitOptions } from '../messaging/events/pending-waits.js'
 import type { RouterTarget, TransportRouterOptions } from '../messaging/instances/targets.js'
 import { TransportRouters } from '../messaging/instances/transport-routers.js'
 import { type EndpointEnvironment, LiveEndpoint } from '../messaging/live-endpoint.js'
@@ -15,7 +17,7 @@ import { OBSERVED, ObservedTransport } from '../messaging/observed/observed-tran
 import { TransportLog } from '../messaging/observed/transport-log.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from '../messaging/options.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
-import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
+import type { ListenOptions, Registration } from '../messaging/registration.js'
 import type { Router } from '../messaging/routing/router.js'
 import { ProcessHold } from '../messaging/shutdown/process-hold.js'
 import { ShutdownNotices } from '../messaging/shutdown/shutdown-notices.js'
@@ -27,7 +29,6 @@ import { DefaultLogger, needsAction } from '../options/default-logger.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import {
   admissionOf,
-  plainTls,
   readAddresses,
   readAdmission,
   readDial,
@@ -36,9 +37,7 @@ import {
 } from '../options/network.js'
 import { refuseOpenListener } from '../options/open-listener.js'
 import { namesOf, Reader } from '../options/reader.js'
-import { refuseUnknownListener } from '../options/spelling.js'
 import type { AddressOption, Logger, SecretOption, TransportFactory } from '../options/types.js'
-import { inCleanContext } from '../platform/async-context.js'
 import { backgroundClock, type ShellClock, systemClock } from '../time/clock.js'
 import { callerAddress } from '../transport/caller-address.js'
 import { chooseTransport, type TransportChoice } from '../transport/choice.js'
@@ -95,11 +94,6 @@ export interface CreateTransportOptions {
   readonly management?: ManagementOptions | undefined
 }
 
-/** The options of a transport that listens. */
-export interface MessageTransportOptions extends CreateTransportOptions {
-  readonly listen: AddressOption
-}
-
 /**
  * Starts a transport without membership; resolves once it is ready. Rejects with `ERR_SKEIN_INVALID_OPTION`,
  * `ERR_SKEIN_ADDON_LOAD`, `ERR_SKEIN_BIND`, `ERR_SKEIN_MANAGEMENT` or the error of `setup`, and nothing is left
@@ -110,14 +104,6 @@ export interface MessageTransportOptions extends CreateTransportOptions {
  * a.handle('echo', (bytes) => copyBytes(bytes))
  * ```
  */
-export function createTransport(options?: CreateTransportOptions): Promise<MessageTransport>
-/** The same call, for a wrapper that spreads its arguments. */
-export function createTransport(...options: (CreateTransportOptions | undefined)[]): Promise<MessageTransport>
-/**
- * The same call; only the first argument counts. `Parameters<typeof createTransport>` reads this signature. So
- * its first element excludes `undefined`, and a wrapper can still be called without arguments.
- */
-export function createTransport(...options: CreateTransportOptions[]): Promise<MessageTransport>
 export function createTransport(options: CreateTransportOptions = {}): Promise<MessageTransport> {
   const defer = (run: () => void) => process.nextTick(run)
   return startTransport(options, { clock: systemClock, defer, random: Math.random })
@@ -149,7 +135,7 @@ export async function startTransport(
   const node = new StandaloneNode(
     transport,
     identity,
-    { log, dial, listens, isInBackground, tls, ...environment },
+    { log, dial, listens, isInBackground, tls, host: settings.advertise?.host, ...environment },
     (self, dialler) => new LiveEndpoint(messaging, ofEndpoint, dialler, (event) => self.emit(event)),
   )
   await node.start(setup, serve)
@@ -249,6 +235,8 @@ interface NodeSettings extends EndpointEnvironment {
   /** Neither the transport nor the endpoint keeps the process alive. */
   readonly isInBackground: boolean
   readonly tls: TlsOptions | undefined
+  /** The advertised host. */
+  readonly host: string | undefined
 }
 
 class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport {
@@ -259,7 +247,8 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   readonly #eventLog: TransportLog
   readonly [OBSERVED]: ObservedTransport
   #bound: Address | undefined
-  readonly #emitter = new EventEmitter()
+  readonly #listeners = new Listeners<MessageTransportEvent>(EVENT_TYPES)
+  readonly #waits: PendingWaits
   #closing: Promise<void> | undefined
   readonly #live: LiveEndpoint
   readonly #endpoint: MessagingEndpoint
@@ -268,13 +257,14 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   readonly #notices: ShutdownNotices
   readonly #routers: TransportRouters
   readonly #drain: TransportShutdown
+  readonly #certificates: NodeCertificates
   readonly #hold: ProcessHold | undefined
   #lacksDescriptors = false
 
   constructor(
     transport: Transport,
     identity: TransportIdentity,
-    { log, dial, listens, isInBackground, tls, clock, defer, random }: NodeSettings,
+    { log, dial, listens, isInBackground, tls, host, clock, defer, random }: NodeSettings,
     make: (self: StandaloneNode, dialler: LaneDialler) => LiveEndpoint,
   ) {
     super()
@@ -298,6 +288,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     endpoint.topics.warnings.logger = log
     const notices = new ShutdownNotices(endpoint.plane, transport)
     this.#clock = clock
+    this.#waits = new PendingWaits(clock)
     this.#notices = notices
     this.#routers = new TransportRouters(
       { endpoint, transport, dialer, redials, notices, dial, hasTls: tls !== undefined, random },
@@ -312,12 +303,24 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
       close: () => this.close(),
     })
     this.#routers.onInstanceChanged = this.#eventLog.onInstanceChanged
+    this.#certificates = new NodeCertificates(tls, {
+      host,
+      clock: isInBackground ? backgroundClock : clock,
+      // Callers may dial another name, and may trust another authority than this transport does.
+      publish: (event) => {
+        if (event.fault !== 'wrongName' && event.fault !== 'unknownAuthority') warnOfCertificate(log, event)
+      },
+      transport: () => transport,
+      endpoints: () => [endpoint],
+      onReplaced: (next) => this[OBSERVED].noteTls(next),
+    })
     const parts = { endpoint, notices, routers: this.#routers, drain: this.#drain, log: this.#eventLog }
     this[OBSERVED] = new ObservedTransport(this, {
       ...parts,
       name: identity.cluster,
       listens,
       tls,
+      certificate: this.#certificates.monitor,
       clock,
       defer,
     })
@@ -349,6 +352,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     this.#bound = await starting
     const { uid, nodeId, address } = this
     this.#live.introduce({ uid, nodeId, address, bind: address })
+    this.#certificates.monitor?.start()
     if (release === undefined) return
     try {
       await serve?.(observed)
@@ -361,16 +365,24 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     void release(true)
   }
 
-  on(type: string, listener: (event: never) => void): this
-  on(type: string, listener: (event: never) => void, options: ListenOptions): Registration
-  on(type: string, listener: (event: never) => void, options?: ListenOptions): this | Registration {
-    refuseUnknownListener(type, EVENT_TYPES)
-    const listen = () => {
-      this.#emitter.on(type, listener as (event: MessageTransportEvent) => void)
-      return () => void this.off(type, listener)
-    }
-    const registration = registered(listen, signalOf(options))
+  on(type: string, listener: AnyListener): this
+  on(type: string, listener: AnyListener, options: ListenOptions): Registration
+  on(type: string, listener: AnyListener, options?: ListenOptions): this | Registration {
+    const registration = this.#listeners.on(type, listener, options)
     return options === undefined ? this : registration
+  }
+
+  once(type: string, options?: WaitOptions): Promise<never>
+  once(type: string, listener: AnyListener): this
+  once(type: string, second: AnyListener | WaitOptions = {}): this | Promise<never> {
+    if (typeof second !== 'function') return this.#listeners.next(type, second, this.#waits)
+    this.#listeners.once(type, second)
+    return this
+  }
+
+  off(type: string, listener: AnyListener): this {
+    this.#listeners.off(type, listener)
+    return this
   }
 
   /** Returns only this node's identity, so that logging the transport exposes no secrets. */
@@ -387,12 +399,6 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     return `MessageTransport ${inspect(this.toJSON(), options)}`
   }
 
-  off(type: string, listener: (event: never) => void): this {
-    refuseUnknownListener(type, EVENT_TYPES)
-    this.#emitter.off(type, listener as (event: MessageTransportEvent) => void)
-    return this
-  }
-
   quarantine(uid: Uid): void {
     this.#transport.quarantine(uid, 'operator')
     this.#endpoint.plane.endPeer(uid, 'quarantined')
@@ -407,15 +413,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   }
 
   setTls(tls: CertificateOptions): void {
-    if (this.#transport.setTls === undefined)
-      throw new InvalidOptionError(
-        'tls',
-        '(not shown)',
-        'no certificates, because this transport was created without TLS',
-      )
-    const checked = plainTls(tls)
-    this.#transport.setTls(checked)
-    this[OBSERVED].noteTls(checked)
+    this.#certificates.replace(tls)
   }
 
   router(targets: RouterTarget, options: TransportRouterOptions = {}): Router {
@@ -438,24 +436,17 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     return this.close()
   }
 
-  /** Calls each listener. A listener's error is rethrown asynchronously, so the other listeners still run. */
   emit(event: MessageTransportEvent): void {
     if (event.type === 'deadLetter') this.#drain.onDeadLetter(event)
-    this.#eventLog.note(event, this.#emitter.listenerCount(event.type) > 0)
-    for (const listener of this.#emitter.rawListeners(event.type)) {
-      try {
-        inCleanContext(() => (listener as (event: MessageTransportEvent) => void)(event))
-      } catch (error) {
-        setImmediate(() => {
-          throw error
-        })
-      }
-    }
+    this.#eventLog.note(event, this.#listeners.has(event.type))
+    this.#listeners.emit(event)
   }
 
   async #close(flushMs: number): Promise<void> {
+    this.#certificates.monitor?.stop()
     await this.#endpoint.close((delayMs, task) => this.#clock.schedule(delayMs, task), flushMs)
     await this.#transport.close()
+    this.#waits.end('closed')
     await this[OBSERVED].end()
   }
 

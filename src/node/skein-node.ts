@@ -49,9 +49,10 @@ import type { TopicSource } from '../services/topics/topic.js'
 import type { Unit } from '../services/units/delivery/unit-proxy.js'
 import { type HostedUnit, type HostOptions, host } from '../services/units/host.js'
 import { LiveEntityOperator } from '../services/units/operator/live-entity-operator.js'
+import type { ShardedOptions } from '../services/units/sharding/ports.js'
 import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 import { recordedShardCount } from '../services/units/sharding/shard-count.js'
-import { type Sharded, type ShardedOptions, sharded } from '../services/units/sharding/sharded.js'
+import { type Sharded, sharded } from '../services/units/sharding/sharded.js'
 import {
   type SingletonDefinition,
   type SingletonHandle,

@@ -2,14 +2,14 @@
  * The limits of the transport layer. A test compares `TRANSPORT_LIMITS`, `CONTROL_LINK_LIMITS` and the protocol
  * versions with `native/core/limits.h`.
  */
+import { HELLO_LIMITS } from '../wire/handshake/limits.js'
+
 export const TRANSPORT_LIMITS = {
   /** Length field of a control frame: header and body. */
   controlFrameBytesMax: 4 * 1024 * 1024,
   /** The first frame of a connection, before anything is known of the peer. */
   helloFrameBytesMax: 2048,
-  clusterNameBytesMax: 255,
-  nodeIdBytesMax: 255,
-  hostBytesMax: 255,
+  ...HELLO_LIMITS,
   /** Unsent bytes on one control link before `send` answers `outboxFull`. */
   controlOutboxBytesMax: 16 * 1024 * 1024,
   /** The length of a listener's accept queue, if the kernel allows it. It holds the dials to a frozen process. */
@@ -38,13 +38,8 @@ export const TRANSPORT_LIMITS = {
   selfPauseMs: 500,
   /** How long a closing socket may take to drain before it is destroyed. */
   drainTimeoutMs: 1000,
-  /** Secrets per node. Several allow rotation without downtime. */
-  secretsMax: 4,
   secretBytesMin: 16,
   secretBytesMax: 256,
-  /** Each end draws a nonce per connection, to prevent replay. */
-  nonceBytes: 32,
-  proofBytes: 32,
   /** Addresses tried per DNS name. */
   resolvedAddressesMax: 16,
   /** How long a lookup may take before the last good answer is used, and before a dial without one fails. */

@@ -8,9 +8,15 @@
  * Events arrive in ordered batches. An adapter never calls the sink from inside a command, and never throws
  * because of a peer.
  */
+
 import type { Address, Uid } from '../core/model/address.js'
 import type { Shadow } from '../detectors/detection-tally.js'
+import type { DataLane, LaneName, WhyNotUnix } from '../wire/handshake/lanes.js'
 import type { LaneSocket } from './lane-socket.js'
+import type { PeerCertificate } from './peer-certificate.js'
+
+export { WHY_NOT_UNIX } from '../wire/handshake/lanes.js'
+export type { DataLane, LaneName, WhyNotUnix }
 
 export type TransportKind = 'native' | 'net' | 'memory'
 
@@ -65,22 +71,6 @@ export type CertificateFault =
   | 'wrongUsage'
   | 'crlExpired'
   | 'invalid'
-
-/** A connection for user messages. Each lane has its own socket, separate from the control link. */
-export type DataLane = 'ordinary' | 'large'
-
-/** Any lane that a transport can open. The system lanes carry skein's own traffic, such as leases and locks. */
-export type LaneName = DataLane | 'system' | 'systemLarge'
-
-/**
- * Why a lane stayed on TCP although both processes report the same host:
- * - `noSocket`: the Unix socket failed, for lack of file descriptors or because of a sandbox.
- * - `proxy`: the connection passes through a proxy or NAT.
- * - `otherHost`: the peer's address is not local, so its machine is a clone of this one.
- * - `stranger`: the process on the Unix socket failed authentication, or runs as an unexpected user.
- */
-export type WhyNotUnix = (typeof WHY_NOT_UNIX)[number]
-export const WHY_NOT_UNIX = ['noSocket', 'proxy', 'otherHost', 'stranger'] as const
 
 /** What carries a lane: TCP (with or without TLS), a Unix socket, or a relay through another member. */
 export type LaneCarrier = 'tcp' | 'unix' | 'member'
@@ -372,6 +362,8 @@ export type TransportEvent =
       readonly socket: LaneSocket
       /** Both ends enable `unixSockets`, and report the same host and network namespace. */
       readonly isSameHost?: true
+      /** With TLS, what the peer has presented. The receiver must close the lane once its trust is withdrawn. */
+      readonly certificate?: PeerCertificate
     }
   /** `openLane` failed and is not retried. `noLink`: the control link was down. */
   | {
@@ -503,7 +495,12 @@ export interface Transport {
   drain(): void
   peers(): readonly PeerStatus[]
   counters(): TransportCounters
-  /** Replaces the certificates for new connections. Throws `ERR_SKEIN_INVALID_OPTION` if TLS is off. */
+  /**
+   * Replaces the certificates for new connections. Throws `ERR_SKEIN_INVALID_OPTION` if TLS is off.
+   *
+   * If `tls` lacks a former authority or has other revocation lists, all links go down, and are redialled if still
+   * needed. A handshake in progress completes first, because a failed dial would fail the calls of a valid peer.
+   */
   setTls?(tls: TlsOptions): void
   /**
    * With TLS, checks the certificates of later dials to `address` against `name` instead of its host. An empty

@@ -4,12 +4,12 @@
  */
 import { ByteBuffer } from 'flatbuffers'
 import { type Address, isUid, type Uid } from '../core/model/address.js'
-import { TRANSPORT_LIMITS } from '../transport/limits.js'
-import type { LaneName } from '../transport/transport.js'
 import { bitsToUid, encodeFrame, type FrameKind, Lane, uidToBits, viewOf } from './frame.js'
 import { Hello as HelloStruct } from './generated/hello.js'
 import { HelloFeature } from './generated/hello-feature.js'
 import { HelloFlag } from './generated/hello-flag.js'
+import type { LaneName } from './handshake/lanes.js'
+import { HELLO_LIMITS } from './handshake/limits.js'
 
 /** "SKN1" read as bytes. */
 export const HELLO_MAGIC = 0x314e_4b53
@@ -50,7 +50,7 @@ const textDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** Encodes the body. Throws `RangeError` if a name is too long, which option validation should prevent. */
 export function encodeHelloBody(hello: Hello): Uint8Array {
-  const limits = TRANSPORT_LIMITS
+  const limits = HELLO_LIMITS
   const strings = [
     encodeName('cluster', hello.cluster, limits.clusterNameBytesMax),
     encodeName('nodeId', hello.nodeId, limits.nodeIdBytesMax),
@@ -89,7 +89,7 @@ export function encodeHelloBody(hello: Hello): Uint8Array {
 
 /** Appends a count byte and the proofs to the body of an ack or refusal. */
 export function appendProofs(body: Uint8Array, proofs: readonly Uint8Array[]): Uint8Array {
-  const { proofBytes } = TRANSPORT_LIMITS
+  const { proofBytes } = HELLO_LIMITS
   const whole = new Uint8Array(body.length + 1 + proofs.length * proofBytes)
   whole.set(body)
   whole[body.length] = proofs.length
@@ -118,11 +118,11 @@ export function decodeHello(body: Uint8Array): Hello | undefined {
   const lane = struct.lane()
   if (!isUid(uid) || lane > Lane.systemLarge || struct.dial() === 0) return undefined
   const texts = readStrings(body, [
-    [struct.clusterLength(), TRANSPORT_LIMITS.clusterNameBytesMax],
-    [struct.nodeIdLength(), TRANSPORT_LIMITS.nodeIdBytesMax],
-    [struct.bindHostLength(), TRANSPORT_LIMITS.hostBytesMax],
-    [struct.advertisedHostLength(), TRANSPORT_LIMITS.hostBytesMax],
-    [struct.dialedHostLength(), TRANSPORT_LIMITS.hostBytesMax],
+    [struct.clusterLength(), HELLO_LIMITS.clusterNameBytesMax],
+    [struct.nodeIdLength(), HELLO_LIMITS.nodeIdBytesMax],
+    [struct.bindHostLength(), HELLO_LIMITS.hostBytesMax],
+    [struct.advertisedHostLength(), HELLO_LIMITS.hostBytesMax],
+    [struct.dialedHostLength(), HELLO_LIMITS.hostBytesMax],
   ])
   if (texts === undefined) return undefined
   const [cluster, nodeId, bindHost, advertisedHost, dialedHost] = texts as [
@@ -156,14 +156,14 @@ export function decodeHello(body: Uint8Array): Hello | undefined {
 /** Reads the proofs of a valid ack with a nonce. Undefined if they are missing, too many or truncated. */
 export function decodeAckProofs(body: Uint8Array): AckProofs | undefined {
   const nameBytes = stringsEnd(new HelloStruct().__init(0, new ByteBuffer(body)))
-  const coveredBytes = nameBytes + TRANSPORT_LIMITS.nonceBytes
+  const coveredBytes = nameBytes + HELLO_LIMITS.nonceBytes
   const proofs = decodeProofs(body, coveredBytes)
   return proofs === undefined ? undefined : { coveredBytes, proofs }
 }
 
 /** Reads the output of `appendProofs` at `at`. Undefined if proofs are missing, too many or truncated. */
 export function decodeProofs(body: Uint8Array, at: number): readonly Uint8Array[] | undefined {
-  const { proofBytes, secretsMax } = TRANSPORT_LIMITS
+  const { proofBytes, secretsMax } = HELLO_LIMITS
   const count = body[at] ?? 0
   const start = at + 1
   if (count === 0 || count > secretsMax || start + count * proofBytes > body.length) return undefined
@@ -180,7 +180,7 @@ function stringsEnd(struct: HelloStruct): number {
 
 /** Copies the nonce out of the receive buffer. Returns null if it is truncated. */
 function readNonce(body: Uint8Array, at: number): Uint8Array | null {
-  const end = at + TRANSPORT_LIMITS.nonceBytes
+  const end = at + HELLO_LIMITS.nonceBytes
   return end > body.length ? null : body.slice(at, end)
 }
 

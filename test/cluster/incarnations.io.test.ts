@@ -14,7 +14,8 @@ const rejoin = { rejoin: true }
 const NOTHING = new Uint8Array(0)
 const coded = (code: string) => expect.objectContaining({ code })
 
-const tls = checkTls(new Authority('ours').issue({ hosts: [OWN.host] }))
+const authority = new Authority('ours')
+const tls = checkTls(authority.issue({ hosts: [OWN.host] }))
 
 describe('the next incarnation', () => {
   it('starts when the address is free and the rejoin delay has passed', async () => {
@@ -63,7 +64,8 @@ describe('the next incarnation', () => {
   })
 
   it('retries a failed bind at the same address, with the latest certificates', async () => {
-    const { node, life, run, places, eventsOf } = await member(rejoin)
+    const former = authority.issue({ hosts: [OWN.host] })
+    const { node, life, run, places, eventsOf } = await member({ ...rejoin, tls: former })
     const setTls = vi.fn()
     life().transport.setTls = setTls
     node.setTls(tls)
@@ -71,7 +73,7 @@ describe('the next incarnation', () => {
     setTls.mockImplementation(() => {
       throw new Error('refused')
     })
-    expect(() => node.setTls({ ...tls, ca: tls.cert })).toThrow('refused')
+    expect(() => node.setTls(former)).toThrow('refused')
     life().end('quarantined')
     life().transport.start = () => Promise.reject(new Error('in use. This node is closed'))
     await run()

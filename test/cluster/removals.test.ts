@@ -8,15 +8,15 @@ import { silent } from '../../src/options/network.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 
 class CountedHub extends EventHub {
-  listeners = 0
+  subscriptions = 0
 
   override on<T extends ShellEventType>(type: T, listener: Listener<T>): void {
-    this.listeners += 1
+    this.subscriptions += 1
     super.on(type, listener)
   }
 
   override off<T extends ShellEventType>(type: T, listener: Listener<T>): void {
-    this.listeners -= 1
+    this.subscriptions -= 1
     super.off(type, listener)
   }
 }
@@ -36,9 +36,9 @@ it('cleans up after a removal, a close or a timeout, repeatedly', async () => {
       () => undefined,
       (error) => error.code,
     )
-    expect(hub.listeners).toBeGreaterThan(0)
+    expect(hub.subscriptions).toBeGreaterThan(0)
     end()
     expect(await removal).toBe(code)
-    expect([hub.listeners, clock.nextEventMs()]).toEqual([0, undefined])
+    expect([hub.subscriptions, clock.nextEventMs()]).toEqual([0, undefined])
   }
 })

@@ -9,6 +9,7 @@ import { createTransport } from '../../src/node/create-transport.js'
 import { systemClock } from '../../src/time/clock.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { TransportOptions } from '../../src/transport/transport.js'
+import { nextUncaught } from '../cluster/support.js'
 import { errorOf } from '../support/errors.js'
 
 const BODY = Uint8Array.of(1, 2, 3)
@@ -56,7 +57,7 @@ describe('a standalone transport', () => {
   )
 
   it('rejects setTls without TLS', () => {
-    expect(() => a.setTls({ cert: '', key: '', ca: '' })).toThrow(/created without TLS/)
+    expect(() => a.setTls({ cert: '', key: '', ca: '' })).toThrow(/started without option tls/)
   })
 
   it('emits link and dead-letter events until the listener is removed', async () => {
@@ -68,15 +69,16 @@ describe('a standalone transport', () => {
     expect(reported).toEqual(['linkUp', 'deadLetter'])
   })
 
-  it('calls the other listeners if one throws, and rethrows later', () => {
+  it('calls the other listeners if one throws, and rethrows later', async () => {
     const hear = vi.fn()
     a.on('deadLetter', () => {
       throw new Error('of a listener')
     }).on('deadLetter', hear)
     a.send(b, 't', BODY)
+    const uncaught = nextUncaught()
     a.quarantine(b.uid)
     expect(hear).toHaveBeenCalledOnce()
-    expect(() => vi.advanceTimersByTime(1)).toThrow('of a listener')
+    expect(await uncaught).toMatchObject({ message: 'of a listener' })
   })
 
   it('quarantines for both ends', async () => {

@@ -147,6 +147,8 @@ export const REJECTING: Calls = {
   'Router.request client': (o, { client }) => client.router().request('t', '', o),
   'TypedMessaging.request': (o, { a, b }) => coded(a).request(b, 't', 1, o),
   'Membership.until': (o, { a }) => a.until(() => true, o),
+  'MessageTransport.once': (o, { transport }) => transport.once('deadLetter', o),
+  'ClusterClient.once': (o, { client }) => client.once('deadLetter', o),
   'Membership.once': (o, { a }) => a.once('memberUp', o),
   'Membership.leave': (o, { a, b }) => a.leave(b, o),
   'Membership.leave itself': (o, { a }) => a.leave(typeof o === 'string' ? (null as never) : o),

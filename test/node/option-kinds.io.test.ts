@@ -36,6 +36,8 @@ const CALLS = { ...THROWING, ...REJECTING }
 
 /** These arguments are something else than options. */
 const OTHER_ARGUMENTS: Readonly<Record<string, (given: unknown) => boolean>> = {
+  'MessageTransport.once': (given) => given === task,
+  'ClusterClient.once': (given) => given === task,
   'Membership.once': (given) => given === task,
   SkeinTransporter: (given) => given instanceof Promise,
   'optionsFromEnv env': (given) => typeof given === 'object',

@@ -9,6 +9,7 @@ const SUBJECT_DNS = 2
 const SUBJECT_IP = 7
 /** What precedes a SHA-256 digest in a PKCS #1 v1.5 signature. */
 const SHA256_DIGEST_INFO = '3031300d060960864801650304020105000420'
+const SHA256_WITH_RSA = '1.2.840.113549.1.1.11'
 
 export interface Leaf {
   /** Names and literal addresses that it is for. */
@@ -67,6 +68,24 @@ export class Authority {
 
   get keyPem(): string {
     return forge.pki.privateKeyToPem(this.keys.privateKey)
+  }
+
+  /** A revocation list with these certificates. */
+  revoke(...revoked: readonly TlsOptions[]): string {
+    const { Class, Type, create, toDer, oidToDer, dateToUtcTime } = forge.asn1
+    const value = (type: number, content: string) => create(Class.UNIVERSAL, type, false, content)
+    const sequence = (...parts: forge.asn1.Asn1[]) => create(Class.UNIVERSAL, Type.SEQUENCE, true, parts)
+    const inDays = (days: number) => value(Type.UTCTIME, dateToUtcTime(new Date(Date.now() + days * DAY_MS)))
+    const algorithm = sequence(value(Type.OID, oidToDer(SHA256_WITH_RSA).getBytes()), value(Type.NULL, ''))
+    const entries = revoked.map(({ cert }) => {
+      const { serialNumber } = forge.pki.certificateFromPem(cert)
+      return sequence(value(Type.INTEGER, forge.util.hexToBytes(serialNumber)), inDays(-1))
+    })
+    const issuer = forge.pki.distinguishedNameToAsn1(this.certificate.subject)
+    const list = sequence(algorithm, issuer, inDays(-1), inDays(1), sequence(...entries))
+    const signature = this.keys.privateKey.sign(forge.md.sha256.create().update(toDer(list).getBytes()))
+    const body = toDer(sequence(list, algorithm, value(Type.BITSTRING, `\0${signature}`))).getBytes()
+    return forge.pem.encode({ type: 'X509 CRL', body })
   }
 
   /** A node's certificate, its key, and this authority as the one to trust. */

@@ -12,7 +12,7 @@ import type { TransportOptions } from '../../src/transport/transport.js'
 import { pathOf } from '../../src/transport/unix/rendezvous.js'
 import { endsDigest, hostTag, isLocalConnection } from '../../src/transport/unix/same-host.js'
 import { Lane } from '../../src/wire/frame.js'
-import { decodeMove, encodeMove, type MoveOffer } from '../../src/wire/lane-move.js'
+import { decodeMove, encodeMove, type MoveOffer } from '../../src/wire/handshake/lane-move.js'
 import { concat } from './contract/fake-admission.js'
 import { FakePeer } from './contract/fake-peer.js'
 import {

@@ -7,9 +7,9 @@
  */
 
 import diagnostics from 'node:diagnostics_channel'
-import { EventEmitter } from 'node:events'
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterState } from '../../core/model/model.js'
+import { Listeners } from '../../messaging/events/listeners.js'
 import { DefaultLogger } from '../../options/default-logger.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import type { Logger } from '../../options/types.js'
@@ -21,6 +21,7 @@ import type { DiagnosticsMessage, EventOf, ShellEvent, ShellEventType } from './
 import { mayHaveCaller } from './handler-failure.js'
 import { RepeatSummary } from './repeats.js'
 import { EventStream } from './stream.js'
+import { EVENT_TYPES } from './types.js'
 
 /** Name of the diagnostics channel; it carries a `DiagnosticsMessage` for each event. */
 export const EVENT_CHANNEL = 'skein:event'
@@ -47,8 +48,9 @@ export interface HubOwner {
 
 export class EventHub {
   #owner: HubOwner
-  /** Only stores the listeners. `emit` is not used, because it stops at the first listener that throws. */
-  readonly #emitter = new EventEmitter().setMaxListeners(0)
+  readonly listeners = new Listeners<ShellEvent>(EVENT_TYPES, (error, event) =>
+    this.#onListenerError(error, event),
+  )
   readonly #streams = new Set<EventStream>()
   /**
    * Iterators opened during a batch. They start after it, so that no event repeats what their snapshot shows.
@@ -96,8 +98,7 @@ export class EventHub {
     }
     if (this.#streams.size > 0)
       for (const stream of [...this.#streams]) if (stream.push(event)) this.#streamOverflows += 1
-    if (this.#emitter.listenerCount(event.type) > 0)
-      for (const listener of this.#emitter.rawListeners(event.type)) this.#call(listener, event)
+    this.listeners.emit(event)
     this.changed()
   }
 
@@ -142,20 +143,20 @@ export class EventHub {
   }
 
   on<T extends ShellEventType>(type: T, listener: Listener<T>): void {
-    this.#emitter.on(type, listener as (event: ShellEvent) => void)
+    this.listeners.on(type, listener)
   }
 
   once<T extends ShellEventType>(type: T, listener: Listener<T>): void {
-    this.#emitter.once(type, listener as (event: ShellEvent) => void)
+    this.listeners.once(type, listener)
   }
 
   off<T extends ShellEventType>(type: T, listener: Listener<T>): void {
-    this.#emitter.off(type, listener as (event: ShellEvent) => void)
+    this.listeners.off(type, listener)
   }
 
   /** Whether the application listens for this event. */
   isHeard(type: ShellEventType): boolean {
-    return this.#emitter.listeners(type).some((listener) => !INTERNAL.has(listener))
+    return this.listeners.has(type, (listener) => !INTERNAL.has(listener))
   }
 
   /** Returns the event counts, and the numbers of listener errors and iterator overflows. */
@@ -193,21 +194,9 @@ export class EventHub {
     }
   }
 
-  #call(listener: unknown, event: ShellEvent): void {
-    try {
-      ;(listener as (event: ShellEvent) => void).call(this.#emitter, event)
-    } catch (error) {
-      const { logger, cluster, nodeId, uid } = this.#owner
-      this.#rethrowLater(error)
-      try {
-        logger.error(
-          { cluster, nodeId, uid, err: error },
-          `a listener of ${event.type} threw; the node is unaffected`,
-        )
-      } catch (loggerError) {
-        this.#rethrowLater(loggerError)
-      }
-    }
+  #onListenerError(error: unknown, { type }: ShellEvent): void {
+    this.#rethrowLater(error)
+    this.log({ level: 'error', text: `a listener of ${type} threw; the node is unaffected` }, { err: error })
   }
 
   /** Rethrows from a new task, so that the error does not unwind the state machine's call stack. */

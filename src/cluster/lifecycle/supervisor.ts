@@ -192,8 +192,8 @@ export class Supervisor {
     if (!this.#current.hasEnded) this.#current.retreat({ reason: 'left', detail: 'before it was up' })
   }
 
-  setTls(tls: TlsOptions): void {
-    this.#current.transport.setTls?.(tls)
+  /** Later incarnations start with these certificates. */
+  noteTls(tls: TlsOptions): void {
     this.#tls = tls
   }
 

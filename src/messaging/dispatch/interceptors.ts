@@ -3,6 +3,7 @@
  * receiving costs nothing, because handlers are wrapped only when the first interceptor is added.
  */
 
+import type { X509Certificate } from 'node:crypto'
 import { SkeinError } from '../../errors.js'
 import { callable } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -10,6 +11,7 @@ import { inOwnContext } from '../../platform/async-context.js'
 import { whenDone } from '../../platform/now-or-later.js'
 import { processWide } from '../../platform/process-wide.js'
 import { isBytes, isThenable, type Payload } from '../bytes.js'
+import { certificateOf } from '../caller-certificate.js'
 import { checkHeaders, emptyRecord, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { expectsResponse, InterceptedContext } from '../message-context.js'
@@ -27,6 +29,8 @@ export interface Call {
   readonly topic: string
   /** The recipient of an outgoing call, or the sender of an incoming one. */
   readonly peer: Sender
+  /** Of an incoming call: the caller's certificate, as in `MessageContext`. */
+  readonly certificate?: X509Certificate | undefined
   /** Changes made before `next()` are sent to the peer or passed to the handler. */
   readonly headers: Record<string, string>
 }
@@ -194,7 +198,21 @@ export function callOf(
   const given = direction === 'out' && headers !== undefined ? checkHeaders(headers) : headers
   const copy = emptyRecord()
   if (given !== undefined) for (const name of Object.keys(given)) copy[name] = given[name]!
-  return { direction, kind, topic, peer, headers: copy }
+  return new InterceptedCall(direction, kind, topic, peer, copy)
+}
+
+class InterceptedCall implements Call {
+  constructor(
+    readonly direction: Call['direction'],
+    readonly kind: Call['kind'],
+    readonly topic: string,
+    readonly peer: Sender,
+    readonly headers: Record<string, string>,
+  ) {}
+
+  get certificate(): X509Certificate | undefined {
+    return this.direction === 'in' ? certificateOf(this.peer) : undefined
+  }
 }
 
 /** Converts the error of each interceptor, so that those around it see a declared error as such. */

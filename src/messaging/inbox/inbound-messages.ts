@@ -132,8 +132,9 @@ export class InboundMessages {
   /** Reuses one context for consecutive messages without headers on the same topic and lane, for speed. */
   contextOf(topic: Topic, lane: DataLane): InboundContext {
     const last = this.lastContext
-    if (last !== undefined && this.lastContextOf === topic && last.lane === lane) return last
-    const context = new InboundContext(this.link.from, topic.name, lane, false)
+    const { from } = this.link
+    if (last?.from === from && this.lastContextOf === topic && last.lane === lane) return last
+    const context = new InboundContext(from, topic.name, lane, false)
     this.lastContext = context
     this.lastContextOf = topic
     return context

@@ -12,6 +12,7 @@ import { Deadline } from '../../time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
 import type { Lane, RunReceiver } from '../../transport/data/lane.js'
 import { EVENT_READ, EVENT_TIMED_HANDLERS, SPLIT_READ } from '../../transport/data/stage.js'
+import type { PeerCertificate } from '../../transport/peer-certificate.js'
 import { DataKind, decodeTimeout, FailureCode } from '../../wire/data-frame.js'
 import { DeadLetterBox, reportedTopic } from '../dispatch/dead-letters.js'
 import { RESERVED_TOPICS, type Topic, waitsInBacklog } from '../dispatch/topics.js'
@@ -44,6 +45,8 @@ export interface DispatchingLink extends Link {
   readonly streams: StreamTable
   readonly flows: { onQuery(body: Uint8Array): void }
   readonly isDrainAwaited: boolean
+  /** The certificate with which the frame being dispatched has arrived. It selects `from`. */
+  certificate: PeerCertificate | undefined
 }
 
 export class LaneInbox implements Work {
@@ -83,6 +86,7 @@ export class LaneInbox implements Work {
   ): void {
     const { endpoint } = this.link
     const deadlineMs = kind === REQUEST ? endpoint.plane.nowMs() + decodeTimeout(flags) : 0
+    this.link.certificate = this.lane.certificate
     const canRunNow = this.waiting === undefined && this.obstacleOf(kind) === undefined && this.hasTime
     if (canRunNow || this.skipsQueue(kind, flags, topic, correlation))
       return this.dispatch(kind, flags, topic, correlation, bytes, from, to, headers, deadlineMs, false)
@@ -121,6 +125,7 @@ export class LaneInbox implements Work {
     if (!this.backlog.hasTimeAt(nowMs, idleMs) || !this.pace.hasRoom || !inbound.responses.hasRoom)
       return this.take(REQUEST, flags, topic, correlation, bytes, from, to, headers)
     const deadlineMs = readMs + decodeTimeout(flags)
+    this.link.certificate = this.lane.certificate
     if (
       !inbound.onRequest(
         'ordinary',
@@ -154,6 +159,7 @@ export class LaneInbox implements Work {
     const { link, pace } = this
     if (this.waiting !== undefined || topic.handler === undefined) return undefined
     if (!pace.hasRoom || pace.isLatest(topic) || !link.messages.hasRoom) return undefined
+    link.certificate = this.lane.certificate
     return new SynchronousRun(link.endpoint, link.messages, this, pace, topic, this.lane.name)
   }
 
@@ -371,6 +377,7 @@ export class LaneInbox implements Work {
       bytes,
       headers,
       deadlineMs,
+      certificate: lane.certificate,
       isOwed: link.endpoint.refuses === 'none',
       position: lane.incoming.bytesBeforeFrame,
       frames: lane.incoming.frames - 1,
@@ -404,6 +411,7 @@ export class LaneInbox implements Work {
     if (kind === RESPONSE) link.requests.conclude(correlation)
     else {
       this.costs?.onDispatch(topic)
+      link.certificate = frame.certificate
       const given = isShared(bytes.buffer) ? link.endpoint.slab.copyOf(bytes) : bytes
       this.dispatch(kind, flags, topic, correlation, given, 0, given.length, headers, deadlineMs, true)
     }

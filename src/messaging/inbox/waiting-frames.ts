@@ -1,4 +1,5 @@
 /** The frames of one lane that wait for their handlers, in the order of their arrival. */
+import type { PeerCertificate } from '../../transport/peer-certificate.js'
 import { DataKind } from '../../wire/data-frame.js'
 import type { Topic } from '../dispatch/topics.js'
 import type { MessageHeaders } from '../headers.js'
@@ -16,6 +17,7 @@ export interface WaitingFrame {
   readonly correlation: number
   bytes: Uint8Array
   readonly headers: MessageHeaders | undefined
+  readonly certificate: PeerCertificate | undefined
   /** When the caller of a request will have timed out. */
   readonly deadlineMs: number
   /** True if it arrived before this node began to leave. */

@@ -1,5 +1,4 @@
 /** The state of a standalone transport, as its metrics and its management server read it. */
-import { X509Certificate } from 'node:crypto'
 import { type Address, formatAddress } from '../../core/model/address.js'
 import type { ShellClock } from '../../time/clock.js'
 import { sleep } from '../../time/delays.js'
@@ -40,6 +39,7 @@ interface Parts {
   readonly name: string
   readonly listens: boolean
   readonly tls: TlsOptions | undefined
+  readonly certificate: { readonly expiresAt: string; readonly expiry: string | undefined } | undefined
   readonly clock: ShellClock
   readonly endpoint: MessagingEndpoint
   readonly notices: ShutdownNotices
@@ -55,7 +55,6 @@ export class ObservedTransport {
   readonly #transport: PublicTransport
   readonly #parts: Parts
   #tls: TlsOptions | undefined
-  #expiresAtMs: number | undefined
   #isStarting = false
   /** Undefined once the transport has closed. */
   #closers: (() => Promise<void>)[] | undefined = []
@@ -95,13 +94,12 @@ export class ObservedTransport {
 
   /** `why` is set if the transport should receive no calls. */
   health(): { readonly ready: boolean; readonly why?: string; readonly certificateExpiresAt?: string } {
-    if (this.#tls !== undefined) this.#expiresAtMs ??= Date.parse(new X509Certificate(this.#tls.cert).validTo)
-    const atMs = this.#expiresAtMs
+    const { certificate } = this.#parts
     const why = this.#whyNotReady()
     return {
       ready: why === undefined,
       ...(why !== undefined && { why }),
-      ...(atMs !== undefined && { certificateExpiresAt: new Date(atMs).toISOString().replace('.000', '') }),
+      ...(certificate && { certificateExpiresAt: certificate.expiresAt }),
     }
   }
 
@@ -177,7 +175,6 @@ export class ObservedTransport {
 
   noteTls(tls: TlsOptions): void {
     this.#tls = tls
-    this.#expiresAtMs = undefined
     this.onTls?.(tls)
   }
 
@@ -192,9 +189,6 @@ export class ObservedTransport {
     if (this.isClosed) return 'this transport is closed'
     if (this.#parts.drain.hasBegun) return 'this transport is shutting down'
     if (this.#isStarting) return 'the setup of this transport has not finished'
-    const isExpired = this.#expiresAtMs !== undefined && Date.now() > this.#expiresAtMs
-    return isExpired
-      ? 'the certificate of this transport has expired, so peers refuse new connections; renew it'
-      : undefined
+    return this.#parts.certificate?.expiry
   }
 }

@@ -95,7 +95,7 @@ export class Inbox implements ReceiverPorts {
       this.counters.sessionFramesRefused += 1
       return
     }
-    const delivery = incoming.take(batch, this.ports.clock.nowMs())
+    const delivery = incoming.take({ ...batch, sender: from }, this.ports.clock.nowMs())
     if (delivery !== undefined) entry.receiver.run(delivery, delivery.bytes === bytes)
     else if (entry.receiver.awaitsSender) entry.receiver.resume()
     this.ackAndCleanUp(entry)

@@ -2,7 +2,9 @@
  * The sans-IO receiver of a session. It reorders and deduplicates batches, and decides when to acknowledge.
  * It releases the next batch only when all messages of the previous one are handled.
  */
+
 import type { Uid } from '../../core/model/address.js'
+import type { Sender } from '../../messaging/types.js'
 import type { Ack, BatchHead, Range } from './frames.js'
 import { SESSION_LIMITS } from './limits.js'
 
@@ -15,9 +17,12 @@ export interface Delivery {
   /** Skip messages up to this one: they are duplicates, or the sender has dropped them. */
   readonly after: number
   readonly last: number
+  readonly sender?: Sender | undefined
 }
 
 export interface ArrivedBatch extends BatchHead {
+  /** The `from` of its frame, which has the certificate of that connection. */
+  readonly sender?: Sender
   readonly bytes: Buffer
   readonly at: number
 }
@@ -145,7 +150,7 @@ export class Incoming {
     this.promoteInOrder()
     this.handled = after
     this.isDelivering = true
-    return { bytes: batch.bytes, at: batch.at, first: batch.first, after, last }
+    return { bytes: batch.bytes, at: batch.at, first: batch.first, after, last, sender: batch.sender }
   }
 
   /** Marks the current batch as handled, and returns the next one. */
@@ -229,12 +234,13 @@ export class Incoming {
   }
 
   private hold(into: Held[], batch: ArrivedBatch, last: number, size: number): void {
-    const { first, bytes, at } = batch
+    const { first, bytes, at, sender } = batch
     const index = into.findLastIndex((held) => held.first <= first) + 1
     if (into === this.outOfOrder && into[index - 1]?.first === first) return
     // The frame's bytes are borrowed, so copy them.
     const copy = Buffer.from(bytes.subarray(at))
-    into.splice(index, 0, { bytes: copy, at: 0, first, after: Math.max(first - 1, this.arrived), last, size })
+    const after = Math.max(first - 1, this.arrived)
+    into.splice(index, 0, { bytes: copy, at: 0, first, after, last, size, sender })
     this.addHeldBytes(size)
   }
 

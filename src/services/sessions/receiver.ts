@@ -5,6 +5,7 @@
  */
 
 import { isThenable } from '../../messaging/bytes.js'
+import { certificateOf } from '../../messaging/caller-certificate.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { type Turns, turnsOf } from '../../messaging/flow/backlog.js'
 import { takeRetry, WorkUnfinished } from '../../messaging/flow/session-retry.js'
@@ -57,6 +58,10 @@ class SessionContext implements MessageContext {
     private readonly id: string,
     private readonly sequence: number,
   ) {}
+
+  get certificate(): MessageContext['certificate'] {
+    return certificateOf(this.from)
+  }
 
   get lane(): 'ordinary' {
     return 'ordinary'
@@ -208,7 +213,8 @@ export class SessionReceiver {
     this.retry = undefined
     const attempts = (retry?.attempts ?? 0) + 1
     const context =
-      retry?.context ?? new SessionContext(this.from, name, this.incoming.session, this.sequence)
+      retry?.context ??
+      new SessionContext(delivery.sender ?? this.from, name, this.incoming.session, this.sequence)
     try {
       const result = handler(view, context)
       if (result === undefined || !isThenable(result)) return true

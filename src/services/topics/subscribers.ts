@@ -1,4 +1,5 @@
 /** Holds the local subscribers of one topic, and selects the recipients of each message. */
+import { certificateOf } from '../../messaging/caller-certificate.js'
 import type { QueueLoad } from '../../messaging/flow/queue-load.js'
 import type { RetryPolicy } from '../../messaging/flow/session-retry.js'
 import type { BorrowedBytes, MessageContext } from '../../messaging/messaging.js'
@@ -6,7 +7,19 @@ import type { TopicAudience } from './topic-frame.js'
 import { NO_GROUP } from './topic-plan.js'
 
 /** The context that a subscriber receives with each message. */
-export type TopicContext = Pick<MessageContext, 'from' | 'topic' | 'headers' | 'session'>
+export type TopicContext = Pick<MessageContext, 'from' | 'topic' | 'headers' | 'session' | 'certificate'>
+
+export class PublishedContext implements TopicContext {
+  constructor(
+    readonly from: TopicContext['from'],
+    readonly topic: string,
+    readonly headers: TopicContext['headers'],
+  ) {}
+
+  get certificate(): MessageContext['certificate'] {
+    return certificateOf(this.from)
+  }
+}
 
 /** A subscriber. Its result is ignored; an error or rejection emits `handlerFailed`. */
 export type TopicHandler<Value = BorrowedBytes> = (value: Value, context: TopicContext) => unknown

@@ -21,7 +21,13 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { share } from '../../platform/shared-buffers.js'
 import { SERVICE_LIMITS } from './limits.js'
 import type { MemberEntries } from './member-entries.js'
-import { type Subscriber, Subscribers, type TopicContext, type TopicHandler } from './subscribers.js'
+import {
+  PublishedContext,
+  type Subscriber,
+  Subscribers,
+  type TopicContext,
+  type TopicHandler,
+} from './subscribers.js'
 import { readTopicFrame } from './topic-frame.js'
 import { NO_GROUP } from './topic-plan.js'
 
@@ -126,7 +132,12 @@ export class TopicInbox {
     const handlers = this.#subscribers.get(topic)?.choose(audience) ?? []
     if (handlers.length === 0)
       return void this.#runtime.publish(lostMessage('noHandler', from, topic, bytes.length))
-    const result = callEach(handlers, payload, { from, topic, headers }, this.#reportFailure)
+    const result = callEach(
+      handlers,
+      payload,
+      new PublishedContext(from, topic, headers),
+      this.#reportFailure,
+    )
     if (result !== undefined) void result.then(this.#runtime.shutdown.work.start(topic).finish)
     return result
   }

@@ -1,5 +1,6 @@
 /** The common interface of units. `host`, `singleton` and `sharded` adapt user code to it. */
 
+import type { X509Certificate } from 'node:crypto'
 import type { Payload } from '../../messaging/bytes.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
 import type { MessageContext } from '../../messaging/types.js'
@@ -19,6 +20,8 @@ export interface UnitContext {
   readonly signal: AbortSignal
   /** The headers of the current message. Read them inside `handle`; they are empty at other times. */
   readonly headers: MessageHeaders
+  /** The caller's certificate, as in `MessageContext`. Read it inside `handle`; it is undefined at other times. */
+  readonly certificate?: X509Certificate | undefined
   /**
    * Returns the milliseconds until the deadline of the current request, or `Infinity` outside one. It is absent only
    * in a context that the application has built, as for a test.

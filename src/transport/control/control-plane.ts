@@ -168,6 +168,12 @@ export class ControlPlane implements ControlEngine {
     return dial === undefined ? DialPriority.background : this.dialler.priorityOf(dial)
   }
 
+  /** Whether the connection is a link, or a superseded one that still drains. */
+  deliversMessages(id: ConnectionId): boolean {
+    const phase = this.connections.get(id)?.phase
+    return phase === 'linked' || phase === 'superseded'
+  }
+
   noteDelivered(): void {
     this.context.counters.wakeups += 1
   }

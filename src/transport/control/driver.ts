@@ -3,9 +3,11 @@
  * batches events for the sink, and keeps one timer armed. The adapter supplies the sockets and the clock
  * through `DriverPorts`.
  */
+
 import type { Address, Uid } from '../../core/model/address.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
+import type { PeerCertificate } from '../peer-certificate.js'
 import type {
   HeartbeatOptions,
   LaneName,
@@ -33,6 +35,7 @@ export interface DriverPorts {
    * inputs. Returns undefined if the socket has closed.
    */
   handOver(connection: ConnectionId, unread: Uint8Array): LaneSocket | undefined
+  certificateOf?(connection: ConnectionId): PeerCertificate | undefined
   /** Calls `run` soon, outside of the caller's stack. */
   postpone(run: () => void): void
 }
@@ -200,10 +203,11 @@ export class ControlDriver {
 
   private handOver(effect: HandOver): void {
     const { connection, peer, lane, dial, dialler, unread, isSameHost } = effect
+    const certificate = this.ports.certificateOf?.(connection)
     const socket = this.ports.handOver(connection, unread)
-    const locality = isSameHost === undefined ? {} : { isSameHost }
+    const details = { ...(isSameHost && { isSameHost }), ...(certificate && { certificate }) }
     if (socket !== undefined)
-      this.enqueue({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...locality })
+      this.enqueue({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...details })
     // Only the dialler waits for an outcome. A remote dialler sees the socket close and retries.
     else if (dialler === this.uid)
       this.enqueue({ type: 'laneFailed', uid: peer.uid, lane, dial, reason: 'handshake' })

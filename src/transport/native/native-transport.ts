@@ -2,6 +2,7 @@
  * The `native` transport. Links, heartbeats and detection run on the addon's control thread, even while the
  * event loop is blocked. This file forwards commands and delivers events from the ring.
  */
+
 import { randomBytes } from 'node:crypto'
 import type { Address, Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
@@ -11,6 +12,7 @@ import { checkMessage } from '../control/engine.js'
 import { NATIVE_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import { requireTls } from '../option-checks.js'
 import { OwnCertificate } from '../own-certificate.js'
+import { PeerCertificate, Trust } from '../peer-certificate.js'
 import { checkTls } from '../tls-options.js'
 import type {
   HeartbeatOptions,
@@ -47,6 +49,7 @@ class NativeTransport implements Transport {
   private readonly lanes: LaneSockets
   private readonly ownCertificate = new OwnCertificate()
   private readonly mover: LaneMover
+  private trust: Trust | undefined
   private decoder: EventDecoder | undefined
   /** Ring position up to which events were decoded. */
   private position = 0
@@ -80,6 +83,9 @@ class NativeTransport implements Transport {
     if (reason !== undefined)
       throw new BadTlsOption('', `refused by OpenSSL (${reason})`, 'certificates and a key for TLS 1.3')
     this.ownCertificate.use(checked)
+    const former = this.trust
+    this.trust = former?.followedBy(checked) ?? new Trust(checked)
+    if (former?.isWithdrawn === true) this.native.withdrawTrust()
   }
 
   start(sink: Sink): Promise<Address> {
@@ -264,7 +270,12 @@ class NativeTransport implements Transport {
     const socket = this.lanes.adopt(this.native, handOver)
     const wanted = !this.quarantined.has(peer.uid)
     if (socket !== undefined && wanted) {
-      batch.push({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...(isSameHost && { isSameHost }) })
+      const der = this.native.certificateOfLane(socket.index)
+      const details = {
+        ...(isSameHost && { isSameHost }),
+        ...(der && { certificate: new PeerCertificate(der, this.trust!) }),
+      }
+      batch.push({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...details })
       return
     }
     socket?.destroy()

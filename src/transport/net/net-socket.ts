@@ -52,6 +52,8 @@ type State =
   | 'open'
 
 export class NetSocket {
+  /** The TLS settings of this connection may trust more than the current ones. */
+  isDistrusted = false
   /** Why the peer's certificate was rejected. */
   certificateFault: CertificateFault | undefined
   /** For a dial: its address. */
@@ -154,6 +156,11 @@ export class NetSocket {
   /** The peer's IP address. An IPv4 peer of a dual-stack listener has its plain form. */
   get remoteIp(): string | undefined {
     return this.socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '')
+  }
+
+  /** The peer's certificate as DER. */
+  get certificate(): Uint8Array | undefined {
+    return this.socket instanceof TLSSocket ? this.socket.getPeerCertificate()?.raw : undefined
   }
 
   /** Whether the peer's certificate is valid for this host. */

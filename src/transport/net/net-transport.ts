@@ -2,6 +2,7 @@
  * The `net` transport, which needs no binary. Its control plane runs on the event loop, so a blocked loop
  * sends no heartbeats and looks like a process pause. It cannot report stalls.
  */
+
 import { createServer, type Server, type Socket } from 'node:net'
 import { type Address, formatAddress, sameAddress, type Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
@@ -13,6 +14,7 @@ import type { ConnectionId } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { requireTls } from '../option-checks.js'
 import { OwnCertificate } from '../own-certificate.js'
+import { PeerCertificate, Trust } from '../peer-certificate.js'
 import { checkTls } from '../tls-options.js'
 import type {
   QuarantineReason,
@@ -46,6 +48,7 @@ class NetTransport extends EngineTransport {
   private readonly serverNames = new Map<string, string>()
   private readonly timer: LoopTimer
   private readonly tls: MutualTls | undefined
+  private trust: Trust | undefined
   private readonly ownCertificate = new OwnCertificate()
   private readonly mover: LaneMover
   /** The name that the certificate must have, while the dial of a sample starts. */
@@ -61,6 +64,7 @@ class NetTransport extends EngineTransport {
     this.timer = new LoopTimer(() => this.driver.onDeadline(), options.dialsOnly !== true)
     const tls = options.tls === undefined ? undefined : checkTls(options.tls)
     this.tls = tls === undefined ? undefined : new MutualTls(tls)
+    this.trust = tls && new Trust(tls)
     if (tls !== undefined) this.ownCertificate.use(tls)
     const certificateFaultOf = (connection: ConnectionId) => this.sockets.get(connection)?.certificateFault
     const authorize = (connection: ConnectionId, { advertised }: Hello) =>
@@ -90,6 +94,10 @@ class NetTransport extends EngineTransport {
       arm: (atMs) => this.timer.arm(atMs),
       apply: (effect) => this.apply(effect),
       handOver: (connection, unread) => this.handOver(connection, unread),
+      certificateOf: (connection) => {
+        const der = this.sockets.get(connection)?.certificate
+        return der && new PeerCertificate(der, this.trust!)
+      },
       postpone: (run) => void setImmediate(run),
     })
   }
@@ -99,6 +107,11 @@ class NetTransport extends EngineTransport {
     const checked = checkTls(tls)
     this.tls.replace(checked)
     this.ownCertificate.use(checked)
+    const former = this.trust!
+    this.trust = former.followedBy(checked)
+    if (!former.isWithdrawn) return
+    for (const socket of this.sockets.values()) socket.isDistrusted = true
+    for (const id of [...this.sockets.keys()]) this.endIfDistrusted(id)
   }
 
   setServerName(address: Address, name: string): void {
@@ -216,7 +229,16 @@ class NetTransport extends EngineTransport {
   private handOver(connection: ConnectionId, unread: Uint8Array): LaneSocket | undefined {
     const socket = this.sockets.get(connection)
     this.sockets.delete(connection)
-    return socket?.handOver(unread)
+    return socket?.isDistrusted === true ? void socket.destroy() : socket?.handOver(unread)
+  }
+
+  /** Ends a link whose trust was withdrawn. A handshake continues until it is one. */
+  private endIfDistrusted(connection: ConnectionId): void {
+    const socket = this.sockets.get(connection)
+    if (socket?.isDistrusted !== true || !this.engine.deliversMessages(connection)) return
+    this.sockets.delete(connection)
+    socket.destroy()
+    this.driver.command({ type: 'closed', connection, how: 'error' })
   }
 
   private eventsOf(id: ConnectionId): SocketEvents {
@@ -228,7 +250,10 @@ class NetTransport extends EngineTransport {
         driver.socketInput({ type: 'failed', connection: id, reason })
       },
       onRejected: (reason) => driver.socketInput({ type: 'rejected', connection: id, reason }),
-      onData: (bytes) => driver.socketInput({ type: 'data', connection: id, bytes }),
+      onData: (bytes) => {
+        driver.socketInput({ type: 'data', connection: id, bytes })
+        this.endIfDistrusted(id)
+      },
       onEnded: () => driver.socketInput({ type: 'ended', connection: id }),
       onWritten: (bytes) => driver.noteWritten(id, bytes),
       onClosed: (how) => {

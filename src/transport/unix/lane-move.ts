@@ -5,7 +5,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { MOVE_PART_BYTES, type MoveMessage, type MoveOffer } from '../../wire/lane-move.js'
+import { MOVE_PART_BYTES, type MoveMessage, type MoveOffer } from '../../wire/handshake/lane-move.js'
 import type { LaneSocket, TcpEnds } from '../lane-socket.js'
 import { UNIX_LIMITS } from '../limits.js'
 import type { WhyNotUnix } from '../transport.js'

@@ -4,7 +4,7 @@
  * message.
  */
 import { FRAME_LENGTH_BYTES, viewOf } from '../../wire/frame.js'
-import { decodeMove, encodeMove, type MoveMessage } from '../../wire/lane-move.js'
+import { decodeMove, encodeMove, type MoveMessage } from '../../wire/handshake/lane-move.js'
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
 import { UNIX_LIMITS } from '../limits.js'
 import type { WhyNotUnix } from '../transport.js'

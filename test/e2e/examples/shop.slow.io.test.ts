@@ -1,10 +1,15 @@
 /** Runs the shop example in one process, and as three services with a customer. */
+
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
+import { createTransport, message } from '../../../src/index.js'
+import { folderForTest } from '../../support/folders.js'
+import { Authority } from '../../transport/tls-certificates.js'
 
 const pathOf = (file: string) => fileURLToPath(new URL(`../../../${file}`, import.meta.url))
 /** The first test transpiles the example to this file. */
@@ -42,5 +47,41 @@ test('each service runs as a process, and stops on SIGTERM', async () => {
   for (const { child } of [gateway, catalog, stock]) {
     child.kill('SIGTERM')
     expect(await once(child, 'exit')).toEqual([0, null])
+  }
+})
+
+test("a service admits the gateway's certificate, and refuses another of the same authority", async () => {
+  const authority = new Authority('shop')
+  const issue = (part: string) => {
+    const tls = authority.issue({ hosts: [`${part}.shop.internal`, '127.0.0.1'] })
+    const TLS_DIR = folderForTest()
+    for (const [file, pem] of Object.entries({ 'tls.crt': tls.cert, 'tls.key': tls.key, 'ca.crt': tls.ca }))
+      writeFileSync(`${TLS_DIR}/${file}`, pem)
+    return { tls, env: { TLS_DIR } }
+  }
+  const [front, back] = [issue('gateway'), issue('catalog')]
+  const [catalog, stock] = await Promise.all([start('catalog', back.env), start('stock', issue('stock').env)])
+  const gateway = await start('gateway', { ...front.env, CATALOG: catalog.address, STOCK: stock.address })
+  const env = { ...process.env, ...issue('customer').env, GATEWAY: gateway.address }
+  expect((await run(process.execPath, [SHOP, 'customer'], { env })).stdout).toBe(OUTPUT)
+
+  const reserve = message<{ sku: string; count: number }, { sku: string }>('stock.reserve')
+  for (const over of process.platform === 'linux' ? ['tcp', 'unix'] : ['tcp']) {
+    const reserveWith = async ({ tls }: typeof front) => {
+      // The name is only a claim.
+      const caller = await createTransport({
+        tls,
+        nodeId: 'gateway.shop.internal',
+        unixSockets: over === 'unix',
+      })
+      onTestFinished(() => caller.close())
+      const outcome = await caller
+        .request(stock.address, reserve, { sku: 'pear', count: 1 }, { timeoutMs: 30_000 })
+        .then(({ sku }) => sku, String)
+      expect(caller.peers()[0]!.lanes).toMatchObject([{ over }])
+      return outcome
+    }
+    expect(await reserveWith(front)).toBe('pear')
+    expect(await reserveWith(back)).toContain('only gateway.shop.internal may call this service')
   }
 })

@@ -1,7 +1,7 @@
 /** Peers of a standalone transport that crash and restart, on a simulated network and clock. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { MessageTransport } from '../../../src/messaging/message-transport.js'
-import { createTransport, type MessageTransportOptions } from '../../../src/node/create-transport.js'
+import { type CreateTransportOptions, createTransport } from '../../../src/node/create-transport.js'
 import { systemClock } from '../../../src/time/clock.js'
 import { MemoryNetwork } from '../../../src/transport/memory/memory-network.js'
 import type { TransportOptions } from '../../../src/transport/transport.js'
@@ -21,10 +21,7 @@ const dials = () => caller.counters()['dials']!
 /** The maximum backoff, so that only an on-demand dial can reach the peer in time. */
 const dial = { backoffMinMs: 100, backoffMaxMs: 3_600_000 }
 
-async function start(
-  listen: string,
-  options: Partial<MessageTransportOptions> = {},
-): Promise<MessageTransport> {
+async function start(listen: string, options: CreateTransportOptions = {}): Promise<MessageTransport> {
   const transport = (given: TransportOptions) => network.createTransport(given)
   const node = await createTransport({ listen, transport, dial, ...options })
   open.push(node)
@@ -32,7 +29,7 @@ async function start(
 }
 
 /** Starts a peer that responds with its name and records its messages. */
-async function callee(name: string, options: Partial<MessageTransportOptions> = {}) {
+async function callee(name: string, options: CreateTransportOptions = {}) {
   const node = await start(TO, options)
   const notes: string[] = []
   node.handle('who', () => name)

@@ -37,6 +37,8 @@ const INTENDED_BREAKS: readonly string[] = [
   '* keepsOne',
   'DeclaredStreamOptions',
   'RouterDeclaredStreamOptions',
+  'MessageTransportOptions',
+  'skein MessageTransportOptions',
 ]
 
 const RELEASED: { values: Api; declarations: Api } = JSON.parse(

@@ -52,6 +52,18 @@ test('src has no runtime import cycles', () => {
   expect(cycles(imports)).toEqual([])
 })
 
+test.each([/^src\/operate\//, /^src\/services\/units\/(state|sharding|operator)\//])(
+  'the files in %s have no cycle of types either',
+  (folders) => {
+    const files = sourceFiles('src').filter(({ path }) => folders.test(path) && path.endsWith('.ts'))
+    const withTypes = (text: string) => text.replace(/^(import|export) type \{/gm, '$1 {')
+    expect(files.length).toBeGreaterThan(0)
+    expect(
+      cycles(new Map(files.map(({ path, text }) => [path, staticImports(path, withTypes(text))]))),
+    ).toEqual([])
+  },
+)
+
 test('detects a cycle, and ignores type-only imports', () => {
   const a = `import { b } from './b.js'\nimport type { C } from './c.js'\n`
   const b = `export { c } from './c.js'\nexport type { A } from './a.js'\n`

@@ -19,7 +19,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   detectors: '',
   page: '',
   platform: 'node:',
-  wire: 'core transport/transport transport/limits npm:flatbuffers',
+  wire: 'core npm:flatbuffers',
   transport: 'errors platform time core/model detectors wire node:',
   options: 'errors time core/model transport node:',
   messaging: `${BASE} wire transport discovery node: npm:flatbuffers`,
@@ -86,8 +86,8 @@ const INNER_LAYERS: Readonly<Record<string, string>> = {
   cluster: `diagnostics/authority-facts diagnostics/ownership diagnostics/work-waits diagnostics/unit-faults
     events/events limits text events death-watches waits detection diagnostics lease founding options messaging
     entity-operator operator membership lifecycle`,
-  messaging: `limits bytes headers types options check-options counters registration memory
-    invalid-message message-context remote-error failures answered-failures exception-warnings
+  messaging: `limits bytes headers types options check-options counters registration events memory
+    invalid-message caller-certificate message-context remote-error failures answered-failures exception-warnings
     call-options call-meter flow dispatch requests/parent ports streams codecs messaging codec-messaging requests
     inbox peers messenger endpoint busy-poll live-endpoint dialing relay shutdown routing broadcast log instances warm-up`,
 }

@@ -1,5 +1,6 @@
 /** Serializes the messages and maintenance tasks of one unit or entity. The message queue is bounded. */
 
+import type { X509Certificate } from 'node:crypto'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { isGivenUp, RequestDeclined, RequestShed } from '../../../messaging/failures.js'
 import { turnsOf } from '../../../messaging/flow/backlog.js'
@@ -40,6 +41,18 @@ class Load {
   }
 }
 
+/** Speed: contexts that share one getter also share their shape. */
+const CERTIFICATE = {
+  get(this: { readonly [CURRENT_TURN]: Mailbox }) {
+    return this[CURRENT_TURN].certificate
+  },
+}
+
+/** Adds `certificate` to a context that has the `contextFields` of a mailbox. */
+export function showCertificate(context: object): void {
+  Object.defineProperty(context, 'certificate', CERTIFICATE)
+}
+
 export class Mailbox {
   #waiting: QueueEntry[] | undefined
   #isBusy = false
@@ -69,6 +82,11 @@ export class Mailbox {
   /** The request whose turn it is, if any. */
   get request(): HandlerContext | undefined {
     return hasCaller(this.#current) ? this.#current : undefined
+  }
+
+  /** The certificate of the message whose turn it is, if any. */
+  get certificate(): X509Certificate | undefined {
+    return this.#current?.certificate
   }
 
   /** Returns the fields through which a unit's context shows the current request, also to the option `parent`. */

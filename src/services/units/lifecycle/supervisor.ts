@@ -26,7 +26,7 @@ import type { UnitClaim } from '../../snapshots/unit-claim.js'
 import { restartFence } from '../allocation/fencing-token.js'
 import { withHeaders } from '../delivery/current-message.js'
 import { inPlaceOf } from '../delivery/in-place.js'
-import { Mailbox } from '../delivery/mailbox.js'
+import { Mailbox, showCertificate } from '../delivery/mailbox.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { FaultTracker } from '../operator/fault-tracker.js'
 import { type IgnoredReason, NOT_STORED, reportIgnoredSave, withReceipt } from '../save.js'
@@ -380,6 +380,7 @@ export class UnitSupervisor {
       save: withReceipt(save, () => this.copies()),
       ...this.#mailbox.contextFields(),
     }
+    showCertificate(context)
     const { batches = new WriteBatches(this.#ports.runtime.clock) } = this.#ports
     const writer = claim && new StateWriter(claim, batches, signal, this.#writeObserver)
     const saveState =

@@ -6,7 +6,7 @@ import { SkeinError } from '../../../errors.js'
 import { isBytes, isThenable, notBytes } from '../../../messaging/bytes.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
 import type { NowOrLater } from '../../../platform/now-or-later.js'
-import type { Mailbox } from '../delivery/mailbox.js'
+import { type Mailbox, showCertificate } from '../delivery/mailbox.js'
 import { type IgnoredReason, NOT_STORED, withReceipt } from '../save.js'
 import type { TurnResult } from '../state/held-response.js'
 import type { LiveState, StateSlot } from '../state/live-state.js'
@@ -69,6 +69,7 @@ export class EntityInstance implements StateSlot {
       passivate: () => void this.passivate(),
       ...mailbox.contextFields(),
     }
+    showCertificate(this.context)
   }
 
   /** Undefined unless it is running. */

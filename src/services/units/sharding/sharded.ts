@@ -16,45 +16,10 @@ import { pathOf } from '../unit-names.js'
 import type { UnitService } from '../unit-service.js'
 import type { EntityFactory } from './entity.js'
 import { EntityStates } from './entity-states.js'
+import type { ShardedOptions } from './ports.js'
 import { proxyOf, type ShardedProxy, shardCount, shardNumberOf, type UnitSender } from './proxy.js'
 import { Entities } from './shard.js'
 import { ShardCount, type ShardCountPorts } from './shard-count.js'
-
-export interface ShardedOptions {
-  /** Creates an entity when its first message arrives. */
-  readonly factory: EntityFactory
-  /**
-   * The number of shards. Entities move with their shard. It must be equal on all nodes, and cannot change
-   * once entities are stored. Default: 64; at most 4096.
-   */
-  readonly shards?: number | undefined
-  /**
-   * Persists entities, and restarts them with their state when their shard moves. Requires `dataDir` or
-   * `snapshots`. Default: false, so a moved entity starts empty with its next message.
-   */
-  readonly remember?: boolean | undefined
-  /**
-   * The interval between automatic snapshots if `remember` is true, in milliseconds. A crash loses the
-   * changes since the last snapshot or `context.save()`. Default: 10,000.
-   */
-  readonly intervalMs?: number | undefined
-  /**
-   * Stops an entity after this many milliseconds without a message. The next message recreates it, with its
-   * state if `remember` is true. By default, entities run until they call `context.passivate()`.
-   */
-  readonly passivateAfterMs?: number | undefined
-  /**
-   * Whether periodic snapshots include entities that have had no message since the last one. Set it to false
-   * to save CPU time; an entity that changes by itself must then call `context.save()`. Default: true.
-   */
-  readonly snapshotIdle?: boolean | undefined
-  /**
-   * How long to wait for an entity's `factory`, and for its handler, `snapshot` and `stop` when its shard
-   * moves. It is then fenced and named in a `unitFailed` event. By default a moving shard abandons an entity
-   * after 10 s, and only if other entities wait for the move.
-   */
-  readonly abandonAfterMs?: number | undefined
-}
 
 /** A proxy for one entity, wherever it runs. */
 export type EntityPeer = Unit

@@ -2,7 +2,7 @@
 import type { Shape } from '../../../messaging/codecs/shape.js'
 import type { HostOptions } from '../host.js'
 import type { EntityContext } from '../sharding/entity.js'
-import type { ShardedOptions } from '../sharding/sharded.js'
+import type { ShardedOptions } from '../sharding/ports.js'
 import type { UnitAnswer, UnitContext } from '../unit.js'
 
 export interface StateOptions<State extends object> {

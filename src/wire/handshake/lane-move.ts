@@ -1,9 +1,9 @@
 /** The messages, sent over TCP, that negotiate a lane's move to a Unix socket. */
 import { ByteBuffer } from 'flatbuffers'
-import type { WhyNotUnix } from '../transport/transport.js'
-import { FRAME_LENGTH_BYTES, viewOf } from './frame.js'
-import { Move } from './generated/move.js'
-import { StayReason } from './generated/stay-reason.js'
+import { FRAME_LENGTH_BYTES, viewOf } from '../frame.js'
+import { Move } from '../generated/move.js'
+import { StayReason } from '../generated/stay-reason.js'
+import type { WhyNotUnix } from './lanes.js'
 
 /** The size of a socket name, a ticket and a digest. */
 export const MOVE_PART_BYTES = 16

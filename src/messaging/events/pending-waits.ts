@@ -1,0 +1,77 @@
+/** The promises of `once` and `until`, with timeouts, abort signals and rejection when the node ends. */
+import { SkeinError } from '../../errors.js'
+import { abortSignal, integer } from '../../options/checks.js'
+import { Reader } from '../../options/reader.js'
+import { forgetAbort, whenAborted } from '../../options/signals.js'
+import { type ShellClock, TIMER_DELAY_MAX_MS } from '../../time/clock.js'
+
+export interface WaitOptions {
+  /** Rejects with `ERR_SKEIN_TIMEOUT` after this many milliseconds. Default: no timeout. */
+  readonly timeoutMs?: number | undefined
+  /** Rejects with `ERR_SKEIN_ABORTED` when aborted. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Subscribes to a condition, and returns a function that unsubscribes. */
+type Subscribe<T> = (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void
+
+const timeoutCheck = integer(0, TIMER_DELAY_MAX_MS)
+
+export class PendingWaits {
+  readonly #endHandlers = new Set<() => void>()
+  #endReason: string | undefined
+
+  /** `describe` continues the message of a timeout. */
+  constructor(
+    private readonly clock: ShellClock,
+    private readonly describe: () => string = () => '',
+  ) {}
+
+  /** Rejects all current and later waits. */
+  end(reason: string): void {
+    this.#endReason ??= reason
+    for (const onEnd of [...this.#endHandlers]) onEnd()
+  }
+
+  wait<T>(what: string, options: WaitOptions, subscribe: Subscribe<T>): Promise<T> {
+    const reader = new Reader(options, '', ['timeoutMs', 'signal'], new Map())
+    const timeoutMs = reader.optional('timeoutMs', timeoutCheck, undefined)
+    const signal = reader.optional('signal', abortSignal, undefined)
+    const cleanups: (() => void)[] = []
+    const waited = new Promise<T>((resolve, reject) => {
+      const onAbort = () => reject(abortError(what, signal?.reason))
+      if (signal?.aborted === true) return onAbort()
+      cleanups.push(subscribe(resolve, reject))
+      const onEnd = () => reject(closedError(what, this.#endReason!))
+      if (this.#endReason !== undefined) return onEnd()
+      this.#endHandlers.add(onEnd)
+      whenAborted(signal, onAbort)
+      const timer =
+        timeoutMs === undefined
+          ? undefined
+          : this.clock.schedule(timeoutMs, () => reject(timeoutError(what, timeoutMs, this.describe())))
+      cleanups.push(() => {
+        this.#endHandlers.delete(onEnd)
+        forgetAbort(signal, onAbort)
+        timer?.cancel()
+      })
+    })
+    return waited.finally(() => {
+      for (const cleanup of cleanups) cleanup()
+    })
+  }
+}
+
+function timeoutError(what: string, timeoutMs: number, more: string): SkeinError {
+  const message = `${what} did not occur within ${timeoutMs} ms. The node is still running${more}`
+  return new SkeinError('ERR_SKEIN_TIMEOUT', message, { retryable: true })
+}
+
+function abortError(what: string, cause: unknown): SkeinError {
+  const message = `the wait for ${what} was aborted by its signal; the node is still running`
+  return new SkeinError('ERR_SKEIN_ABORTED', message, { cause })
+}
+
+function closedError(what: string, reason: string): SkeinError {
+  return new SkeinError('ERR_SKEIN_CLOSED', `this node has ended (${reason}) before ${what} occurred`)
+}

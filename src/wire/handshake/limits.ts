@@ -1,0 +1,11 @@
+/** The sizes of the fields of a hello. */
+export const HELLO_LIMITS = {
+  clusterNameBytesMax: 255,
+  nodeIdBytesMax: 255,
+  hostBytesMax: 255,
+  /** Secrets per node. Several allow rotation without downtime. */
+  secretsMax: 4,
+  /** Each end draws a nonce per connection, to prevent replay. */
+  nonceBytes: 32,
+  proofBytes: 32,
+} as const
