@@ -205,7 +205,14 @@ export type { Cluster, UnitCalls } from './node/skein-node.js'
 export { type ControlOptions, type ControlSocket, serveControl } from './operate/control-socket/server.js'
 export type { ManagementOptions } from './operate/management/options.js'
 export { InvalidOptionError } from './options/invalid-option.js'
-export type { AddressInput, AddressListInput, AddressOption, Logger, OptionOrigin } from './options/types.js'
+export type {
+  AddressInput,
+  AddressListInput,
+  AddressOption,
+  Logger,
+  OptionOrigin,
+  SecretOption,
+} from './options/types.js'
 export type { Directory, DirectoryRecord, JsonValue } from './services/directory/directory.js'
 export type { Election, ElectionOptions, Lock, LockOptions, Tenure } from './services/locks/lock.js'
 export type { SessionOptions } from './services/sessions/options.js'

@@ -1,6 +1,4 @@
 /** Warns of settings that were lost before they reached `joinCluster`. */
-import { OPTION_NAMES } from '../cluster/options/resolve.js'
-import { recipeOf } from '../cluster/options/strategy-recipes.js'
 import { warnOfSetting } from '../options/setting-warning.js'
 import { processWide } from '../platform/process-wide.js'
 import type { JoinOptions } from './join-options.js'
@@ -22,7 +20,4 @@ export function warnOfLostSettings(options: JoinOptions): void {
     warnOfSetting(
       `The result of optionsFromEnv() was spread, which discards anything that the code has set in ${spread.join(', ')}. Call optionsFromEnv(process.env, options) to merge the two`,
     )
-  for (const [key, value] of Object.entries(recipeOf(options.downing) ?? {}))
-    if (value !== undefined && OPTION_NAMES.includes(key) && !(key in options))
-      warnOfSetting(`The downing strategy ignores ${key}. Pass it to joinCluster() instead`)
 }

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { z } from 'zod'
 import { createTransport, joinCluster, type MessageTransport, message } from '../../src/index.js'
@@ -64,6 +65,15 @@ function call(words: readonly string[], input?: string | Buffer, port = service.
     if (input !== undefined) stdin!.on('error', () => {}).end(input)
   })
 }
+
+it.each([
+  [secret, 'no handler'],
+  ['', 'SKEIN_SECRET is invalid: it is empty'],
+])('reads the SKEIN_SECRET %j', async (value, text) => {
+  const words = [CLI, 'call', `127.0.0.1:${service.address.port}`, 'unknown', '1']
+  const env = { ...environment(), SKEIN_SECRET: value }
+  await expect(promisify(execFile)(process.execPath, words, { env })).rejects.toThrow(text)
+})
 
 describe.concurrent('skein call', () => {
   it.for<readonly [string, readonly string[], string | undefined, string]>([

@@ -129,7 +129,8 @@ describe('files that change', () => {
 })
 
 it.each([
-  [{ tlsDir: '' }, {}, '--tls-cert-file is missing'],
+  [{ tlsDir: '' }, {}, '--tls-dir or SKEIN_TLS_DIR is empty'],
+  [{}, { SKEIN_TLS_CERT: '', SKEIN_TLS_KEY: '' }, 'SKEIN_TLS_CERT is empty'],
   [{ tlsDir: join(home, 'none') }, {}, 'tls.crt cannot be read: ENOENT'],
   [{}, { SKEIN_TLS_CERT: first.cert, SKEIN_TLS_KEY: first.key }, '--tls-ca-file is missing'],
   [{}, { SKEIN_TLS_CERT: btoa(first.cert) }, 'SKEIN_TLS_CERT is PEM that is still encoded as base64'],

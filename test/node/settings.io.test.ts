@@ -239,8 +239,6 @@ it('reports settings that do not reach the node', () => {
   const report = (options: JoinOptions) => reportOf(() => warnOfLostSettings(options))
   expect([optionsFromEnv(env), { ...optionsFromEnv(env, {}) }].map((one) => report(one))).toEqual(['', ''])
   expect(report({ ...optionsFromEnv(env) })).toContain('management')
-  const downing = keepMajority({ failoverAfterMs: 3000 } as object)
-  expect(report(optionsFromEnv(env, { downing }))).toContain('ignores failoverAfterMs')
 })
 
 it.each([
@@ -259,7 +257,7 @@ it.each([
   `${SECRET} # new`,
   '{{ .Values.secret }}',
 ])('refuses the line %j of a secret file, without quoting it', (line) => {
-  const file = fileWith(Buffer.from(`\ufeff${SECRET}\r\n\r\n${line}\r\n`, 'utf16le'))
+  const file = fileWith(`\ufeff${SECRET}\r\n\r\n${line}\r\n`)
   for (const read of [readSecrets, readClusterSecrets]) {
     expect(() => read(file)).toThrow(/line 3 has a (comment|placeholder)/)
     expect(reportOf(() => read(file))).not.toContain(line)
