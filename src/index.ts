@@ -58,6 +58,7 @@ export {
   keepMajority,
   keepOldest,
   keepReferee,
+  manual,
   staticQuorum,
   unsafeAutoDown,
 } from './cluster/options/strategies.js'
@@ -66,7 +67,6 @@ export { indirectVerdict } from './core/downing/strategies/indirectly-connected.
 export type { KeepMajorityOptions } from './core/downing/strategies/keep-majority.js'
 export type { KeepOldestOptions } from './core/downing/strategies/keep-oldest.js'
 export type { KeepRefereeOptions } from './core/downing/strategies/keep-referee.js'
-export { manual } from './core/downing/strategies/manual.js'
 export type { DowningOptions } from './core/downing/strategies/options.js'
 export type { StaticQuorumOptions } from './core/downing/strategies/static-quorum.js'
 export type { UnsafeAutoDownOptions } from './core/downing/strategies/unsafe-auto-down.js'

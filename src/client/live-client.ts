@@ -36,6 +36,7 @@ import {
   resolveRouterOptions,
 } from '../messaging/routing/router-options.js'
 import type { TransportPlan } from '../node/create-transport.js'
+import { listenerMethod, refuseOptions } from '../options/argument.js'
 import { abortSignal } from '../options/checks.js'
 import { DefaultLogger } from '../options/default-logger.js'
 import { synchronous } from '../options/predicate.js'
@@ -231,8 +232,8 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     ) as Promise<Out>
   }
 
-  override peer(to: NodeReference): Peer {
-    return this.#recovery.protect(super.peer(to))
+  override peer(to: NodeReference, extra?: unknown): Peer {
+    return this.#recovery.protect(super.peer(to, extra))
   }
 
   router(role?: string | RoleRouterOptions, options: RouterOptions = {}): Router {
@@ -313,8 +314,9 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
 
   once(type: string, options?: WaitOptions): Promise<never>
   once(type: string, listener: AnyListener): this
-  once(type: string, second: AnyListener | WaitOptions = {}): this | Promise<never> {
+  once(type: string, second: AnyListener | WaitOptions = {}, extra?: unknown): this | Promise<never> {
     if (typeof second !== 'function') return this.#listeners.next(type, second, this.#waits)
+    refuseOptions(extra)
     this.#listeners.once(type, second)
     return this
   }
@@ -336,10 +338,10 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     this.#certificates.replace(tls)
   }
 
-  close(): Promise<void> {
+  readonly close: () => Promise<void> = listenerMethod('close', [], () => {
     this.#closing ??= this.#shutDown()
     return this.#closing
-  }
+  });
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()

@@ -22,7 +22,7 @@ import type { Router } from '../messaging/routing/router.js'
 import type { RoleRouterOptions, RouterOptions } from '../messaging/routing/router-options.js'
 import { drainOnShutdown, unanswered } from '../messaging/shutdown/request-drain.js'
 import { ShutdownSequence } from '../messaging/shutdown/shutdown-sequence.js'
-import { AWAIT_IT, isEventArgument, listenerMethod, notOptions } from '../options/argument.js'
+import { AWAIT_IT, isEventArgument, listenerMethod, notOptions, refuseOptions } from '../options/argument.js'
 import { integer } from '../options/checks.js'
 import { DefaultLogger } from '../options/default-logger.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
@@ -268,7 +268,8 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#supervisor.closed
   }
 
-  down(node: NodeReference): void {
+  down(node: NodeReference, extra?: unknown): void {
+    refuseOptions(extra)
     this.refuseIfEnded()
     const { uid } = findMember(this.state.members, node)
     this.#incarnation.submit({ type: 'down', uid })
@@ -284,7 +285,8 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#incarnation.found()
   }
 
-  async leave(first?: NodeReference | LeaveOptions, second: LeaveOptions = {}): Promise<void> {
+  /** An arrow function, so that it serves as a listener. */
+  readonly leave = async (first?: NodeReference | LeaveOptions, second: LeaveOptions = {}): Promise<void> => {
     if (isEventArgument(first) && !this.state.members.some(({ nodeId }) => nodeId === first))
       return this.leave()
     // A falsy value may stand for a member that was not found, so it must not make this node leave.
@@ -311,23 +313,30 @@ export class MemberNode extends NodeEvents implements Membership {
     })
   }
 
-  async close(): Promise<void> {
+  readonly close: () => Promise<void> = listenerMethod('close', [], async () => {
     this.#supervisor.end()
     await this.closed
-  }
+  })
 
   /** It can be passed directly to `process.on`. */
-  readonly shutdown = listenerMethod('shutdown', 'timeoutMs', (options: ShutdownOptions): Promise<Closed> => {
-    const timeoutMs = shutdownTimeoutCheck(options.timeoutMs ?? RUNTIME_LIMITS.shutdownTimeoutMs, 'timeoutMs')
-    this.#closeAtMs = Math.min(
-      this.#closeAtMs ?? Number.POSITIVE_INFINITY,
-      this.#parts.clock.nowMs() + timeoutMs,
-    )
-    if (timeoutMs === 0) this.#supervisor.end()
-    else if (!this.#supervisor.isMember) this.#supervisor.retreat()
-    else this.#leaveAndClose(timeoutMs)
-    return this.closed
-  })
+  readonly shutdown = listenerMethod(
+    'shutdown',
+    ['timeoutMs'],
+    (options: ShutdownOptions): Promise<Closed> => {
+      const timeoutMs = shutdownTimeoutCheck(
+        options.timeoutMs ?? RUNTIME_LIMITS.shutdownTimeoutMs,
+        'timeoutMs',
+      )
+      this.#closeAtMs = Math.min(
+        this.#closeAtMs ?? Number.POSITIVE_INFINITY,
+        this.#parts.clock.nowMs() + timeoutMs,
+      )
+      if (timeoutMs === 0) this.#supervisor.end()
+      else if (!this.#supervisor.isMember) this.#supervisor.retreat()
+      else this.#leaveAndClose(timeoutMs)
+      return this.closed
+    },
+  )
 
   async [Symbol.asyncDispose](): Promise<void> {
     await (this.#options.onDispose === 'leave' ? this.shutdown() : this.close())
@@ -352,7 +361,8 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#incarnation.submit({ type: 'setMetadata', metadata: this.#metadata })
   }
 
-  broadcast(name: string, payload: Payload): void {
+  broadcast(name: string, payload: Payload, extra?: unknown): void {
+    refuseOptions(extra)
     this.#requireInCluster()
     const bytes = typeof payload === 'string' ? Buffer.from(payload) : payload
     checkBroadcast(name, bytes)
@@ -366,7 +376,8 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#incarnation.submit({ type: 'prepareShutdown' })
   }
 
-  beforeExit(task: () => unknown): Registration {
+  beforeExit(task: () => unknown, extra?: unknown): Registration {
+    refuseOptions(extra)
     this.refuseIfEnded()
     return registered(() => this.#shutdown.add('userTasks', () => task()))
   }

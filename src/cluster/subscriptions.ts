@@ -1,7 +1,9 @@
 /** A node's event subscription API: listeners, iterators, promises and support for `node:events`. */
+
 import type { ClusterState } from '../core/model/model.js'
 import { Messenger } from '../messaging/messenger.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
+import { refuseOptions } from '../options/argument.js'
 import { abortSignal, integer } from '../options/checks.js'
 import { intendedName } from '../options/nearest.js'
 import { refuseUnknownEvent } from '../options/spelling.js'
@@ -53,8 +55,10 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
   once<T extends ShellEventType>(
     type: T,
     second: Listener<T> | WaitOptions = {},
+    extra?: unknown,
   ): this | Promise<EventOf<T>> {
     if (typeof second !== 'function') return this.#waits.once(type, second)
+    refuseOptions(extra)
     this.#hub.once(type, second)
     return this
   }

@@ -1,4 +1,5 @@
 /** Discovery through a fixed list of addresses. */
+import { refuseOptions } from '../options/argument.js'
 import { type Endpoint, endpoint, listOf } from '../options/checks.js'
 import { formatContactPoint } from './contact-points.js'
 import { aborted, type Discovery } from './discovery.js'
@@ -11,7 +12,9 @@ const NAMED_MAX = 3
  * Returns a fixed list of 1 to 12,288 contact points: `'host'`, `'host:port'`, `'[v6]:port'` or
  * `{ host, port }`. Throws `ERR_SKEIN_INVALID_OPTION` for an invalid list.
  */
-export function staticDiscovery(addresses: readonly (string | Endpoint)[]): Discovery {
+export function staticDiscovery(addresses: readonly (string | Endpoint)[]): Discovery
+export function staticDiscovery(addresses: readonly (string | Endpoint)[], extra?: unknown): Discovery {
+  refuseOptions(extra)
   const check = listOf(endpoint, 1, DISCOVERY_LIMITS.contactPointsMax, formatContactPoint)
   const points = check(addresses, 'addresses')
   const shown = points.slice(0, NAMED_MAX).map(formatContactPoint).join(', ')

@@ -49,11 +49,13 @@ export function callCheck<Options extends object>(
 export function hasOnlyTimeout(options: CallOptions): boolean {
   if (typeof options !== 'object' || options === null) return false
   for (const name in options) if (name !== 'timeoutMs') return false
-  // The loop does not see the getters of a class. A `Date` or a `Map` has no keys either, but lacks `timeoutMs`.
+  // The loop does not see the getters of a class.
   const { lane, timeoutMs, attemptTimeoutMs, signal, headers, parent, key, idempotent } = options
   if (headers !== undefined || parent !== undefined || key !== undefined || idempotent !== undefined)
     return false
   if (lane !== undefined || attemptTimeoutMs !== undefined || signal !== undefined) return false
+  // A `Date` or a `Map` has no keys either.
+  if (timeoutMs === undefined) return options.constructor === Object
   return typeof timeoutMs === 'number' && (timeoutMs | 0) === timeoutMs && timeoutMs > 0
 }
 

@@ -1,5 +1,6 @@
 /** `withCodec`: wraps a byte messaging API so that it sends and receives values. */
 
+import { refuseOptions } from '../options/argument.js'
 import { type Codec, decodeValue, encodeValue } from './codecs/codec.js'
 import type { TypedStream } from './codecs/typed-stream.js'
 import { decodeStream, encodeStream } from './codecs/value-stream.js'
@@ -111,7 +112,8 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
     )
   }
 
-  handleStream(topic: string, handler: TypedStreamHandler<In, Out>): () => void {
+  handleStream(topic: string, handler: TypedStreamHandler<In, Out>, extra?: unknown): () => void {
+    refuseOptions(extra)
     return this.#messaging.handleStream(topic, (incoming, context) => {
       const outgoing = handler(decodeStream(this.#requestCodec, topic, incoming), withHeaders(context))
       return Symbol.asyncIterator in outgoing ? encodeStream(this.#responseCodec, topic, outgoing) : outgoing

@@ -3,6 +3,7 @@
  * `PeerLink`.
  */
 
+import { refuseOptions, withoutOptions } from '../options/argument.js'
 import { Reader } from '../options/reader.js'
 import type { Payload } from './bytes.js'
 import { checkRequest, checkSend, checkStream, hasOnlyTimeout } from './call-options.js'
@@ -95,7 +96,8 @@ export abstract class Messenger<To> implements Messaging<To> {
     )
   }
 
-  peer(to: To): Peer {
+  peer(to: To, extra?: unknown): Peer {
+    refuseOptions(extra)
     return new NamedPeer(to, this.#resolve, (link) => this.isCurrent(link))
   }
 
@@ -195,7 +197,8 @@ class NamedPeer<To> implements Peer {
     return this.#link.association.ended === undefined && this.#link.writableNeedDrain
   }
 
-  drain(): Promise<void> {
+  drain(extra?: unknown): Promise<void> {
+    if (extra !== undefined) return withoutOptions(extra, () => this.drain())
     return this.#link.association.ended === undefined ? this.#link.drain() : Promise.resolve()
   }
 

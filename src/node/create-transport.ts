@@ -23,7 +23,7 @@ import { ProcessHold } from '../messaging/shutdown/process-hold.js'
 import { ShutdownNotices } from '../messaging/shutdown/shutdown-notices.js'
 import { TransportShutdown, type TransportShutdownOptions } from '../messaging/shutdown/transport-shutdown.js'
 import type { ManagementOptions } from '../operate/management/options.js'
-import { listenerMethod, optionsObject } from '../options/argument.js'
+import { listenerMethod, optionsObject, refuseOptions } from '../options/argument.js'
 import { callable, flag, integer, logger, text } from '../options/checks.js'
 import { DefaultLogger, needsAction } from '../options/default-logger.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
@@ -374,8 +374,9 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
 
   once(type: string, options?: WaitOptions): Promise<never>
   once(type: string, listener: AnyListener): this
-  once(type: string, second: AnyListener | WaitOptions = {}): this | Promise<never> {
+  once(type: string, second: AnyListener | WaitOptions = {}, extra?: unknown): this | Promise<never> {
     if (typeof second !== 'function') return this.#listeners.next(type, second, this.#waits)
+    refuseOptions(extra)
     this.#listeners.once(type, second)
     return this
   }
@@ -421,16 +422,16 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   }
 
   /** It can be passed directly to `process.on`. */
-  readonly shutdown = listenerMethod('shutdown', 'timeoutMs', (options: TransportShutdownOptions) =>
+  readonly shutdown = listenerMethod('shutdown', ['timeoutMs'], (options: TransportShutdownOptions) =>
     this.#drain.run(options),
   )
 
-  close(): Promise<void> {
+  readonly close: () => Promise<void> = listenerMethod('close', [], () => {
     if (this.#closing !== undefined) return this.#closing
     this.#endpoint.plane.writes.onActivity?.()
     this.#closing = this.#drain.onClose((flushMs) => this.#close(flushMs)).finally(() => this.#hold?.stop())
     return this.#closing
-  }
+  });
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()

@@ -23,6 +23,7 @@ import type { Membership } from '../cluster/membership.js'
 import type { NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { ResolvedOptions } from '../cluster/options/member-options.js'
 import type { UniqueAddress } from '../core/model/address.js'
+import { refuseOptions } from '../options/argument.js'
 import { callable, oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { contextNeutral } from '../platform/async-context.js'
@@ -305,11 +306,13 @@ export class SkeinNode extends MemberNode implements Cluster {
     return this.#lazyServices.registry
   }
 
-  topic<T>(name: string | object, shape?: object): T {
+  topic<T>(name: string | object, shape?: object, extra?: unknown): T {
+    refuseOptions(extra)
     return this.#lazyServices.topic(name, shape)
   }
 
-  unit(name: string): Unit {
+  unit(name: string, extra?: unknown): Unit {
+    refuseOptions(extra)
     return this.#lazyServices.unit(name)
   }
 

@@ -1,6 +1,6 @@
 /** The rule for the options of every public call: they are an object or absent, and an unknown name throws. */
 import { constants } from 'node:os'
-import { type InvalidOptionError, refusal, refuseUnknownKeys } from './invalid-option.js'
+import { type InvalidOptionError, NO_OPTIONS, refusal, refuseUnknownKeys } from './invalid-option.js'
 import { intendedName } from './nearest.js'
 
 /** For each kind of bare value, the options that it may have been meant for, most likely first. */
@@ -64,7 +64,7 @@ export function notOptions(
   return refusal(
     'options',
     isHidden ? `(${kind})` : value,
-    `an object, such as { ${names} }${advice === undefined ? '' : `. ${advice}`}`,
+    (known.length === 0 ? NO_OPTIONS : `an object, such as { ${names} }`) + (advice ? `. ${advice}` : ''),
   )
 }
 
@@ -114,6 +114,21 @@ export function optionsCheck<T>(
   return (options) => checkOptions(options, known, callbackAdvice)
 }
 
+/**
+ * For a call without options whose relatives have some. `extra` is the argument after its last one. An index from
+ * `map` passes, because it cannot be mistaken for an option here.
+ */
+export function refuseOptions(extra: unknown): void {
+  if (typeof extra !== 'object') return
+  refuseUnknownKeys(optionsObject(extra, []), [], '')
+}
+
+/** Like `refuseOptions`, for a call that returns a promise. */
+export async function withoutOptions(extra: unknown, call: () => Promise<void>): Promise<void> {
+  refuseOptions(extra)
+  return call()
+}
+
 /** True for what a listener gets from `process`, an `EventTarget` or a rejected promise. */
 export function isEventArgument(value: unknown): boolean {
   if (typeof value === 'string') return Object.hasOwn(constants.signals, value)
@@ -121,18 +136,18 @@ export function isEventArgument(value: unknown): boolean {
 }
 
 /**
- * Creates a method with the one option `option`, which also serves as a listener. An emitter or a promise may pass
- * it any value. So unless the program calls it on its object, only a value that names the option counts as options.
+ * Creates a method that also serves as a listener. An emitter or a promise may pass it any value. So unless the
+ * program calls it on its object, only a value that names one of the `known` options counts as options.
  */
 export function listenerMethod<Options, Result>(
   name: string,
-  option: keyof Options & string,
-  run: (options: Options) => Result,
-): (options?: Options) => Result {
-  const known = [option]
+  known: readonly (keyof Options & string)[],
+  run: (options: Options) => Promise<Result>,
+): (options?: Options) => Promise<Result> {
   const namesOption = (given: unknown) =>
-    isOptionsObject(given) && (option in given || Object.keys(given).some((key) => intendedName(key, known)))
-  function method(this: Readonly<Record<string, unknown>> | undefined, given?: Options): Result {
+    isOptionsObject(given) &&
+    (known.some((option) => option in given) || Object.keys(given).some((key) => intendedName(key, known)))
+  function method(this: Readonly<Record<string, unknown>> | undefined, given?: Options): Promise<Result> {
     const isOptions = this?.[name] === method ? !isEventArgument(given) : namesOption(given)
     return run(checkOptions(isOptions ? given : undefined, known, AWAIT_IT))
   }

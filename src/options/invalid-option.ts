@@ -11,6 +11,8 @@ const QUOTED_VALUE_MAX = 80
 /** An error lists at most this many option names. */
 const LISTED_NAMES_MAX = 12
 
+export const NO_OPTIONS = 'nothing: this call takes no options'
+
 /** The error with code `ERR_SKEIN_INVALID_OPTION`. It names the option, its value and what was expected. */
 export class InvalidOptionError extends SkeinError {
   static {
@@ -55,6 +57,7 @@ export function refuseUnknownKeys(source: object, known: readonly string[], pref
 }
 
 function choicesFor(key: string, known: readonly string[]): string {
+  if (known.length === 0) return NO_OPTIONS
   if (known.length <= LISTED_NAMES_MAX) return `one of ${known.join(', ')}`
   const related = relatedNames(key, known).slice(0, LISTED_NAMES_MAX)
   return `${related.join(' or ') || 'an option from docs/reference/options.md'} (no option has this name)`

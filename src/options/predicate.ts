@@ -4,6 +4,13 @@ import { isStrayPromise, notBooleanText } from '../core/model/boolean-result.js'
 import { callable } from './checks.js'
 import { refusal } from './invalid-option.js'
 
+const EXPECTED = 'a synchronous function, but it returns a promise'
+
+/** Throws `ERR_SKEIN_INVALID_OPTION` for anything but a function that is not declared as async. */
+export function refuseAsync(callback: unknown, path: string): void {
+  if (isAsyncFunction(callable()(callback, path))) throw refusal(path, callback, EXPECTED)
+}
+
 /**
  * Returns the predicate in a form that throws `ERR_SKEIN_INVALID_OPTION` for a promise, which would count as true.
  * An async function is refused at once.
@@ -12,11 +19,10 @@ export function synchronous<Given extends unknown[], Result>(
   predicate: (...given: Given) => Result,
   path: string,
 ): (...given: Given) => Result {
-  const refuse = () => refusal(path, predicate, 'a synchronous function, but it returns a promise')
-  if (isAsyncFunction(callable()(predicate, path))) throw refuse()
+  refuseAsync(predicate, path)
   return (...given) => {
     const result = predicate(...given)
-    if (isStrayPromise(result)) throw refuse()
+    if (isStrayPromise(result)) throw refusal(path, predicate, EXPECTED)
     return result
   }
 }

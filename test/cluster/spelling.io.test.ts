@@ -75,7 +75,6 @@ const SLIPS: readonly (readonly [call: (given: never) => unknown, typed: string,
   [(given) => objectSnapshots(none, given), 'prefx', 'prefix'],
   [(given) => redisSnapshots(none, given), 'onConflicts', 'onConflict'],
   [(given) => memoryNetwork(given), 'latencyMs', 'latency'],
-  [(given) => memoryNetwork().setLatency('any', 'any', given), 'min', 'minMs'],
   [(given) => cluster.cut(a, cluster.nodes[1], given), 'oneway', 'oneWay'],
   [(given) => cluster.advanceUntil(() => true, given), 'timeout', 'timeoutMs'],
 ]

@@ -1,7 +1,11 @@
 /** The rule for options holds in every public call: they are an object or absent, and an unknown name throws. */
+
 import { EventEmitter } from 'node:events'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { staticDiscovery } from '../../src/discovery/index.js'
 import * as skein from '../../src/index.js'
+import { cronCoordinator } from '../../src/services/locks/index.js'
+import { memoryArbiter } from '../../src/subpaths/testing.js'
 import { errorOf } from '../support/errors.js'
 import { testCluster } from '../support/test-cluster.js'
 import { REJECTING, type Subjects, THROWING } from './option-calls.js'
@@ -117,9 +121,41 @@ test('nested options follow the rule', async () => {
     ['Messaging.handle', { retry: { frobnicate: 1 } }, 'retry.frobnicate'],
     ['Messaging.handle', { retry: new Map() }, 'retry'],
     ['memoryNetwork', { latency: { minMs: 1, maxMs: 1, jitter: 1 } }, 'latency.jitter'],
+    ['memoryNetwork', { latency: { min: 1 } }, 'latency.min'],
     ['createTransport', { messaging: new Date(0) }, 'messaging'],
   ] as const)
     expect(await refusalOf(name, given)).toMatchObject({ path })
+})
+
+test('a call without options refuses them', async () => {
+  const { test, a, b, client, transport, entities } = subjects
+  const session = await test.advanceUntil(a.session(b.nodeId))
+  const functions = { ...skein, cronCoordinator, staticDiscovery }
+  const calls: [object, string, ...unknown[]][] = [
+    [session, 'send', 't', ''],
+    ...['drain', 'flushed', 'stored'].map((name): [object, string] => [session, name]),
+    ...[a.peer(b), a.router(), a.topic('t')].map((one): [object, string] => [one, 'drain']),
+    ...[a, client, transport].map((one): [object, string] => [one, 'close']),
+    ...[a, client, transport].map((one): [object, string, unknown] => [one, 'peer', b.address]),
+    [a, 'unit', 'job'],
+    [a, 'topic', 't', undefined],
+    [a, 'down', b],
+    [a, 'broadcast', 'name', ''],
+    [a, 'beforeExit', task],
+    ...[a, client, transport].map((one): [object, string, ...unknown[]] => [one, 'once', 'deadLetter', task]),
+    [entities, 'entity', 'e'],
+    [skein.withCodec(a, skein.jsonCodec()), 'handleStream', 's', task],
+    [functions, 'manual'],
+    [functions, 'cronCoordinator', a],
+    [functions, 'staticDiscovery', ['127.0.0.1:1']],
+    [{ memoryArbiter }, 'memoryArbiter'],
+  ]
+  for (const [object, name, ...given] of calls) {
+    const { message } = await errorOf(() => Object(object)[name](...given, { timeoutMs: 1 }))
+    expect(message, name).toBe('option timeoutMs is 1: expected nothing: this call takes no options')
+  }
+  expect(() => Object(a.directory).put('key', 1, { ttlMs: 1 })).toThrow('takes no options')
+  expect(['p', 'q'].map(entities.entity)).toHaveLength(2)
 })
 
 test('a router refuses a second object of options', () => {
@@ -196,7 +232,7 @@ describe('values that a correct program passes', () => {
     test.each(['SIGTERM', new Event('abort'), new Error('failed')])('is a listener for %s', async (given) => {
       await using test = await testCluster(1)
       const [node] = test.nodes
-      new EventEmitter().on('stop', node[method].bind(node)).emit('stop', given, 15)
+      new EventEmitter().on('stop', node[method]).emit('stop', given, 15)
       expect(await test.advanceUntil(node.closed)).toMatchObject({
         reason: method === 'close' ? 'closed' : 'left',
       })

@@ -8,6 +8,7 @@ import type { DowningStrategy } from '../../core/model/downing-strategy.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import { address, type Check, flag, integer } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { refuseAsync } from '../../options/predicate.js'
 import type { Lease } from '../lease/lease.js'
 import { TTL_MS } from '../lease/ttl.js'
 import { role } from './checks.js'
@@ -47,6 +48,9 @@ export const downingStrategy: Check<DowningStrategy> = (value, path) => {
   for (const [key, check] of Object.entries(OWN_OPTIONS[strategy.name] ?? {})) {
     if (given[key] !== undefined || REQUIRED.has(key)) check(given[key], `${path}.${key}`)
   }
+  // These first run when a member fails, which is too late for an error.
+  for (const name of ['isEnough', 'decide'] as const)
+    if (strategy[name] !== undefined) refuseAsync(strategy[name], `${path}.${name}`)
   checkTimes(strategy, path)
   checkSettings(strategy.settings, `${path}.settings`)
   const checked = value as DowningStrategy

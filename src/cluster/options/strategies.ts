@@ -1,6 +1,7 @@
 /**
  * The public downing strategy factories. Each checks its options, then calls the core's factory.
  */
+
 import { downAll as downAllRule } from '../../core/downing/strategies/down-all.js'
 import {
   type KeepMajorityOptions,
@@ -14,6 +15,7 @@ import {
   type KeepRefereeOptions,
   keepReferee as keepRefereeRule,
 } from '../../core/downing/strategies/keep-referee.js'
+import { manual as manualRule } from '../../core/downing/strategies/manual.js'
 import type { DowningOptions } from '../../core/downing/strategies/options.js'
 import {
   type StaticQuorumOptions,
@@ -24,7 +26,7 @@ import {
   unsafeAutoDown as unsafeAutoDownRule,
 } from '../../core/downing/strategies/unsafe-auto-down.js'
 import type { DowningStrategy } from '../../core/model/downing-strategy.js'
-import { optionsCheck } from '../../options/argument.js'
+import { optionsCheck, refuseOptions } from '../../options/argument.js'
 import { withRecipe } from './strategy-recipes.js'
 
 /** The timing options common to strategies that wait for `stableAfterMs`. */
@@ -99,4 +101,11 @@ export function downAll(options: DowningOptions = {}): DowningStrategy {
 export function unsafeAutoDown(options: UnsafeAutoDownOptions): DowningStrategy & UnsafeAutoDownOptions {
   options = CHECKS.unsafeAutoDown(options)
   return withRecipe(unsafeAutoDownRule(options), options)
+}
+
+/** Never downs a member automatically. An operator decides, with `cluster.down`. */
+export function manual(): DowningStrategy
+export function manual(extra?: unknown): DowningStrategy {
+  refuseOptions(extra)
+  return manualRule()
 }

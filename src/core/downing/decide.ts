@@ -45,9 +45,6 @@ export function cautionOf(
   strategy: DowningStrategy,
   members: () => readonly ObservedMember[],
 ): string | undefined {
-  // The rule first runs when a member fails, which is too late for a warning.
-  if (strategy.isEnough?.constructor.name === 'AsyncFunction')
-    return 'isEnough() is async, and a promise is no quorum. Make it synchronous, or one failure downs all members'
   if (strategy.caution === undefined) return undefined
   try {
     const warning = strategy.caution(members())

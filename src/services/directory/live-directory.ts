@@ -7,7 +7,7 @@ import { memoized } from '../../core/model/memoized.js'
 import type { Member } from '../../core/model/model.js'
 import { sizesOf } from '../../core/model/size-thresholds.js'
 import { SkeinError } from '../../errors.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
+import { InvalidOptionError, NO_OPTIONS, redacted, refusal } from '../../options/invalid-option.js'
 import { inCleanContext, isContextNeutral } from '../../platform/async-context.js'
 import { OneTimer } from '../../time/clock.js'
 import { throwLater } from '../../time/unfaked.js'
@@ -172,6 +172,8 @@ export class LiveDirectory implements SyncedDirectory {
 
   put(key: string, value: JsonValue, rank = 0): void {
     this.#refuseIfClosed()
+    // Only services pass a rank. A program may mistake this argument for options.
+    if (typeof rank !== 'number') throw refusal('options', redacted(rank), NO_OPTIONS)
     const { keyBytesMax, valueBytesMax, recordsMax, bytesMax, withTombstonesMax } = DIRECTORY_LIMITS
     if (!isName(key, keyBytesMax))
       throw new InvalidOptionError(

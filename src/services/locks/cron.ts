@@ -3,7 +3,9 @@
  * keeps the lock even after a short run, because a node whose clock is behind asks later, and would run that
  * time again.
  */
+
 import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
+import { refuseOptions } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { Directory } from '../directory/directory.js'
 import { CronTasks } from './cron-tasks.js'
@@ -46,7 +48,9 @@ const RAN_KEPT_MS = 600_000
  * cron.schedule('0 3 * * *', backUp, { name: 'backup', distributed: true })
  * ```
  */
-export function cronCoordinator(cluster: CronCluster): CronCoordinator {
+export function cronCoordinator(cluster: CronCluster): CronCoordinator
+export function cronCoordinator(cluster: CronCluster, extra?: unknown): CronCoordinator {
+  refuseOptions(extra)
   if (typeof cluster?.tryLock !== 'function')
     throw new InvalidOptionError('cluster', cluster, 'what joinCluster resolves with')
   const runs = new Map<string, { readonly lock: Lock; readonly complete: () => void }>()

@@ -10,6 +10,7 @@ import {
 } from '../../messaging/codecs/message-type.js'
 import { checkTopic } from '../../messaging/dispatch/topics.js'
 import type { Sender } from '../../messaging/messaging.js'
+import { refuseOptions, withoutOptions } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { inCleanContext } from '../../platform/async-context.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -159,7 +160,8 @@ export class ReliableSession implements Session, StoreOwner {
     return outbox.bytes > this.highWaterBytes || outbox.messages > this.highWaterMessages
   }
 
-  send(topic: string | AnyMessageType, value: unknown): boolean {
+  send(topic: string | AnyMessageType, value: unknown, extra?: unknown): boolean {
+    if (extra !== undefined) refuseOptions(extra)
     if (typeof topic !== 'string') {
       const type = typeOf(topic)
       return this.send(type.topic, type.input.encode(value))
@@ -186,17 +188,20 @@ export class ReliableSession implements Session, StoreOwner {
     return !this.writableNeedDrain
   }
 
-  drain(): Promise<void> {
+  drain(extra?: unknown): Promise<void> {
+    if (extra !== undefined) return withoutOptions(extra, () => this.drain())
     if (!this.writableNeedDrain || this.error !== undefined) return Promise.resolve()
     return new Promise((resolve) => this.drainWaiters.push(resolve))
   }
 
-  flushed(): Promise<void> {
+  flushed(extra?: unknown): Promise<void> {
+    if (extra !== undefined) return withoutOptions(extra, () => this.flushed())
     if (this.outbox.messages === 0 && this.error === undefined) return Promise.resolve()
     return this.waitIn(this.flushWaiters)
   }
 
-  stored(): Promise<void> {
+  stored(extra?: unknown): Promise<void> {
+    if (extra !== undefined) return withoutOptions(extra, () => this.stored())
     if (this.store === undefined)
       return Promise.reject(
         new InvalidOptionError('durable', undefined, 'a name: stored() requires a durable session'),

@@ -14,7 +14,7 @@ import { checkHeaders } from '../../messaging/headers.js'
 import type { SendOptions } from '../../messaging/messaging.js'
 import { nearestOf } from '../../messaging/peers/local-reachability.js'
 import { registered } from '../../messaging/registration.js'
-import { optionsObject } from '../../options/argument.js'
+import { optionsObject, refuseOptions } from '../../options/argument.js'
 import { flag, integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
@@ -88,7 +88,8 @@ export class Topics {
       get writableNeedDrain() {
         return needsDrain()
       },
-      drain: async () => {
+      drain: async (extra?: unknown) => {
+        refuseOptions(extra)
         if (needsDrain()) await this.#drain(topic)
       },
       publish: (value, options) =>

@@ -46,7 +46,7 @@ export function withReceipt(
   save: () => Promise<number | undefined | typeof NOT_STORED>,
   copies: () => SaveReceipt['copies'],
 ): Save {
-  return listenerMethod('save', 'receipt', (options: { readonly receipt?: unknown }) => {
+  return listenerMethod('save', ['receipt'], (options: { readonly receipt?: unknown }) => {
     const saved: Promise<unknown> = save().then(
       (result) => {
         const version = result === NOT_STORED ? undefined : result

@@ -206,6 +206,7 @@ describe('hasOnlyTimeout', () => {
 
   it.each([
     ['a function', () => {}],
+    ['a date', new Date(0)],
     ['a misspelled name', { timeoutMS: 1 }],
     ['a hidden lane', hidden('lane', 'wide')],
     ['a hidden signal', hidden('signal', 1)],

@@ -1,7 +1,7 @@
 /** Addresses sharded entities from any member or client, whether or not it hosts them. */
 import { SkeinError } from '../../../errors.js'
 import { timeoutCheck } from '../../../messaging/check-options.js'
-import { optionsCheck } from '../../../options/argument.js'
+import { optionsCheck, refuseOptions } from '../../../options/argument.js'
 import { integer, text } from '../../../options/checks.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import type { ShellClock } from '../../../time/clock.js'
@@ -54,7 +54,8 @@ export function proxyOf(sender: UnitSender, name: string, shards: number): Shard
   const proxyFactories: ((id: string) => Unit)[] = new Array(shards)
   return {
     name,
-    entity: (id) => {
+    entity: (id, extra?: unknown) => {
+      if (extra !== undefined) refuseOptions(extra)
       const shard = shardNumberOf(entityId(id, 'id'), shards)
       proxyFactories[shard] ??= sender.shard(shardOf(name, shard))
       return proxyFactories[shard](id)
