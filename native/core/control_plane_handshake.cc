@@ -322,6 +322,7 @@ void ControlPlane::EmitLinkUp(const Connection& connection) {
   event.session = connection.session;
   event.connection = connection.id;
   event.on = connection.peer.has_system_lanes;
+  event.attempts = std::min(connection.peer.version_max, limits::kProtocolVersionMax);
   event.address = connection.advertised.get();
   event.reason = IsClaim(connection) ? 1 : 0;
   const bool is_named = options_.is_standalone && connection.dialled;

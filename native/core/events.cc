@@ -19,7 +19,8 @@ const char* NameOf(BadInputReason reason) {
 PeerIdentity IdentityOf(Hello&& hello) {
   return {hello.uid, std::move(hello.node_id), std::move(hello.advertised), std::move(hello.bind),
           hello.host_tag,
-          hello.has_system_lanes};
+          hello.has_system_lanes,
+          hello.version_max};
 }
 
 }  // namespace skein::core

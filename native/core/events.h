@@ -90,6 +90,7 @@ struct PeerIdentity {
   Endpoint bind;
   uint64_t host_tag = 0;
   bool has_system_lanes = false;
+  uint16_t version_max = 0;
 };
 
 PeerIdentity IdentityOf(Hello&& hello);
@@ -103,7 +104,7 @@ struct Event {
   SecretMismatch secrets = SecretMismatch::kNone;  // kBadInput; if set, `peer` is the rejected peer
   Uid uid = 0;
   uint32_t session = 0;
-  uint32_t attempts = 0;
+  uint32_t attempts = 0;  // kLinkUp: the highest protocol version that both ends speak
   double phi = 0;
   double ms = 0;                // silentMs, loopAgeMs, retryInMs, gapMs
   ConnectionId connection = 0;  // kLinkUp and kBadInput; kLaneOpened: the handover id

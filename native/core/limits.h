@@ -46,7 +46,7 @@ inline constexpr uint32_t kNextAddressMs = 250;
 inline constexpr uint32_t kKeepAliveMs = 20'000;
 
 inline constexpr uint16_t kProtocolVersionMin = 1;
-inline constexpr uint16_t kProtocolVersionMax = 1;
+inline constexpr uint16_t kProtocolVersionMax = 2;
 
 // Timing.
 inline constexpr uint32_t kLatenessMinMs = 10;     // timer lag below this is normal

@@ -123,9 +123,7 @@ export class Follower {
       }
     } catch (error) {
       const isRefusal = isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER'
-      this.fault = isRefusal
-        ? `${peerText(peer)} is not a member yet, or runs version 0.1.0, which does not serve clients`
-        : textOf(error)
+      this.fault = isRefusal ? `${peerText(peer)} is not a member yet` : textOf(error)
       if (this.contact !== peer) return
       this.contact = undefined
       this.search()

@@ -1,6 +1,5 @@
 /**
- * Message headers, sent as JSON in a frame of their own just before the message. Version 0.1.0 skips that
- * frame and delivers the message without headers.
+ * Message headers, sent as JSON in a frame of their own just before the message.
  *
  * For speed, the encoder and the decoder each cache the last headers that they saw in this process.
  */

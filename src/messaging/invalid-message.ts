@@ -1,5 +1,5 @@
 /** Validation errors of typed messages, and their encoding in failure frames. */
-import { brandClass, isSkeinError, type MessageIssue, SkeinError } from '../errors.js'
+import { brandClass, type MessageIssue, SkeinError } from '../errors.js'
 import { processWide } from '../platform/process-wide.js'
 import { MESSAGING_LIMITS } from './limits.js'
 
@@ -60,10 +60,7 @@ export function refusedInput(
  */
 export function refusedIssues(error: unknown): readonly MessageIssue[] | undefined {
   const thrown = error instanceof Error && 'thrown' in error ? error.thrown : error
-  if (!isSkeinError(thrown, 'ERR_SKEIN_INVALID_MESSAGE')) return undefined
-  if (thrown instanceof InvalidMessageError) return refusedHere.has(thrown) ? thrown.issues : undefined
-  // A `dispatch` from a copy of 0.6.0 or earlier marks its error only by this text.
-  return thrown.message.startsWith('the input of "') ? thrown.issues : undefined
+  return thrown instanceof InvalidMessageError && refusedHere.has(thrown) ? thrown.issues : undefined
 }
 
 /** The refusals of a server stream's request. Other stream handlers have already run when an input fails. */

@@ -1,7 +1,6 @@
 /**
  * Carries the identity of a handler's error to the caller: its `name`, its `code` and the properties listed in
- * `messaging.errorProperties`. These details travel in a headers frame before the failure frame. Versions
- * 0.1.0 and 0.2.0 ignore that frame and read only the message.
+ * `messaging.errorProperties`. These details travel in a headers frame before the failure frame.
  *
  * A handler that lets another handler's error through passes on that error's identity.
  */
@@ -12,7 +11,7 @@ import { encodeHeaders, type MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
 
 const HEADER = 'error'
-/** Marks a declared error. Releases before 0.8.0 ignore this header, and see an ordinary error. */
+/** Marks a declared error. */
 const DECLARED = 'declared'
 /** Long strings, typically stacks, are truncated so that they leave room for the other properties. */
 const STRING_LENGTH_MAX = 3000

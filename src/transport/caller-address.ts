@@ -4,7 +4,7 @@ import { type Address, placeholderAddress, type Uid } from '../core/model/addres
 import { certifiedHosts } from './certificate-hosts.js'
 import type { TlsOptions } from './transport.js'
 
-/** Members and transports before 0.8.0 require a unique address, whose host the certificate names. */
+/** A member requires a unique address, whose host the certificate names. */
 export function callerAddress(uid: Uid, tls: TlsOptions | undefined): Address {
   return placeholderAddress(uid, tls && certifiedHosts(new X509Certificate(tls.cert))[0])
 }

@@ -274,7 +274,9 @@ export type TransportEvent =
       readonly type: 'linkUp'
       readonly peer: PeerHello
       readonly session: number
-      /** The peer accepts the system lanes. Releases before 0.4.0 do not. */
+      /** The highest protocol version that both ends speak. */
+      readonly protocolVersion: number
+      /** The peer accepts the system lanes. A standalone transport does not. */
       readonly hasSystemLanes?: true
       /** The address that the peer advertises, if a standalone transport has dialled it at another one. */
       readonly advertised?: Address

@@ -145,7 +145,7 @@ export const UNTIMED = 0
 /**
  * Encodes a request timeout (an integer from 1 to 2^31 - 1) in one byte: a 5-bit exponent and a 3-bit
  * mantissa from 8 to 15. Rounds up, so that a request never expires early: to 9 ms, or by at most 1/8. Code 0
- * means no timeout, and is what older nodes send.
+ * means no timeout.
  */
 export function encodeTimeout(timeoutMs: number): number {
   if (timeoutMs <= TIMEOUT_MIN_MS) return 1

@@ -1,6 +1,5 @@
 /**
- * Decodes cluster-wide state: committed members, view digests, lineage and merge decisions. Nodes of 0.1.0
- * send none of it.
+ * Decodes cluster-wide state: committed members, view digests, lineage and merge decisions.
  *
  * In the schema, committed members are `settled`, and a merge decision is `yieldsTo` and `yieldsBy`. `Halves`
  * is a 64-bit uid or digest as two u32s, and a presence is one member's per-node state.

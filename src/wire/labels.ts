@@ -1,6 +1,6 @@
 /**
  * Encodes a member's *labels* as extra roles that start with a control character, which a real role cannot
- * contain. Nodes drop unknown fields when they forward gossip, but every release preserves roles.
+ * contain. Nodes drop unknown fields when they forward gossip, but they preserve roles.
  *
  * The known labels hold the member's site (host, zone, data centre). A node hides the others, which come from a
  * later release, and forwards them unchanged.

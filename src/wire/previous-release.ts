@@ -2,6 +2,9 @@
  * Everything that exists only so that this release can run beside 0.8.0. The release after this one deletes the
  * file, and sets `PROTOCOL_VERSION_MIN` to 2. See "What 0.8.0 must still receive" in docs/internals/protocol.md.
  */
+import type { Uid, UniqueAddress } from '../core/model/address.js'
+import type { Input } from '../core/model/machine-io.js'
+import type { Message } from '../core/model/messages.js'
 import { DataFlag } from './generated/data-flag.js'
 
 /** A member of 0.8.0 asks the others on this topic which features they have. */
@@ -21,6 +24,105 @@ export const RESUME_FLAGS =
   DataFlag.sessionFailures |
   DataFlag.handlerReports |
   DataFlag.lateAcks
+
+/** The handshake does not tell 0.8.0 from earlier releases. Up to 0.5.0, they omit a flag in their `resume`. */
+export function isSupportedResume(flags: number): boolean {
+  return (flags & RESUME_FLAGS) === RESUME_FLAGS
+}
+
+const UPGRADE_STEP = 'runs a release before 0.8.0; upgrade it to 0.8.0 first, or stop the whole cluster'
+
+/** Why a call to such a peer fails. */
+export const UNSUPPORTED_PEER = { kind: 'lasting', text: `it ${UPGRADE_STEP}` } as const
+
+export function unsupportedPeerText(peer: string): string {
+  return `${peer} is refused, because it ${UPGRADE_STEP}`
+}
+
+type MessageInput = Extract<Input, { type: 'message' }>
+
+interface ScreenedPeer {
+  readonly peer: UniqueAddress
+  /** Set during a probe. */
+  held?: MessageInput[] | undefined
+}
+
+export interface JoinScreenPorts {
+  readonly self: Uid
+  /** Sends a request on `FEATURES_TOPIC`, which opens a lane. Never rejects. */
+  probe(peer: UniqueAddress, timeoutMs: number): Promise<'supported' | 'unsupported' | 'unknown'>
+  submit(inputs: readonly Input[]): void
+  send(to: Uid, message: Message): void
+  /** An unsupported member has offered to admit this node. */
+  onOffer(member: UniqueAddress): void
+}
+
+const JOIN_MESSAGES: ReadonlySet<Message['type']> = new Set([
+  'initJoin',
+  'initJoinAck',
+  'initJoinNack',
+  'join',
+])
+const PROBE_TIMEOUT_MS = 2000
+const HELD_MAX = 64
+const REFUSED_MAX = 1024
+
+/**
+ * Keeps unsupported releases out of the membership. Only a lane reveals them, and a join needs none. So the join
+ * messages of a peer of protocol version 1 wait until a lane to it has opened.
+ */
+export class JoinScreen {
+  /** The linked peers of version 1 that are not known to be supported. */
+  readonly #peers = new Map<Uid, ScreenedPeer>()
+  /** The latest refused incarnations. A refused lane also closes its link, so the verdict must outlast that. */
+  readonly #refused: Uid[] = []
+
+  constructor(private readonly ports: JoinScreenPorts) {}
+
+  /** Sees each input in order, a `linkUp` with its version. True if the screen has taken the input. */
+  holds(input: Input, protocolVersion: number): boolean {
+    if (input.type === 'message') return this.#holdsMessage(input)
+    if (input.type === 'linkDown') this.#peers.delete(input.uid)
+    else if (input.type === 'linkUp' && protocolVersion === 1 && !this.#peers.has(input.peer.uid))
+      this.#peers.set(input.peer.uid, { peer: input.peer })
+    return false
+  }
+
+  /** Beyond `HELD_MAX` a message is lost, and its sender repeats it. */
+  #holdsMessage(input: MessageInput): boolean {
+    const entry = this.#peers.get(input.from)
+    if (entry === undefined || !JOIN_MESSAGES.has(input.message.type)) return false
+    if (this.#refused.includes(input.from)) this.#refuse(entry.peer, input.message)
+    else if (entry.held === undefined) void this.#probe(entry, [input])
+    else if (entry.held.length < HELD_MAX) entry.held.push(input)
+    return true
+  }
+
+  async #probe(entry: ScreenedPeer, held: MessageInput[]): Promise<void> {
+    const { peer } = entry
+    entry.held = held
+    const verdict = await this.ports.probe(peer, PROBE_TIMEOUT_MS)
+    entry.held = undefined
+    if (verdict === 'unsupported') {
+      if (this.#refused.push(peer.uid) > REFUSED_MAX) this.#refused.shift()
+      for (const { message } of held) this.#refuse(peer, message)
+    } else if (this.#peers.get(peer.uid) === entry) {
+      if (verdict === 'supported') this.#peers.delete(peer.uid)
+      // Liveness: the messages also pass without a verdict. A fenced member reads no lane, but must find its cluster.
+      this.ports.submit(held)
+    }
+  }
+
+  /** A joiner reads a refusal only after it has asked for admission. It prints the lines of a `configuration`. */
+  #refuse(peer: UniqueAddress, { type }: Message): void {
+    const { self, send, onOffer } = this.ports
+    const configuration = [unsupportedPeerText('this node')]
+    if (type === 'initJoin') send(peer.uid, { type: 'initJoinAck', founder: self })
+    else if (type === 'initJoinAck') onOffer(peer)
+    else if (type === 'join')
+      send(peer.uid, { type: 'joinRefused', reason: 'incompatibleConfiguration', configuration })
+  }
+}
 
 /**
  * The content of the marker that a store gets before its first saved change. Without that marker, 0.8.0 assumes

@@ -107,7 +107,7 @@ describe('inputs', () => {
     const peer: PeerHello = { uid: PEER, nodeId: 'a', address: ADDRESS, bind: { host: '0.0.0.0', port: 1 } }
     const actual = { uid: PEER, nodeId: 'a', address: ADDRESS }
     driver.receive([
-      { type: 'linkUp', peer, session: 3 },
+      { type: 'linkUp', peer, session: 3, protocolVersion: 2 },
       message(4),
       { type: 'linkDown', uid: PEER, session: 3, reason: 'closedByPeer' },
       { type: 'gated', address: ADDRESS, reason: 'refused', attempts: 1, retryInMs: 5 },

@@ -41,7 +41,7 @@ it.each<[TransportEvent[], string, string]>([
     'Check that a node listens at 127.0.0.1:7002, and that all nodes have `tls`, or none',
   ],
   [
-    [{ type: 'linkUp', peer: { ...a, bind: b.address }, session: 1 }],
+    [{ type: 'linkUp', peer: { ...a, bind: b.address }, session: 1, protocolVersion: 2 }],
     'connected, but it did not admit this node',
     'If 127.0.0.1:7002 has not joined a cluster either, run `skein found` there to found one',
   ],

@@ -27,7 +27,12 @@ async function start(size: number, released: readonly number[] = []) {
     const begin = transport.start.bind(transport)
     const adapt = (event: TransportEvent): TransportEvent => {
       if (event.type === 'linkUp' && isReleased)
-        return { type: 'linkUp', peer: event.peer, session: event.session }
+        return {
+          type: 'linkUp',
+          peer: event.peer,
+          session: event.session,
+          protocolVersion: event.protocolVersion,
+        }
       if (event.type !== 'laneOpened') return event
       lanes.push(event.lane)
       if (event.lane.startsWith('system')) return event

@@ -158,7 +158,9 @@ describe('an acceptor without secrets', () => {
   it('accepts any peer and sends no proofs', () => {
     const rig = rigWith('')
     const { connection, body } = inbound(rig)
-    expect(body).toEqual(encodeHelloBody({ ...rig.hello(OWN_UID), ...ownNames(rig, connection) }))
+    expect(body).toEqual(
+      encodeHelloBody({ ...rig.hello(OWN_UID), versionMax: 2, ...ownNames(rig, connection) }),
+    )
     rig.data(connection, encodeFrame(FrameKind.ready, new Uint8Array(32)))
     expect(rig.eventsOf('linkUp')).toHaveLength(1)
   })

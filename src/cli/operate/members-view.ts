@@ -32,7 +32,6 @@ export interface MembersView {
   readonly fenced: boolean
   readonly converged: boolean
   readonly blockers: ClusterState['blockers']
-  /** Empty for nodes of 0.1.0. */
   readonly otherClusters: ClusterState['otherClusters']
   readonly members: readonly MemberRow[]
 }

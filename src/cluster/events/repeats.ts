@@ -11,6 +11,7 @@ function seriesOf(event: ShellEvent): Series | undefined {
     case 'gated':
     case 'handlerFailed':
     case 'connectionRejected':
+    case 'laneRejected':
     case 'deadLetter':
       return callSeries(event, 'member')
     case 'refused': {

@@ -45,6 +45,7 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   saveIgnored: { isOfProgram: true, key: ({ reason }) => reason },
   stateMismatch: { isOfProgram: true, key: ({ unit, reason, fields }) => `${unit} ${reason} ${fields}` },
   laneStalled: { key: ({ cause }) => cause },
+  laneRejected: { key: ({ reason }) => reason === 'versionUnsupported' && reason },
   shortage: { key: ({ resource }) => resource },
   snapshotMissing: { key: ({ isAccepted }) => !isAccepted && 'waiting' },
   snapshotConflict: {},

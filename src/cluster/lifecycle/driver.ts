@@ -96,6 +96,8 @@ export interface DriverOutlet {
   crashed(error: unknown): void
   /** A message could not be decoded. */
   malformed(from: string, detail: string): void
+  /** Sees the input of each transport event. True if the outlet takes it, and may submit it later. */
+  holds?(input: Input, event: TransportEvent): boolean
 }
 
 /** Reading current stall ages blocks on the transport thread, so it is done only after a pause this long. */
@@ -171,7 +173,7 @@ export class Driver {
         this.submit(inputs.splice(0))
         if (this.#stopped) return
         if (event.type === 'message') this.#dropMalformed(event.uid)
-      } else if (input !== undefined) {
+      } else if (input !== undefined && this.#outlet.holds?.(input, event) !== true) {
         inputs.push(input)
       }
     }

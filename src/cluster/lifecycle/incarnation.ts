@@ -19,6 +19,7 @@ import type { ShellClock } from '../../time/clock.js'
 import { Deferred } from '../../time/deferred.js'
 import { throwLater } from '../../time/unfaked.js'
 import type { Transport, TransportCounters, TransportEvent } from '../../transport/transport.js'
+import type { JoinScreen } from '../../wire/previous-release.js'
 import { DetectionController } from '../detection/controller.js'
 import { assignCounters } from '../diagnostics/counter-sums.js'
 import type { HeartbeatRecorder } from '../diagnostics/heartbeat-recorder.js'
@@ -37,6 +38,7 @@ import {
   type MessageCodec,
 } from './driver.js'
 import { JoinDeadline } from './join-deadline.js'
+import { joinScreenOf } from './join-screen.js'
 import { LinkRefs } from './link-refs.js'
 
 export interface NodeIdentity {
@@ -119,6 +121,7 @@ export class Incarnation {
   readonly #linkRefs: LinkRefs
   readonly #lease: LeaseRenewer
   readonly #joinDeadline: JoinDeadline
+  readonly #screen: JoinScreen
   readonly #closed = new Deferred<void>()
   /** Undefined until the listener is bound, because the machine needs the own address. */
   #driver: Driver | undefined
@@ -181,6 +184,10 @@ export class Incarnation {
       isNew: () => holder.isNew,
       publish: (event) => holder.hub.publish(event),
       fail: (error) => this.fail(error),
+    })
+    this.#screen = joinScreenOf(this, {
+      submit: (inputs) => this.submit(...inputs),
+      send: (to, message) => this.hasEnded || transport.send(to, parts.codec.encode(message)),
     })
     if (address !== undefined) this.#machine = this.#makeMachine(address)
   }
@@ -318,6 +325,7 @@ export class Incarnation {
       lease: (request, removed) => this.#lease[request](removed),
       crashed: (error) => this.#crashed(error),
       sendFault: (error, message) => this.#sendFault(error, message),
+      holds: (input, event) => this.#screen.holds(input, event.type === 'linkUp' ? event.protocolVersion : 0),
       malformed: (from, detail) =>
         this.#options.logger.warn({ ...self, from }, `malformed message: ${detail}`),
     })

@@ -22,8 +22,7 @@ export class SkeinDiscoverer extends Discoverers.Base {
     if (!this.transit) return
     this.#brokers = BROKERS_OF.get(this.transit.tx)
     if (this.#brokers !== undefined) return
-    const expected =
-      'a SkeinTransporter, and not one from a copy of skein 0.6.0 or earlier, since the discoverer is a SkeinDiscoverer'
+    const expected = 'a SkeinTransporter, since the discoverer is a SkeinDiscoverer'
     throw new InvalidOptionError('transporter', this.transit.tx.constructor.name, expected)
   }
 

@@ -14,7 +14,7 @@ export type Stamp = readonly [origin: string, sequence: number, atMs: number]
 
 export interface LoggedPacket {
   readonly offset: string
-  /** Absent for local broadcasts and for those from version 0.2.0. Only their own log replays these. */
+  /** Absent for local broadcasts. Only their own log replays these. */
   readonly stamp?: Stamp | undefined
   readonly rooms: readonly string[]
   readonly except: readonly string[]

@@ -8,7 +8,7 @@ checkFramework('socket.io-adapter', library.ClusterAdapter !== undefined && libr
 export const Adapter: typeof library.Adapter = library.Adapter
 export const ClusterAdapter: typeof library.ClusterAdapter = library.ClusterAdapter
 
-/** Servers of version 0.2.0 ignore the added types. */
+/** The library's message types, and those that this adapter adds. */
 export const MessageType = {
   ...library.MessageType,
   /** A starting server introduces itself. It is sent as a request, which fails on members without a server. */

@@ -3,7 +3,7 @@
  * writer cannot be used: its output changes between versions, and it drops what it does not understand.
  *
  * V8 has no place for the properties of an error. They follow the value, as one `ErrorProperties` for each
- * error that has any. Release 0.3.0 does not read that far.
+ * error that has any.
  */
 import { types } from 'node:util'
 

@@ -27,7 +27,7 @@ function read(bytes: Uint8Array): unknown {
   const copy = Buffer.allocUnsafeSlow(bytes.length + 1)
   copy.set(bytes)
   copy[bytes.length] = END
-  // Release 0.3.0 sends the version of its own V8. Version 16 differs only for buffers above 4 GiB.
+  // A value that release 0.3.0 stored has the version of its own V8. Version 16 differs only for buffers above 4 GiB.
   if (copy[0] === 0xff && copy[1] === FORMAT_VERSION + 1) copy[1] = FORMAT_VERSION
   const deserializer = new Deserializer(copy)
   deserializer.readHeader()

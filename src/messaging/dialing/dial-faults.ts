@@ -40,7 +40,7 @@ export const TOO_MANY_PEERS = passing(
 )
 
 /** A refusal does not say which credential was wrong. */
-const OWN_HOST_LACKING = `${NOT_ADMITTED}. If it is a member, or runs a release before 0.8.0, the certificate of this node must also name the host that this node advertises`
+const OWN_HOST_LACKING = `${NOT_ADMITTED}. If it is a member, the certificate of this node must also name the host that this node advertises`
 
 const NOT_SKEIN = lasting(
   'it does not speak the protocol of this node; check the port, and that both ends have `tls`, or neither',

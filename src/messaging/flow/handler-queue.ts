@@ -78,8 +78,8 @@ export class HandlerQueue implements Work {
   }
 
   /**
-   * Returns a promise for a request or a session message. For other messages it does so only if the queue is full,
-   * as with a sender of an earlier release: they then count as running handlers, which slows their whole lane.
+   * Returns a promise for a request or a session message. For other messages it does so only if the queue is full:
+   * they then count as running handlers, which slows their whole lane.
    */
   readonly push = (lent: BorrowedBytes, context: MessageContext): Promise<never> | undefined => {
     const { flow, settings } = this

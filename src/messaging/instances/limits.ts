@@ -14,7 +14,7 @@ export const INSTANCE_LIMITS = {
   spreadMs: 100,
   /** Once a standby is connected, the first calls give the preferred instances this long. */
   standbyAfterMs: 1000,
-  /** A new instance is chosen after this time even without an answer, which releases before 0.7.0 never send. */
+  /** A new instance is chosen after this time even without an answer, which a member never sends. */
   subscribeTimeoutMs: 200,
   /** The time after which a name that a certificate has lacked is checked again. */
   nameRecheckMs: 5000,

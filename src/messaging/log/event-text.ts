@@ -4,6 +4,7 @@ import type { Logger } from '../../options/types.js'
 import { certificateText } from '../../transport/text/certificates.js'
 import { CERTIFICATE_RULES, secretsText } from '../../transport/text/secrets.js'
 import type { TransportEvent } from '../../transport/transport.js'
+import { unsupportedPeerText } from '../../wire/previous-release.js'
 import type { MessagingEvent } from '../endpoint.js'
 import { stallText } from '../peers/stalled-lanes.js'
 import type { DeadLetter } from '../types.js'
@@ -70,6 +71,7 @@ function thrownText(error: unknown): string {
 function laneText(event: EventOf<'laneStalled' | 'laneRecovered' | 'laneRejected'>): EventText {
   if (event.type === 'laneStalled') return warn(stallText(event))
   if (event.type === 'laneRecovered') return info(stallText(event))
+  if (event.reason === 'versionUnsupported') return warn(unsupportedPeerText(nodeText(event.peer)))
   const lane = event.isSystem === true ? 'system' : event.lane
   return warn(
     `the ${lane} lane of ${nodeText(event.peer)} was closed: ${event.reason}; it will reopen on demand`,

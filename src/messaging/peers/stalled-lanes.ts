@@ -5,7 +5,9 @@ import { needsAction } from '../../options/default-logger.js'
 import type { Logger } from '../../options/types.js'
 import type { LaneHealth } from '../../transport/data/lane-health.js'
 import type { DataLane, StallCause } from '../../transport/transport.js'
+import { unsupportedPeerText } from '../../wire/previous-release.js'
 import { isAnswered } from '../answered-failures.js'
+import { peerText } from '../failures.js'
 import type { Sender } from '../types.js'
 import { DISTANCE, type Distance, type Reach } from './local-reachability.js'
 
@@ -44,8 +46,8 @@ export function stallText(event: LaneStalled | LaneRecovered): string {
 }
 
 /**
- * Logs an event of a client or standalone transport. Stalled lanes, and handler errors that no caller
- * receives, are warnings.
+ * Logs an event of a client or standalone transport. Stalled lanes, unsupported peers, and handler errors
+ * that no caller receives are warnings.
  */
 export function logEvent(log: Logger, nodeId: string, event: { readonly type: string }): void {
   if (event.type === 'laneStalled') {
@@ -55,7 +57,16 @@ export function logEvent(log: Logger, nodeId: string, event: { readonly type: st
   } else if (event.type === 'laneRecovered') log.info({ nodeId, event }, stallText(event as LaneRecovered))
   else if (event.type === 'handlerFailed' && !isAnswered(event))
     log.warn({ nodeId, event, err: (event as { error?: unknown }).error }, 'a handler failed')
+  else if (isVersionRefusal(event))
+    needsAction(log, 'SKEIN_LANE_REJECTED').warn({ nodeId, event }, unsupportedPeerText(peerText(event.peer)))
   else log.debug({ nodeId, event }, event.type)
+}
+
+function isVersionRefusal(event: {
+  type: string
+  reason?: unknown
+}): event is { type: string; peer: Sender } {
+  return event.type === 'laneRejected' && event.reason === 'versionUnsupported'
 }
 
 /** Rates peers by their stalled lanes. Small messages still pass if only the large lane has stalled. */

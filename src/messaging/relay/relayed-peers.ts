@@ -333,7 +333,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     if (peer && via && route.silentLanes.every(({ name }) => this.relay.open(peer, name, via))) return
     const isCutOff =
       outcome.result === REACH.reaches && (route.isGated || route.silentTicks >= LIMITS.cutOffTicks)
-    // An earlier release on the path can still relay the user lanes.
+    // The user lanes may still have a route, so the system traffic moves there.
     if (isCutOff && this.fallback !== undefined) return this.fallback.detour(link.association.uid)
     route.misses += 1
     route.cooldownTicks = LIMITS.graceTicks

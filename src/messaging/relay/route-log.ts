@@ -24,7 +24,7 @@ export class RouteLog {
     if (!this.recordProblem(monitor, peer.uid, 'cutOff')) return
     this.logger.warn(
       { peer },
-      `${peerText(peer)} responds to other members but not to this node, and no member can relay (an earlier release, or messaging.relay is off). Requests to it are refused, and routers skip it. ${ADVICE}`,
+      `${peerText(peer)} responds to other members but not to this node, and no member can relay (messaging.relay is off). Requests to it are refused, and routers skip it. ${ADVICE}`,
     )
   }
 

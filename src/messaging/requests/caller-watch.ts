@@ -38,7 +38,7 @@ export class CallerWatch {
     return ordinary?.isPeerClosing === true || large?.isPeerClosing === true
   }
 
-  /** A goodbye alone is not enough: a listening caller before 0.8.0 says it when a long request leaves its link idle. */
+  /** A goodbye alone is not enough: a caller also says it when it closes an idle link. */
   get #hasClosed(): boolean {
     const { association, sender } = this.link
     if (association.linked || association.hasSocket) return false

@@ -7,8 +7,7 @@
  * 2. An instance that shuts down sends `leaving` to its subscribers.
  * 3. The caller stops choosing it, and sends `confirm` once the instance has acknowledged the earlier calls.
  *
- * The instance stays open until then. Otherwise a call in transit would fail as possibly handled. Transports
- * before 0.7.0 ignore these messages, and never subscribe.
+ * The instance stays open until then. Otherwise a call in transit would fail as possibly handled.
  */
 import type { Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'

@@ -39,7 +39,7 @@ const ROUND_BYTES_MAX = 4 * DATA_LIMITS.frameBodyBytesMax
 /** The fields that identify a stream in a frame. */
 type StreamName = Pick<Stream, 'id' | 'isOpener'>
 
-/** Stream 0 never exists. Its credit frames measure the round trip, and older versions ignore them. */
+/** Stream 0 never exists. Its credit frames measure the round trip. */
 const NO_STREAM: StreamName = { id: 0, isOpener: false }
 const PING = 1
 const PONG = 2

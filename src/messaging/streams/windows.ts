@@ -1,7 +1,6 @@
 /**
  * Sizes the receive windows of one peer's streams to a multiple of the bandwidth-delay product, which is what
- * a reader consumes in one round trip. Windows change only after the peer has answered a ping. Versions
- * before 0.4.0 never do: they would mistake the extra credit for data that has been read.
+ * a reader consumes in one round trip. Windows change only after the peer has answered a ping.
  */
 import { MESSAGING_LIMITS } from '../limits.js'
 

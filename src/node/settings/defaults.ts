@@ -41,7 +41,7 @@ function adjustedStrategy(
   if (settings.downing === undefined && !isAdjustable)
     throw new SkeinError(
       'ERR_SKEIN_INVALID_OPTION',
-      `${variableOf(given)} cannot change a custom downing strategy, or one from a copy of skein 0.6.0 or earlier. Remove it, or set SKEIN_DOWNING`,
+      `${variableOf(given)} cannot change a custom downing strategy. Remove it, or set SKEIN_DOWNING`,
     )
   if (settings.leaseTtlMs !== undefined && settings.leaseFile === undefined)
     throw new SkeinError('ERR_SKEIN_INVALID_OPTION', 'SKEIN_LEASE_TTL_MS goes with SKEIN_LEASE_FILE')

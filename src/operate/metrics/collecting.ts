@@ -59,11 +59,7 @@ function register(client: PromClient, registry: Registry, node: MeteredNode): Se
   const has = (name: string) => registry.getSingleMetric(name) !== undefined
   const taken = known === undefined ? NAMES.find(has) : undefined
   if (taken !== undefined)
-    throw new InvalidOptionError(
-      'registry',
-      taken,
-      'a registry in which no other metric has this name. A copy of skein 0.6.0 or earlier needs its own registry',
-    )
+    throw new InvalidOptionError('registry', taken, 'a registry in which no other metric has this name')
   const nodes = known ?? new Set<MeteredNode>()
   for (const metric of METRICS)
     if (isOf(metric, node) && !has(prometheusName(metric))) make(client, metric, registry, nodes)

@@ -61,8 +61,7 @@ export function byValue(prefix: string, values: readonly string[]): (counters: C
   return (counters) => Object.fromEntries(values.map((value) => [value, counters[`${prefix}.${value}`] ?? 0]))
 }
 
-/** The nodes of earlier releases, which may share a registry, have no `kind`. */
-export function isOf({ of }: Pick<Metric, 'of'>, { kind = 'member' }: { readonly kind?: NodeKind }): boolean {
+export function isOf({ of }: Pick<Metric, 'of'>, { kind }: { readonly kind: NodeKind }): boolean {
   return of === 'all' || of === kind
 }
 

@@ -17,7 +17,7 @@ export type DirectoryMessage =
       /** The sender has finished its initial sync. */
       readonly isWhole: boolean
       readonly isAnswer: boolean
-      /** Keys with the sender's versions. The receiver sends its newer records. Releases up to 0.3.0 ignore it. */
+      /** Keys with the sender's versions. The receiver sends its newer records. */
       readonly wanted?: readonly (readonly [key: string, version: number])[] | undefined
     }
   /** The digests of the non-empty buckets. The receiver replies with the records of those that differ. */
@@ -33,7 +33,7 @@ export type DirectoryMessage =
       readonly records: readonly WireRecord[]
       /** `news` pushes recent updates. `more` and `last` are the chunks of a reply to `buckets`. */
       readonly part: 'news' | 'more' | 'last'
-      /** Asks the receiver to broadcast these updates. Releases up to 0.3.0 forward them to their neighbours. */
+      /** Asks the receiver to broadcast these updates. */
       readonly isForAll?: boolean | undefined
       /** A hub sends these records to all members, so the receiver does not forward them. */
       readonly isBroadcast?: boolean | undefined

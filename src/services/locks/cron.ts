@@ -113,11 +113,10 @@ function onExit(cluster: CronCluster, task: () => void): (() => void) | undefine
   }
 }
 
-/** Returns false if the lock is still needed. */
+/** Returns false if the lock is still needed: without a directory, without leases, or after a failed write. */
 function recordRun(cluster: CronCluster, key: string): boolean {
   const { directory } = cluster
   try {
-    // Releases before 0.3.0 do not read the record.
     if (directory === undefined || cluster.explain?.().authority?.basis === 'margins') return false
     for (const old of directory.list(RAN_PREFIX))
       if (Number(old.value) < Date.now() - RAN_KEPT_MS) directory.remove(old.key)

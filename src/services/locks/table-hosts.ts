@@ -1,6 +1,6 @@
 /**
  * Where the lock table runs. The coordinator hosts it, and keeps a copy on its standby (B1 to B4). Without
- * leases, or while a release before 0.4.0 is a member, the table is a unit instead.
+ * leases, or in the mode `withoutStandby`, the table is a unit instead.
  * Rule numbers refer to docs/internals/rules.md.
  */
 import { whenAborted } from '../../options/signals.js'

@@ -56,7 +56,7 @@ export function planOf(topic: string, entries: readonly MemberEntry<readonly str
   return { onePerGroup: routes, toAll: all.length > 0 ? [toAll] : [] }
 }
 
-/** A member lists a group twice if it has its own back-pressure. Releases before 0.5.0 ignore the repetition. */
+/** A member lists a group twice if it has its own back-pressure. */
 function pacedOf(
   topic: string,
   entries: readonly MemberEntry<readonly string[]>[],

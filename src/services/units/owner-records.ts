@@ -38,7 +38,7 @@ export class OwnerRecords {
   started(unit: string, { nodeId, uid }: UnitOwner, fence: number, isStarting?: boolean): void {
     this.#fences.set(unit, fence)
     const tenure = this.#records.has(unit) ? this.#tenures.get(unit)! : this.#beginTenure(unit)
-    // Earlier releases count up from this record, so publish the highest token that this owner can reach.
+    // A successor may count up from this record, so publish the highest token that this owner can reach.
     this.#records.set(unit, {
       nodeId,
       uid,

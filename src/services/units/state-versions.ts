@@ -45,8 +45,8 @@ export class StoredVersion {
   }
 
   /**
-   * Corrects the record, once all stored states have been observed. Versions without a record come from
-   * release 0.5.0. Its members name no version in their offers, so a record would exclude them needlessly.
+   * Corrects the record, once all stored states have been observed. Release 0.5.0 stored versions without a
+   * record. They get one only if this node cannot load them.
    */
   loaded(): void {
     this.#isLoaded = true

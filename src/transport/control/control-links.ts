@@ -18,7 +18,7 @@ import {
   GoodbyeReason,
   QuarantineReason as WireQuarantineReason,
 } from '../../wire/frame.js'
-import { TRANSPORT_LIMITS } from '../limits.js'
+import { PROTOCOL_VERSION_MAX, TRANSPORT_LIMITS } from '../limits.js'
 import type { LinkDownReason, QuarantineReason } from '../transport.js'
 import type { Beats } from './beats.js'
 import { type Connection, compareLinks, peerHello } from './connection.js'
@@ -184,6 +184,7 @@ export class ControlLinks {
       type: 'linkUp',
       peer: peerHello(connection),
       session,
+      protocolVersion: Math.min(hello!.versionMax, PROTOCOL_VERSION_MAX),
       ...(hello!.hasSystemLanes && { hasSystemLanes: true }),
       ...(formatAddress(advertised) !== formatAddress(hello!.advertised) && { advertised }),
       ...(context.isClaim(connection) && { isInbound: true }),

@@ -360,7 +360,7 @@ export class Handshake {
 
   /**
    * Retries after an unauthenticated refusal, and infers nothing about who is at the address. The refusal may
-   * be forged, or come from a version that sends no proofs.
+   * be forged.
    */
   private afterUnprovenRefusal(connection: Connection, reason: RefusalName, refusal: RefusalBody): void {
     if (reason !== 'superseded') return this.dialler.onFailure(connection, 'handshake')

@@ -11,6 +11,7 @@ import type { Lane } from './lane.js'
 /** A minimal record, because there may be thousands of links without an association. */
 interface LinkRecord {
   readonly nodeId: string
+  readonly protocolVersion: number
   /** Each `host:port` under which the link has come up. Only a standalone transport has several. */
   readonly names: readonly string[]
 }
@@ -97,11 +98,12 @@ export class AssociationTable<T, C> {
     return oldest
   }
 
-  linkUp(peer: PeerHello): void {
+  linkUp(peer: PeerHello, protocolVersion: number): void {
     const name = addressKey(peer.address)
     const known = this.links.get(peer.uid)?.names ?? []
     this.links.set(peer.uid, {
       nodeId: peer.nodeId,
+      protocolVersion,
       names: known.includes(name) ? known : known.concat(name),
     })
     this.linkedAt.set(name, peer.uid)
@@ -132,6 +134,7 @@ export class AssociationTable<T, C> {
     const link = this.links.get(uid)
     association.uid = uid
     association.linked = link !== undefined
+    association.protocolVersion = link?.protocolVersion ?? 0
     if (link !== undefined) association.nodeId = link.nodeId
     this.byUid.set(uid, association)
   }

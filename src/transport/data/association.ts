@@ -41,6 +41,8 @@ export class Association<T, C> {
   large: Lane<T> | undefined
   /** The control link is up. */
   linked = false
+  /** The `protocolVersion` of the latest control link. 0 until this association has had one. */
+  protocolVersion = 0
   /** The last control link failed, instead of being closed on purpose. */
   hasLinkFailed = false
   /** The data plane has requested a control link. */

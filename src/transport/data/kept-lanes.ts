@@ -2,7 +2,7 @@
  * Opens ordinary lanes before their first message, and keeps them open. A *kept* lane has nothing in its outbox,
  * so it starts no timeout, stall report or relay search, and a shutdown does not wait for it.
  *
- * Its keep-alive is a repeated ack. Every release counts that as traffic, and none responds to it.
+ * Its keep-alive is a repeated ack. The peer counts that as traffic, and does not respond to it.
  */
 import type { Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'

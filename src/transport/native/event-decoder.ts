@@ -174,6 +174,7 @@ export class EventDecoder {
       type: 'linkUp',
       peer: this.peerAt(at),
       session,
+      protocolVersion: this.numberAt(at),
       ...(this.flagAt(at) && { hasSystemLanes: true }),
       ...(this.addressAt(at).host !== '' && { advertised: this.addressAt(at) }),
       ...(this.reasonAt(at) === 1 && { isInbound: true }),
@@ -233,7 +234,7 @@ export class EventDecoder {
     return this.view.getUint8(at + 5)
   }
 
-  /** By event: the dial attempts, a lane's dial number, a heartbeat's sequence or a certificate fault. */
+  /** By event: the dial attempts, a lane's dial number, a heartbeat's sequence, a certificate fault or a version. */
   private numberAt(at: number): number {
     return this.view.getUint32(at + 20, true)
   }

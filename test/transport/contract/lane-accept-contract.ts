@@ -151,7 +151,7 @@ function refusedContract(context: ContractContext): void {
   describe('a data lane refused', () => {
     it.each([
       ['clusterMismatch', { cluster: 'another' }],
-      ['versionUnsupported', { versionMin: 2, versionMax: 9 }],
+      ['versionUnsupported', { versionMin: 3, versionMax: 9 }],
     ] as const)('with %s', async (reason, identity) => {
       const { harness, open } = context
       const [a, b] = await linkedPair(harness, open)

@@ -16,7 +16,7 @@ export function refusalContract(context: ContractContext): void {
   describe('refusals', () => {
     it.each([
       ['clusterMismatch', { cluster: 'another' }],
-      ['versionUnsupported', { versionMin: 2, versionMax: 9 }],
+      ['versionUnsupported', { versionMin: 3, versionMax: 9 }],
       ['versionUnsupported', { versionMin: 0, versionMax: 0 }],
     ] as const)('a hello is refused with %s', async (reason, identity) => {
       const { harness, open } = context
@@ -29,7 +29,7 @@ export function refusalContract(context: ContractContext): void {
         uid: node.uid,
         reason: RefusalReason[reason],
         versionMin: 1,
-        versionMax: 1,
+        versionMax: 2,
       })
       await harness.waitFor(() => peer.stream.ended, 'the socket to be shut down')
       await harness.waitFor(() => eventsOf(node, 'badInput').length === 1, 'the news')
@@ -44,6 +44,7 @@ export function refusalContract(context: ContractContext): void {
       const node = await startNode(harness, open)
       const peer = await FakePeer.dial(harness, node.address, { versionMin: 0, versionMax: 40 })
       await harness.waitFor(() => isLinked(node, peer.uid), 'the link')
+      expect(node.events).toContainEqual(expect.objectContaining({ type: 'linkUp', protocolVersion: 2 }))
     })
 
     it('a hello with our own uid is refused with sameUid', async () => {

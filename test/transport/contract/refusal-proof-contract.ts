@@ -87,7 +87,7 @@ export function refusalProofContract(context: ContractContext): void {
         ['sameUid', { uid: node.uid }],
         ['superseded', { uid: linked.uid, dial: 3 }],
         ['clusterMismatch', { cluster: 'another' }],
-        ['versionUnsupported', { versionMin: 2, versionMax: 2 }],
+        ['versionUnsupported', { versionMin: 3, versionMax: 3 }],
       ]
       const seen = new Set<string>()
       for (const [reason, identity] of cases) {

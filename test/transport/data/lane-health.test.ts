@@ -39,7 +39,7 @@ async function pair() {
 }
 
 const linkUp = ({ node }: EndpointNode, peer: EndpointNode) =>
-  node.onEvent({ type: 'linkUp', peer: peer.node.hello, session: 2 })
+  node.onEvent({ type: 'linkUp', peer: peer.node.hello, session: 2, protocolVersion: 2 })
 
 describe('a new control link', () => {
   it.each(['one end', 'both ends'])('replaces both lanes at once when %s act on it', async (who) => {

@@ -286,8 +286,8 @@ export class LaneWorld {
   link(a: FakeNode, b: FakeNode): void {
     if (this.links.has(linkKey(a, b))) return
     this.links.add(linkKey(a, b))
-    a.onEvent({ type: 'linkUp', peer: b.hello, session: 1 })
-    b.onEvent({ type: 'linkUp', peer: a.hello, session: 1 })
+    a.onEvent({ type: 'linkUp', peer: b.hello, session: 1, protocolVersion: 2 })
+    b.onEvent({ type: 'linkUp', peer: a.hello, session: 1, protocolVersion: 2 })
   }
 
   /** The link and the lanes between two nodes end; links are not made again before `heal`. */

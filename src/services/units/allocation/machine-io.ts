@@ -17,7 +17,7 @@ export interface Term {
 export interface DownedEntry {
   readonly uid: Uid
   readonly nodeId: string
-  /** The host of its address. Release 0.1.0 does not send it. */
+  /** The host of its address. */
   readonly host?: string | undefined
   readonly forMs: number
 }
@@ -42,7 +42,7 @@ export type AllocationMessage =
       readonly offers: readonly Offer[]
       readonly holds: readonly string[]
       readonly downed: readonly DownedEntry[]
-      /** Refusals that the sender has observed. Release 0.1.0 does not send them. */
+      /** Refusals that the sender has observed. */
       readonly refusals?: readonly Refusal[] | undefined
     }
   /**
@@ -56,8 +56,7 @@ export type AllocationMessage =
       readonly report: number
       readonly units: readonly string[]
       /**
-       * How often each unit was assigned in this term; 0 if the receiver already held it. Empty from a
-       * coordinator of an older release.
+       * How often each unit was assigned in this term; 0 if the receiver already held it.
        */
       readonly assignmentNumbers: readonly number[]
       /**

@@ -13,9 +13,9 @@ export interface Offer {
   /** The number of shards, named `group#0` and so on. If it is 0, the group is a single unit. */
   readonly shards: number
   readonly standBy: StandBy | undefined
-  /** The member keeps its units, but takes no more. A coordinator before release 0.5.0 ignores it. */
+  /** The member keeps its units, but takes no more. */
   readonly isPaused?: boolean | undefined
-  /** The `version` of the member's typed state. Releases before 0.6.0 neither send nor read it. */
+  /** The `version` of the member's typed state. */
   readonly stateVersion?: number | undefined
 }
 

@@ -16,7 +16,7 @@ const TICK_MS = 1000
 /** A removed member that may still run units, because it may not know of its removal. */
 export interface DownedMember {
   readonly nodeId: string
-  /** Undefined if the removal was reported by a 0.1.0 member. */
+  /** Undefined if the report of the removal names no host. */
   readonly host: string | undefined
   /** Undefined if it named no site, or if another member reported the removal. */
   readonly site?: Site | undefined

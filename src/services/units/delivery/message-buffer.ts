@@ -39,7 +39,7 @@ export type Obstacle =
 export type UnitLocation = {
   /** Changes each time the owner rewrites its directory record. */
   readonly mark: number
-  /** Changes each time the unit returns to this owner. Releases before 0.5.0 record none. */
+  /** Changes each time the unit returns to this owner. A stored record may have none. */
   readonly tenure?: number
 } & (
   | { readonly isOpen: true; readonly uid: Uid }

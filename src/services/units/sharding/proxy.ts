@@ -38,8 +38,7 @@ export interface UnitSender {
 
 const TIMEOUT_MS = 60_000
 const POLL_MS = 50
-const ADVICE =
-  'Call sharded() with this name on a member. Pass `shards` to skip the wait, or if the hosts run a release before 0.3.0'
+const ADVICE = 'Call sharded() with this name on a member. Pass `shards` to skip the wait'
 
 export const shardCount = integer(1, UNIT_LIMITS.shardsMax)
 const entityId = text(UNIT_LIMITS.entityBytesMax)

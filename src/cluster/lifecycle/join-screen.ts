@@ -1,0 +1,47 @@
+/** Connects a `JoinScreen` to the lanes and the control links of one incarnation. */
+import type { UniqueAddress } from '../../core/model/address.js'
+import { isSkeinError, SkeinError } from '../../errors.js'
+import type { Endpoints } from '../../messaging/endpoints.js'
+import { nodeText } from '../../messaging/log/event-text.js'
+import {
+  FEATURES_TOPIC,
+  JoinScreen,
+  type JoinScreenPorts,
+  UNSUPPORTED_PEER,
+} from '../../wire/previous-release.js'
+
+interface ScreenedIncarnation {
+  readonly identity: { readonly nodeId: string; readonly uid: string }
+  readonly endpoints: Endpoints
+  readonly isInside: boolean
+  fail(error: SkeinError): void
+}
+
+export function joinScreenOf(
+  incarnation: ScreenedIncarnation,
+  ports: Pick<JoinScreenPorts, 'submit' | 'send'>,
+): JoinScreen {
+  const { identity, endpoints } = incarnation
+  return new JoinScreen({
+    ...ports,
+    self: identity.uid,
+    probe: (peer, timeoutMs) => probe(endpoints, peer, timeoutMs),
+    onOffer(member) {
+      // Safety: a node that only ignored the offer could found a second cluster.
+      const text = `node ${identity.nodeId} cannot join through ${nodeText(member)}: ${UNSUPPORTED_PEER.text}. This node is closed`
+      if (!incarnation.isInside) incarnation.fail(new SkeinError('ERR_SKEIN_JOIN_REFUSED', text))
+    },
+  })
+}
+
+async function probe(endpoints: Endpoints, peer: UniqueAddress, timeoutMs: number) {
+  const association = endpoints.forSystem(peer).plane.ensureIfRoom(peer.uid, peer.address, peer.nodeId)
+  if (association === undefined) return 'unknown'
+  try {
+    await association.client.request(FEATURES_TOPIC, '', { timeoutMs })
+    return 'supported'
+  } catch (error) {
+    if (association.dialFault === UNSUPPORTED_PEER) return 'unsupported'
+    return isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER' ? 'supported' : 'unknown'
+  }
+}
