@@ -2,8 +2,8 @@
 
 import { refuseOptions } from '../options/argument.js'
 import { type Codec, decodeValue, encodeValue } from './codecs/codec.js'
-import type { TypedStream } from './codecs/typed-stream.js'
-import { decodeStream, encodeStream } from './codecs/value-stream.js'
+import { type TypedStream, typedStream } from './codecs/typed-stream.js'
+import { decodeStream, encodeStream, MESSAGE_BYTES_MAX } from './codecs/value-stream.js'
 import { readsAtOnce } from './dispatch/lending.js'
 import type { HandleOptions } from './flow/handle-options.js'
 import { NO_HEADERS } from './headers.js'
@@ -11,7 +11,6 @@ import type {
   ByteContext,
   ByteMessaging,
   MessageContext,
-  MessageStream,
   RequestOptions,
   SendOptions,
   StreamOptions,
@@ -77,11 +76,14 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
   readonly #messaging: ByteMessaging<To>
   readonly #requestCodec: Codec<In>
   readonly #responseCodec: Codec<Out>
+  /** Undefined for a custom `ByteMessaging`, which gets the default. */
+  readonly #bytesMax: number | undefined
 
   constructor(messaging: ByteMessaging<To>, requestCodec: Codec<In>, responseCodec: Codec<Out>) {
     this.#messaging = messaging
     this.#requestCodec = requestCodec
     this.#responseCodec = responseCodec
+    this.#bytesMax = Reflect.get(messaging, MESSAGE_BYTES_MAX)
   }
 
   send(to: To, topic: string, value: In, options?: SendOptions): boolean {
@@ -94,8 +96,10 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
   }
 
   stream(to: To, topic: string, source?: AsyncIterable<In>, options?: StreamOptions): TypedStream<Out> {
-    const chunks = source === undefined ? undefined : encodeStream(this.#requestCodec, topic, source)
-    return new DecodedStream(this.#messaging.stream(to, topic, chunks, options), this.#responseCodec, topic)
+    const chunks =
+      source === undefined ? undefined : encodeStream(this.#requestCodec, topic, source, this.#bytesMax)
+    const stream = this.#messaging.stream(to, topic, chunks, options)
+    return typedStream(stream, () => decodeStream(this.#responseCodec, topic, stream, this.#bytesMax))
   }
 
   handle(topic: string, handler: TypedHandler<In, Out>, options?: HandleOptions): () => void {
@@ -115,8 +119,13 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
   handleStream(topic: string, handler: TypedStreamHandler<In, Out>, extra?: unknown): () => void {
     refuseOptions(extra)
     return this.#messaging.handleStream(topic, (incoming, context) => {
-      const outgoing = handler(decodeStream(this.#requestCodec, topic, incoming), withHeaders(context))
-      return Symbol.asyncIterator in outgoing ? encodeStream(this.#responseCodec, topic, outgoing) : outgoing
+      const outgoing = handler(
+        decodeStream(this.#requestCodec, topic, incoming, this.#bytesMax),
+        withHeaders(context),
+      )
+      return Symbol.asyncIterator in outgoing
+        ? encodeStream(this.#responseCodec, topic, outgoing, this.#bytesMax)
+        : outgoing
     })
   }
 }
@@ -126,28 +135,4 @@ function withHeaders(context: ByteContext): MessageContext {
   if (context.headers !== undefined) return context as MessageContext
   const { from, topic, lane, signal } = context
   return { ...context, from, topic, lane, signal, headers: NO_HEADERS }
-}
-
-class DecodedStream<Out> implements TypedStream<Out> {
-  readonly #stream: MessageStream
-  readonly #codec: Codec<Out>
-  readonly #topic: string
-
-  constructor(stream: MessageStream, codec: Codec<Out>, topic: string) {
-    this.#stream = stream
-    this.#codec = codec
-    this.#topic = topic
-  }
-
-  get sent(): Promise<void> {
-    return this.#stream.sent
-  }
-
-  cancel(reason?: string): void {
-    this.#stream.cancel(reason)
-  }
-
-  [Symbol.asyncIterator](): AsyncIterator<Out> {
-    return decodeStream(this.#codec, this.#topic, this.#stream)
-  }
 }

@@ -16,6 +16,7 @@ import {
 } from './codecs/message-type.js'
 import { payloadOf } from './codecs/shape.js'
 import { openStream, type StreamTopic, streamHandlerOf } from './codecs/typed-stream.js'
+import { MESSAGE_BYTES_MAX } from './codecs/value-stream.js'
 import type { Interceptor } from './dispatch/interceptors.js'
 import { isSystemTopic, type TopicTable } from './dispatch/topics.js'
 import { about } from './failures.js'
@@ -61,6 +62,10 @@ export abstract class Messenger<To> implements Messaging<To> {
     this.#resolve = resolve
   }
 
+  get [MESSAGE_BYTES_MAX](): number {
+    return this.#topics.options.messageBytesMax
+  }
+
   protected get topics(): TopicTable {
     return this.#topics
   }
@@ -91,7 +96,7 @@ export abstract class Messenger<To> implements Messaging<To> {
 
   stream<Stream>(to: To, topic: StreamTopic, source?: unknown, options?: StreamOptions): Stream {
     if (options !== undefined) checkStream(options, topic)
-    return openStream(topic, source, options, (name, chunks, own) =>
+    return openStream(topic, source, options, this[MESSAGE_BYTES_MAX], (name, chunks, own) =>
       this.#linkFor(to, name, true).stream(name, chunks, own),
     )
   }
@@ -129,7 +134,11 @@ export abstract class Messenger<To> implements Messaging<To> {
     if (typeof topic === 'string')
       return registered(() => this.#topics.handleStream(topic, handler as StreamHandler), signal)
     const type = isStreamType(topic) ? topic : typeOf(topic as AnyMessageType)
-    const typed = streamHandlerOf(type, handler as (input: never, context: MessageContext) => unknown)
+    const typed = streamHandlerOf(
+      type,
+      handler as (input: never, context: MessageContext) => unknown,
+      this[MESSAGE_BYTES_MAX],
+    )
     return registered(() => this.#topics.handleStream(type.topic, typed), signal)
   }
 
@@ -188,8 +197,12 @@ class NamedPeer<To> implements Peer {
 
   stream<Stream>(topic: StreamTopic, source?: unknown, options?: StreamOptions): Stream {
     if (options !== undefined) checkStream(options, topic)
-    return openStream(topic, source, options, (name, chunks, own) =>
-      this.#current(name).stream(name, chunks, own),
+    return openStream(
+      topic,
+      source,
+      options,
+      this.#link.endpoint.options.messageBytesMax,
+      (name, chunks, own) => this.#current(name).stream(name, chunks, own),
     )
   }
 

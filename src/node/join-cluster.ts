@@ -7,6 +7,7 @@ import type { MemberNode } from '../cluster/member-node.js'
 import type { Membership } from '../cluster/membership.js'
 import { describeOptions } from '../cluster/options/describe.js'
 import type { Known } from '../cluster/options/member-options.js'
+import { logger as checkedLogger } from '../options/checks.js'
 import { DefaultLogger, needsAction } from '../options/default-logger.js'
 import type { ServiceDisk } from '../services/assembly/services.js'
 import { FaultFeed } from '../services/storage/faults.js'
@@ -61,7 +62,8 @@ export async function joinWithDependencies(
   // Validate all options before writing to disk.
   const described = describeOptions(options)
   const faults = new FaultFeed()
-  const { signal, logger } = options
+  const { signal } = options
+  const logger = options.logger && checkedLogger(options.logger, 'logger')
   // The wait precedes every bind, because a predecessor holds the same ports.
   const opened = await openStorage(dataDir, faults.note, {
     limitMs: described['joinTimeoutMs']!.value as number,

@@ -2,10 +2,13 @@
  * Validators for option values. A `Check` returns a normalized value or throws an error that says what it
  * expected.
  */
+
 import { isIP } from 'node:net'
 import { type Address, addressKey, normalHost, parseAddress } from '../core/model/address.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
+import { DefaultLogger } from './default-logger.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
+import { BoundaryLogger } from './log-boundary.js'
 import type { Logger } from './types.js'
 
 /** Turns a given value into a valid one or throws `InvalidOptionError`. */
@@ -207,7 +210,8 @@ export const logger: Check<Logger> = (value, path) => {
       'an object with the functions debug, info, warn and error (obj, msg)',
     )
   }
-  return value as Logger
+  const isOwn = value instanceof DefaultLogger || value instanceof BoundaryLogger
+  return isOwn ? value : new BoundaryLogger(value as Logger)
 }
 
 /** As in `fetch`, `null` means no signal, and a signal may come from a polyfill or another realm. */

@@ -2,6 +2,7 @@
  * The logger of a node, client or transport that was given none. It discards the log, except for the lines that
  * need the user's action. It shows each kind of those once, as a process warning.
  */
+import { warnProcess } from './log-boundary.js'
 import type { Logger } from './types.js'
 
 /** Names can be generated, so the number of warnings with one code has a bound. */
@@ -24,7 +25,7 @@ export class DefaultLogger implements Logger {
     const subjects = this.#subjectsByCode.get(code) ?? new Set()
     if (subjects.has(subject) || subjects.size >= SUBJECTS_MAX) return
     this.#subjectsByCode.set(code, subjects.add(subject))
-    process.emitWarning(text(), { type: 'SkeinWarning', code, detail: DETAIL })
+    warnProcess(text(), code, [DETAIL])
   }
 }
 

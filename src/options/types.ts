@@ -4,7 +4,7 @@ import type { Transport, TransportOptions } from '../transport/transport.js'
 
 /**
  * A structured logger, compatible with `pino`. `facts` contains `cluster`, `nodeId`, `uid` and the `event`.
- * An error is passed as `err`.
+ * An error is passed only as `err`. `message` is one line of at most 4,096 characters.
  */
 export interface Logger {
   debug(facts: object, message: string): void

@@ -3,8 +3,8 @@ import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../errors.js'
 import { STRUCTURED_CODEC } from '../../messaging/codecs/structured.js'
 import { jsonSizeFault } from '../../options/json-text.js'
+import { printable } from '../../options/printable.js'
 import { wrongUsage } from '../operate/operator-error.js'
-import { printable } from './printable.js'
 
 export const ENCODINGS = ['json', 'structured', 'text', 'base64'] as const
 

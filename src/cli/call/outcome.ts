@@ -1,9 +1,9 @@
 /** Reports why `skein call` has failed, and chooses its exit code. */
 import { isSkeinError, type SkeinError } from '../../errors.js'
 import { declaredCodeReceived } from '../../messaging/remote-error.js'
+import { printable } from '../../options/printable.js'
 import { EXIT, type ExitName } from '../exit.js'
 import { OperatorError } from '../operate/operator-error.js'
-import { printable } from './printable.js'
 
 const EXITS: Readonly<Partial<Record<string, ExitName>>> = {
   ERR_SKEIN_INVALID_OPTION: 'notBegun',

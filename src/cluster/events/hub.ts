@@ -178,10 +178,9 @@ export class EventHub {
   #logEvent(event: ShellEvent): void {
     if (this.#owner.logger instanceof DefaultLogger) return
     const { level, text } = eventText(event)
-    const facts = event.type === 'handlerFailed' ? { event, err: event.error } : { event }
     // The log is the only record of an error that no caller gets.
     const isRepeat = (event.type !== 'handlerFailed' || mayHaveCaller(event)) && this.#repeats.absorbs(event)
-    this.log({ level: isRepeat ? 'debug' : level, text }, facts)
+    this.log({ level: isRepeat ? 'debug' : level, text }, { event })
   }
 
   /** Writes a log line with the node's identity. Errors of the logger are rethrown in a later task. */

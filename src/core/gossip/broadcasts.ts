@@ -76,7 +76,9 @@ export class Broadcasts {
     const fresh = entry.broadcasts.slice(-(entry.sent - before))
     const count = entry.sent - before - fresh.length
     if (count > 0) this.context.publish({ type: 'broadcastsMissed', from, count })
-    for (const { name, bytes } of fresh) this.context.publish({ type: 'broadcast', from, name, bytes })
+    // A copy, because the stored bytes share their buffer with other messages.
+    for (const { name, bytes } of fresh)
+      this.context.publish({ type: 'broadcast', from, name, bytes: Uint8Array.prototype.slice.call(bytes) })
   }
 
   private publishOwn(): void {

@@ -7,6 +7,7 @@ import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { warnProcess } from '../../options/log-boundary.js'
 import { receiveInOrder, sendInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { decodePacket, encodePacket } from './packet-codec.js'
@@ -147,7 +148,7 @@ export class ServerGroup {
     if (performance.now() - this.#warnedAtMs < LIMITS.warningMs) return
     this.#warnedAtMs = performance.now()
     const detail = `Socket.IO namespace ${namespace}. To receive every error: io.of('/').adapter.on('error', …)`
-    process.emitWarning(String(error), { type: 'SkeinWarning', detail })
+    warnProcess(String(error), undefined, [detail])
   }
 
   #open(): void {

@@ -161,7 +161,7 @@ export class AllMembers {
       return requestChannel.tracePromise(() => delegation.ask(member, trace.headers), trace)
     }
     if (!topics.interceptors.isOn) return ask(given)
-    const call = callOf('out', 'request', topic, to, given)
+    const call = callOf('out', 'request', { topic }, to, given)
     return bytesFor(topic, await topics.interceptors.request(call, bytes, () => ask(call.headers)))
   }
 

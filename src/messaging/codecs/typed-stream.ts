@@ -21,7 +21,7 @@ import {
   withInput,
 } from './message-type.js'
 import { payloadOf, type Refuse } from './shape.js'
-import { chunkOf, readValues } from './value-stream.js'
+import { chunkOf, type Framing, readValues } from './value-stream.js'
 
 /**
  * A `MessageStream` of values. An undecodable value throws `CodecError` in the read loop and cancels the
@@ -57,25 +57,27 @@ type Open = (topic: string, chunks: AsyncIterable<Payload> | undefined, options:
 /** A function runs when the first value is wanted. A source is never awaited, because it may also be a thenable. */
 type Values = StreamSource<unknown> | (() => Promise<StreamSource<unknown>>)
 
-/** The codec that errors in the framing name. Errors in a value name the codec of its message type. */
-const FRAMING = 'message'
+/** Errors in the framing name the codec `message`. Errors in a value name the codec of its message type. */
+function framingOf({ topic }: MessageType | StreamType, bytesMax: number): Framing {
+  return { codecName: 'message', topic, bytesMax }
+}
 
 /** Opens a stream of bytes for a string topic, and one of values for a message type. Validate `options` first. */
 export function openStream<Stream>(
   given: StreamTopic,
   source: unknown,
   options: StreamOptions | undefined,
+  bytesMax: number,
   open: Open,
 ): Stream {
   const own = readOptions(given, options ?? {})
-  if (isStreamType(given)) return openDeclared(given, source, own, open) as Stream
+  if (isStreamType(given)) return openDeclared(given, framingOf(given, bytesMax), source, own, open) as Stream
   if (typeof given === 'string')
     return open(given, source as AsyncIterable<Payload> | undefined, own) as Stream
   const type = typeOf(given as AnyMessageType)
-  const stream = open(type.topic, chunksOfSource(type, source), own)
-  return typedStream(stream, () =>
-    readValues(FRAMING, type.topic, stream, (bytes) => readAnswer(type, bytes)),
-  ) as Stream
+  const framing = framingOf(type, bytesMax)
+  const stream = open(type.topic, chunksOfSource(type, framing, source), own)
+  return typedStream(stream, () => readValues(framing, stream, (bytes) => readAnswer(type, bytes))) as Stream
 }
 
 /** Copies the options, because a router's stream may wait for an instance, or move to another. */
@@ -86,6 +88,7 @@ function readOptions(given: StreamTopic, { headers, signal, parent, timeoutMs }:
 
 function openDeclared(
   type: StreamType,
+  framing: Framing,
   input: unknown,
   options: OpenOptions,
   open: Open,
@@ -95,10 +98,11 @@ function openDeclared(
   const onDiscarded = (error: unknown) => {
     failure = { error }
   }
-  const chunks = type.stream === 'server' ? chunksOfRequest(type, input) : chunksOfSource(type, input)
+  const chunks =
+    type.stream === 'server' ? chunksOfRequest(type, framing, input) : chunksOfSource(type, framing, input)
   const stream = open(topic, chunks, { ...options, onDiscarded })
   const reader = stream[Symbol.asyncIterator]()
-  const values = readValues(FRAMING, topic, { [Symbol.asyncIterator]: () => reader }, (bytes) => {
+  const values = readValues(framing, { [Symbol.asyncIterator]: () => reader }, (bytes) => {
     // One chunk can hold thousands of values, which would delay a timeout or a cancellation.
     if (failure !== undefined) throw failure.error
     return readAnswer(type, bytes)
@@ -112,7 +116,7 @@ function openDeclared(
   return typedStream(stream, () => iterator)
 }
 
-function typedStream(stream: MessageStream, iterate: () => AsyncIterator<unknown>): TypedStream<unknown> {
+export function typedStream<Out>(stream: MessageStream, iterate: () => AsyncIterator<Out>): TypedStream<Out> {
   return {
     get sent() {
       return stream.sent
@@ -122,36 +126,51 @@ function typedStream(stream: MessageStream, iterate: () => AsyncIterator<unknown
   }
 }
 
-function chunksOfSource(type: MessageType | StreamType, source: unknown): AsyncIterable<Payload> | undefined {
+function chunksOfSource(
+  type: MessageType | StreamType,
+  framing: Framing,
+  source: unknown,
+): AsyncIterable<Payload> | undefined {
   if (source === undefined) return undefined
-  if (isSource(source)) return chunksOf(type.topic, (value) => payloadOf(type.input, value), source)
+  if (isSource(source)) return chunksOf(framing, (value) => payloadOf(type.input, value), source)
   const expected =
     "an array or async iterable; pass one value as [value], or declare the type with stream: 'server'"
   throw new InvalidOptionError('source', source, expected)
 }
 
 /** Encodes the request at once, so that the caller may change the value afterwards. */
-function chunksOfRequest({ topic, input }: StreamType, request: unknown): AsyncIterable<Payload> {
+function chunksOfRequest(
+  { topic, input }: StreamType,
+  framing: Framing,
+  request: unknown,
+): AsyncIterable<Payload> {
   if (isAsyncIterable(request) || String(Object(request)[Symbol.toStringTag]) === 'Generator') {
     const expected = `one value, because ${JSON.stringify(topic)} is declared with stream: 'server'. To send many, declare stream: 'bidi'`
     throw new InvalidOptionError('request', request, expected)
   }
   const bytes = new Uint8Array(input.encode(request))
-  return chunksOf(topic, () => bytes, [bytes])
+  return chunksOf(framing, () => bytes, [bytes])
 }
 
 type AnyStreamHandler = (input: never, context: MessageContext) => unknown
 
 /** Adapts a typed stream handler to bytes. */
-export function streamHandlerOf(type: MessageType | StreamType, given: AnyStreamHandler): StreamHandler {
+export function streamHandlerOf(
+  type: MessageType | StreamType,
+  given: AnyStreamHandler,
+  bytesMax: number,
+): StreamHandler {
   if (typeof given !== 'function') throw new InvalidOptionError('handler', given, 'a function')
-  const { topic, output } = type
+  const { output } = type
+  const framing = framingOf(type, bytesMax)
   const { conform, declare } = output
   const encode = (value: unknown) => payloadOf(output, value)
   const respond: Respond = (values) =>
-    chunksOf(topic, encode, conform === undefined ? values : conformed(conform, values))
+    chunksOf(framing, encode, conform === undefined ? values : conformed(conform, values))
   const isServer = isStreamType(type) && type.stream === 'server'
-  const handler = isServer ? ofRequest(type, given, respond) : ofValues(type, given, respond)
+  const handler = isServer
+    ? ofRequest(type, framing, given, respond)
+    : ofValues(type, framing, given, respond)
   if (declare === undefined) return handler
   const declaring: StreamHandler = (incoming, context) =>
     withDeclaredErrors(() => handler(incoming, context), declare) as ReturnType<StreamHandler>
@@ -162,10 +181,15 @@ export function streamHandlerOf(type: MessageType | StreamType, given: AnyStream
 /** Turns a handler's values into chunks. */
 type Respond = (values: Values) => AsyncIterable<Uint8Array>
 
-function ofRequest(type: StreamType, handler: AnyStreamHandler, respond: Respond): StreamHandler {
+function ofRequest(
+  type: StreamType,
+  framing: Framing,
+  handler: AnyStreamHandler,
+  respond: Respond,
+): StreamHandler {
   return (incoming, context) =>
     respond(async () => {
-      const request = await readRequest(type, incoming)
+      const request = await readRequest(type, framing, incoming)
       // A handler that listens for the abort would miss one that preceded it.
       return context.signal.aborted ? [] : responsesOf(type.topic, handler(request as never, context))
     })
@@ -173,6 +197,7 @@ function ofRequest(type: StreamType, handler: AnyStreamHandler, respond: Respond
 
 function ofValues(
   type: MessageType | StreamType,
+  framing: Framing,
   handler: AnyStreamHandler,
   respond: Respond,
 ): StreamHandler {
@@ -180,7 +205,7 @@ function ofValues(
   return (incoming, context) => {
     const isDeclared = type.stream !== undefined
     if (isDeclared && incoming instanceof IncomingHalf) incoming.endsWithHandler = true
-    const result = handler(readValues(FRAMING, type.topic, incoming, read) as never, context)
+    const result = handler(readValues(framing, incoming, read) as never, context)
     if (isSource(result)) return respond(result)
     if (!isDeclared) return result as Promise<void>
     // The handler may reject before the stream asks for its first response.
@@ -196,13 +221,14 @@ async function* conformed(conform: (value: unknown) => unknown, values: Values) 
 /** Waits for the end of the input, as gRPC does, so that no further value is dropped silently. */
 async function readRequest(
   { topic, input }: StreamType,
+  framing: Framing,
   incoming: AsyncIterable<Uint8Array>,
 ): Promise<unknown> {
   const refuse: Refuse = (issues, cause) => refusedRequest(topic, issues, cause)
   const wrongCount = (count: string) =>
     refuse([{ message: `a server stream takes one request, but the caller sent ${count}`, path: [] }])
   let request: Uint8Array | undefined
-  for await (const bytes of readValues(FRAMING, topic, incoming, (bytes) => bytes)) {
+  for await (const bytes of readValues(framing, incoming, (bytes) => bytes)) {
     if (request !== undefined) throw wrongCount('more')
     request = bytes
   }
@@ -230,7 +256,7 @@ function isSource(value: unknown): value is StreamSource<unknown> {
  * Yields a chunk for each value. Speed: this is the only generator between the application's and the lane,
  * because each one costs several promises per value.
  */
-async function* chunksOf(topic: string, encode: (value: unknown) => Payload, values: Values) {
+async function* chunksOf(framing: Framing, encode: (value: unknown) => Payload, values: Values) {
   for await (const value of typeof values === 'function' ? await values() : values)
-    yield chunkOf(FRAMING, topic, encode(value))
+    yield chunkOf(framing, encode(value))
 }

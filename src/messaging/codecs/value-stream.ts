@@ -1,7 +1,6 @@
 /**
  * Frames values in a byte stream, each as a 4-byte little-endian length followed by its bytes. A length above
- * 64 MiB fails the stream before any memory is allocated for it. The `messageBytesMax` option does not change
- * this limit.
+ * the node's `messageBytesMax` fails the stream before any memory is allocated for it.
  */
 
 import { writeUtf8 } from '../../platform/utf8.js'
@@ -12,18 +11,28 @@ import { type Codec, CodecError, decodeValue, encodeValue } from './codec.js'
 
 const LENGTH_BYTES = 4
 const NOTHING = new Uint8Array(0)
-const VALUE_BYTES_MAX = MESSAGING_LIMITS.messageBytesMax
+
+/** The key under which a node states its `messageBytesMax`, also to another copy of the package. */
+export const MESSAGE_BYTES_MAX = Symbol.for('skein.messageBytesMax')
+
+/** What the framing of one stream needs: the names for its errors, and the size limit of a value. */
+export interface Framing {
+  readonly codecName: string
+  readonly topic: string
+  readonly bytesMax: number
+}
 
 /** Yields one chunk per value. Throws `CodecError` for a value that cannot be encoded or is too long. */
 export async function* encodeStream<T>(
   codec: Codec<T>,
   topic: string,
   values: AsyncIterable<T>,
+  bytesMax: number = MESSAGING_LIMITS.messageBytesMax,
 ): AsyncGenerator<Uint8Array, void, undefined> {
+  const framing = { codecName: codec.name, topic, bytesMax }
   // A custom `ByteMessaging` may transfer a chunk, so each has its own buffer.
   const allocate = (size: number) => new Uint8Array(size)
-  for await (const value of values)
-    yield chunkOf(codec.name, topic, encodeValue(codec, topic, value), allocate)
+  for await (const value of values) yield chunkOf(framing, encodeValue(codec, topic, value), allocate)
 }
 
 /**
@@ -31,13 +40,12 @@ export async function* encodeStream<T>(
  * Node's pool, because a new `ArrayBuffer` costs more than encoding the value.
  */
 export function chunkOf(
-  codecName: string,
-  topic: string,
+  framing: Framing,
   payload: Payload,
   allocate: (size: number) => Uint8Array = Buffer.allocUnsafe,
 ): Uint8Array {
   const length = typeof payload === 'string' ? Buffer.byteLength(payload) : payload.length
-  if (length > VALUE_BYTES_MAX) throw tooLong('ERR_SKEIN_INVALID_OPTION', codecName, topic, length)
+  if (length > framing.bytesMax) throw tooLong('ERR_SKEIN_INVALID_OPTION', framing, length)
   const chunk = allocate(LENGTH_BYTES + length)
   for (let at = 0; at < LENGTH_BYTES; at++) chunk[at] = length >>> (8 * at)
   if (typeof payload === 'string') writeUtf8(chunk, LENGTH_BYTES, payload, length)
@@ -53,14 +61,16 @@ export function decodeStream<T>(
   codec: Codec<T>,
   topic: string,
   chunks: AsyncIterable<Uint8Array>,
+  bytesMax: number = MESSAGING_LIMITS.messageBytesMax,
 ): AsyncGenerator<T, void, undefined> {
-  return readValues(codec.name, topic, chunks, (bytes) => decodeValue(codec, topic, bytes))
+  return readValues({ codecName: codec.name, topic, bytesMax }, chunks, (bytes) =>
+    decodeValue(codec, topic, bytes),
+  )
 }
 
 /** Like `decodeStream`, for a `read` that throws its own errors. */
 export async function* readValues<T>(
-  codecName: string,
-  topic: string,
+  framing: Framing,
   chunks: AsyncIterable<Uint8Array>,
   read: (bytes: Uint8Array) => T,
 ): AsyncGenerator<T, void, undefined> {
@@ -76,7 +86,7 @@ export async function* readValues<T>(
         const head = reassembler.take(LENGTH_BYTES)
         if (head === undefined) break
         length = (head[0]! | (head[1]! << 8) | (head[2]! << 16) | (head[3]! << 24)) >>> 0
-        if (length > VALUE_BYTES_MAX) throw tooLong('ERR_SKEIN_REMOTE_ERROR', codecName, topic, length)
+        if (length > framing.bytesMax) throw tooLong('ERR_SKEIN_REMOTE_ERROR', framing, length)
       }
       const bytes = reassembler.take(length)
       if (bytes === undefined) break
@@ -89,19 +99,18 @@ export async function* readValues<T>(
   if (length === undefined && reassembler.isEmpty) return
   throw new CodecError(
     'ERR_SKEIN_REMOTE_ERROR',
-    codecName,
-    topic,
+    framing.codecName,
+    framing.topic,
     'the stream ended within a value; the earlier values are complete',
   )
 }
 
 function tooLong(
   code: 'ERR_SKEIN_INVALID_OPTION' | 'ERR_SKEIN_REMOTE_ERROR',
-  codecName: string,
-  topic: string,
+  { codecName, topic, bytesMax }: Framing,
   bytes: number,
 ): CodecError {
-  const why = `a value of ${bytes} bytes exceeds the limit of ${VALUE_BYTES_MAX}; the stream was ended. Split the value`
+  const why = `a value of ${bytes} bytes exceeds messageBytesMax (${bytesMax}); the stream was ended. Split the value, or raise the limit on both nodes`
   return new CodecError(code, codecName, topic, why)
 }
 

@@ -14,19 +14,24 @@ import { isBytes, isThenable, type Payload } from '../bytes.js'
 import { certificateOf } from '../caller-certificate.js'
 import { checkHeaders, emptyRecord, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import { expectsResponse, InterceptedContext } from '../message-context.js'
+import { hasCaller, InterceptedContext } from '../message-context.js'
 import type { BorrowedBytes, Handler, Sender, StreamHandler } from '../types.js'
 import type { ProgramWarnings } from './program-warnings.js'
 import { inCurrentContext, laterInCurrentContext } from './stream-context.js'
 import { withDeclaredErrors } from './stream-errors.js'
+import { type Subject, subjectOf } from './subject.js'
 
 /** Describes the message, request or stream being intercepted. */
 export interface Call {
   /** `out` if this node is sending, `in` if a local handler is about to run. */
   readonly direction: 'in' | 'out'
   readonly kind: 'message' | 'request' | 'stream'
-  /** The topic. It is `skein:unit` for messages to units and `skein:topic` for published messages. */
+  /** The topic or message type, also of a publication or a call to a unit. Plain bytes to a unit have `skein:unit`. */
   readonly topic: string
+  /** The name of the singleton, hosted unit or sharded type that the call addresses, if any. */
+  readonly unit?: string | undefined
+  /** The id of the entity that the call addresses, if any. */
+  readonly entity?: string | undefined
   /** The recipient of an outgoing call, or the sender of an incoming one. */
   readonly peer: Sender
   /** Of an incoming call: the caller's certificate, as in `MessageContext`. */
@@ -111,10 +116,15 @@ export class Interceptors {
    * Each call gets its own async context, so that an `enterWith` does not reach the next message of a batch.
    * `declare` recognizes the declared errors of the handler's message type, which an interceptor may throw too.
    */
-  around(handler: Handler, declare?: (thrown: unknown) => unknown): Handler {
+  around(
+    handler: Handler,
+    declare?: (thrown: unknown) => unknown,
+    admit?: (...given: Parameters<Handler>) => void,
+  ): Handler {
     return (bytes, context) => {
-      const kind = expectsResponse(context) ? 'request' : 'message'
-      const call = callOf('in', kind, context.topic, context.from, context.headers)
+      admit?.(bytes, context)
+      const kind = hasCaller(context) ? 'request' : 'message'
+      const call = callOf('in', kind, subjectOf(context.topic, bytes), context.from, context.headers)
       let kept = bytes
       const handled = new CallOutcome(() => {
         const answer = handler(kept, new InterceptedContext(context, call.headers))
@@ -134,7 +144,7 @@ export class Interceptors {
   /** Like `around`, for a stream handler. */
   aroundStream(handler: StreamHandler, declare?: (thrown: unknown) => unknown): StreamHandler {
     return (incoming, context) => {
-      const call = callOf('in', 'stream', context.topic, context.from, context.headers)
+      const call = callOf('in', 'stream', { topic: context.topic }, context.from, context.headers)
       const handled = new CallOutcome(() =>
         inCurrentContext(handler(incoming, new InterceptedContext(context, call.headers))),
       )
@@ -191,24 +201,30 @@ export class Interceptors {
 export function callOf(
   direction: Call['direction'],
   kind: Call['kind'],
-  topic: string,
+  subject: Subject,
   peer: Sender,
   headers: MessageHeaders | undefined,
 ): Call {
   const given = direction === 'out' && headers !== undefined ? checkHeaders(headers) : headers
   const copy = emptyRecord()
   if (given !== undefined) for (const name of Object.keys(given)) copy[name] = given[name]!
-  return new InterceptedCall(direction, kind, topic, peer, copy)
+  return new InterceptedCall(direction, kind, subject, peer, copy)
 }
 
 class InterceptedCall implements Call {
+  declare readonly topic: string
+  declare readonly unit?: string
+  declare readonly entity?: string
+
   constructor(
     readonly direction: Call['direction'],
     readonly kind: Call['kind'],
-    readonly topic: string,
+    subject: Subject,
     readonly peer: Sender,
     readonly headers: Record<string, string>,
-  ) {}
+  ) {
+    Object.assign(this, subject)
+  }
 
   get certificate(): X509Certificate | undefined {
     return this.direction === 'in' ? certificateOf(this.peer) : undefined

@@ -85,7 +85,7 @@ export class TransportLog {
       case 'handlerFailed': {
         // The log is the only record of an error that no caller gets.
         const series = isAnswered(event) ? callSeries(event, 'transport') : undefined
-        return this.#writeFirst(callEventText(event, 'transport'), { event, err: event.error }, series)
+        return this.#writeFirst(callEventText(event, 'transport'), { event }, series)
       }
       case 'deadLetter':
       case 'gated':

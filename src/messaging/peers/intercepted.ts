@@ -1,12 +1,13 @@
 /** Passes outgoing messages, requests and streams through the interceptors. */
 
 import { bytesFor, bytesOfText, isBytes, type Payload } from '../bytes.js'
-import { replaceHeaders } from '../call-options.js'
+import { type InternalRequestOptions, IS_ONE_WAY, replaceHeaders } from '../call-options.js'
 import { callOf } from '../dispatch/interceptors.js'
+import { subjectOf } from '../dispatch/subject.js'
 import type { Link } from '../ports.js'
 import type { OutboundRequests } from '../requests/outbound-requests.js'
 import type { OpenOptions } from '../streams/stream.js'
-import type { MessageStream, RequestOptions, SendOptions } from '../types.js'
+import type { MessageStream, SendOptions } from '../types.js'
 
 /** A link with the operations at the inner end of the interceptor chain. */
 interface InterceptedLink extends Link {
@@ -22,7 +23,7 @@ export function interceptSend(
   options: SendOptions | undefined,
 ): boolean {
   const { endpoint } = link
-  const call = callOf('out', 'message', topic, link.sender, options?.headers)
+  const call = callOf('out', 'message', subjectOf(topic, payload), link.sender, options?.headers)
   // An interceptor may call `next()` after the caller has changed its options.
   const own = replaceHeaders(options, undefined)
   return endpoint.topics.interceptors.send(
@@ -37,10 +38,11 @@ export function interceptRequest(
   link: InterceptedLink,
   topic: string,
   payload: Payload,
-  options: RequestOptions | undefined,
+  options: InternalRequestOptions | undefined,
 ): Promise<Uint8Array> {
   try {
-    const call = callOf('out', 'request', topic, link.sender, options?.headers)
+    const kind = options?.[IS_ONE_WAY] === true ? 'message' : 'request'
+    const call = callOf('out', kind, subjectOf(topic, payload), link.sender, options?.headers)
     const own = replaceHeaders(options, undefined)
     let asked: Promise<Uint8Array> | undefined
     const given = typeof payload === 'string' ? payload : bytesFor(topic, payload)
@@ -52,7 +54,9 @@ export function interceptRequest(
     return Promise.resolve(result).then((answer) =>
       isBytes(answer)
         ? answer
-        : bytesOfText(answer, `the response that an interceptor returned for ${JSON.stringify(topic)}`),
+        : kind === 'message'
+          ? new Uint8Array(0)
+          : bytesOfText(answer, `the response that an interceptor returned for ${JSON.stringify(topic)}`),
     )
   } catch (error) {
     return Promise.reject(error)
@@ -66,7 +70,7 @@ export function interceptStream(
   options: OpenOptions | undefined,
 ): MessageStream {
   const { endpoint } = link
-  const call = callOf('out', 'stream', topic, link.sender, options?.headers)
+  const call = callOf('out', 'stream', { topic }, link.sender, options?.headers)
   return endpoint.topics.interceptors.stream(
     call,
     () => link.streamNow(topic, source, { ...options, headers: call.headers }),

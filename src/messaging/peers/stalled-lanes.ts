@@ -56,7 +56,7 @@ export function logEvent(log: Logger, nodeId: string, event: { readonly type: st
     target.warn({ nodeId, event }, stallText(event as LaneStalled))
   } else if (event.type === 'laneRecovered') log.info({ nodeId, event }, stallText(event as LaneRecovered))
   else if (event.type === 'handlerFailed' && !isAnswered(event))
-    log.warn({ nodeId, event, err: (event as { error?: unknown }).error }, 'a handler failed')
+    log.warn({ nodeId, event }, 'a handler failed')
   else if (isVersionRefusal(event))
     needsAction(log, 'SKEIN_LANE_REJECTED').warn({ nodeId, event }, unsupportedPeerText(peerText(event.peer)))
   else log.debug({ nodeId, event }, event.type)

@@ -6,7 +6,10 @@ import type { Sender } from '../types.js'
 export interface RequestTrace {
   readonly from: Sender
   readonly to: Sender
+  /** As in the `Call` of an interceptor. */
   readonly topic: string
+  readonly unit?: string | undefined
+  readonly entity?: string | undefined
   /** A `start` subscriber can replace the headers that are sent. */
   headers?: MessageHeaders | undefined
   /** Set before `asyncEnd`, unless the request failed. */

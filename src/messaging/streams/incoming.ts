@@ -32,7 +32,10 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   hasReaderStopped = false
   /** True if the handler may not continue to read after it has finished. */
   endsWithHandler = false
-  private readonly buffered = new ChunkQueue()
+  /** Private at run time, as are `#owner` and `#pace`, because the application may log this object. */
+  readonly #buffered = new ChunkQueue()
+  readonly #owner: IncomingOwner
+  readonly #pace: LoopPace | undefined
   private pendingReads: PendingRead[] = []
   /** Bytes that the peer may still send. */
   private creditBytes: number
@@ -45,12 +48,18 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   private hasWaited = false
 
   constructor(
-    private readonly owner: IncomingOwner,
-    readonly pace?: LoopPace,
+    owner: IncomingOwner,
+    pace?: LoopPace,
     windowBytes: number = MESSAGING_LIMITS.streamWindowBytes,
   ) {
+    this.#owner = owner
+    this.#pace = pace
     this.creditBytes = windowBytes
     this.grantBytesMin = windowBytes >> 2
+  }
+
+  get pace(): LoopPace | undefined {
+    return this.#pace
   }
 
   [Symbol.asyncIterator](): this {
@@ -61,7 +70,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   /** Returns buffered chunks first. After those, every call on a failed stream rejects. */
   next(): Promise<Result> {
     this.isClaimed = true
-    const pause = this.buffered.isEmpty ? undefined : this.pace?.pause()
+    const pause = this.#buffered.isEmpty ? undefined : this.#pace?.pause()
     return pause === undefined ? this.read() : this.readAfter(pause)
   }
 
@@ -70,7 +79,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   }
 
   private read(): Promise<Result> {
-    const chunk = this.buffered.shift()
+    const chunk = this.#buffered.shift()
     if (chunk !== undefined) {
       this.onConsumed(chunk.length)
       return Promise.resolve({ done: false, value: chunk })
@@ -83,15 +92,15 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
 
   /** Called when the reader breaks out of its loop. */
   return(): Promise<Result> {
-    const isComplete = this.isEnded && this.buffered.isEmpty
+    const isComplete = this.isEnded && this.#buffered.isEmpty
     if (!this.hasReaderStopped && this.failure === undefined) {
       this.hasReaderStopped = true
-      this.buffered.clear()
+      this.#buffered.clear()
       this.finishReaders()
       const { ungrantedBytes } = this
       this.ungrantedBytes = 0
       this.creditBytes += ungrantedBytes
-      if (!isComplete) this.owner.onLeft(ungrantedBytes)
+      if (!isComplete) this.#owner.onLeft(ungrantedBytes)
     }
     this.hasReaderStopped = true
     return Promise.resolve({ done: true, value: undefined })
@@ -105,7 +114,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
     if (size === 0 || this.hasReaderStopped) return true
     const reader = this.pendingReads.shift()
     if (reader === undefined) {
-      this.buffered.push(bytes, from, to)
+      this.#buffered.push(bytes, from, to)
     } else {
       this.hasWaited = true
       reader.resolve({ done: false, value: copyRange(bytes, from, to) })
@@ -122,7 +131,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   end(): void {
     if (this.isEnded) return
     this.isEnded = true
-    if (this.buffered.isEmpty) this.grantCredit()
+    if (this.#buffered.isEmpty) this.grantCredit()
     this.finishReaders()
   }
 
@@ -131,7 +140,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
    * has already ended does not fail.
    */
   fail(error: unknown, discard: boolean): void {
-    if (discard) this.buffered.clear()
+    if (discard) this.#buffered.clear()
     else if (this.isEnded) return
     this.failure = { error }
     const pendingReads = this.pendingReads
@@ -148,7 +157,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
   private onConsumed(bytes: number): void {
     this.ungrantedBytes += bytes
     // After the end, one final credit tells the sender that everything has been read.
-    if (this.isEnded ? this.buffered.isEmpty : this.ungrantedBytes >= this.grantBytesMin) this.grantCredit()
+    if (this.isEnded ? this.#buffered.isEmpty : this.ungrantedBytes >= this.grantBytesMin) this.grantCredit()
   }
 
   private grantCredit(): void {
@@ -156,7 +165,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
     if (bytes === 0) return
     this.ungrantedBytes = 0
     this.creditBytes += bytes
-    this.owner.grant(bytes, this.hasWaited)
+    this.#owner.grant(bytes, this.hasWaited)
     this.hasWaited = false
   }
 }

@@ -307,7 +307,9 @@ export class AcceptedStream extends Stream {
 
   constructor(table: StreamHost, id: number, topic: string, deadlineMs: number, headers?: MessageHeaders) {
     super(table, id, topic, false, deadlineMs)
-    this.context = new InboundContext(table.from, topic, 'large', true, headers, deadlineMs, true, table)
+    // Not the table itself, which a log of the context would show.
+    const timer: ContextTimer = { nowMs: () => table.nowMs() }
+    this.context = new InboundContext(table.from, topic, 'large', true, headers, deadlineMs, true, timer)
   }
 
   start(handler: StreamHandler): void {

@@ -3,6 +3,7 @@
  * lets the sending streams take turns. The opener assigns the stream id and does not reuse it, so late frames
  * of a finished stream are recognized and ignored.
  */
+
 import { SkeinError } from '../../errors.js'
 import type { Lane } from '../../transport/data/lane.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
@@ -25,6 +26,7 @@ import {
   type Stream,
   type StreamHost,
 } from './stream.js'
+import { StreamHandle } from './stream-handle.js'
 import { Windows } from './windows.js'
 
 const NO_BYTES = new Uint8Array(0)
@@ -94,7 +96,7 @@ export class StreamTable implements StreamHost {
     const stream = new OpenedStream(this, this.link.endpoint.takeStreamId(), topic, deadlineMs, headers)
     this.add(stream, number)
     stream.start(source, options)
-    return stream
+    return new StreamHandle(stream)
   }
 
   /** Takes over the streams of a table whose lane has never had a socket. Those that do not fit stay there. */

@@ -1,4 +1,5 @@
 /** Propagates the trace context with messages and streams, and runs handlers in the received context. */
+
 import {
   type Context,
   context,
@@ -10,6 +11,7 @@ import {
 } from '@opentelemetry/api'
 import { isThenable } from '../../messaging/bytes.js'
 import { type Call, FOR_NEW_NODES, type Interceptor } from '../../messaging/dispatch/interceptors.js'
+import { topicLabel } from '../../messaging/dispatch/subject.js'
 import { declaredCodeThrown } from '../../messaging/remote-error.js'
 import type { Conventions } from './conventions.js'
 import { OpenSpans } from './open-spans.js'
@@ -40,12 +42,14 @@ export class CallSpans {
 
   /** Starts a handler's span, and returns the context that contains it. */
   begin(call: Call, parent: Context): Context {
-    const { kind, topic, peer } = call
+    const { kind, unit, peer } = call
+    const topic = topicLabel(call)
     const isMessage = kind === 'message'
     const { name, attributes } = isMessage
       ? this.conventions.message(topic)
       : this.conventions.rpc('handle', topic)
     attributes['skein.peer.node_id'] = peer.nodeId
+    if (unit !== undefined) attributes['skein.unit'] = unit
     const options = { kind: isMessage ? SpanKind.CONSUMER : SpanKind.SERVER, attributes }
     const span = this.tracer.startSpan(name, options, parent)
     this.open.add(call, span)

@@ -1,14 +1,16 @@
 /** Records request durations in the histograms of OpenTelemetry's RPC conventions. */
+
 import type { Attributes, Meter } from '@opentelemetry/api'
 import { isSkeinError } from '../../errors.js'
 import { isThenable } from '../../messaging/bytes.js'
 import type { Call, Interceptor } from '../../messaging/dispatch/interceptors.js'
+import { topicLabel } from '../../messaging/dispatch/subject.js'
 import { declaredCodeReceived, declaredCodeThrown } from '../../messaging/remote-error.js'
 import type { MeteredNode } from '../metrics/reading.js'
 
 /** The buckets that the conventions advise, in seconds. */
 const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10]
-/** Further topics are recorded as `_OTHER`, to bound cardinality. */
+/** Further pairs of topic and unit are recorded as `_OTHER`, to bound cardinality. */
 const METHODS_MAX = 256
 /** The instances that a transport calls come and go, so calls to further ones are recorded without an address. */
 const SERVERS_MAX = 64
@@ -29,12 +31,17 @@ export function rpcDurations(meter: Meter, { labels, kind }: MeteredNode): Inter
     return servers.has(server)
   }
 
-  const record = ({ direction, topic, peer }: Call, startedMs: number, outcome?: Attributes): void => {
-    if (methods.size < METHODS_MAX) methods.add(topic)
+  const record = (call: Call, startedMs: number, outcome?: Attributes): void => {
+    const { direction, unit, peer } = call
+    const topic = topicLabel(call)
+    const method = unit === undefined ? topic : `${unit}\0${topic}`
+    if (methods.size < METHODS_MAX) methods.add(method)
+    const isListed = methods.has(method)
     histograms[direction].record((performance.now() - startedMs) / 1000, {
       ...labels,
       'rpc.system.name': 'skein',
-      'rpc.method': methods.has(topic) ? topic : '_OTHER',
+      'rpc.method': isListed ? topic : '_OTHER',
+      ...(isListed && unit !== undefined && { 'skein.unit': unit }),
       ...(direction === 'out' &&
         (kind === 'member' || isNamed(peer.address)) && {
           'server.address': peer.address.host,

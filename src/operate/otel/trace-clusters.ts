@@ -1,9 +1,11 @@
 /** Creates spans from the events that skein publishes on `node:diagnostics_channel`. */
+
 import diagnostics, { type TracingChannel } from 'node:diagnostics_channel'
 import { context, type Span, SpanKind, type Tracer, type TracerProvider, trace } from '@opentelemetry/api'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { type JoinTrace, joinChannel, type LeaveTrace, leaveChannel } from '../../cluster/events/tracing.js'
+import { topicLabel } from '../../messaging/dispatch/subject.js'
 import { isApplicationTopic } from '../../messaging/dispatch/topics.js'
 import { declaredCodeReceived } from '../../messaging/remote-error.js'
 import { type RequestTrace, requestChannel } from '../../messaging/requests/request-tracing.js'
@@ -78,8 +80,9 @@ function traceChannel<T extends JoinTrace | LeaveTrace | RequestTrace>(
 
 /** Starts a client span, and propagates its context for application topics. */
 function requestSpan(tracer: Tracer, conventions: Conventions, request: RequestTrace): Span {
-  const { from, to, topic, headers } = request
-  const { name, attributes } = conventions.rpc('request', topic)
+  const { from, to, topic, unit, headers } = request
+  const { name, attributes } = conventions.rpc('request', topicLabel(request))
+  if (unit !== undefined) attributes['skein.unit'] = unit
   attributes['server.address'] = to.address.host
   attributes['server.port'] = to.address.port
   attributes['skein.node_id'] = from.nodeId

@@ -18,6 +18,7 @@ import type { MembershipListener, SessionPorts, Undelivered } from './ports.js'
 import type { ResumeAfter } from './receiver.js'
 import { SessionSegments } from './segments.js'
 import { ReliableSession, type Session, type SessionOwner, type SessionTarget } from './session.js'
+import { SessionHandle } from './session-handle.js'
 import { SessionOutbox } from './session-outbox.js'
 import { OutboxStore, readOutbox, type StoredOutbox } from './store.js'
 
@@ -70,7 +71,7 @@ export class Sessions implements SessionOwner, MembershipListener {
     this.watch()
     // Look the receiver up again: it may have restarted while the outbox was loading.
     this.resolvePeer(session)
-    return session
+    return new SessionHandle(session)
   }
 
   /** See `Cluster.resumeSessions`. */

@@ -2,6 +2,7 @@
  * Locks a folder for one process. Node has no file lock that ends with the process, so this holds an empty
  * LevelDB open. The real database cannot serve as the lock, because it must be checked before it is opened.
  */
+
 import { fstatSync } from 'node:fs'
 import { readdir, readFile, realpath, stat, unlink, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
@@ -9,6 +10,7 @@ import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClassicLevel } from 'classic-level'
 import { SkeinError } from '../../errors.js'
+import { warnProcess } from '../../options/log-boundary.js'
 import { importPackage } from '../../platform/package-files.js'
 import { processWide } from '../../platform/process-wide.js'
 import { syncFolder } from './durable-file.js'
@@ -29,7 +31,7 @@ export interface LockWait {
 }
 
 export function warnOfLockWait(text: string): void {
-  process.emitWarning(text, { type: 'SkeinWarning', code: 'SKEIN_FOLDER_IN_USE' })
+  warnProcess(text, 'SKEIN_FOLDER_IN_USE')
 }
 
 /** Loads LevelDB lazily, so that nodes without a `dataDir` do not pay for it. */

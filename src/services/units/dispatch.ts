@@ -10,6 +10,7 @@ import {
   withOutputRules,
 } from '../../messaging/codecs/message-type.js'
 import { payloadOf } from '../../messaging/codecs/shape.js'
+import { noteUnitType } from '../../messaging/dispatch/subject.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { refusedInput } from '../../messaging/invalid-message.js'
 import type { HandlerContext } from '../../messaging/types.js'
@@ -18,7 +19,6 @@ import type { Hint } from '../../options/hint.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import type { NowOrLater } from '../../platform/now-or-later.js'
-import { noteDispatched } from './delivery/call-labels.js'
 import { withInPlace } from './delivery/in-place.js'
 import { splitName } from './delivery/protocol.js'
 import { type DeepReadonly, markReadOnly } from './state/read-only.js'
@@ -161,7 +161,7 @@ function tableOf(cases: readonly AnyCase[]): ReadonlyMap<string, AnyCase> {
     const { topic } = typeOf(one.type)
     if (byTopic.has(topic)) throw new InvalidOptionError('cases', topic, 'one handler for each topic')
     byTopic.set(topic, { ...one, handler: withOutputRules(one.type.output, one.handler) })
-    noteDispatched(topic)
+    noteUnitType(topic)
   }
   return byTopic
 }

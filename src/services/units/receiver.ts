@@ -9,6 +9,7 @@
 import { DeliveryFailure, HandlerFailure } from '../../cluster/events/handler-failure.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Payload } from '../../messaging/bytes.js'
+import { ADMISSIONS } from '../../messaging/dispatch/topics.js'
 import { isGivenUp, RequestDeclined, RequestExpired } from '../../messaging/failures.js'
 import { InterceptedContext } from '../../messaging/message-context.js'
 import type { MessageContext } from '../../messaging/messaging.js'
@@ -44,9 +45,30 @@ export function receiveUnitMessages(ports: ReceiverPorts): void {
       ? meter!.handle(type, unitLabel(unit), context, () => take(bytes, context))
       : take(bytes, context)
   }
-  cluster.handle(UNIT_TOPIC, (bytes, context) =>
-    meter?.isOn === true ? takeMeasured(bytes, context) : take(bytes, context),
-  )
+  const handler = (bytes: Uint8Array, context: MessageContext) =>
+    meter?.isOn === true ? takeMeasured(bytes, context) : take(bytes, context)
+  ADMISSIONS.set(handler, (bytes, context) => admit(ports, bytes, context))
+  cluster.handle(UNIT_TOPIC, handler)
+}
+
+/** Declines what `receive` would decline at once, so that the interceptors of a former owner do not judge it. */
+function admit(ports: ReceiverPorts, bytes: Uint8Array, context: MessageContext): void {
+  const message = splitName(bytes)
+  const supervisor = message && ports.supervisorAt(message.name)
+  if (message === undefined || supervisor === undefined) throw new RequestDeclined()
+  needsLongerDrain(ports, supervisor, context)
+  supervisor.admit(message.rest)
+}
+
+/** Whether a draining shard accepts the message only by delaying its stop. If it declines, the next owner gets it. */
+function needsLongerDrain(
+  { runtime }: ReceiverPorts,
+  supervisor: UnitSupervisor,
+  { from }: MessageContext,
+): boolean {
+  if (!supervisor.isDraining || stopsToo(from.uid, runtime.cluster.state)) return false
+  if (!supervisor.drain.admitsAll()) throw new RequestDeclined()
+  return true
 }
 
 /** Interceptors get the response of a unit as a promise, and in the form that its public handler returns. */
@@ -68,10 +90,8 @@ function receive(
   const { length } = message.rest
   let result: NowOrLater<Payload | undefined>
   let extendsDrain = false
-  // The sender retries with the next owner.
   const refuseIfDraining = () => {
-    if (!supervisor.isDraining || stopsToo(context.from.uid, runtime.cluster.state)) return
-    if (!supervisor.drain.admitsAll()) throw new RequestDeclined()
+    if (!needsLongerDrain(ports, supervisor, context)) return
     extendsDrain = true
     // The message has waited in a mailbox.
     if (result instanceof Promise) supervisor.drain.extendFor(result)

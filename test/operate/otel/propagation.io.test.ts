@@ -1,4 +1,5 @@
 /** Trace propagation over real sockets, with the Node.js SDK's propagators and context manager. */
+
 import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks'
 import { CompositePropagator, W3CBaggagePropagator, W3CTraceContextPropagator } from '@opentelemetry/core'
@@ -8,6 +9,7 @@ import { message } from '../../../src/messaging/codecs/message-type.js'
 import { FOR_NEW_NODES } from '../../../src/messaging/dispatch/interceptors.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
 import { type Traced, traceClusters } from '../../../src/operate/otel/index.js'
+import { dispatch, on } from '../../../src/services/units/dispatch.js'
 import { Deferred } from '../../../src/time/deferred.js'
 import { ToolNodes } from '../../services/topics/support.js'
 import { waitFor } from '../../support/wait.js'
@@ -116,9 +118,9 @@ it('propagates with sent and published messages, until an asynchronous subscribe
   await waitFor(() => b.topic('news').members().length === 1)
   await within('write', () => a.send(b.self, 'note', ''))
   await waitFor(() => spans.named('read').length > 0)
-  expect(spans.named('handle skein:topic')).toEqual([])
+  expect(spans.named('handle news')).toEqual([])
   held.resolve()
-  const [, note] = await expectChain('write', 'handle note', 'handle skein:topic', 'read')
+  const [, note] = await expectChain('write', 'handle note', 'handle news', 'read')
   expect(note?.kind).toBe(SpanKind.CONSUMER)
   expect(note?.attributes).toMatchObject({
     'messaging.system': 'skein',
@@ -167,6 +169,19 @@ it('keeps a separate context for each queued message to a unit', async () => {
   await using _ = b.singleton('till', () => ({ handle: () => within('count', () => Buffer.from(traceId())) }))
   for (const [asked, handled] of await Promise.all(sales)) expect(handled).toBe(asked)
   await expectChain('sale', 'request skein:unit', 'handle skein:unit', 'count')
+})
+
+it('names the spans of a call to an entity by its type and unit, without its id', async () => {
+  const [start, refund] = [message('ride.start'), message('ride.refund')]
+  const factory = () => ({ handle: dispatch(...[start, refund].map((type) => on(type, () => 'done'))) })
+  await using rides = b.sharded('rides', { shards: 1, factory })
+  await rides.entity('ride-17').request(start)
+  await within('support', () => rides.entity('ride-17').request(refund))
+  const [, ...calls] = await expectChain('support', 'request ride.refund', 'handle ride.refund')
+  for (const span of calls) {
+    expect(span?.attributes).toMatchObject({ 'rpc.method': 'ride.refund', 'skein.unit': 'rides' })
+    expect(JSON.stringify(span?.attributes)).not.toContain('ride-17')
+  }
 })
 
 it('marks the span of a failing handler, and still rejects the request', async () => {

@@ -102,10 +102,11 @@ describe('a session', () => {
   })
 
   it('continues after the transmission counter wraps', async () => {
-    const { world, ledger, session } = await rig()
+    const { world, a, ledger, session } = await rig()
     sendAll(session, 0, 1)
+    const [sending] = a.sessions.unflushed()
     await world.runUntil(() => session.waiting.messages === 0, 1000)
-    Reflect.set((session as ReliableSession).machine, 'lastTransmission', 2 ** 32 - 2)
+    Reflect.set((sending as ReliableSession).machine, 'lastTransmission', 2 ** 32 - 2)
     world.faults = { loss: 0.2, doubling: 0.2, latencyMaxMs: 20 }
     for (let number = 1; number < 100; number += 1) {
       sendAll(session, number, number + 1)

@@ -98,7 +98,7 @@ it.each(['response', 'error'])(
       try {
         return await proceed()
       } finally {
-        if (call.topic === 'skein:unit') await lateAnswer.promise
+        if (call.unit !== undefined) await lateAnswer.promise
       }
     })
     const job = former.singleton('job', {

@@ -70,7 +70,7 @@ describe('at a fast failover', () => {
     const { test, owner, flag, handled } = await failover()
     let delayMs = 30_000
     owner.use(async (call, next) => {
-      if (call.topic === 'skein:unit' && delayMs > 0) await test.sleep(delayMs)
+      if (call.unit !== undefined && delayMs > 0) await test.sleep(delayMs)
       return next()
     })
     const first = flag.request(set, 1, { idempotent: true })

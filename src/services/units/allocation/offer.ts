@@ -1,4 +1,5 @@
 /** An offer declares that a member can run a group of units. This file also derives the units' names. */
+import { SHARD_SIGN } from '../../../core/model/shard-sign.js'
 
 export interface Offer {
   /** The name that the user has declared. */
@@ -30,8 +31,7 @@ export function unitsOf({ group, shards }: Offer): readonly string[] {
   return shards === 0 ? [group] : Array.from({ length: shards }, (_, shard) => shardOf(group, shard))
 }
 
-/** Group names cannot contain this character. */
-export const SHARD_SIGN = '#'
+export { SHARD_SIGN }
 
 export function shardOf(group: string, shard: number): string {
   return `${group}${SHARD_SIGN}${shard}`

@@ -1,26 +1,14 @@
 /** Names the calls to units for metrics, without shard numbers, entity ids or anything from a payload. */
 import type { CallMeter } from '../../../messaging/call-meter.js'
-import { processWide } from '../../../platform/process-wide.js'
+import { isUnitType, unitLabel } from '../../../messaging/dispatch/subject.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import type { Addressee } from '../unit-names.js'
 import { firstName, splitName } from './protocol.js'
 
-/** The type of a message that is plain bytes, or whose type no unit of this process handles. */
+/** The type of a message that is plain bytes, or whose type this process does not know. */
 const UNTYPED = '_BYTES'
 
-/** A frame does not say whether it is typed, so only these names are taken for types. */
-const dispatched = processWide('dispatchedTypes', new Set<string>())
-const DISPATCHED_MAX = 4096
-
-export function noteDispatched(type: string): void {
-  if (dispatched.size < DISPATCHED_MAX) dispatched.add(type)
-}
-
-/** The name of a unit, or the sharded name of a shard. */
-export function unitLabel(unit: string): string {
-  const at = unit.indexOf(SHARD_SIGN)
-  return at < 0 ? unit : unit.slice(0, at)
-}
+export { unitLabel }
 
 /** `message` follows the unit's name in a frame. Returns undefined for skein's own queries to a shard. */
 export function typeLabel(unit: string, message: Uint8Array): string | undefined {
@@ -31,7 +19,7 @@ export function typeLabel(unit: string, message: Uint8Array): string | undefined
 export function dispatchedTypeOf(payload: Uint8Array): string | undefined {
   // Speed: the second byte of a topic's length is 0, so most plain bytes need no decoding.
   const name = payload[1] === 0 ? firstName(payload) : undefined
-  return name !== undefined && dispatched.has(name) ? name : undefined
+  return name !== undefined && isUnitType(name) ? name : undefined
 }
 
 /** Measures a request to a unit, with its waits and retries, unless it is a query to a shard. */

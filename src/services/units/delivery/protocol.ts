@@ -6,6 +6,8 @@
 import { type Address, NO_UID, type Uid } from '../../../core/model/address.js'
 import { isSkeinError, type SkeinErrorCode } from '../../../errors.js'
 import type { Payload } from '../../../messaging/bytes.js'
+import type { MessageType } from '../../../messaging/codecs/message-type.js'
+import { noteUnitType } from '../../../messaging/dispatch/subject.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import type { DeadLetter, DeadLetterReason } from '../../../messaging/messaging.js'
 import { nameLength, readName } from '../../../platform/utf8.js'
@@ -13,6 +15,7 @@ import { UNIT_LIMITS } from '../limits.js'
 import { type Addressee, topicOf } from '../unit-names.js'
 import { failedStepOf } from './errors.js'
 
+export { firstName, splitName } from '../../../messaging/dispatch/subject.js'
 export { UNIT_TOPIC }
 
 /** The 16-bit lengths that are also valid UTF-8. */
@@ -28,6 +31,19 @@ export function encodeName(name: string): Payload {
   return concat(Uint8Array.of(length & 0xff, length >> 8), name)
 }
 
+const ENCODED_TYPES = new WeakMap<MessageType, Payload>()
+
+/** Encodes the name of a message type, once. */
+export function encodeType(type: MessageType): Payload {
+  let name = ENCODED_TYPES.get(type)
+  if (name === undefined) {
+    name = encodeName(type.topic)
+    ENCODED_TYPES.set(type, name)
+    noteUnitType(type.topic)
+  }
+  return name
+}
+
 /** Joins two parts of a message. Strings stay a string, which the outbox encodes in place. Bytes are copied. */
 export function join(head: Payload, rest: Payload): Payload {
   return typeof head === 'string' && typeof rest === 'string' ? head + rest : concat(head, rest)
@@ -41,24 +57,6 @@ function concat(head: Payload, rest: Payload): Uint8Array {
   if (typeof rest === 'string') bytes.write(rest, at)
   else bytes.set(rest, at)
   return bytes
-}
-
-/** Splits the first name off, without a copy. Returns undefined if the name is empty or incomplete. */
-export function splitName(
-  bytes: Uint8Array,
-): { readonly name: string; readonly rest: Uint8Array } | undefined {
-  const name = firstName(bytes)
-  return name === undefined ? undefined : { name, rest: bytes.subarray(nameEnd(bytes)) }
-}
-
-/** Like `splitName`, without the cost of a view. */
-export function firstName(bytes: Uint8Array): string | undefined {
-  const end = nameEnd(bytes)
-  return end === 2 || bytes.length < end ? undefined : readName(bytes, 2, end)
-}
-
-function nameEnd(bytes: Uint8Array): number {
-  return 2 + ((bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8))
 }
 
 /** Encodes a query to the shard itself, which has an empty entity id. */

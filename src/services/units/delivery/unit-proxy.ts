@@ -55,7 +55,7 @@ import { DELIVERY_LIMITS } from './limits.js'
 import { locate, ownerOf, UNIT_PREFIX } from './locate.js'
 import { type BufferEffect, type BufferInput, MessageBuffer } from './message-buffer.js'
 import { PendingMessage, Recipient } from './pending-message.js'
-import { encodeName, join, UNIT_TOPIC, undelivered } from './protocol.js'
+import { encodeType, join, UNIT_TOPIC, undelivered } from './protocol.js'
 import { Route } from './route.js'
 
 export interface UnitSendOptions {
@@ -157,7 +157,7 @@ function isType(first: unknown): first is AnyMessageType {
 
 /** The frame does not refer to the caller's memory, so it can be sent later. */
 function frameOf(to: Recipient, type: MessageType | undefined, payload: unknown): Payload {
-  if (type !== undefined) return join(join(to.head, encodeName(type.topic)), payload as Payload)
+  if (type !== undefined) return join(join(to.head, encodeType(type)), payload as Payload)
   // Speed: a valid payload does not build the text for the error below.
   if (typeof payload === 'string') return join(to.head, Buffer.from(payload))
   return join(

@@ -167,10 +167,7 @@ export class UnitSupervisor {
     headers = NO_HEADERS,
     mayUseInPlace = true,
   ): NowOrLater<Payload | undefined> {
-    const incarnation = this.#running
-    if (this.#stopReason !== undefined) this.#program.refused?.(this.name, borrowed)
-    if (incarnation === undefined || incarnation.isStarting || !this.isRunning)
-      throw new RequestDeclined(this.#whyNotStarted)
+    const incarnation = this.admit(borrowed)
     const { unit } = incarnation
     const inPlace = mayUseInPlace && this.#mailbox.isIdle ? inPlaceOf(unit.handle) : undefined
     const bytes = unit.isConcurrent === true || inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
@@ -189,6 +186,15 @@ export class UnitSupervisor {
         ? (answer as () => NowOrLater<UnitAnswer>)
         : () => released(this.#mailbox.message(bytes.length, refuseLate, answer, bytes), this.name)
     return whenDone(inTurn, this.#onAnswer, this.#onFailure)
+  }
+
+  /** Returns the running instance, or throws `RequestDeclined`. */
+  admit(borrowed: Uint8Array) {
+    const incarnation = this.#running
+    if (this.#stopReason !== undefined) this.#program.refused?.(this.name, borrowed)
+    if (incarnation === undefined || incarnation.isStarting || !this.isRunning)
+      throw new RequestDeclined(this.#whyNotStarted)
+    return incarnation
   }
 
   readonly #onAnswer = (answer: UnitAnswer): Payload | undefined => {

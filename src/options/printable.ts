@@ -1,4 +1,4 @@
-/** Keeps what a service has sent from controlling the terminal. */
+/** Keeps text from another process from controlling a terminal, or forging a log line. */
 
 /** Control characters, line separators, and the marks that reorder text. */
 const UNPRINTABLE = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu
