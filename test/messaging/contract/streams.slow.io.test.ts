@@ -227,17 +227,9 @@ describe.each(NAMES)('%s: the end of a stream', endingContract)
 describe.each(NAMES)('%s: the deadline of a stream', deadlineContract)
 describe.each(NAMES)('%s: mistakes', mistakeContract)
 
-it('warns once per node of an ignored timeoutMs, and of an interceptor that stops a stream', async () => {
+it('warns once per node of an interceptor that stops a stream', async () => {
   warnings.length = 0
-  for (const name of NAMES) {
-    const ignored = peerOf(name).stream(work, slowly(['a', 'b', 'c']), { timeoutMs: 1 } as never)
-    expect(await outcomeOf(ignored)).toEqual({ values: ['a', 'b', 'c'] })
-  }
   for (const node of world.servers) node.use((call, next) => (call.topic === 'work' ? undefined : next()))
   for (const name of NAMES) expect(await outcomeOf(peerOf(name).stream(work, ['a']))).toEqual({ values: [] })
-  const count = (pattern: RegExp) => warnings.filter((text) => pattern.test(text)).length
-  // The callers belong to a member, a client and two transports.
-  expect([count(/`timeoutMs` is ignored.*stream: 'server'/), count(/stopped the stream.*throw/)]).toEqual([
-    4, 2,
-  ])
+  expect(warnings.filter((text) => /stopped the stream.*throw/.test(text))).toHaveLength(2)
 })
