@@ -35,6 +35,8 @@ const INTENDED_BREAKS: readonly string[] = [
   '* reason=reliableDeliveryFailed',
   '* quarantine=reliableDeliveryFailed',
   '* keepsOne',
+  'skein DeclaredStreamOptions',
+  'skein RouterDeclaredStreamOptions',
   'DeclaredStreamOptions',
   'RouterDeclaredStreamOptions',
   'MessageTransportOptions',
