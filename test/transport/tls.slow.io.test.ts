@@ -235,10 +235,10 @@ describe.each(PAIRS)('TLS with an invalid certificate, %s and %s', (first, secon
 describe.each(PAIRS)('new certificates, %s and %s', (first, second) => {
   takeTurns(first, second)
 
-  it('apply to new connections, and existing ones stay open', async () => {
+  it('apply to new connections, and existing ones stay open until their authority is removed', async () => {
     const [a, b] = await linked()
     const next = theirs.issue({ hosts: [LOCAL] })
-    a.transport.setTls!(next)
+    a.transport.setTls!({ ...next, ca: next.ca + ours.pem })
     const c = await secured(next)
     a.transport.connect(c.address, c.uid)
     await harness.waitFor(() => isLinked(a, c.uid), 'a link by the new ones, dialled')
@@ -248,8 +248,12 @@ describe.each(PAIRS)('new certificates, %s and %s', (first, second) => {
     b.transport.openLane(a.uid, 'ordinary', 1)
     await harness.waitFor(() => eventsOf(b, 'laneFailed').length === 1, 'a dial by the old ones to fail')
     await expectUndisturbed(harness, a, b)
-    b.transport.setTls!(next)
+    b.transport.setTls!({ ...next, ca: next.ca + ours.pem })
     await openLane(harness, b, a, 'ordinary', 2)
+    a.transport.setTls!(next)
+    const hasRelinked = () => eventsOf(b, 'linkDown').length > 0 && isLinked(a, b.uid) && isLinked(b, a.uid)
+    b.transport.connect(a.address, a.uid)
+    await harness.waitFor(hasRelinked, 'a new link')
   })
 
   it('may trust several CAs, which allows rotating them', async () => {
