@@ -133,10 +133,15 @@ it('the lines of a trace do not depend on chunk boundaries', () => {
 
 it.each(Object.entries(REFUSED_FORMS))('%s is refused with its file and the remedy', async (_, form) => {
   const path = saved(form('a:1 # the café of a:1\n'))
-  for (const read of [pointsOf, simulatePlan, readTraceFile]) {
+  const secret = async (file: string) => agentFlags('--secret-file', file)
+  for (const read of [pointsOf, simulatePlan, readTraceFile, secret]) {
     await expect(read(path)).rejects.toThrow(path)
     await expect(read(path)).rejects.toThrow(/not UTF-8 text; save it as plain text in UTF-8/)
   }
+})
+
+it('a secret file in rich text is refused, because its first line is no secret', () => {
+  expect(() => secretsOf(`{\\rtf1\\ansi\\ansicpg1252\n${SECRETS[0]}}`)).toThrow('line 1 has rich text')
 })
 
 it('a JSON error names its line, and file size is limited', async () => {

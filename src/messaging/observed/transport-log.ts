@@ -10,10 +10,10 @@ import type { MessagingEvent } from '../endpoint.js'
 import { ExceptionWarnings } from '../exception-warnings.js'
 import type { ChangeListener } from '../instances/instance-changes.js'
 import { type CallEvent, callEventText, connectionRejected, type EventText } from '../log/event-text.js'
+import { logEvent } from '../log/log-event.js'
 import { Repeats, type Series } from '../log/repeats.js'
 import { callSeries, DIAL_WINDOW_MS } from '../log/series.js'
 import { warnOfMissingHandler } from '../missing-handler.js'
-import { logEvent } from '../peers/stalled-lanes.js'
 
 /** A pending summary must not keep the process alive. */
 const BACKGROUND: Pick<ShellClock, 'schedule'> = {

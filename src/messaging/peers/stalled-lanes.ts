@@ -1,13 +1,8 @@
 /** The events of stalled lanes, their texts, and their effect on routers. The dashboard's bundle includes it. */
 
 import { formatAddress, type Uid } from '../../core/model/address.js'
-import { needsAction } from '../../options/default-logger.js'
-import type { Logger } from '../../options/types.js'
 import type { LaneHealth } from '../../transport/data/lane-health.js'
 import type { DataLane, StallCause } from '../../transport/transport.js'
-import { unsupportedPeerText } from '../../wire/previous-release.js'
-import { isAnswered } from '../answered-failures.js'
-import { peerText } from '../failures.js'
 import type { Sender } from '../types.js'
 import { DISTANCE, type Distance, type Reach } from './local-reachability.js'
 
@@ -43,30 +38,6 @@ export function stallText(event: LaneStalled | LaneRecovered): string {
   const lane = `the ${event.isSystem === true ? 'system' : event.lane} lane to ${nodeId} at ${formatAddress(address)}`
   if (event.type === 'laneRecovered') return `${lane} carries messages again`
   return `${lane} makes no progress: ${STALL_ADVICE[event.cause]}`
-}
-
-/**
- * Logs an event of a client or standalone transport. Stalled lanes, unsupported peers, and handler errors
- * that no caller receives are warnings.
- */
-export function logEvent(log: Logger, nodeId: string, event: { readonly type: string }): void {
-  if (event.type === 'laneStalled') {
-    const isMisconfigured = (event as LaneStalled).cause === 'largePackets'
-    const target = isMisconfigured ? needsAction(log, 'SKEIN_LANE_STALLED') : log
-    target.warn({ nodeId, event }, stallText(event as LaneStalled))
-  } else if (event.type === 'laneRecovered') log.info({ nodeId, event }, stallText(event as LaneRecovered))
-  else if (event.type === 'handlerFailed' && !isAnswered(event))
-    log.warn({ nodeId, event }, 'a handler failed')
-  else if (isVersionRefusal(event))
-    needsAction(log, 'SKEIN_LANE_REJECTED').warn({ nodeId, event }, unsupportedPeerText(peerText(event.peer)))
-  else log.debug({ nodeId, event }, event.type)
-}
-
-function isVersionRefusal(event: {
-  type: string
-  reason?: unknown
-}): event is { type: string; peer: Sender } {
-  return event.type === 'laneRejected' && event.reason === 'versionUnsupported'
 }
 
 /** Rates peers by their stalled lanes. Small messages still pass if only the large lane has stalled. */

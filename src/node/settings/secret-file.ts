@@ -11,6 +11,7 @@ const HOW_TO_MAKE = 'Keep only secrets, one per line; `openssl rand -hex 32` mak
 /** Lines that others could know or guess. No pattern may match a random secret of any usual alphabet. */
 const NO_SECRETS: readonly (readonly [pattern: RegExp, kind: string])[] = [
   [/(?!\t)\p{Cc}/u, 'binary data'],
+  [/^\{\\rtf/, 'rich text'],
   [/^(#|\/\/|\/\*|<!--|;|--|REM\b).*\s|\s(#|\/\/)\s/, 'a comment'],
   [/^#+([a-z_-]+|[\da-f]{32,})$|^(\W)\2+$|^\[[a-z .-]+\]$|^[a-z _-]+:$/, 'a comment'],
   [
