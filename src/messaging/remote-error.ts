@@ -7,12 +7,15 @@
 import { brandClass, isSkeinError } from '../errors.js'
 import { processWide } from '../platform/process-wide.js'
 import { stackless } from '../platform/stackless.js'
+import { annotatedDetails, decodeDetails, type EncodedDetails } from './codecs/error-details.js'
 import { encodeHeaders, type MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
 
 const HEADER = 'error'
 /** Marks a declared error. */
 const DECLARED = 'declared'
+/** The annotations of a declared error's details. */
+const ANNOTATIONS = 'annotations'
 /** Long strings, typically stacks, are truncated so that they leave room for the other properties. */
 const STRING_LENGTH_MAX = 3000
 
@@ -33,15 +36,22 @@ export class DeclaredError extends Error {
   override readonly name = 'DeclaredError'
   readonly details: unknown
 
-  /** `json` has the validated details, and is empty without any. */
+  readonly #encoded: EncodedDetails
+
+  /** `encoded` has the validated details. */
   constructor(
     readonly code: string,
-    json: string,
+    encoded: EncodedDetails,
     message: string,
     cause: unknown,
   ) {
     super(message, { cause })
-    this.details = json === '' ? undefined : JSON.parse(json)
+    this.#encoded = encoded
+    this.details = decodeDetails(encoded)
+  }
+
+  get encoded(): EncodedDetails {
+    return this.#encoded
   }
 }
 
@@ -71,15 +81,18 @@ export function encodeErrorDetails(error: unknown, extra: readonly string[]): Ui
   const entries: string[] = []
   if (error instanceof Error && 'thrown' in error && UNDELIVERED in error)
     entries.push(`"${UNDELIVERED}":${JSON.stringify(error[UNDELIVERED])}`)
-  let bytesLeft: number = MESSAGING_LIMITS.errorDetailsBytesMax
   const { origin, keys } = identityOf(error)
   const declared = origin instanceof DeclaredError ? origin : undefined
-  for (const key of new Set([...(declared ? ['code', 'details'] : []), ...keys, ...extra])) {
-    const json =
-      declared !== undefined && (key === 'code' || key === 'details')
-        ? JSON.stringify(declared[key])
-        : propertyAsJson(declared ? originOf(declared.cause) : origin, key, extra.includes(key))
-    if (json === undefined || (key === 'name' && json === '"Error"')) continue
+  const annotations = declared?.encoded.annotations ?? ''
+  const own: Record<string, string> = declared
+    ? { code: JSON.stringify(declared.code), details: declared.encoded.json }
+    : {}
+  let bytesLeft = MESSAGING_LIMITS.errorDetailsBytesMax - annotations.length
+  for (const key of new Set([...Object.keys(own), ...keys, ...extra])) {
+    const json = Object.hasOwn(own, key)
+      ? own[key]
+      : propertyAsJson(declared ? originOf(declared.cause) : origin, key, extra.includes(key))
+    if (!json || (key === 'name' && json === '"Error"')) continue
     const entry = `${JSON.stringify(key)}:${json}`
     const bytes = Buffer.byteLength(entry) + 1
     if (bytes > bytesLeft) continue
@@ -87,7 +100,11 @@ export function encodeErrorDetails(error: unknown, extra: readonly string[]): Ui
     entries.push(entry)
   }
   if (entries.length === 0) return undefined
-  return encodeHeaders({ [HEADER]: `{${entries.join(',')}}`, ...(declared && { [DECLARED]: '1' }) })
+  return encodeHeaders({
+    [HEADER]: `{${entries.join(',')}}`,
+    ...(declared && { [DECLARED]: '1' }),
+    ...(annotations !== '' && { [ANNOTATIONS]: annotations }),
+  })
 }
 
 /** Returns the error that the caller is told about, and the properties that identify it. */
@@ -115,7 +132,7 @@ function propertyAsJson(error: unknown, key: string, allowsObjects: boolean): st
 
 /** Rebuilds the handler's error, for the `cause` of `ERR_SKEIN_REMOTE_ERROR`. */
 export function remoteCause(text: string, headers: MessageHeaders | undefined): Error {
-  const details = parseDetails(headers?.[HEADER])
+  const details = parseDetails(headers?.[HEADER], headers?.[ANNOTATIONS])
   const { name, stack, message, code } = details
   const cause = stackless(() => new Error(typeof message === 'string' ? message : text))
   remoteCauses.add(cause)
@@ -129,9 +146,10 @@ export function remoteCause(text: string, headers: MessageHeaders | undefined): 
   return cause
 }
 
-function parseDetails(json: string | undefined): Record<string, unknown> {
+function parseDetails(json: string | undefined, annotations: string | undefined): Record<string, unknown> {
   try {
     const details = JSON.parse(json ?? '{}')
+    if (annotations !== undefined) details.details = annotatedDetails(details.details, annotations)
     return typeof details === 'object' && details !== null ? details : {}
   } catch {
     return {}

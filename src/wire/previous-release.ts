@@ -153,3 +153,17 @@ export const CONTACT_ANSWER_EXTRAS = { founder: null } as const
 
 /** Part of each call and status of the authority. Without it, 0.8.0 switches the cluster to the basic rules. */
 export const AUTHORITY_EXTRAS = { rules: 2 } as const
+
+/**
+ * The JSON of a value that JSON changes. 0.8.0 reads only that, and a sender cannot know who will read a payload: a
+ * delegate may forward it, and a durable outbox may open after a rollback. So such a value travels as its JSON, with
+ * annotations that 0.8.0 skips. Undefined for a `bigint` or a cycle, which no program for 0.8.0 sends. The value then
+ * travels in the structured encoding alone, as all of them can once this file is gone.
+ */
+export function compatibleJsonOf(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value)
+  } catch {
+    return undefined
+  }
+}

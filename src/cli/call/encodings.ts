@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../errors.js'
 import { STRUCTURED_CODEC } from '../../messaging/codecs/structured.js'
+import { isBeyondJson, VALUE_CODEC } from '../../messaging/codecs/value.js'
 import { jsonSizeFault } from '../../options/json-text.js'
 import { printable } from '../../options/printable.js'
 import { wrongUsage } from '../operate/operator-error.js'
@@ -41,7 +42,9 @@ export function lineOf(bytes: Uint8Array, encoding: Encoding): string {
   const value =
     encoding === 'text' || jsonSizeFault(buffer.length, 'this command') !== undefined
       ? undefined
-      : orUndefined(() => (text === undefined ? structuredLine(buffer) : jsonLine(text)))
+      : orUndefined(() =>
+          text === undefined || isBeyondJson(buffer) ? structuredLine(buffer) : jsonLine(text),
+        )
   return printable(value ?? JSON.stringify(text ?? { base64: base64() }))
 }
 
@@ -53,7 +56,7 @@ function jsonLine(text: string): string {
 }
 
 function structuredLine(bytes: Uint8Array): string {
-  return JSON.stringify(STRUCTURED_CODEC.decode(bytes), asJson) ?? 'null'
+  return JSON.stringify(VALUE_CODEC.decode(bytes), asJson) ?? 'null'
 }
 
 /** Represents the values that JSON lacks. It reads the holder, because `toJSON` has already changed a `Buffer`. */

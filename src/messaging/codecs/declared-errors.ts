@@ -10,9 +10,10 @@ import { textOf } from '../failures.js'
 import { InvalidMessageError, type MessageIssue } from '../invalid-message.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { DeclaredError, originOf, UNDELIVERED } from '../remote-error.js'
-import { stringifyJson } from './json.js'
+import { decodeDetails, type EncodedDetails, encodeDetails } from './error-details.js'
 import { KnownFields } from './known-fields.js'
 import { type StandardSchema, schemaOf, validate } from './shape.js'
+import { valueForm } from './value-form.js'
 
 /** For each code, the schema of its details, or `true` for details that are not validated. */
 export type ErrorSchemas = { readonly [code: string]: StandardSchema<unknown> | true }
@@ -53,7 +54,7 @@ export type DeclaredErrorOf<Details, Code extends keyof Details = keyof Details>
 /** The errors that a message type declares. A caller receives `Details`, and a handler passes `Given`. */
 export interface DeclaredErrors<Details, Given = Details> {
   /**
-   * Creates an error for a handler or an interceptor to throw. The details travel as JSON of at most 3 KiB, without
+   * Creates an error for a handler or an interceptor to throw. The details take at most 3 KiB, without
    * the fields that their schema lacks. Throws `ERR_SKEIN_INVALID_MESSAGE` if they are invalid or too long.
    */
   error<Code extends keyof Given & string>(
@@ -110,8 +111,8 @@ export class ErrorTable {
 
   readonly error = (code: string, details?: unknown, message: string = code): Error => {
     this.#refuseUnknown(code)
-    const json = this.#encode(code, details)
-    const error = Object.assign(new Error(message), { code, details: parse(json) })
+    const encoded = this.#encode(code, details)
+    const error = Object.assign(new Error(message), { code, details: decodeDetails(encoded) })
     Error.captureStackTrace(error, this.error)
     return error
   }
@@ -125,7 +126,7 @@ export class ErrorTable {
     if (!this.#hasCodeOf(cause) || (typeof wanted === 'string' && cause.code !== wanted)) return false
     try {
       const received = detailsOf(cause)
-      const details = this.#validate(cause.code, structuredClone(received))
+      const details = this.#validate(cause.code, valueForm(received))
       receivedDetails.set(cause, received)
       for (const target of [cause, error]) Reflect.set(target, 'details', details)
       return true
@@ -139,8 +140,8 @@ export class ErrorTable {
     try {
       const origin = originOf(thrown)
       if (thrown instanceof DeclaredError || !this.#hasCodeOf(origin)) return thrown
-      const json = this.#encode(origin.code, detailsOf(origin))
-      return stackless(() => new DeclaredError(origin.code, json, textOf(origin), thrown))
+      const encoded = this.#encode(origin.code, detailsOf(origin))
+      return stackless(() => new DeclaredError(origin.code, encoded, textOf(origin), thrown))
     } catch {
       return thrown
     }
@@ -158,27 +159,27 @@ export class ErrorTable {
     throw new InvalidOptionError('code', code, `one that ${JSON.stringify(this.#topic)} declares: ${codes}`)
   }
 
-  /** Returns the details as JSON, which is empty for `undefined`. */
-  #encode(code: string, details: unknown): string {
+  #encode(code: string, details: unknown): EncodedDetails {
     const refuse = (issues: readonly MessageIssue[]) => this.#invalid(code, issues)
-    const stringify = (value: unknown) => {
+    const orRefuse = <T>(convert: () => T) => {
       try {
-        return stringifyJson(value)
+        return convert()
       } catch (error) {
-        throw refuse([{ message: `JSON cannot represent them (${textOf(error)})`, path: [] }])
+        throw refuse([{ message: `they cannot be encoded (${textOf(error)})`, path: [] }])
       }
     }
     const fields = new KnownFields({
-      decoded: (value) => parse(stringify(value)),
+      decoded: (value) => orRefuse(() => valueForm(value, true)),
       validate: (value) => this.#validate(code, value),
       refuse,
       onlyDropsFields: () => false,
       isJson: true,
     })
-    const json = stringify(fields.conform(details))
-    const bytes = Buffer.byteLength(json)
-    if (bytes <= BYTES_MAX) return json
-    throw refuse([{ message: `they have ${bytes} bytes as JSON, and the limit is ${BYTES_MAX}`, path: [] }])
+    const known = fields.conform(details)
+    const encoded = orRefuse(() => encodeDetails(known))
+    const bytes = Buffer.byteLength(encoded.json) + encoded.annotations.length
+    if (bytes <= BYTES_MAX) return encoded
+    throw refuse([{ message: `they have ${bytes} bytes, and the limit is ${BYTES_MAX}`, path: [] }])
   }
 
   #validate(code: string, details: unknown): unknown {
@@ -198,8 +199,4 @@ export class ErrorTable {
 
 function detailsOf(error: RemoteCause): unknown {
   return receivedDetails.has(error) ? receivedDetails.get(error) : error['details']
-}
-
-function parse(json: string): unknown {
-  return json === '' ? undefined : JSON.parse(json)
 }

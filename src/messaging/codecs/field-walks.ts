@@ -3,23 +3,24 @@
  * an array, a set or a map. A pair of objects is visited once, so shared objects and cycles cost once.
  */
 import { isDeepStrictEqual } from 'node:util'
+import { JSON_DEPTH_MAX } from './json-form.js'
 
 type Fields = Record<string, unknown>
 
 /** True if `part` is the JSON value `whole`, except that its objects may lack fields. */
-export function isJsonPart(part: unknown, whole: unknown): boolean {
+export function isJsonPart(part: unknown, whole: unknown, depth = 0): boolean {
   if (part === whole) return true
-  if (!isObject(part) || !isObject(whole)) return false
+  if (!isObject(part) || !isObject(whole) || depth > JSON_DEPTH_MAX) return false
   if (Array.isArray(part)) {
     if (!Array.isArray(whole) || part.length !== whole.length) return false
-    for (let at = 0; at < part.length; at++) if (!isJsonPart(part[at], whole[at])) return false
+    for (let at = 0; at < part.length; at++) if (!isJsonPart(part[at], whole[at], depth + 1)) return false
     return true
   }
   if (Object.getPrototypeOf(part) !== Object.prototype || Array.isArray(whole)) return false
   for (const name in part) {
     const field = (part as Fields)[name]
     const given = (whole as Fields)[name]
-    if (field !== given && !isJsonPart(field, given)) return false
+    if (field !== given && !isJsonPart(field, given, depth + 1)) return false
   }
   return true
 }

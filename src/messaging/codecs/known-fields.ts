@@ -28,7 +28,7 @@ export interface SchemaSteps {
   refuse(issues: readonly MessageIssue[]): Error
   /** True if the schema never changes its input, and if it ignores every field that its result lacks. */
   onlyDropsFields(): boolean
-  /** The values are JSON, so they have no cycles. */
+  /** An `undefined` field counts as absent, as in JSON. */
   readonly isJson: boolean
 }
 

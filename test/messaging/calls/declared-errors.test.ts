@@ -74,7 +74,7 @@ describe('a declared error', () => {
   it.each([
     ['invalid', { id: 7 }, /id: /],
     ['too long', { id: 'x'.repeat(4000) }, /limit is 3072/],
-    ['no JSON', { id: 7n }, /JSON cannot represent/],
+    ['a promise', { id: Promise.resolve('7') }, /id/],
   ])('whose details are %s fails its handler', async (_, details, why) => {
     const { service, call, failures } = await start()
     service.handle(find, () => Promise.reject(find.error('NOT_FOUND', details as never)))

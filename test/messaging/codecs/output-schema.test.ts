@@ -5,9 +5,10 @@ import fc from 'fast-check'
 import * as v from 'valibot'
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { jsonForm } from '../../../src/messaging/codecs/json-form.js'
+import { jsonForm, NOT_JSON } from '../../../src/messaging/codecs/json-form.js'
 import { message } from '../../../src/messaging/codecs/message-type.js'
 import type { StandardSchema } from '../../../src/messaging/codecs/shape.js'
+import { isJson } from '../../../src/messaging/codecs/value.js'
 
 const secret = { passwordHash: 'x' }
 
@@ -119,13 +120,13 @@ describe.each(['json', 'structured'] as const)('with the encoding %s', (encoding
 
 it('validates the value that the caller would get', async () => {
   const output = z.object({
-    at: z.string(),
+    at: z.date(),
     user: z.object({ id: z.number() }),
     tags: z.record(z.string(), z.string()),
   })
   const user = { id: 1, toJSON: () => ({ id: 2, ...secret }) }
   expect(await senderOf(output)({ at: new Date(0), user, tags: { none: undefined } })).toEqual({
-    at: '1970-01-01T00:00:00.000Z',
+    at: new Date(0),
     user: { id: 2 },
     tags: {},
   })
@@ -153,7 +154,7 @@ it('runs a renaming schema once, after it has learnt the fields', async () => {
   expect([await send({ user_name: 'b' }), runs]).toEqual([{ user_name: 'b' }, 1])
 })
 
-it('the JSON form of any value is what encoding and parsing it gives', () => {
+it('the JSON form of any JSON value is what encoding and parsing it gives', () => {
   const anything = fc.anything({
     withDate: true,
     withMap: true,
@@ -164,7 +165,7 @@ it('the JSON form of any value is what encoding and parsing it gives', () => {
   fc.assert(
     fc.property(anything, fc.boolean(), (value, mustCopy) => {
       const text = JSON.stringify([value])
-      expect(jsonForm([value], mustCopy)).toEqual(JSON.parse(text))
+      expect(jsonForm([value], mustCopy)).toEqual(isJson([value], 0) ? JSON.parse(text) : NOT_JSON)
       expect(JSON.stringify([value])).toBe(text)
     }),
     { seed: 1, numRuns: 300 },

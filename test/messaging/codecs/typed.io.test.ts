@@ -125,9 +125,9 @@ describe('a message type', () => {
     const { a, b, to } = await ends('net')
     const any = message('any')
     const unsent = { code: 'ERR_SKEIN_INVALID_OPTION', topic: 'any', maybeHandled: false }
-    b.handle(any, () => 1n)
-    expect(() => a.send(to, any, 1n)).toThrow(expect.objectContaining(unsent))
-    await expect(a.request(to, any, 1n)).rejects.toMatchObject(unsent)
+    b.handle(any, () => Symbol())
+    expect(() => a.send(to, any, Symbol())).toThrow(expect.objectContaining(unsent))
+    await expect(a.request(to, any, Symbol())).rejects.toMatchObject(unsent)
     await expect(a.request(to, any, 1)).rejects.toMatchObject({
       code: 'ERR_SKEIN_REMOTE_ERROR',
       maybeHandled: true,

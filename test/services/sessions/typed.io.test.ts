@@ -22,8 +22,8 @@ it('carries values and strings in order, and queues nothing that cannot be encod
   await using session = await a.session('n2')
   session.send(job, { id: 1 })
   session.send('note', 'grüß')
-  // @ts-expect-error a bigint is not a number
-  expect(() => session.send(job, { id: 2n })).toThrow('cannot be encoded')
+  // @ts-expect-error a promise is not a number
+  expect(() => session.send(job, { id: Promise.resolve(2) })).toThrow('cannot be encoded')
   session.send(job, { id: 3 })
   await session.flushed()
   expect([heard, session.sequence]).toEqual([[1, 'grüß', 3], 3])

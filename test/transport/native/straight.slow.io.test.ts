@@ -85,11 +85,10 @@ describe.skipIf(NATIVE_MISSING)('a call on the addon', () => {
     expect([...seen]).toEqual(['x'])
   })
 
-  it('warns of bytes in its JSON response', async () => {
-    const emitWarning = spyOn(process, 'emitWarning').mockReturnValue(undefined)
-    const { ask } = await connected(() => ({ image: new Uint8Array([7]) }))
-    expect(await ask('image')).toEqual({ image: { 0: 7 } })
-    expect(emitWarning.mock.calls).toMatchObject([[expect.any(String), { code: 'SKEIN_BYTES_IN_JSON' }]])
+  it('carries values that JSON would change', async () => {
+    const { ask } = await connected((value) => value)
+    for (const value of [{ image: Uint8Array.of(7), at: new Date(0) }, { id: 1n }])
+      expect(await ask(value)).toStrictEqual(value)
   })
 
   it('keeps its id if a getter among its headers makes a request', async () => {

@@ -1,0 +1,28 @@
+/** The details of a declared error. They travel in headers, which have no room for annotations as whitespace. */
+import { compatibleJsonOf } from '../../wire/previous-release.js'
+import { annotated, annotationsOf, annotationsOfWhole } from './annotations.js'
+import { valueForm } from './value-form.js'
+
+export interface EncodedDetails {
+  /** Empty for `undefined`. */
+  readonly json: string
+  /** In Base64. Empty if the JSON needs none. */
+  readonly annotations: string
+}
+
+/** Throws a `TypeError` with the path of a part that cannot travel. */
+export function encodeDetails(details: unknown): EncodedDetails {
+  const form = valueForm(details)
+  if (form === undefined) return { json: '', annotations: '' }
+  const json = compatibleJsonOf(form)
+  const annotations = json === undefined ? annotationsOfWhole(form) : annotationsOf(form)
+  return { json: json ?? 'null', annotations: Buffer.from(annotations ?? []).toString('base64') }
+}
+
+export function decodeDetails({ json, annotations }: EncodedDetails): unknown {
+  return json === '' ? undefined : annotatedDetails(JSON.parse(json), annotations)
+}
+
+export function annotatedDetails(parsed: unknown, annotations: string): unknown {
+  return annotations === '' ? parsed : annotated(parsed, Buffer.from(annotations, 'base64'))
+}
