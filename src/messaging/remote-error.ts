@@ -7,9 +7,9 @@
 import { brandClass, isSkeinError } from '../errors.js'
 import { processWide } from '../platform/process-wide.js'
 import { stackless } from '../platform/stackless.js'
-import { annotatedDetails, decodeDetails, type EncodedDetails } from './codecs/error-details.js'
 import { encodeHeaders, type MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
+import { annotatedDetails, decodeDetails, type EncodedDetails } from './values/error-details.js'
 
 const HEADER = 'error'
 /** Marks a declared error. */

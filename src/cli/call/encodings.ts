@@ -1,8 +1,8 @@
 /** Converts between the JSON of `skein call` and the bytes of a message. */
 import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../errors.js'
-import { STRUCTURED_CODEC } from '../../messaging/codecs/structured.js'
 import { isBeyondJson, VALUE_CODEC } from '../../messaging/codecs/value.js'
+import { STRUCTURED_CODEC } from '../../messaging/values/structured.js'
 import { jsonSizeFault } from '../../options/json-text.js'
 import { printable } from '../../options/printable.js'
 import { wrongUsage } from '../operate/operator-error.js'

@@ -10,10 +10,10 @@ import { textOf } from '../failures.js'
 import { InvalidMessageError, type MessageIssue } from '../invalid-message.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { DeclaredError, originOf, UNDELIVERED } from '../remote-error.js'
-import { decodeDetails, type EncodedDetails, encodeDetails } from './error-details.js'
+import { decodeDetails, type EncodedDetails, encodeDetails } from '../values/error-details.js'
+import { valueForm } from '../values/value-form.js'
 import { KnownFields } from './known-fields.js'
 import { type StandardSchema, schemaOf, validate } from './shape.js'
-import { valueForm } from './value-form.js'
 
 /** For each code, the schema of its details, or `true` for details that are not validated. */
 export type ErrorSchemas = { readonly [code: string]: StandardSchema<unknown> | true }

@@ -4,13 +4,13 @@
  */
 import { compatibleJsonOf } from '../../wire/previous-release.js'
 import type { Payload } from '../bytes.js'
-import { annotated, annotationsOf, fromWhitespace, toWhitespace } from './annotations.js'
+import { annotated, annotationsOf, fromWhitespace, toWhitespace } from '../values/annotations.js'
+import { STRUCTURED_CODEC } from '../values/structured.js'
+import { FORMAT_VERSION } from '../values/structured-writer.js'
+import { valueForm } from '../values/value-form.js'
 import type { Codec } from './codec.js'
 import { parseJson } from './json.js'
 import { JSON_DEPTH_MAX } from './json-form.js'
-import { STRUCTURED_CODEC } from './structured.js'
-import { FORMAT_VERSION } from './structured-writer.js'
-import { valueForm } from './value-form.js'
 
 const STRUCTURED_START = 0xff
 /** The same byte as whitespace is four of these. */

@@ -3,8 +3,8 @@ import { deepStrictEqual } from 'node:assert'
 import { deserialize, serialize } from 'node:v8'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { STRUCTURED_CODEC } from '../../../src/messaging/codecs/structured.js'
-import { StructuredReader } from '../../../src/messaging/codecs/structured-reader.js'
+import { STRUCTURED_CODEC } from '../../../src/messaging/values/structured.js'
+import { StructuredReader } from '../../../src/messaging/values/structured-reader.js'
 
 const { encode, decode } = STRUCTURED_CODEC
 const carry = <T>(value: T) => decode(encode(value)) as T

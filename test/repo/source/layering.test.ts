@@ -86,7 +86,7 @@ const INNER_LAYERS: Readonly<Record<string, string>> = {
   cluster: `diagnostics/authority-facts diagnostics/ownership diagnostics/work-waits diagnostics/unit-faults
     events/events limits text events death-watches waits detection diagnostics lease founding options messaging
     entity-operator operator membership lifecycle`,
-  messaging: `limits bytes headers types options check-options counters registration events memory
+  messaging: `limits bytes headers types options check-options counters registration events memory values
     invalid-message caller-certificate message-context remote-error failures answered-failures exception-warnings
     call-options call-meter flow dispatch requests/parent ports streams codecs messaging codec-messaging requests
     inbox peers messenger endpoint busy-poll live-endpoint dialing relay shutdown routing broadcast log instances warm-up`,

@@ -7,7 +7,7 @@ const PREVIOUS_RELEASE = 'src/wire/previous-release.ts'
 const READERS_OF_STORED_DATA: readonly string[] = [
   'src/core/merge/cluster-identity.ts',
   'src/core/model/settings.ts',
-  'src/messaging/codecs/structured.ts',
+  'src/messaging/values/structured.ts',
   'src/services/authority/codec.ts',
   'src/services/authority/protocol/record.ts',
   'src/services/authority/protocol/record-patch.ts',

@@ -12,9 +12,9 @@ import {
   schemaOf,
   validate,
 } from '../../../messaging/codecs/shape.js'
-import { STRUCTURED_CODEC } from '../../../messaging/codecs/structured.js'
 import { textOf } from '../../../messaging/failures.js'
 import { issueText } from '../../../messaging/invalid-message.js'
+import { STRUCTURED_CODEC } from '../../../messaging/values/structured.js'
 import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
 import { utf8BytesMax, writeUtf8 } from '../../../platform/utf8.js'
 import { type Conversion, findHarm, type HarmfulConversion } from './conversions.js'

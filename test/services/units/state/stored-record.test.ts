@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { jsonCodec } from '../../../../src/messaging/codecs/json.js'
-import { STRUCTURED_CODEC } from '../../../../src/messaging/codecs/structured.js'
+import { STRUCTURED_CODEC } from '../../../../src/messaging/values/structured.js'
 import { readRecord, writeRecord } from '../../../../src/services/units/state/stored-record.js'
 
 /** How release 0.4.0 reads a typed state. */

@@ -6,7 +6,6 @@
 import { types } from 'node:util'
 import { DefaultDeserializer } from 'node:v8'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { Codec } from './codec.js'
 import { define, StructuredReader } from './structured-reader.js'
 import { type ErrorProperties, FORMAT_VERSION, isError, writeStructured } from './structured-writer.js'
 
@@ -16,10 +15,10 @@ const END = 0x30
 /** Bun's `DefaultDeserializer` only throws. */
 const Deserializer = process.versions['bun'] === undefined ? DefaultDeserializer : StructuredReader
 
-export const STRUCTURED_CODEC: Codec<unknown> = {
+export const STRUCTURED_CODEC = {
   name: 'structured',
-  encode: (value) => writeStructured(checkDepth(value)),
-  decode: (bytes) => (bytes.length === 0 ? undefined : checkDepth(read(bytes))),
+  encode: (value: unknown) => writeStructured(checkDepth(value)),
+  decode: (bytes: Uint8Array) => (bytes.length === 0 ? undefined : checkDepth(read(bytes))),
 }
 
 function read(bytes: Uint8Array): unknown {
