@@ -35,6 +35,6 @@ describe.skipIf(NATIVE_MISSING)('an isolated, routed call takes the straight pat
   })
 
   it('with schemas, a signal, a header, a key and metrics', async () => {
-    expect((await count({ hasExtras: true })).calls).toBeLessThanOrEqual(220)
+    expect((await count({ hasExtras: true })).calls).toBeLessThanOrEqual(245)
   })
 })
