@@ -2,10 +2,9 @@
  * The public messaging types, shared by clusters and standalone transports. A string topic carries bytes or
  * strings; a `message()` type carries values.
  *
- * Between two incarnations, messages on the ordinary lane arrive at most once and in order, even across
- * reconnects. Messages above `largeMessageBytes` are sent in interleaved chunks on the large lane, so any
- * later message can overtake them. A message that cannot be confirmed as delivered is reported as a dead
- * letter.
+ * Between two incarnations, the messages of a topic arrive at most once and in order, even across reconnects.
+ * Other topics can overtake a message above `largeMessageBytes`. A message that cannot be confirmed as
+ * delivered is reported as a dead letter.
  */
 
 import type { Hint } from '../options/hint.js'

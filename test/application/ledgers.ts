@@ -25,6 +25,7 @@ const schema = z.object({
 export type Ledger = z.infer<typeof schema>
 
 export interface Write {
+  readonly padding?: string | undefined
   readonly alarmAfterMs?: number | undefined
   /** Another ledger that the handler writes to first. */
   readonly nested?: string | undefined

@@ -5,8 +5,15 @@ import { rejection, type World } from './world.js'
 
 /** Each message carries the id of its call. */
 export const work = message<number, number, { REJECTED: undefined }>('work', { errors: { REJECTED: true } })
-export const notice = message<number, number>('notice')
-export const news = message<number, number>('news')
+/** Some messages are large, so that their order must hold across both lanes. */
+export const paddingOf = (id: number): string => (id % 16 === 0 ? ' '.repeat(70_000) : '')
+const padded = {
+  name: 'padded',
+  encode: (id: number) => Buffer.from(id + paddingOf(id)),
+  decode: (bytes: Uint8Array) => Number(Buffer.from(bytes)),
+}
+export const notice = message<number, number>('notice', { input: padded })
+export const news = message<number, number>('news', { input: padded })
 export const task = message<number, number>('task')
 export const job = message<number, number>('job')
 export const feed = message<number, number>('feed')

@@ -1,9 +1,11 @@
 /** Makes random calls from every process that serves, and varies the speed of the application's database. */
+
 import type { Fleet } from './fleet.js'
 import { ledgerNames, ledgerOf, requestLedger, SINGLETON, type Write, write } from './ledgers.js'
 import type { Traffic } from './plan.js'
 import type { Process } from './process.js'
 import { type Action, drawOptions, serviceActions } from './service-calls.js'
+import { paddingOf } from './services.js'
 import { type Choices, MONTH_MS, type World } from './world.js'
 
 /** Well below the timeout of a send to a unit, so that slowness alone never excuses its loss. */
@@ -154,7 +156,7 @@ export class Workload {
       )
     const send: Action = (isInBurst) =>
       world.history.call('send', from, to, ({ id }) =>
-        ledgerOf(from, to).send(write, { id, ...this.#drawWrite(to, isInBurst) }),
+        ledgerOf(from, to).send(write, { id, ...this.#drawWrite(to, isInBurst), padding: paddingOf(id) }),
       )
     return [...(world.has('requests') ? [request] : []), ...(world.has('sends') ? [send] : [])]
   }

@@ -117,7 +117,7 @@ describe('an endpoint', () => {
   it('sums the queued bytes of all peers, chunked or not', async () => {
     const queue = (to: EndpointNode) => {
       a.to(to).send('t', BODY)
-      a.to(to).send('t', new Uint8Array(1_000_000))
+      a.to(to).send('t', new Uint8Array(1_000_000), { lane: 'large' })
       return a.endpoint.queuedBytes()
     }
     const { ordinary, large } = queue(b)

@@ -36,6 +36,9 @@ const { message: MESSAGE, request: REQUEST, response: RESPONSE } = DataKind
 const STREAM_DATA = {}
 const STREAM_END = {}
 
+/** Counts the frames that have had to wait. */
+let arrivals = 0
+
 /** What the oldest frame waits for, other than time: room for its response, or the end of async handlers. */
 type Obstacle = 'responses' | 'handlers'
 
@@ -58,13 +61,18 @@ export class LaneInbox implements Work {
   private obstacle: Obstacle | undefined
   private pollDeadline: Deadline | undefined
   private isEnded = false
+  /** A barrier has had its turn, and its sender waits for the ack. */
+  private isAckDue = false
   /** Created when a request first waits. */
   private costs: TopicCosts | undefined
 
   constructor(
     private readonly link: DispatchingLink,
     private readonly lane: Lane<Topic>,
+    /** The inbox of the peer's other lane. */
+    private sibling: LaneInbox | undefined,
   ) {
+    if (sibling !== undefined) sibling.sibling = this
     this.backlog = link.endpoint.backlog
     this.pace = new AsyncPace(this.backlog, lane)
   }
@@ -88,7 +96,8 @@ export class LaneInbox implements Work {
     const deadlineMs = kind === REQUEST ? endpoint.plane.nowMs() + decodeTimeout(flags) : 0
     this.link.certificate = this.lane.certificate
     const canRunNow = this.waiting === undefined && this.obstacleOf(kind) === undefined && this.hasTime
-    if (canRunNow || this.skipsQueue(kind, flags, topic, correlation))
+    const isNext = canRunNow && (this.sibling?.waiting === undefined || !this.yields(kind, arrivals))
+    if (isNext || this.skipsQueue(kind, flags, topic, correlation))
       return this.dispatch(kind, flags, topic, correlation, bytes, from, to, headers, deadlineMs, false)
     if (kind === REQUEST && this.waiting?.requests.has(correlation) === true) {
       endpoint.counters.requestsRepeated += 1
@@ -158,6 +167,7 @@ export class LaneInbox implements Work {
   receiverOfRun(topic: Topic): RunReceiver | undefined {
     const { link, pace } = this
     if (this.waiting !== undefined || topic.handler === undefined) return undefined
+    if (this.sibling?.waiting !== undefined && this.yields(MESSAGE, arrivals)) return undefined
     if (!pace.hasRoom || pace.isLatest(topic) || !link.messages.hasRoom) return undefined
     link.certificate = this.lane.certificate
     return new SynchronousRun(link.endpoint, link.messages, this, pace, topic, this.lane.name)
@@ -205,6 +215,8 @@ export class LaneInbox implements Work {
       while (waiting.first !== undefined && !this.isFenced && this.step(waiting, waiting.first));
     } finally {
       this.regulate()
+      if (this.isAckDue && !this.isEnded) this.lane.acknowledge()
+      this.isAckDue = false
     }
   }
 
@@ -309,6 +321,26 @@ export class LaneInbox implements Work {
   }
 
   /**
+   * Whether a message must wait for older ones on the other lane. Their sender has seen the ack of `readsAhead`, and
+   * assumes that they have reached their handlers.
+   */
+  private yields(kind: number, arrival: number): boolean {
+    const { sibling } = this
+    if (kind !== MESSAGE || sibling?.waiting === undefined || sibling.obstacle === 'responses') return false
+    const { first, messages } = sibling.waiting
+    if (messages === 0 || first!.arrival >= arrival) return false
+    sibling.wake()
+    return first!.position < sibling.lane.incoming.acknowledged
+  }
+
+  /** An empty query is a barrier. See `Sequences`. */
+  private onQuery(body: Uint8Array, hasWaited: boolean): void {
+    if (body.length > 0) this.link.flows.onQuery(body)
+    else if (hasWaited) this.isAckDue = true
+    else this.lane.acknowledge()
+  }
+
+  /**
    * True for frames that skip the queue: internal ones (see `waitsInBacklog`), and requests that a leaving
    * node refuses.
    */
@@ -353,7 +385,7 @@ export class LaneInbox implements Work {
         hasWaited,
       )
     else if (kind === MESSAGE) isAsync = link.messages.onMessage(name, topic, bytes, from, to, headers)
-    else if (kind === DataKind.flowQuery) return link.flows.onQuery(bytes.subarray(from, to))
+    else if (kind === DataKind.flowQuery) return this.onQuery(bytes.subarray(from, to), hasWaited)
     else link.streams.onFrame(kind, flags, topic, correlation, bytes, from, to, headers)
     if (isAsync) this.pace.onStarted(topic ?? (kind === DataKind.streamData ? STREAM_DATA : STREAM_END))
   }
@@ -379,6 +411,7 @@ export class LaneInbox implements Work {
       deadlineMs,
       certificate: lane.certificate,
       isOwed: link.endpoint.refuses === 'none',
+      arrival: arrivals++,
       position: lane.incoming.bytesBeforeFrame,
       frames: lane.incoming.frames - 1,
       next: undefined,
@@ -407,6 +440,7 @@ export class LaneInbox implements Work {
     }
     this.obstacle = obstacle
     if (obstacle !== undefined || this.lane.isMuted || !this.hasTime) return false
+    if (this.yields(kind, frame.arrival)) return false
     waiting.withdraw(frame)
     if (kind === RESPONSE) link.requests.conclude(correlation)
     else {

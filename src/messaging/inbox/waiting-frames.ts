@@ -22,6 +22,8 @@ export interface WaitingFrame {
   readonly deadlineMs: number
   /** True if it arrived before this node began to leave. */
   readonly isOwed: boolean
+  /** Orders the waiting frames of both lanes. */
+  readonly arrival: number
   /** The bytes and frames of the lane that precede it. */
   position: number
   frames: number

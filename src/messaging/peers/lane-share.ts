@@ -7,7 +7,10 @@ import { DATA_LIMITS } from '../../transport/limits.js'
 import type { DataLane } from '../../transport/transport.js'
 import type { Link } from '../ports.js'
 
-export type SharingLink = Pick<Link, 'endpoint' | 'association'> & { readonly waitingBytes: number }
+export type SharingLink = Pick<Link, 'endpoint' | 'association'> & {
+  readonly waitingBytes: number
+  readonly waitingSmallBytes: number
+}
 
 export class LaneShare {
   /** The latest message took the lane above half of its share. */
@@ -37,7 +40,9 @@ export class LaneShare {
   get queuedBytes(): number {
     const { link, name } = this
     const unackedBytes = link.association[name]?.outbox.unackedBytes ?? 0
-    return name === 'large' ? unackedBytes + link.waitingBytes : unackedBytes
+    return (
+      unackedBytes + (name === 'large' ? link.waitingBytes - link.waitingSmallBytes : link.waitingSmallBytes)
+    )
   }
 
   get isExceeded(): boolean {

@@ -2,13 +2,16 @@
  * Sends and reassembles one peer's large messages: those above `largeMessageBytes`, or sent with
  * `lane: 'large'`. Chunks of several messages are interleaved on the large lane. Reassembly memory is
  * bounded, and the sender stays within that bound by limiting the transfers in progress: frames arrive in
- * order, so these are exactly the ones that the peer holds.
+ * order, so these are exactly the ones that the peer holds. The small messages that follow a large one of their
+ * topic wait here too.
  */
 
 import type { AssociationEnd } from '../../transport/data/association.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
+import type { DataLane } from '../../transport/transport.js'
 import {
   CHUNK_HEAD_BYTES,
+  DATA_OVERHEAD_BYTES,
   DataFlag,
   DataKind,
   decodeChunkHead,
@@ -16,11 +19,12 @@ import {
   writeChunkHead,
 } from '../../wire/data-frame.js'
 import { reportedTopic } from '../dispatch/dead-letters.js'
-import type { Topic } from '../dispatch/topics.js'
+import { type Topic, UNIT_TOPIC } from '../dispatch/topics.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link, Refusal } from '../ports.js'
 import { OutgoingBody } from './outgoing-body.js'
+import { orderKeyOf, type Sequenced, Sequences } from './sequences.js'
 
 /**
  * Unsent bytes to keep in the outbox: enough to keep the lane busy, while new messages can still interleave.
@@ -42,9 +46,11 @@ export interface Queued {
   readonly correlation: number
   readonly bytes: Uint8Array
   readonly headers: Uint8Array | undefined
+  /** Set if the message keeps its order across the lanes. */
+  readonly key?: string | undefined
 }
 
-interface Outgoing extends Omit<Queued, 'bytes'> {
+interface Outgoing extends Omit<Queued, 'bytes' | 'key'>, Sequenced<Outgoing> {
   readonly id: number
   readonly timeoutCode: number
   readonly body: OutgoingBody
@@ -108,10 +114,32 @@ export class Transfers {
   private readonly incoming = new Map<number, Incoming>()
   private assemblyBytes = 0
 
-  constructor(private readonly link: Link) {}
+  private readonly sequences: Sequences<Outgoing>
+
+  constructor(private readonly link: Link) {
+    this.sequences = new Sequences(link, {
+      start: (message) => void this.waiting.push(message),
+      release: (messages) => this.release(messages),
+    })
+  }
+
+  /** The part of `waitingBytes` that is meant for the ordinary lane. */
+  get smallBytes(): number {
+    return this.sequences.smallBytes
+  }
 
   get isReassembling(): boolean {
     return this.incoming.size > 0
+  }
+
+  /**
+   * Returns the key of a call that must keep its order across the lanes. A large request to a handler makes no later
+   * call wait, but the messages to a unit travel as requests.
+   */
+  keyOf(kind: number, topic: string, bytes: Uint8Array, isLarge: boolean): string | undefined {
+    const key = kind === DataKind.response ? undefined : orderKeyOf(topic, bytes)
+    const leads = isLarge && (kind === DataKind.message || topic === UNIT_TOPIC)
+    return key !== undefined && (leads || this.sequences.has(key)) ? key : undefined
   }
 
   /** Copies and queues a message. If it throws, nothing was queued. */
@@ -122,21 +150,21 @@ export class Transfers {
     bytes: Uint8Array,
     timeoutCode: number,
     headers?: Uint8Array,
+    key?: string,
   ): void {
     const { options, blocks } = this.link.endpoint
     this.link.endpoint.checkLength(bytes.length)
     const lane = this.link.lane('large')
-    const queued = this.waitingBytes + lane.outbox.unackedBytes
-    const isFull = queued > 0 && queued + bytes.length > options.largeOutboxBytesMax
-    if (kind !== DataKind.response && (isFull || !this.link.outboxes.admitLarge(bytes.length)))
-      throw this.link.outboxFull(lane)
+    const isSmall = key !== undefined && bytes.length <= options.largeMessageBytes
+    if (kind !== DataKind.response && !(isSmall ? this.admitSmall(bytes.length) : this.admit(bytes.length)))
+      throw this.link.outboxFull(isSmall ? this.link.lane('ordinary') : lane)
     // Assign the topic number first, because that can throw.
     this.link.numberOf(lane, topic)
     const id = this.takeId()
     const body = new OutgoingBody(bytes.length, bytes)
     // Without a socket, the message may have to move to another link, which needs all of its chunks.
     const copy = this.link.association.hasSocket ? undefined : body.clone(blocks, lane.outbox)
-    this.waiting.push({
+    const message: Outgoing = {
       id,
       kind,
       topic,
@@ -146,16 +174,23 @@ export class Transfers {
       body,
       reportedTopic: kind === DataKind.message ? reportedTopic(topic, bytes) : topic,
       isCanceled: false,
-    })
+      key,
+      isSmall,
+      previous: undefined,
+      next: undefined,
+    }
     if (kind === DataKind.response) this.responseBytes += bytes.length
     this.forgetSent()
-    if (copy !== undefined) this.unsent.push({ id, kind, topic, correlation, body: copy, headers })
-    this.waitingBytes += bytes.length + (headers?.length ?? 0)
+    if (copy !== undefined) this.unsent.push({ id, kind, topic, correlation, body: copy, headers, key })
+    this.waitingBytes += unsentOf(message)
+    if (key === undefined) this.waiting.push(message)
+    else this.sequences.add(key, message, this.mayTrailOrdinary(topic))
     try {
       // A pump may flush, which makes room for the next one.
       do this.pump()
       while (
         body.sent < body.length &&
+        !this.sequences.holds(message) &&
         lane.outbox.unsentBytes === 0 &&
         !this.awaitsAck() &&
         !this.awaitsResume()
@@ -163,10 +198,70 @@ export class Transfers {
     } finally {
       body.stage(blocks, lane.outbox)
     }
+    // The lane opens while the barrier travels.
+    if (lane.socket === undefined && this.sequences.holds(message)) this.openLane()
+  }
+
+  private admit(bytes: number): boolean {
+    const { link } = this
+    const queued = this.waitingBytes - this.smallBytes + link.lane('large').outbox.unackedBytes
+    const isFull = queued > 0 && queued + bytes > link.endpoint.options.largeOutboxBytesMax
+    return !isFull && link.outboxes.admitLarge(bytes)
+  }
+
+  /** A small message counts against the limits of the ordinary outbox, to which it will move. */
+  private admitSmall(bytes: number): boolean {
+    const { link, smallBytes } = this
+    const { outboxBytesMax, outboxMessagesMax } = link.endpoint.options
+    const framesMax = outboxMessagesMax - this.sequences.smallCount
+    return (
+      link.lane('ordinary').outbox.hasRoom(smallBytes + bytes, outboxBytesMax, framesMax) &&
+      link.outboxes.admit(bytes)
+    )
+  }
+
+  /** The peer acknowledges a request before it has reached its handler. The new request to a unit is pending too. */
+  private mayTrailOrdinary(topic: string): boolean {
+    const { association, requests } = this.link
+    return association.ordinary?.outbox.awaitsAck === true || (topic === UNIT_TOPIC && requests.size > 1)
+  }
+
+  private release(messages: readonly Outgoing[]): void {
+    const { link } = this
+    this.dropUnsent(messages)
+    for (const message of messages) {
+      const { kind, topic, correlation, body, timeoutCode, headers } = message
+      this.waitingBytes -= unsentOf(message)
+      const bytes = body.takeBytes()
+      if (kind === DataKind.message || link.requests.onMovedToOrdinary(correlation))
+        link.appendOrdinary(kind, topic, correlation, bytes, timeoutCode, headers)
+    }
+  }
+
+  private dropUnsent(messages: readonly Outgoing[]): void {
+    const ids = new Set(messages.map(({ id }) => id))
+    for (const { id, body } of this.unsent) if (ids.has(id)) body.release()
+    this.unsent = this.unsent.filter(({ id }) => !ids.has(id))
+  }
+
+  /** The lane has room, or its peer has acknowledged more. */
+  onRoom(name: DataLane): void {
+    this.sequences.onAck(name)
+    this.pump()
+  }
+
+  /** The outbox of a lane was replaced. Call it before a listener can send, and `pump` afterwards. */
+  onRestart(name: DataLane): void {
+    this.sequences.onRestart(name)
   }
 
   /** Appends chunks to the outbox, round-robin over the transfers in progress, while it has room. */
   pump(): void {
+    this.appendChunks()
+    this.sequences.flush()
+  }
+
+  private appendChunks(): void {
     const lane = this.link.lane('large')
     this.forgetSent()
     if (this.awaitingAck.length > 0) this.forgetAcknowledged(lane.outbox.ackedPosition)
@@ -195,8 +290,12 @@ export class Transfers {
 
   /** The correlation ids of the requests that have no chunk in the outbox yet. */
   unstartedRequests(): Set<number> {
-    const unstarted = [...this.active, ...this.waiting].filter(({ body }) => body.sent === 0)
+    const unstarted = this.all().filter(({ body }) => body.sent === 0)
     return new Set(unstarted.filter(({ kind }) => kind === DataKind.request).map((one) => one.correlation))
+  }
+
+  private all(): Outgoing[] {
+    return [...this.active, ...this.waiting, ...this.sequences]
   }
 
   /** Dials the lane for the waiting messages. Their no-op counts as data, so that a shutdown waits for them. */
@@ -228,17 +327,17 @@ export class Transfers {
   cancel(correlation: number): void {
     const isTheRequest = (message: Outgoing) =>
       message.kind === DataKind.request && message.correlation === correlation
-    const message = this.active.find(isTheRequest) ?? this.waiting.find(isTheRequest)
+    const message = this.all().find(isTheRequest)
     if (message === undefined) return this.link.writeCancel(this.link.lane('large'), correlation)
     message.isCanceled = true
     if (message.body.sent > 0) return
     message.body.release()
-    this.unsent.find(({ id }) => id === message.id)?.body.release()
-    this.unsent = this.unsent.filter(({ id }) => id !== message.id)
+    this.dropUnsent([message])
     this.waitingBytes -= unsentOf(message)
     this.activeBytes -= this.active.includes(message) ? message.body.length : 0
     this.active = this.active.filter((other) => other !== message)
     this.waiting = this.waiting.filter((other) => other !== message)
+    this.sequences.remove(message)
     // Waiting transfers may fit now.
     this.pump()
   }
@@ -309,6 +408,7 @@ export class Transfers {
 
   /** Reports started messages as dead letters after the outbox was discarded. Unstarted ones stay queued. */
   onAbandoned(reason: AssociationEnd): void {
+    if (this.link.association.ended !== undefined) this.waiting = [...this.waiting, ...this.sequences.clear()]
     for (const { topic, bytes } of this.awaitingAck) this.link.deadLetters(reason).add(topic, bytes, true)
     this.awaitingAck = []
     this.chunksEnd = 0
@@ -324,7 +424,8 @@ export class Transfers {
     this.forgetSent()
     const takenIds = new Set(this.unsent.map(({ id }) => id))
     const stays = ({ id }: { readonly id: number }) => !takenIds.has(id)
-    for (const message of [...this.active, ...this.waiting]) if (!stays(message)) message.body.release()
+    this.waiting = [...this.waiting, ...this.sequences.clear()]
+    for (const message of this.all()) if (!stays(message)) message.body.release()
     this.active = this.active.filter(stays)
     this.waiting = this.waiting.filter(stays)
     this.awaitingAck = this.awaitingAck.filter(stays)
@@ -354,6 +455,7 @@ export class Transfers {
     this.active = this.active.filter((message) => !isLost(message))
     this.waiting = this.waiting.filter((message) => !isLost(message))
     this.activeBytes = this.active.reduce((sum, { body }) => sum + body.length, 0)
+    for (const message of lost) this.sequences.remove(message)
     for (const message of lost) {
       const { kind, body } = message
       body.release()
@@ -382,6 +484,7 @@ export class Transfers {
     this.activeBytes -= message.body.length
     if (message.kind === DataKind.response) this.responseBytes -= message.body.length
     if (message.isCanceled) this.link.writeCancel(this.link.lane('large'), message.correlation)
+    this.sequences.remove(message)
     // A lost request or response rejects the caller's promise, so it needs no dead letter.
     if (message.kind !== DataKind.message) return
     const { id, body } = message
@@ -469,7 +572,7 @@ export class Transfers {
   }
 }
 
-/** Returns the bytes not yet chunked, including the headers until the first chunk is written. */
-function unsentOf({ body: { length, sent }, headers }: Outgoing): number {
-  return length - sent + (sent === 0 ? (headers?.length ?? 0) : 0)
+/** Returns the bytes not yet chunked, including the headers until the first chunk. An empty message counts too. */
+function unsentOf({ body: { length, sent }, headers, isSmall }: Outgoing): number {
+  return length - sent + (sent === 0 ? (headers?.length ?? 0) + (isSmall ? DATA_OVERHEAD_BYTES : 0) : 0)
 }

@@ -11,6 +11,7 @@ import type { PeerLink } from './peer-link.js'
 import type { Queued } from './transfers.js'
 
 export interface Unsent extends Queued {
+  /** The message uses the large lane, and keeps no order. */
   readonly isLarge: boolean
   /** Set if the message is a request. */
   readonly pending: PendingRequest | undefined
@@ -50,7 +51,7 @@ export function takeUnsent(link: PeerLink, mark: Mark | undefined): Unsent[] {
     const pending = isRequest ? link.requests.take(queued.correlation) : undefined
     // Skip canceled requests, and responses, which only the old incarnation could use.
     if (pending === undefined && queued.kind !== DataKind.message) return []
-    return { ...queued, pending, isLarge: at >= all.length - large.length }
+    return { ...queued, pending, isLarge: at >= all.length - large.length && queued.key === undefined }
   })
 }
 

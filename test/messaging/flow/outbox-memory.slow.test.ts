@@ -295,11 +295,16 @@ describe('large messages', () => {
     await world.until(() => peers.every(({ received }) => received.length === 3), 'all messages')
   })
 
-  it('beyond the budget refuse no small message, and delay no request of their peer', async () => {
+  it.each([
+    ['another', 45],
+    ['t', 15],
+  ])('beyond the budget refuse no small message on topic %s, and delay no request', async (topic, passed) => {
     const { world, sender, peers } = await frozen(1, { budgetMiB: 8 })
     const peer = peers[0]!
+    let others = 0
+    peer.endpoint.topics.handle('another', () => void others++)
     const sendSmall = () => {
-      for (let count = 0; count < 15; count++) peer.link.send('t', SMALL)
+      for (let count = 0; count < 15; count++) peer.link.send(topic, SMALL)
     }
     sendSmall()
     peer.link.send('t', new Uint8Array(20 * MIB))
@@ -309,7 +314,7 @@ describe('large messages', () => {
     world.openLanes.find(({ lane }) => lane === 'ordinary')!.sockets[1].setReading(true)
     sender.endpoint.topics.handle('get', () => SMALL)
     expect(await world.settle(peer.to(sender).request('get', ''))).toHaveLength(SMALL.length)
-    expect(peer.received).toHaveLength(45)
+    expect(peer.received.length + others).toBe(passed)
   })
 
   it('and small ones for frozen peers use at most two budgets, even in a burst', async () => {

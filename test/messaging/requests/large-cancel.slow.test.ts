@@ -135,7 +135,7 @@ describe('large messages', () => {
   async function takeTurns({ world, a, b, kept }: ReturnType<typeof pair>): Promise<void> {
     kept.length = 0
     a.to(b).send('m', new Uint8Array(12 * MIB))
-    a.to(b).send('m', new Uint8Array(100_000))
+    a.to(b).send('m', new Uint8Array(100_000), { lane: 'large' })
     await world.until(() => kept.length === 2, 'both')
     expect(kept).toEqual([100_000, 12 * MIB])
   }
