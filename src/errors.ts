@@ -34,6 +34,8 @@ export type SkeinErrorCode =
   | 'ERR_SKEIN_FENCED'
   /** A reliable session ended: its peer restarted, or it was abandoned. Undelivered messages are reported. */
   | 'ERR_SKEIN_SESSION_ENDED'
+  /** A session without `onUndelivered` has given up messages. It stays open. */
+  | 'ERR_SKEIN_UNDELIVERED'
   /** The message exceeds the size limit. Nothing was sent. */
   | 'ERR_SKEIN_FRAME_TOO_LARGE'
   /** The outbound queue to a peer is full, because the peer reads too slowly. Nothing was queued. */

@@ -77,6 +77,9 @@ export interface ClusterClient
    * known. Rejects with `ERR_SKEIN_TIMEOUT`, `_INVALID_OPTION` or `_CLOSED`.
    */
   shardedProxy(name: string, options?: ShardedProxyOptions): Promise<ShardedProxy>
-  /** Flushes queued messages and closes. Pending requests fail with `ERR_SKEIN_CLOSED`. Idempotent. */
+  /**
+   * Flushes queued messages and closes. Pending requests fail with `ERR_SKEIN_CLOSED`. Idempotent.
+   * `await using` first gives pending requests and queued messages up to 20 s.
+   */
   close(): Promise<void>
 }

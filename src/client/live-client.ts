@@ -12,8 +12,10 @@ import { SkeinError } from '../errors.js'
 import { AllMembers } from '../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.js'
 import { timeoutCheck } from '../messaging/check-options.js'
+import { warnOfDeadLetter } from '../messaging/dead-letter-warnings.js'
 import { OnDemandDialer } from '../messaging/dialing/dial-on-demand.js'
 import { Redials } from '../messaging/dialing/redials.js'
+import { isSystemTopic } from '../messaging/dispatch/topics.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { Endpoints } from '../messaging/endpoints.js'
 import { type AnyListener, Listeners } from '../messaging/events/listeners.js'
@@ -24,7 +26,6 @@ import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import { logEvent } from '../messaging/log/log-event.js'
 import type { Peer, RequestOptions, Sender } from '../messaging/messaging.js'
 import { type AnyTopic, Messenger } from '../messaging/messenger.js'
-import { warnOfMissingHandler } from '../messaging/missing-handler.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { StallReach } from '../messaging/peers/stalled-lanes.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
@@ -36,6 +37,8 @@ import {
   type RouterOptions,
   resolveRouterOptions,
 } from '../messaging/routing/router-options.js'
+import { SHUTDOWN_LIMITS } from '../messaging/shutdown/limits.js'
+import { deliverQueued, ownRequests } from '../messaging/shutdown/own-calls.js'
 import type { TransportPlan } from '../node/create-transport.js'
 import { listenerMethod, refuseOptions } from '../options/argument.js'
 import { abortSignal } from '../options/checks.js'
@@ -48,6 +51,7 @@ import { inCleanContext } from '../platform/async-context.js'
 import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 import type { ShellClock } from '../time/clock.js'
 import { Deadline } from '../time/deadlines.js'
+import { sleep } from '../time/delays.js'
 import { nextTick } from '../time/unfaked.js'
 import type {
   CertificateOptions,
@@ -342,10 +346,20 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly close: () => Promise<void> = listenerMethod('close', [], () => {
     this.#closing ??= this.#shutDown()
     return this.#closing
-  });
+  })
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
+  /** Lets the calls in progress finish, within the default time of a shutdown. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    const { clock } = this.#environment
+    const { user } = this.#endpoints
+    const untilMs = clock.nowMs() + SHUTDOWN_LIMITS.timeoutMs
+    const isOver = () => this.#closing !== undefined || clock.nowMs() >= untilMs
+    const isBusy = () =>
+      ownRequests(user).some(({ topic }) => !isSystemTopic(topic)) ||
+      [...this.#shardRouters.values()].some(({ post }) => post.hasWaiting)
+    while (!isOver() && isBusy()) await sleep(clock, MESSAGING_LIMITS.drainPollMs)
+    await deliverQueued(user, clock, isOver)
+    await this.close()
   }
 
   /** Identifies the client in logs, without internal state or secrets. */
@@ -461,7 +475,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     logEvent(log, identity.nodeId, event)
     if (!this.#listeners.has(event.type) && log instanceof DefaultLogger) {
       this.#exceptions.onEvent(event)
-      if (event.type === 'deadLetter') warnOfMissingHandler(log, identity.nodeId, event)
+      if (event.type === 'deadLetter') warnOfDeadLetter(log, identity.nodeId, event)
     }
     this.#listeners.emit(event)
   }

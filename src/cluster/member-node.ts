@@ -176,6 +176,7 @@ export class MemberNode extends NodeEvents implements Membership {
     if (!this.#options.isDowningGiven && this.#options.seeds !== undefined)
       this.#hub.log({ level: 'info', text: DEFAULT_DOWNING_ADVICE })
     // Let the application register its handlers before early messages are rejected.
+    this.topics.startup.begin(this.#parts.clock)
     this.#parts.defer(() => this.topics.settle())
     if (fallbackReason === undefined) return
     // Defer by one task, so that a listener added right after the join receives the event.
@@ -339,7 +340,7 @@ export class MemberNode extends NodeEvents implements Membership {
   )
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await (this.#options.onDispose === 'leave' ? this.shutdown() : this.close())
+    await this.shutdown()
   }
 
   quarantine(node: NodeReference): void {
@@ -460,6 +461,11 @@ export class MemberNode extends NodeEvents implements Membership {
   /** Called when membership ends. Subclasses stop all work that requires it. */
   protected stopWork(): void {}
 
+  /** See `SupervisedNode`. */
+  protected catchUp(proceed: () => void): void {
+    proceed()
+  }
+
   protected leaveDelayMs?(): number
 
   protected refuseIfEnded(): void {
@@ -492,6 +498,7 @@ export class MemberNode extends NodeEvents implements Membership {
         this.#messaging.onClusterEvent(event)
         if (event.type === 'terminated') this.#watches.fired(event.node, event.cause)
       },
+      catchUp: (proceed) => this.catchUp(proceed),
       finishWork: () => this.#finishWork(),
       outcomeOf: (closed) =>
         closed.reason === 'left' || this.#closeAtMs !== undefined

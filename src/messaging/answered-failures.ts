@@ -1,4 +1,4 @@
-/** Marks the `handlerFailed` events of requests and streams, whose errors normally reach the caller too. */
+/** Marks the `handlerFailed` and `deadLetter` events of failures that the caller normally learns of too. */
 const ANSWERED = new WeakSet<object>()
 
 export function markAnswered(event: object): void {

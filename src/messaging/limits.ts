@@ -49,6 +49,8 @@ export const MESSAGING_LIMITS = {
   /** Messages buffered until an application that has just joined registers its handlers. */
   earlyMessagesMax: 1024,
   earlyBytesMax: 4 * 1024 * 1024,
+  /** For this long after a node has started, as many one-way messages may wait for their handlers. */
+  startupMs: 10_000,
   /** Interval at which expired requests are reported. */
   expiredReportMs: 1000,
   /** The time that handlers may take in one turn of the event loop, for all peers together. */

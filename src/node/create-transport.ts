@@ -345,6 +345,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   ): Promise<void> {
     const observed = this[OBSERVED]
     const release = setup === undefined && serve === undefined ? undefined : observed.holdCalls()
+    this.#endpoint.topics.startup.begin(this.#clock)
     const starting = this.#transport.start((batch) => {
       for (const event of batch) this.#receive(event)
     })
@@ -362,6 +363,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
       await this.close()
       throw error
     }
+    this.#endpoint.topics.startup.begin(this.#clock)
     void release(true)
   }
 
@@ -431,15 +433,15 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     this.#endpoint.plane.writes.onActivity?.()
     this.#closing = this.#drain.onClose((flushMs) => this.#close(flushMs)).finally(() => this.#hold?.stop())
     return this.#closing
-  });
+  })
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.shutdown()
   }
 
   emit(event: MessageTransportEvent): void {
-    if (event.type === 'deadLetter') this.#drain.onDeadLetter(event)
-    this.#eventLog.note(event, this.#listeners.has(event.type))
+    const isReported = event.type === 'deadLetter' && this.#drain.onDeadLetter(event)
+    this.#eventLog.note(event, isReported || this.#listeners.has(event.type))
     this.#listeners.emit(event)
   }
 

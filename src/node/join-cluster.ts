@@ -23,14 +23,15 @@ export type { JoinOptions }
 type VirtualHost = Pick<JoinEnvironment, 'clock' | 'sources' | 'isFirstStart'>
 
 /**
- * Starts a node and resolves once it is a member: up, or weakly up while another member is unreachable.
+ * Starts a node and resolves once it is a member: up, or weakly up while another member is unreachable. By
+ * then it has compared its directory with a member, so it knows the subscriptions and the registered services.
  *
  * Rejects with `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_ADDON_LOAD`, `ERR_SKEIN_STORAGE`, `ERR_SKEIN_BIND`, `ERR_SKEIN_MANAGEMENT`,
  * `ERR_SKEIN_BOOTSTRAP_TIMEOUT`, `ERR_SKEIN_JOIN_TIMEOUT`, `ERR_SKEIN_JOIN_REFUSED`,
  * `ERR_SKEIN_DUPLICATE_NODE_ID` or `ERR_SKEIN_ABORTED`. All resources are released before it rejects.
  *
  * ```ts
- * await using cluster = await joinCluster({ name: 'orders', listen: '127.0.0.1:7355', onDispose: 'leave' })
+ * await using cluster = await joinCluster({ name: 'orders', listen: '127.0.0.1:7355' })
  * ```
  */
 export function joinCluster(options: JoinOptions): Promise<Cluster> {

@@ -455,6 +455,10 @@ export class SkeinNode extends MemberNode implements Cluster {
     return this.#registry.rules(self)
   }
 
+  protected override catchUp(proceed: () => void): void {
+    this.directory.whenWhole(proceed)
+  }
+
   protected override stopWork(): void {
     this.#services.stop()
   }

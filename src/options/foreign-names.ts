@@ -11,6 +11,11 @@ interface ForeignName {
 
 const FOREIGN_NAMES: readonly ForeignName[] = [
   {
+    names: ['ondispose'],
+    meant: [],
+    advice: 'Remove it: `await using` calls shutdown(). For an abrupt end, call close()',
+  },
+  {
     names: ['metadata', 'meta', 'header', 'headers'],
     meant: ['headers', 'metadata'],
     advice: 'Only messages, requests and streams carry headers',

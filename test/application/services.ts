@@ -30,22 +30,25 @@ export function declareServices(world: World, process: Process): void {
   const options = world.has('handlerQueues') ? { concurrency: 1 } : {}
   const handle = (id: number) => {
     process.requireAlive()
+    const isSession = world.history.calls[id]!.kind === 'session'
+    // A session repeats this message, so the attempt does not count as its handling.
+    if (isSession && world.shouldThrow(0.05)) throw rejection('the handler failed')
     world.history.handled(id, process)
     const finish = () => {
-      if (world.shouldThrow(0.05)) throw rejection('the handler failed')
+      if (!isSession && world.shouldThrow(0.05)) throw rejection('the handler failed')
       return id
     }
     // A leaver must then wait for calls in progress. A queue would add up these times.
     if (!world.has('asyncHandlers') || world.has('handlerQueues') || world.has('slowHandlers'))
       return world.afterQuery(process, finish)
-    const isSession = world.history.calls[id]!.kind === 'session'
     return world.after(
       world.test.sleep(world.choices.between(1, isSession ? 10 : HANDLER_MAX_MS)),
       process,
       finish,
     )
   }
-  for (const type of [work, notice, job]) node.handle(type, handle, options)
+  for (const type of [work, notice]) node.handle(type, handle, options)
+  node.handle(job, handle, { ...options, retry: { backoffMinMs: 10 } })
   node.handle(census, (id) => id)
   node.handleStream(feed, async function* (ids) {
     for await (const id of ids) yield id

@@ -280,8 +280,8 @@ describe('node cleanup', () => {
     }
     await reading
     expect(items[0]).toMatchObject({ type: 'snapshot', state: { self: { uid: node.self.uid } } })
-    expect(items.at(-1)).toEqual({ type: 'closed', reason: 'closed', detail: '' })
-    expect(heard).toEqual(['closed'])
+    expect(items.at(-1)).toMatchObject({ type: 'closed', reason: 'left' })
+    expect(heard).toEqual(['left'])
   })
 
   it('bufferMax is checked', async () => {

@@ -249,13 +249,10 @@ describe('shutdown', () => {
     expect(await test.advanceUntil(a.shutdown({ timeoutMs: 0 }))).toEqual({ reason: 'closed', detail: '' })
   })
 
-  it.each([
-    ['leave', 'left'],
-    [undefined, 'closed'],
-  ] as const)('with onDispose %s, leaving the block closes the node as %s', async (onDispose, reason) => {
-    await using test = await testCluster(2, { onDispose })
+  it('runs at the end of an `await using` block', async () => {
+    await using test = await testCluster(2)
     await test.advanceUntil(Promise.resolve(test.nodes[1][Symbol.asyncDispose]()))
-    expect((await test.nodes[1].closed).reason).toBe(reason)
+    expect((await test.nodes[1].closed).reason).toBe('left')
   })
 
   it('aborts a join that waits for minMembers', async () => {
@@ -321,7 +318,6 @@ describe('names', () => {
       dataDir: { value: 'data', origin: 'given' },
       'management.token': { value: '1 (not shown)', origin: 'given' },
       'management.dashboard': { value: true, origin: 'default' },
-      onDispose: { value: 'close', origin: 'default' },
     })
     expect(JSON.stringify(described)).not.toContain(token)
     expect(() => describeOptions({ ...base, management: { host: 'nginx' as never } })).toThrow(

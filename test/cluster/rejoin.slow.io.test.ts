@@ -49,7 +49,9 @@ async function pair(options: Partial<JoinOptions> = {}): Promise<readonly [Clust
 /** Downs a member by its nodeId, and waits until its next incarnation is up everywhere. */
 async function downAndBack(by: Cluster, node: Cluster): Promise<void> {
   const { uid, nodeId } = node.self
+  const rejoined = node.once('rejoined')
   by.down(nodeId)
+  await rejoined
   const isBack = ({ state }: Cluster) =>
     state.members.some((m) => m.nodeId === nodeId && m.uid > uid && m.status === 'up')
   await waitFor(() => isBack(by) && isBack(node) && by.state.members.length === node.state.members.length)

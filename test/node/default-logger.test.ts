@@ -38,7 +38,7 @@ it.each([false, true])('a message without a handler, if a listener exists: %s', 
   const [a, b] = test.nodes
   if (isHeard) b.on('deadLetter', () => {})
   for (const topic of ['socket.io/chat', 'odrers', 'odrers', 'bils']) a.send(b.self, topic, '')
-  await test.advance(5000)
+  await test.advance(15_000)
   expect(warnings).toEqual(
     isHeard ? [] : [expect.stringMatching(/^SKEIN_NO_HANDLER node node-1: .*"odrers"/)],
   )

@@ -2,9 +2,9 @@
 
 import type { ClusterState } from '../../core/model/model.js'
 import { isAnswered } from '../../messaging/answered-failures.js'
-import { PUBLISHED_TOPIC, UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
+import { warnOfDeadLetter } from '../../messaging/dead-letter-warnings.js'
+import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { type ExceptionWarnings, handlerText } from '../../messaging/exception-warnings.js'
-import { warnOfMissingHandler } from '../../messaging/missing-handler.js'
 import type { DefaultLogger } from '../../options/default-logger.js'
 import type { ShellClock } from '../../time/clock.js'
 import { eventText } from '../text/events.js'
@@ -22,14 +22,6 @@ interface WarningRule<Event> {
 
 const hasNoCluster = ({ members }: ClusterState) => members.length === 0
 
-/** `publish` and `sendToAll` do not throw for one receiver. An unsubscribe or a leave is no fault. */
-function isUnexpectedLoss({ reason, topic }: EventOf<'deadLetter'>): boolean {
-  if (reason === 'outboxFull') return true
-  return (
-    topic.startsWith(PUBLISHED_TOPIC) && reason !== 'noHandler' && reason !== 'left' && reason !== 'closed'
-  )
-}
-
 const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   foundingWaits: { delay: { afterMs: 2000, persists: hasNoCluster } },
   bootstrapWaiting: { delay: { afterMs: 20_000, persists: hasNoCluster } },
@@ -37,7 +29,6 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   otherCluster: { key: ({ outcome }) => outcome === 'stays' && outcome },
   downingWarning: {},
   transportFallback: {},
-  deadLetter: { key: (letter) => isUnexpectedLoss(letter) && letter.reason },
   authorityWaits: { key: ({ reason }) => reason },
   certificateFault: { key: ({ of, fault }) => `${of} ${fault}` },
   storageFault: {},
@@ -86,7 +77,7 @@ export function emitWarnings(
     if (isOfProgram || logger.events === 'all')
       hub.on(type as ShellEventType, internal<ShellEventType>(onEvent))
   const onLetter = internal<'deadLetter'>((letter) => {
-    if (!hub.isHeard(letter.type)) warnOfMissingHandler(logger, nodeId, letter)
+    if (!hub.isHeard(letter.type)) warnOfDeadLetter(logger, nodeId, letter, () => eventText(letter).text)
   })
   hub.on('deadLetter', onLetter)
   hub.on('closed', () => {

@@ -66,6 +66,8 @@ export type FindSeeds = (
 /** The parts of a node that outlive its incarnations. */
 export interface SupervisedNode extends Omit<Holder, 'state' | 'isNew' | 'entered' | 'ended'> {
   readonly watches: DeathWatches
+  /** Calls `proceed` when a new member knows the state of its cluster, unless `stopWork` comes first. */
+  catchUp(proceed: () => void): void
   /** Stops all work that requires membership. */
   stopWork(): void
   /** The outcome as users see it, which includes state that a shutdown has left at risk. */
@@ -148,7 +150,7 @@ export class Supervisor {
     return this.#closed.promise
   }
 
-  /** Resolves once this node is up or weakly up. If the join fails, rejects and closes the node. */
+  /** Resolves once this node is up or weakly up, and has caught up. If the join fails, rejects and closes the node. */
   async join(fallbackReason?: string): Promise<void> {
     const { signal, logger } = this.#options
     const onAbort = () => this.#current.fail(joinAborted(this.#nodeId, signal?.reason))
@@ -256,6 +258,10 @@ export class Supervisor {
 
   #entered(): void {
     this.#lifecycle.entered()
+    this.#node.catchUp(() => this.#completeJoin())
+  }
+
+  #completeJoin(): void {
     this.#admission.resolve()
     if (this.#isFirst) return
     this.#node.hub.publish({ type: 'rejoined', self: this.state.self })

@@ -153,11 +153,6 @@ export interface MemberOptions {
    */
   readonly rejoin?: boolean | undefined
   /**
-   * What happens at the end of an `await using` block. `leave` calls `shutdown()`. `close` stops at once,
-   * which other members see as a crash. Default: `close`.
-   */
-  readonly onDispose?: 'close' | 'leave' | undefined
-  /**
    * How long a joining node waits for unreachable members before it becomes `weaklyUp`. 0 disables
    * `weaklyUp`. Default: 7,000, and no wait under `manual()` while a member is unreachable.
    */

@@ -87,7 +87,6 @@ export const OPTION_NAMES = namesOf<MemberOptions & Record<NodeOptionName, unkno
   foundAloneAfterMs: true,
   onOtherCluster: true,
   rejoin: true,
-  onDispose: true,
   weaklyUpAfterMs: true,
   fenceAfterMs: true,
   rollCallTimeoutMs: true,
@@ -185,11 +184,10 @@ function explicitChoices(reader: Reader, origins: Resolution['origins']) {
 }
 
 /** Reads the options that control how membership ends. */
-function readEnds(reader: Reader): Pick<ResolvedOptions, 'onOtherCluster' | 'rejoin' | 'onDispose'> {
+function readEnds(reader: Reader): Pick<ResolvedOptions, 'onOtherCluster' | 'rejoin'> {
   return {
     onOtherCluster: reader.optional('onOtherCluster', oneOf(['join', 'tell']), 'join'),
     rejoin: reader.optional('rejoin', flag, false),
-    onDispose: reader.optional('onDispose', oneOf(['close', 'leave']), 'close'),
   }
 }
 

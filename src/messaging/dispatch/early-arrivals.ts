@@ -5,7 +5,7 @@
 import { RequestDeclined, RequestExpired } from '../failures.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { expectsResponse } from '../message-context.js'
-import type { BorrowedBytes, Handler, StreamHandler, Topic } from '../types.js'
+import type { BorrowedBytes, Handler, MessageContext, StreamHandler, Topic } from '../types.js'
 
 export class EarlyArrivals {
   private count = 0
@@ -17,11 +17,12 @@ export class EarlyArrivals {
 
   /**
    * `current` looks up a topic's handlers again after the wait. `subscribed` finds its subscribers, the
-   * fallback.
+   * fallback. `keep` takes a one-way message that has neither, or returns false.
    */
   constructor(
     private readonly current: (topic: Topic) => Topic,
     private readonly subscribed: (topic: Topic) => Handler | undefined = () => undefined,
+    private readonly keep: (bytes: Uint8Array, context: MessageContext) => boolean = () => false,
   ) {}
 
   /** Releases the buffered messages in arrival order, ahead of any later message. */
@@ -42,6 +43,7 @@ export class EarlyArrivals {
       this.bytes -= bytes
       const handler =
         this.current(topic).handler ?? (expectsResponse(context) ? undefined : this.subscribed(topic))
+      if (handler === undefined && !expectsResponse(context) && this.keep(kept, context)) return undefined
       if (handler === undefined) throw new RequestDeclined()
       if (context.signal.aborted) throw new RequestExpired(topic.name, bytes)
       return handler(kept, context)

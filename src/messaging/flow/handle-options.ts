@@ -4,7 +4,7 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import type { ListenOptions } from '../registration.js'
 import { FLOW_LIMITS } from './limits.js'
-import type { RetryPolicy } from './session-retry.js'
+import type { Retry } from './session-retry.js'
 
 /** How a session repeats a message whose handler throws. */
 export interface RetryOptions {
@@ -25,14 +25,15 @@ export interface HandleOptions extends ListenOptions {
   readonly concurrency?: number | undefined
   /**
    * If the handler throws for a message of a session, the session pauses and repeats it. After the last attempt,
-   * the sender's `onUndelivered` gets it. Other messages are never repeated. Default: false.
+   * the sender's `onUndelivered` gets it. Other messages are never repeated. Default: true.
    */
   readonly retry?: boolean | RetryOptions | undefined
 }
 
 export interface HandlerSettings {
   readonly concurrency?: number | undefined
-  readonly retry?: RetryPolicy | undefined
+  /** Undefined selects the default policy. */
+  readonly retry?: Retry | undefined
 }
 
 export const HANDLE_NAMES = namesOf<HandleOptions>({ signal: true, concurrency: true, retry: true })
@@ -52,9 +53,9 @@ export function readHandleOptions(
   }
 }
 
-function readRetry(value: unknown, path: string): RetryPolicy | undefined {
+function readRetry(value: unknown, path: string): Retry | undefined {
   const defaults = FLOW_LIMITS.retry
-  if (typeof value === 'boolean') return value ? defaults : undefined
+  if (typeof value === 'boolean') return value ? undefined : false
   if (typeof value !== 'object')
     throw new InvalidOptionError(path, value, 'true, false or { attempts, backoffMinMs, backoffMaxMs }')
   const reader = new Reader(value, `${path}.`, RETRY_NAMES)

@@ -4,6 +4,7 @@
  */
 import { whenDone } from '../../platform/now-or-later.js'
 import type { Handler, SessionPlace } from '../types.js'
+import { FLOW_LIMITS } from './limits.js'
 
 export interface RetryPolicy {
   readonly attempts: number
@@ -11,22 +12,25 @@ export interface RetryPolicy {
   readonly backoffMaxMs: number
 }
 
+/** `false` gives a message up after its first failure. */
+export type Retry = RetryPolicy | false
+
 /** Fails a session message without a `handlerFailed` event, because the application has seen any exception. */
 export class WorkUnfinished extends Error {}
 
-const WANTED = new WeakMap<SessionPlace, RetryPolicy>()
+const WANTED = new WeakMap<SessionPlace, Retry>()
 
-export function askForRetry(place: SessionPlace, policy: RetryPolicy): void {
+export function askForRetry(place: SessionPlace, policy: Retry = FLOW_LIMITS.retry): void {
   WANTED.set(place, policy)
 }
 
-export function takeRetry(place: SessionPlace): RetryPolicy | undefined {
+export function takeRetry(place: SessionPlace): Retry | undefined {
   const policy = WANTED.get(place)
   WANTED.delete(place)
   return policy
 }
 
-export function withRetry(handler: Handler, policy: RetryPolicy): Handler {
+export function withRetry(handler: Handler, policy: Retry | undefined): Handler {
   return (bytes, context) => {
     const { session } = context
     if (session === undefined) return handler(bytes, context)

@@ -82,8 +82,12 @@ export class InboundMessages {
     const handler =
       named?.handler ?? (named === undefined ? undefined : endpoint.topics.messageHandlerOf(named, to - from))
     if (handler === undefined) {
-      if (named?.name.startsWith(RESERVED_TOPICS) === false)
+      if (named?.name.startsWith(RESERVED_TOPICS) === false) {
+        // Routers avoid this node even while the message waits, because its handler may never come.
         endpoint.topics.reports.onUnhandled(link, named.name)
+        const context = new InboundContext(link.from, named.name, lane, false, headers)
+        if (endpoint.topics.startup.keep(bytes.subarray(from, to), context)) return false
+      }
       endpoint.notTaken(
         'noHandler',
         link.sender,

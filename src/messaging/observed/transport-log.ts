@@ -6,6 +6,7 @@ import { type ShellClock, systemClock } from '../../time/clock.js'
 import { throwLater } from '../../time/unfaked.js'
 import type { TransportEvent, TransportIdentity } from '../../transport/transport.js'
 import { isAnswered } from '../answered-failures.js'
+import { warnOfDeadLetter } from '../dead-letter-warnings.js'
 import type { MessagingEvent } from '../endpoint.js'
 import { ExceptionWarnings } from '../exception-warnings.js'
 import type { ChangeListener } from '../instances/instance-changes.js'
@@ -13,7 +14,6 @@ import { type CallEvent, callEventText, connectionRejected, type EventText } fro
 import { logEvent } from '../log/log-event.js'
 import { Repeats, type Series } from '../log/repeats.js'
 import { callSeries, DIAL_WINDOW_MS } from '../log/series.js'
-import { warnOfMissingHandler } from '../missing-handler.js'
 
 /** A pending summary must not keep the process alive. */
 const BACKGROUND: Pick<ShellClock, 'schedule'> = {
@@ -62,7 +62,7 @@ export class TransportLog {
     logEvent(logger, nodeId, event)
     if (isHeard) return
     this.#exceptions.onEvent(event)
-    if (event.type === 'deadLetter') warnOfMissingHandler(logger, nodeId, event)
+    if (event.type === 'deadLetter') warnOfDeadLetter(logger, nodeId, event)
   }
 
   /** Writes a line with the node's identity. Errors of the logger are rethrown in a later task. */

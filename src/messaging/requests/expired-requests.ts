@@ -1,5 +1,6 @@
 /** Reports requests that expired before their handler ran, as one dead letter per second, peer and topic. */
 import { Deadline } from '../../time/deadlines.js'
+import { markAnswered } from '../answered-failures.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { DeadLetter, Sender } from '../types.js'
 
@@ -36,7 +37,10 @@ export class ExpiredRequests {
   flush(): void {
     const sums = [...this.sums.values()]
     this.sums.clear()
-    for (const sum of sums)
-      this.ports.deadLetter({ type: 'deadLetter', reason: 'expired', ...sum, maybeDelivered: false })
+    for (const sum of sums) {
+      const letter = { type: 'deadLetter', reason: 'expired', ...sum, maybeDelivered: false } as const
+      markAnswered(letter)
+      this.ports.deadLetter(letter)
+    }
   }
 }

@@ -1,5 +1,4 @@
 /** `shutdown()` of a transport without a cluster: it notifies routers, and runs a member's drain. */
-import { isDialable } from '../../core/model/address.js'
 import { integer } from '../../options/checks.js'
 import { needsAction } from '../../options/default-logger.js'
 import { silent } from '../../options/network.js'
@@ -12,6 +11,7 @@ import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { DeadLetter } from '../types.js'
 import { SHUTDOWN_LIMITS } from './limits.js'
+import { deliverQueued, ownRequests } from './own-calls.js'
 import { drainOnShutdown, pollUntil, unanswered } from './request-drain.js'
 import { SHUTTING_DOWN, type ShutdownNotices } from './shutdown-notices.js'
 import { ShutdownSequence } from './shutdown-sequence.js'
@@ -73,11 +73,14 @@ export class TransportShutdown {
       return pollUntil(clock, signal, () => notices.isConfirmed || clock.nowMs() >= untilMs)
     })
     sequence.add('finishLateMessages', (signal) => this.#finishOwnCalls(signal))
+    sequence.add('flushMessages', (signal) => deliverQueued(endpoint, clock, () => signal.aborted))
   }
 
-  onDeadLetter({ reason, topic }: DeadLetter): void {
+  /** Returns true if the outcome of the shutdown reports this loss. */
+  onDeadLetter({ reason, topic }: DeadLetter): boolean {
     const isLoss = this.#hasBegun && (reason === 'closed' || reason === 'unreachable') && isNamed(topic)
     if (isLoss && this.#lost.size < SHUTDOWN_LIMITS.owedTopicsLogged) this.#lost.add(topic)
+    return isLoss
   }
 
   /** True from the first call of `shutdown()` or `close()`. */
@@ -127,7 +130,7 @@ export class TransportShutdown {
   /** Waits for the calls made so far. The application may continue to make others. */
   async #finishOwnCalls(signal: AbortSignal): Promise<void> {
     const { clock, routers } = this.#ports
-    await pollUntil(clock, signal, () => !routers.holdsCalls && !this.#awaitsConnection())
+    await pollUntil(clock, signal, () => !routers.holdsCalls)
     const earlier = new Set(this.#ownRequests())
     await pollUntil(clock, signal, () => !this.#ownRequests().some((request) => earlier.has(request)))
   }
@@ -141,21 +144,7 @@ export class TransportShutdown {
   }
 
   #ownRequests(): readonly { readonly topic: string }[] {
-    const associations = [...this.#ports.endpoint.plane.associations()]
-    return associations
-      .flatMap(({ client }) => client.requests.pending())
-      .filter(({ topic }) => isNamed(topic))
-  }
-
-  /** Whether messages wait for a dial that has not failed, or is only slow. */
-  #awaitsConnection(): boolean {
-    return [...this.#ports.endpoint.plane.associations()].some(
-      ({ hasSocket, hasUnackedData, address, gatedUntilMs, dialFault }) =>
-        !hasSocket &&
-        hasUnackedData &&
-        isDialable(address) &&
-        (gatedUntilMs === undefined || dialFault?.kind === 'slow'),
-    )
+    return ownRequests(this.#ports.endpoint).filter(({ topic }) => isNamed(topic))
   }
 
   /** The process may end next, and a signal handler ignores the result. */

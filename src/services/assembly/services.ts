@@ -185,6 +185,7 @@ export class Services {
   /** Safety: call it when an incarnation ends, because another node may then take over its work. */
   stop(): void {
     void this.coordination.stop()
+    this.directory.stopWaiting()
     this.authority.stop()
   }
 

@@ -16,6 +16,8 @@ export const DIRECTORY_LIMITS = {
   overshootMax: 4,
   /** How often a node repeats the write of its units and subscriptions while the directory is full. */
   fullRetryMs: 1000,
+  /** While a join waits for the initial sync, the node asks another member at this interval. */
+  joinRetryMs: 200,
   /** A record with a higher version is malformed. */
   versionMax: 2 ** 48,
   /** The target size of a message. Its last record may exceed it. */

@@ -52,6 +52,8 @@ export class LiveDirectory implements SyncedDirectory {
   #isListening = false
   #membersTimer: { cancel(): void } | undefined
   #syncRequestTimer: { cancel(): void } | undefined
+  /** Set while a join waits for the initial sync. */
+  #join: { readonly proceed: () => void; readonly timer: { cancel(): void } } | undefined
   #isClosed = false
   #malformed = 0
   #refused = 0
@@ -135,6 +137,29 @@ export class LiveDirectory implements SyncedDirectory {
       this.#haveMembersChanged = false
       this.#submit([this.#membersInput(), { type: 'ask' }])
     })
+  }
+
+  /** Calls `proceed` once the initial sync has finished or timed out, unless the incarnation ends first. */
+  whenWhole(proceed: () => void): void {
+    if (this.isWhole) return proceed()
+    this.ask()
+    this.#awaitSync(proceed)
+  }
+
+  #awaitSync(proceed: () => void): void {
+    const timer = this.#runtime.clock.schedule(DIRECTORY_LIMITS.joinRetryMs, () => {
+      this.#awaitSync(proceed)
+      this.#submit(this.isWhole ? [] : [{ type: 'askAnother' }])
+    })
+    this.#join = { proceed, timer }
+  }
+
+  /** Returns the callback of the join that was waiting. */
+  stopWaiting(): (() => void) | undefined {
+    const join = this.#join
+    this.#join = undefined
+    join?.timer.cancel()
+    return join?.proceed
   }
 
   get #isSparse(): boolean {
@@ -243,6 +268,7 @@ export class LiveDirectory implements SyncedDirectory {
     for (const effect of effects) this.#apply(effect)
     this.#timer.arm(this.#replica.nextDeadline())
     this.#notify()
+    if (this.#join !== undefined && this.isWhole) this.stopWaiting()?.()
   }
 
   /**

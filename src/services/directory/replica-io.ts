@@ -58,6 +58,8 @@ export type ReplicaInput =
   | { readonly type: 'joined'; readonly isAlone: boolean }
   /** Compare with the neighbours even if the local map is empty. */
   | { readonly type: 'ask' }
+  /** The join waits for the initial sync. Compare with a random member too, in case the neighbours are slow or new. */
+  | { readonly type: 'askAnother' }
   /** Callers wait for these records. Ask the hub for newer versions, or without one a neighbour. */
   | { readonly type: 'lookUp'; readonly keys: readonly string[]; readonly hub: Uid | undefined }
   /** The persisted records. This input comes first. */

@@ -163,6 +163,8 @@ export class Replica {
       case 'ask':
         this.#isSyncRequested = true
         return
+      case 'askAnother':
+        return this.#askAnother()
       case 'lookUp':
         return this.#lookUp(input.keys, input.hub)
       case 'restore':
@@ -215,6 +217,13 @@ export class Replica {
     if (this.#earlyPeer !== undefined) this.#pullFrom(this.#earlyPeer)
     this.#earlyPeer = undefined
     this.#schedule.askAll(this.#nowMs)
+  }
+
+  #askAnother(): void {
+    const to = this.#others[Math.floor(this.#settings.random() * this.#others.length)]
+    // Liveness: the member from which this replica pulls may be frozen.
+    this.#pull = undefined
+    if (to !== undefined) this.#send(to, this.#comparison(false))
   }
 
   /** Pulls from one neighbour. Others wait, because this pull may already repair the difference. */

@@ -4,8 +4,9 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { formatAddress, NO_UID } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
+import { markAnswered } from '../../messaging/answered-failures.js'
 import { DeadLetterBox } from '../../messaging/dispatch/dead-letters.js'
-import type { Handler } from '../../messaging/messaging.js'
+import type { DeadLetter, Handler } from '../../messaging/messaging.js'
 import { pollUntil } from '../../messaging/shutdown/request-drain.js'
 import { nextTick } from '../../time/unfaked.js'
 import type { Storage } from '../storage/storage.js'
@@ -62,7 +63,7 @@ function flush(sessions: Sessions, cluster: ServiceRuntime['cluster'], signal: A
         pending.delete(session)
         check()
       }
-      session.flushed().then(done, done)
+      session.emptied().then(done, done)
     }
     check()
   })
@@ -108,8 +109,12 @@ function portsOf(runtime: ServiceRuntime, topicOf: SessionRuntime['topicOf']): O
       }),
     handlerStarted: (topic) => runtime.shutdown.work.start(topic).finish,
     handlerFailed: (topic, from, error) => publish({ type: 'handlerFailed', topic, from, error }),
-    undelivered: (peer, reason, messages) => {
-      const box = new DeadLetterBox({ deadLetter: publish }, peer, reason)
+    undelivered: (peer, reason, messages, isReturned) => {
+      const deadLetter = (letter: DeadLetter) => {
+        if (isReturned) markAnswered(letter)
+        publish(letter)
+      }
+      const box = new DeadLetterBox({ deadLetter }, peer, reason)
       for (const { topic, bytes, maybeDelivered } of messages) box.add(topic, bytes.length, maybeDelivered)
       box.close()
     },

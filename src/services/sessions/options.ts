@@ -30,7 +30,7 @@ export interface SessionOptions {
    * the oldest messages. Default: `refuse`.
    */
   readonly overflow?: 'refuse' | 'dropOldest' | undefined
-  /** Called for each dropped message. A `deadLetter` event also reports it, but without the payload. */
+  /** Receives each message that the session gives up. Without it, `flushed()` rejects. */
   readonly onUndelivered?: ((message: Undelivered) => void) | undefined
 }
 

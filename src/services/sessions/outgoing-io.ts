@@ -5,7 +5,7 @@ import type { DroppedMessage } from './session-outbox.js'
 
 /** Why a session dropped a message. If `maybeDelivered` is true, the receiver may still have handled it. */
 export type SessionLoss =
-  /** Its receiver has no handler for the topic, has found the value invalid, or has no `retry` left. */
+  /** Its receiver has no handler for the topic, has found the value invalid, or its handler has failed every attempt. */
   | 'unhandled'
   /** It waited for longer than `ageMsMax`. */
   | 'expired'
@@ -43,8 +43,6 @@ export type OutgoingEffect =
   /** Persist the new batches, then reply with `stored`. */
   | { readonly type: 'store' }
   | { readonly type: 'undelivered'; readonly loss: SessionLoss; readonly messages: readonly DroppedMessage[] }
-  /** Their handler threw, and has no `retry`. They count as handled. */
-  | { readonly type: 'failed'; readonly messages: readonly DroppedMessage[] }
   /** Messages have left the outbox, so waiting callers may continue. */
   | { readonly type: 'progress' }
   /** The last effect. `isKept` says whether the durable outbox stays on disk. */

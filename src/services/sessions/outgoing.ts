@@ -205,9 +205,7 @@ export class Outgoing {
     const ranges = [ack.refused, ...(ack.failed ?? [])].filter(([, to]) => to >= base)
     for (const range of ranges.sort(([a], [b]) => a - b)) {
       this.release(range[0] - 1)
-      const messages = this.outbox.dropUpTo(range[1])
-      if (range === ack.refused) this.reportLoss('unhandled', messages)
-      else this.effects.push({ type: 'failed', messages }, { type: 'progress' })
+      this.reportLoss('unhandled', this.outbox.dropUpTo(range[1]))
     }
     this.release(ack.handled)
     this.recountWindow()

@@ -38,7 +38,8 @@ export interface SessionPorts {
   /** Counts an async handler as running, until the returned function is called. */
   readonly handlerStarted?: ((topic: string) => () => void) | undefined
   handlerFailed(topic: string, from: Sender, error: unknown): void
-  undelivered(to: Sender, loss: SessionLoss, messages: readonly Undelivered[]): void
+  /** `isReturned`: the application gets the messages back. */
+  undelivered(to: Sender, loss: SessionLoss, messages: readonly Undelivered[], isReturned: boolean): void
   /** Subscribes to membership changes. */
   watch(listener: MembershipListener): void
 }

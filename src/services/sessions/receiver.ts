@@ -8,6 +8,7 @@ import { isThenable } from '../../messaging/bytes.js'
 import { certificateOf } from '../../messaging/caller-certificate.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { type Turns, turnsOf } from '../../messaging/flow/backlog.js'
+import { FLOW_LIMITS } from '../../messaging/flow/limits.js'
 import { takeRetry, WorkUnfinished } from '../../messaging/flow/session-retry.js'
 import { type MessageHeaders, NO_HEADERS } from '../../messaging/headers.js'
 import { refusedIssues } from '../../messaging/invalid-message.js'
@@ -243,11 +244,11 @@ export class SessionReceiver {
     const { incoming, ports } = this
     const { topic, from } = context
     const nowMs = ports.clock.nowMs()
-    const policy = takeRetry(context.session)
     const isNotTaken = error instanceof RequestDeclined
+    const policy = takeRetry(context.session) ?? (isNotTaken ? false : FLOW_LIMITS.retry)
     this.isPending = true
-    if ((isNotTaken && policy === undefined) || refusedIssues(error) !== undefined) this.isDeclined = true
-    else if (policy === undefined) {
+    if ((isNotTaken && policy === false) || refusedIssues(error) !== undefined) this.isDeclined = true
+    else if (policy === false) {
       this.isPending = false
       incoming.fail(this.sequence, nowMs)
       this.awaitsSender = !incoming.hasRoomForFailure

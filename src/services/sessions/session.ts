@@ -17,6 +17,7 @@ import { Deadline } from '../../time/deadlines.js'
 import { throwLater } from '../../time/unfaked.js'
 import { copiedError, endedError } from './end-errors.js'
 import { ENTRY_OVERHEAD_BYTES } from './entries.js'
+import { FlushWaits } from './flush-waits.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { ResolvedSessionOptions } from './options.js'
 import { Outgoing } from './outgoing.js'
@@ -54,13 +55,14 @@ export interface Session extends AsyncDisposable {
   /** Resolves once there is room again, or the session has ended. */
   drain(): Promise<void>
   /**
-   * Resolves when every message sent so far has been handled or passed to `onUndelivered`. Rejects with
-   * `ERR_SKEIN_SESSION_ENDED` if the session ends first.
+   * Resolves when every message sent so far has been handled or passed to `onUndelivered`. Without that
+   * callback, it rejects with `ERR_SKEIN_UNDELIVERED` if the session has given up a message that no earlier call
+   * has reported. Rejects with `ERR_SKEIN_SESSION_ENDED` if the session ends first.
    */
   flushed(): Promise<void>
   /**
-   * Resolves when every message sent so far is on disk, handled or dropped. Rejects like `flushed`, and also
-   * if the session is not durable.
+   * Resolves when every message sent so far is on disk, handled or dropped. Rejects if the session ends
+   * first, or is not durable.
    */
   stored(): Promise<void>
   /**
@@ -116,7 +118,7 @@ export class ReliableSession implements Session, StoreOwner {
   private turnMs = 0
   private checkedTopic = ''
   private drainWaiters: (() => void)[] = []
-  private readonly flushWaiters: Waiter[] = []
+  private readonly flushWaits = new FlushWaits(this)
   private readonly storeWaiters: Waiter[] = []
   private error: SkeinError | undefined
   /** Why messages were dropped when the session ended, if any were. */
@@ -196,8 +198,15 @@ export class ReliableSession implements Session, StoreOwner {
 
   flushed(extra?: unknown): Promise<void> {
     if (extra !== undefined) return withoutOptions(extra, () => this.flushed())
-    if (this.outbox.messages === 0 && this.error === undefined) return Promise.resolve()
-    return this.waitIn(this.flushWaiters)
+    return this.emptied(true)
+  }
+
+  /** Resolves when the messages sent so far have left the outbox. Only `flushed()` reports their loss. */
+  emptied(reportsLoss = false): Promise<void> {
+    if (this.error !== undefined) return Promise.reject(this.error)
+    const wait = this.flushWaits.add(this.sequence, reportsLoss)
+    if (this.outbox.messages === 0) this.flushWaits.settleUpTo(this.sequence)
+    return wait
   }
 
   stored(extra?: unknown): Promise<void> {
@@ -210,12 +219,8 @@ export class ReliableSession implements Session, StoreOwner {
     if (this.error?.code === 'ERR_SKEIN_STORAGE') return Promise.reject(this.error)
     if (this.lastLoss !== undefined) return Promise.reject(this.error ?? endedError(this.to, this.lastLoss))
     if (this.outbox.batch(this.outbox.length - 1)?.isStored !== false) return Promise.resolve()
-    return this.waitIn(this.storeWaiters)
-  }
-
-  private waitIn(waiters: Waiter[]): Promise<void> {
     if (this.error !== undefined) return Promise.reject(this.error)
-    return new Promise((resolve, reject) => waiters.push({ upTo: this.sequence, resolve, reject }))
+    return new Promise((resolve, reject) => this.storeWaiters.push({ upTo: this.sequence, resolve, reject }))
   }
 
   async moveTo(to: SessionTarget): Promise<void> {
@@ -315,16 +320,17 @@ export class ReliableSession implements Session, StoreOwner {
 
   /** Spares `flushed()` the receiver's ack delay. */
   private requestAckIfAwaited(): void {
-    if (this.flushWaiters.at(-1)?.upTo === this.sequence) this.apply(this.machine.requestAck())
+    if (this.flushWaits.upTo === this.sequence) this.apply(this.machine.requestAck())
   }
 
   /** Sends frames first, because the other effects run user code that may reuse the frames' memory. */
   private apply(effects: readonly OutgoingEffect[]): void {
     for (const effect of effects) if (effect.type === 'send') this.owner.send(effect.to, effect.frame)
-    for (const effect of effects) {
+    // Safety: `progress` settles `flushed()` up to the outbox's base, so all losses of this step come first.
+    for (const effect of effects)
       if (effect.type === 'undelivered') this.reportDropped(effect.loss, effect.messages)
-      else if (effect.type === 'failed') this.emitDeadLetters('unhandled', effect.messages)
-      else if (effect.type === 'store') this.store?.write()
+    for (const effect of effects) {
+      if (effect.type === 'store') this.store?.write()
       else if (effect.type === 'progress') this.progress()
       else if (effect.type === 'ended') this.end(effect.loss, effect.isKept)
     }
@@ -338,7 +344,7 @@ export class ReliableSession implements Session, StoreOwner {
     ) {
       if (outbox.messages <= this.highWaterMessages / 2) this.releaseDrain()
     }
-    resolveUpTo(this.flushWaiters, outbox.base - 1)
+    this.flushWaits.settleUpTo(outbox.base - 1)
     resolveUpTo(this.storeWaiters, outbox.base - 1)
     if (this.store?.hasStale === true && this.pruneDue.index < 0)
       this.owner.set(this.pruneDue, this.owner.clock.nowMs() + SESSION_LIMITS.forgetDelayMs)
@@ -348,16 +354,12 @@ export class ReliableSession implements Session, StoreOwner {
     for (const resolve of this.drainWaiters.splice(0)) resolve()
   }
 
-  private emitDeadLetters(reason: SessionLoss, dropped: readonly DroppedMessage[]): Undelivered[] {
-    const messages = dropped.map((message): Undelivered => ({ ...message, reason }))
-    this.owner.undelivered(this.peer, reason, messages)
-    return messages
-  }
-
   private reportDropped(reason: SessionLoss, dropped: readonly DroppedMessage[]): void {
     if (this.machine.isOver) this.lastLoss = reason
-    const messages = this.emitDeadLetters(reason, dropped)
+    const messages = dropped.map((message): Undelivered => ({ ...message, reason }))
     const { onUndelivered } = this.options
+    if (onUndelivered === undefined) this.flushWaits.noteLoss(messages)
+    this.owner.undelivered(this.peer, reason, messages, onUndelivered !== undefined)
     if (onUndelivered === undefined) return
     for (const message of messages) {
       try {
@@ -378,8 +380,8 @@ export class ReliableSession implements Session, StoreOwner {
         ? copiedError(this.to, this.isCopy ? this.from : undefined)
         : endedError(this.to, loss)
     this.releaseDrain()
-    for (const waiters of [this.flushWaiters, this.storeWaiters])
-      for (const { reject } of waiters.splice(0)) reject(this.error)
+    this.flushWaits.rejectAll(this.error)
+    for (const { reject } of this.storeWaiters.splice(0)) reject(this.error)
     this.owner.ended(this)
   }
 

@@ -2,6 +2,7 @@
 
 import { NO_UID, type Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
+import { lossLogger } from '../../messaging/dead-letter-warnings.js'
 import type { Sender } from '../../messaging/messaging.js'
 import { needsAction } from '../../options/default-logger.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -85,7 +86,7 @@ export class Sessions implements SessionOwner, MembershipListener {
   }
 
   /** The outbound sessions that have unacknowledged messages. */
-  unflushed(): readonly Session[] {
+  unflushed(): readonly ReliableSession[] {
     return [...this.sessions.values()].filter(({ outbox }) => outbox.messages > 0)
   }
 
@@ -151,9 +152,19 @@ export class Sessions implements SessionOwner, MembershipListener {
     this.ports.defer(run)
   }
 
-  undelivered(to: Sender, reason: Undelivered['reason'], messages: readonly Undelivered[]): void {
+  undelivered(
+    to: Sender,
+    reason: Undelivered['reason'],
+    messages: readonly Undelivered[],
+    isReturned: boolean,
+  ): void {
     this.counters.sessionMessagesLost += messages.length
-    if (!this.isClosed) this.ports.undelivered(to, reason, messages)
+    if (!this.isClosed) this.ports.undelivered(to, reason, messages, isReturned)
+    else if (!isReturned)
+      lossLogger(this.ports.logger, to.nodeId).warn(
+        { to: to.nodeId, count: messages.length },
+        `the node has closed, and ${messages.length} message(s) of a session to ${to.nodeId} may not have been handled. Await flushed() first, or pass onUndelivered`,
+      )
   }
 
   set(deadline: Deadline, atMs: number): void {

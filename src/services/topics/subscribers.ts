@@ -1,7 +1,7 @@
 /** Holds the local subscribers of one topic, and selects the recipients of each message. */
 import { certificateOf } from '../../messaging/caller-certificate.js'
 import type { QueueLoad } from '../../messaging/flow/queue-load.js'
-import type { RetryPolicy } from '../../messaging/flow/session-retry.js'
+import type { Retry } from '../../messaging/flow/session-retry.js'
 import type { BorrowedBytes, MessageContext } from '../../messaging/messaging.js'
 import type { TopicAudience } from './topic-frame.js'
 import { NO_GROUP } from './topic-plan.js'
@@ -27,7 +27,7 @@ export type TopicHandler<Value = BorrowedBytes> = (value: Value, context: TopicC
 export interface Subscriber {
   readonly handler: TopicHandler
   readonly group: string
-  readonly retry: RetryPolicy | undefined
+  readonly retry: Retry | undefined
   /** Set if it has its own back-pressure. */
   load: QueueLoad | undefined
 }

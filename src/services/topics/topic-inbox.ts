@@ -164,11 +164,11 @@ export class TopicInbox {
     const earlier = this.#retried.get(place)
     if (called.length === 0) throw new RequestDeclined()
     if (failures.length === 0 && earlier === undefined) return
-    // With `retry`, a message that was still queued when its subscriber ended goes to the next subscriber.
+    // Unless `retry` is off, a message that was still queued when its subscriber ended goes to the next subscriber.
     const thrown = failures.filter(({ error, subscriber }) =>
-      error instanceof RequestDeclined ? subscriber.retry !== undefined : refusedIssues(error) === undefined,
+      error instanceof RequestDeclined ? subscriber.retry !== false : refusedIssues(error) === undefined,
     )
-    const retried = thrown.filter(({ subscriber }) => subscriber.retry !== undefined)
+    const retried = thrown.filter(({ subscriber }) => subscriber.retry !== false)
     const isRefused = failures.length === called.length
     const decisive = retried[0] ?? thrown[0] ?? (isRefused ? failures.at(-1) : undefined)
     for (const { error } of failures.filter((failure) => failure !== decisive))
@@ -182,8 +182,9 @@ export class TopicInbox {
         done,
         hasFailed: earlier?.hasFailed === true || thrown.length > retried.length,
       })
-      askForRetry(place, retried[0]!.subscriber.retry!)
     }
+    const isFailure = decisive !== undefined || earlier?.hasFailed === true
+    if (isFailure) askForRetry(place, retried.length > 0 && retried[0]!.subscriber.retry)
     if (decisive !== undefined) throw decisive.error
     if (earlier?.hasFailed === true) throw new WorkUnfinished('a subscriber without retry has failed')
   }

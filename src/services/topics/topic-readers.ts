@@ -7,7 +7,7 @@ import { LoopPace } from '../../messaging/dispatch/loop-pace.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { turnsOf } from '../../messaging/flow/backlog.js'
 import { FLOW_LIMITS } from '../../messaging/flow/limits.js'
-import { type RetryPolicy, WorkUnfinished } from '../../messaging/flow/session-retry.js'
+import { type Retry, WorkUnfinished } from '../../messaging/flow/session-retry.js'
 import { copyBytes } from '../../messaging/messaging.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { OrderedDecoder } from './ordered-decoder.js'
@@ -18,7 +18,7 @@ import { type Outcome, TopicReader, type Unread } from './topic-reader.js'
 
 export interface ReaderSettings {
   readonly group: string
-  readonly retry?: RetryPolicy | undefined
+  readonly retry?: Retry | undefined
   readonly signal: AbortSignal | undefined
   readonly bufferMax: number
   readonly bufferBytesMax: number

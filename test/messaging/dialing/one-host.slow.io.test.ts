@@ -38,8 +38,8 @@ function watched(kind: 'native' | 'net', sockets: LaneSocket[]): (options: Trans
 
 describe.runIf(process.platform === 'linux')('on one host', () => {
   it.each([
-    [undefined, 'unix', '1 over Unix sockets'],
-    [false, 'tcp', '1 over TCP'],
+    [undefined, 'unix', '2 over Unix sockets'],
+    [false, 'tcp', '2 over TCP'],
   ])('members with unixSockets %s report a lane on %s', async (unixSockets, over, why) => {
     await using a = await joinCluster({ name: 'host', listen, nodeId: 'a' })
     const seeds = [a.self.address]
@@ -47,8 +47,13 @@ describe.runIf(process.platform === 'linux')('on one host', () => {
     a.handle('ping', () => 'pong')
     await b.request('a', 'ping', '')
     for (const node of [a, b]) {
-      const counts = { unix: 0, tcp: 0, member: 0, [over]: 1 }
-      expect(node.peers().map(({ lanes }) => lanes)).toEqual([[{ lane: 'ordinary', over }]])
+      const counts = { unix: 0, tcp: 0, member: 0, [over]: 2 }
+      expect(node.peers().map(({ lanes }) => lanes)).toEqual([
+        [
+          { lane: 'ordinary', over },
+          { lane: 'ordinary', over, isSystem: true },
+        ],
+      ])
       expect(node.explain().lanes).toEqual({ ...counts, why })
       const metric = METRICS.find(({ name }) => name === 'skein.lanes')!
       expect(metric.read(new MeteredMember(node, '_').read())).toEqual(counts)

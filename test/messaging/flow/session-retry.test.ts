@@ -1,5 +1,5 @@
 /** A session acknowledges only finished work. */
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { message } from '../../../src/index.js'
 import { never, range, trio } from './support.js'
 
@@ -43,6 +43,63 @@ it.each(['sync', 'async', 'queued', 'subscriber'])(
   },
 )
 
+it.each(['handler', 'queued', 'subscriber', 'interceptor'])('retries by default (%s)', async (kind) => {
+  const { b, calls, returned, flushed } = await sending(3)
+  const work = (id: number) => {
+    if (calls.push(id) === 2 && kind !== 'interceptor') throw new Error('no database')
+  }
+  if (kind === 'interceptor')
+    b.use(async (_, next) => {
+      await next()
+      if (calls.length === 2) throw new Error('no commit')
+    })
+  if (kind === 'subscriber') b.topic(job).subscribe(work)
+  else b.handle(job, work, { concurrency: kind === 'queued' ? 2 : undefined })
+  await flushed()
+  expect([calls, returned]).toEqual([[0, 1, 1, 2], []])
+})
+
+describe('without onUndelivered', () => {
+  const outcome = (flushed: Promise<void>) =>
+    flushed.then(
+      () => 'resolved',
+      ({ code }) => code,
+    )
+  const LOST = 'ERR_SKEIN_UNDELIVERED'
+
+  async function failing(durable?: string) {
+    const { test, a, b } = await trio({ dataDir: 'data' })
+    b.handle(job, (id) => (id < 0 ? Promise.reject(new Error('negative')) : undefined))
+    return { test, session: await a.session(b.self, { durable }) }
+  }
+
+  it.each([undefined, 'jobs'])(
+    'each flushed() that awaits a lost message rejects (durable: %s)',
+    async (name) => {
+      const { test, session } = await failing(name)
+      const waits = [1, -1, 2].map((id) => {
+        session.send(job, id)
+        return outcome(session.flushed())
+      })
+      expect(await test.advanceUntil(Promise.all(waits), { timeoutMs: 60_000 })).toEqual([
+        'resolved',
+        LOST,
+        LOST,
+      ])
+      expect(await outcome(session.flushed())).toBe('resolved')
+    },
+  )
+
+  it('the next flushed() reports an earlier loss, once', async () => {
+    const { test, session } = await failing()
+    session.send(job, -1)
+    await test.advanceUntil(() => session.waiting.messages === 0, { timeoutMs: 60_000 })
+    await expect(session.flushed()).rejects.toThrow('1 message(s), first number 1 of "job" (unhandled)')
+    session.send(job, 1)
+    expect(await test.advanceUntil(outcome(session.flushed()))).toBe('resolved')
+  })
+})
+
 it('backs off, and stops when the session moves', async () => {
   const { test, b, c, session, calls, flushed } = await sending(2)
   const moved: number[] = []
@@ -59,17 +116,17 @@ it('backs off, and stops when the session moves', async () => {
 })
 
 it.each(['handler', 'subscriber'])(
-  'without retry, the sender hears of each failure of a %s',
+  'with `retry: false`, the sender gets back each message for which a %s throws',
   async (kind) => {
     const { b, letters, returned, flushed } = await sending(2100)
     const error = new Error('odd')
     const work = (id: number) => {
       if (id % 2 === 1) throw error
     }
-    if (kind === 'handler') b.handle(job, work)
-    else b.topic(job).subscribe(work)
+    if (kind === 'handler') b.handle(job, work, { retry: false })
+    else b.topic(job).subscribe(work, { retry: false })
     await flushed()
-    expect([letters.a.length, returned]).toEqual([1050, []])
+    expect([letters.a.length, returned]).toEqual([1050, range(2100).filter((id) => id % 2 === 1)])
     expect(letters.a[0]).toMatchObject({ reason: 'unhandled', topic: 'job', maybeDelivered: true })
   },
 )

@@ -183,6 +183,6 @@ it.for(['direct', 'routed'])('reports a %s message that it cannot deliver', asyn
   const caller = await world.start()
   if (way === 'direct') caller.send('a:7355', work, {})
   else caller.router('a:7355').send(work, {})
-  expect(await world.settle(caller.shutdown(), 1000)).toMatchObject({ cutOff: ['work'] })
+  expect(await world.settle(caller.shutdown(), 11_000)).toMatchObject({ cutOff: ['work'] })
   expect(world.warnings).toContainEqual(expect.stringContaining('work may not have arrived'))
 })

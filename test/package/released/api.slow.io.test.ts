@@ -17,6 +17,8 @@ import { releasedSnippets } from './snippets.js'
  */
 const INTENDED_BREAKS: readonly string[] = [
   // One entry per line.
+  '* onDispose',
+  '* options.onDispose',
   'Cluster troubles',
   'Cluster whatIf',
   'Cluster recordBeats',

@@ -1,5 +1,7 @@
 /** Inbound sessions: replies, delivery and cleanup. */
+
 import { describe, expect, it, vi } from 'vitest'
+import { withRetry } from '../../../src/messaging/flow/session-retry.js'
 import { helloFrame, shortFrame, welcomeFrame } from '../../../src/services/sessions/frames.js'
 import { batchOf, limitTo, loneNode, SESSION, senderOf } from './lone-node.js'
 import { settle, turnstile } from './promises.js'
@@ -123,10 +125,14 @@ describe('a batch', () => {
   it('reports a failed handler with its topic and sender', async () => {
     const { hear, handlers, ports, seen } = greeted()
     const error = new Error('no')
-    handlers.set('x', () => {
+    const fail = () => {
       throw error
-    })
-    handlers.set('y', () => Promise.reject(error))
+    }
+    handlers.set('x', withRetry(fail, false))
+    handlers.set(
+      'y',
+      withRetry(() => Promise.reject(error), false),
+    )
     handlers.set('z', () => new Uint8Array(1))
     hear(batchOf(1, 'xyzt'))
     await settle()

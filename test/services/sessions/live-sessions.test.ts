@@ -1,6 +1,8 @@
 /** The cluster events that sessions consume and emit. */
+
 import { expect, it, vi } from 'vitest'
 import { SkeinError } from '../../../src/errors.js'
+import { withRetry } from '../../../src/messaging/flow/session-retry.js'
 import { helloFrame, readFrame, welcomeFrame } from '../../../src/services/sessions/frames.js'
 import { sessionsOn } from '../../../src/services/sessions/live-sessions.js'
 import { SESSION_TOPIC } from '../../../src/services/sessions/ports.js'
@@ -83,7 +85,7 @@ it.each([{ fenced: true }, { members: [] }])('handlers wait while %j', (change) 
 it('failed and missing handlers emit events', () => {
   const { cluster, clock, hear, events } = staged()
   const error = new Error('no')
-  cluster.handle('t', throwing(error))
+  cluster.handle('t', withRetry(throwing(error), false))
   hear(helloFrame(SESSION, 1, false), batchOf(1, 'tx'))
   clock.runFor(10_000)
   expect(events).toEqual([

@@ -134,6 +134,7 @@ describe('the end', () => {
         senderOf('b'),
         cause,
         [{ sequence: 1, topic: 't', bytes: new Uint8Array(4), reason: cause, maybeDelivered: true }],
+        false,
       ],
     ])
   })

@@ -87,7 +87,7 @@ describe('a session', () => {
     expect([resolves.length, session.waiting.messages]).toEqual([2, 1])
   })
 
-  it('continues after a handler fails, and reports that at the receiver', async () => {
+  it('continues after a handler has failed every attempt, and reports each at the receiver', async () => {
     const { world, b, ledger, session } = await rig()
     b.handle('throws', () => {
       throw new Error('one')
@@ -96,8 +96,8 @@ describe('a session', () => {
     session.send('throws', numbered(0))
     session.send('rejects', numbered(0))
     session.send('work', numbered(7))
-    expect(await world.runUntil(() => session.waiting.messages === 0, 1000)).toBe(true)
-    expect(b.failures.map(String)).toEqual(['Error: one', 'Error: two'])
+    expect(await world.runUntil(() => session.waiting.messages === 0, 100_000)).toBe(true)
+    expect(b.failures.map(String)).toEqual(['one', 'two'].flatMap((text) => Array(15).fill(`Error: ${text}`)))
     expect(ledger.seen).toEqual([7])
   })
 

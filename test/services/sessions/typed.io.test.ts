@@ -35,7 +35,7 @@ it.each([
   ['synchronous', z.number().refine(isSound)],
   ['asynchronous', z.number().refine(async (number) => isSound(number))],
 ])(
-  'reports values that a %s schema rejects, but counts a throwing handler as delivery',
+  'reports values that a %s schema rejects, and repeats only those for which the handler throws',
   async (name, input) => {
     const count = message(name, { input })
     const heard: number[] = []
@@ -53,7 +53,7 @@ it.each([
     for (const number of [-1, 2, -3, -4, 5, 6, -7]) session.send(count, number)
     await session.flushed()
     b.off('handlerFailed', failed)
-    expect(heard).toEqual([2, 5, 6])
+    expect(heard).toEqual([2, 5, 5, 6])
     expect(back).toEqual(['-1 unhandled', '-3 unhandled', '-4 unhandled', '-7 unhandled'])
     const invalid = 'ERR_SKEIN_INVALID_MESSAGE'
     expect(errors).toEqual([invalid, invalid, invalid, 'own', invalid])

@@ -258,7 +258,7 @@ describe('a direct message to a topic', () => {
 
   it('by a session waits for an iterator, and is rejected if that ends', async () => {
     const back: Undelivered[] = []
-    const messages = b.topic('paced').messages({ bufferMax: 1 })
+    const messages = b.topic('paced').messages({ bufferMax: 1, retry: false })
     await using session = await a.session('n2', { onUndelivered: (lost) => back.push(lost) })
     for (const word of ['1', '2', '3', '4']) session.send('paced', word)
     const read: string[] = []
@@ -267,6 +267,6 @@ describe('a direct message to a topic', () => {
       if (read.push(text(bytes)) === 3) break
     }
     await session.flushed()
-    expect([read, back.map(({ bytes }) => text(bytes))]).toEqual([['1', '2', '3'], ['4']])
+    expect([read, back.map(({ bytes }) => text(bytes))]).toEqual([['1', '2', '3'], ['3', '4']])
   })
 })

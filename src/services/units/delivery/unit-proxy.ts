@@ -21,6 +21,7 @@ import {
   typeOf,
 } from '../../../messaging/codecs/message-type.js'
 import { payloadOf } from '../../../messaging/codecs/shape.js'
+import { lossLogger } from '../../../messaging/dead-letter-warnings.js'
 import { about, UnsentError } from '../../../messaging/failures.js'
 import { checkHeaders, type MessageHeaders, stringifyHeaders } from '../../../messaging/headers.js'
 import type { DeadLetter, ParentContext, Sender } from '../../../messaging/messaging.js'
@@ -532,7 +533,10 @@ export class UnitMessages {
     const letter = undelivered(to, bytes, error, maybeDelivered, member ?? owner)
     if (letter === undefined) return
     if (this.#isClosed)
-      this.#runtime.logger.warn({ unit: pathOf(to), err: error }, 'a message to a unit was not delivered')
+      lossLogger(this.#runtime.logger, 'unit').warn(
+        { unit: pathOf(to), err: error },
+        'a message to a unit was not delivered',
+      )
     else this.#runtime.publish(letter)
   }
 

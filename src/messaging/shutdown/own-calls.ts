@@ -1,0 +1,46 @@
+/** The calls that a transport or a client has made, and waits for before it closes. */
+import { isDialable } from '../../core/model/address.js'
+import type { ShellClock } from '../../time/clock.js'
+import { sleep } from '../../time/delays.js'
+import { DataKind } from '../../wire/data-frame.js'
+import { isApplicationTopic } from '../dispatch/topics.js'
+import type { MessagingEndpoint } from '../endpoint.js'
+import { MESSAGING_LIMITS } from '../limits.js'
+import type { PeerLink } from '../peers/peer-link.js'
+
+export function ownRequests({ plane }: MessagingEndpoint): readonly { readonly topic: string }[] {
+  return [...plane.associations()].flatMap(({ client }) => client.requests.pending())
+}
+
+/** Waits until the queued one-way messages have arrived, or have had their `unreachableTimeoutMs`. */
+export async function deliverQueued(
+  endpoint: MessagingEndpoint,
+  clock: ShellClock,
+  isAborted: () => boolean,
+): Promise<void> {
+  const untilMs = clock.nowMs() + endpoint.options.unreachableTimeoutMs
+  const waits = () => clock.nowMs() < untilMs && [...endpoint.plane.associations()].some(awaitsConnection)
+  do {
+    while (!isAborted() && waits()) await sleep(clock, MESSAGING_LIMITS.drainPollMs)
+    const hasArrived = endpoint.arrival()
+    while (!isAborted() && !hasArrived()) await sleep(clock, MESSAGING_LIMITS.drainPollMs)
+    // A connection can fail before its messages are acknowledged.
+  } while (!isAborted() && waits())
+}
+
+/** The frames of failed requests stay in the outbox of an unreachable peer, but nobody waits for them. */
+function awaitsConnection(association: PeerLink['association']): boolean {
+  const { hasSocket, hasUnackedData, address, client, ordinary, large } = association
+  if (hasSocket || !isDialable(address)) return false
+  if (client.waitingBytes > 0 || large?.outbox.awaitsAck === true) return true
+  if (!hasUnackedData || ordinary === undefined) return false
+  const { outbox, topicsOut } = ordinary
+  const nameOf = topicsOut?.namerFrom(outbox.ackedPosition)
+  let isFound = false
+  outbox.eachFrom(outbox.ackedPosition, (frame) => {
+    if (isFound) return
+    const topic = nameOf?.(frame) ?? ''
+    isFound = frame.kind === DataKind.message && isApplicationTopic(topic)
+  })
+  return isFound
+}
