@@ -39,37 +39,43 @@ export function unsupportedPeerText(peer: string): string {
   return `${peer} is refused, because it ${UPGRADE_STEP}`
 }
 
-type MessageInput = Extract<Input, { type: 'message' }>
+interface HeldMessage {
+  pass(): void
+  refuse(): void
+}
 
 interface ScreenedPeer {
   readonly peer: UniqueAddress
   /** Set during a probe. */
-  held?: MessageInput[] | undefined
+  held?: HeldMessage[] | undefined
 }
 
 export interface JoinScreenPorts {
-  readonly self: Uid
+  isInside(): boolean
   /** Sends a request on `FEATURES_TOPIC`, which opens a lane. Never rejects. */
   probe(peer: UniqueAddress, timeoutMs: number): Promise<'supported' | 'unsupported' | 'unknown'>
-  submit(inputs: readonly Input[]): void
+  submit(input: Input): void
   send(to: Uid, message: Message): void
-  /** An unsupported member has offered to admit this node. */
+  /** This node was about to ask an unsupported member for admission. */
   onOffer(member: UniqueAddress): void
 }
 
-const JOIN_MESSAGES: ReadonlySet<Message['type']> = new Set([
-  'initJoin',
-  'initJoinAck',
-  'initJoinNack',
-  'join',
-])
 const PROBE_TIMEOUT_MS = 2000
 const HELD_MAX = 64
 const REFUSED_MAX = 1024
 
+/** A joiner prints the lines of a `configuration`. */
+const REFUSAL: Message = {
+  type: 'joinRefused',
+  reason: 'incompatibleConfiguration',
+  configuration: [unsupportedPeerText('this node')],
+}
+
 /**
- * Keeps unsupported releases out of the membership. Only a lane reveals them, and a join needs none. So the join
- * messages of a peer of protocol version 1 wait until a lane to it has opened.
+ * Keeps unsupported releases out of the membership. Only a lane reveals them, and a join needs none. So a request
+ * for admission, to or from a peer of protocol version 1, waits until a lane to that peer has opened.
+ *
+ * The search for a cluster never waits. A seed that heard a member too late would found a second cluster.
  */
 export class JoinScreen {
   /** The linked peers of version 1 that are not known to be supported. */
@@ -80,47 +86,68 @@ export class JoinScreen {
   constructor(private readonly ports: JoinScreenPorts) {}
 
   /** Sees each input in order, a `linkUp` with its version. True if the screen has taken the input. */
-  holds(input: Input, protocolVersion: number): boolean {
-    if (input.type === 'message') return this.#holdsMessage(input)
+  holdsInput(input: Input, protocolVersion: number): boolean {
+    if (input.type === 'message') return this.#holdsReceived(input)
     if (input.type === 'linkDown') this.#peers.delete(input.uid)
     else if (input.type === 'linkUp' && protocolVersion === 1 && !this.#peers.has(input.peer.uid))
       this.#peers.set(input.peer.uid, { peer: input.peer })
     return false
   }
 
-  /** Beyond `HELD_MAX` a message is lost, and its sender repeats it. */
-  #holdsMessage(input: MessageInput): boolean {
+  /** True if the screen has taken a message that this node sends. */
+  holdsMessage(to: Uid, message: Message): boolean {
+    const entry = this.#peers.get(to)
+    if (entry === undefined) return false
+    const { send, onOffer } = this.ports
+    if (message.type === 'join')
+      return this.#hold(entry, { pass: () => send(to, message), refuse: () => onOffer(entry.peer) })
+    // Speed: the probe runs while the question and its answer travel.
+    if (message.type === 'initJoin') this.#heldFor(entry)
+    return false
+  }
+
+  #holdsReceived(input: Extract<Input, { type: 'message' }>): boolean {
     const entry = this.#peers.get(input.from)
-    if (entry === undefined || !JOIN_MESSAGES.has(input.message.type)) return false
-    if (this.#refused.includes(input.from)) this.#refuse(entry.peer, input.message)
-    else if (entry.held === undefined) void this.#probe(entry, [input])
-    else if (entry.held.length < HELD_MAX) entry.held.push(input)
+    if (entry === undefined) return false
+    const { isInside, submit, send } = this.ports
+    const { type } = input.message
+    const pass = () => submit(input)
+    if (type === 'join') return this.#hold(entry, { pass, refuse: () => send(input.from, REFUSAL) })
+    // Safety: a member would give up its cluster for one that it cannot join.
+    if (type === 'initJoinAck' && isInside()) return this.#hold(entry, { pass, refuse() {} })
+    if (type === 'initJoin') this.#heldFor(entry)
+    return false
+  }
+
+  /** Beyond `HELD_MAX` a message is lost, and its sender repeats it. */
+  #hold(entry: ScreenedPeer, message: HeldMessage): true {
+    const held = this.#heldFor(entry)
+    if (held.length < HELD_MAX) held.push(message)
     return true
   }
 
-  async #probe(entry: ScreenedPeer, held: MessageInput[]): Promise<void> {
+  /** Starts a probe, unless one is running. */
+  #heldFor(entry: ScreenedPeer): HeldMessage[] {
+    if (entry.held === undefined) {
+      entry.held = []
+      void this.#probe(entry, entry.held)
+    }
+    return entry.held
+  }
+
+  async #probe(entry: ScreenedPeer, held: readonly HeldMessage[]): Promise<void> {
     const { peer } = entry
-    entry.held = held
-    const verdict = await this.ports.probe(peer, PROBE_TIMEOUT_MS)
+    const wasRefused = this.#refused.includes(peer.uid)
+    const verdict = await (wasRefused ? 'unsupported' : this.ports.probe(peer, PROBE_TIMEOUT_MS))
     entry.held = undefined
     if (verdict === 'unsupported') {
-      if (this.#refused.push(peer.uid) > REFUSED_MAX) this.#refused.shift()
-      for (const { message } of held) this.#refuse(peer, message)
+      if (!wasRefused && this.#refused.push(peer.uid) > REFUSED_MAX) this.#refused.shift()
+      for (const message of held) message.refuse()
     } else if (this.#peers.get(peer.uid) === entry) {
       if (verdict === 'supported') this.#peers.delete(peer.uid)
       // Liveness: the messages also pass without a verdict. A fenced member reads no lane, but must find its cluster.
-      this.ports.submit(held)
+      for (const message of held) message.pass()
     }
-  }
-
-  /** A joiner reads a refusal only after it has asked for admission. It prints the lines of a `configuration`. */
-  #refuse(peer: UniqueAddress, { type }: Message): void {
-    const { self, send, onOffer } = this.ports
-    const configuration = [unsupportedPeerText('this node')]
-    if (type === 'initJoin') send(peer.uid, { type: 'initJoinAck', founder: self })
-    else if (type === 'initJoinAck') onOffer(peer)
-    else if (type === 'join')
-      send(peer.uid, { type: 'joinRefused', reason: 'incompatibleConfiguration', configuration })
   }
 }
 

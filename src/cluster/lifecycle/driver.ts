@@ -97,7 +97,9 @@ export interface DriverOutlet {
   /** A message could not be decoded. */
   malformed(from: string, detail: string): void
   /** Sees the input of each transport event. True if the outlet takes it, and may submit it later. */
-  holds?(input: Input, event: TransportEvent): boolean
+  holdsInput?(input: Input, event: TransportEvent): boolean
+  /** Sees each outgoing message. True if the outlet takes it, and may send it later. */
+  holdsMessage?(to: string, message: Message): boolean
 }
 
 /** Reading current stall ages blocks on the transport thread, so it is done only after a pause this long. */
@@ -173,7 +175,7 @@ export class Driver {
         this.submit(inputs.splice(0))
         if (this.#stopped) return
         if (event.type === 'message') this.#dropMalformed(event.uid)
-      } else if (input !== undefined && this.#outlet.holds?.(input, event) !== true) {
+      } else if (input !== undefined && this.#outlet.holdsInput?.(input, event) !== true) {
         inputs.push(input)
       }
     }
@@ -258,6 +260,7 @@ export class Driver {
 
   /** Reports a message that the transport does not accept to the machine, as `sendFailed`. */
   #send(to: string, message: Message, hasMore: boolean): void {
+    if (this.#outlet.holdsMessage?.(to, message) === true) return
     let accepted = false
     try {
       accepted = this.#transport.send(to, this.#codec.encode(message), hasMore) === 'sent'

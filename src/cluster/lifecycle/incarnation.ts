@@ -186,7 +186,7 @@ export class Incarnation {
       fail: (error) => this.fail(error),
     })
     this.#screen = joinScreenOf(this, {
-      submit: (inputs) => this.submit(...inputs),
+      submit: (input) => this.submit(input),
       send: (to, message) => this.hasEnded || transport.send(to, parts.codec.encode(message)),
     })
     if (address !== undefined) this.#machine = this.#makeMachine(address)
@@ -325,7 +325,9 @@ export class Incarnation {
       lease: (request, removed) => this.#lease[request](removed),
       crashed: (error) => this.#crashed(error),
       sendFault: (error, message) => this.#sendFault(error, message),
-      holds: (input, event) => this.#screen.holds(input, event.type === 'linkUp' ? event.protocolVersion : 0),
+      holdsInput: (input, event) =>
+        this.#screen.holdsInput(input, event.type === 'linkUp' ? event.protocolVersion : 0),
+      holdsMessage: (to, message) => this.#screen.holdsMessage(to, message),
       malformed: (from, detail) =>
         this.#options.logger.warn({ ...self, from }, `malformed message: ${detail}`),
     })

@@ -11,7 +11,7 @@ import {
 } from '../../wire/previous-release.js'
 
 interface ScreenedIncarnation {
-  readonly identity: { readonly nodeId: string; readonly uid: string }
+  readonly identity: { readonly nodeId: string }
   readonly endpoints: Endpoints
   readonly isInside: boolean
   fail(error: SkeinError): void
@@ -24,7 +24,7 @@ export function joinScreenOf(
   const { identity, endpoints } = incarnation
   return new JoinScreen({
     ...ports,
-    self: identity.uid,
+    isInside: () => incarnation.isInside,
     probe: (peer, timeoutMs) => probe(endpoints, peer, timeoutMs),
     onOffer(member) {
       // Safety: a node that only ignored the offer could found a second cluster.

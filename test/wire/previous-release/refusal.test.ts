@@ -76,3 +76,21 @@ test('a node of 0.8.0 joins, and admits a node', async () => {
   expect(third.state.members.map(({ status }) => status)).toEqual(['up', 'up', 'up'])
   expect(warnings).toEqual([])
 })
+
+test('seeds found no second cluster while their lanes to a member of 0.8.0 are slow to open', async () => {
+  const network = tapNetwork({ 'node-0': '0.8.0' })
+  await using cluster = await testCluster(1)
+  const member = cluster.nodes[0]!.self.address
+  network.areLanesSilent = true
+  const founders: string[] = []
+  const seeds = [member, ...['10.0.0.2', '10.0.0.3'].map((host) => ({ ...member, host }))]
+  const start = (nodeId: string) =>
+    cluster.add({
+      nodeId,
+      seeds,
+      setup: (node) => void node.on('clusterFounded', () => void founders.push(nodeId)),
+    })
+  const [first] = await Promise.all(['first', 'second'].map(start))
+  expect(founders).toEqual([])
+  expect(first!.state.members.map(({ nodeId }) => nodeId)).toContain('node-0')
+})

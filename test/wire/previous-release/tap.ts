@@ -7,9 +7,13 @@ import { DataKind, FLAGS_AT, KIND_AT } from '../../../src/wire/data-frame.js'
 /** The flags of a `resume` of 0.5.0 and of 0.8.0. */
 export const FLAGS = { '0.5.0': 0xf8, '0.8.0': 0xf9 } as const
 
-/** A node in `releases`, by its nodeId, has the protocol version and the `resume` flags of that release. */
+/**
+ * A node in `releases`, by its nodeId, has the protocol version and the `resume` flags of that release. While
+ * `areLanesSilent` is set, its new lanes write nothing.
+ */
 export function tapNetwork(releases: Readonly<Record<string, keyof typeof FLAGS>> = {}) {
   const sent = {
+    areLanesSilent: false,
     control: [] as Uint8Array[],
     lanes: [] as Buffer[],
     resumeFlags: [] as number[],
@@ -31,6 +35,10 @@ export function tapNetwork(releases: Readonly<Record<string, keyof typeof FLAGS>
           : event
       }
       if (event.type !== 'laneOpened') return event
+      if (release !== undefined && sent.areLanesSilent) {
+        event.socket.write = (_bytes, from, to) => to - from
+        return event
+      }
       const write = event.socket.write.bind(event.socket)
       let isFirst = true
       event.socket.write = (bytes, from, to) => {
