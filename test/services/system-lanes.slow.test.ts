@@ -1,4 +1,4 @@
-/** skein's own traffic beside stuck user lanes, beside released nodes, and through relays. Runs in virtual time. */
+/** skein's own traffic beside stuck user lanes, and through relays. Runs in virtual time. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { type Cluster, text } from '../../src/index.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
@@ -11,8 +11,8 @@ afterEach(async () => {
   await test.close()
 })
 
-/** The nodes in `released` neither announce nor see system lanes. The user lanes drop writes above `path.mtu`. */
-async function start(size: number, released: readonly number[] = []) {
+/** The user lanes drop writes above `path.mtu`. */
+async function start(size: number) {
   const path = { mtu: Number.POSITIVE_INFINITY }
   const opened: LaneName[][] = []
   const create = MemoryNetwork.prototype.createTransport
@@ -20,19 +20,11 @@ async function start(size: number, released: readonly number[] = []) {
     this: MemoryNetwork,
     options,
   ) {
-    const isReleased = released.includes(opened.length)
     const lanes: LaneName[] = []
     opened.push(lanes)
-    const transport = create.call(this, { ...options, hasSystemLanes: !isReleased })
+    const transport = create.call(this, options)
     const begin = transport.start.bind(transport)
     const adapt = (event: TransportEvent): TransportEvent => {
-      if (event.type === 'linkUp' && isReleased)
-        return {
-          type: 'linkUp',
-          peer: event.peer,
-          session: event.session,
-          protocolVersion: event.protocolVersion,
-        }
       if (event.type !== 'laneOpened') return event
       lanes.push(event.lane)
       if (event.lane.startsWith('system')) return event
@@ -100,33 +92,18 @@ describe('system traffic', () => {
     expect([events, oldest.topic('news').members().length]).toEqual([[], 1])
   })
 
-  it.each([
-    ['the coordinator', [0]],
-    ['the holder', [2]],
-  ])('uses the user lanes if %s is a released node', async (_, released) => {
-    const { opened, events, last } = await start(3, released)
-    await keepsLock(last)
-    expect([events, new Set(opened[released[0]!])]).toEqual([[], new Set(['ordinary'])])
-  })
-
-  it.each([
-    ['a current member', [], true],
-    ['a released member', [1], false],
-    ['a current member to a released one', [0], false],
-  ])('is relayed through %s, and logged once', async (_, released, isSystem) => {
-    const { events, warnings, oldest, last } = await start(3, released)
+  it('is relayed through another member, and logged once', async () => {
+    const { events, warnings, oldest, last } = await start(3)
     const lanes = () => last.peers().find(({ uid }) => uid === oldest.self.uid)?.lanes ?? []
     await keepsLock(last, () => test.cut(last, oldest))
     expect(text(await test.advanceUntil(last.request(oldest.self, 'who', '')))).toBe(oldest.self.nodeId)
     expect([events, lanes().some((lane) => lane.isSystem === true && lane.over === 'member')]).toEqual([
       [],
-      isSystem,
+      true,
     ])
     expect(warnings.filter((line) => line.includes('Messages are relayed')).length).toBe(2)
     test.heal()
-    await test.advanceUntil(() =>
-      lanes().some((lane) => lane.over === 'tcp' && (lane.isSystem === true) !== released.includes(0)),
-    )
+    await test.advanceUntil(() => lanes().some((lane) => lane.over === 'tcp' && lane.isSystem === true))
   })
 })
 

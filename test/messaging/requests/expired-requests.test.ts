@@ -53,7 +53,7 @@ describe('a burst of requests that time out', () => {
     },
   )
 
-  it('is handled completely if it carries no timeout, as from earlier releases', async () => {
+  it('is handled completely if it carries no timeout', async () => {
     const world = new LaneWorld()
     const [a, b] = [addPlane(world, 0), addEndpoint(world, 1)]
     const handled = slow(b)

@@ -215,7 +215,7 @@ describe('delegates', () => {
     expect(handled.filter((id) => id !== delegate.self.nodeId).sort()).toEqual(without(delegate))
   })
 
-  it('are bypassed for earlier releases and members with relay disabled', async () => {
+  it('are bypassed for members with relay disabled, or without the handler', async () => {
     const each = (index: number) => ({ messaging: { relay: index % 3 !== 1 } })
     await using world = await start({ each })
     const { nodes } = world.test

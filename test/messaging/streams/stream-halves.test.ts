@@ -46,7 +46,7 @@ describe('the receiving half', () => {
     expect(feedback).toEqual([1 + 0.75 * WINDOW])
   })
 
-  it('discards what its last credit allows, since an earlier release continues to send', async () => {
+  it('discards what its last credit allows, since those chunks may be in transit', async () => {
     const { half, feedback, take } = receiving()
     take(10)
     await half.next()

@@ -107,7 +107,7 @@ describe('a slow factory', () => {
     for (const word of '12') unit.send(word)
     node.clock.runFor(50)
     expect(await outcome(early)).toMatchObject({ code: 'ERR_SKEIN_UNREACHABLE', maybeHandled: false })
-    // As members of earlier releases do.
+    // A request that reaches the owner anyway is declined.
     await expect(ask('job')).rejects.toThrow('its factory has not returned')
     expect(sent()).toEqual([])
     factory.open({ handle: () => 'here' })
