@@ -256,6 +256,11 @@ it.each([
   'CHANGE_ME_BEFORE_USE',
   `${SECRET} # new`,
   '{{ .Values.secret }}',
+  ...['#rotated-2026-01-01', '#TODO:rotate-this-one', '#Production_Secret', '//old-secret-below'],
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: a substitution that did not happen
+  ...['prod-${CLUSTER_SECRET}', '${env:CLUSTER_SECRET}', '${ssm:/orders/secret}', '${CLUSTER_SECRET:+x}'],
+  ...['#{CLUSTER_SECRET}#', '__CLUSTER_SECRET__', '@CLUSTER_SECRET@', '$cluster_secret_name'],
+  ...['<%= @cluster_secret %>', '<your-secret-here-123>'],
 ])('refuses the line %j of a secret file, without quoting it', (line) => {
   const file = fileWith(`\ufeff${SECRET}\r\n\r\n${line}\r\n`)
   for (const read of [readSecrets, readClusterSecrets]) {

@@ -18,6 +18,9 @@ const NO_SECRETS: readonly (readonly [pattern: RegExp, kind: string])[] = [
     /^((export )?[A-Z_]+=)?["']?(\$\{[\w.]+(:?[-?=].*)?\}|\$\((\w+|.* .*)\)|\$[A-Z_][A-Z\d_]*|%[A-Z_]+%|\$?\{\{.*\}\}|<[A-Za-z _-]+>)["']?$/,
     'a placeholder',
   ],
+  [/^(#+|\/\/)([A-Z]?[a-z]+|[A-Z]+|\d+)([_:.-]+([A-Z]?[a-z]+|[A-Z]+|\d+))+$/, 'a comment'],
+  [/[$#]\{([a-z]+:)?[A-Z][A-Z\d_]{5,}(:?[-?=+].*)?\}|^\$\{[a-z]+:[\w./-]+\}$/, 'a placeholder'],
+  [/^(\$[a-z_]+|(__|@@?)[A-Z_]+\2|<%.*%>|<[a-z]+([ _-][a-z\d]+)+>)$/, 'a placeholder'],
   [/^(export )?[A-Z_]*(SECRET|TOKEN)[A-Z_]*=$/, 'a placeholder'],
   [/^(change|replace)[ _-]?(me|this|with)/i, 'a placeholder'],
 ]
