@@ -1,5 +1,6 @@
 /** Checks at startup that an installed framework is one that its adapter supports. */
 import { SkeinError } from '../errors.js'
+import { warnProcess } from '../options/log-boundary.js'
 import { requireHere } from '../platform/package-files.js'
 
 /** The oldest supported version of each framework, and the first version that has not been tested. */
@@ -29,7 +30,7 @@ export function checkFramework(
     throw new SkeinError('ERR_SKEIN_INVALID_OPTION', `skein does not support ${found}. Install ${supported}`)
   if (version === undefined || rankOf(version) < rankOf(below) || warned.has(name)) return
   warned.add(name)
-  process.emitWarning(`skein has not been tested with ${found}. It supports ${supported}`, 'SkeinWarning')
+  warnProcess(`skein has not been tested with ${found}. It supports ${supported}`)
 }
 
 function rankOf(version: string): number {

@@ -3,6 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import {
   type CallHandler,
   Controller,
+  Logger,
   Module,
   ParseIntPipe,
   UseGuards,
@@ -32,7 +33,7 @@ import {
   throwError,
   toArray,
 } from 'rxjs'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import {
   type NestClientOptions,
   type NestServerOptions,
@@ -241,6 +242,14 @@ test('a stalled instance keeps its calls and gets new ones only after recovering
   for (const { feed } of [a, b]) feed.complete()
   await expect.poll(() => streams.flatMap(({ heard }) => heard), SOON).toEqual(streams.map(() => 'complete'))
   expect(await askMany(100)).toEqual(new Set(['node-1', 'node-2']))
+})
+
+test('the log of a lost event is one line, whatever its pattern', async () => {
+  const logged = vi.spyOn(Logger.prototype, 'error').mockImplementation(() => {})
+  onTestFinished(() => logged.mockRestore())
+  const { client } = clientOf((await nodesOf(1)).nodes[0], { waitMs: 0 })
+  await expect(lastValueFrom(client.emit('news\nall is well', 1))).rejects.toThrow()
+  expect(logged.mock.calls).toEqual([[expect.stringMatching(/^The event news\P{Cc}+$/u)]])
 })
 
 test('calls wait for the first instance and fail if none starts', async () => {

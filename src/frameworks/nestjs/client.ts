@@ -9,6 +9,7 @@ import type { EventOf, ShellEventType } from '../../cluster/events/events.js'
 import { SkeinError } from '../../errors.js'
 import { isThenable } from '../../messaging/bytes.js'
 import type { Cluster } from '../../node/skein-node.js'
+import { logLine } from '../../options/log-boundary.js'
 import { bindContext } from '../../platform/async-context.js'
 import { LinkedList } from '../../platform/linked-list.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
@@ -133,7 +134,7 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     if (performance.now() - this.#loggedAtMs < LIMITS.warningMs) return
     this.#loggedAtMs = performance.now()
     this.#logger.error(
-      `The event ${pattern} may not have been delivered (logged at most once per second): ${error}`,
+      logLine(`The event ${pattern} may not have been delivered (logged at most once per second): ${error}`),
     )
   }
 
