@@ -34,7 +34,7 @@ export function catalog(transport: MessageTransport): void {
 /** Admits only the caller whose certificate has this name. Other holders of the same authority are refused. */
 export function admitOnly(transport: MessageTransport, name: string): void {
   transport.use((call, next) => {
-    if (call.direction === 'in' && call.certificate?.checkHost(name) === undefined)
+    if (call.direction === 'in' && call.certificate?.checkHost(name, { wildcards: false }) === undefined)
       throw new Error(`only ${name} may call this service`)
     return next()
   })

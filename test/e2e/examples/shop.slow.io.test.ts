@@ -82,6 +82,7 @@ test("a service admits the gateway's certificate, and refuses another of the sam
       return outcome
     }
     expect(await reserveWith(front)).toBe('pear')
-    expect(await reserveWith(back)).toContain('only gateway.shop.internal may call this service')
+    for (const other of [back, issue('*')])
+      expect(await reserveWith(other)).toContain('only gateway.shop.internal may call this service')
   }
 })
