@@ -122,7 +122,7 @@ it('serves transports, which need neither a name nor an address', async () => {
     setup: (transport) => transport.handle('ping', () => 'pong'),
   })
   await using caller = await createTransport(optionsFromEnv(env, { setup: (_: MessageTransport) => {} }))
-  await using stranger = await createTransport(optionsFromEnv({}))
+  await using stranger = await createTransport({ ...optionsFromEnv({}) })
   expect(await caller.request(service.address, 'ping', '')).toHaveLength(4)
   await expect(stranger.request(service.address, 'ping', '')).rejects.toThrow('secret')
 })
