@@ -259,7 +259,6 @@ export type {
 } from './services/units/state/options.js'
 export type { DeepReadonly } from './services/units/state/read-only.js'
 export type { UnitAnswer, UnitContext } from './services/units/unit.js'
-export type * from './subpaths/deprecated-types.js'
 export type {
   CertificateOptions,
   DataLane,

@@ -31,11 +31,6 @@ function statementsOf(symbol) {
     )
 }
 
-/** A deprecated name of a type. The editor shows what replaces it. */
-function isFormerName(symbol) {
-  return statementsOf(symbol).some((one) => ts.isTypeAliasDeclaration(one) && ts.getJSDocDeprecatedTag(one))
-}
-
 function referencesOf(symbol) {
   const found = new Set()
   const visit = (node) => {
@@ -54,7 +49,6 @@ function commentText(comment) {
     .replace(/^ *\* ?/gm, '')
     .replace(/^@(module|packageDocumentation).*/gm, '')
     .replace(/\{@link ([^}]+)\}/g, '`$1`')
-    .replace('@deprecated', '**Deprecated.**')
     .trim()
 }
 
@@ -78,8 +72,7 @@ const pages = entries.map(([path, { types }]) => {
     intro: commentText(/^\/\*\*.*?\*\//s.exec(source.text)?.[0] ?? ''),
     items: checker
       .getExportsOfModule(checker.getSymbolAtLocation(source))
-      .map((exported) => ({ name: exported.name, symbol: resolve(exported) }))
-      .filter(({ symbol }) => !isFormerName(symbol)),
+      .map((exported) => ({ name: exported.name, symbol: resolve(exported) })),
   }
 })
 
@@ -138,6 +131,6 @@ const rows = pages.slice(0, -1).map(({ title, file, items }) => {
 write('README.md', [
   '# API reference',
   'For calls between services, start with [createTransport](skein.md#createtransport) and [message](skein.md#message). For a cluster, [joinCluster](skein.md#joincluster) returns a [Cluster](skein.md#cluster). That inherits from [Membership](referenced-types.md#membership), [Messaging](skein.md#messaging) and [TopicSource](referenced-types.md#topicsource). Each page lists the exports of one entry point in alphabetical order. [Referenced types](referenced-types.md) has the declarations that they extend or use.',
-  'The pages omit deprecated type aliases, `readonly` on properties, and `| undefined` on optional ones.',
+  'The pages omit `readonly` on properties, and `| undefined` on optional ones.',
   ['| Import from | Functions, classes and constants |', '|---|---|', ...rows].join('\n'),
 ])

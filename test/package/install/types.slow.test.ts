@@ -15,10 +15,10 @@ const CONSUMER = `
   import { diskSnapshots } from 'skein/snapshots'
   import { memoryNetwork } from 'skein/testing'
   import type { TransportFactory } from 'skein/transport'
-  import type { ByteMessaging, Health, JoinOptions, TopicContext, Troubles as DeprecatedTroubles, UnitAnswer } from 'skein'
+  import type { ByteMessaging, Health, JoinOptions, TopicContext, UnitAnswer } from 'skein'
   export type Named = [ByteMessaging<string>, Health, TopicContext, UnitAnswer]
   export const operatorOf = (cluster: Cluster): Operator => cluster.operator
-  export const sameTroubles = (old: DeprecatedTroubles): Troubles => old
+  export const troublesOf = (operator: Operator): Troubles => operator.troubles()
   export const over = (transport: TransportFactory): JoinOptions['transport'] => transport
   export async function watch(): Promise<string[]> {
     const seen: string[] = []
@@ -95,24 +95,6 @@ test('the declarations compile with --module commonjs and the legacy resolution 
 
 describe.each(['mts', 'cts'])('an editor, in a .%s file', (extension) => {
   const open = (text: string) => openEditor(join(project, `edited.${extension}`), text)
-
-  test('marks a moved type as deprecated, names its new location, and lists it last', () => {
-    using editor = open(`
-      import type { Member, Transport, Troubles } from 'skein'
-      import type { WhatIf } from 'skein/operator'
-      import type { TransportEvent } from 'skein/transport'
-      import type * as skein from 'skein'
-      export type Chosen = skein.Cluster
-    `)
-    expect(editor.deprecations().sort()).toEqual([
-      'Transport: Import it from `skein/transport`.',
-      'Troubles: Import it from `skein/operator`.',
-    ])
-    const names = editor.completions('skein.')
-    for (const moved of ['AdmissionFacts', 'BeatEvent', 'Transport'])
-      expect(names.indexOf(moved)).toBeGreaterThan(names.indexOf('WatchOptions'))
-    expect(names).toContain('WatchOptions')
-  })
 
   test('shows the fields of an event', () => {
     using editor = open(`

@@ -9,6 +9,13 @@ import { type Api, apiOf, entriesOf, programOf } from './api.js'
 import { PREVIOUS_RELEASE } from './previous.js'
 import { releasedSnippets } from './snippets.js'
 
+/** Only `skein/operator` or `skein/transport` still exports each of these. */
+const MOVED_TYPES = `AccuracySeen Accusation AdmissionFacts Awaited BadLinkFacts BeatEvent BeatListener
+  ConvergenceFacts DetectionReport DowningFacts LeaderFacts MemberFacts PeerQuality
+  PhaseFacts QuarantineFacts ShadowQuality Troubles WhatIf BadInputReason RefusalReason
+  SecretMismatch Transport TransportCounters TransportEvent TransportFactory TransportKind
+  TransportOptions`.split(/\s+/)
+
 /**
  * What this release removes or changes on purpose. Each entry has an upgrade step in CHANGELOG.md.
  *
@@ -16,6 +23,7 @@ import { releasedSnippets } from './snippets.js'
  * traits of that property, and a type name alone covers the whole type. `*` stands for any type or import path.
  */
 const INTENDED_BREAKS: readonly string[] = [
+  ...MOVED_TYPES.map((name) => `skein ${name}`),
   // One entry per line.
   '* onDispose',
   '* options.onDispose',

@@ -58,7 +58,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   'node/settings': `${BASE} core/downing transport cluster bootstrap discovery operate node node:`,
   frameworks: `${BASE} messaging cluster services/topics node node: npm:@nestjs npm:moleculer npm:socket.io-adapter`,
   'test-cluster': `${BASE} core transport/memory cluster services node node:`,
-  index: `${SERVICE} core detectors transport client bootstrap services operate node subpaths`,
+  index: `${SERVICE} core detectors transport client bootstrap services operate node`,
   subpaths: `${BASE} core detectors transport messaging cluster node/create-transport test-cluster index`,
 
   'lab/live': 'node: errors time',
