@@ -118,6 +118,13 @@ export class SkeinError extends Error {
   readonly retryable: boolean
   /** For messaging errors: false if no handler can have received the message, so a retry is safe. */
   declare readonly maybeHandled?: boolean
+  /** For a loop over `requestAll`: the members that did not respond, as in `Answers.silent`. */
+  declare readonly silent?: readonly {
+    readonly member: { readonly uid: string; readonly nodeId: string }
+    readonly reason: string
+    readonly maybeHandled: boolean
+    readonly error: unknown
+  }[]
   /** For messaging errors: the destination, if known. */
   declare readonly peer?: {
     readonly uid: string

@@ -4,7 +4,7 @@ import { systemSources } from '../cluster/lifecycle/sources.js'
 import { type Address, formatAddress } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
-import { timeoutCheck } from '../messaging/check-options.js'
+import { callTimeout } from '../messaging/check-options.js'
 import { planTransport } from '../node/create-transport.js'
 import { abortSignal, address, addressList, isUnspecified, text } from '../options/checks.js'
 import { readAdmission } from '../options/network.js'
@@ -63,7 +63,7 @@ export async function connectWithEnvironment(
   const name = reader.required('name', text(TRANSPORT_LIMITS.clusterNameBytesMax))
   const contacts = reader.required('contacts', addressList(1, CLIENT_LIMITS.contactsMax))
   const zone = reader.optional('zone', text(CORE_LIMITS.siteNameBytesMax), undefined)
-  const timeoutMs = reader.optional('timeoutMs', timeoutCheck, CLIENT_LIMITS.connectMs)
+  const timeoutMs = reader.optional('timeoutMs', callTimeout, CLIENT_LIMITS.connectMs)
   const signal = reader.optional('signal', abortSignal, undefined)
   const { contacts: _contacts, zone: _zone, timeoutMs: _timeoutMs, signal: _signal, ...rest } = options
   // Use a short backoff, so that the client finds a restarted cluster within a second.

@@ -11,7 +11,7 @@ import { isInService } from '../core/model/serving.js'
 import { SkeinError } from '../errors.js'
 import { AllMembers } from '../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.js'
-import { timeoutCheck } from '../messaging/check-options.js'
+import { callTimeout } from '../messaging/check-options.js'
 import { warnOfDeadLetter } from '../messaging/dead-letter-warnings.js'
 import { OnDemandDialer } from '../messaging/dialing/dial-on-demand.js'
 import { Redials } from '../messaging/dialing/redials.js'
@@ -148,7 +148,6 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     for (const one of this.#endpoints.both)
       one.certificateNote = (peer) => this.#certificates.monitor?.noteFor(peer)
     const endpoint = this.#endpoints.user
-    endpoint.topics.warnings.logger = parts.log
     this.#callees = new OnDemandDialer(endpoint, transport, redials.user)
     this.#systemCallees = new OnDemandDialer(this.#endpoints.system, transport, redials.system)
     const linkTo = (member: Sender) => this.#linkTo(member)
@@ -274,7 +273,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   ): Promise<readonly Member[]> {
     holds = synchronous(holds, 'predicate')
     const reader = new Reader(options, '', ['timeoutMs', 'signal'], new Map())
-    const timeoutMs = reader.optional('timeoutMs', timeoutCheck, undefined)
+    const timeoutMs = reader.optional('timeoutMs', callTimeout, undefined)
     const signal = reader.optional('signal', abortSignal, undefined)
     let isLate = false
     let wake = () => {}

@@ -7,13 +7,15 @@
  * member list again. A request made during that time is retried once if it fails with one of
  * `STALE_VIEW_CODES` and no handler can have run.
  */
+
 import { isSkeinError } from '../errors.js'
-import { copyOptions } from '../messaging/call-options.js'
+import { type CallOptions, copyOptions } from '../messaging/call-options.js'
+import { callTimeout } from '../messaging/check-options.js'
 import { askTyped } from '../messaging/codecs/message-type.js'
 import type { RequestOptions } from '../messaging/messaging.js'
 import type { AnyTopic } from '../messaging/messenger.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
-import { withParent } from '../messaging/requests/parent.js'
+import { type CallDefaults, resolveCall } from '../messaging/requests/parent.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import type { ShellClock } from '../time/clock.js'
 import { Deferred } from '../time/deferred.js'
@@ -79,7 +81,13 @@ export class PauseRecovery {
   }
 
   /** Sends a request. During a recovery, it may call `send` a second time within the request's timeout. */
-  request(send: SendRequest, topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<unknown> {
+  request(
+    send: SendRequest,
+    topic: AnyTopic,
+    value: unknown,
+    options?: RequestOptions,
+    isRouter = false,
+  ): Promise<unknown> {
     this.check()
     if (this.#refresh === undefined) return send(topic, value, options)
     // Encode or copy the value now, because the caller may change it before the retry.
@@ -87,7 +95,8 @@ export class PauseRecovery {
       return askTyped(
         topic,
         value,
-        (name, bytes) => this.request(send, name, bytes, options) as Promise<Uint8Array>,
+        (name, bytes) =>
+          this.request(send, name, bytes, withDefaults(topic, options, isRouter)) as Promise<Uint8Array>,
       )
     const copy = value instanceof Uint8Array ? Buffer.from(value) : value
     const refreshed = this.#refresh.done.promise
@@ -96,20 +105,19 @@ export class PauseRecovery {
     return send(topic, value, options).catch(async (error: unknown) => {
       if (!isSkeinError(error) || error.maybeHandled !== false || !STALE_VIEW_CODES.includes(error.code))
         throw error
-      const { signal, timeoutMs: inheritedMs } = withParent(
+      const { signal, timeoutMs: inheritedMs } = resolveCall(
         { ...own, timeoutMs: undefined },
         topic,
       ) as RequestOptions
       // `send` applies the parent's deadline again, so a shorter one needs no attention here.
       const defaultUntilMs =
         inheritedMs === undefined ? startedMs + this.#requestTimeoutMs : this.#clock.nowMs() + inheritedMs
-      const untilMs = own.timeoutMs === undefined ? defaultUntilMs : startedMs + own.timeoutMs
+      const untilMs =
+        own.timeoutMs === undefined ? defaultUntilMs : startedMs + callTimeout(own.timeoutMs, 'timeoutMs')
       await this.#wait(refreshed, untilMs, signal ?? undefined)
       const timeoutMs = Math.floor(untilMs - this.#clock.nowMs())
       if (timeoutMs < 1) throw error
-      // The copy also has the names of a router's options, which a peer refuses.
-      const given = Object.entries(own).filter(([, value]) => value !== undefined)
-      return send(topic, copy, { ...Object.fromEntries(given), timeoutMs })
+      return send(topic, copy, definedOf({ ...own, timeoutMs }))
     })
   }
 
@@ -117,7 +125,7 @@ export class PauseRecovery {
   protect<T extends { request: unknown }>(sender: T): T {
     const send = (sender.request as SendRequest).bind(sender)
     const request = (topic: AnyTopic, value: unknown, options?: RequestOptions) =>
-      this.request(send, topic, value, options)
+      this.request(send, topic, value, options, 'role' in sender)
     return Object.assign(sender, { request })
   }
 
@@ -152,4 +160,18 @@ export function isInUse(link: PeerLink, polls: number, pauseMs: number): boolean
     inUse ||= kind === DataKind.message && !(sent && isOverdue)
   })
   return inUse
+}
+
+/** Adds what a message type declares to the options of a request that is sent as bytes. */
+function withDefaults(type: CallDefaults, options: RequestOptions | undefined, isRouter: boolean) {
+  if (type.timeoutMs === undefined && type.idempotent === undefined) return options
+  const own = copyOptions<CallOptions>(options ?? {})
+  own.timeoutMs ??= type.timeoutMs
+  if (isRouter) own.idempotent ??= type.idempotent
+  return definedOf(own)
+}
+
+/** A copy of options also has the names of a router's options, which a peer refuses. */
+function definedOf(options: CallOptions): RequestOptions {
+  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
 }

@@ -12,6 +12,7 @@ import type { IdentityRules } from '../core/model/settings.js'
 import { SkeinError } from '../errors.js'
 import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.js'
 import type { Payload } from '../messaging/bytes.js'
+import { callTimeout } from '../messaging/check-options.js'
 import { typeOf } from '../messaging/codecs/message-type.js'
 import { TopicTable } from '../messaging/dispatch/topics.js'
 import { ExceptionWarnings } from '../messaging/exception-warnings.js'
@@ -66,8 +67,6 @@ import { NodeEvents } from './subscriptions.js'
 import { blockersText } from './text/events.js'
 
 const failAfterCheck = integer(1000, 3_600_000)
-const leaveTimeoutCheck = integer(1, RUNTIME_LIMITS.timerDelayMaxMs)
-const shutdownTimeoutCheck = integer(0, RUNTIME_LIMITS.timerDelayMaxMs)
 
 export class MemberNode extends NodeEvents implements Membership {
   readonly operator: Operator = {
@@ -121,7 +120,6 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#hub = hub
     this.#heartbeatRecorder = new HeartbeatRecorder(transport)
     const topics = new TopicTable(options.messaging.handlers, true, options.messaging)
-    topics.warnings.logger = logger
     const warns = logger instanceof DefaultLogger && logger.events !== 'none'
     this.#exceptions = warns ? new ExceptionWarnings(identity.nodeId) : undefined
     if (this.#exceptions !== undefined) warnOfExceptions(hub, this.#exceptions)
@@ -296,7 +294,7 @@ export class MemberNode extends NodeEvents implements Membership {
     const hasNodeArgument =
       typeof first === 'string' || (first !== undefined && ('uid' in first || 'host' in first))
     const options = METHOD_CHECKS.leave(hasNodeArgument ? second : first)
-    const timeoutMs = leaveTimeoutCheck(options.timeoutMs ?? RUNTIME_LIMITS.leaveTimeoutMs, 'timeoutMs')
+    const timeoutMs = callTimeout(options.timeoutMs ?? RUNTIME_LIMITS.leaveTimeoutMs, 'timeoutMs')
     if (this.#supervisor.ending !== undefined && !hasNodeArgument) return this.#awaitOwnRemoval(timeoutMs)
     this.refuseIfEnded()
     const subject = hasNodeArgument ? findMember(this.state.members, first) : this.self
@@ -324,10 +322,7 @@ export class MemberNode extends NodeEvents implements Membership {
     'shutdown',
     ['timeoutMs'],
     (options: ShutdownOptions): Promise<Closed> => {
-      const timeoutMs = shutdownTimeoutCheck(
-        options.timeoutMs ?? RUNTIME_LIMITS.shutdownTimeoutMs,
-        'timeoutMs',
-      )
+      const timeoutMs = callTimeout(options.timeoutMs ?? RUNTIME_LIMITS.shutdownTimeoutMs, 'timeoutMs')
       this.#closeAtMs = Math.min(
         this.#closeAtMs ?? Number.POSITIVE_INFINITY,
         this.#parts.clock.nowMs() + timeoutMs,
@@ -444,6 +439,7 @@ export class MemberNode extends NodeEvents implements Membership {
       }),
       affiliationOf: (uid) => this.#incarnation.machine.affiliationOf?.(uid) ?? 'forgotten',
       reportedDate: () => this.#incarnation.machine.reportedDate?.(),
+      lendsBytes: this.topics.options.lendBytes,
       setSubscribers: (topic, handler) => this.topics.setSubscribers(topic, handler),
     }
   }

@@ -200,13 +200,12 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   ): Answers<Out>
   /**
    * Sends a request to every member that is up or weakly up, including this one, and yields responses as they
-   * arrive. Afterwards, `silent` lists the members that did not respond. Throws `ERR_SKEIN_INVALID_OPTION`,
+   * arrive. The loop then throws if a member has failed; `collect()` does not. Throws `ERR_SKEIN_INVALID_OPTION`,
    * `_FRAME_TOO_LARGE`, `_NOT_MEMBER` or `_CLOSED` before sending.
    *
    * ```ts
    * const answers = cluster.requestAll('load', '', { role: 'worker', timeoutMs: 1000 })
    * for await (const { member, value } of answers) console.log(member.nodeId, text(value))
-   * for (const { member, reason } of answers.silent) console.log(member.nodeId, reason)
    * ```
    */
   requestAll(topic: string, bytes: Payload, options?: RequestAllOptions): Answers

@@ -64,6 +64,8 @@ export interface ServiceRuntime {
   readonly reach: Reach
   readonly meter?: CallMeter
   readonly flow: FlowControl
+  /** The option `lendBytes`, for subscribers. */
+  readonly lendsBytes?: boolean | undefined
   readonly clock: ShellClock
   /** From 0 to 1. */
   readonly random: () => number

@@ -4,7 +4,7 @@ import type { Handled } from '../core/model/handled.js'
 import { AWAIT_IT, optionsCheck } from '../options/argument.js'
 import { abortSignal } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { timeoutCheck } from './check-options.js'
+import { callTimeout, timeoutCheck } from './check-options.js'
 import { about } from './failures.js'
 import { copyHeaders } from './headers.js'
 import type { RequestOptions, SendOptions, StreamOptions } from './types.js'
@@ -24,7 +24,7 @@ interface CommonOptions {
 export function checkCallValues({ lane, timeoutMs, attemptTimeoutMs, signal }: CommonOptions): void {
   if (typeof lane === 'string' && lane !== 'large' && lane !== 'ordinary')
     throw new InvalidOptionError('lane', lane, "'ordinary' or 'large'")
-  if (timeoutMs !== undefined) timeoutCheck(timeoutMs, 'timeoutMs')
+  if (timeoutMs !== undefined) callTimeout(timeoutMs, 'timeoutMs')
   if (attemptTimeoutMs !== undefined) timeoutCheck(attemptTimeoutMs, 'attemptTimeoutMs')
   if (signal !== undefined) abortSignal(signal, 'signal')
 }

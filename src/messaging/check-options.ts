@@ -1,7 +1,9 @@
 /** Validates the `messaging` options and applies their defaults. */
+
 import { flag, integer } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { namesOf, type Reader } from '../options/reader.js'
+import { refuseGenerator } from './dispatch/results.js'
 import { MESSAGING_LIMITS as LIMITS } from './limits.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from './options.js'
 import type { Handler } from './types.js'
@@ -31,6 +33,13 @@ const GIB = 1024 ** 3
 const HOUR_MS = 3_600_000
 
 export const timeoutCheck = integer(1, LIMITS.timeoutMsMax)
+
+/** Checks the `timeoutMs` of a call, which may be any result of `remainingMs()`. Returns a valid delay for a timer. */
+export function callTimeout(value: unknown, path: string): number {
+  if (typeof value !== 'number' || !(value >= 0))
+    throw new InvalidOptionError(path, value, 'a number of milliseconds, from 0 to Infinity')
+  return Math.min(Math.ceil(value), LIMITS.timeoutMsMax)
+}
 
 export function readMessaging(parent: Reader): ResolvedMessagingOptions {
   const reader = parent.nested('messaging', MESSAGING_NAMES)
@@ -81,7 +90,7 @@ export function readMessaging(parent: Reader): ResolvedMessagingOptions {
     lanesMax: reader.optional('lanesMax', integer(1, 65_536), LIMITS.lanesMax),
     streamsMax: reader.optional('streamsMax', integer(1, LIMITS.streamsCeiling), LIMITS.streamsMax),
     relay: reader.optional('relay', flag, true),
-    lendBytes: reader.optional('lendBytes', flag, true),
+    lendBytes: reader.optional('lendBytes', flag, undefined),
     debugPoison: reader.optional('debugPoison', flag, false),
     errorProperties: reader.optional('errorProperties', propertyNames, []),
     busyPollMicros: reader.optional('busyPollMicros', integer(0, LIMITS.busyPollMicrosMax), 0),
@@ -107,6 +116,7 @@ function handlerMap(value: unknown, path: string): Readonly<Record<string, Handl
   if (!isRecord) throw new InvalidOptionError(path, value, 'an object with a function for each topic')
   for (const [topic, handler] of Object.entries(value)) {
     if (typeof handler !== 'function') throw new InvalidOptionError(`${path}.${topic}`, handler, 'a function')
+    refuseGenerator(handler, `${path}.${topic}`)
   }
   return value as Readonly<Record<string, Handler>>
 }

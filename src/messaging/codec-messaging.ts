@@ -5,6 +5,7 @@ import { type Codec, decodeValue, encodeValue } from './codecs/codec.js'
 import { type TypedStream, typedStream } from './codecs/typed-stream.js'
 import { decodeStream, encodeStream, MESSAGE_BYTES_MAX } from './codecs/value-stream.js'
 import { readsAtOnce } from './dispatch/lending.js'
+import { isSource, refuseGenerator } from './dispatch/results.js'
 import type { HandleOptions } from './flow/handle-options.js'
 import { NO_HEADERS } from './headers.js'
 import type {
@@ -17,7 +18,7 @@ import type {
 } from './messaging.js'
 
 /**
- * A `Handler` for values. If the codec sets `borrows`, `value` is valid only as long as borrowed bytes are.
+ * A `Handler` for values.
  */
 export type TypedHandler<In, Out> = (
   value: In,
@@ -103,6 +104,7 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
   }
 
   handle(topic: string, handler: TypedHandler<In, Out>, options?: HandleOptions): () => void {
+    refuseGenerator(handler)
     const encode = (answer: Out | undefined | void): Uint8Array | undefined =>
       answer === undefined ? undefined : encodeValue(this.#responseCodec, topic, answer as Out)
     const byteHandler = (bytes: Uint8Array, context: ByteContext) => {
@@ -123,9 +125,13 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
         decodeStream(this.#requestCodec, topic, incoming, this.#bytesMax),
         withHeaders(context),
       )
-      return Symbol.asyncIterator in outgoing
-        ? encodeStream(this.#responseCodec, topic, outgoing, this.#bytesMax)
-        : outgoing
+      const encode = (values: unknown) =>
+        isSource(values)
+          ? encodeStream(this.#responseCodec, topic, values as AsyncIterable<Out>, this.#bytesMax)
+          : values
+      return (
+        isSource(outgoing) ? encode(outgoing) : Promise.resolve(outgoing).then(encode)
+      ) as typeof outgoing & AsyncIterable<Uint8Array>
     })
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The `MessageContext` implementations. One is allocated per request, so its abort signal is created lazily.
+ * The `MessageContext` implementations. One is allocated per message, so its abort signal is created lazily.
  */
 import type { X509Certificate } from 'node:crypto'
 import { sharedController } from '../options/signals.js'
@@ -8,8 +8,6 @@ import { decodeTimeout, shortestTimeoutOf, UNTIMED } from '../wire/data-frame.js
 import { certificateOf } from './caller-certificate.js'
 import { type MessageHeaders, NO_HEADERS } from './headers.js'
 import type { HandlerContext, MessageContext, Sender, SessionPlace } from './types.js'
-
-const NEVER = sharedController().signal
 
 /** The option `parent` reads these keys, also on a context from another copy of the package. */
 export const TIME_LEFT = Symbol.for('skein.timeLeft')
@@ -94,7 +92,6 @@ export class InboundContext implements HandlerContext {
   }
 
   get signal(): AbortSignal {
-    if (!this.abortable) return NEVER
     if (this.controller === undefined) {
       this.controller = sharedController()
       if (this.aborted) this.controller.abort()

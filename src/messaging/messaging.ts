@@ -185,8 +185,8 @@ export interface Messaging<To> {
     options?: HandleOptions,
   ): Registration
   /**
-   * Registers the handler of a topic and returns a function that removes it. A synchronous `handler` only
-   * borrows its bytes; see `copyBytes`. Throws `ERR_SKEIN_INVALID_OPTION` if the topic already has a handler.
+   * Registers the handler of a topic and returns a function that removes it. Throws
+   * `ERR_SKEIN_INVALID_OPTION` if the topic already has a handler, or `handler` is a generator function.
    */
   handle(
     topic: string & Hint<'for a StreamType, call handleStream()'>,

@@ -18,6 +18,7 @@ import { payloadOf } from './codecs/shape.js'
 import { openStream, type StreamTopic, streamHandlerOf } from './codecs/typed-stream.js'
 import { MESSAGE_BYTES_MAX } from './codecs/value-stream.js'
 import type { Interceptor } from './dispatch/interceptors.js'
+import { refuseGenerator } from './dispatch/results.js'
 import { isSystemTopic, type TopicTable } from './dispatch/topics.js'
 import { about } from './failures.js'
 import { HANDLE_NAMES, type HandleOptions, readHandleOptions } from './flow/handle-options.js'
@@ -34,14 +35,10 @@ import type {
 } from './messaging.js'
 import type { PeerLink } from './peers/peer-link.js'
 import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
-import { withParent } from './requests/parent.js'
+import { resolveCall } from './requests/parent.js'
 
 /** The topic parameter of the implementations. The public overloads tie each topic to its value type. */
 export type AnyTopic = string | AnyMessageType
-
-function readRequestOptions(options: RequestOptions, topic: AnyTopic): RequestOptions {
-  return withParent(checkRequest(options, topic), typeof topic === 'string' ? topic : topic.topic)
-}
 
 export abstract class Messenger<To> implements Messaging<To> {
   #topics!: TopicTable
@@ -80,7 +77,8 @@ export abstract class Messenger<To> implements Messaging<To> {
   request<Out>(to: To, topic: AnyTopic, value?: unknown, options?: RequestOptions): Promise<Out> {
     try {
       const type = typeof topic === 'string' ? undefined : typeOf(topic)
-      if (options !== undefined && !hasOnlyTimeout(options)) options = readRequestOptions(options, topic)
+      if (type?.timeoutMs !== undefined || (options !== undefined && !hasOnlyTimeout(options)))
+        options = resolveCall(checkRequest(options, topic), topic)
       if (type === undefined)
         return this.#linkFor(to, topic as string).request(
           topic as string,
@@ -120,7 +118,7 @@ export abstract class Messenger<To> implements Messaging<To> {
     if (typeof topic === 'string')
       return registered(() => this.#topics.handle(topic, handler as Handler, settings), signal)
     const type = typeOf(topic)
-    this.#topics.warnings.checkHandler(type.topic, handler)
+    refuseGenerator(handler)
     const typed = handlerOf(type, handler as MessageHandler<unknown, unknown>)
     return registered(() => this.#topics.handle(type.topic, typed, settings), signal)
   }
@@ -181,7 +179,8 @@ class NamedPeer<To> implements Peer {
   request<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
     try {
       const type = typeof topic === 'string' ? undefined : typeOf(topic)
-      if (options !== undefined && !hasOnlyTimeout(options)) options = readRequestOptions(options, topic)
+      if (type?.timeoutMs !== undefined || (options !== undefined && !hasOnlyTimeout(options)))
+        options = resolveCall(checkRequest(options, topic), topic)
       if (type === undefined)
         return this.#current(topic as string).request(
           topic as string,

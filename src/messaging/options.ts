@@ -38,11 +38,11 @@ export interface MessagingOptions {
    */
   readonly relay?: boolean | undefined
   /**
-   * Whether handlers get a view into the receive buffer. If false, they get a copy that they may retain.
-   * Default true.
+   * With `true`, a synchronous handler gets a view that is valid only until it returns. With `false`, each
+   * handler gets a buffer that it can transfer. Default: a copy from a pool, which the handler may keep.
    */
   readonly lendBytes?: boolean | undefined
-  /** Overwrites borrowed bytes when a synchronous handler returns, to expose misuse. Default false. */
+  /** Overwrites the views of `lendBytes: true` when a handler returns, to expose misuse. Default false. */
   readonly debugPoison?: boolean | undefined
   /**
    * Further properties of a handler's error to send to the caller, for example `['status', 'stack']`. They
@@ -58,4 +58,6 @@ export interface MessagingOptions {
   readonly busyPollMicros?: number | undefined
 }
 
-export type ResolvedMessagingOptions = Resolved<MessagingOptions>
+export type ResolvedMessagingOptions = Resolved<Omit<MessagingOptions, 'lendBytes'>> & {
+  readonly lendBytes: boolean | undefined
+}

@@ -101,7 +101,7 @@ export interface CreateTransportOptions {
  *
  * ```ts
  * const a = await createTransport({ listen: '127.0.0.1:7355' })
- * a.handle('echo', (bytes) => copyBytes(bytes))
+ * a.handle('echo', (bytes) => bytes)
  * ```
  */
 export function createTransport(options: CreateTransportOptions = {}): Promise<MessageTransport> {
@@ -285,7 +285,6 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     this.#live = live
     this.#endpoint = live.endpoint
     const { endpoint } = live
-    endpoint.topics.warnings.logger = log
     const notices = new ShutdownNotices(endpoint.plane, transport)
     this.#clock = clock
     this.#waits = new PendingWaits(clock)

@@ -267,7 +267,7 @@ describe('commands', () => {
     node.leave(OTHER, { timeoutMs: 50 }).catch(failed)
     await run(50)
     expect(failed.mock.calls).toEqual([[coded('ERR_SKEIN_LEAVE_TIMEOUT')]])
-    for (const timeoutMs of [0, 2 ** 31])
+    for (const timeoutMs of [-1, Number.NaN])
       await expect(node.leave({ timeoutMs })).rejects.toMatchObject({ path: 'timeoutMs' })
     expect(() => node.events({ bufferMax: 1_000_001 })).toThrow('bufferMax')
   })

@@ -11,7 +11,7 @@ const read = (messaging: object) =>
 
 describe('messaging options', () => {
   it('have their defaults', () => {
-    expect(read({})).toEqual({ ...OPTIONS, debugPoison: false, streamsMax: 16_384 })
+    expect(read({})).toEqual({ ...OPTIONS, lendBytes: undefined, debugPoison: false, streamsMax: 16_384 })
   })
 
   it.each([

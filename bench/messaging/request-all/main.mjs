@@ -77,9 +77,13 @@ async function ask(what, hosts, usedMs) {
     ...(flags.direct && { directMax: count }),
   })
   const times = []
-  for await (const { member, value } of answers) {
-    if (text(value) !== member.nodeId) throw new Error(`the answer of ${member.nodeId} is ${text(value)}`)
-    times.push(performance.now() - startedMs)
+  try {
+    for await (const { member, value } of answers) {
+      if (text(value) !== member.nodeId) throw new Error(`the answer of ${member.nodeId} is ${text(value)}`)
+      times.push(performance.now() - startedMs)
+    }
+  } catch (error) {
+    if (error.silent === undefined) throw error
   }
   const endMs = performance.now() - startedMs
   const { user, system } = process.cpuUsage(usage)

@@ -17,7 +17,7 @@ import { callOf } from '../dispatch/interceptors.js'
 import { ASK_TOPIC, RESERVED_TOPICS } from '../dispatch/topics.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
 import type { AnyTopic } from '../messenger.js'
-import { withParent } from '../requests/parent.js'
+import { resolveCall } from '../requests/parent.js'
 import { type RequestTrace, requestChannel } from '../requests/request-tracing.js'
 import type { Handler } from '../types.js'
 import type { Answers, RequestAllOptions } from './answers.js'
@@ -86,7 +86,7 @@ export class AllMembers {
     const topic = type?.topic ?? (given as string)
     const bytes = endpoint.checkMessage(topic, type?.input.encode(value) ?? (value as Payload))
     options = checkOptions(options, topic)
-    const { headers, signal, timeoutMs: givenMs } = copyOptions(withParent(options, topic))
+    const { headers, signal, timeoutMs: givenMs } = copyOptions(resolveCall(options, given))
     const { directMax = REQUEST_ALL_LIMITS.directMax } = options
     // Only validates the headers.
     encodeHeaders(headers)

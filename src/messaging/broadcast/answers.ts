@@ -48,8 +48,9 @@ export interface Silence {
 }
 
 /**
- * The responses in arrival order; it can be iterated once. Iteration ends when every member has responded or
- * is listed in `silent`. Breaking out early cancels the remaining requests. After an abort or a local
+ * The responses in arrival order; it can be iterated once. After the last response, the loop throws an error
+ * with `silent` if a member is silent for a reason other than `noHandler`.
+ * Breaking out early cancels the remaining requests. After an abort or a local
  * shutdown, it yields the responses received so far and then throws `ERR_SKEIN_ABORTED` or
  * `ERR_SKEIN_CLOSED`.
  */
@@ -58,6 +59,6 @@ export interface Answers<T = Uint8Array> extends AsyncIterable<Answer<T>> {
   readonly members: readonly Member[]
   /** The members that did not respond, with the reasons. The list is complete once iteration has ended. */
   readonly silent: readonly Silence[]
-  /** Waits for all members and returns the results, as an alternative to iterating. */
+  /** Waits for all members and returns the results, also if some members are silent. */
   collect(): Promise<{ readonly answers: readonly Answer<T>[]; readonly silent: readonly Silence[] }>
 }

@@ -4,7 +4,7 @@
  */
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
-import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
+import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { abortedError, about, peerText, UnsentError, unreachableError } from '../failures.js'
 import type { Answer, Answers, Silence, SilenceReason } from './answers.js'
@@ -16,6 +16,14 @@ const REASONS: Partial<Record<SkeinErrorCode, SilenceReason>> = {
   ERR_SKEIN_OUTBOX_FULL: 'busy',
   ERR_SKEIN_NO_HANDLER: 'noHandler',
   ERR_SKEIN_TIMEOUT: 'timedOut',
+}
+
+const CODES: Record<SilenceReason, SkeinErrorCode> = {
+  unreachable: 'ERR_SKEIN_UNREACHABLE',
+  busy: 'ERR_SKEIN_BUSY',
+  noHandler: 'ERR_SKEIN_NO_HANDLER',
+  timedOut: 'ERR_SKEIN_TIMEOUT',
+  failed: 'ERR_SKEIN_REMOTE_ERROR',
 }
 
 export interface CollectorPorts {
@@ -34,7 +42,9 @@ export class Collector<T> implements Answers<T> {
   #unread: Answer<T>[] = []
   #end: { readonly error?: unknown } | undefined
   #wake: (() => void) | undefined
-  #iterator: AsyncGenerator<Answer<T>, readonly Silence[]> | undefined
+  #iterator: AsyncGenerator<Answer<T>, void> | undefined
+  /** The error with which the loop has reported silent members. */
+  #incomplete: SkeinError | undefined
   readonly #onAbort = () => this.#finish({ error: abortedError(this.#ports.topic) })
 
   constructor(members: readonly Member[], ports: CollectorPorts) {
@@ -70,18 +80,22 @@ export class Collector<T> implements Answers<T> {
       )
   }
 
-  [Symbol.asyncIterator](): AsyncGenerator<Answer<T>, readonly Silence[]> {
+  [Symbol.asyncIterator](): AsyncGenerator<Answer<T>, void> {
     this.#iterator ??= this.#read()
     return this.#iterator
   }
 
   async collect(): Promise<{ answers: Answer<T>[]; silent: readonly Silence[] }> {
     const answers: Answer<T>[] = []
-    for await (const answer of this) answers.push(answer)
+    try {
+      for await (const answer of this) answers.push(answer)
+    } catch (error) {
+      if (error !== this.#incomplete) throw error
+    }
     return { answers, silent: this.silent }
   }
 
-  async *#read(): AsyncGenerator<Answer<T>, readonly Silence[]> {
+  async *#read(): AsyncGenerator<Answer<T>, void> {
     try {
       while (this.#unread.length > 0 || this.#end === undefined) {
         const batch = this.#unread
@@ -93,10 +107,27 @@ export class Collector<T> implements Answers<T> {
           })
       }
       if ('error' in this.#end) throw this.#end.error
-      return this.silent
+      this.#throwIfIncomplete()
     } finally {
       this.#finish({})
     }
+  }
+
+  /** A member without the handler has no answer to give. The first other silent member determines the code. */
+  #throwIfIncomplete(): void {
+    const { silent, members } = this
+    const { topic } = this.#ports
+    const missing = silent.filter(({ reason }) => reason !== 'noHandler')
+    if (missing.length === 0) return
+    const { member, reason, error: cause } = missing[0]!
+    const text = `requestAll ${JSON.stringify(topic)} lacks the answers of ${missing.length} of ${members.length} members, first of ${peerText(member)} (${reason}). See error.silent, or use collect() to accept a partial result`
+    const maybeHandled = silent.length < members.length || silent.some((one) => one.maybeHandled)
+    this.#incomplete = Object.assign(new SkeinError(CODES[reason], text, { cause }), {
+      topic,
+      maybeHandled,
+      silent,
+    })
+    throw this.#incomplete
   }
 
   #failAsUnreachable(member: Member, error: unknown, maybeHandled: boolean): void {

@@ -1,12 +1,15 @@
 /** Streams of `message()` values: the opener sends inputs, and the handler yields outputs. */
-import { SkeinError } from '../../errors.js'
+
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { andThen, type NowOrLater } from '../../platform/now-or-later.js'
 import type { Payload } from '../bytes.js'
+import { isSource, isUnsent, responsesOf, unsentResult, watchEnd } from '../dispatch/results.js'
 import { withDeclaredErrors } from '../dispatch/stream-errors.js'
 import { DECLARERS } from '../dispatch/topics.js'
 import { copyHeaders } from '../headers.js'
 import { refusedRequest } from '../invalid-message.js'
-import { withParent } from '../requests/parent.js'
+import { MESSAGING_LIMITS } from '../limits.js'
+import { resolveCall } from '../requests/parent.js'
 import { IncomingHalf } from '../streams/incoming.js'
 import { isAsyncIterable, type OpenOptions } from '../streams/stream.js'
 import type { MessageContext, MessageStream, StreamHandler, StreamOptions } from '../types.js'
@@ -41,7 +44,7 @@ export type StreamSource<Value> = AsyncIterable<Value> | (Iterable<Value> & obje
 export type MessageStreamHandler<In, Answered, Context = MessageContext> = (
   incoming: AsyncIterable<In>,
   context: Context,
-) => AsyncIterable<Answered> | Promise<void>
+) => AsyncIterable<Answered> | Promise<AsyncIterable<Answered> | void>
 
 /** Yields the responses to the one request of a server stream. */
 export type ServerStreamHandler<In, Answered, Context = MessageContext> = (
@@ -82,8 +85,17 @@ export function openStream<Stream>(
 
 /** Copies the options, because a router's stream may wait for an instance, or move to another. */
 function readOptions(given: StreamTopic, { headers, signal, parent, timeoutMs }: StreamOptions): OpenOptions {
-  const inherited = withParent({ signal, parent, timeoutMs }, Object(given).topic ?? given)
-  return { headers: copyHeaders(headers), signal: inherited.signal, timeoutMs: inherited.timeoutMs }
+  const inherited = resolveCall(
+    { signal, parent, timeoutMs },
+    typeof given === 'object' && given !== null ? given : String(given),
+  )
+  const isEndless =
+    timeoutMs === Number.POSITIVE_INFINITY && inherited.timeoutMs === MESSAGING_LIMITS.timeoutMsMax
+  return {
+    headers: copyHeaders(headers),
+    signal: inherited.signal,
+    timeoutMs: isEndless ? undefined : inherited.timeoutMs,
+  }
 }
 
 function openDeclared(
@@ -165,8 +177,8 @@ export function streamHandlerOf(
   const framing = framingOf(type, bytesMax)
   const { conform, declare } = output
   const encode = (value: unknown) => payloadOf(output, value)
-  const respond: Respond = (values) =>
-    chunksOf(framing, encode, conform === undefined ? values : conformed(conform, values))
+  const conformed = conform && ((value: unknown) => andThen(conform(value), encode))
+  const respond: Respond = (values) => chunksOf(framing, conformed ?? encode, values, true)
   const isServer = isStreamType(type) && type.stream === 'server'
   const handler = isServer
     ? ofRequest(type, framing, given, respond)
@@ -191,7 +203,7 @@ function ofRequest(
     respond(async () => {
       const request = await readRequest(type, framing, incoming)
       // A handler that listens for the abort would miss one that preceded it.
-      return context.signal.aborted ? [] : responsesOf(type.topic, handler(request as never, context))
+      return context.signal.aborted ? [] : responsesOf(type.topic, await handler(request as never, context))
     })
 }
 
@@ -207,15 +219,13 @@ function ofValues(
     if (isDeclared && incoming instanceof IncomingHalf) incoming.endsWithHandler = true
     const result = handler(readValues(framing, incoming, read) as never, context)
     if (isSource(result)) return respond(result)
-    if (!isDeclared) return result as Promise<void>
+    // An interceptor can await this promise, to learn when the handler has finished.
+    if (!isDeclared)
+      return Promise.resolve(result).then((late) => (isSource(late) ? respond(late) : (late as undefined)))
     // The handler may reject before the stream asks for its first response.
     Promise.resolve(result).catch(() => {})
-    return respond(() => responsesOf(type.topic, result))
+    return respond(async () => responsesOf(type.topic, await result))
   }
-}
-
-async function* conformed(conform: (value: unknown) => unknown, values: Values) {
-  for await (const value of typeof values === 'function' ? await values() : values) yield conform(value)
 }
 
 /** Waits for the end of the input, as gRPC does, so that no further value is dropped silently. */
@@ -236,27 +246,20 @@ async function readRequest(
   return input.read(request, refuse)
 }
 
-/** Returns the responses in the result of a declared stream's handler. */
-async function responsesOf(topic: string, pending: unknown): Promise<StreamSource<unknown>> {
-  const result = await pending
-  if (isSource(result)) return result
-  if (result === undefined) return []
-  throw new SkeinError(
-    'ERR_SKEIN_INVALID_OPTION',
-    `the stream handler of ${JSON.stringify(topic)} returned a value, which was not sent. Write it as async function*, and yield each response`,
-  )
-}
-
-function isSource(value: unknown): value is StreamSource<unknown> {
-  if (typeof value !== 'object' || value === null) return false
-  return Symbol.asyncIterator in value || Symbol.iterator in value
-}
-
 /**
  * Yields a chunk for each value. Speed: this is the only generator between the application's and the lane,
  * because each one costs several promises per value.
  */
-async function* chunksOf(framing: Framing, encode: (value: unknown) => Payload, values: Values) {
-  for await (const value of typeof values === 'function' ? await values() : values)
-    yield chunkOf(framing, encode(value))
+async function* chunksOf(
+  framing: Framing,
+  encode: (value: unknown) => NowOrLater<Payload>,
+  given: Values,
+  isOfHandler = false,
+) {
+  const { values, returned } = watchEnd(typeof given === 'function' ? await given() : given)
+  for await (const value of values) {
+    const payload = encode(value)
+    yield chunkOf(framing, payload instanceof Promise ? await payload : payload)
+  }
+  if (isOfHandler && isUnsent(await returned())) throw unsentResult(framing.topic)
 }

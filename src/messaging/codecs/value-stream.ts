@@ -5,6 +5,7 @@
 
 import { writeUtf8 } from '../../platform/utf8.js'
 import type { Payload } from '../bytes.js'
+import { watchEnd } from '../dispatch/results.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { IncomingHalf } from '../streams/incoming.js'
 import { type Codec, CodecError, decodeValue, encodeValue } from './codec.js'
@@ -28,11 +29,13 @@ export async function* encodeStream<T>(
   topic: string,
   values: AsyncIterable<T>,
   bytesMax: number = MESSAGING_LIMITS.messageBytesMax,
-): AsyncGenerator<Uint8Array, void, undefined> {
+): AsyncGenerator<Uint8Array, unknown, undefined> {
   const framing = { codecName: codec.name, topic, bytesMax }
   // A custom `ByteMessaging` may transfer a chunk, so each has its own buffer.
   const allocate = (size: number) => new Uint8Array(size)
-  for await (const value of values) yield chunkOf(framing, encodeValue(codec, topic, value), allocate)
+  const source = watchEnd(values)
+  for await (const value of source.values) yield chunkOf(framing, encodeValue(codec, topic, value), allocate)
+  return source.returned()
 }
 
 /**

@@ -16,7 +16,7 @@ import { checkHeaders, emptyRecord, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { hasCaller, InterceptedContext } from '../message-context.js'
 import type { BorrowedBytes, Handler, Sender, StreamHandler } from '../types.js'
-import type { ProgramWarnings } from './program-warnings.js'
+import { isSource, yieldResponses } from './results.js'
 import { inCurrentContext, laterInCurrentContext } from './stream-context.js'
 import { withDeclaredErrors } from './stream-errors.js'
 import { type Subject, subjectOf } from './subject.js'
@@ -43,7 +43,7 @@ export interface Call {
 /**
  * Wraps a call. `next()` continues the chain and returns the result of `send`, `request`, `stream` or the
  * handler. Return that result or `undefined` to keep it, return another value to replace it, or throw to fail
- * the call.
+ * the call. A request or stream fails if the interceptor neither calls `next()` nor returns a result.
  *
  * An interceptor may be async, but message order is preserved only if it calls `next()` before its first
  * `await`. For an outgoing stream it must do so.
@@ -59,10 +59,7 @@ export class Interceptors {
   private list: readonly Interceptor[] = [...FOR_NEW_NODES]
 
   /** `changed` is called whenever an interceptor is added or removed. */
-  constructor(
-    private readonly changed: () => void,
-    private readonly warnings: ProgramWarnings,
-  ) {}
+  constructor(private readonly changed: () => void) {}
 
   /** Adds an interceptor inside the existing ones. Returns a function that removes it. */
   add(interceptor: Interceptor): () => void {
@@ -133,7 +130,6 @@ export class Interceptors {
       })
       const list = kind === 'request' && declare !== undefined ? declaring(this.list, declare) : this.list
       const result = inOwnContext(() => this.run(call, handled, list))
-      if (kind === 'request' && !handled.hasRun) this.warnIfStopped(call, handled, result)
       // Copy borrowed bytes for a delayed `next()`. Messages on the large lane own their memory.
       if (context.lane !== 'large' && handled.mayRunLater(result))
         kept = new Uint8Array(bytes) as BorrowedBytes
@@ -158,24 +154,12 @@ export class Interceptors {
           },
       )
       const result = inOwnContext(() => this.run(call, handled, list))
-      if (!handled.hasRun) this.warnIfStopped(call, handled, result)
       if (!isThenable(result) || result === handled.value) return result as ReturnType<StreamHandler>
       const late = Promise.resolve(result)
       // Avoid an unhandled rejection if the stream ends before its chunks are read.
       late.catch(() => {})
-      return chunksOf(late) as ReturnType<StreamHandler>
+      return yieldResponses(call.topic, late) as ReturnType<StreamHandler>
     }
-  }
-
-  private warnIfStopped({ kind, topic }: Call, handled: CallOutcome<unknown>, result: unknown): void {
-    const check = (late: unknown) => {
-      if (handled.hasRun) return
-      if (kind === 'request' && (late === undefined || late === null)) this.warnings.onStoppedRequest(topic)
-      // Only an async iterable is a result for a stream.
-      if (kind === 'stream' && !(Symbol.asyncIterator in Object(late))) this.warnings.onStoppedStream(topic)
-    }
-    if (isThenable(result)) Promise.resolve(result).then(check, () => {})
-    else check(result)
   }
 
   private set(list: readonly Interceptor[]): void {
@@ -188,10 +172,19 @@ export class Interceptors {
     const interceptor = list[at]
     if (interceptor === undefined) return last.run()
     const inner = new CallOutcome(() => this.run(call, last, list, at + 1))
-    const result = interceptor(call, () => inner.run())
-    if (result === undefined) return inner.replay()
-    if (result === inner.value || !isThenable(result)) return result
-    return Promise.resolve(result).then((late) => (late === undefined ? inner.replay() : late))
+    let isStopped = false
+    const result = interceptor(call, () => {
+      if (isStopped) throw stopped(call)
+      return inner.run()
+    })
+    const conclude = (own: unknown) => {
+      isStopped = !inner.hasRun && lacksResult(call, own)
+      if (isStopped) throw stopped(call)
+      return own === undefined ? inner.replay() : own
+    }
+    return result === inner.value || !isThenable(result)
+      ? conclude(result)
+      : Promise.resolve(result).then(conclude)
   }
 }
 
@@ -291,9 +284,17 @@ class CallOutcome<T> {
   }
 }
 
-async function* chunksOf(handled: unknown): AsyncGenerator<unknown> {
-  const result = (await handled) as Partial<AsyncIterable<unknown>> | undefined
-  if (typeof result?.[Symbol.asyncIterator] === 'function') yield* result as AsyncIterable<unknown>
+/** Whether the caller would get nothing if an interceptor returned `result` without calling `next()`. */
+function lacksResult({ kind, direction }: Call, result: unknown): boolean {
+  if (kind === 'request') return result === undefined || result === null
+  return kind === 'stream' && direction === 'in' && !isSource(result)
+}
+
+function stopped({ kind, topic }: Call): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_INVALID_OPTION',
+    `an interceptor stopped the ${kind} ${JSON.stringify(topic)} without a result. To refuse it, throw an error. To pass it on, return next(), or a promise that waits for next()`,
+  )
 }
 
 function notOpened(topic: string): SkeinError {

@@ -1,8 +1,5 @@
-/**
- * Decides whether a handler gets a view into the receive buffer or a copy. A view is safe only for a handler
- * that finishes before it returns, so the decision follows what the handler has done so far.
- */
-import { isReused, isShared, retire, share } from '../../platform/shared-buffers.js'
+/** Decides whether a handler gets a copy of its bytes, or a view into the receive buffer. */
+import { isReused, isShared, receiveBuffer, retire, share } from '../../platform/shared-buffers.js'
 import { isBytes, isThenable } from '../bytes.js'
 import { Slab } from '../memory/slab.js'
 import type { BorrowedBytes, Handler } from '../types.js'
@@ -20,11 +17,14 @@ export function readsAtOnce<T extends object>(handler: T): T {
 }
 
 /**
- * Wraps a handler so that its bytes stay valid whenever it returns a promise. Its first call gets a copy, and
- * later calls get views for as long as it is synchronous. If it then returns a promise, the receive buffer is
- * retired (not reused). From its first promise on, it gets copies.
+ * Wraps a handler so that its bytes stay valid. With `mayLend`, it gets views from its second call on, for as
+ * long as it is synchronous. If it then returns a promise, the receive buffer is retired (not reused), and
+ * later calls get copies.
  */
-export function lendTo<Context, Result>(handler: Borrower<Context, Result>): Borrower<Context, Result> {
+export function withValidBytes<Context, Result>(
+  handler: Borrower<Context, Result>,
+  mayLend: boolean,
+): Borrower<Context, Result> {
   if (READING_AT_ONCE.has(handler)) return handler
   let copy: ((bytes: Uint8Array) => Uint8Array) | undefined = trialCopy
   return (lent, context) => {
@@ -37,7 +37,7 @@ export function lendTo<Context, Result>(handler: Borrower<Context, Result>): Bor
     else if (result !== undefined && isThenable(result)) {
       retire(bytes.buffer)
       copy = lastingCopy
-    } else if (length > 0) copy = undefined
+    } else if (length > 0) copy = mayLend ? undefined : lastingCopy
     return result
   }
 }
@@ -69,8 +69,8 @@ export function withOwnBytes(handler: Handler): Handler {
 export function withPoison(handler: Handler): Handler {
   return (lent, context) => {
     if (context.lane === 'large') return handler(lent, context)
-    const bytes = new Uint8Array(lent)
-    share(bytes.buffer)
+    const bytes = receiveBuffer(lent.length)
+    bytes.set(lent)
     let result: ReturnType<Handler>
     try {
       result = handler(bytes as Uint8Array as BorrowedBytes, context)

@@ -1,9 +1,11 @@
 /** The promises of `once` and `until`, with timeouts, abort signals and rejection when the node ends. */
+
 import { SkeinError } from '../../errors.js'
-import { abortSignal, integer } from '../../options/checks.js'
+import { abortSignal } from '../../options/checks.js'
 import { Reader } from '../../options/reader.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
-import { type ShellClock, TIMER_DELAY_MAX_MS } from '../../time/clock.js'
+import type { ShellClock } from '../../time/clock.js'
+import { callTimeout } from '../check-options.js'
 
 export interface WaitOptions {
   /** Rejects with `ERR_SKEIN_TIMEOUT` after this many milliseconds. Default: no timeout. */
@@ -14,8 +16,6 @@ export interface WaitOptions {
 
 /** Subscribes to a condition, and returns a function that unsubscribes. */
 type Subscribe<T> = (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void
-
-const timeoutCheck = integer(0, TIMER_DELAY_MAX_MS)
 
 export class PendingWaits {
   readonly #endHandlers = new Set<() => void>()
@@ -35,7 +35,7 @@ export class PendingWaits {
 
   wait<T>(what: string, options: WaitOptions, subscribe: Subscribe<T>): Promise<T> {
     const reader = new Reader(options, '', ['timeoutMs', 'signal'], new Map())
-    const timeoutMs = reader.optional('timeoutMs', timeoutCheck, undefined)
+    const timeoutMs = reader.optional('timeoutMs', callTimeout, undefined)
     const signal = reader.optional('signal', abortSignal, undefined)
     const cleanups: (() => void)[] = []
     const waited = new Promise<T>((resolve, reject) => {

@@ -35,8 +35,6 @@ class RunningHandlers {
 
 export class InboundMessages {
   private running: RunningHandlers | undefined
-  private lastContext: InboundContext | undefined
-  private lastContextOf: Topic | undefined
 
   constructor(private readonly link: Link) {}
 
@@ -97,10 +95,7 @@ export class InboundMessages {
       return false
     }
     const view = endpoint.views.view(bytes, from, to) as BorrowedBytes
-    const context =
-      headers === undefined
-        ? this.contextOf(named!, lane)
-        : new InboundContext(link.from, named!.name, lane, false, headers)
+    const context = new InboundContext(link.from, named!.name, lane, false, headers)
     try {
       const result = handler(view, context)
       if (result === undefined || !isThenable(result)) return false
@@ -133,14 +128,7 @@ export class InboundMessages {
     })
   }
 
-  /** Reuses one context for consecutive messages without headers on the same topic and lane, for speed. */
   contextOf(topic: Topic, lane: DataLane): InboundContext {
-    const last = this.lastContext
-    const { from } = this.link
-    if (last?.from === from && this.lastContextOf === topic && last.lane === lane) return last
-    const context = new InboundContext(from, topic.name, lane, false)
-    this.lastContext = context
-    this.lastContextOf = topic
-    return context
+    return new InboundContext(this.link.from, topic.name, lane, false)
   }
 }

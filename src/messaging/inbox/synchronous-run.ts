@@ -6,7 +6,6 @@ import type { RunReceiver } from '../../transport/data/lane.js'
 import type { DataLane } from '../../transport/transport.js'
 import { isThenable } from '../bytes.js'
 import type { Work } from '../flow/backlog.js'
-import type { InboundContext } from '../message-context.js'
 import type { Link } from '../ports.js'
 import type { BorrowedBytes, Topic } from '../types.js'
 import type { AsyncPace } from './async-pace.js'
@@ -14,7 +13,6 @@ import type { InboundMessages } from './inbound-messages.js'
 
 export class SynchronousRun implements RunReceiver {
   private isSynchronous = true
-  private readonly context: InboundContext
 
   constructor(
     private readonly endpoint: Link['endpoint'],
@@ -22,10 +20,8 @@ export class SynchronousRun implements RunReceiver {
     private readonly inbox: Work,
     private readonly pace: AsyncPace,
     private readonly topic: Topic,
-    lane: DataLane,
-  ) {
-    this.context = messages.contextOf(topic, lane)
-  }
+    private readonly lane: DataLane,
+  ) {}
 
   mayContinue(): boolean {
     // A handler may remove itself.
@@ -37,7 +33,8 @@ export class SynchronousRun implements RunReceiver {
   }
 
   onMessage(bytes: Uint8Array, size: number): void {
-    const { endpoint, context } = this
+    const { endpoint } = this
+    const context = this.messages.contextOf(this.topic, this.lane)
     const handler = this.topic.handler!
     endpoint.counters.messagesIn += 1
     try {

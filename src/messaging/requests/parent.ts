@@ -1,10 +1,11 @@
-/** The call option `parent`, through which a call inherits the deadline and the cancellation of a handler. */
+/** Resolves the deadline and the cancellation of a call from its options, its message type and its `parent`. */
 
 import { SkeinError } from '../../errors.js'
 import { isHandlerContext } from '../../options/argument.js'
 import { redacted, refusal } from '../../options/invalid-option.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { type CallOptions, copyOptions } from '../call-options.js'
+import { callTimeout } from '../check-options.js'
 import { about } from '../failures.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { CURRENT_TURN, TIME_LEFT } from '../message-context.js'
@@ -15,21 +16,38 @@ interface Parent extends ParentContext {
   readonly [CURRENT_TURN]?: { readonly request: Parent | undefined }
 }
 
+/** What a message type declares for its calls. */
+export interface CallDefaults {
+  readonly topic: string
+  readonly timeoutMs?: number | undefined
+  readonly idempotent?: boolean | undefined
+}
+
 /**
- * Replaces `parent` with the `timeoutMs` and `signal` that it stands for. Validate the options first. Throws
- * `ERR_SKEIN_TIMEOUT` if the parent's deadline has passed.
+ * Applies the defaults of a message type, makes `timeoutMs` a valid delay for a timer, and replaces `parent` with
+ * the `timeoutMs` and `signal` that it stands for. Validate the options first. Throws `ERR_SKEIN_TIMEOUT` if no
+ * time is left.
  */
-export function withParent<Options extends CallOptions | undefined>(
+export function resolveCall<Options extends CallOptions>(
   options: Options,
-  topic: string,
+  to: string | CallDefaults,
 ): Options {
-  if (options?.parent === undefined || options.parent === null) return options
+  const type: CallDefaults = typeof to === 'string' ? { topic: to } : to
+  const { topic } = type
+  const givenMs = options.timeoutMs ?? type.timeoutMs
+  const timeoutMs = givenMs === undefined ? undefined : callTimeout(givenMs, 'timeoutMs')
+  if (timeoutMs === 0) throw expired(topic, 'its timeoutMs is 0')
+  const idempotent = options.idempotent ?? type.idempotent
+  const isResolved = timeoutMs === options.timeoutMs && idempotent === options.idempotent
+  if (isResolved && (options.parent === undefined || options.parent === null)) return options
   const parent = parentOf(options.parent)
   const own = copyOptions<CallOptions>(options)
   own.parent = undefined
+  own.timeoutMs = timeoutMs
+  own.idempotent = idempotent
   if (parent === undefined) return own as Options
   const leftMs = timeLeftOf(parent)
-  if (leftMs <= 0) throw expired(topic)
+  if (leftMs <= 0) throw expired(topic, 'the deadline of its parent has passed')
   if (Number.isFinite(leftMs))
     own.timeoutMs = Math.min(leftMs, own.timeoutMs ?? MESSAGING_LIMITS.timeoutMsMax)
   const { signal } = parent
@@ -53,8 +71,8 @@ export function timeLeftOf(parent: Parent): number {
   return Math.ceil(parent[TIME_LEFT]?.() ?? parent.remainingMs?.() ?? Number.POSITIVE_INFINITY)
 }
 
-function expired(topic: string): SkeinError {
-  const text = `${JSON.stringify(topic)} was not sent, because the deadline of its parent has passed`
+function expired(topic: string, why: string): SkeinError {
+  const text = `${JSON.stringify(topic)} was not sent, because ${why}`
   return about(new SkeinError('ERR_SKEIN_TIMEOUT', text), undefined, topic, false)
 }
 

@@ -1,11 +1,11 @@
 /** `shutdown()` of a transport without a cluster: it notifies routers, and runs a member's drain. */
-import { integer } from '../../options/checks.js'
 import { needsAction } from '../../options/default-logger.js'
 import { silent } from '../../options/network.js'
 import type { Logger } from '../../options/types.js'
-import { OneTimer, type ShellClock, TIMER_DELAY_MAX_MS } from '../../time/clock.js'
+import { OneTimer, type ShellClock } from '../../time/clock.js'
 import { Deferred } from '../../time/deferred.js'
 import { sleep } from '../../time/delays.js'
+import { callTimeout } from '../check-options.js'
 import { RESERVED_TOPICS } from '../dispatch/topics.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
@@ -32,8 +32,6 @@ export interface TransportClosed {
    */
   readonly cutOff?: readonly string[]
 }
-
-const timeoutCheck = integer(0, TIMER_DELAY_MAX_MS)
 
 interface ShutdownPorts {
   readonly clock: ShellClock
@@ -90,7 +88,7 @@ export class TransportShutdown {
 
   /** A later call can only bring the deadline forward. Throws `ERR_SKEIN_INVALID_OPTION`. */
   run(options: TransportShutdownOptions = {}): Promise<TransportClosed> {
-    const timeoutMs = timeoutCheck(options.timeoutMs ?? SHUTDOWN_LIMITS.timeoutMs, 'timeoutMs')
+    const timeoutMs = callTimeout(options.timeoutMs ?? SHUTDOWN_LIMITS.timeoutMs, 'timeoutMs')
     const { clock, close } = this.#ports
     if (timeoutMs === 0) void close()
     if (this.#isClosing) return this.#closed.promise

@@ -14,7 +14,8 @@ export interface OutgoingOwner {
   onReady(): void
   write(bytes: Uint8Array, from: number, to: number): void
   /** The source is exhausted. */
-  onSourceEnd(): void
+  /** `returned` is the value with which the source has ended. */
+  onSourceEnd(returned?: unknown): void
   /** The source threw. This can also happen after `stop`, during its cleanup. */
   onSourceFailed(error: unknown): void
 }
@@ -137,7 +138,7 @@ export class OutgoingHalf {
       if (result?.done === true) {
         this.isPulling = false
         this.source = undefined
-        return this.owner.onSourceEnd()
+        return this.owner.onSourceEnd(result.value)
       }
       if (this.isUnwanted) return this.stop()
       if (!isBytes(value)) {

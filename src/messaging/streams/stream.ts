@@ -2,12 +2,21 @@
  * The state of one stream. Its two directions end independently but fail together. `OpenedStream` reports to
  * the caller of `stream()`, and `AcceptedStream` runs the handler.
  */
+
 import { SkeinError } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { Deadline } from '../../time/deadlines.js'
 import { FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
 import type { LoopPace } from '../dispatch/loop-pace.js'
+import {
+  discard,
+  isSource,
+  isUnsent,
+  type Source,
+  unsentResult,
+  yieldResponses,
+} from '../dispatch/results.js'
 import { RESERVED_TOPICS } from '../dispatch/topics.js'
 import { about, isRefusal, peerText, remoteFailure, textOf } from '../failures.js'
 import type { MessageHeaders } from '../headers.js'
@@ -316,10 +325,10 @@ export class AcceptedStream extends Stream {
     try {
       const result: unknown = handler(this.incoming, this.context)
       if (!this.isOver) this.table.accept(this)
-      if (isAsyncIterable(result)) this.startSource(result)
+      if (isSource(result)) this.respondWith(result)
       else
         this.table.follow(this.topic, Promise.resolve(result)).then(
-          () => this.onSourceEnd(),
+          (late) => this.onLateResult(late),
           (error) => this.onSourceFailed(error),
         )
     } catch (error) {
@@ -351,7 +360,8 @@ export class AcceptedStream extends Stream {
     })
   }
 
-  override onSourceEnd(): void {
+  override onSourceEnd(returned?: unknown): void {
+    if (isUnsent(returned)) return this.onSourceFailed(unsentResult(this.topic))
     super.onSourceEnd()
     const { isClaimed, hasReaderStopped, endsWithHandler } = this.incoming
     if (!this.isOver && (!isClaimed || hasReaderStopped || endsWithHandler)) this.close()
@@ -381,8 +391,15 @@ export class AcceptedStream extends Stream {
     else this.abort({ error, code: FailureCode.remoteError, text: textOf(error), thrown: error })
   }
 
-  private startSource(source: AsyncIterable<Uint8Array>): void {
-    this.outgoing.start(source)
+  private onLateResult(result: unknown): void {
+    if (!isSource(result)) this.onSourceEnd(result)
+    else if (this.isOver) discard(result).catch((error) => this.onSourceFailed(error))
+    else this.respondWith(result)
+  }
+
+  private respondWith(source: Source): void {
+    const chunks = isAsyncIterable(source) ? source : yieldResponses(this.topic, source)
+    this.outgoing.start(chunks as AsyncIterable<Uint8Array>)
     // The handler may already have canceled the stream.
     if (this.isOver) this.outgoing.stop()
   }

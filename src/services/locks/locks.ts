@@ -6,7 +6,7 @@
 
 import type { Uid } from '../../core/model/address.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
-import { timeoutCheck } from '../../messaging/check-options.js'
+import { callTimeout } from '../../messaging/check-options.js'
 import { textOf } from '../../messaging/failures.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { parentOf, timeLeftOf } from '../../messaging/requests/parent.js'
@@ -132,7 +132,7 @@ export class Locks {
     const parent = parentOf(options.parent)
     const leftMs = parent === undefined ? Number.POSITIVE_INFINITY : timeLeftOf(parent)
     const defaultMs = Number.isFinite(leftMs) ? MESSAGING_LIMITS.timeoutMsMax : LIMITS.timeoutMs
-    const timeoutMs = timeoutCheck(options.timeoutMs ?? defaultMs, 'timeoutMs')
+    const timeoutMs = callTimeout(options.timeoutMs ?? defaultMs, 'timeoutMs')
     const signal = abortSignal(options.signal, 'signal')
     if (signal?.aborted === true) throw lockError('ERR_SKEIN_ABORTED', name, 'the wait was aborted')
     const ended = endOf(parent)

@@ -45,13 +45,13 @@ export interface ReceiverPorts
   retry(receiver: SessionReceiver, delayMs: number): void
 }
 
-const NEVER_ABORTED = sharedController().signal
 /** `resumeAfter` has not answered yet. */
 const POSITION_UNKNOWN = -1
 const UNHANDLED: HandledTopic = { handler: undefined }
 
 class SessionContext implements MessageContext {
   #place: SessionPlace | undefined
+  #signal: AbortSignal | undefined
 
   constructor(
     readonly from: Sender,
@@ -73,7 +73,8 @@ class SessionContext implements MessageContext {
   }
 
   get signal(): AbortSignal {
-    return NEVER_ABORTED
+    this.#signal ??= sharedController().signal
+    return this.#signal
   }
 
   get remainingMs(): () => number {

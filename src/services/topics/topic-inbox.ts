@@ -2,7 +2,7 @@
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isThenable } from '../../messaging/bytes.js'
-import { lendTo, readsAtOnce } from '../../messaging/dispatch/lending.js'
+import { readsAtOnce, withValidBytes } from '../../messaging/dispatch/lending.js'
 import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import type { HandlerSettings } from '../../messaging/flow/handle-options.js'
@@ -54,11 +54,11 @@ export class TopicInbox {
 
   subscribe(
     topic: string,
-    handler: TopicHandler,
+    given: TopicHandler,
     { group, concurrency, retry }: HandlerSettings & { readonly group: string },
   ): () => void {
-    if (concurrency === undefined)
-      return this.add(topic, { handler: lendTo(handler), group, retry, load: undefined })
+    const handler = withValidBytes(given, this.#runtime.lendsBytes === true)
+    if (concurrency === undefined) return this.add(topic, { handler, group, retry, load: undefined })
     const subscription = { group, reportedTopic: `${PUBLISHED_TOPIC}/${topic}` }
     const queue = new HandlerQueue(this.#runtime.flow, { topic, concurrency, subscription }, handler)
     try {
@@ -120,7 +120,7 @@ export class TopicInbox {
   #listen(): void {
     if (this.#isListening) return
     this.#isListening = true
-    // `lendTo` decides for each subscriber whether it needs a copy.
+    // `withValidBytes` decides for each subscriber whether it needs a copy.
     this.#runtime.cluster.handle(PUBLISHED_TOPIC, readsAtOnce(this.#receivePublished.bind(this)))
   }
 

@@ -76,7 +76,7 @@ export interface Topic extends TypedTopic<Uint8Array, Payload> {
     value: string | (Hint<'for other values, use topic(message<Value>(name))'> & Uint8Array),
     options?: PublishOptions,
   ): number
-  /** Like `TypedTopic.subscribe`. A synchronous `handler` only borrows its bytes; see `BorrowedBytes`. */
+  /** Like `TypedTopic.subscribe`. */
   subscribe(handler: TopicHandler, options?: SubscribeOptions): Registration
 }
 

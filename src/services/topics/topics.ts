@@ -8,6 +8,7 @@ import { type AnyMessageType, isMessageType, typeOf } from '../../messaging/code
 import type { Coding } from '../../messaging/codecs/shape.js'
 import { codingOf, type Shape } from '../../messaging/codecs/shape.js'
 import { readsAtOnce } from '../../messaging/dispatch/lending.js'
+import { refuseGenerator } from '../../messaging/dispatch/results.js'
 import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
 import { HANDLE_NAMES, readHandleOptions } from '../../messaging/flow/handle-options.js'
 import { checkHeaders } from '../../messaging/headers.js'
@@ -100,6 +101,7 @@ export class Topics {
         ),
       subscribe: (handler, options = {}) => {
         if (typeof handler !== 'function') throw new InvalidOptionError('handler', handler, 'a function')
+        refuseGenerator(handler)
         const settings = readSubscription(new Reader(options, '', ['group', ...HANDLE_NAMES]))
         const ofBytes = coding === undefined ? handler : decodingHandler(handler, topic, coding)
         return registered(() => this.#inbox.subscribe(topic, ofBytes, settings), settings.signal)

@@ -10,6 +10,7 @@ import {
   withOutputRules,
 } from '../../messaging/codecs/message-type.js'
 import { payloadOf } from '../../messaging/codecs/shape.js'
+import { refuseGenerator } from '../../messaging/dispatch/results.js'
 import { noteUnitType } from '../../messaging/dispatch/subject.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { refusedInput } from '../../messaging/invalid-message.js'
@@ -73,6 +74,7 @@ export function on(
   options: object = {},
 ): AnyCase {
   callable()(handler, 'handler')
+  refuseGenerator(handler)
   const readOnly = new Reader(options, '', ['readOnly']).optional('readOnly', flag, false)
   return { type: typeOf(type), handler, readOnly }
 }

@@ -1,5 +1,6 @@
 /** `host`: a named unit whose state is persisted across owners and restarts. */
 
+import { refuseGenerator } from '../../messaging/dispatch/results.js'
 import { optionsObject } from '../../options/argument.js'
 import { callable, flag, integer } from '../../options/checks.js'
 import { refuseUnknownKeys } from '../../options/invalid-option.js'
@@ -88,6 +89,7 @@ export function host<State>(units: UnitService, name: string, options: HostOptio
   for (const method of ['create', 'snapshot', 'restore'] as const) isFunction(options[method], method)
   for (const method of ['run', 'handle', 'stop'] as const)
     if (options[method] !== undefined) isFunction(options[method], method)
+  refuseGenerator(options.handle, 'handle')
   return offerPersisted(units, name, 'home', options, startOf(options))
 }
 

@@ -1,4 +1,5 @@
 /** `singleton`: one instance in the cluster, on the oldest member that declares it. */
+import { refuseGenerator } from '../../messaging/dispatch/results.js'
 import { isOptionsObject } from '../../options/argument.js'
 import { callable } from '../../options/checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../options/invalid-option.js'
@@ -81,6 +82,7 @@ function startOf(options: SingletonOptions | SingletonHandler): UnitProgram['sta
   const { handle, stop } = options
   if (handle === undefined || options.run !== undefined) isFunction(options.run, 'run')
   if (handle !== undefined) isFunction(handle, 'handle')
+  refuseGenerator(handle, 'handle')
   if (stop !== undefined) isFunction(stop, 'stop')
   const run = async (context: UnitContext) => options.run?.(context)
   return (context) => ({

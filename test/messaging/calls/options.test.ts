@@ -1,6 +1,6 @@
 /** How a call reads its options: at once, and with its parent. */
 import { describe, expect, it } from 'vitest'
-import { dispatch, type Interceptor, type MessageContext, message, on } from '../../../src/index.js'
+import { dispatch, type MessageContext, message, on } from '../../../src/index.js'
 import { sleep } from '../../../src/time/delays.js'
 import { codeOf } from '../../support/errors.js'
 import { testCluster } from '../../support/test-cluster.js'
@@ -112,26 +112,4 @@ it.each([
     expect(await world.settle(codeOf(stream[Symbol.asyncIterator]().next()), 1000)).toBe('ERR_SKEIN_TIMEOUT')
   }
   await world.until(() => signals.length === 2 && signals.every(({ aborted }) => aborted))
-})
-
-describe('a warning', () => {
-  it('names handleStream for a generator that handles requests', async () => {
-    const world = new World()
-    const service = await world.instance('service')
-    service.handle(message('pages'), async function* () {})
-    expect(world.warnings).toEqual([expect.stringMatching(/"pages" is a generator.*handleStream/)])
-  })
-
-  it.each<[string, Interceptor, number]>([
-    ['returns nothing', () => {}, 1],
-    ['resolves with nothing', async () => {}, 1],
-    ['responds itself', async () => '"cached"', 0],
-    ['continues later', async (_, next) => void (await Promise.resolve().then(next)), 0],
-  ])('for a request whose interceptor %s', async (_, interceptor, count) => {
-    const world = new World()
-    const [service, caller] = [await world.instance('service'), await world.start()]
-    service.use(interceptor)
-    for (let call = 0; call < 2; call++) await world.settle(caller.request(service.address, work, {}))
-    expect(world.warnings).toEqual(Array(count).fill(expect.stringMatching(/"work" without a result.*throw/)))
-  })
 })

@@ -1,4 +1,4 @@
-/** The rows of the contract of callers that need new nodes for each caller: warnings appear once, and callers go. */
+/** The rows of the contract of callers that need new nodes for each caller, because interceptors change and callers go. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { HandlerContext } from '../../../src/index.js'
 import { codeOf } from '../../support/errors.js'
@@ -8,34 +8,17 @@ const ROWS = Object.entries(CALLERS) as [CallerName, Differences][]
 const WAIT = { interval: 2, timeout: 20_000 }
 const HOUR = { timeoutMs: 3_600_000 }
 
-const warnings: string[] = []
 const ignore = () => {}
-const warn = (_: unknown, text: string) => void warnings.push(text)
-const count = (pattern: RegExp) => warnings.filter((text) => pattern.test(text)).length
 let world: Awaited<ReturnType<typeof startCallers>>
 
-function warningContract(name: CallerName, { refusesUnknownOptions, hasNoStreams }: Differences): void {
-  const twice = (call: () => Promise<unknown>) => call().then(call)
-
-  it.skipIf(refusesUnknownOptions)('warns once of each call option of gRPC', async () => {
-    await twice(() => world.callers[name].request(work, 'a', { metadata: {}, deadline: 1 }))
-    expect([/`metadata` is ignored.*headers/, /`deadline` is ignored.*timeoutMs/].map(count)).toEqual([1, 1])
-  })
-
-  it.skipIf(hasNoStreams)('warns once of the timeoutMs of an undeclared stream', async () => {
-    await twice(async () => {
-      for await (const value of world.callers[name].stream(work, ['a'], HOUR)) expect(value).toBe('a')
-    })
-    expect(count(/`timeoutMs` is ignored.*stream: 'server'/)).toBe(1)
-  })
-
-  it('makes the service warn once if an interceptor stops its request', async () => {
+function interceptorContract(name: CallerName): void {
+  it('fails if an interceptor stops its request', async () => {
     const removers = world.servers.map((node) =>
       node.use((call, next) => (call.headers['stop'] === undefined ? next() : undefined)),
     )
-    await twice(() => codeOf(world.callers[name].request(work, 'a', { headers: { stop: '' } })))
+    const code = await codeOf(world.callers[name].request(work, 'a', { headers: { stop: '' } }))
     for (const remove of removers) remove()
-    expect(count(/stopped the request.*throw/)).toBe(1)
+    expect(code).toBe('ERR_SKEIN_REMOTE_ERROR')
   })
 }
 
@@ -76,11 +59,10 @@ function departureContract(name: CallerName, { isMember, hasNoStreams }: Differe
 
 describe.each(ROWS)('%s', (name, differences) => {
   beforeAll(async () => {
-    warnings.length = 0
-    world = await startCallers(undefined, { debug: ignore, info: ignore, warn, error: warn })
+    world = await startCallers(undefined, { debug: ignore, info: ignore, warn: ignore, error: ignore })
   })
   afterAll(() => world.close())
 
-  warningContract(name, differences)
+  interceptorContract(name)
   departureContract(name, differences)
 })

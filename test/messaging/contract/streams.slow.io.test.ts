@@ -33,8 +33,6 @@ const random = createRandom(TEST_SEED)
 const pause = () => pick(random, [() => {}, () => setImmediate(), () => setTimeout(1), () => setTimeout(4)])()
 const tenants = new AsyncLocalStorage<string | undefined>()
 const held: HandlerContext[] = []
-const warnings: string[] = []
-const onWarning = ({ message: text }: Error) => warnings.push(text)
 let world: Awaited<ReturnType<typeof startCallers>>
 
 function serve(node: Cluster): void {
@@ -156,7 +154,7 @@ function deadlineContract(name: CallerName): void {
     expect(await outcomeOf(peerOf(name).stream(upload, silent, { timeoutMs: 20 }))).toMatchObject({
       error: { code: 'ERR_SKEIN_TIMEOUT', topic: 'upload', maybeHandled: true },
     })
-    for (const options of [{ timeoutMs: 0 }, { timeout: 100 }])
+    for (const options of [{ timeoutMs: -1 }, { timeout: 100 }])
       expect((await errorOf(() => peerOf(name).stream(upload, [], options))).code).toBe(
         'ERR_SKEIN_INVALID_OPTION',
       )
@@ -211,7 +209,6 @@ function mistakeContract(name: CallerName): void {
 }
 
 beforeAll(async () => {
-  process.on('warning', onWarning)
   world = await startCallers()
   world.servers.forEach(serve)
 })
@@ -219,7 +216,6 @@ beforeEach(() => {
   world.failures.length = 0
 })
 afterAll(async () => {
-  process.off('warning', onWarning)
   await world.close()
 })
 
@@ -227,9 +223,9 @@ describe.each(NAMES)('%s: the end of a stream', endingContract)
 describe.each(NAMES)('%s: the deadline of a stream', deadlineContract)
 describe.each(NAMES)('%s: mistakes', mistakeContract)
 
-it('warns once per node of an interceptor that stops a stream', async () => {
-  warnings.length = 0
+it('fails a stream that an interceptor stops', async () => {
   for (const node of world.servers) node.use((call, next) => (call.topic === 'work' ? undefined : next()))
-  for (const name of NAMES) expect(await outcomeOf(peerOf(name).stream(work, ['a']))).toEqual({ values: [] })
-  expect(warnings.filter((text) => /stopped the stream.*throw/.test(text))).toHaveLength(2)
+  const error = { code: 'ERR_SKEIN_REMOTE_ERROR', message: expect.stringContaining('stopped the stream') }
+  for (const name of NAMES)
+    expect(await outcomeOf(peerOf(name).stream(work, ['a']))).toMatchObject({ values: [], error })
 })

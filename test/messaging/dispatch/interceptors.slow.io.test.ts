@@ -163,7 +163,7 @@ describe('an interceptor', () => {
     expect((await Promise.all(asked)).map(text)).toEqual(['again', 'from there', 'from here'])
     b.use(() => {})
     a.use(async () => {})
-    await expect(a.request(to, 'flaky', '')).rejects.toThrow('the response that an interceptor returned')
+    await expect(a.request(to, 'flaky', '')).rejects.toThrow('an interceptor stopped the request')
   })
 
   it('passes its async context to the handler, whose signal still aborts', async () => {

@@ -25,6 +25,11 @@ function keeper(synchronous: number) {
   }
 }
 
+function synchronousKeeper(_synchronous?: number) {
+  const kept: Uint8Array[] = []
+  return { handler: (bytes: Uint8Array) => void kept.push(bytes), read: () => kept.map(text) }
+}
+
 /** A byte stream detaches the buffer of a chunk, or throws where Node.js protects it. */
 function detach(bytes: Uint8Array): void {
   try {
@@ -32,89 +37,112 @@ function detach(bytes: Uint8Array): void {
   } catch {}
 }
 
-describe.each(WAYS)('%s', (way) => {
-  const pair = () => ends(way, { debugPoison: false })
+describe.each(WAYS.flatMap((way) => [[way, true] as const, [way, undefined] as const]))(
+  '%s, lendBytes %s',
+  (way, lendBytes) => {
+    const pair = () => ends(way, { debugPoison: false, lendBytes })
 
-  it.each([0, 1, 2, 5])('keeps the bytes of a handler that turns async after %i calls', async (calls) => {
-    const { a, b, to } = await pair()
-    const [plain, typed] = [keeper(calls), keeper(calls)]
-    const type = message('typed', { input: VIEW })
-    b.handle('plain', plain.handler)
-    b.handle(type, typed.handler)
-    for (const payload of PAYLOADS) await a.request(to, 'plain', payload)
-    b.use(async (_, next) => next())
-    await Promise.all(PAYLOADS.map((payload) => a.request(to, type, Buffer.from(payload))))
-    expect([plain.read(), typed.read()]).toEqual([PAYLOADS, PAYLOADS])
-  })
-
-  it('lends views to a synchronous handler beside an async one', async () => {
-    const { a, b, to } = await pair()
-    const areViews: boolean[] = []
-    b.handle('later', async () => {})
-    b.handle('now', (bytes) => void areViews.push(bytes.buffer.byteLength > bytes.length))
-    for (const topic of ['now', 'later', 'now', 'later', 'now']) await a.request(to, topic, 'x')
-    expect(areViews).toEqual([false, true, true])
-  })
-
-  it('does not transfer the buffer of a message or a small response', async () => {
-    const { a, b, to } = await pair()
-    const survives = (bytes: Uint8Array) => {
-      const buffer = bytes.buffer as ArrayBuffer & { transfer(): void }
-      for (const move of [() => structuredClone(bytes, { transfer: [buffer] }), () => buffer.transfer()])
-        try {
-          move()
-        } catch {}
-      return text(bytes)
-    }
-    b.handle('now', survives)
-    b.handle('later', async (bytes) => survives(await bytes))
-    for (const topic of ['now', 'now', 'later', 'later'])
-      expect(survives(await a.request(to, topic, topic))).toBe(topic)
-  })
-
-  it.each([0, 1, 2, 23])(
-    'loses no message if a handler detaches its bytes from call %i on',
-    async (first) => {
+    it.each([0, 1, 2, 5])('keeps the bytes of a handler that turns async after %i calls', async (calls) => {
       const { a, b, to } = await pair()
-      const seen: string[] = []
-      b.handle('job', (bytes) => {
-        if (seen.push(text(bytes)) > first) detach(bytes)
-      })
-      await Promise.all(PAYLOADS.map((payload) => a.request(to, 'job', payload)))
-      await a.request(to, 'job', 'last')
-      expect(seen).toEqual([...PAYLOADS, 'last'])
-    },
-  )
+      const [plain, typed] = [keeper(calls), keeper(calls)]
+      const type = message('typed', { input: VIEW })
+      b.handle('plain', plain.handler)
+      b.handle(type, typed.handler)
+      for (const payload of PAYLOADS) await a.request(to, 'plain', payload)
+      b.use(async (_, next) => next())
+      await Promise.all(PAYLOADS.map((payload) => a.request(to, type, Buffer.from(payload))))
+      expect([plain.read(), typed.read()]).toEqual([PAYLOADS, PAYLOADS])
+    })
 
-  it('keeps receiving if a retained view is detached later', async () => {
-    const { a, b, to } = await pair()
-    const kept: Uint8Array[] = []
-    b.handle('keep', (bytes) => void kept.push(bytes))
-    b.handle('echo', (bytes) => bytes)
-    for (const payload of ['one', 'two']) await a.request(to, 'keep', payload)
-    detach(kept[1]!)
-    for (const payload of PAYLOADS) expect(text(await a.request(to, 'echo', payload))).toBe(payload)
-  })
-})
+    it.skipIf(lendBytes)('lets a synchronous handler keep its bytes, or the views of its codec', async () => {
+      const { a, b, to } = await pair()
+      const [plain, typed] = [synchronousKeeper(), synchronousKeeper()]
+      const type = message('typed', { input: VIEW })
+      b.handle('plain', plain.handler)
+      b.handle(type, typed.handler)
+      for (const payload of PAYLOADS) {
+        a.send(to, 'plain', payload)
+        await a.request(to, type, Buffer.from(payload))
+      }
+      expect([plain.read(), typed.read()]).toEqual([PAYLOADS, PAYLOADS])
+    })
 
-it('keeps the bytes of subscribers, sessions, broadcasts and local calls', async () => {
-  const nodes = new ToolNodes()
-  onTestFinished(() => nodes.end())
-  const [a, b] = await nodes.form(2, { messaging: { debugPoison: false } })
-  const keepers = [keeper(0), keeper(3), keeper(3), keeper(3), keeper(3)] as const
-  const topic = b!.topic('news')
-  topic.subscribe(keepers[0].handler)
-  topic.subscribe(keepers[1].handler)
-  b!.handle('session', keepers[2].handler)
-  b!.handle('all', keepers[3].handler)
-  b!.handle('local', keepers[4].handler)
-  await expect.poll(() => a!.topic('news').members().length).toBe(1)
-  await using session = await a!.session('n2')
-  for (const payload of PAYLOADS) {
-    a!.topic('news').publish(payload)
-    session.send('session', payload)
-    await Promise.all([a!.requestAll('all', payload), b!.request('n2', 'local', payload)])
-  }
-  await session.flushed()
-  expect(keepers.map(({ read }) => read())).toEqual(keepers.map(() => PAYLOADS))
-})
+    it.runIf(lendBytes)('lends views to a synchronous handler beside an async one', async () => {
+      const { a, b, to } = await pair()
+      const areViews: boolean[] = []
+      b.handle('later', async () => {})
+      b.handle('now', (bytes) => void areViews.push(bytes.buffer.byteLength > bytes.length))
+      for (const topic of ['now', 'later', 'now', 'later', 'now']) await a.request(to, topic, 'x')
+      expect(areViews).toEqual([false, true, true])
+    })
+
+    it('does not transfer the buffer of a message or a small response', async () => {
+      const { a, b, to } = await pair()
+      const survives = (bytes: Uint8Array) => {
+        const buffer = bytes.buffer as ArrayBuffer & { transfer(): void }
+        for (const move of [() => structuredClone(bytes, { transfer: [buffer] }), () => buffer.transfer()])
+          try {
+            move()
+          } catch {}
+        return text(bytes)
+      }
+      b.handle('now', survives)
+      b.handle('later', async (bytes) => survives(await bytes))
+      for (const topic of ['now', 'now', 'later', 'later'])
+        expect(survives(await a.request(to, topic, topic))).toBe(topic)
+    })
+
+    it.each([0, 1, 2, 23])(
+      'loses no message if a handler detaches its bytes from call %i on',
+      async (first) => {
+        const { a, b, to } = await pair()
+        const seen: string[] = []
+        b.handle('job', (bytes) => {
+          if (seen.push(text(bytes)) > first) detach(bytes)
+        })
+        await Promise.all(PAYLOADS.map((payload) => a.request(to, 'job', payload)))
+        await a.request(to, 'job', 'last')
+        expect(seen).toEqual([...PAYLOADS, 'last'])
+      },
+    )
+
+    it('keeps receiving if a retained view is detached later', async () => {
+      const { a, b, to } = await pair()
+      const kept: Uint8Array[] = []
+      b.handle('keep', (bytes) => void kept.push(bytes))
+      b.handle('echo', (bytes) => bytes)
+      for (const payload of ['one', 'two']) await a.request(to, 'keep', payload)
+      detach(kept[1]!)
+      for (const payload of PAYLOADS) expect(text(await a.request(to, 'echo', payload))).toBe(payload)
+    })
+  },
+)
+
+it.each([
+  ['async', { lendBytes: true }, keeper],
+  ['synchronous', {}, synchronousKeeper],
+  ['synchronous, poisoned', { debugPoison: true }, synchronousKeeper],
+])(
+  'keeps the bytes of subscribers, sessions, broadcasts and local calls: %s',
+  async (_, messaging, keeper) => {
+    const nodes = new ToolNodes()
+    onTestFinished(() => nodes.end())
+    const [a, b] = await nodes.form(2, { messaging })
+    const keepers = [keeper(0), keeper(3), keeper(3), keeper(3), keeper(3)] as const
+    const topic = b!.topic('news')
+    topic.subscribe(keepers[0].handler)
+    topic.subscribe(keepers[1].handler)
+    b!.handle('session', keepers[2].handler)
+    b!.handle('all', keepers[3].handler)
+    b!.handle('local', keepers[4].handler)
+    await expect.poll(() => a!.topic('news').members().length).toBe(1)
+    await using session = await a!.session('n2')
+    for (const payload of PAYLOADS) {
+      a!.topic('news').publish(payload)
+      session.send('session', payload)
+      await Promise.all([a!.requestAll('all', payload), b!.request('n2', 'local', payload)])
+    }
+    await session.flushed()
+    expect(keepers.map(({ read }) => read())).toEqual(keepers.map(() => PAYLOADS))
+  },
+)

@@ -88,7 +88,10 @@ describe.each([
     const read = async () => {
       for await (const { value } of answers) came.push([value, test.nowMs - startedMs < 2000])
     }
-    await test.advanceUntil(read())
+    await expect(test.advanceUntil(read())).rejects.toMatchObject({
+      silent: answers.silent,
+      maybeHandled: true,
+    })
     expect(came).toEqual([a, ...rest].map(() => [42, true]))
     const of = (node: Cluster) => answers.silent.find(({ member }) => member.uid === node.self.uid)
     expect(answers.silent).toHaveLength(6)
@@ -236,7 +239,7 @@ it('rejects invalid arguments before sending', async () => {
   await using test = await testCluster(1)
   const [a] = test.nodes
   const wrong = {
-    timeoutMs: 0,
+    timeoutMs: -1,
     role: '',
     zone: 7,
     where: 'web',

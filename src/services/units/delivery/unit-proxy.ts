@@ -24,8 +24,9 @@ import { payloadOf } from '../../../messaging/codecs/shape.js'
 import { lossLogger } from '../../../messaging/dead-letter-warnings.js'
 import { about, UnsentError } from '../../../messaging/failures.js'
 import { checkHeaders, type MessageHeaders, stringifyHeaders } from '../../../messaging/headers.js'
+import { MESSAGING_LIMITS } from '../../../messaging/limits.js'
 import type { DeadLetter, ParentContext, Sender } from '../../../messaging/messaging.js'
-import { withParent } from '../../../messaging/requests/parent.js'
+import { resolveCall } from '../../../messaging/requests/parent.js'
 import { retryRule } from '../../../messaging/routing/retry-rules.js'
 import { flag, text } from '../../../options/checks.js'
 import { namesOf, Reader } from '../../../options/reader.js'
@@ -136,15 +137,20 @@ function preceded<Given extends unknown[]>(first: () => void, then: (...given: G
 }
 
 /** A one-way message outlives its sender's handler, so it inherits nothing. */
-function readOptions(options: UnitRequestOptions, to: string | Addressee, isOneWay: boolean) {
-  if (options === NO_OPTIONS || options === null) return DEFAULTS
+function readOptions(
+  options: UnitRequestOptions,
+  type: MessageType | undefined,
+  to: Addressee,
+  isOneWay: boolean,
+) {
+  if (options === NO_OPTIONS && type?.timeoutMs === undefined && type?.idempotent === undefined)
+    return DEFAULTS
   const reader = new Reader(options, '', isOneWay ? SEND_NAMES : REQUEST_NAMES)
   checkCallValues(options)
-  const { timeoutMs, signal } =
-    options.parent === undefined ? options : withParent(options, typeof to === 'string' ? to : topicOf(to))
+  const { timeoutMs, signal } = resolveCall(options, type ?? topicOf(to))
   return {
     timeoutMs: timeoutMs ?? DELIVERY_LIMITS.unitTimeoutMs,
-    idempotent: reader.optional('idempotent', flag, false),
+    idempotent: reader.optional('idempotent', flag, type?.idempotent ?? false),
     signal: isOneWay ? undefined : (signal ?? undefined),
     // Copy the headers, because they may be sent later.
     headers: reader.optional('headers', (given) => ({ ...checkHeaders(given) }), undefined),
@@ -336,7 +342,7 @@ export class UnitMessages {
       const { clock, cluster } = this.#runtime
       const place = to.route.locate(this.#directory, cluster.state)
       const frame = frameOf(to, type, payload)
-      const checked = readOptions(options, type?.topic ?? to, isOneWay)
+      const checked = readOptions(options ?? NO_OPTIONS, type, to, isOneWay)
       const { timeoutMs, signal, headers } = checked
       const headersJson = headers && stringifyHeaders(headers)
       if (this.#isClosed) throw closed(to, false)
@@ -436,7 +442,12 @@ export class UnitMessages {
     switch (effect.type) {
       case 'send':
         if (pending.scope === undefined)
-          return this.#transmit(pending, effect.uid, effect.tenure, effect.timeoutMs)
+          return this.#transmit(
+            pending,
+            effect.uid,
+            effect.tenure,
+            Math.min(effect.timeoutMs, MESSAGING_LIMITS.timeoutMsMax),
+          )
         return pending.scope.runInAsyncScope(
           this.#transmit,
           this,

@@ -10,6 +10,7 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
 import { isBytes, notBytes, type Payload } from '../../../messaging/bytes.js'
+import { refuseGenerator } from '../../../messaging/dispatch/results.js'
 import { RequestDeclined, textOf } from '../../../messaging/failures.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
 import { needsAction } from '../../../options/default-logger.js'
@@ -395,6 +396,7 @@ export class UnitSupervisor {
         isLost() ? Promise.reject(saveFenced(this.name, signal.reason)) : writer.save(state, kind))
     const begun = this.#startProgram(context, claim?.takeSnapshot(), saveState)
     const unit = await (this.#program.mayRunInStart === true ? Promise.race([begun, turnEnds(loop)]) : begun)
+    refuseGenerator(unit?.handle, 'handle')
     if (unit?.save !== undefined) writer?.forgetBytes()
     incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer }
     if (incarnation.isStarting) incarnation.unit = { work: this.#finishStart(incarnation, begun) }

@@ -1,6 +1,6 @@
 /** Addresses sharded entities from any member or client, whether or not it hosts them. */
 import { SkeinError } from '../../../errors.js'
-import { timeoutCheck } from '../../../messaging/check-options.js'
+import { callTimeout } from '../../../messaging/check-options.js'
 import { optionsCheck, refuseOptions } from '../../../options/argument.js'
 import { integer, text } from '../../../options/checks.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
@@ -80,7 +80,7 @@ export async function openProxy(
   text(UNIT_LIMITS.nameBytesMax)(name, 'name')
   options = checkNames(options)
   const given = options.shards === undefined ? undefined : shardCount(options.shards, 'shards')
-  const timeoutMs = timeoutCheck(options.timeoutMs ?? TIMEOUT_MS, 'timeoutMs')
+  const timeoutMs = callTimeout(options.timeoutMs ?? TIMEOUT_MS, 'timeoutMs')
   const untilMs = clock.nowMs() + timeoutMs + (ports.hindrance().extraMs ?? 0)
   while (clock.nowMs() <= untilMs) {
     const shards = (await ports.hostedShards()) ?? given

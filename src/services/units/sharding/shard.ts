@@ -6,6 +6,7 @@
 import { DeliveryFailure, HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { SkeinError } from '../../../errors.js'
 import type { Payload } from '../../../messaging/bytes.js'
+import { refuseGenerator } from '../../../messaging/dispatch/results.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
@@ -463,6 +464,7 @@ export class Entities {
       )
       if (typeof made?.handle !== 'function')
         throw new InvalidOptionError('factory', made, `to return an entity for ${id}, with a method handle`)
+      refuseGenerator(made.handle, 'handle')
       instance.started(made)
       this.#ports.faults?.recovered('load', this.#context.name, id)
       resident.instance = instance

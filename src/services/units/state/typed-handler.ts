@@ -1,4 +1,5 @@
 /** Adapts the `handle` of a declaration with a `state`. All instances share the result, as a method. */
+import { refuseGenerator } from '../../../messaging/dispatch/results.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
 import { wrapHandler } from '../delivery/in-place.js'
@@ -21,6 +22,7 @@ export function typedHandler<Context>(
       handle,
       'dispatch(on(type, (value, state) => response), ...), in the same options as state',
     )
+  refuseGenerator(handle, 'handle')
   const readsOnly = readOnlyTest(handle)
   return wrapHandler(
     handle,

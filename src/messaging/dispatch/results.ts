@@ -1,0 +1,62 @@
+/** The rules that keep a call from ending well without the result of its handler. */
+import { SkeinError } from '../../errors.js'
+import { refusal } from '../../options/invalid-option.js'
+
+export type Source<Value = unknown> = AsyncIterable<Value> | (Iterable<Value> & object)
+
+export function isSource(value: unknown): value is Source {
+  if (typeof value !== 'object' || value === null) return false
+  return Symbol.asyncIterator in value || Symbol.iterator in value
+}
+
+/** Throws `ERR_SKEIN_INVALID_OPTION` for a generator function, whose body would never run. */
+export function refuseGenerator(handler: unknown, path = 'handler'): void {
+  if (!String(Object(handler)[Symbol.toStringTag]).endsWith('GeneratorFunction')) return
+  const expected = 'a plain or async function. Only handleStream() sends the values that a generator yields'
+  throw refusal(path, '(a generator function)', expected)
+}
+
+/** Returns the responses in the awaited result of a stream handler. Throws for a value that is not iterable. */
+export function responsesOf(topic: string, result: unknown): Source {
+  if (isSource(result)) return result
+  if (isUnsent(result)) throw unsentResult(topic)
+  return []
+}
+
+/** Whether a stream handler or its iterator has ended with a value, as a generator does after `return total`. */
+export function isUnsent(returned: unknown): boolean {
+  return returned !== undefined && returned !== null
+}
+
+export function unsentResult(topic: string): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_INVALID_OPTION',
+    `the stream handler of ${JSON.stringify(topic)} returned a value, which was not sent. Write it as async function*, and yield each response`,
+  )
+}
+
+/** Keeps the value with which an iterator ends, which `for await` discards. It adds no promise to a step. */
+export function watchEnd<Value>(source: Source<Value>): {
+  values: Source<Value>
+  returned(): Promise<unknown>
+} {
+  const key = Symbol.asyncIterator in source ? Symbol.asyncIterator : Symbol.iterator
+  const iterator: Iterator<Value> | AsyncIterator<Value> = Object(source)[key]()
+  let step: ReturnType<typeof iterator.next> | undefined
+  const next = () => {
+    step = iterator.next()
+    return step
+  }
+  const values = { [key]: () => ({ next, return: iterator.return?.bind(iterator) }) }
+  return { values: values as unknown as Source<Value>, returned: async () => (await step)?.value }
+}
+
+/** Yields the responses in the result of a stream handler, which may be a promise. */
+export async function* yieldResponses(topic: string, result: unknown): AsyncGenerator<unknown> {
+  if (isUnsent(yield* responsesOf(topic, await result))) throw unsentResult(topic)
+}
+
+/** Closes a source that nobody will read. A `Readable` ignores `return()` before its first step. */
+export async function discard(source: Source): Promise<void> {
+  for await (const _ of source) break
+}
