@@ -42,7 +42,7 @@ async function receivedFrom(name: CallerName): Promise<string[]> {
   return world.service.received.slice(0, -1)
 }
 
-function requestContract(name: CallerName, { refusesUnknownOptions }: Differences): void {
+function requestContract(name: CallerName): void {
   const request = (value: string, options?: unknown) => world.callers[name].request(work, value, options)
 
   it.each([undefined, {}, { signal: null }, { signal: undefined, timeoutMs: undefined }])(
@@ -67,10 +67,8 @@ function requestContract(name: CallerName, { refusesUnknownOptions }: Difference
     expect(await receivedFrom(name)).toEqual([])
   })
 
-  it(`${refusesUnknownOptions ? 'refuses' : 'ignores'} an unrelated option, and takes null for no options`, async () => {
-    expect(await codeOf(request('a', { customer: 7 }))).toBe(
-      refusesUnknownOptions ? INVALID.code : 'resolved',
-    )
+  it('refuses an unrelated option, and takes null for no options', async () => {
+    expect(await codeOf(request('a', { customer: 7 }))).toBe(INVALID.code)
     expect(await codeOf(request('a', null))).toBe('resolved')
   })
 
@@ -133,7 +131,7 @@ function outcomeContract(name: CallerName): void {
   })
 }
 
-function deadlineContract(name: CallerName, { refusesUnknownOptions }: Differences): void {
+function deadlineContract(name: CallerName): void {
   const request = (what: string, options: unknown) => world.callers[name].request(inspect, what, options)
   const remainingOf = async (options: unknown) => (await request('remaining', options)).remainingMs
   const HOUR_MS = 3_600_000
@@ -169,10 +167,10 @@ function deadlineContract(name: CallerName, { refusesUnknownOptions }: Differenc
     expect(await receivedFrom(name)).toEqual([])
   })
 
-  it(`${refusesUnknownOptions ? 'refuses' : 'ignores'} the call options of gRPC`, async () => {
+  it('refuses the call options of gRPC', async () => {
     for (const options of [{ metadata: { reply: 'b' } }, { deadline: new Date(0) }]) {
       const outcome = await world.callers[name].request(work, 'a', options).catch(({ message }) => message)
-      expect(outcome).toMatch(refusesUnknownOptions ? /timeoutMs.*headers/ : /^a$/)
+      expect(outcome).toMatch('metadata' in options ? /expected headers/ : /expected timeoutMs/)
     }
   })
 
@@ -206,9 +204,9 @@ function sendContract(name: CallerName, { buffersSends }: Differences): void {
     expect(await receivedFrom(name)).toEqual([])
   })
 
-  it(`${buffersSends ? 'validates' : 'ignores'} the options of a request`, async () => {
+  it('refuses the options of a request', async () => {
     const code = await codeOf((async () => send('a', { timeoutMs: 0, signal: {} }))())
-    expect([code, await receivedFrom(name)]).toEqual(buffersSends ? [INVALID.code, []] : ['resolved', ['a']])
+    expect([code, await receivedFrom(name)]).toEqual([INVALID.code, []])
   })
 
   it(buffersSends ? 'has no back-pressure' : 'returns false until drain() resolves', async () => {

@@ -22,8 +22,6 @@ import {
 export interface Differences {
   /** A unit may have to move first, so its calls wait 60 s instead of `messaging.requestTimeoutMs`. */
   readonly hasOwnDefaultTimeout?: true
-  /** Every unknown option is an error, not only a misspelt one. So is `lane`. */
-  readonly refusesUnknownOptions?: true
   /** `send` is buffered until it is acknowledged. So it has a timeout, but no result and no `drain`. */
   readonly buffersSends?: true
   readonly hasNoStreams?: true
@@ -35,7 +33,6 @@ const OF_MEMBERS: Differences = { isMember: true }
 
 const OF_UNITS: Differences = {
   hasOwnDefaultTimeout: true,
-  refusesUnknownOptions: true,
   buffersSends: true,
   hasNoStreams: true,
 }
