@@ -2,7 +2,7 @@
  * Validates with zod 4 in a single run. Its Standard Schema entry first tries a synchronous run, and starts
  * again if a refinement returns a promise. Nobody awaits that first promise, so its rejection ends the process.
  *
- * `safeParseAsync` runs once, but would make synchronous schemas asynchronous, which reorders messages. So
+ * `safeParseAsync` runs once, but would make synchronous schemas asynchronous, which slows every message. So
  * this calls the parser beneath both, which returns a promise only if the application's code does.
  */
 import { textOf } from '../failures.js'
