@@ -1,10 +1,6 @@
 /** Limits and defaults of the framework adapters. */
 export const FRAMEWORK_LIMITS = {
-  /**
-   * Copies of two `MESSAGING_LIMITS`. Importing them would add a bundle chunk that `import 'skein'` must
-   * load.
-   */
-  largeMessageBytes: 64 * 1024,
+  /** A copy from `MESSAGING_LIMITS`. Importing it would add a bundle chunk that `import 'skein'` must load. */
   timeoutMsMax: 2_147_483_647,
 
   /**
@@ -12,10 +8,6 @@ export const FRAMEWORK_LIMITS = {
    * key.
    */
   nameBytesMax: 56,
-  /** How long a receiver waits to restore message order, and how much it buffers per sender meanwhile. */
-  reorderMs: 10_000,
-  reorderBytesMax: 128 * 1024 * 1024,
-  reorderMessagesMax: 262_144,
   /** Messages to one peer that wait for its outbox to drain: their bytes, their number and the longest wait. */
   queuedBytesMax: 256 * 1024 * 1024,
   queuedMessagesMax: 262_144,

@@ -194,3 +194,113 @@ export function compatibleJsonOf(value: unknown): string | undefined {
     return undefined
   }
 }
+
+/** The adapters of 0.8.0 send a packet above 64 KiB on a topic with this prefix, and a marker for its place. */
+export const MARKED_TOPICS = 'large/'
+/** A marker or body starts with its kind, followed by the 32-bit number that pairs the two. */
+const MARKER = 0
+const MARKED_HEAD_BYTES = 5
+/** Beyond these limits, the packets of a sender stop waiting, and may lose their order. */
+export const MARKED_LIMITS = { waitMs: 10_000, bytesMax: 128 * 1024 * 1024, packetsMax: 262_144 } as const
+
+interface AdapterPorts<From> {
+  handle(topic: string, handler: (bytes: Uint8Array, context: { readonly from: From }) => void): () => void
+  /** Must not throw. */
+  deliver(bytes: Uint8Array, from: From): void
+  /** Binds a task to the current async context. */
+  bind(task: () => void): () => void
+  startTimer(task: () => void, delayMs: number): { refresh(): void; close(): void }
+}
+
+/** Handles the packets of an adapter, also those that 0.8.0 has marked. Returns a function that ends this. */
+export function handleAdapterTopic<From extends { readonly uid: Uid }>(
+  topic: string,
+  ports: AdapterPorts<From>,
+): () => void {
+  const buffers = new Map<Uid, MarkedPackets>()
+  const hold = (borrowed: Uint8Array, from: From): HeldPacket => {
+    const bytes = new Uint8Array(borrowed)
+    return { length: bytes.length, deliver: ports.bind(() => ports.deliver(bytes, from)) }
+  }
+  const removePlain = ports.handle(topic, (bytes, { from }) => {
+    const buffer = buffers.size === 0 ? undefined : buffers.get(from.uid)
+    if (buffer === undefined) ports.deliver(bytes, from)
+    else buffer.add(hold(bytes, from))
+  })
+  const removeMarked = ports.handle(MARKED_TOPICS + topic, (bytes, { from }) => {
+    const number = new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(1, true)
+    const buffer = buffers.get(from.uid) ?? new MarkedPackets(ports, () => buffers.delete(from.uid))
+    buffers.set(from.uid, buffer)
+    if (bytes[0] === MARKER) buffer.add(number)
+    else buffer.addBody(number, hold(bytes.subarray(MARKED_HEAD_BYTES), from))
+  })
+  return () => {
+    removePlain()
+    removeMarked()
+    for (const buffer of [...buffers.values()]) buffer.release()
+  }
+}
+
+interface HeldPacket {
+  readonly length: number
+  deliver(): void
+}
+
+/** Holds one sender's packets while a marker waits for its body, or a body for its marker. */
+class MarkedPackets {
+  /** Packets and marker numbers in send order. */
+  readonly #queue = new Set<HeldPacket | number>()
+  readonly #bodies = new Map<number, HeldPacket>()
+  #bytes = 0
+  readonly #timer
+
+  constructor(
+    ports: Pick<AdapterPorts<unknown>, 'startTimer'>,
+    private readonly onEmpty: () => void,
+  ) {
+    this.#timer = ports.startTimer(() => this.release(), MARKED_LIMITS.waitMs)
+  }
+
+  add(entry: HeldPacket | number): void {
+    this.#queue.add(entry)
+    if (typeof entry !== 'number') this.#bytes += entry.length
+    this.#advance()
+  }
+
+  addBody(number: number, body: HeldPacket): void {
+    this.#bodies.set(number, body)
+    this.#bytes += body.length
+    this.#advance()
+  }
+
+  /** Delivers everything, even out of order. The sender reports a lost marker or body as a dead letter. */
+  release(): void {
+    const packets = [...[...this.#queue].map((entry) => this.#take(entry)), ...this.#bodies.values()]
+    this.#queue.clear()
+    this.#bodies.clear()
+    this.#timer.close()
+    this.onEmpty()
+    for (const packet of packets) packet?.deliver()
+  }
+
+  #advance(): void {
+    for (const entry of this.#queue) {
+      const packet = this.#take(entry)
+      if (packet === undefined) break
+      if (typeof entry === 'number') this.#timer.refresh()
+      this.#queue.delete(entry)
+      this.#bytes -= packet.length
+      packet.deliver()
+    }
+    const count = this.#queue.size + this.#bodies.size
+    if (count === 0 || count > MARKED_LIMITS.packetsMax || this.#bytes > MARKED_LIMITS.bytesMax)
+      this.release()
+  }
+
+  #take(entry: HeldPacket | number): HeldPacket | undefined {
+    if (typeof entry !== 'number') return entry
+    const body = this.#bodies.get(entry)
+    this.#bodies.delete(entry)
+    return body
+  }
+}

@@ -1,7 +1,7 @@
 /**
  * The moleculer transporter, which sends one broker's packets through a skein node. Each broker registers its
  * nodeID in the cluster's registry, and `brokers.ts` maps nodeIDs to members. Packets go directly to those
- * members, in order (`../in-order.ts`).
+ * members, in order.
  */
 
 import { describeOptions } from '../../cluster/options/describe.js'
@@ -13,8 +13,8 @@ import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { processWide } from '../../platform/process-wide.js'
 import { type ClusterSource, isClusterSource } from '../cluster-option.js'
-import { receiveInOrder, sendInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { receivePackets, sendPacket } from '../packets.js'
 import { KnownBrokers } from './brokers.js'
 import { decodeBrokerFrame, encodeBrokerFrame } from './frame.js'
 import { Errors, Transporters } from './library.js'
@@ -200,7 +200,7 @@ export class SkeinTransporter extends Transporters.Base {
     const update = () => this.#brokers.update(cluster.state, registry.find(topic))
     this.#cleanups = [
       registry.register(topic, { metadata: { nodeID: this.nodeID, instanceID: this.broker.instanceID } }),
-      receiveInOrder(cluster, topic, {
+      receivePackets(cluster, topic, {
         deliver: (bytes, from) => this.#receiveFrame(cluster, bytes, from.uid),
         onError: (error) => this.logger.warn('Invalid incoming packet.', error),
       }),
@@ -251,7 +251,7 @@ export class SkeinTransporter extends Transporters.Base {
 
   async #sendTo(cluster: Cluster, uid: Uid, frame: Uint8Array): Promise<void> {
     try {
-      await sendInOrder(cluster, uid, this.#topic, frame)
+      await sendPacket(cluster, uid, this.#topic, frame)
     } catch (error) {
       this.#noteLoss(uid)
       throw error

@@ -9,8 +9,8 @@ import { SkeinError } from '../../errors.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { whenAborted } from '../../options/signals.js'
 import { processWide } from '../../platform/process-wide.js'
-import { receiveInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { receivePackets } from '../packets.js'
 import { decodeFrame, type EndFrame, VALUES_TOPIC, type ValueFrame } from './protocol.js'
 
 export interface CallListener {
@@ -45,7 +45,7 @@ export function receiveValues(cluster: Cluster, onError: (error: unknown) => voi
   }
   const inbox = INBOXES.get(cluster) ?? {
     clients: 0,
-    end: receiveInOrder(cluster, VALUES_TOPIC, { deliver, onError }),
+    end: receivePackets(cluster, VALUES_TOPIC, { deliver, onError }),
   }
   INBOXES.set(cluster, inbox)
   inbox.clients += 1

@@ -7,8 +7,8 @@ import type { MessageContext } from '../../messaging/messaging.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { bindContext } from '../../platform/async-context.js'
 import { inMicrotask } from '../../time/microtasks.js'
-import { sendInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { sendPacket } from '../packets.js'
 import { type EndFrame, encodeFrame, frameWithJson, VALUES_TOPIC, type ValueFrame } from './protocol.js'
 
 /** The subset of an RxJS Observable that is used here. */
@@ -150,7 +150,7 @@ export class CallReply {
     const { cluster, message } = this.#ports
     try {
       for (const bytes of this.#unsent) {
-        const queued = sendInOrder(cluster, message.from.uid, VALUES_TOPIC, bytes)
+        const queued = sendPacket(cluster, message.from.uid, VALUES_TOPIC, bytes)
         if (queued !== undefined) await queued
         this.#unsent.delete(bytes)
         this.#sentCount += 1

@@ -8,8 +8,8 @@ import { isSkeinError } from '../../errors.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { warnProcess } from '../../options/log-boundary.js'
-import { receiveInOrder, sendInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { receivePackets, sendPacket } from '../packets.js'
 import { decodePacket, encodePacket } from './packet-codec.js'
 import { MessageType } from './protocol.js'
 import { ServerList } from './server-list.js'
@@ -121,7 +121,7 @@ export class ServerGroup {
 
   #send(to: Uid, bytes: Uint8Array, onError: (error: unknown) => void): void {
     try {
-      sendInOrder(this.#cluster, to, this.#topic, bytes)?.catch(onError)
+      sendPacket(this.#cluster, to, this.#topic, bytes)?.catch(onError)
     } catch (error) {
       onError(error)
     }
@@ -156,7 +156,7 @@ export class ServerGroup {
     if (registry.find(this.#topic).some(({ member }) => member.uid === self.uid)) throw this.#keyTakenError()
     this.#cleanups = [
       ...this.#servers.open(),
-      receiveInOrder(this.#cluster, this.#topic, {
+      receivePackets(this.#cluster, this.#topic, {
         deliver: (bytes, from) => this.#receive(bytes, from.uid),
         onError: (error) => this.report(error),
       }),

@@ -1,9 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { receiveInOrder, sendInOrder } from '../../src/frameworks/in-order.js'
 import { FRAMEWORK_LIMITS } from '../../src/frameworks/limits.js'
+import { receivePackets, sendPacket } from '../../src/frameworks/packets.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import type { TestClusterOptions } from '../../src/subpaths/testing.js'
+import { MARKED_LIMITS } from '../../src/wire/previous-release.js'
 import { nodesOf, SOON } from './support.js'
 
 async function pair(options?: TestClusterOptions) {
@@ -11,21 +12,25 @@ async function pair(options?: TestClusterOptions) {
   const [a, b] = nodes.nodes
   const heard: string[] = []
   const errors: unknown[] = []
-  const end = receiveInOrder(b, 'line', {
+  const end = receivePackets(b, 'line', {
     deliver(bytes) {
       if (bytes[0] === 255) throw new Error('no')
       heard.push(`${bytes.at(-1)}x${bytes.length}`)
     },
     onError: (error) => errors.push(error),
   })
-  const send = (fill: number, length: number) =>
-    sendInOrder(a, b.self.uid, 'line', Buffer.alloc(length, fill))
-  return { nodes, a, b, heard, errors, send, end }
+  const send = (fill: number, length: number) => sendPacket(a, b.self.uid, 'line', Buffer.alloc(length, fill))
+  /** Sends a large packet as the previous release does: the body, which keeps no order, and then its marker. */
+  const sendMarked = (fill: number, length: number) => {
+    const head = (kind: number) => Buffer.of(kind, fill, 0, 0, 0)
+    a.send(b.self.uid, 'large/line', Buffer.concat([head(1), Buffer.alloc(length, fill)]), { lane: 'large' })
+    a.send(b.self.uid, 'large/line', head(0))
+  }
+  return { nodes, a, b, heard, errors, send, sendMarked, end }
 }
 
 test('the limits of the adapters match those of messaging', () => {
-  const { largeMessageBytes, timeoutMsMax } = MESSAGING_LIMITS
-  expect(FRAMEWORK_LIMITS).toMatchObject({ largeMessageBytes, timeoutMsMax })
+  expect(FRAMEWORK_LIMITS.timeoutMsMax).toBe(MESSAGING_LIMITS.timeoutMsMax)
 })
 
 test('messages of all sizes keep their order, even if a handler throws', async () => {
@@ -43,6 +48,16 @@ test('messages of all sizes keep their order, even if a handler throws', async (
   }
 })
 
+test('the marked packets of the previous release keep their order', async () => {
+  const { nodes, heard, send, sendMarked } = await pair()
+  sendMarked(1, 3_000_000)
+  send(2, 1)
+  sendMarked(3, 70_000)
+  send(4, 1)
+  await nodes.advanceUntil(() => heard.length === 4)
+  expect(heard).toEqual(['1x3000000', '2x1', '3x70000', '4x1'])
+})
+
 test('a message that is too large is refused, and the next does not wait for it', async () => {
   const { nodes, heard, send } = await pair({ messaging: { messageBytesMax: 100_000 } })
   expect(() => send(1, 200_000)).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_FRAME_TOO_LARGE' }))
@@ -52,20 +67,20 @@ test('a message that is too large is refused, and the next does not wait for it'
 })
 
 test.each(['its time is over', 'the receiver ends'])(
-  'messages behind a lost one are delivered when %s',
+  'messages behind a lost marked one are delivered when %s',
   async (when) => {
     const each = (index: number) => (index === 1 ? { messaging: { messageBytesMax: 100_000 } } : undefined)
-    const { nodes, b, heard, send, end } = await pair({ each })
+    const { nodes, b, heard, send, sendMarked, end } = await pair({ each })
     const timers = vi.spyOn(globalThis, 'setTimeout')
     onTestFinished(() => timers.mockRestore())
     const lost = b.once('deadLetter')
-    send(1, 200_000)
+    sendMarked(1, 200_000)
     send(2, 1)
     expect(await nodes.advanceUntil(lost)).toMatchObject({ reason: 'refused' })
     await nodes.advance(100)
     expect(heard).toEqual([])
     if (when === 'the receiver ends') end()
-    else timers.mock.calls.find(([, ms]) => ms === FRAMEWORK_LIMITS.reorderMs)![0]()
+    else timers.mock.calls.find(([, ms]) => ms === MARKED_LIMITS.waitMs)![0]()
     expect(heard).toEqual(['2x1'])
   },
 )
@@ -80,13 +95,13 @@ test('a burst above the outbox limit arrives in order, each message in its own a
   })
   b.use(({ headers }, next) => tenant.run(headers['tenant']!, next))
   const heard: unknown[] = []
-  receiveInOrder(b, 'line', {
+  receivePackets(b, 'line', {
     deliver: ([n]) => heard.push([n, tenant.getStore()]),
     onError: (error) => heard.push(error),
   })
   const sent = Array.from({ length: 40 }, (_, n) => [n, `tenant-${n}`] as const)
   for (const [n, name] of sent)
-    tenant.run(name, sendInOrder, a, b.self.uid, 'line', Buffer.alloc(n % 5 === 0 ? 90_000 : 50_000, n))
+    tenant.run(name, sendPacket, a, b.self.uid, 'line', Buffer.alloc(n % 5 === 0 ? 90_000 : 50_000, n))
   await expect.poll(() => heard, SOON).toEqual(sent)
 })
 
@@ -94,7 +109,7 @@ test('the queue is bounded, and its messages are rejected when the node closes',
   const { nodes, a, b } = await pair()
   nodes.cut(b)
   const bytes = Buffer.alloc(FRAMEWORK_LIMITS.queuedBytesMax / 128)
-  const send = () => sendInOrder(a, b.self.uid, 'line', bytes)
+  const send = () => sendPacket(a, b.self.uid, 'line', bytes)
   send()
   const queued = Promise.allSettled(Array.from({ length: 128 }, send))
   expect(send).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_OUTBOX_FULL' }))
