@@ -31,6 +31,7 @@ import type { PeerHello, Transport, TransportEvent } from '../../transport/trans
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { PeerLink } from '../peers/peer-link.js'
 import type { Sender } from '../types.js'
+import { AliasHold } from './alias-hold.js'
 import { faultOf, MOVED, type Rejection, SPREAD, TOO_MANY_PEERS } from './dial-faults.js'
 import { OnDemandDialer } from './dial-on-demand.js'
 import { type FailedDial, rejectedAddress } from './dial-outcomes.js'
@@ -46,6 +47,7 @@ export class ByNameDialer extends OnDemandDialer {
   /** When this node last completed a link to each linked process. */
   private readonly linkedAtMs = new Map<Uid, number>()
   private hasWarnedOfLimit = false
+  readonly aliases = new AliasHold(this.endpoint)
 
   constructor(
     endpoint: MessagingEndpoint,
@@ -59,7 +61,15 @@ export class ByNameDialer extends OnDemandDialer {
 
   override at(address: Address): PeerLink {
     const uid = placeholderUid(address)
-    return uid === undefined ? super.at(address) : this.toSender({ uid, address, nodeId: '' })
+    if (uid !== undefined) return this.toSender({ uid, address, nodeId: '' })
+    const link = super.at(address)
+    this.aliases.onCall(link)
+    return link
+  }
+
+  protected override handOver(link: PeerLink, successor: () => PeerLink): void {
+    if (link.association.uid !== '') super.handOver(link, successor)
+    else this.aliases.move(link, () => super.handOver(link, successor), successor)
   }
 
   /** Returns the link to a `context.from`. Its address is only a claim, so it binds no name. */

@@ -10,6 +10,6 @@ export const DIAL_LIMITS = {
   returnMs: 250,
   /** For this long, a link that this node has dialled proves that its process still runs. */
   freshLinkMs: 3000,
-  /** The longest time that the responses to a caller wait for a dial to its advertised address. */
+  /** The longest time that responses and messages to a peer wait for a dial to what may be its other name. */
   callBackMs: 500,
 } as const

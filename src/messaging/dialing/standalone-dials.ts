@@ -69,6 +69,7 @@ export class StandaloneDials {
     this.lanes.onTransportEvent(event)
     this.dialer.onTransportEvent(event)
     this.inbound.onTransportEvent(original)
+    this.dialer.aliases.update()
     this.callBacks.update()
     next(event)
     return published
