@@ -219,6 +219,14 @@ test('instances share calls and events; with emitTo all, each has every event', 
   expect([a.seen.events, b.seen.events]).toEqual([['all'], ['all']])
 })
 
+test('events keep their order at any size', async () => {
+  const { client, a } = await service(1)
+  const lengths = [1, 300_000, 2, 70_000, 3]
+  for (const length of lengths) client.emit('news', 'x'.repeat(length))
+  await client.close()
+  expect((a.seen.events as string[]).map(({ length }) => length)).toEqual(lengths)
+})
+
 test('an event for all instances fails if the last one has just closed', async () => {
   const { front, a } = await service(1)
   const { client } = clientOf(front, { emitTo: 'all', waitMs: 0 })

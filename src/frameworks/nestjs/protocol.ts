@@ -5,6 +5,7 @@
  * node waits for it, and each end notices if the other is gone. The last packet is the response; earlier
  * packets are one-way messages. An event is a request that is answered on arrival.
  */
+import { EVENT_TOPICS } from '../../messaging/dispatch/topic-names.js'
 import { readUtf8 } from '../../platform/utf8.js'
 
 /** A call: its number, unique in the client's process, and the NestJS packet. */
@@ -28,7 +29,7 @@ export function callsTopic(service: string): string {
 }
 
 export function eventsTopic(service: string): string {
-  return `nestjs-events/${service}`
+  return EVENT_TOPICS + service
 }
 
 /** The topic on which a client reports the calls that it failed while the server was unreachable. */

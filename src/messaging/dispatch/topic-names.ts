@@ -4,3 +4,10 @@
 export const PUBLISHED_TOPIC = 'skein:topic'
 /** Carries messages to units, which application code handles. */
 export const UNIT_TOPIC = 'skein:unit'
+/** The prefix of the topics that carry NestJS events. */
+export const EVENT_TOPICS = 'nestjs-events/'
+
+/** Whether one-way messages travel as requests on this topic, so that their sender learns of their arrival. */
+export function confirmsMessages(topic: string): boolean {
+  return topic === UNIT_TOPIC || topic.startsWith(EVENT_TOPICS)
+}

@@ -19,7 +19,8 @@ import {
   writeChunkHead,
 } from '../../wire/data-frame.js'
 import { reportedTopic } from '../dispatch/dead-letters.js'
-import { type Topic, UNIT_TOPIC } from '../dispatch/topics.js'
+import { confirmsMessages } from '../dispatch/topic-names.js'
+import type { Topic } from '../dispatch/topics.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link, Refusal } from '../ports.js'
@@ -134,11 +135,11 @@ export class Transfers {
 
   /**
    * Returns the key of a call that must keep its order across the lanes. A large request to a handler makes no later
-   * call wait, but the messages to a unit travel as requests.
+   * call wait, unless it may stand for a one-way message.
    */
   keyOf(kind: number, topic: string, bytes: Uint8Array, isLarge: boolean): string | undefined {
     const key = kind === DataKind.response ? undefined : orderKeyOf(topic, bytes)
-    const leads = isLarge && (kind === DataKind.message || topic === UNIT_TOPIC)
+    const leads = isLarge && (kind === DataKind.message || confirmsMessages(topic))
     return key !== undefined && (leads || this.sequences.has(key)) ? key : undefined
   }
 
@@ -220,10 +221,10 @@ export class Transfers {
     )
   }
 
-  /** The peer acknowledges a request before it has reached its handler. The new request to a unit is pending too. */
+  /** The peer acknowledges a request before it has reached its handler. The new request is pending too. */
   private mayTrailOrdinary(topic: string): boolean {
     const { association, requests } = this.link
-    return association.ordinary?.outbox.awaitsAck === true || (topic === UNIT_TOPIC && requests.size > 1)
+    return association.ordinary?.outbox.awaitsAck === true || (confirmsMessages(topic) && requests.size > 1)
   }
 
   private release(messages: readonly Outgoing[]): void {
