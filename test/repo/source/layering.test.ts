@@ -56,7 +56,7 @@ const LAYERS: Readonly<Record<string, string>> = {
 
   node: `${BASE} transport messaging cluster bootstrap services operate node:`,
   'node/settings': `${BASE} core/downing transport cluster bootstrap discovery operate node node:`,
-  frameworks: `${BASE} messaging cluster services/topics node node: npm:@nestjs npm:moleculer npm:socket.io-adapter`,
+  frameworks: `${BASE} wire/previous-release messaging cluster services/topics node node: npm:@nestjs npm:moleculer npm:socket.io-adapter`,
   'test-cluster': `${BASE} core transport/memory cluster services node node:`,
   index: `${SERVICE} core detectors transport client bootstrap services operate node`,
   subpaths: `${BASE} core detectors transport messaging cluster node/create-transport test-cluster index`,
