@@ -13,9 +13,7 @@ async function setUp() {
     const result = ms % 2 === 0 ? { value: ms } : { issues: [{ message: 'odd' }] }
     return ms === 0 ? result : sleep(world.time, ms).then(() => result)
   }
-  const type = message<number, number>('timed', {
-    input: { '~standard': { version: 1, vendor: 'test', validate } },
-  })
+  const type = message<number, number>('timed', { input: { '~standard': { version: 1, validate } } })
   const started: number[] = []
   service.handle(type, (ms) => started.push(ms))
   return { world, caller, type, started }
