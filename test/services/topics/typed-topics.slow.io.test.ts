@@ -267,6 +267,9 @@ describe('a direct message to a topic', () => {
       if (read.push(text(bytes)) === 3) break
     }
     await session.flushed()
-    expect([read, back.map(({ bytes }) => text(bytes))]).toEqual([['1', '2', '3'], ['3', '4']])
+    expect([read, back.map(({ bytes }) => text(bytes))]).toEqual([
+      ['1', '2', '3'],
+      ['3', '4'],
+    ])
   })
 })
