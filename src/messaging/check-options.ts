@@ -1,9 +1,9 @@
 /** Validates the `messaging` options and applies their defaults. */
 
 import { flag, integer } from '../options/checks.js'
+import { refuseGenerator } from '../options/generator.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { namesOf, type Reader } from '../options/reader.js'
-import { refuseGenerator } from './dispatch/results.js'
 import { MESSAGING_LIMITS as LIMITS } from './limits.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from './options.js'
 import type { Handler } from './types.js'

@@ -1,11 +1,12 @@
 /** `withCodec`: wraps a byte messaging API so that it sends and receives values. */
 
 import { refuseOptions } from '../options/argument.js'
+import { refuseGenerator } from '../options/generator.js'
 import { type Codec, decodeValue, encodeValue } from './codecs/codec.js'
 import { type TypedStream, typedStream } from './codecs/typed-stream.js'
 import { decodeStream, encodeStream, MESSAGE_BYTES_MAX } from './codecs/value-stream.js'
 import { readsAtOnce } from './dispatch/lending.js'
-import { isSource, refuseGenerator } from './dispatch/results.js'
+import { isSource } from './dispatch/results.js'
 import type { HandleOptions } from './flow/handle-options.js'
 import { NO_HEADERS } from './headers.js'
 import type {

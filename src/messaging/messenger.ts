@@ -4,6 +4,7 @@
  */
 
 import { refuseOptions, withoutOptions } from '../options/argument.js'
+import { refuseGenerator } from '../options/generator.js'
 import { Reader } from '../options/reader.js'
 import type { Payload } from './bytes.js'
 import { checkRequest, checkSend, checkStream, hasOnlyTimeout } from './call-options.js'
@@ -18,7 +19,6 @@ import { payloadOf } from './codecs/shape.js'
 import { openStream, type StreamTopic, streamHandlerOf } from './codecs/typed-stream.js'
 import { MESSAGE_BYTES_MAX } from './codecs/value-stream.js'
 import type { Interceptor } from './dispatch/interceptors.js'
-import { refuseGenerator } from './dispatch/results.js'
 import { isSystemTopic, type TopicTable } from './dispatch/topics.js'
 import { about } from './failures.js'
 import { HANDLE_NAMES, type HandleOptions, readHandleOptions } from './flow/handle-options.js'

@@ -1,19 +1,11 @@
 /** The rules that keep a call from ending well without the result of its handler. */
 import { SkeinError } from '../../errors.js'
-import { refusal } from '../../options/invalid-option.js'
 
 export type Source<Value = unknown> = AsyncIterable<Value> | (Iterable<Value> & object)
 
 export function isSource(value: unknown): value is Source {
   if (typeof value !== 'object' || value === null) return false
   return Symbol.asyncIterator in value || Symbol.iterator in value
-}
-
-/** Throws `ERR_SKEIN_INVALID_OPTION` for a generator function, whose body would never run. */
-export function refuseGenerator(handler: unknown, path = 'handler'): void {
-  if (!String(Object(handler)[Symbol.toStringTag]).endsWith('GeneratorFunction')) return
-  const expected = 'a plain or async function. Only handleStream() sends the values that a generator yields'
-  throw refusal(path, '(a generator function)', expected)
 }
 
 /** Returns the responses in the awaited result of a stream handler. Throws for a value that is not iterable. */

@@ -10,12 +10,12 @@ import {
   withOutputRules,
 } from '../../messaging/codecs/message-type.js'
 import { payloadOf } from '../../messaging/codecs/shape.js'
-import { refuseGenerator } from '../../messaging/dispatch/results.js'
 import { noteUnitType } from '../../messaging/dispatch/subject.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { refusedInput } from '../../messaging/invalid-message.js'
 import type { HandlerContext } from '../../messaging/types.js'
 import { callable, flag } from '../../options/checks.js'
+import { refuseGenerator } from '../../options/generator.js'
 import type { Hint } from '../../options/hint.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'

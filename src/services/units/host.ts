@@ -1,8 +1,8 @@
 /** `host`: a named unit whose state is persisted across owners and restarts. */
 
-import { refuseGenerator } from '../../messaging/dispatch/results.js'
 import { optionsObject } from '../../options/argument.js'
 import { callable, flag, integer } from '../../options/checks.js'
+import { refuseGenerator } from '../../options/generator.js'
 import { refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import type { StandBy } from './allocation/offer.js'

@@ -1,7 +1,8 @@
 /** `singleton`: one instance in the cluster, on the oldest member that declares it. */
-import { refuseGenerator } from '../../messaging/dispatch/results.js'
+
 import { isOptionsObject } from '../../options/argument.js'
 import { callable } from '../../options/checks.js'
+import { refuseGenerator } from '../../options/generator.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf } from '../../options/reader.js'
 import { wrapHandler } from './delivery/in-place.js'

@@ -1,5 +1,5 @@
 /** Adapts the `handle` of a declaration with a `state`. All instances share the result, as a method. */
-import { refuseGenerator } from '../../../messaging/dispatch/results.js'
+import { refuseGenerator } from '../../../options/generator.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
 import { wrapHandler } from '../delivery/in-place.js'
