@@ -4,13 +4,8 @@ import { createServer } from 'node:http'
 import { joinCluster, keepMajority, message } from 'skein'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
-const cluster = await joinCluster({
-  name: 'cache',
-  listen,
-  secret,
-  seeds: SEEDS.split(','),
-  downing: keepMajority(),
-})
+const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const cluster = await joinCluster({ name: 'cache', ...options })
 const cache = new Map<string, string>()
 const forget = message<string>('cache.forget')
 cluster.handle(forget, (key) => cache.delete(key))

@@ -5,13 +5,8 @@ import { WebSocketServer } from 'ws'
 import { z } from 'zod'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
-const cluster = await joinCluster({
-  name: 'chat',
-  listen,
-  secret,
-  seeds: SEEDS.split(','),
-  downing: keepMajority(),
-})
+const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const cluster = await joinCluster({ name: 'chat', ...options })
 const chat = cluster.topic('chat', z.string())
 const server = new WebSocketServer({ host: '127.0.0.1', port: Number(PORT), maxPayload: 4096 })
 server.on('listening', () => console.log('serving %j', server.address()))

@@ -3,13 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { dispatch, joinCluster, keepMajority, message, on } from 'skein'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret } = process.env
-const cluster = await joinCluster({
-  name: 'feed',
-  listen,
-  secret,
-  seeds: SEEDS.split(','),
-  downing: keepMajority(),
-})
+const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const cluster = await joinCluster({ name: 'feed', ...options })
 const whoPolls = message<void, { nodeId: string; fence: number }>('poller.who')
 
 cluster.singleton('poller', {

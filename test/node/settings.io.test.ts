@@ -256,7 +256,7 @@ it.each([
   'CHANGE_ME_BEFORE_USE',
   `${SECRET} # new`,
   '{{ .Values.secret }}',
-  ...['#rotated-2026-01-01', '#TODO:rotate-this-one', '#Production_Secret', '//old-secret-below'],
+  ...['#rotated-2026-01-01', '#NOTE:rotate-this-one', '#Production_Secret', '//old-secret-below'],
   // biome-ignore lint/suspicious/noTemplateCurlyInString: a substitution that did not happen
   ...['prod-${CLUSTER_SECRET}', '${env:CLUSTER_SECRET}', '${ssm:/orders/secret}', '${CLUSTER_SECRET:+x}'],
   ...['#{CLUSTER_SECRET}#', '__CLUSTER_SECRET__', '@CLUSTER_SECRET@', '$cluster_secret_name'],

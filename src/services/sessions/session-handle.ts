@@ -27,20 +27,20 @@ export class SessionHandle implements Session {
     return this.#session.writableNeedDrain
   }
 
-  send(topic: string | AnyMessageType, value: unknown): boolean {
-    return this.#session.send(topic, value)
+  send(topic: string | AnyMessageType, value: unknown, extra?: unknown): boolean {
+    return this.#session.send(topic, value, extra)
   }
 
-  drain(): Promise<void> {
-    return this.#session.drain()
+  drain(extra?: unknown): Promise<void> {
+    return this.#session.drain(extra)
   }
 
-  flushed(): Promise<void> {
-    return this.#session.flushed()
+  flushed(extra?: unknown): Promise<void> {
+    return this.#session.flushed(extra)
   }
 
-  stored(): Promise<void> {
-    return this.#session.stored()
+  stored(extra?: unknown): Promise<void> {
+    return this.#session.stored(extra)
   }
 
   moveTo(to: SessionTarget): Promise<void> {
