@@ -35,10 +35,7 @@ class FormWalk {
     this.#path.push(key)
     const { toJSON, then } = value as Fields
     const choosesForm =
-      typeof toJSON === 'function' &&
-      typeof then !== 'function' &&
-      !types.isDate(value) &&
-      !ArrayBuffer.isView(value)
+      typeof toJSON === 'function' && typeof then !== 'function' && toJSON !== builtInToJson(value)
     const form = this.#form(choosesForm ? toJSON.call(value, String(key)) : value)
     this.#path.pop()
     return form
@@ -60,10 +57,7 @@ class FormWalk {
       return copy
     }
     if (isIterator(value)) return this.#refuse('an iterator: collect its values in an array')
-    const prototype = Object.getPrototypeOf(value)
-    // The `Object.prototype` of any realm has no prototype.
-    if (prototype === null || Object.getPrototypeOf(prototype) === null) return this.#withFields(value, {})
-    return this.#instance(value)
+    return isPlain(value) ? this.#withFields(value, {}) : this.#instance(value)
   }
 
   #instance(value: object): unknown {
@@ -124,6 +118,21 @@ class FormWalk {
       )
     throw new TypeError(`value${steps.join('').slice(0, PATH_LENGTH_MAX)} is ${fault}`)
   }
+}
+
+/** Dates and buffers travel as they are, unless a subclass or the object itself replaces this method. */
+function builtInToJson(value: unknown): unknown {
+  if (!types.isDate(value)) return Buffer.prototype.toJSON
+  // Find the `Date.prototype` of the value's realm.
+  let base = value
+  while (!isPlain(base)) base = Object.getPrototypeOf(base)
+  return base.toJSON
+}
+
+function isPlain(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value)
+  // The `Object.prototype` of any realm has no prototype.
+  return prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
 function isIterator(value: object): boolean {

@@ -163,6 +163,25 @@ describe('a value that JSON would change', () => {
     deepStrictEqual(arriving({ hidden }), { hidden: seen })
   })
 
+  it('obeys the toJSON with which a date or bytes hide their content', () => {
+    class Key extends Uint8Array {
+      toJSON = () => 'hidden'
+    }
+    class Birthday extends Date {
+      override toJSON() {
+        return 'hidden'
+      }
+    }
+    const salt = Object.assign(Buffer.from('secret'), { toJSON: () => 'hidden' })
+    const plainSubclass = new (class extends Date {})(0)
+    deepStrictEqual(arriving([new Key(1), new Birthday(0), salt, plainSubclass]), [
+      'hidden',
+      'hidden',
+      'hidden',
+      new Date(0),
+    ])
+  })
+
   it('omits the stack and the hidden properties of an error', () => {
     const error = Object.assign(new TypeError('wrong', { cause: 'secret' }), { user: new User() })
     Object.defineProperty(error, 'code', { value: 'secret' })
