@@ -1,5 +1,5 @@
 /**
- * Reads version 15 of V8's serialization format on Bun, which has no V8. It covers the output of
+ * Reads version 15 of V8's serialization format on Bun and in sandboxes. It covers the output of
  * `writeStructured` and of Node's own serializer. Invalid bytes throw.
  */
 import { ERROR_TAGS, FORMAT_VERSION, REGEXP_FLAGS, VIEW_TYPES } from './structured-writer.js'

@@ -12,8 +12,14 @@ import { type ErrorProperties, FORMAT_VERSION, isError, writeStructured } from '
 /** V8's encoding of `null`. The reader appends it, because V8 does not tell whether more values follow. */
 const END = 0x30
 
-/** Bun's `DefaultDeserializer` only throws. */
-const Deserializer = process.versions['bun'] === undefined ? DefaultDeserializer : StructuredReader
+/**
+ * Bun's `DefaultDeserializer` only throws. That of Node.js creates objects in the main realm, so in a sandbox such as
+ * Jest's they would fail `instanceof Date`.
+ */
+const Deserializer =
+  process.versions['bun'] === undefined && DefaultDeserializer instanceof Function
+    ? DefaultDeserializer
+    : StructuredReader
 
 export const STRUCTURED_CODEC = {
   name: 'structured',

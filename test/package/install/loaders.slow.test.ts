@@ -71,6 +71,23 @@ test.each([
   expectJestToPass(`service.test.${extension}`, [IMPORTS[extension], SERVICE, body].join('\n'), ...flags)
 })
 
+test("under Jest, received values belong to the test's realm", () => {
+  expectJestToPass(
+    'realm.test.cjs',
+    `const { createTransport, message } = require('skein')
+    test.each(['json', 'structured'])('%s', async (encoding) => {
+      const echo = message('echo', { encoding })
+      const [service, caller] = [await createTransport({ listen: '127.0.0.1:0' }), await createTransport()]
+      service.handle(echo, (value) => value)
+      const sent = [new Date(0), new Map([[1, {}]]), new Set(), new RangeError('too far'), Buffer.from('a')]
+      const received = await caller.request(service.address, echo, sent)
+      await Promise.all([caller.close(), service.close()])
+      sent.forEach((part, at) => expect(received[at]).toBeInstanceOf(part.constructor))
+      expect(received).toStrictEqual(sent)
+    })`,
+  )
+})
+
 test.each(MOMENTS)("a test cluster runs with Jest's fake timers installed %s skein loads", (moment) => {
   expectJestToPass(`${moment}.test.cjs`, suiteOf(moment, 'jest.useFakeTimers()', 'require'))
 })
