@@ -10,6 +10,7 @@ import {
 } from '../../messaging/codecs/message-type.js'
 import { checkTopic } from '../../messaging/dispatch/topics.js'
 import type { Sender } from '../../messaging/messaging.js'
+import { SHUTDOWN_LIMITS } from '../../messaging/shutdown/limits.js'
 import { refuseOptions, withoutOptions } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { inCleanContext } from '../../platform/async-context.js'
@@ -73,7 +74,8 @@ export interface Session extends AsyncDisposable {
   moveTo(to: SessionTarget): Promise<void>
   /**
    * Ends the session and drops its unacknowledged messages, so await `flushed()` first. A durable session
-   * keeps them on disk instead, and sends them when it is reopened.
+   * keeps them on disk instead, and sends them when it is reopened. `await using` first gives the messages of a
+   * session that is not durable up to 20 s.
    */
   close(): Promise<void>
 }
@@ -267,7 +269,15 @@ export class ReliableSession implements Session, StoreOwner {
     await this.store?.settled()
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
+    // A durable outbox keeps its messages.
+    if (this.store === undefined && this.outbox.messages > 0) {
+      const limit = new Deadline(() => void this.close())
+      this.owner.set(limit, this.owner.clock.nowMs() + SHUTDOWN_LIMITS.timeoutMs)
+      // It rejects if the session ends first, which reports the messages.
+      await this.emptied().catch(() => {})
+      this.owner.clear(limit)
+    }
     return this.close()
   }
 

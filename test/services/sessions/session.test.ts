@@ -147,6 +147,26 @@ describe('the end', () => {
     await expect(session.stored()).rejects.toEqual(errorOf('INVALID_OPTION', { path: 'durable' }))
   })
 
+  it.each([
+    ['until its messages are handled', 2, []],
+    ['for 20 s, and then gives its messages back', 1, [2]],
+  ])('by `await using` waits %s', async (_, handled, lost) => {
+    const returned: number[] = []
+    const { session, send, acknowledge, runFor } = await opened({
+      onUndelivered: ({ sequence }) => returned.push(sequence),
+    })
+    send()
+    send()
+    const disposed = Promise.resolve(session[Symbol.asyncDispose]())
+    runFor(19_999)
+    expect(await isSettled(disposed)).toBe(false)
+    acknowledge(handled)
+    if (lost.length > 0) runFor(1)
+    await disposed
+    expect(returned).toEqual(lost)
+    expect(send).toThrow(errorOf('SESSION_ENDED'))
+  })
+
   it('reports every message even if the listener throws', async () => {
     const { session, send } = await opened({
       onUndelivered: ({ sequence }) => {
@@ -155,7 +175,7 @@ describe('the end', () => {
     })
     send()
     send()
-    const errors = await uncaughtErrorsOf(() => session[Symbol.asyncDispose](), 2)
+    const errors = await uncaughtErrorsOf(() => session.close(), 2)
     expect(errors).toEqual([new Error('of 1'), new Error('of 2')])
   })
 
