@@ -88,6 +88,11 @@ export function isHandlerContext(value: unknown): boolean {
   return typeof Object(value).remainingMs === 'function' || ('from' in value && 'topic' in value)
 }
 
+/** A subscriber's context has no signal. A copy of a context has lost its getters, and with them its signal. */
+function isSubscriberContext(value: object): boolean {
+  return 'from' in value && 'topic' in value && 'certificate' in value
+}
+
 /**
  * Applies the rule, and returns the options or an empty object. A handler's context is valid in a call that takes
  * its `signal` or its `headers`. Throws `ERR_SKEIN_INVALID_OPTION`.
@@ -96,7 +101,7 @@ export function checkOptions<T>(given: T, known: readonly string[], callbackAdvi
   // As in `fetch`, a controller stands for `{ signal }`.
   if (given instanceof AbortController && known.includes('signal')) return given
   const options = optionsObject(given, known, callbackAdvice)
-  if (!isHandlerContext(options)) refuseUnknownKeys(options, known, '')
+  if (!isHandlerContext(options) && !isSubscriberContext(options)) refuseUnknownKeys(options, known, '')
   else if (!known.includes('signal') && !known.includes('headers'))
     throw refusal('options', "(a handler's context)", `an object, such as { ${known[0]} }`)
   return options

@@ -11,9 +11,11 @@ interface ForeignName {
 
 const FOREIGN_NAMES: readonly ForeignName[] = [
   {
-    names: ['ondispose'],
+    // The first fields of a context's copy, and of a lock.
+    names: ['from', 'name', 'fence'],
     meant: [],
-    advice: 'Remove it: `await using` calls shutdown(). For an abrupt end, call close()',
+    advice:
+      'Do not pass a lock, or a copy of a context, as options. Pass what the call needs, such as { parent: context } or { signal }',
   },
   {
     names: ['metadata', 'meta', 'header', 'headers'],
@@ -84,6 +86,11 @@ const FOREIGN_NAMES: readonly ForeignName[] = [
   { names: ['interceptors'], meant: [], advice: 'Add an interceptor with use()' },
   { names: ['nx', 'ifavailable'], meant: [], advice: 'To take a lock only if it is free, call tryLock()' },
 ]
+
+/** What to expect in the place of an option that another means has replaced. */
+export const REPLACED_OPTIONS: ReadonlyMap<string, string> = new Map([
+  ['onDispose', 'no such option. Remove it: `await using` calls shutdown(). For an abrupt end, call close()'],
+])
 
 /** A call has one of these. The advice does not suit the settings of a node or a store. */
 const CALL_NAMES = ['headers', 'signal', 'parent']

@@ -62,7 +62,11 @@ export function resolveCall<Options extends CallOptions>(
 export function parentOf(given: Parent | undefined): Parent | undefined {
   if (given === undefined || given === null) return undefined
   if (!isHandlerContext(given) || typeof given.signal?.addEventListener !== 'function')
-    throw refusal('parent', redacted(given), "a handler's context, which the handler gets after the value")
+    throw refusal(
+      'parent',
+      redacted(given),
+      "a handler's context, which the handler gets after the value. For a lock, pass { signal }. In a subscriber, omit parent",
+    )
   return given[CURRENT_TURN] === undefined ? given : given[CURRENT_TURN].request
 }
 

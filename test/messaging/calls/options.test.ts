@@ -96,6 +96,20 @@ describe("a handler's context as options", () => {
     )
     expect(tenants).toEqual(['anna'])
   })
+
+  it('passes on the headers of a publication', async () => {
+    const test = await testCluster(1)
+    const [node] = test.nodes
+    const tenants: string[] = []
+    node.handle(whose, (_, { headers }) => headers['tenant']!)
+    const topic = node.topic('news')
+    topic.subscribe(async (_, context) =>
+      tenants.push(await node.request(node.self, whose, undefined, context)),
+    )
+    topic.publish('', { headers: { tenant: 'anna' } })
+    await test.advance(100)
+    expect(tenants).toEqual(['anna'])
+  })
 })
 
 it.each([
