@@ -34,8 +34,16 @@ export interface Pruned {
   readonly isUncertain: boolean
 }
 
-/** Copies `given` without each field that `result` lacks and whose path `removes` accepts. */
-export function prune(given: unknown, result: unknown, removes: (path: string) => boolean): Pruned {
+/**
+ * Copies `given` without each field that `result` lacks and whose path `removes` accepts. If `standIn` is set, it
+ * replaces those fields instead.
+ */
+export function prune(
+  given: unknown,
+  result: unknown,
+  removes: (path: string) => boolean,
+  standIn?: unknown,
+): Pruned {
   const copies = new Pairs<unknown>()
   const absent = new Set<string>()
   let [hasRemoved, isUncertain] = [false, false]
@@ -60,7 +68,8 @@ export function prune(given: unknown, result: unknown, removes: (path: string) =
         )
         if (name === '__proto__') Object.defineProperty(copy, name, { value: field, enumerable: true })
         else copy[name] = field
-      } else [hasRemoved, isUncertain] = [true, isUncertain || isInHidden]
+      } else if (standIn !== undefined) copy[name] = standIn
+      else [hasRemoved, isUncertain] = [true, isUncertain || isInHidden]
     }
     return copy
   }
@@ -106,6 +115,15 @@ export function differences(first: unknown, second: unknown): Set<string> {
   return paths
 }
 
+/** True if a value has a function or an instance of a class. Both can hold data that `differences` does not see. */
+export function mayHideData(value: unknown, visited = new Set<object>()): boolean {
+  if (!isObject(value) || visited.has(value)) return typeof value === 'function'
+  visited.add(value)
+  if (!isList(value) && !hasFields(value)) return false
+  if (isInstance(value)) return true
+  return (isList(value) ? [...value] : Object.values(value)).some((part) => mayHideData(part, visited))
+}
+
 /** A map from an object and its counterpart. */
 class Pairs<Value> {
   readonly #values = new Map<object, Map<unknown, Value>>()
@@ -138,11 +156,10 @@ function hasFields(value: object): boolean {
 /** True for a function, and for an instance of a class that has only private fields. */
 function hidesContent(value: unknown): boolean {
   if (!isObject(value)) return typeof value === 'function'
+  return isInstance(value) && Object.keys(value).length === 0
+}
+
+function isInstance(value: object): boolean {
   const prototype = Object.getPrototypeOf(value)
-  return (
-    prototype !== Object.prototype &&
-    prototype !== null &&
-    hasFields(value) &&
-    Object.keys(value).length === 0
-  )
+  return prototype !== Object.prototype && prototype !== null && hasFields(value)
 }

@@ -7,7 +7,7 @@
  */
 import { andThen, type NowOrLater } from '../../platform/now-or-later.js'
 import type { MessageIssue } from '../invalid-message.js'
-import { differences, isJsonPart, prune } from './field-walks.js'
+import { differences, isJsonPart, mayHideData, prune } from './field-walks.js'
 
 /** The most fields that are tested one by one for one value, and the most that are remembered as needed. */
 const TESTED_PATHS_MAX = 256
@@ -58,8 +58,9 @@ export class KnownFields {
     const result = yield this.#validateCopy(given)
     if (this.#steps.isJson && isJsonPart(given, result)) return given
     const trial = { given, result, generated: new Set<string>() }
-    let pruned = prune(given, result, (path) => !this.#needed.has(path))
-    if (pruned.hasRemoved && !(yield* this.#hasSameResult(pruned.value, trial))) {
+    const isUnneeded = (path: string) => !this.#needed.has(path)
+    let pruned = prune(given, result, isUnneeded)
+    if (pruned.hasRemoved && !(yield* this.#canOmit(isUnneeded, pruned.value, trial))) {
       const unknown = yield* this.#findUnknown(trial)
       pruned = prune(given, result, (path) => unknown.has(path))
     }
@@ -80,13 +81,24 @@ export class KnownFields {
       if (++tests > TESTED_PATHS_MAX) throw this.#steps.refuse([RESHAPED])
       unknown.add(path)
       const pruned = prune(given, result, isUnknown)
-      if (yield* this.#hasSameResult(pruned.value, trial)) absent = pruned.absent
+      if (yield* this.#canOmit(isUnknown, pruned.value, trial)) absent = pruned.absent
       else {
         unknown.delete(path)
         if (this.#needed.size < TESTED_PATHS_MAX) this.#needed.add(path)
       }
     }
     return unknown
+  }
+
+  /**
+   * True if the schema can do without the fields that `candidate` lacks. A private field or a closure may have taken
+   * an optional one unseen. So for such a result, the schema must also accept an invalid value in their place.
+   */
+  *#canOmit(omits: (path: string) => boolean, candidate: unknown, trial: Trial): Validations<boolean> {
+    if (!(yield* this.#hasSameResult(candidate, trial))) return false
+    const { given, result } = trial
+    if (!mayHideData(result)) return true
+    return yield* this.#hasSameResult(prune(given, result, omits, Number.NaN).value, trial)
   }
 
   /** Ignores the parts of the result that also differ between two runs on the same value. */

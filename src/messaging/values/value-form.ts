@@ -20,6 +20,13 @@ export function valueForm(value: unknown, defersRefusal = false): unknown {
   return new FormWalk(defersRefusal).formAt('', value)
 }
 
+/** Returns the fault of the part at `path`, if a function stands in for that part or for one around it. */
+export function faultAt(form: unknown, path: readonly PropertyKey[]): string | undefined {
+  let part = form
+  for (const key of path) if (typeof part === 'object') part = (part as Fields | null)?.[key]
+  return typeof part === 'function' ? FAULTS.get(part) : undefined
+}
+
 class FormWalk {
   readonly #copies = new Map<object, unknown>()
   /** The first key is that of the whole value, which is empty. */
@@ -56,6 +63,7 @@ class FormWalk {
       copy.length = value.length
       return copy
     }
+    if (Object(JSON).isRawJSON?.(value)) return JSON.parse(JSON.stringify(value))
     if (isIterator(value)) return this.#refuse('an iterator: collect its values in an array')
     return isPlain(value) ? this.#withFields(value, {}) : this.#instance(value)
   }

@@ -33,6 +33,7 @@ class Money {
 
 const Cents = z.number().transform((euros) => 100 * euros)
 const Renamed = z.object({ user_name: z.string().optional() }).transform((row) => ({ name: row.user_name }))
+const Priced = z.object({ cents: z.number().optional() })
 let turn = 0
 
 describe.each(['json', 'structured'] as const)('with the encoding %s', (encoding) => {
@@ -53,6 +54,17 @@ describe.each(['json', 'structured'] as const)('with the encoding %s', (encoding
       'a generated field',
       z.object({ n: z.number() }).transform(({ n }) => ({ n, id: randomUUID() })),
       { n: 1 },
+    ],
+    ['a field in a closure', Priced.transform(({ cents }) => ({ price: () => cents })), { cents: 1 }],
+    [
+      'a private field',
+      Priced.transform(({ cents }) => Object.assign(new Money(cents), { id: 1 })),
+      { cents: 1 },
+    ],
+    [
+      'a nested private field',
+      Priced.transform(({ cents }) => ({ price: [new Money(cents)] })),
+      { cents: 1 },
     ],
     ['a renamed field', Renamed, { user_name: 'a' }],
     ['an async renaming', Renamed.transform(async (user) => [user]), { user_name: 'a' }],
@@ -111,11 +123,22 @@ describe.each(['json', 'structured'] as const)('with the encoding %s', (encoding
   })
 
   it('fails if it cannot tell whether the schema needs a field', async () => {
-    const output = z.object({ cents: z.number().optional() }).transform(({ cents }) => new Money(cents))
+    const output = z.object({ cents: z.any().optional() }).transform(({ cents }) => new Money(cents))
     await expect(senderOf(output, encoding)({ cents: 1 })).rejects.toThrow(
       'Move that transform out of the schema',
     )
   })
+})
+
+it.each([
+  [{ rows: [Promise.resolve({ id: 1 })] }, 'a promise: await it'],
+  [{ rows: [new Money()] }, 'Money that has no public fields'],
+])('names the part of %o that cannot travel', async (value, fault) => {
+  for (const output of [
+    z.object({ rows: z.array(z.object({ id: z.number() })) }),
+    type({ rows: type({ id: 'number' }).array() }),
+  ])
+    await expect(senderOf(output)(value)).rejects.toThrow(fault)
 })
 
 it('validates the value that the caller would get', async () => {

@@ -182,6 +182,10 @@ describe('a value that JSON would change', () => {
     ])
   })
 
+  it.runIf('rawJSON' in JSON)('sends raw JSON as the value that it stands for', () => {
+    deepStrictEqual(arriving({ cents: Object(JSON).rawJSON('12.50') }), { cents: 12.5 })
+  })
+
   it('omits the stack and the hidden properties of an error', () => {
     const error = Object.assign(new TypeError('wrong', { cause: 'secret' }), { user: new User() })
     Object.defineProperty(error, 'code', { value: 'secret' })
