@@ -354,6 +354,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     const untilMs = clock.nowMs() + SHUTDOWN_LIMITS.timeoutMs
     const isOver = () => this.#closing !== undefined || clock.nowMs() >= untilMs
     const isBusy = () =>
+      user.heldCalls.size > 0 ||
       ownRequests(user).some(({ topic }) => !isSystemTopic(topic)) ||
       [...this.#shardRouters.values()].some(({ post }) => post.hasWaiting)
     while (!isOver() && isBusy()) await sleep(clock, MESSAGING_LIMITS.drainPollMs)

@@ -324,7 +324,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
       defer,
     })
     const hasOtherWork = () =>
-      this.#bound === undefined || this.#closing !== undefined || this.#routers.holdsCalls
+      this.#bound === undefined || this.#closing !== undefined || endpoint.heldCalls.size > 0
     if (isInBackground) this.#hold = new ProcessHold(endpoint, hasOtherWork)
     this.serve(this.#endpoint.topics, (to) => this.#linkTo(to))
   }

@@ -13,6 +13,7 @@ import { joinWithDependencies } from '../../src/node/join-cluster.js'
 import { DefaultLogger } from '../../src/options/default-logger.js'
 import type { TestCluster } from '../../src/subpaths/testing.js'
 import { addressOf, World, work } from '../messaging/instances/world.js'
+import { codeOf } from '../support/errors.js'
 import { sourcesOn, testCluster } from '../support/test-cluster.js'
 
 const note = message<number, void>('note')
@@ -190,6 +191,67 @@ describe('the end of an `await using` block', () => {
     }
     await test.advanceUntil(script())
     expect([await answer, heard]).toEqual(['done', [7]])
+  })
+})
+
+describe('a message that a router holds', () => {
+  async function afterFirstDial() {
+    const world = new World()
+    const caller = await world.start()
+    const letters = lettersOf(caller)
+    const router = caller.router('a:7355')
+    router.send(work, { id: 1 })
+    const request = codeOf(router.request(work, { id: 2 }))
+    router.send(work, { id: 3 })
+    expect(await world.settle(request, 100)).toBe('ERR_SKEIN_UNREACHABLE')
+    return { world, caller, router, letters }
+  }
+
+  it.each([500, 3000, 6000, 8500])('reaches a service that starts after %i ms', async (delayMs) => {
+    const { world, caller, letters } = await afterFirstDial()
+    const closed = caller.shutdown()
+    await world.run(delayMs)
+    await world.instance('a')
+    expect(await world.settle(closed)).not.toHaveProperty('cutOff')
+    expect([world.handled.map(({ id }) => id), letters]).toEqual([[1, 3], []])
+  })
+
+  it('makes no later call wait, and becomes a dead letter after 10 s', async () => {
+    const { world, router, letters } = await afterFirstDial()
+    expect(await codeOf(router.request(work, {}))).toBe('ERR_SKEIN_UNREACHABLE')
+    expect(() => router.send(work, {})).toThrow('no instance')
+    await world.run(9000)
+    expect(letters).toEqual([])
+    await world.run(1500)
+    expect(letters).toMatchObject([{ reason: 'unreachable' }, { reason: 'unreachable' }])
+  })
+
+  it('does not wait for a service that rejects the caller', async () => {
+    const world = new World()
+    await world.instance('a', { name: 'other' })
+    const caller = await world.start()
+    caller.router('a:7355').send(work, {})
+    expect(await world.settle(caller.shutdown(), 1500)).toMatchObject({ cutOff: ['work'] })
+  })
+
+  it.each(['member', 'client'])('delays the disposal of a %s until a member has the role', async (kind) => {
+    const heard: number[] = []
+    await using test = await testCluster(2, {
+      setup: (node) => void node.handle(note, (id) => void heard.push(id)),
+    })
+    const { options, host } = placeOf(test)
+    const connect = () =>
+      connectWithEnvironment(
+        { ...options, contacts: [test.nodes[0].self.address] },
+        { ...host.sources, clock: host.clock },
+      )
+    const sender = kind === 'member' ? test.nodes[1] : await test.advanceUntil(connect())
+    sender.router('late', { waitForReady: true }).send(note, 7)
+    const disposed = Promise.resolve(sender[Symbol.asyncDispose]())
+    await test.advance(3000)
+    await test.add({ roles: ['late'] })
+    await test.advanceUntil(disposed)
+    expect(heard).toEqual([7])
   })
 })
 

@@ -89,7 +89,7 @@ export class InstanceSet implements RoutedTargets {
   readonly state = (): RoutedState => this.#current().state
 
   get isPending(): boolean {
-    return !this.held.isEmpty || (this.#current().available.size === 0 && this.#mayBecomeAvailable())
+    return this.#current().available.size === 0 ? this.#mayBecomeAvailable() : !this.held.isEmpty
   }
 
   get isSettling(): boolean {
@@ -299,6 +299,8 @@ export class InstanceSet implements RoutedTargets {
       this.#plane.set(this.#update, this.#spreadUntilMs)
     this.#ports.onMembersChanged()
     this.#ports.onUpdate()
-    if (!isSettling) this.held.releaseAll()
+    if (isSettling) return
+    if (isAvailable || this.isRejected) this.held.releaseAll()
+    else this.held.releaseAwaited()
   }
 }

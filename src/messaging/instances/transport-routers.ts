@@ -6,7 +6,6 @@ import type { Logger } from '../../options/types.js'
 import type { TransportEvent } from '../../transport/transport.js'
 import { DISTANCE, type Distance, type Reach } from '../peers/local-reachability.js'
 import { StallReach } from '../peers/stalled-lanes.js'
-import type { HeldCalls } from '../routing/held-calls.js'
 import type { AvoidedMember, Pool } from '../routing/pools.js'
 import { type RouterPorts, routerPorts } from '../routing/ports.js'
 import { createRouterOver, type Router } from '../routing/router.js'
@@ -77,24 +76,6 @@ export class TransportRouters implements Reach {
   /** An instance with a blocked event loop is alive, so it still gets the calls that no other can take. */
   distanceOf(uid: Uid): Distance {
     return this.#table.isStalled(uid) ? DISTANCE.lost : this.#stalls.distanceOf(uid)
-  }
-
-  /** True while one-way messages wait for an instance. */
-  get holdsMessages(): boolean {
-    return this.#held().some((held) => held.hasMessages)
-  }
-
-  /** True while calls of any kind wait for an instance. */
-  get holdsCalls(): boolean {
-    return this.#held().some((held) => !held.isEmpty)
-  }
-
-  /** Calls wait for a first lookup or connection, or because of `waitForReady`. */
-  #held(): HeldCalls[] {
-    return [...this.#shared.values()].flatMap(({ instances, pools }) => [
-      instances.held,
-      ...[...pools.values()].flatMap(([pool]) => pool.readyCalls?.held ?? []),
-    ])
   }
 
   statuses(): RouterStatus[] {

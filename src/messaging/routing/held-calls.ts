@@ -27,8 +27,8 @@ const NO_CHARGE: Charge = { lane: 'ordinary', bytes: 0 }
 const BOUNDS = { ordinary: 'outboxBytesMax', large: 'largeOutboxBytesMax' } as const
 
 export class HeldCalls {
-  /** The functions that let the waiting calls continue, in the order of the calls. */
-  readonly #waiting = new Set<() => void>()
+  /** The functions that let the waiting calls continue, in the order of the calls. True for a one-way message. */
+  readonly #waiting = new Map<() => void, boolean>()
   /** The listeners of pending `drain` calls. */
   readonly #drains = new Set<() => void>()
   /** The calls that wait, or have yet to continue. */
@@ -70,7 +70,12 @@ export class HeldCalls {
   }
 
   releaseAll(): void {
-    for (const release of this.#waiting) release()
+    for (const release of this.#waiting.keys()) release()
+  }
+
+  /** Releases the requests and streams. One-way messages stay, because no caller could repeat them. */
+  releaseAwaited(): void {
+    for (const [release, isMessage] of this.#waiting) if (!isMessage) release()
   }
 
   /** Resolves with the time at which the request continues. Rejects if its signal aborts. */
@@ -97,7 +102,7 @@ export class HeldCalls {
     const copy = new Uint8Array(bytes)
     const copied = options?.headers ? { ...options, headers: { ...options.headers } } : options
     this.#messages += 1
-    void this.#hold(charge, this.#endMs(), undefined, (resolve) => resolve(0)).then(() => {
+    void this.#hold(charge, this.#endMs(), undefined, (resolve) => resolve(0), true).then(() => {
       this.#messages -= 1
       try {
         send(copy, copied)
@@ -162,9 +167,11 @@ export class HeldCalls {
     endMs: number,
     signal: AbortSignal | undefined,
     settle: (resolve: (nowMs: number) => void, reject: (error: unknown) => void) => void,
+    isMessage = false,
   ): Promise<number> {
     const { plane } = this.endpoint
     this.#count += 1
+    this.endpoint.heldCalls.add(this)
     this.#bytes[charge.lane] += charge.bytes
     if (this.#waiting.size === 0) this.onChange()
     return new Promise((resolve, reject) => {
@@ -177,7 +184,7 @@ export class HeldCalls {
         void Promise.resolve().then(() => this.#onContinued(charge))
       }
       const timeout = new Deadline(release)
-      this.#waiting.add(release)
+      this.#waiting.set(release, isMessage)
       plane.writes.onActivity?.()
       plane.set(timeout, endMs)
       whenAborted(signal ?? undefined, release)
@@ -186,6 +193,7 @@ export class HeldCalls {
 
   #onContinued({ lane, bytes }: Charge): void {
     this.#count -= 1
+    if (this.isEmpty) this.endpoint.heldCalls.delete(this)
     this.#bytes[lane] -= bytes
     if (this.#count === this.#waiting.size) this.onChange()
     if (!this.needsDrain) for (const check of this.#drains) check()

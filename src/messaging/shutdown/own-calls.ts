@@ -12,6 +12,11 @@ export function ownRequests({ plane }: MessagingEndpoint): readonly { readonly t
   return [...plane.associations()].flatMap(({ client }) => client.requests.pending())
 }
 
+/** True while one-way messages wait in a router for a member or an instance. */
+export function holdsMessages({ heldCalls }: MessagingEndpoint): boolean {
+  return [...heldCalls].some(({ hasMessages }) => hasMessages)
+}
+
 /** Waits until the queued one-way messages have arrived, or have had their `unreachableTimeoutMs`. */
 export async function deliverQueued(
   endpoint: MessagingEndpoint,

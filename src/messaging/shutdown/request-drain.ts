@@ -11,6 +11,7 @@ import { UNIT_TOPIC } from '../dispatch/topics.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { SHUTDOWN_LIMITS } from './limits.js'
+import { holdsMessages } from './own-calls.js'
 import type { ShutdownHooks } from './shutdown-sequence.js'
 
 export interface DrainPorts {
@@ -86,7 +87,7 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
   })
   shutdown.add('finishLateMessages', (signal) => {
     const mark = work.mark()
-    return until(signal, () => work.isFinished(mark, localMark))
+    return until(signal, () => work.isFinished(mark, localMark) && !ports.endpoints().some(holdsMessages))
   })
   shutdown.add('flushMessages', async (signal) => {
     const endpoints = ports.endpoints()

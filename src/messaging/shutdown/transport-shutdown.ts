@@ -11,7 +11,7 @@ import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { DeadLetter } from '../types.js'
 import { SHUTDOWN_LIMITS } from './limits.js'
-import { deliverQueued, ownRequests } from './own-calls.js'
+import { deliverQueued, holdsMessages, ownRequests } from './own-calls.js'
 import { drainOnShutdown, pollUntil, unanswered } from './request-drain.js'
 import { SHUTTING_DOWN, type ShutdownNotices } from './shutdown-notices.js'
 import { ShutdownSequence } from './shutdown-sequence.js'
@@ -38,8 +38,7 @@ interface ShutdownPorts {
   readonly logger: Logger
   readonly endpoint: MessagingEndpoint
   readonly notices: ShutdownNotices
-  /** `holdsMessages` is true while one-way messages wait for an instance, and `holdsCalls` while any calls do. */
-  readonly routers: { readonly holdsMessages: boolean; readonly holdsCalls: boolean; close(): void }
+  readonly routers: { close(): void }
   /** The node's `close()`, which calls `onClose`. */
   close(): Promise<void>
 }
@@ -115,7 +114,8 @@ export class TransportShutdown {
     const own = this.#hasBegun ? this.#ownRequests().map(({ topic }) => topic) : []
     const unfinished = [...unanswered([endpoint]), ...endpoint.topics.running.topics(), ...own]
     try {
-      while (routers.holdsMessages && clock.nowMs() < endMs) await sleep(clock, MESSAGING_LIMITS.drainPollMs)
+      while (holdsMessages(endpoint) && clock.nowMs() < endMs)
+        await sleep(clock, MESSAGING_LIMITS.drainPollMs)
       routers.close()
       await close(Math.max(0, endMs - clock.nowMs()))
     } finally {
@@ -127,8 +127,8 @@ export class TransportShutdown {
 
   /** Waits for the calls made so far. The application may continue to make others. */
   async #finishOwnCalls(signal: AbortSignal): Promise<void> {
-    const { clock, routers } = this.#ports
-    await pollUntil(clock, signal, () => !routers.holdsCalls)
+    const { clock, endpoint } = this.#ports
+    await pollUntil(clock, signal, () => endpoint.heldCalls.size === 0)
     const earlier = new Set(this.#ownRequests())
     await pollUntil(clock, signal, () => !this.#ownRequests().some((request) => earlier.has(request)))
   }
