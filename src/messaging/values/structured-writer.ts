@@ -251,7 +251,7 @@ class StructuredWriter {
   }
 }
 
-function typeNameOf(value: object): string {
+export function typeNameOf(value: object): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 

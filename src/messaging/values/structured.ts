@@ -7,7 +7,14 @@ import { types } from 'node:util'
 import { DefaultDeserializer } from 'node:v8'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { define, StructuredReader } from './structured-reader.js'
-import { type ErrorProperties, FORMAT_VERSION, isError, writeStructured } from './structured-writer.js'
+import {
+  type ErrorProperties,
+  FORMAT_VERSION,
+  isError,
+  typeNameOf,
+  writeStructured,
+} from './structured-writer.js'
+import { isPlain, refusalAt } from './value-form.js'
 
 /** V8's encoding of `null`. The reader appends it, because V8 does not tell whether more values follow. */
 const END = 0x30
@@ -25,6 +32,42 @@ export const STRUCTURED_CODEC = {
   name: 'structured',
   encode: (value: unknown) => writeStructured(checkDepth(value)),
   decode: (bytes: Uint8Array) => (bytes.length === 0 ? undefined : checkDepth(read(bytes))),
+}
+
+/** Also refuses an object that would arrive as `{}`. Stored state may contain one, and must remain savable. */
+export const STRUCTURED_MESSAGE_CODEC = {
+  ...STRUCTURED_CODEC,
+  encode(value: unknown): Uint8Array {
+    const objects = new Set<object>()
+    checkDepth(value, 1, objects)
+    for (const object of objects) if (isOpaque(object)) throw opaqueFault(value, object)
+    return writeStructured(value)
+  },
+}
+
+/** True for an instance of a class without public fields. */
+function isOpaque(value: object): boolean {
+  if (Array.isArray(value) || isPlain(value) || isError(value)) return false
+  return typeNameOf(value) === 'Object' && Object.keys(value).length === 0
+}
+
+function opaqueFault(value: unknown, opaque: object): TypeError {
+  const what = `an instance of ${opaque.constructor?.name || 'a class'} that has no public fields`
+  return refusalAt(pathTo(opaque, value) ?? [], `${what}: convert it to plain data`)
+}
+
+/** In a `Map` or `Set`, the path has the positions in `[...collection]`. */
+function pathTo(target: object, value: unknown, seen = new Set<object>()): (string | number)[] | undefined {
+  if (value === target) return []
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || seen.has(value))
+    return undefined
+  seen.add(value)
+  const parent = types.isMap(value) || types.isSet(value) ? [...value] : value
+  for (const key of [...Object.keys(parent), ...(isError(parent) ? ['cause', 'errors'] : [])]) {
+    const rest = pathTo(target, Reflect.get(parent, key), seen)
+    if (rest !== undefined) return [/^\d+$/.test(key) ? Number(key) : key, ...rest]
+  }
+  return undefined
 }
 
 function read(bytes: Uint8Array): unknown {

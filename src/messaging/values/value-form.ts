@@ -119,13 +119,15 @@ class FormWalk {
       FAULTS.set(standIn, fault)
       return standIn
     }
-    const steps = this.#path
-      .slice(1)
-      .map((key) =>
-        typeof key === 'string' && IDENTIFIER.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`,
-      )
-    throw new TypeError(`value${steps.join('').slice(0, PATH_LENGTH_MAX)} is ${fault}`)
+    throw refusalAt(this.#path.slice(1), fault)
   }
+}
+
+export function refusalAt(path: readonly (string | number)[], fault: string): TypeError {
+  const steps = path.map((key) =>
+    typeof key === 'string' && IDENTIFIER.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`,
+  )
+  return new TypeError(`value${steps.join('').slice(0, PATH_LENGTH_MAX)} is ${fault}`)
 }
 
 /** Dates and buffers travel as they are, unless a subclass or the object itself replaces this method. */
@@ -137,7 +139,7 @@ function builtInToJson(value: unknown): unknown {
   return base.toJSON
 }
 
-function isPlain(value: object): boolean {
+export function isPlain(value: object): boolean {
   const prototype = Object.getPrototypeOf(value)
   // The `Object.prototype` of any realm has no prototype.
   return prototype === null || Object.getPrototypeOf(prototype) === null

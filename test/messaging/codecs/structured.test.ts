@@ -3,8 +3,10 @@ import { deepStrictEqual } from 'node:assert'
 import { deserialize, serialize } from 'node:v8'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { message } from '../../../src/index.js'
 import { STRUCTURED_CODEC } from '../../../src/messaging/values/structured.js'
 import { StructuredReader } from '../../../src/messaging/values/structured-reader.js'
+import { StateFormat } from '../../../src/services/units/state/state-format.js'
 
 const { encode, decode } = STRUCTURED_CODEC
 const carry = <T>(value: T) => decode(encode(value)) as T
@@ -97,4 +99,33 @@ test.each<[string, unknown]>([
   ['function', Object.assign(new Error('x'), { retry() {} })],
 ])('the sender refuses a %s', (type, value) => {
   expect(() => encode({ nested: [value] })).toThrow(`cannot carry this ${type}`)
+})
+
+class Money {
+  readonly #cents = 5
+  toJSON() {
+    return this.#cents
+  }
+}
+
+const { input, output } = message('order', { encoding: 'structured' })
+
+test.each<[string, unknown]>([
+  ['value', new Money()],
+  ['value.lines[1].price', { lines: [{}, { price: new Money() }] }],
+  ['value["by name"][0][1]', { 'by name': new Map([['a', new Money()]]) }],
+  ['value[0].cause', new Set([new Error('x', { cause: new Money() })])],
+])('a message is refused if %s has only private fields', (path, value) => {
+  for (const coding of [input, output])
+    expect(() => coding.encode(value)).toThrow(`${path} is an instance of Money that has no public fields`)
+})
+
+test('a message may have other objects without fields', () => {
+  const value = [{}, Object.create(null), [], new Map(), new Date(0), new Error(), /a/, new ArrayBuffer(0)]
+  expect(input.encode(value)).toEqual(encode(value))
+})
+
+test('stored state may have an object with only private fields', () => {
+  const bytes = new StateFormat('cart', undefined, 'structured').encode({ price: new Money() }, 'cart')
+  expect(decode(bytes)).toEqual({ price: {} })
 })
