@@ -16,7 +16,7 @@ import { checkHeaders, emptyRecord, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { hasCaller, InterceptedContext } from '../message-context.js'
 import type { BorrowedBytes, Handler, Sender, StreamHandler } from '../types.js'
-import { isSource, yieldResponses } from './results.js'
+import { isSource, withCheckedEnd, yieldResponses } from './results.js'
 import { inCurrentContext, laterInCurrentContext } from './stream-context.js'
 import { withDeclaredErrors } from './stream-errors.js'
 import { type Subject, subjectOf } from './subject.js'
@@ -141,9 +141,10 @@ export class Interceptors {
   aroundStream(handler: StreamHandler, declare?: (thrown: unknown) => unknown): StreamHandler {
     return (incoming, context) => {
       const call = callOf('in', 'stream', { topic: context.topic }, context.from, context.headers)
-      const handled = new CallOutcome(() =>
-        inCurrentContext(handler(incoming, new InterceptedContext(context, call.headers))),
-      )
+      const handled = new CallOutcome(() => {
+        const responses = handler(incoming, new InterceptedContext(context, call.headers))
+        return inCurrentContext(withCheckedEnd(call.topic, responses))
+      })
       const list = this.list.map(
         (interceptor): Interceptor =>
           (_, next) => {

@@ -1,14 +1,17 @@
 /** The rules that keep a call from ending well without the result of its handler. */
+import { types } from 'node:util'
 import { SkeinError } from '../../errors.js'
+import { isBytes, isThenable } from '../bytes.js'
 
 export type Source<Value = unknown> = AsyncIterable<Value> | (Iterable<Value> & object)
 
+/** Bytes are iterable, but are one value. */
 export function isSource(value: unknown): value is Source {
-  if (typeof value !== 'object' || value === null) return false
+  if (typeof value !== 'object' || value === null || isBytes(value)) return false
   return Symbol.asyncIterator in value || Symbol.iterator in value
 }
 
-/** Returns the responses in the awaited result of a stream handler. Throws for a value that is not iterable. */
+/** Returns the responses in the awaited result of a stream handler. Throws for any other value. */
 export function responsesOf(topic: string, result: unknown): Source {
   if (isSource(result)) return result
   if (isUnsent(result)) throw unsentResult(topic)
@@ -46,6 +49,13 @@ export function watchEnd<Value>(source: Source<Value>): {
 /** Yields the responses in the result of a stream handler, which may be a promise. */
 export async function* yieldResponses(topic: string, result: unknown): AsyncGenerator<unknown> {
   if (isUnsent(yield* responsesOf(topic, await result))) throw unsentResult(topic)
+}
+
+/** Makes a handler's generator throw if it ends with a value, which an interceptor's own generator would discard. */
+export function withCheckedEnd(topic: string, result: unknown): unknown {
+  if (types.isGeneratorObject(result)) return yieldResponses(topic, result)
+  if (isSource(result) || !isThenable(result)) return result
+  return Promise.resolve(result).then((late) => withCheckedEnd(topic, late))
 }
 
 /** Closes a source that nobody will read. A `Readable` ignores `return()` before its first step. */

@@ -68,6 +68,9 @@ describe.each([
     ['a promised Readable', async () => Readable.from(['a']), ['a']],
     ['nothing', async () => {}, []],
     ['a number', () => 7, REMOTE],
+    ['a string', () => 'ab', REMOTE],
+    ['a Buffer', () => Buffer.from('ab'), REMOTE],
+    ['a promised Buffer', async () => Buffer.from('ab'), REMOTE],
     ['a promised string', async () => 'a', REMOTE],
     ['returned by a generator', generator, REMOTE],
   ])('is %s', async (_, handler, expected) => {
@@ -78,6 +81,21 @@ describe.each([
     service.use(async (_, next) => await next())
     expect(await outcome()).toEqual(expected)
   })
+
+  it.each([generator, async () => generator()])("passes an interceptor's generator (%#)", async (handler) => {
+    const { world, service, peer } = await pair()
+    service.handleStream(topic, handler as never)
+    service.use(async function* (_, next) {
+      yield* (await next()) as AsyncIterable<unknown>
+    })
+    const error = await world.settle(errorOf(all(peer.stream(topic))))
+    expect(error).toMatchObject({ code: REMOTE, message: expect.stringContaining('which was not sent') })
+  })
+})
+
+it('refuses bytes as the source of a stream of values', async () => {
+  const { peer } = await pair()
+  expect(() => peer.stream(message('values'), Buffer.from('ab'))).toThrow('pass one value as [value]')
 })
 
 it('closes a Readable that a handler returns after its stream was canceled', async () => {
