@@ -107,3 +107,26 @@ it("a parent's deadline replaces the default timeout, and needs no signal", asyn
   expect(await codeOf(node.tryLock('y', { parent: parentWith(0) }))).toBe('ERR_SKEIN_TIMEOUT')
   expect(() => node.election('e', { parent: parentWith(0) })).toThrow('the deadline of its parent has passed')
 })
+
+it("a lock takes each result of a handler's remainingMs() as its timeoutMs", async () => {
+  await using test = await testCluster(2)
+  const [a, b] = test.nodes
+  const held = await test.advanceUntil(b.lock('x'))
+  const outcomes: Record<string, string> = {}
+  const wait = message<string, void>('wait')
+  a.handle(wait, async (name, context) => {
+    if (name === 'expired') await test.sleep(3000)
+    const task = () => {}
+    outcomes[name] = await codeOf(a.withLock('x', task, { timeoutMs: context.remainingMs() }))
+  })
+  for (const name of ['finite', 'expired']) b.request(a.self, wait, name, { timeoutMs: 2000 }).catch(() => {})
+  b.send(a.self, wait, 'infinite')
+  await test.advance(1000)
+  expect(outcomes).toEqual({})
+  await test.advance(3000)
+  expect(outcomes).toEqual({ finite: 'ERR_SKEIN_TIMEOUT', expired: 'ERR_SKEIN_TIMEOUT' })
+  await test.advance(90_000)
+  await test.advanceUntil(held.release())
+  await test.advanceUntil(() => 'infinite' in outcomes)
+  expect(outcomes['infinite']).toBe('resolved')
+})

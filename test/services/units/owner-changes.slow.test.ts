@@ -66,6 +66,21 @@ describe('at a fast failover', () => {
     expect(letters).toMatchObject([{ maybeDelivered: true }])
   })
 
+  it('a call whose type is idempotent is resent, unless the call forbids it', async () => {
+    const { test, owner, flag, handled } = await failover()
+    const repeatable = message<number, void>('set', { idempotent: true })
+    test.cut(owner)
+    const calls = [flag.request(repeatable, 1), flag.request(repeatable, 2, { idempotent: false })].map(
+      outcome,
+    )
+    flag.send(repeatable, 3)
+    flag.send(repeatable, 4, { idempotent: false })
+    await test.advanceUntil(Promise.all(calls))
+    await test.advanceUntil(flag.request(set, 5))
+    expect(handled).toEqual([0, 1, 3, 5])
+    expect(await Promise.all(calls)).toMatchObject(['answered', { maybeHandled: true }])
+  })
+
   it('a delayed call is not handled after the unit has returned', async () => {
     const { test, owner, flag, handled } = await failover()
     let delayMs = 30_000
