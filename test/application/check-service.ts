@@ -26,7 +26,9 @@ export async function checkEveryMemberServes(world: World, { machines }: Fleet):
     if (router === undefined) continue
     const calls = await Promise.all(
       Array.from({ length: CALLS_PER_MEMBER * members.length }, (_, key) =>
-        history.call('request', from, work.topic, ({ id }) => router.request(work, id, { key: String(key) })),
+        history.call('request', from, work.topic, ({ id }) =>
+          router.request(work, new Date(id), { key: String(key) }),
+        ),
       ),
     )
     const unused = members.filter((member) => !calls.some(({ handlings }) => handlings[0]?.by === member))

@@ -3,7 +3,7 @@ import { exportLedgers } from './export.js'
 import type { Fleet } from './fleet.js'
 import type { Call } from './history.js'
 import type { Process } from './process.js'
-import { census, chat, feed, news, notice, pages, task, work } from './services.js'
+import { census, chat, feed, idOf, news, notice, pages, task, work } from './services.js'
 import { enqueue } from './sessions.js'
 import type { Choices, World } from './world.js'
 
@@ -22,7 +22,8 @@ export function serviceActions(world: World, fleet: Fleet, choices: Choices, fro
   const actions = memberActions(world, fleet, choices, from)
   if (node === undefined) return actions
   const publish = (call: Call) => {
-    call.copies = node.topic(topic).publish(call.id)
+    call.copies =
+      topic === task ? node.topic(task).publish(new Date(call.id)) : node.topic(news).publish(call.id)
   }
   if (world.has('topics')) actions.push(() => history.call('publish', from, topic.topic, publish))
   if (session) {
@@ -61,8 +62,8 @@ function memberActions(world: World, fleet: Fleet, choices: Choices, from: Proce
     const { timeoutMs, idempotent } = drawOptions(choices)
     Object.assign(made, { timeoutMs, idempotent: router !== undefined && idempotent })
     const response = router
-      ? router.request(work, made.id, { timeoutMs, idempotent })
-      : sender.request(to, work, made.id, { timeoutMs })
+      ? router.request(work, new Date(made.id), { timeoutMs, idempotent })
+      : sender.request(to, work, new Date(made.id), { timeoutMs })
     expectEcho(made, await response)
   })
   const send = call('send', notice.topic, ({ id }) =>
@@ -77,7 +78,7 @@ function memberActions(world: World, fleet: Fleet, choices: Choices, from: Proce
       () => peer.stream(pages, made.id, { timeoutMs: 60_000 }),
       () => peer.stream(chat, [made.id, made.id]),
     ]
-    for await (const id of kinds[made.id % kinds.length]!()) echoes.push(id)
+    for await (const id of kinds[made.id % kinds.length]!()) echoes.push(idOf(world, id))
     expectEcho(made, echoes)
   })
   return [

@@ -3,8 +3,8 @@ import { message } from '../../src/index.js'
 import type { Process } from './process.js'
 import { rejection, type World } from './world.js'
 
-/** Each message carries the id of its call. */
-export const work = message<number, number, { REJECTED: undefined }>('work', { errors: { REJECTED: true } })
+/** Each message carries the id of its call. Some carry it as a date, which JSON alone would turn into text. */
+export const work = message<Date, number, { REJECTED: undefined }>('work', { errors: { REJECTED: true } })
 /** Some messages are large, so that their order must hold across both lanes. */
 export const paddingOf = (id: number): string => (id % 16 === 0 ? ' '.repeat(70_000) : '')
 const padded = {
@@ -14,10 +14,10 @@ const padded = {
 }
 export const notice = message<number, number>('notice', { input: padded })
 export const news = message<number, number>('news', { input: padded })
-export const task = message<number, number>('task')
-export const job = message<number, number>('job')
+export const task = message<number | Date, number>('task')
+export const job = message<Date, number>('job')
 export const feed = message<number, number>('feed')
-export const pages = message<number, number>('pages', { stream: 'server' })
+export const pages = message<number, Date>('pages', { stream: 'server' })
 export const chat = message<number, number>('chat', { stream: 'bidi' })
 export const census = message<number, number>('census')
 
@@ -25,10 +25,17 @@ export const ONE_WAY_TOPICS: readonly string[] = [notice, news, task, job].map((
 
 const HANDLER_MAX_MS = 700
 
+export function idOf({ history }: World, given: number | Date): number {
+  if (typeof given !== 'number' && !(given instanceof Date))
+    history.violate('a date arrives as a date', JSON.stringify(given))
+  return new Date(given).getTime()
+}
+
 export function declareServices(world: World, process: Process): void {
   const node = process.node!
   const options = world.has('handlerQueues') ? { concurrency: 1 } : {}
-  const handle = (id: number) => {
+  const handle = (given: number | Date) => {
+    const id = idOf(world, given)
     process.requireAlive()
     const isSession = world.history.calls[id]!.kind === 'session'
     // A session repeats this message, so the attempt does not count as its handling.
@@ -47,13 +54,14 @@ export function declareServices(world: World, process: Process): void {
       finish,
     )
   }
-  for (const type of [work, notice]) node.handle(type, handle, options)
+  node.handle(work, handle, options)
+  node.handle(notice, handle, options)
   node.handle(job, handle, { ...options, retry: { backoffMinMs: 10 } })
   node.handle(census, (id) => id)
   node.handleStream(feed, async function* (ids) {
     for await (const id of ids) yield id
   })
-  node.handleStream(pages, (id) => [id])
+  node.handleStream(pages, (id) => [new Date(id)])
   node.handleStream(chat, async function* (ids) {
     for await (const id of ids) return yield id
   })

@@ -44,7 +44,7 @@ export function enqueue(world: World, from: Process, session: Session, target: P
   return world.history.call('session', from, job.topic, async (call) => {
     call.target = target
     try {
-      session.send(job, call.id)
+      session.send(job, new Date(call.id))
       if (!world.has('durableSessions')) return
       await session.stored()
       call.isStored = !from.isCrashed
