@@ -50,9 +50,9 @@ describe('a request', () => {
   })
 
   it.each([
-    ['timeoutMs', 0],
+    ['timeoutMs', -1],
     ['timeoutMs', Number.NaN],
-    ['timeoutMs', 2 ** 31],
+    ['timeoutMs', '5'],
     ['attemptTimeoutMs', 0],
     ['attemptTimeoutMs', 1.5],
   ])('refuses %s: %s and sends nothing', async (path, value) => {
