@@ -66,6 +66,8 @@ describe('a standalone transport', () => {
     b.on('linkUp', hear).on('deadLetter', hear).on('linkDown', hear).off('linkDown', hear)
     a.send(b, 'nobody', BODY)
     await settled(a.close())
+    // The message waits for a handler until its receiver closes.
+    await settled(b.close())
     expect(reported).toEqual(['linkUp', 'deadLetter'])
   })
 
@@ -88,10 +90,10 @@ describe('a standalone transport', () => {
     expect(() => b.send(a, 't', BODY)).toThrow(/quarantined/)
   })
 
-  it('closes once, also by being disposed of, and has no peers from then on', async () => {
+  it('closes once, and has no peers from then on', async () => {
     await settled(a.request(b, 'echo', BODY))
     expect(a.peers()).toMatchObject([{ uid: b.uid }])
-    const closed = a[Symbol.asyncDispose]()
+    const closed = a.close()
     expect(a.peers()).toEqual([])
     expect(a.close()).toBe(closed)
     await settled(a.close())

@@ -95,8 +95,8 @@ it('does not quote a key in a misspelled field', () => {
   expect(inspect(error)).not.toContain('MII')
 })
 
-it('setTls ignores unrelated fields, but rejects misspelled ones', () => {
-  expect(plainTls({ ...good, serial: 7, expiresAt: 0 } as CertificateOptions)).toEqual(plain)
+it('setTls rejects unknown fields, and names the one that was meant', () => {
+  expect(() => plainTls({ ...good, serial: 7 } as CertificateOptions)).toThrow('option tls.serial')
   expect(() => plainTls({ ...good, crls: [] } as CertificateOptions)).toThrow('expected tls.crl')
 })
 
