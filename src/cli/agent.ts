@@ -42,9 +42,12 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
   let cluster: Membership | undefined
   // Serves the control commands while the node has not joined yet.
   let outsider: Outsider | undefined
+  let leavesAfterJoin = false
   const onLeave = () => {
-    if (cluster === undefined) joining.abort()
-    else void leave(cluster, print)
+    if (cluster !== undefined) void leave(cluster, print)
+    // The node is admitted, and only compares its directory. The members would take an abort for a crash.
+    else if (outsider?.isUp === true) leavesAfterJoin = true
+    else joining.abort()
   }
   const unhook = hookSignals(onLeave)
   const nodeId = options.nodeId ?? String(options.advertise ?? options.listen)
@@ -71,6 +74,7 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
     const logger = new DefaultLogger('none')
     const all = { ...certificates.addTo(options), setup, signal: joining.signal, logger }
     cluster = await joinWithDependencies(all, lastMembers, onNodeCreated)
+    if (leavesAfterJoin) onLeave()
     const closed = await cluster.closed
     control.socket?.closeWith(closed)
     return exitCode(closed)

@@ -35,6 +35,11 @@ export class Outsider {
     return this.#reason ?? 'it is looking for a cluster'
   }
 
+  /** True once the members count on this node, which is shortly before its join ends. */
+  get isUp(): boolean {
+    return this.#hasStarted && ['up', 'weaklyUp'].includes(this.#node.state.self.status)
+  }
+
   /**
    * Makes a waiting node form a cluster, or overrides a missing quorum. Returns false if it does not wait.
    */
