@@ -225,7 +225,7 @@ describe('an active stream', () => {
       counts.message += bytes.length
     })
     const large = new Uint8Array(1_000_000)
-    for (let index = 0; index < 30; index += 1) a.to(b).send('message', large)
+    for (let index = 0; index < 30; index += 1) a.to(b).send('message', large, { lane: 'large' })
     a.to(b).stream('big', new Endless(10 * FRAME))
     a.to(b).stream('small', new Endless(FRAME))
     // Large messages are still queued, so the lane is being shared.

@@ -71,9 +71,11 @@ describe.each(CARRIERS)('$transport, unixSockets $unixSockets', (carrier) => {
       onTestFinished(() => caller.close())
       return caller
     }
-    await (await callerWith(anna)).request(service.address, 'note', '', patient)
+    const first = await callerWith(anna)
+    await first.request(service.address, 'note', '', patient)
+    await first.close()
     const other = await callerWith(bert)
-    // The two compete for one lane, so some of these messages are lost.
+    // The service may still expect the first caller's position in the lane, and then refuses a message.
     await waitFor(() => {
       other.send(service.address, 'note', '')
       return seen.length > 1

@@ -122,7 +122,7 @@ test('a member that leaves waits for others that do not answer at once', async (
   await start({ nodeId: 'n1', dataDir: join(folder, 'n1'), seed: owner })
   let asked = 0
   // Force the first requests to time out.
-  const get = () => (asked++ < 3 ? 0.001 : answerTimeoutMs)
+  const get = () => (asked++ < 3 ? 0 : answerTimeoutMs)
   Object.defineProperty(SNAPSHOT_LIMITS, 'answerTimeoutMs', { get, configurable: true })
   onTestFinished(() => {
     Object.defineProperty(SNAPSHOT_LIMITS, 'answerTimeoutMs', { value: answerTimeoutMs, writable: true })
