@@ -46,14 +46,14 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
   const onLeave = () => {
     if (cluster !== undefined) void leave(cluster, print)
     // The node is admitted, and only compares its directory. The members would take an abort for a crash.
-    else if (outsider?.isUp === true) leavesAfterJoin = true
+    else if (outsider?.member !== undefined) leavesAfterJoin = true
     else joining.abort()
   }
   const unhook = hookSignals(onLeave)
   const nodeId = options.nodeId ?? String(options.advertise ?? options.listen)
   const controlled = {
     name: { cluster: options.name, nodeId },
-    cluster: () => cluster,
+    cluster: () => cluster ?? outsider?.member,
     outsider: () => outsider,
     leave: onLeave,
   }

@@ -35,9 +35,10 @@ export class Outsider {
     return this.#reason ?? 'it is looking for a cluster'
   }
 
-  /** True once the members count on this node, which is shortly before its join ends. */
-  get isUp(): boolean {
-    return this.#hasStarted && ['up', 'weaklyUp'].includes(this.#node.state.self.status)
+  /** The node, once it is up. That is shortly before its join ends. */
+  get member(): Membership | undefined {
+    const isUp = this.#hasStarted && ['up', 'weaklyUp'].includes(this.#node.state.self.status)
+    return isUp ? this.#node : undefined
   }
 
   /**
