@@ -25,7 +25,14 @@ export class Trust {
 
 const contentsOf = (pem = '') => pemBlocks(pem)!.map(({ text }) => text.replaceAll('\n', ''))
 
-export class PeerCertificate {
+/** An interface, because the private field of a class would make the types of two copies of skein differ. */
+export interface PeerCertificate {
+  readonly der: Uint8Array
+  readonly trust: { readonly isWithdrawn: boolean }
+  readonly parsed: X509Certificate
+}
+
+export class LazyCertificate implements PeerCertificate {
   #parsed: X509Certificate | undefined
 
   constructor(

@@ -12,7 +12,7 @@ import { checkMessage } from '../control/engine.js'
 import { NATIVE_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import { requireTls } from '../option-checks.js'
 import { OwnCertificate } from '../own-certificate.js'
-import { PeerCertificate, Trust } from '../peer-certificate.js'
+import { LazyCertificate, Trust } from '../peer-certificate.js'
 import { checkTls } from '../tls-options.js'
 import type {
   HeartbeatOptions,
@@ -273,7 +273,7 @@ class NativeTransport implements Transport {
       const der = this.native.certificateOfLane(socket.index)
       const details = {
         ...(isSameHost && { isSameHost }),
-        ...(der && { certificate: new PeerCertificate(der, this.trust!) }),
+        ...(der && { certificate: new LazyCertificate(der, this.trust!) }),
       }
       batch.push({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...details })
       return

@@ -14,7 +14,7 @@ import type { ConnectionId } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { requireTls } from '../option-checks.js'
 import { OwnCertificate } from '../own-certificate.js'
-import { PeerCertificate, Trust } from '../peer-certificate.js'
+import { LazyCertificate, Trust } from '../peer-certificate.js'
 import { checkTls } from '../tls-options.js'
 import type {
   QuarantineReason,
@@ -96,7 +96,7 @@ class NetTransport extends EngineTransport {
       handOver: (connection, unread) => this.handOver(connection, unread),
       certificateOf: (connection) => {
         const der = this.sockets.get(connection)?.certificate
-        return der && new PeerCertificate(der, this.trust!)
+        return der && new LazyCertificate(der, this.trust!)
       },
       postpone: (run) => void setImmediate(run),
     })
