@@ -8,13 +8,8 @@ import { joinCluster, keepMajority } from 'skein'
 import { SkeinClient, SkeinServer } from 'skein/nestjs'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
-const cluster = await joinCluster({
-  name: 'nest',
-  listen,
-  secret,
-  seeds: SEEDS.split(','),
-  downing: keepMajority(),
-})
+const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const cluster = await joinCluster({ name: 'nest', ...options })
 @Controller()
 class Squares {
   @MessagePattern('squares') squares(count: number) {

@@ -5,13 +5,8 @@ import { createAdapter } from 'skein/socket.io'
 import { Server } from 'socket.io'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
-const cluster = await joinCluster({
-  name: 'chat',
-  listen,
-  secret,
-  seeds: SEEDS.split(','),
-  downing: keepMajority(),
-})
+const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const cluster = await joinCluster({ name: 'chat', ...options })
 const http = createServer()
 const io = new Server(http, { adapter: createAdapter(cluster) })
 
