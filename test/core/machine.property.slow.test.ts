@@ -10,13 +10,15 @@ import { TestMachines } from './machines.js'
  * unknown.
  */
 function about(message: Message, uids: readonly Uid[], turn: number): Message {
-  let text = JSON.stringify(message)
+  let text = JSON.stringify(message, (_, value) =>
+    value instanceof Uint8Array ? { asBytes: [...value] } : value,
+  )
   const found = [...new Set(text.match(/"[0-9a-f]{16}"/g) ?? [])]
   found.forEach((quoted, i) => {
     const uid = uids[(i + turn) % (uids.length + 1)]
     if (uid !== undefined) text = text.replaceAll(quoted, `"${uid}"`)
   })
-  return JSON.parse(text) as Message
+  return JSON.parse(text, (_, value) => (value?.asBytes ? Uint8Array.from(value.asBytes) : value)) as Message
 }
 
 describe('membership machine under hostile peers', () => {
