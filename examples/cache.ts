@@ -1,10 +1,10 @@
 // A read-through cache on each member. GET /key reads a key, and DELETE /key invalidates it everywhere.
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
-import { joinCluster, keepMajority, message } from 'skein'
+import { joinCluster, message } from 'skein'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
-const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const options = { listen, secret, seeds: SEEDS.split(',') }
 const cluster = await joinCluster({ name: 'cache', ...options })
 const cache = new Map<string, string>()
 const forget = message<string>('cache.forget')

@@ -1,11 +1,11 @@
 // WebSocket fan-out: a message from any client reaches the clients of all members.
 import { once } from 'node:events'
-import { joinCluster, keepMajority } from 'skein'
+import { joinCluster } from 'skein'
 import { WebSocketServer } from 'ws'
 import { z } from 'zod'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
-const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const options = { listen, secret, seeds: SEEDS.split(',') }
 const cluster = await joinCluster({ name: 'chat', ...options })
 const chat = cluster.topic('chat', z.string())
 const server = new WebSocketServer({ host: '127.0.0.1', port: Number(PORT), maxPayload: 4096 })

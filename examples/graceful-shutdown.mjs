@@ -6,7 +6,7 @@
  */
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { joinCluster, keepMajority } from 'skein'
+import { joinCluster } from 'skein'
 
 const { LISTEN = '127.0.0.1:7355', SEEDS = LISTEN, SKEIN_SECRET, PORT = '8080' } = process.env
 
@@ -20,7 +20,6 @@ const cluster = await joinCluster({
   listen: LISTEN,
   secret: SKEIN_SECRET,
   seeds: SEEDS.split(','),
-  downing: keepMajority(),
   signal: stop.signal, // a signal may arrive during the join
 }).catch((error) => {
   console.log(error.message)

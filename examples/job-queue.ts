@@ -2,11 +2,11 @@
 // run in order, at least once. A job is lost only with this node's disk, or if its handler keeps throwing.
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { joinCluster, keepMajority, message } from 'skein'
+import { joinCluster, message } from 'skein'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret } = process.env
 const { NODE_ID = 'a', WORKER = 'a' } = process.env
-const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const options = { listen, secret, seeds: SEEDS.split(',') }
 const cluster = await joinCluster({ name: 'jobs', nodeId: NODE_ID, dataDir: `data/${NODE_ID}`, ...options })
 for (const name of ['SIGTERM', 'SIGINT']) process.on(name, () => cluster.shutdown())
 cluster.closed.then(({ reason }) => process.exit(reason === 'left' ? 0 : 1))

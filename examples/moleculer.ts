@@ -1,11 +1,10 @@
 // A moleculer service without a message broker. Each process serves HTTP, and calls any `greeter` instance.
 import { createServer } from 'node:http'
 import { type Context, ServiceBroker } from 'moleculer'
-import { keepMajority } from 'skein'
 import { SkeinDiscoverer, SkeinTransporter } from 'skein/moleculer'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
-const node = { name: 'greeters', listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const node = { name: 'greeters', listen, secret, seeds: SEEDS.split(',') }
 const broker = new ServiceBroker({
   transporter: new SkeinTransporter(node),
   registry: { discoverer: new SkeinDiscoverer(), preferLocal: false },

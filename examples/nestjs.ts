@@ -4,11 +4,11 @@ import { Controller, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import { MessagePattern } from '@nestjs/microservices'
 import { lastValueFrom, map, range, retry, toArray } from 'rxjs'
-import { joinCluster, keepMajority } from 'skein'
+import { joinCluster } from 'skein'
 import { SkeinClient, SkeinServer } from 'skein/nestjs'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
-const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const options = { listen, secret, seeds: SEEDS.split(',') }
 const cluster = await joinCluster({ name: 'nest', ...options })
 @Controller()
 class Squares {

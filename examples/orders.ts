@@ -1,13 +1,13 @@
 // Typed requests: GET /7 fetches order 7 from any member. On SIGTERM, accepted requests still complete.
 import { createServer } from 'node:http'
-import { type Cluster, joinCluster, keepMajority, message } from 'skein'
+import { type Cluster, joinCluster, message } from 'skein'
 import { z } from 'zod'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
 const Order = z.object({ id: z.int(), from: z.string() })
 const getOrder = message('order.get', { input: Order.pick({ id: true }), output: Order })
 const setup = (node: Cluster) => node.handle(getOrder, ({ id }) => ({ id, from: node.self.nodeId }))
-const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const options = { listen, secret, seeds: SEEDS.split(',') }
 const cluster = await joinCluster({ name: 'orders', setup, ...options })
 const orders = cluster.router({ strategy: 'roundRobin' })
 

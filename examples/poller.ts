@@ -1,9 +1,9 @@
 // A singleton poller. One member runs it, another takes over on failure, and any member can query it.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { dispatch, joinCluster, keepMajority, message, on } from 'skein'
+import { dispatch, joinCluster, message, on } from 'skein'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret } = process.env
-const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const options = { listen, secret, seeds: SEEDS.split(',') }
 const cluster = await joinCluster({ name: 'feed', ...options })
 const whoPolls = message<void, { nodeId: string; fence: number }>('poller.who')
 

@@ -1,11 +1,11 @@
 // A Socket.IO chat whose rooms span all processes, without Redis.
 import { createServer } from 'node:http'
-import { joinCluster, keepMajority } from 'skein'
+import { joinCluster } from 'skein'
 import { createAdapter } from 'skein/socket.io'
 import { Server } from 'socket.io'
 
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, SKEIN_SECRET: secret, PORT = '8080' } = process.env
-const options = { listen, secret, seeds: SEEDS.split(','), downing: keepMajority() }
+const options = { listen, secret, seeds: SEEDS.split(',') }
 const cluster = await joinCluster({ name: 'chat', ...options })
 const http = createServer()
 const io = new Server(http, { adapter: createAdapter(cluster) })

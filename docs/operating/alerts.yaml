@@ -73,8 +73,7 @@ groups:
           runbook: >-
             The node has not joined, was removed, has left, is fenced after a pause, or has an expired
             certificate or a wrong shard count. A transport may still be in its `setup`, or have closed.
-            `/health/ready` gives the reason. A rejoining node recovers once it reaches its cluster. A closed node needs a restart;
-            consider `rejoin: true`.
+            `/health/ready` gives the reason. A rejoining node recovers once it reaches its cluster. A closed node needs a restart.
 
       # The range bridges restarts, between which Kubernetes waits up to five minutes. `for` is longer, so that one scrape is not enough.
       - alert: SkeinNodeNeverJoins

@@ -12,7 +12,6 @@ export async function joinAs(role, setup) {
       // Only workers count, so they continue however many gateways crash.
       downing: keepMajority({ role: 'worker' }),
       appVersion: process.env.APP_VERSION ?? '1.0.0',
-      rejoin: true,
       // Only for restoring folders that were copied at different times.
       acceptOlderSnapshots: process.env.ACCEPT_OLDER_SNAPSHOTS === 'true',
       logger: log,

@@ -8,11 +8,11 @@ import { getLot, openLot, placeBid } from './messages.mjs'
 
 /** Starts three workers and a gateway, and opens a lot for a minute with one bid. */
 async function start(t, charge) {
-  const worker = { roles: ['worker'], snapshots: 'replicated', setup: (node) => void hostLots(node, charge) }
+  const worker = { roles: ['worker'], setup: (node) => void hostLots(node, charge) }
   const test = await testCluster({
     nodes: 4,
     downing: keepMajority({ role: 'worker' }),
-    each: (index) => (index < 3 ? worker : { roles: ['gateway'] }),
+    each: (index) => (index < 3 ? worker : { roles: ['gateway'], dataDir: false }),
   })
   t.after(() => test.close())
   const lots = await test.advanceUntil(test.nodes[3].shardedProxy('lots'))

@@ -5,7 +5,7 @@
  * snapshot.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { joinCluster, keepMajority } from 'skein'
+import { joinCluster } from 'skein'
 import type { AgentLine, AgentOptions } from './fleet.js'
 import { create, type Part, restore, snapshot, step } from './job.js'
 
@@ -27,7 +27,6 @@ const cluster = await joinCluster({
   dataDir,
   ...(seeds.length > 0 && { seeds }),
   // The default stableAfterMs of 20 s lets a killed or paused agent return before it is downed.
-  downing: keepMajority(),
   heartbeat: { intervalMs: 200, acceptablePauseMs: 800, stalledAfterMs: 600 },
 })
 const { host, port } = cluster.self.address

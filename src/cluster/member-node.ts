@@ -34,7 +34,6 @@ import { DeathWatches, type DeathWatchHandle, type WatchOptions } from './death-
 import type { DetectionReport } from './detection/report.js'
 import type { AuthorityFacts } from './diagnostics/authority-facts.js'
 import { assignCounters } from './diagnostics/counter-sums.js'
-import { DEFAULT_DOWNING_ADVICE, warnOfDefaultDowning } from './diagnostics/default-downing.js'
 import { type ClusterExplanation, explanationOf } from './diagnostics/explanation.js'
 import { type Health, HealthWatch } from './diagnostics/health.js'
 import { HeartbeatRecorder } from './diagnostics/heartbeat-recorder.js'
@@ -149,7 +148,6 @@ export class MemberNode extends NodeEvents implements Membership {
     )
     serveView(this)
     if (warns) emitWarnings(logger, identity.nodeId, hub, clock, state)
-    if (!options.isDowningGiven) warnOfDefaultDowning(hub, clock, state)
     this.#certificates = new NodeCertificates(options.tls, {
       host: options.advertise.host,
       clock,
@@ -171,8 +169,6 @@ export class MemberNode extends NodeEvents implements Membership {
       await this.closed
       throw error
     }
-    if (!this.#options.isDowningGiven && this.#options.seeds !== undefined)
-      this.#hub.log({ level: 'info', text: DEFAULT_DOWNING_ADVICE })
     // Let the application register its handlers before early messages are rejected.
     this.topics.startup.begin(this.#parts.clock)
     this.#parts.defer(() => this.topics.settle())

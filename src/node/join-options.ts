@@ -21,8 +21,8 @@ export interface JoinOptions extends MemberOptions {
    */
   readonly management?: ManagementOptions | undefined
   /**
-   * Joins or forms the cluster through service discovery, instead of fixed `seeds`. Requires an explicit
-   * `downing`, and `management` on an address that the other nodes can reach.
+   * Joins or forms the cluster through service discovery, instead of fixed `seeds`. Requires `management`
+   * on an address that the other nodes can reach.
    */
   readonly bootstrap?: BootstrapOptions | undefined
   /**
@@ -96,7 +96,7 @@ function checkFailover({ failoverAfterMs, downing, arbiter, heartbeat }: JoinOpt
       toleranceMs,
       `at most failoverAfterMs (${leaseMs}): the work of a frozen member cannot move while its freeze is tolerated`,
     )
-  if (arbiter !== undefined || (downing !== undefined && quorumRuleOf(downingStrategy(downing, 'downing'))))
+  if (arbiter !== undefined || downing === undefined || quorumRuleOf(downingStrategy(downing, 'downing')))
     return
   throw new InvalidOptionError(
     'failoverAfterMs',
@@ -105,7 +105,7 @@ function checkFailover({ failoverAfterMs, downing, arbiter, heartbeat }: JoinOpt
   )
 }
 
-function refuseContradictions({ management, seeds, downing }: JoinOptions): void {
+function refuseContradictions({ management, seeds }: JoinOptions): void {
   if (management === undefined)
     throw new InvalidOptionError(
       'management',
@@ -114,10 +114,4 @@ function refuseContradictions({ management, seeds, downing }: JoinOptions): void
     )
   if (seeds !== undefined)
     throw new InvalidOptionError('seeds', seeds, 'no seeds, because bootstrap discovers them')
-  if (downing === undefined)
-    throw new InvalidOptionError(
-      'downing',
-      undefined,
-      'an explicit choice with bootstrap, since others will join: keepMajority(), manual(), or another downing strategy',
-    )
 }

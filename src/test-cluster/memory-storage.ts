@@ -1,7 +1,4 @@
-/**
- * In-memory storage for a test cluster: a disk per machine, and an object store that partitions do not
- * affect. A crashed process cannot write, so its cleanup code persists nothing.
- */
+/** The in-memory disk of a test machine. A crashed process cannot write, so its cleanup code persists nothing. */
 import type { LastMembersStore } from '../cluster/founding/last-members.js'
 import type { LastMember } from '../core/model/settings.js'
 import { SkeinError } from '../errors.js'
@@ -11,7 +8,6 @@ import {
   MemoryBackend,
   type MemorySnapshots,
 } from '../services/snapshots/disk/memory-backend.js'
-import type { ObjectStore, StoredObject } from '../services/snapshots/object/object-store.js'
 import { type OnFault, WriteMonitor } from '../services/storage/faults.js'
 import type { Register, StoragePart } from '../services/storage/storage.js'
 import { Deferred } from '../time/deferred.js'
@@ -21,33 +17,6 @@ const REGISTER_KEY = 'register'
 
 export interface Writer {
   readonly isCrashed: boolean
-}
-
-export class BucketInMemory {
-  readonly #objects = new Map<string, StoredObject>()
-  #writes = 0
-
-  storeOf(writer: Writer): ObjectStore {
-    return {
-      get: async (key) => {
-        const found = this.#objects.get(key)
-        return found && { ...found, bytes: new Uint8Array(found.bytes) }
-      },
-      put: async (key, bytes, { ifMatch, ifNoneMatch }) => {
-        refuseCrashed(writer)
-        const etag = this.#objects.get(key)?.etag
-        if (ifMatch !== undefined && ifMatch !== etag) return false
-        if (ifNoneMatch !== undefined && etag !== undefined) return false
-        this.#writes += 1
-        this.#objects.set(key, { bytes: new Uint8Array(bytes), etag: String(this.#writes) })
-        return true
-      },
-      delete: async (key) => {
-        refuseCrashed(writer)
-        this.#objects.delete(key)
-      },
-    }
-  }
 }
 
 export class DiskInMemory {
@@ -167,7 +136,7 @@ function compareKeys(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b))
 }
 
-function refuseCrashed({ isCrashed }: Writer): void {
+export function refuseCrashed({ isCrashed }: Writer): void {
   if (isCrashed)
     throw new SkeinError('ERR_SKEIN_STORAGE', 'the test has crashed this node: nothing was written')
 }

@@ -79,7 +79,7 @@ export function readPlan(given: TestClusterOptions | TestClusterOptions['each'])
   return {
     network: { seed, ...(latency && { latency }) },
     startDateMs,
-    optionsOf: (index) => ({ ...common, ...nodeOptions(each?.(index)) }),
+    optionsOf: (index) => ({ dataDir: 'data', ...common, ...nodeOptions(each?.(index)) }),
   }
 }
 

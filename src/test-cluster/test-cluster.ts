@@ -8,20 +8,19 @@ import type { TestNetwork } from './test-network.js'
 export type OfSockets = 'listen' | 'advertise' | 'transport' | 'tls' | 'management' | 'bootstrap'
 
 /**
- * The options of `joinCluster`, except those that need real sockets. Some defaults differ: `nodeId` is
- * `node-<index>`, `seeds` are the running nodes, `downing` is `keepMajority()`, and `snapshots` is a shared
- * in-memory store.
+ * The options of `joinCluster`, except those that need real sockets. The defaults are the same, but
+ * `nodeId` is `node-<index>`, `seeds` are the running nodes, and each node has a disk.
  */
 export interface TestNodeOptions
   extends Omit<JoinOptions, OfSockets | 'name' | 'dataDir' | 'snapshots' | 'setup'> {
   /** The cluster's name. Default `test`. */
   readonly name?: string | undefined
-  /** Gives the node an in-memory disk that survives `restart`. No directory is created. */
-  readonly dataDir?: string | undefined
   /**
-   * `'replicated'` keeps snapshots on the nodes' in-memory disks, as `joinCluster` does by default. It implies
-   * a `dataDir`. Default: a shared in-memory store, which partitions do not affect.
+   * Each node has an in-memory disk that survives `restart`, so no directory is created. `false` gives it no
+   * disk.
    */
+  readonly dataDir?: string | false | undefined
+  /** `'replicated'` names the default, which keeps snapshots on the nodes' disks. */
   readonly snapshots?: JoinOptions['snapshots'] | 'replicated'
   /**
    * Like `setup` of `joinCluster`, on each start. It can run before `testCluster` resolves, so it gets

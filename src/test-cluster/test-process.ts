@@ -4,17 +4,15 @@
  */
 
 import type { NodeSources } from '../cluster/lifecycle/sources.js'
-import { keepMajority } from '../core/downing/strategies/keep-majority.js'
 import type { Address } from '../core/model/address.js'
 import { type JoinOptions, joinWithDependencies } from '../node/join-cluster.js'
 import type { Cluster, SkeinNode } from '../node/skein-node.js'
 import { callable, text } from '../options/checks.js'
 import type { Logger } from '../options/types.js'
-import { objectSnapshots } from '../services/snapshots/object/object-snapshots.js'
 import { FaultFeed } from '../services/storage/faults.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
 import { Deferred } from '../time/deferred.js'
-import type { BucketInMemory, DiskInMemory } from './memory-storage.js'
+import type { DiskInMemory } from './memory-storage.js'
 import { ProcessClock } from './process-clock.js'
 import type { TestCluster, TestNodeOptions } from './test-cluster.js'
 import type { TestNetwork } from './test-network.js'
@@ -30,7 +28,6 @@ export interface TestWorld {
   readonly test: TestCluster
   readonly time: TestTime
   readonly network: TestNetwork
-  readonly bucket: BucketInMemory
   readonly sources: NodeSources
   /** For the nodes that are given none. */
   readonly logger: Logger
@@ -111,7 +108,7 @@ export class TestProcess {
 
   async #join(world: TestWorld, { isFirstStart, ...contacts }: Contacts): Promise<Cluster> {
     const { disk } = this.machine
-    const { snapshots, dataDir = snapshots === 'replicated' ? 'data' : undefined } = this.options
+    const dataDir = this.options.dataDir === false ? undefined : this.options.dataDir
     try {
       if (dataDir !== undefined) text(STORAGE_LIMITS.pathBytesMax)(dataDir, 'dataDir')
       const membersStore = dataDir === undefined ? undefined : disk.membersStoreOf(this)
@@ -136,17 +133,15 @@ export class TestProcess {
     }
   }
 
-  #joinOptions({ test, network, bucket, logger }: TestWorld, contacts: Contacts): JoinOptions {
+  #joinOptions({ test, network, logger }: TestWorld, contacts: Contacts): JoinOptions {
     const { name = 'test', setup = () => {}, dataDir: _, snapshots, ...given } = this.options
     callable()(setup, 'setup')
     return {
       name,
       nodeId: `node-${this.machine.index}`,
       ...contacts,
-      downing: keepMajority(),
       logger,
-      snapshots:
-        snapshots === 'replicated' ? undefined : (snapshots ?? objectSnapshots(bucket.storeOf(this))),
+      snapshots: snapshots === 'replicated' ? undefined : snapshots,
       ...given,
       listen: this.machine.address,
       transport: network.transport,

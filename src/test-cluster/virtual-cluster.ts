@@ -11,7 +11,7 @@ import { createRandom, forkRandom } from '../time/random.js'
 import type { WayOptions } from '../transport/memory/link-faults.js'
 import { advanceUntil } from './advance-until.js'
 import { hostSources } from './host-sources.js'
-import { BucketInMemory, DiskInMemory } from './memory-storage.js'
+import { DiskInMemory } from './memory-storage.js'
 import { dateStep, duration, nodeOptions, TEST_LIMITS, type TestPlan } from './options.js'
 import type { AdvanceOptions, DiskFault, TestCluster, TestNodeOptions, TestSide } from './test-cluster.js'
 import { type TestNetwork, testNetwork } from './test-network.js'
@@ -45,7 +45,6 @@ export class VirtualCluster implements TestCluster {
       test: this,
       time: this.#time,
       network: this.network,
-      bucket: new BucketInMemory(),
       // Tests inject faults on purpose.
       logger: new DefaultLogger('program'),
       sources,

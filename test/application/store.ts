@@ -1,6 +1,6 @@
 /** An external snapshot store with latency and outages. */
 import { objectSnapshots } from '../../src/services/snapshots/index.js'
-import { BucketInMemory } from '../../src/test-cluster/memory-storage.js'
+import { BucketInMemory } from '../support/bucket.js'
 import type { Process } from './process.js'
 import type { World } from './world.js'
 

@@ -18,7 +18,7 @@ function resolved(flags: Partial<AgentFlags>) {
 describe('the flags of skein agent', () => {
   it('set no options when omitted', () => {
     const { options, origins } = resolved({})
-    expect(options.downing.name).toBe('manual')
+    expect(options.downing.name).toBe('keepMajority')
     for (const path of ['downing', 'roles', 'joinTimeoutMs']) expect(origins.get(path)).toBe('default')
     expect(origins.get('nodeId')).toBe('derived')
     expect(origins.get('seeds')).toBe('derived')
@@ -85,13 +85,18 @@ describe('the flags of skein agent', () => {
     expect(misplacedFlag({ ...BASE, downing: 'downAll', downIfAlone: false })).toMatch(
       /^--no-down-if-alone goes/,
     )
-    expect(misplacedFlag({ ...BASE, leaseFile: '/x' })).toMatch(/leaseMajority, not with none$/)
+    expect(misplacedFlag({ ...BASE, leaseFile: '/x' })).toMatch(/leaseMajority, not with keepMajority$/)
+  })
+
+  it('adjust the default strategy without --downing', () => {
+    expect(misplacedFlag({ ...BASE, countRole: 'core' })).toBeUndefined()
+    expect(resolved({ countRole: 'core' }).options.downing).toMatchObject({
+      name: 'keepMajority',
+      settings: { role: 'core' },
+    })
   })
 
   it('are validated by the library', () => {
-    expect(() => resolved({ seeds: ['a:1', 'b:2'] })).toThrowError(
-      expect.objectContaining({ path: 'downing' }),
-    )
     expect(() => resolved({ seeds: ['a'] })).toThrowError(expect.objectContaining({ path: 'seeds[0]' }))
   })
 

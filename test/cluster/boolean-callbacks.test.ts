@@ -19,6 +19,7 @@ it.each([
   const warnings: string[] = []
   await using test = await testCluster(3, {
     downing: { ...keepMajority({ stableAfterMs: 2000 }), decide, isEnough: isEnough as never },
+    rejoin: false,
     setup: (node) => node.on('downingWarning', ({ warning }) => warnings.push(warning)),
   })
   test.cut(test.nodes[2])

@@ -33,7 +33,7 @@ describe('describeOptions', () => {
       joinTimeoutMs: { value: 30_000, origin: 'default' },
       foundAloneAfterMs: { value: 120_000, origin: 'default' },
       onOtherCluster: { value: 'join', origin: 'default' },
-      rejoin: { value: false, origin: 'default' },
+      rejoin: { value: true, origin: 'default' },
     })
   })
 
@@ -42,7 +42,7 @@ describe('describeOptions', () => {
     expect(described).toMatchObject({
       nodeId: { value: 'localhost/<uid>', origin: 'derived' },
       seeds: { value: ['localhost:0'], origin: 'derived' },
-      downing: { value: 'manual', origin: 'default' },
+      downing: { value: 'keepMajority', origin: 'default' },
       logger: { value: undefined, origin: 'given' },
       signal: { value: false, origin: 'default' },
     })

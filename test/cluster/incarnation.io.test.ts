@@ -97,7 +97,7 @@ describe('a node that joins', () => {
   })
 
   it('is closed by the time that its join rejects', async () => {
-    const { life, run, eventsOf, joined } = await joining()
+    const { life, run, eventsOf, joined } = await joining({ rejoin: false })
     const seen = joined.then(() => eventsOf('closed').length)
     life().end('downed', 'by n2')
     await run(300)
@@ -279,7 +279,7 @@ describe('termination', () => {
   })
 
   it('is immediate on close(), and keeps the first reason', async () => {
-    const { node, life, run, eventsOf, clock } = await member()
+    const { node, life, run, eventsOf, clock } = await member({ rejoin: false })
     life().end('downed', 'by n2')
     void node.close()
     await run()

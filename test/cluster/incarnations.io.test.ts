@@ -213,7 +213,7 @@ describe('the persisted members', () => {
   ] as const)('are written before a node is closed as %s', async (reason, names) => {
     const disk = new Deferred<void>()
     const lastMembers = { ...membersStore(), settled: () => disk.promise }
-    const { life, run, eventsOf } = await member({}, { lastMembers })
+    const { life, run, eventsOf } = await member({ rejoin: false }, { lastMembers })
     life().end(reason)
     await run(300)
     expect([lastMembers.written, eventsOf('closed')]).toEqual([[names], []])

@@ -91,10 +91,8 @@ const EDGES: readonly [title: string, valid: Loose, invalid: Loose, path: string
   ['every interface v6', { listen: '[::]:1', advertise: 'a:1' }, { listen: '[::]:1' }, 'advertise'],
   ['advertise is an interface', { advertise: '[::1]:1' }, { advertise: '[0:0::0]:1' }, 'advertise'],
   ['at least one seed', { seeds: seeds(1) }, { seeds: [] }, 'seeds'],
-  ['64 seeds', { seeds: seeds(64), downing: manual() }, { seeds: seeds(65), downing: manual() }, 'seeds'],
+  ['64 seeds', { seeds: seeds(64) }, { seeds: seeds(65) }, 'seeds'],
   ['seed port', { seeds: ['a:1'] }, { seeds: ['a:0'] }, 'seeds[0]'],
-  ['two seeds ask for a choice', { seeds: seeds(2), downing: manual() }, { seeds: seeds(2) }, 'downing'],
-  ['one seed twice is one', { seeds: ['a:1', { host: 'a', port: 1 }] }, { seeds: ['a:1', 'a:2'] }, 'downing'],
   ['role of 64 bytes', { roles: ['r'.repeat(64)] }, { roles: ['r'.repeat(65)] }, 'roles[0]'],
   ['32 roles', { roles: seeds(32) }, { roles: seeds(33) }, 'roles'],
   ['roles are a list', { roles: [] }, { roles: 'api' }, 'roles'],
@@ -406,7 +404,12 @@ describe('defaults', () => {
     const { options, origins } = resolve(given)
     expect(options.heartbeat.intervalMs).toBe(1000)
     expect(origins.get('heartbeat.intervalMs')).toBe('default')
-    expect(options.downing.name).toBe('manual')
+    expect(options.downing.name).toBe('keepMajority')
+  })
+
+  it('several seeds have the same defaults, and a repeated seed counts once', () => {
+    const { options } = resolve({ seeds: ['a:1', { host: 'a', port: 1 }, 'a:2'] })
+    expect([options.downing.name, options.rejoin, options.seeds?.length]).toEqual(['keepMajority', true, 2])
   })
 
   it('nodeId defaults to the advertised address, and is unresolved until the port is known', () => {
@@ -489,10 +492,6 @@ describe('defaults', () => {
       { host: 'b', port: 2 },
     ])
     expect(options.roles).toEqual(['x', 'y'])
-  })
-
-  it('the message that asks for a downing choice names the choices', () => {
-    expect(fault({ seeds: seeds(3) }).message).toMatch(/3 seeds.*keepMajority\(\).*manual\(\)/)
   })
 })
 

@@ -227,7 +227,7 @@ describe('faults', () => {
   })
 
   it('a node with rejoin returns when the partition heals', async () => {
-    await using test = await testCluster(3, { rejoin: true })
+    await using test = await testCluster(3, { dataDir: false })
     const [a, , c] = test.nodes
     const { uid } = c.self
     test.cut(c)
@@ -287,7 +287,7 @@ describe('closing', () => {
 })
 
 it('a partitioned seed that rejoins without a dataDir does not found a second cluster', async () => {
-  await using test = await testCluster(3, { rejoin: true })
+  await using test = await testCluster(3, { dataDir: false })
   const [seed, b] = test.nodes
   test.cut(seed)
   await test.advance(60_000)

@@ -6,7 +6,7 @@ import { DetectionWorld } from './detection/world.js'
 
 it('no timer is left when all nodes have left, were downed, or were closed', async () => {
   const world = new DetectionWorld()
-  const [a, b, c, d] = (await world.form(4, { downing: manual() })) as [
+  const [a, b, c, d] = (await world.form(4, { downing: manual(), rejoin: false })) as [
     Membership,
     Membership,
     Membership,

@@ -28,7 +28,7 @@ it('inputs that follow the terminating input publish no events', async () => {
 })
 
 it('a node that ends in the turn in which it comes up has not joined', async () => {
-  const { node, life, run, clock, joined } = await joining({ detection: {} })
+  const { node, life, run, clock, joined } = await joining({ detection: {}, rejoin: false })
   life().state = { ...life().state, self: aMember(1) }
   await run(5)
   life().end('quarantined')

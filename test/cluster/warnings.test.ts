@@ -3,7 +3,6 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { EventHub } from '../../src/cluster/events/hub.js'
 import { joinAsMember } from '../../src/cluster/join-as-member.js'
 import type { MemberOptions } from '../../src/cluster/options/member-options.js'
-import { manual } from '../../src/index.js'
 import { ProcessClock } from '../../src/test-cluster/process-clock.js'
 import { testNetwork } from '../../src/test-cluster/test-network.js'
 import { TestTime } from '../../src/test-cluster/test-time.js'
@@ -36,7 +35,7 @@ function world() {
 it('warns once while a seed waits for unreachable seeds', async () => {
   const { time, network, warnings, start } = world()
   network.cut({ host: '10.0.0.1', port: 1 }, { host: '10.0.0.2', port: 1 })
-  await start(2, { seeds: [...seeds, '10.0.0.2:1'], downing: manual() })
+  await start(2, { seeds: [...seeds, '10.0.0.2:1'] })
   await time.race(60_000)
   expect(warnings).toEqual([expect.stringMatching(/^SKEIN_FOUNDING_WAITS node 10.0.0.2:1: .*10.0.0.1:1/)])
 })
@@ -49,19 +48,6 @@ it.each([
   for (const host of [1, 2]) await start(host, { minMembers })
   await time.race(40_000)
   expect(warnings).toEqual(Array(count).fill(expect.stringContaining('SKEIN_FORMING_WAITS')))
-})
-
-it('explains the default downing strategy by a warning or in the log, unless it was chosen', async () => {
-  const { time, network, warnings, start } = world()
-  const { logger, lines } = recordingLogger()
-  for (const [index, options] of [{}, { logger }, { downing: manual() }, { downing: manual() }].entries())
-    await start(index + 1, options)
-  expect(warnings).toEqual([])
-  network.crash({ host: '10.0.0.4', port: 1 })
-  await time.race(30_000)
-  expect(warnings).toEqual([expect.stringMatching(/^SKEIN_DOWNING_WARNING node 10.0.0.1:1.*keepMajority/)])
-  const advice = lines.filter(({ message }) => message.includes('keepMajority()'))
-  expect(advice.map(({ level }) => level)).toEqual(['info', 'warn'])
 })
 
 function loggingHub() {

@@ -1,6 +1,6 @@
 // Three long-lived members in virtual time, beside members that come and go. All of them use the services.
 // Unlike `testCluster`, the scenario keeps no reference to a node that has stopped.
-import { BucketInMemory, DiskInMemory } from '../../../dist/test-cluster/memory-storage.js'
+import { DiskInMemory } from '../../../dist/test-cluster/memory-storage.js'
 import { testNetwork } from '../../../dist/test-cluster/test-network.js'
 import { TestProcess } from '../../../dist/test-cluster/test-process.js'
 import { TestTime } from '../../../dist/test-cluster/test-time.js'
@@ -21,7 +21,7 @@ function setup(node) {
 
 export class Churn {
   #time = new TestTime()
-  #world = { time: this.#time, network: testNetwork({ clock: this.#time }), bucket: new BucketInMemory() }
+  #world = { time: this.#time, network: testNetwork({ clock: this.#time }) }
   #started = 0
   #members = []
 
@@ -67,7 +67,7 @@ export class Churn {
   async #start() {
     const index = ++this.#started
     const machine = { index, address: addressOf(index), disk: new DiskInMemory() }
-    const options = { setup, rejoin: true, dataDir: 'data' }
+    const options = { setup, dataDir: 'data' }
     const started = new TestProcess(this.#world, machine, options, { seeds: [addressOf(1)] })
     await this.#until(started.joined)
     return started

@@ -10,9 +10,8 @@ export const skein = (entry = 'index') =>
 
 /** Options for a node that joins the one at the first of `ports`. */
 export async function nodeOptions(ports, index) {
-  const { keepMajority } = await skein()
   const [seed, listen] = [ports[0], ports[index]].map((port) => `127.0.0.1:${port}`)
-  return { name: 'bench', listen, seeds: [seed], downing: keepMajority(), unixSockets: false }
+  return { name: 'bench', listen, seeds: [seed], unixSockets: false }
 }
 
 /** The median latency of sequential calls, in µs. */

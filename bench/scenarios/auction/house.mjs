@@ -8,7 +8,6 @@ const nowMs = () => Number(process.hrtime.bigint()) / 1e6
 const node = await joinCluster({
   name: 'auction',
   downing: keepMajority({ stableAfterMs }),
-  rejoin: true,
   ...options,
 })
 

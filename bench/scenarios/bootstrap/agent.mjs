@@ -1,7 +1,7 @@
 // One node that discovers its peers from a file, and reports its progress to the parent.
 import { subscribe } from 'node:diagnostics_channel'
 import { fileDiscovery } from '../../../dist/entries/discovery.js'
-import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+import { joinCluster } from '../../../dist/entries/index.js'
 
 const { host, file, ...bootstrap } = JSON.parse(process.argv[2])
 
@@ -17,7 +17,6 @@ const cluster = await joinCluster({
   management: { listen: `${host}:7626` },
   bootstrap: { discovery: fileDiscovery(file), ...bootstrap },
   joinTimeoutMs: 120_000,
-  downing: keepMajority(),
 })
 tell()
 cluster.on('memberUp', tell)

@@ -1,6 +1,6 @@
 // One member: it runs shards, holds a lock of its own, and counts what is aborted.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+import { joinCluster } from '../../../dist/entries/index.js'
 import { serve } from '../../lib/serve.mjs'
 
 const SHARDS = 20
@@ -14,7 +14,6 @@ serve({
     cluster = await joinCluster({
       name: 'failover',
       listen: '127.0.0.1:0',
-      downing: keepMajority(),
       ...options,
     })
     return cluster.self.address

@@ -2,7 +2,7 @@
 // singleton.
 import { subscribe } from 'node:diagnostics_channel'
 import { staticDiscovery } from '../../../dist/entries/discovery.js'
-import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+import { joinCluster } from '../../../dist/entries/index.js'
 
 const { contactPoints, ...options } = JSON.parse(process.argv[2])
 const say = (type, facts = {}) => process.send({ atMs: Date.now(), type, ...facts })
@@ -12,8 +12,6 @@ subscribe('skein:event', ({ event }) => event.type === 'clusterFounded' && say('
 const cluster = await joinCluster({
   name: 'one',
   secret: false,
-  downing: keepMajority(),
-  rejoin: true,
   bootstrap: contactPoints && {
     discovery: staticDiscovery(contactPoints),
     requiredContactPoints: 3,

@@ -1,6 +1,6 @@
 // One member. Reports when it is up, when its directory is complete, and all events about the nodeId
 // `subject`.
-import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+import { joinCluster } from '../../../dist/entries/index.js'
 
 const { nodeId, seeds, nodeSecret, subject, records } = JSON.parse(process.argv[2])
 const joiningAtMs = Date.now()
@@ -11,7 +11,6 @@ try {
     name: 'rejoin',
     listen: '127.0.0.1:0',
     nodeId,
-    downing: keepMajority(),
     ...(seeds.length === 0 ? {} : { seeds }),
     ...(nodeSecret === undefined ? {} : { nodeSecret }),
   })

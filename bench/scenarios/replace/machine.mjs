@@ -1,5 +1,5 @@
 // One machine: a node with a data directory, one hosted unit and a share of the entities.
-import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+import { joinCluster } from '../../../dist/entries/index.js'
 import { serve } from '../../lib/serve.mjs'
 
 const { nodeId, listen, seeds, dataDir } = JSON.parse(process.argv[2])
@@ -9,7 +9,6 @@ const node = await joinCluster({
   listen,
   seeds,
   dataDir,
-  downing: keepMajority(),
 })
 node.on('snapshotMissing', ({ unit, at }) => process.stderr.write(`${nodeId}: ${unit} waits for ${at}\n`))
 

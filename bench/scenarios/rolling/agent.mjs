@@ -1,6 +1,6 @@
 // A worker that handles every kind of request after a short delay. It leaves on SIGTERM.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+import { joinCluster } from '../../../dist/entries/index.js'
 import { CARTS } from './carts.mjs'
 
 const { workMs, ...options } = JSON.parse(process.argv[2])
@@ -18,7 +18,6 @@ const cluster = await joinCluster({
   name: 'rolling',
   secret: false,
   roles: ['worker'],
-  downing: keepMajority(),
   ...options,
   messaging: {
     handlers: {

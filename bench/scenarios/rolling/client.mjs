@@ -1,5 +1,5 @@
 // The member that generates the load. It is never restarted.
-import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+import { joinCluster } from '../../../dist/entries/index.js'
 import { serve } from '../../lib/serve.mjs'
 import { until } from '../../lib/until.mjs'
 import { CARTS } from './carts.mjs'
@@ -12,7 +12,6 @@ const node = await joinCluster({
   name: 'rolling',
   secret: false,
   nodeId: 'asks',
-  downing: keepMajority(),
   ...options,
 })
 const router = node.router('worker', { strategy })

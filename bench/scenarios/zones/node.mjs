@@ -26,7 +26,6 @@ const node = await joinCluster({
   name: 'zones',
   secret: false,
   downing: keepMajority({ stableAfterMs }),
-  rejoin: true,
   ...options,
   setup(cluster) {
     void forwardEvents(cluster)

@@ -1,6 +1,6 @@
 // One member with entities of about 500 bytes. Each counts its messages, and saves if the message asks for it.
 import { monitorEventLoopDelay } from 'node:perf_hooks'
-import { dispatch, joinCluster, keepMajority, message, on } from '../../../dist/entries/index.js'
+import { dispatch, joinCluster, message, on } from '../../../dist/entries/index.js'
 import { redisSnapshots } from '../../../dist/entries/snapshots.js'
 import { serve } from '../../lib/serve.mjs'
 
@@ -39,7 +39,7 @@ const setup = (node) => {
   node.sharded('carts', { snapshotIdle, ...(isTyped ? typed : remembered) })
 }
 const lag = monitorEventLoopDelay()
-const cluster = await joinCluster({ name: 'saves', downing: keepMajority(), snapshots, setup, ...options })
+const cluster = await joinCluster({ name: 'saves', snapshots, setup, ...options })
 lag.enable()
 
 serve({

@@ -134,7 +134,6 @@ spec:
             - --management=[::]:7626
             - --discovery=kubernetes:orders
             - --required-contact-points=3
-            - --downing=keepMajority
             - --secret-file=/etc/skein/cluster/secret
             # A subfolder, because the root of a volume belongs to root and may contain lost+found.
             - --data-dir=/data/skein

@@ -130,7 +130,6 @@ spec:
             - --management=[::]:7626
             - --discovery=kubernetes:orders
             - --required-contact-points=3
-            - --downing=keepMajority
             - --secret-file=/etc/skein/cluster/secret
             - --json
           ports:

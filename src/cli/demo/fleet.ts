@@ -68,7 +68,7 @@ export class DemoFleet {
   start(name: string, nodeId: string, port: number): DemoAgent {
     const { clusterName, stableAfterMs, transport } = this.#options
     const args = ['--cluster', clusterName, '--seeds', this.#seeds.join(','), '--transport', transport]
-    args.push('--downing', 'keepMajority', '--stable-after-ms', String(stableAfterMs))
+    args.push('--stable-after-ms', String(stableAfterMs))
     const onLine = (agent: DemoAgent, line: Stamped<Line>) => {
       for (const listener of this.#lineListeners) listener(agent, line)
       this.#wake()

@@ -12,7 +12,7 @@ import type { HostConfig } from '../../lab/load/machines/host-agent.js'
 import { type NamedScenario, readScenarios } from '../../lab/load/scenarios.js'
 import type { NamedDowning, NodeSetup, PROFILES } from '../../lab/load/setup/node-setup.js'
 import { limitLines } from '../../lab/load/verdicts/limits.js'
-import { type DowningFlags, misplacedFlag } from '../../node/settings/downing.js'
+import { type DowningFlags, downingNameOf, misplacedFlag } from '../../node/settings/downing.js'
 import { isLoopback, isUnspecified } from '../../options/checks.js'
 import { parseJson, readTextFile } from '../../options/text-file.js'
 
@@ -210,10 +210,10 @@ function plansOf(flags: LoadFlags): readonly LoadPlan[] {
   return sweep.map((count) => ({ ...plan, nodes: count, scenarios }))
 }
 
-/** `--stable-after-ms` without `--downing` selects `keepMajority`. */
 function namedDowning(flags: DowningFlags): NamedDowning | undefined {
-  const { downing, stableAfterMs, downAllWhenUnstableMs, downRemovalMarginMs, countRole: role } = flags
-  if (downing === undefined && stableAfterMs === undefined) return undefined
+  const { stableAfterMs, downAllWhenUnstableMs, downRemovalMarginMs, countRole: role } = flags
+  const name = downingNameOf(flags)
+  if (name === undefined) return undefined
   const {
     quorumSize,
     referee,
@@ -224,5 +224,5 @@ function namedDowning(flags: DowningFlags): NamedDowning | undefined {
   } = flags
   const times = { stableAfterMs, downAllWhenUnstableMs, downRemovalMarginMs }
   const others = { role, quorumSize, referee, downAllIfLessThanNodes, downIfAlone, leaseFile, leaseTtlMs }
-  return { name: downing ?? 'keepMajority', ...times, ...others }
+  return { name, ...times, ...others }
 }

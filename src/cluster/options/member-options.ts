@@ -82,9 +82,8 @@ export interface MemberOptions {
    */
   readonly compatibilityCheck?: 'enforce' | 'warn' | undefined
   /**
-   * The strategy that removes unreachable members and resolves network partitions, such as `keepMajority()`.
-   * Required with two or more seeds. Otherwise the default is `manual()`: a crashed member is not removed,
-   * and its units do not fail over, until an operator downs it or it restarts.
+   * The strategy that removes unreachable members and resolves network partitions. Default:
+   * `keepMajority()`.
    */
   readonly downing?: DowningStrategy | undefined
   /**
@@ -149,7 +148,7 @@ export interface MemberOptions {
   readonly onOtherCluster?: 'join' | 'tell' | undefined
   /**
    * If true, a node that is downed or quarantined stops its units and joins again as a new incarnation. The
-   * `Cluster` object stays valid. Default: false, so the node stops and `closed` resolves.
+   * `Cluster` object stays valid. If false, the node stops and `closed` resolves. Default: true.
    */
   readonly rejoin?: boolean | undefined
   /**
@@ -225,5 +224,4 @@ export interface ResolvedOptions
   readonly limitsForming: boolean
   /** True if the user set a heartbeat option that affects the failure detection timeout. */
   readonly isSilenceGiven: boolean
-  readonly isDowningGiven: boolean
 }

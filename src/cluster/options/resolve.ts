@@ -3,8 +3,7 @@
  * effects, so invalid options fail before anything starts. Defaults are checked against `rules.ts` too.
  */
 
-import { manual } from '../../core/downing/strategies/manual.js'
-import type { Address } from '../../core/model/address.js'
+import { keepMajority } from '../../core/downing/strategies/keep-majority.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import { MACHINE_DEFAULTS } from '../../core/model/settings.js'
 import { readMessaging } from '../../messaging/check-options.js'
@@ -111,7 +110,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
   const addresses = readAddresses(reader)
   const seeds = reader.optional('seeds', seedList, undefined, 'derived')
   const roles = reader.optional('roles', roleList, [])
-  const downing = readDowning(reader, seeds)
+  const downing = reader.optional('downing', downingStrategy, keepMajority())
   const { secrets, tls } = readAdmission(reader)
   const transport = readTransport(reader)
   const onLoop = transport === 'net' || (transport === 'auto' && !nativeAvailable())
@@ -156,7 +155,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
     aggregation,
     joinTimeoutMs,
     limitsForming: reader.given('joinTimeoutMs'),
-    ...explicitChoices(reader, origins),
+    isSilenceGiven: SILENCE_OPTIONS.some((key) => origins.get(`heartbeat.${key}`) === 'given'),
     foundAloneAfterMs: reader.optional(
       'foundAloneAfterMs',
       orNever(integer(100, HOUR_MS)),
@@ -175,19 +174,11 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
 
 const SILENCE_OPTIONS = ['intervalMs', 'acceptablePauseMs', 'phiThreshold', 'minStdDeviationMs'] as const
 
-/** Records the options for which an explicit value behaves differently from an equal default. */
-function explicitChoices(reader: Reader, origins: Resolution['origins']) {
-  return {
-    isSilenceGiven: SILENCE_OPTIONS.some((key) => origins.get(`heartbeat.${key}`) === 'given'),
-    isDowningGiven: reader.given('downing'),
-  }
-}
-
 /** Reads the options that control how membership ends. */
 function readEnds(reader: Reader): Pick<ResolvedOptions, 'onOtherCluster' | 'rejoin'> {
   return {
     onOtherCluster: reader.optional('onOtherCluster', oneOf(['join', 'tell']), 'join'),
-    rejoin: reader.optional('rejoin', flag, false),
+    rejoin: reader.optional('rejoin', flag, true),
   }
 }
 
@@ -298,17 +289,3 @@ function readWithDerivedDefault(
 
 const seedList = addressList(1, CORE_LIMITS.seedsMax)
 const roleList = listOf(role, 0, CORE_LIMITS.rolesPerMemberMax, (name) => name)
-
-/** Requires an explicit strategy with several seeds, so that the user chooses what happens in a partition. */
-function readDowning(reader: Reader, seeds: readonly Address[] | undefined): ResolvedOptions['downing'] {
-  if (!reader.given('downing') && seeds !== undefined && seeds.length >= 2) {
-    throw new InvalidOptionError(
-      'downing',
-      undefined,
-      `an explicit choice, as ${seeds.length} seeds are listed: keepMajority() (in a network partition the larger side survives, ` +
-        'the smaller one downs itself), manual() (an unreachable member stays, and keeps its work, until an ' +
-        'operator downs it), or another downing strategy',
-    )
-  }
-  return reader.optional('downing', downingStrategy, manual())
-}

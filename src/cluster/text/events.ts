@@ -405,7 +405,7 @@ function healthText(event: HealthEvent): EventText {
     case 'thisNodeQuarantined':
       return {
         level: 'error',
-        text: `${nodeText(event.by)} has quarantined this node: ${QUARANTINE_CAUSES[event.reason]}. It can return only as a new incarnation. With \`rejoin\` it does so by itself; otherwise restart this process`,
+        text: `${nodeText(event.by)} has quarantined this node: ${QUARANTINE_CAUSES[event.reason]}. It can return only as a new incarnation. It does so by itself, unless \`rejoin\` is off; then restart this process`,
       }
     case 'terminated':
       return info(`watched node ${nodeText(event.node)} has terminated: ${event.cause}`)

@@ -48,13 +48,11 @@ const AVAILABILITY_EVENTS = [
 
 /**
  * The `transporter` of a moleculer broker. Given `joinCluster` options, it owns a node that joins when the
- * broker starts, rejoins by default after being downed, and leaves when the broker stops. Given an existing
- * node, it leaves that node running. Throws `ERR_SKEIN_INVALID_OPTION`.
+ * broker starts, and leaves when the broker stops. Given an existing node, it leaves that node running. Throws
+ * `ERR_SKEIN_INVALID_OPTION`.
  *
  * ```js
- * transporter: new SkeinTransporter({
- *   name: 'shop', listen: '10.0.0.1:7355', seeds, secret, downing: keepMajority(),
- * })
+ * transporter: new SkeinTransporter({ name: 'shop', listen: '10.0.0.1:7355', seeds, secret })
  * ```
  */
 export class SkeinTransporter extends Transporters.Base {
@@ -185,7 +183,7 @@ export class SkeinTransporter extends Transporters.Base {
     const source = this.#source
     if (isClusterSource(source)) return Promise.resolve(source)
     const signal = source.signal ? AbortSignal.any([stop, source.signal]) : stop
-    return joinCluster({ ...source, rejoin: source.rejoin ?? true, signal })
+    return joinCluster({ ...source, signal })
   }
 
   #attach(cluster: Cluster): void {

@@ -27,24 +27,21 @@ const FLAGS_BY_STRATEGY: Readonly<Record<DowningName, readonly Flag[]>> = {
   manual: [],
   unsafeAutoDown: ['stableAfterMs'],
 }
+const FLAGS = [...new Set(Object.values(FLAGS_BY_STRATEGY).flat())]
 
 /** Describes the first conflict between the flags, if there is one. */
 export function misplacedFlag(flags: DowningFlags): string | undefined {
-  const name = nameOf(flags)
-  const allowed = name === undefined ? [] : FLAGS_BY_STRATEGY[name]
-  const known = new Set(Object.values(FLAGS_BY_STRATEGY).flat())
-  const stray = [...known].find((flag) => !allowed.includes(flag) && isGiven(flags, flag))
+  const name = downingNameOf(flags)
+  if (name === undefined) return undefined
+  const stray = FLAGS.find((flag) => !FLAGS_BY_STRATEGY[name].includes(flag) && isGiven(flags, flag))
   if (stray === undefined) return undefined
   const strategies = DOWNING_NAMES.filter((candidate) => FLAGS_BY_STRATEGY[candidate].includes(stray))
-  return `${flagOf(stray, DOWNING_SETTINGS[stray])} goes with --downing ${strategies.join(' or ')}, not with ${name ?? 'none'}`
+  return `${flagOf(stray, DOWNING_SETTINGS[stray])} goes with --downing ${strategies.join(' or ')}, not with ${name}`
 }
 
-/**
- * Returns undefined if no strategy is chosen. `joinCluster` decides whether one is required. The arguments of
- * `base` complete the flags.
- */
+/** Returns undefined if no flag concerns downing. The arguments of `base` complete the flags. */
 export function downingOf(flags: DowningFlags, base?: DowningStrategy): DowningStrategy | undefined {
-  const name = nameOf(flags)
+  const name = downingNameOf(flags)
   if (name === undefined) return undefined
   const { countRole: role, downAllIfLessThan: downAllIfLessThanNodes, leaseFile, leaseTtlMs } = flags
   const { address: referee, afterMs: stableAfterMs, ...recipe } = recipeOf(base) ?? {}
@@ -61,9 +58,9 @@ export function downingOf(flags: DowningFlags, base?: DowningStrategy): DowningS
   return name === 'leaseMajority' && lease !== undefined ? withLease(choice, lease) : strategyOf(choice)
 }
 
-/** `stableAfterMs` without a strategy selects `keepMajority`. */
-function nameOf({ downing, stableAfterMs }: DowningFlags): DowningName | undefined {
-  return downing ?? (stableAfterMs === undefined ? undefined : 'keepMajority')
+/** Without `--downing`, the other flags adjust the default strategy. Undefined if no flag is given. */
+export function downingNameOf(flags: DowningFlags): DowningName | undefined {
+  return flags.downing ?? (FLAGS.some((flag) => isGiven(flags, flag)) ? 'keepMajority' : undefined)
 }
 
 function isGiven(flags: DowningFlags, flag: Flag): boolean {

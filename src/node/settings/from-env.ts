@@ -64,7 +64,7 @@ function complete(settings: Partial<NodeSettings>): NodeSettings {
  * and certificate files are read once. Throws `ERR_SKEIN_INVALID_OPTION`.
  *
  * ```ts
- * const cluster = await joinCluster(optionsFromEnv(process.env, { downing: keepMajority() }))
+ * const cluster = await joinCluster(optionsFromEnv(process.env, { name: 'shop' }))
  * ```
  */
 export function optionsFromEnv(

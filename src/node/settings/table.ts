@@ -72,7 +72,7 @@ export const TLS_SETTINGS = {
 export const DOWNING_SETTINGS = {
   downing: choice(
     '<strategy>',
-    'strategy that removes unreachable members and resolves partitions',
+    'strategy that removes unreachable members and resolves partitions (default: keepMajority)',
     DOWNING_NAMES,
   ),
   stableAfterMs: duration('how long reachability must be unchanged before the strategy decides'),

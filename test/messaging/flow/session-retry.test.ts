@@ -1,12 +1,13 @@
 /** A session acknowledges only finished work. */
 import { describe, expect, it } from 'vitest'
 import { message } from '../../../src/index.js'
+import type { TestClusterOptions } from '../../../src/subpaths/testing.js'
 import { never, range, trio } from './support.js'
 
 const job = message<number, void>('job')
 
-async function sending(count: number) {
-  const world = await trio()
+async function sending(count: number, options?: TestClusterOptions) {
+  const world = await trio(options)
   const returned: number[] = []
   const session = await world.a.session(world.b.self, {
     onUndelivered: ({ sequence }) => returned.push(sequence - 1),
@@ -168,8 +169,8 @@ it.each(['loop', 'handler'])('a %s with retry passes its queued messages to its 
   expect([calls.sort(), letters.b]).toEqual([[0, 1], []])
 })
 
-it('keeps retrying what it has received after the sender was removed', async () => {
-  const { test, a, b, calls } = await sending(5)
+it('keeps retrying what it has received after the sender was removed for good', async () => {
+  const { test, a, b, calls } = await sending(5, { rejoin: false })
   const work = (id: number) => {
     if (b.state.members.length === 3 || id % 2 === 1) throw new Error('failed')
     calls.push(id)

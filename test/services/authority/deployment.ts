@@ -11,7 +11,7 @@ interface Holding {
   readonly signal: AbortSignal
 }
 
-/** Makes the nodes durable voters. */
+/** Makes the nodes durable voters. Without it, they have no disks. */
 export const DISKS = { dataDir: 'data' } as const
 
 export async function deploy<Count extends number>(count: Count, options: TestClusterOptions = {}) {
@@ -36,7 +36,7 @@ export async function deploy<Count extends number>(count: Count, options: TestCl
       handle: () => node.self.nodeId,
     })
   }
-  const test = await testCluster(count, { rejoin: true, joinTimeoutMs: 300_000, setup, ...options })
+  const test = await testCluster(count, { dataDir: false, joinTimeoutMs: 300_000, setup, ...options })
   const owners = () =>
     holdings.flatMap(({ name, node, signal }) =>
       name === 'job' && !signal.aborted && test.running.includes(node) ? node.self.nodeId : [],

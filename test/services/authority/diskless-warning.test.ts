@@ -18,10 +18,11 @@ async function warningsOf({
     nodes: workers + gateways,
     downing,
     logger,
+    dataDir: false,
     each: (index) => (index < workers ? worker : {}),
     setup: (node) => node.on('downingWarning', ({ warning }) => warnings.push(warning)),
   })
-  run.nodes[0]!.singleton('counter', { state: {}, handle: () => '' })
+  run.nodes[0]!.singleton('counter', { handle: () => '' })
   await run.advance(2000)
   for (let added = 0; added < later; added++) await run.add(worker)
   await run.advance(15_000)
@@ -54,9 +55,9 @@ test.each([
   await using run = await testCluster({
     nodes: 5,
     downing: keepMajority({ role }),
-    each: (index) => (index < 3 ? { roles: ['worker'], dataDir: 'data' } : {}),
+    each: (index) => (index < 3 ? { roles: ['worker'], dataDir: 'data' } : { dataDir: false }),
   })
-  run.nodes[0]!.singleton('counter', { state: {}, handle: () => '' })
+  run.nodes[0]!.singleton('counter', { handle: () => '' })
   await run.advance(5000)
   expect(run.nodes[0]!.explain().authority).toMatchObject({ voters, durableVoters: 3 })
 })

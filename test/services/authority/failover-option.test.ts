@@ -1,26 +1,19 @@
 /** The option `failoverAfterMs`. All times are virtual. */
 import { expect, test } from 'vitest'
-import {
-  describeOptions,
-  type JoinOptions,
-  keepMajority,
-  manual,
-  optionsFromEnv,
-} from '../../../src/index.js'
+import { describeOptions, type JoinOptions, manual, optionsFromEnv } from '../../../src/index.js'
 import { memoryArbiter } from '../../../src/subpaths/testing.js'
 import { DISKS, deploy } from './deployment.js'
 
 const FAST = { detection: { detectWithinMs: 1000 }, failoverAfterMs: 2500 }
 const describe = (options: Partial<JoinOptions>) =>
-  describeOptions({ name: 'c', listen: '127.0.0.1:0', downing: keepMajority(), ...options })
+  describeOptions({ name: 'c', listen: '127.0.0.1:0', ...options })
 
 test.each([499, 3_600_001, 1000.5, '2000', false])('%j is refused', (failoverAfterMs) => {
   expect(() => describe({ failoverAfterMs } as JoinOptions)).toThrow(/failoverAfterMs.*from 500 to 3600000/)
 })
 
 test('it needs a quorum or an arbiter', () => {
-  for (const downing of [manual(), undefined])
-    expect(() => describe({ downing, failoverAfterMs: 2000 })).toThrow('keepMajority()')
+  expect(() => describe({ downing: manual(), failoverAfterMs: 2000 })).toThrow('keepMajority()')
   expect(describe({ downing: manual(), arbiter: memoryArbiter(), failoverAfterMs: 500 })).toMatchObject({
     failoverAfterMs: { value: 500, origin: 'given' },
   })

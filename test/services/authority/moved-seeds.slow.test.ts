@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest'
 import type { Cluster } from '../../../src/index.js'
 import { silent } from '../../../src/options/network.js'
-import { BucketInMemory, DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
+import { DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
 import type { TestCluster, TestNodeOptions } from '../../../src/test-cluster/test-cluster.js'
 import { testNetwork } from '../../../src/test-cluster/test-network.js'
 import { TestProcess, type TestWorld } from '../../../src/test-cluster/test-process.js'
@@ -27,7 +27,6 @@ async function deploy() {
     test: {} as TestCluster,
     time,
     network,
-    bucket: new BucketInMemory(),
     sources,
     logger: silent,
   }

@@ -9,10 +9,11 @@ import type { AnsweredPeer } from '../../../src/services/authority/protocol/peer
 import { MAJORITY } from '../../../src/services/authority/protocol/quorum.js'
 import { voterOf } from '../../../src/services/authority/protocol/reconfiguration.js'
 import { type AuthorityRecord, ISOLATING_RULES } from '../../../src/services/authority/protocol/record.js'
+import { sharedStore } from '../../support/bucket.js'
 import { DISKS, deploy } from './deployment.js'
 
 test('leavers whose units call another unit as they stop save their state, although the remaining disk hangs', async () => {
-  await using run = await deploy(3, DISKS)
+  await using run = await deploy(3, { ...DISKS, snapshots: sharedStore() })
   const [a, b, c] = run.test.nodes
   const read = message<void, string>('read')
   for (const node of [a, b, c]) node.singleton('callee', { handle: dispatch(on(read, () => 'answered')) })

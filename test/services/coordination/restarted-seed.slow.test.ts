@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { memoryArbiter } from '../../../src/cluster/lease/memory-arbiter.js'
 import { type Cluster, keepMajority, manual } from '../../../src/index.js'
 import { silent } from '../../../src/options/network.js'
-import { BucketInMemory, DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
+import { DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
 import type { TestCluster, TestNodeOptions } from '../../../src/test-cluster/test-cluster.js'
 import { testNetwork } from '../../../src/test-cluster/test-network.js'
 import { TestProcess, type TestWorld } from '../../../src/test-cluster/test-process.js'
@@ -22,7 +22,6 @@ function deployment() {
     test: {} as TestCluster,
     time,
     network,
-    bucket: new BucketInMemory(),
     sources: sourcesOn(time),
     logger: silent,
   }

@@ -6,8 +6,8 @@ import { ClusterView } from '../../../src/operate/management/dashboard/view/clus
 import { headline } from '../../../src/operate/management/dashboard/view/headline.js'
 import { collectCluster } from '../../../src/operate/metrics/prometheus.js'
 import { objectSnapshots } from '../../../src/services/snapshots/index.js'
-import { BucketInMemory } from '../../../src/test-cluster/memory-storage.js'
 import { figure, scrape } from '../../operate/metrics/scrape.js'
+import { BucketInMemory } from '../../support/bucket.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const set = message<number, void>('set')

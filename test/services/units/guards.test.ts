@@ -2,8 +2,8 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { dispatch, message, on } from '../../../src/index.js'
 import { objectSnapshots } from '../../../src/services/snapshots/index.js'
-import { BucketInMemory } from '../../../src/test-cluster/memory-storage.js'
 import { Deferred } from '../../../src/time/deferred.js'
+import { BucketInMemory } from '../../support/bucket.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const add = message<void, number>('add')

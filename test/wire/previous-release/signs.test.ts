@@ -146,7 +146,7 @@ test('system topics', async () => {
 })
 
 test('a member without a disk is a witness', async () => {
-  await using cluster = await testCluster(2)
+  await using cluster = await testCluster(2, { dataDir: false })
   const [a, b] = cluster.nodes
   const look = b.request(a.self, 'skein:snapshots:witness', JSON.stringify({ type: 'look', unit: 'job' }))
   await expect(cluster.advanceUntil(look)).resolves.toBeInstanceOf(Uint8Array)

@@ -40,14 +40,14 @@ export function factsOf(
   return { nodeId, index, nodes, host, seeds, dilation, options: setup.programOptions ?? {} }
 }
 
-/** Builds one node's options. Downing defaults to `keepMajority()` with its production timings. */
+/** Builds one node's options. */
 export function nodeOptions(
   place: NodePlace,
   config: ProcessConfig,
   modules: UserModules,
 ): Skein.JoinOptions {
   const given = givenOptions(place, config, modules)
-  const { downing = { name: 'keepMajority' }, dataDir, management, ...others } = given
+  const { downing, dataDir, management, ...others } = given
   const userEntries = Object.entries(others).filter(([name]) => !ASSIGNED_OPTIONS.includes(name))
   const { nodeId, listen } = place
   const { cluster: name, seeds, host, dilation = 1 } = config
@@ -57,7 +57,8 @@ export function nodeOptions(
     joinTimeoutMs: JOIN_TIMEOUT_MS,
     ...(needsSecret && { secret: config.secret }),
     ...Object.fromEntries(userEntries),
-    ...{ name, nodeId, listen, seeds, downing: strategyFrom(downing, seeds) },
+    ...{ name, nodeId, listen, seeds },
+    ...(downing !== undefined && { downing: strategyFrom(downing, seeds) }),
     ...(dataDir !== undefined && {
       dataDir:
         typeof dataDir === 'string' ? join(resolve(dataDir), `${name}-${host}`, nodeId) : (dataDir as string),
