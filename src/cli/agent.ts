@@ -96,7 +96,7 @@ function memoryFor(
   { memory }: AgentStyle,
   log: (line: Line) => void,
 ): MembersFile | undefined {
-  if (memory === false || dataDir !== undefined) return undefined
+  if (memory === false || dataDir) return undefined
   return memoryOf({ cluster: name, nodeId, listen: String(listen) }, (message) =>
     log({ type: 'memoryFault', message }),
   )

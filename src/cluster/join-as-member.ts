@@ -50,8 +50,6 @@ export interface JoinEnvironment {
   /** Set if `findSeeds` uses discovery. */
   readonly requiredContactPoints?: number | undefined
   readonly lastMembers?: LastMembersStore | undefined
-  /** No node of the cluster is running, so no cluster can be dialling this one. */
-  readonly isFirstStart?: boolean | undefined
   readonly setup?: NodeParts['setup']
 }
 
@@ -92,11 +90,9 @@ export async function startMember<Node extends MemberNode>(
   const { requiredContactPoints } = environment
   const formation = {
     requiredContactPoints,
-    isFoundAloneExplicit: Boolean(given.foundAloneAfterMs),
     isWeaklyUpExplicit: given.weaklyUpAfterMs !== undefined,
     mayBeSought: requiredContactPoints === undefined && mayBeRemoteSeed(options),
     hasEphemeralPort: options.listen.port === 0 && options.advertise.port === 0,
-    isFirstStart: environment.isFirstStart,
   }
   const parts: NodeParts = {
     clock: environment.clock ?? cleanClock,

@@ -445,6 +445,10 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#hub.changed()
   }
 
+  protected formerNodeIds(): readonly string[] {
+    return []
+  }
+
   /** Called for each incarnation, once its address is known. */
   protected identityRules(_self: UniqueAddress): IdentityRules {
     return {}
@@ -476,6 +480,7 @@ export class MemberNode extends NodeEvents implements Membership {
         this.#isSetUp = true
         return setup && (() => setup(this))
       },
+      formerNodeIds: () => this.formerNodeIds(),
       factsOf: (self) => ({ ...this.identityRules(self), metadata: this.#metadata }),
       findSeeds: (self, seeker) =>
         this.#parts.findSeeds?.(

@@ -19,8 +19,8 @@ import { type Cluster, type NodeResources, SkeinNode } from './skein-node.js'
 
 export type { JoinOptions }
 
-/** A test cluster replaces the system's clocks and randomness, and knows which nodes run. */
-type VirtualHost = Pick<JoinEnvironment, 'clock' | 'sources' | 'isFirstStart'>
+/** A test cluster replaces the system's clocks and randomness. */
+type VirtualHost = Pick<JoinEnvironment, 'clock' | 'sources'>
 
 /**
  * Starts a node and resolves once it is a member: up, or weakly up while another member is unreachable. By
@@ -59,7 +59,8 @@ export async function joinWithDependencies(
       onCreated,
       virtual,
     )
-  if (dataDir === undefined) return join({ ...disk, lastMembers: membersStore })
+  if (dataDir === undefined || dataDir === false)
+    return join({ ...disk, mayForget: dataDir === false, lastMembers: membersStore })
   // Validate all options before writing to disk.
   const described = describeOptions(options)
   const faults = new FaultFeed()

@@ -2,12 +2,10 @@
 
 import type { BootstrapOptions } from '../bootstrap/options.js'
 import type { Arbiter } from '../cluster/lease/arbiter.js'
-import { downingStrategy } from '../cluster/options/check-downing.js'
 import type { MemberOptions } from '../cluster/options/member-options.js'
 import type { ManagementOptions } from '../operate/management/options.js'
 import { type Check, callable, flag, integer, text } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { quorumRuleOf } from '../services/authority/protocol/quorum.js'
 import { FAILOVER_MS_MAX, FAILOVER_MS_MIN } from '../services/authority/protocol/timing.js'
 import type { SnapshotStore } from '../services/snapshots/snapshot-store.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
@@ -27,9 +25,10 @@ export interface JoinOptions extends MemberOptions {
   readonly bootstrap?: BootstrapOptions | undefined
   /**
    * A directory for state that must survive a restart. It is created if missing, and only one process can use
-   * it at a time. Default: nothing is persisted.
+   * it at a time. Beyond loopback, units and locks need one on the seeds, or an `arbiter`. `false` allows them
+   * without either, and accepts two owners after a seed restarts behind a partition. Default: nothing is persisted.
    */
-  readonly dataDir?: string | undefined
+  readonly dataDir?: string | false | undefined
   /**
    * A store from `skein/snapshots` for the state of units. The node does not close it. By default, snapshots
    * are stored in `dataDir` and replicated to two other members.
@@ -49,8 +48,8 @@ export interface JoinOptions extends MemberOptions {
   readonly arbiter?: Arbiter | undefined
   /**
    * Fast failover: the units and locks of an unreachable member move as soon as its lease has ended, and it
-   * stays a member. This is the lease time, from 500 ms to 1 h; it is raised to twice the detection time. It
-   * needs a `downing` strategy with a quorum, or an `arbiter`. Set it on all nodes. Default: work moves only
+   * stays a member. This is the lease time, from 500 ms to 1 h; it is raised to twice the detection time.
+   * Set it on all nodes. Default: work moves only
    * after the member is downed, and the lease time is `stableAfterMs`.
    */
   readonly failoverAfterMs?: number | undefined
@@ -77,7 +76,7 @@ export function checkNodeOptions(options: JoinOptions): void {
   if (bootstrap !== undefined) refuseContradictions(options)
   if (options?.management?.tls === true && options.tls === undefined)
     throw new InvalidOptionError('management.tls', true, 'certificates of its own, since the node has no tls')
-  if (dataDir !== undefined) text(STORAGE_LIMITS.pathBytesMax)(dataDir, 'dataDir')
+  if (dataDir !== undefined && dataDir !== false) text(STORAGE_LIMITS.pathBytesMax)(dataDir, 'dataDir')
   if (setup !== undefined) callable()(setup, 'setup')
 }
 
@@ -87,7 +86,7 @@ const snapshotStore: Check<SnapshotStore> = (value, path) => {
   throw new InvalidOptionError(path, value, 'a store of skein/snapshots, such as diskSnapshots(folder)')
 }
 
-function checkFailover({ failoverAfterMs, downing, arbiter, heartbeat }: JoinOptions): void {
+function checkFailover({ failoverAfterMs, heartbeat }: JoinOptions): void {
   const leaseMs = integer(FAILOVER_MS_MIN, FAILOVER_MS_MAX)(failoverAfterMs, 'failoverAfterMs')
   const toleranceMs = heartbeat?.freezeToleranceMs
   if (typeof toleranceMs === 'number' && toleranceMs > leaseMs)
@@ -96,13 +95,6 @@ function checkFailover({ failoverAfterMs, downing, arbiter, heartbeat }: JoinOpt
       toleranceMs,
       `at most failoverAfterMs (${leaseMs}): the work of a frozen member cannot move while its freeze is tolerated`,
     )
-  if (arbiter !== undefined || downing === undefined || quorumRuleOf(downingStrategy(downing, 'downing')))
-    return
-  throw new InvalidOptionError(
-    'failoverAfterMs',
-    failoverAfterMs,
-    'a cluster with leases: set `downing` to a strategy with a quorum, such as keepMajority(), or set `arbiter`',
-  )
 }
 
 function refuseContradictions({ management, seeds }: JoinOptions): void {

@@ -24,7 +24,7 @@ import type { NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { ResolvedOptions } from '../cluster/options/member-options.js'
 import type { UniqueAddress } from '../core/model/address.js'
 import { refuseOptions } from '../options/argument.js'
-import { callable, oneOf } from '../options/checks.js'
+import { callable, isLoopback, oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { contextNeutral } from '../platform/async-context.js'
 import { identifyDirectClaims } from '../services/assembly/claimant.js'
@@ -207,6 +207,8 @@ export interface Cluster extends TopicSource, Membership {
 export interface NodeResources {
   /** The store in `dataDir`. It stays open until the node has closed. */
   readonly storage?: Storage | undefined
+  /** The option `dataDir: false`. */
+  readonly mayForget?: boolean
   /** Replaces the snapshot files in `dataDir`. */
   readonly openSnapshots?: ServiceDisk['openSnapshots']
   /** An external snapshot store. By default, snapshots go to the `dataDir` of this and other members. */
@@ -248,6 +250,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       arbiter,
       failoverAfterMs,
       acceptOlderSnapshots = false,
+      mayForget = false,
     }: NodeResources,
     options: ResolvedOptions,
     identity: NodeIdentity,
@@ -268,6 +271,8 @@ export class SkeinNode extends MemberNode implements Cluster {
         storage,
         openSnapshots: openSnapshots ?? ((onFault) => diskBackendIn(storage.dataDir, onFault)),
       },
+      // No partition separates the nodes of one host. A custom transport's addresses do not identify hosts.
+      mayForget: mayForget || typeof options.transport === 'function' || isLoopback(options.advertise.host),
       snapshots,
       acceptOlderSnapshots,
       arbiter,
@@ -453,6 +458,10 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   protected override identityRules(self: UniqueAddress): ReturnType<NodeRegistry['rules']> {
     return this.#registry.rules(self)
+  }
+
+  protected override formerNodeIds(): readonly string[] {
+    return this.#services.formerNodeIds
   }
 
   protected override catchUp(proceed: () => void): void {

@@ -21,7 +21,6 @@ import { disposedError, type TestTime } from './test-time.js'
 /** The addresses through which a new process finds the running ones. */
 interface Contacts extends Pick<JoinOptions, 'seeds' | 'dataCenterContacts'> {
   /** No other node of its data centre is running. */
-  readonly isFirstStart?: boolean
 }
 
 export interface TestWorld {
@@ -106,7 +105,7 @@ export class TestProcess {
     await this.node?.close()
   }
 
-  async #join(world: TestWorld, { isFirstStart, ...contacts }: Contacts): Promise<Cluster> {
+  async #join(world: TestWorld, contacts: Contacts): Promise<Cluster> {
     const { disk } = this.machine
     const dataDir = this.options.dataDir === false ? undefined : this.options.dataDir
     try {
@@ -122,7 +121,7 @@ export class TestProcess {
         this.#joinOptions(world, contacts),
         membersStore,
         onCreated,
-        { clock: this.#clock, sources: world.sources, isFirstStart },
+        { clock: this.#clock, sources: world.sources },
         serviceDisk,
       )
       this.hasJoined = true

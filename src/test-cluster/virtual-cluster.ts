@@ -187,14 +187,12 @@ export class VirtualCluster implements TestCluster {
     const addressesOf = (processes: readonly { readonly machine: TestMachine }[]) =>
       processes.slice(0, CORE_LIMITS.seedsMax).map((one) => one.machine.address)
     const others = running(true)
-    const isFirstStart = others.length === 0
     const isSeed = !others.some((other) => other.hasJoined || other.isSeed)
     const seeds = addressesOf(isSeed ? [{ machine }, ...others] : others)
     const dataCenterContacts = options.dataCenter === undefined ? [] : addressesOf(running(false))
     const started = new TestProcess(this.#world, machine, options, {
       seeds,
       dataCenterContacts,
-      isFirstStart,
     })
     this.#processes.push(started)
     return started

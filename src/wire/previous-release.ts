@@ -39,9 +39,54 @@ export function unsupportedPeerText(peer: string): string {
   return `${peer} is refused, because it ${UPGRADE_STEP}`
 }
 
+/**
+ * 0.8.0 tells by these topics whether a member has an arbiter, so that cannot be a shared setting yet. The next release
+ * keeps the first topic, and adds a line to `configurationOf`.
+ */
+export const AUTHORITY_TOPICS = { quorum: 'skein:authority', arbiter: 'skein:authority:arbiter' } as const
+
+/** A member of 0.8.0 serves this topic once its cluster has a unit, a lock or an election. */
+const WORK_TOPIC = 'skein:may-run'
+
+/** Why two nodes cannot be in one cluster. */
+interface Conflict {
+  /** For this node, about a member. */
+  readonly here: string
+  /** For a joiner, which prints them as the lines of a `configuration`. */
+  readonly there: readonly string[]
+  /** The peer's cluster may run the same work, so this node's cluster must notice it (A7a). */
+  readonly isRival?: true
+}
+
+const UNSUPPORTED: Conflict = { here: UNSUPPORTED_PEER.text, there: [unsupportedPeerText('this node')] }
+
+const ARBITER_STEP = 'Give all members the same `arbiter`, or none. To change that, stop all of them first'
+const OTHER_ARBITER: Conflict = {
+  here: `only one of the two has an arbiter. ${ARBITER_STEP}`,
+  there: [`only one of this node and the cluster has an arbiter. ${ARBITER_STEP}`],
+}
+
+const WITHOUT_LEASES: Conflict = {
+  here:
+    'it runs 0.8.0 without leases, so units and locks could have two owners beside this release. ' +
+    'Either stop all nodes, and start all on this release. Or first roll 0.8.0 to `downing: keepMajority({ stableAfterMs: 600_000 }), ' +
+    "failoverAfterMs: 20_000, rejoin: true, compatibilityCheck: 'warn'`, and down no member meanwhile. " +
+    'When `skein explain` shows a quorum, roll to this release without those options',
+  there: [
+    'the units and locks of this cluster need leases, which this node lacks. Give it `downing: keepMajority()` like the members, or stop all of them first',
+  ],
+  isRival: true,
+}
+
+/** Continues the text of a refused join. */
+export function defaultDowningHint(detail: string): string {
+  if (!/there .*downing=manual/.test(detail)) return ''
+  return ". In 0.8.0, the default was manual(). To upgrade such a cluster node by node, pass `compatibilityCheck: 'warn'` or `downing: manual()`"
+}
+
 interface HeldMessage {
   pass(): void
-  refuse(): void
+  refuse(conflict: Conflict): void
 }
 
 interface ScreenedPeer {
@@ -50,35 +95,35 @@ interface ScreenedPeer {
   held?: HeldMessage[] | undefined
 }
 
+type ProbeAnswer = 'served' | 'missing' | 'unsupported' | 'unknown'
+
 export interface JoinScreenPorts {
   isInside(): boolean
-  /** Sends a request on `FEATURES_TOPIC`, which opens a lane. Never rejects. */
-  probe(peer: UniqueAddress, timeoutMs: number): Promise<'supported' | 'unsupported' | 'unknown'>
+  /** Whether this node has a handler. */
+  serves(topic: string): boolean
+  /** Whether this node takes part in units, locks or elections. */
+  runsWork(): boolean
+  /** Sends an empty request, which opens a lane. Never rejects. */
+  probe(peer: UniqueAddress, topic: string, timeoutMs: number): Promise<ProbeAnswer>
   submit(input: Input): void
   send(to: Uid, message: Message): void
-  /** This node was about to ask an unsupported member for admission. */
-  onOffer(member: UniqueAddress): void
+  /** This node was about to ask for admission, but cannot be in that member's cluster. */
+  onOffer(member: UniqueAddress, why: string): void
 }
 
 const PROBE_TIMEOUT_MS = 2000
 const HELD_MAX = 64
 const REFUSED_MAX = 1024
 
-/** A joiner prints the lines of a `configuration`. */
-const REFUSAL: Message = {
-  type: 'joinRefused',
-  reason: 'incompatibleConfiguration',
-  configuration: [unsupportedPeerText('this node')],
-}
-
 /**
- * Keeps unsupported releases out of the membership. Only a lane reveals them, and a join needs none. So a request
- * for admission, to or from a peer of protocol version 1, waits until a lane to that peer has opened.
+ * Keeps unsupported releases out of the membership, and nodes that cannot share exclusive work with it. Only a lane
+ * reveals them, and a join needs none. So a request for admission waits for a probe, if the peer has protocol version
+ * 1 or this node has an arbiter.
  *
  * The search for a cluster never waits. A seed that heard a member too late would found a second cluster.
  */
 export class JoinScreen {
-  /** The linked peers of version 1 that are not known to be supported. */
+  /** The linked peers that have yet to pass a probe. */
   readonly #peers = new Map<Uid, ScreenedPeer>()
   /** The latest refused incarnations. A refused lane also closes its link, so the verdict must outlast that. */
   readonly #refused: Uid[] = []
@@ -89,8 +134,10 @@ export class JoinScreen {
   holdsInput(input: Input, protocolVersion: number): boolean {
     if (input.type === 'message') return this.#holdsReceived(input)
     if (input.type === 'linkDown') this.#peers.delete(input.uid)
-    else if (input.type === 'linkUp' && protocolVersion === 1 && !this.#peers.has(input.peer.uid))
-      this.#peers.set(input.peer.uid, { peer: input.peer })
+    else if (input.type === 'linkUp' && !this.#peers.has(input.peer.uid)) {
+      const needsProbe = protocolVersion === 1 || this.ports.serves(AUTHORITY_TOPICS.arbiter)
+      if (needsProbe) this.#peers.set(input.peer.uid, { peer: input.peer })
+    }
     return false
   }
 
@@ -100,7 +147,10 @@ export class JoinScreen {
     if (entry === undefined) return false
     const { send, onOffer } = this.ports
     if (message.type === 'join')
-      return this.#hold(entry, { pass: () => send(to, message), refuse: () => onOffer(entry.peer) })
+      return this.#hold(entry, {
+        pass: () => send(to, message),
+        refuse: ({ here }) => onOffer(entry.peer, here),
+      })
     // Speed: the probe runs while the question and its answer travel.
     if (message.type === 'initJoin') this.#heldFor(entry)
     return false
@@ -112,9 +162,12 @@ export class JoinScreen {
     const { isInside, submit, send } = this.ports
     const { type } = input.message
     const pass = () => submit(input)
-    if (type === 'join') return this.#hold(entry, { pass, refuse: () => send(input.from, REFUSAL) })
+    const refuse = ({ there }: Conflict) =>
+      send(input.from, { type: 'joinRefused', reason: 'incompatibleConfiguration', configuration: there })
+    if (type === 'join') return this.#hold(entry, { pass, refuse })
     // Safety: a member would give up its cluster for one that it cannot join.
-    if (type === 'initJoinAck' && isInside()) return this.#hold(entry, { pass, refuse() {} })
+    if (type === 'initJoinAck' && isInside())
+      return this.#hold(entry, { pass, refuse: ({ isRival }) => isRival && pass() })
     if (type === 'initJoin') this.#heldFor(entry)
     return false
   }
@@ -138,16 +191,44 @@ export class JoinScreen {
   async #probe(entry: ScreenedPeer, held: readonly HeldMessage[]): Promise<void> {
     const { peer } = entry
     const wasRefused = this.#refused.includes(peer.uid)
-    const verdict = await (wasRefused ? 'unsupported' : this.ports.probe(peer, PROBE_TIMEOUT_MS))
+    const verdict = await (wasRefused ? UNSUPPORTED : this.#judge(peer))
     entry.held = undefined
-    if (verdict === 'unsupported') {
-      if (!wasRefused && this.#refused.push(peer.uid) > REFUSED_MAX) this.#refused.shift()
-      for (const message of held) message.refuse()
+    if (typeof verdict === 'object') {
+      if (verdict === UNSUPPORTED && !wasRefused && this.#refused.push(peer.uid) > REFUSED_MAX)
+        this.#refused.shift()
+      for (const message of held) message.refuse(verdict)
     } else if (this.#peers.get(peer.uid) === entry) {
       if (verdict === 'supported') this.#peers.delete(peer.uid)
       // Liveness: the messages also pass without a verdict. A fenced member reads no lane, but must find its cluster.
       for (const message of held) message.pass()
     }
+  }
+
+  async #judge(peer: UniqueAddress): Promise<Conflict | 'supported' | 'unknown'> {
+    const { serves, runsWork } = this.ports
+    const { quorum, arbiter } = AUTHORITY_TOPICS
+    const [own, other] = serves(arbiter) ? [arbiter, quorum] : [quorum, arbiter]
+    const served = new Set<string>()
+    let answer = await this.#ask(peer, [own], served)
+    if (answer === 'served' && serves(own) && !served.has(own))
+      answer = await this.#ask(peer, [other, WORK_TOPIC], served)
+    if (answer === 'unsupported') return UNSUPPORTED
+    if (answer === 'unknown') return 'unknown'
+    // A member without services has no features, and runs no work.
+    if (answer === 'missing' || served.has(own) || !serves(own)) return 'supported'
+    if (served.has(other)) return OTHER_ARBITER
+    return served.has(WORK_TOPIC) || runsWork() ? WITHOUT_LEASES : 'supported'
+  }
+
+  /**
+   * Adds the topics that the peer serves to `served`. A joiner holds back a request that has no handler. But it
+   * answers the others in order, so the answer to a last request ends the wait.
+   */
+  #ask(peer: UniqueAddress, topics: readonly string[], served: Set<string>): Promise<ProbeAnswer> {
+    const { probe } = this.ports
+    for (const topic of topics)
+      void probe(peer, topic, PROBE_TIMEOUT_MS).then((answer) => answer === 'served' && served.add(topic))
+    return probe(peer, FEATURES_TOPIC, PROBE_TIMEOUT_MS)
   }
 }
 
@@ -178,8 +259,17 @@ export const JOIN_REPLY_FLAG = true
 /** 0.8.0 rejects the answer of a contact point that lacks this key. */
 export const CONTACT_ANSWER_EXTRAS = { founder: null } as const
 
-/** Part of each call and status of the authority. Without it, 0.8.0 switches the cluster to the basic rules. */
-export const AUTHORITY_EXTRAS = { rules: 2 } as const
+/**
+ * Part of each call and status of the authority. Without `rules`, 0.8.0 switches the cluster to the basic rules.
+ * It rejects a message without the other two.
+ */
+export const AUTHORITY_EXTRAS = { rules: 2, areAllLeased: true, usesMargins: false } as const
+
+/** Part of each report of units. 0.8.0 rejects a report without these lists. */
+export const REPORT_EXTRAS = { mourned: [], refusals: [] } as const
+
+/** A member of 0.8.0 that uses locks offers to host their table as a unit. The coordinator hosts it instead. */
+export const isObsoleteOffer = (group: string): boolean => group === 'skein:locks'
 
 /**
  * The JSON of a value that JSON changes. 0.8.0 reads only that, and a sender cannot know who will read a payload: a

@@ -1,11 +1,9 @@
 /** The time with two owners is measured across clusters and histories, and each exemption is narrow. */
 import { expect, it, vi } from 'vitest'
-import { FirstUnitsWait } from '../../src/core/founding/first-units.js'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { type Owner, OwnerExemptions } from '../../src/lab/sim/rules/owner-exemptions.js'
 import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 import { SimProcesses } from '../../src/lab/sim/services/processes.js'
-import { FIRST_SEED } from '../../src/lab/sim/simulation.js'
 
 const run = (settings: object, ...faults: readonly object[]) =>
   runPlan(
@@ -22,16 +20,11 @@ const run = (settings: object, ...faults: readonly object[]) =>
 
 const CUT = { kind: 'cut', atMs: 5000, forMs: 40_000, nodes: [1] }
 const RESTART = { kind: 'restart', atMs: 20_000, forMs: 3100, nodes: [1] }
-const MARGINS = { strategy: 'manual', dataDir: 'none', loopback: true }
 
 it.each([
   ['noDataDir', { dataDir: 'none' }, [CUT]],
   ['lostDataDir', { dataDir: 'lost' }, [CUT]],
   ['lostDataDir', {}, [CUT, { kind: 'diskLoss', atMs: 6000, forMs: 1000, nodes: [1] }]],
-  ['foundAlone', { foundAloneAfterMs: 10_000, explicitFoundAlone: true }, [CUT]],
-  ['unsafeAutoDown', { strategy: 'unsafeAutoDown' }, [CUT]],
-  ['secondCluster', MARGINS, [{ ...CUT, atMs: 21_000 }, RESTART]],
-  ['secondCluster', MARGINS, [RESTART, { ...CUT, atMs: 23_120 }]],
 ])('a partition gives a unit two owners under the exemption %s', async (exemption, settings, faults) => {
   const { violation, twoOwners, twoOwnersMs, twoClustersMs } = await run(settings, ...faults)
   expect([violation, [...twoOwners]]).toEqual([undefined, [[exemption, twoOwnersMs]]])
@@ -41,6 +34,7 @@ it.each([
 
 it.each([
   ['disks', { foundAloneAfterMs: 10_000 }],
+  ['unsafeAutoDown', { strategy: 'unsafeAutoDown' }],
   ['an arbiter', { dataDir: 'none', arbiter: true }],
 ])('with %s, a second cluster gets no unit or lock', async (_, settings) => {
   const { violation, twoOwnersMs, twoClustersMs } = await run({ ...settings, locks: true }, CUT)
@@ -50,7 +44,7 @@ it.each([
 it('a lease exemption follows from the reason of the later history and from the configuration', () => {
   const exemptionOf = (reason: string, settings: object, [a, b] = ['old', 'new']) => {
     const plan = readPlan(JSON.stringify({ seed: 1, nodes: 3, settings, faultsMs: 1 }))
-    const exemptions = new OwnerExemptions({ plan, sim: { nodes: [] } } as never, {} as never)
+    const exemptions = new OwnerExemptions({ plan, sim: { nodes: [] } } as never)
     exemptions.committed({ history: { id: 'old', reason: 'firstStart' } } as never)
     exemptions.committed({ history: { id: 'new', reason } } as never)
     return exemptions.of({ history: a } as Owner, { history: b } as Owner)
@@ -62,17 +56,6 @@ it('a lease exemption follows from the reason of the later history and from the 
     exemptionOf('firstStart', { dataDir: 'none', arbiter: true }),
     exemptionOf('override', {}, ['new', 'new']),
   ]).toEqual(['override', 'unstoredHistory', 'noDataDir', undefined, undefined])
-})
-
-it('a second cluster needs no fault as an excuse if its founder is no seed, because no cluster dials that one', () => {
-  const plan = readPlan(JSON.stringify({ seed: 1, nodes: 3, settings: MARGINS, faultsMs: 1 }))
-  const node = { address: FIRST_SEED }
-  const clusters = { exemptionOfOwners: () => 'secondCluster', founderOf: () => node }
-  const exemptionWith = (seeds: readonly object[]) => {
-    const processes = { plan, sim: { nodes: [node], seeds }, fleet: { startOf: () => undefined } }
-    return new OwnerExemptions(processes as never, clusters as never).of({ node } as Owner, { node } as Owner)
-  }
-  expect([exemptionWith([]), exemptionWith([FIRST_SEED])]).toEqual(['secondCluster', undefined])
 })
 
 it('remembers which unit each node has shared, for the exception of G4', async () => {
@@ -87,23 +70,14 @@ it('remembers which unit each node has shared, for the exception of G4', async (
 
 it('counts the holders of a lock too', async () => {
   using _ = vi.spyOn(SimProcesses.prototype, 'offersOf').mockReturnValue([])
-  const { twoOwners } = await run({ strategy: 'unsafeAutoDown', marginLocks: true }, CUT)
-  expect(twoOwners.get('unsafeAutoDown')).toBeGreaterThan(5000)
+  const { twoOwners } = await run({ dataDir: 'none', locks: true }, CUT)
+  expect(twoOwners.get('noDataDir')).toBeGreaterThan(5000)
 })
 
 it('a sole seed that restarts without a partition gives no unit or lock two owners', async () => {
-  const { violation, twoOwnersMs } = await run({ ...MARGINS, marginLocks: true }, RESTART)
+  const { violation, twoOwnersMs } = await run(
+    { strategy: 'manual', dataDir: 'none', loopback: true, locks: true },
+    RESTART,
+  )
   expect([violation, twoOwnersMs]).toEqual([undefined, 0])
-})
-
-it.each([
-  ['a healthy network', {}, [], 'oneOwner'],
-  ['a partition that ended long ago', {}, [{ ...CUT, forMs: 1000 }], 'oneOwner'],
-  ['a partition that has just ended', {}, [{ ...CUT, atMs: 15_000, forMs: 1000 }], undefined],
-  ['a paused member', {}, [{ kind: 'block', atMs: 23_000, forMs: 2000, nodes: [3] }], undefined],
-  ['a slow network', { latencyMaxMs: 30 }, [], undefined],
-])('if that seed did not wait, only a fault would excuse it: %s', async (_, settings, faults, rule) => {
-  using _noWait = vi.spyOn(FirstUnitsWait.prototype, 'remainingMs').mockReturnValue(0)
-  const { violation, twoOwners } = await run({ ...MARGINS, ...settings }, ...faults, RESTART)
-  expect([violation?.rule, twoOwners.has('secondCluster')]).toEqual([rule, rule === undefined])
 })

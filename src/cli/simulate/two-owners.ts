@@ -5,9 +5,6 @@ import type { Paint } from '../style.js'
 import { counted } from './report.js'
 import type { TwoOwnersTotal } from './totals.js'
 
-const USE_LEASES =
-  'use a quorum strategy, such as keepMajority(), with a dataDir on all nodes; or use an arbiter'
-
 /** What happened, and how a user prevents it. */
 const EXEMPTIONS: Readonly<Record<OwnerExemption, readonly [situation: string, remedy: string]>> = {
   noDataDir: [
@@ -22,24 +19,10 @@ const EXEMPTIONS: Readonly<Record<OwnerExemption, readonly [situation: string, r
     'seeds that had not yet stored the first history started a second one',
     'let every seed join before you rely on units or locks, or use an arbiter',
   ],
-  foundAlone: [
-    'an explicit foundAloneAfterMs let nodes start a second history while the missing nodes ran',
-    'do not set foundAloneAfterMs, or use an arbiter',
-  ],
   override: [
     'an operator overrode a wait while the missing nodes ran',
     'stop the missing nodes before you run skein found',
   ],
-  secondCluster: [
-    'without leases, a node formed a second cluster, because it could not reach the first',
-    USE_LEASES,
-  ],
-  noAddress: ['without leases, two clusters ran, and neither knew an address of the other', USE_LEASES],
-  order: [
-    'without leases, a running node was downed or replaced, and did not learn of that',
-    `stop a node before you down or replace it; or ${USE_LEASES}`,
-  ],
-  unsafeAutoDown: ['that strategy keeps both sides of a partition', USE_LEASES],
 }
 
 export function twoOwnersLines(totals: Readonly<Record<string, TwoOwnersTotal>>, paint: Paint): string[] {

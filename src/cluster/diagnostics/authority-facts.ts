@@ -20,17 +20,21 @@ export interface AuthorityWait {
    * - `voters`: too few voters are present for a quorum.
    * - `seeds`: this is a first start, and too few seeds have joined.
    * - `members`: the necessary members are present, but have not stored their votes.
-   * - `formerMembers`: members of the previous cluster are missing, and may still be working.
+   * - `formerMembers`: there is no record yet, and former members with a `dataDir` are missing.
    * - `arbiter`: the arbiter is unavailable, or another cluster holds it.
-   * - `newerState`: nodes that outlived a member of this cluster may have newer snapshots.
    * - `voterChange`: new voters cannot store the record or the index. Leases continue, but saves may fail.
    */
-  readonly reason: 'voters' | 'seeds' | 'members' | 'formerMembers' | 'arbiter' | 'newerState' | 'voterChange'
+  readonly reason: 'voters' | 'seeds' | 'members' | 'formerMembers' | 'arbiter' | 'voterChange'
   /** The first 16 of the missing nodes. */
   readonly missing: readonly MissingNode[]
   readonly missingCount: number
   /** The arbiter's error, if there is one. */
   readonly detail?: string | undefined
+  /**
+   * - `noDisk`, with `seeds`: no seed has a `dataDir`, so units and locks are refused.
+   * - `noLeases`, with `members`: those members use no leases, or differ in having an arbiter.
+   */
+  readonly cause?: 'noDisk' | 'noLeases' | undefined
 }
 
 /** A wait that delays only some work, or that ends by itself. */
@@ -53,8 +57,8 @@ export interface PendingWait extends Pick<AuthorityWait, 'missing' | 'missingCou
 }
 
 export interface AuthorityFacts {
-  /** What prevents two owners: leases from a `quorum` or an `arbiter`, or removal `margins`. */
-  readonly basis: 'quorum' | 'arbiter' | 'margins'
+  /** What prevents two owners: leases from a `quorum` or an `arbiter`. */
+  readonly basis: 'quorum' | 'arbiter'
   readonly hasLease: boolean
   /** The uid of this node's choice of coordinator. */
   readonly coordinator: Uid | undefined

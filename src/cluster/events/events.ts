@@ -200,14 +200,14 @@ export type ShellEvent =
       readonly isAccepted: boolean
     }
   /** Units, locks and elections have waited for 5 s, usually for a quorum. `why` includes the remedy. */
-  | ({ readonly type: 'authorityWaits'; readonly why: string } & Omit<AuthorityWait, 'detail'>)
+  | ({ readonly type: 'authorityWaits'; readonly why: string } & Omit<AuthorityWait, 'detail' | 'cause'>)
   /** The wait that `authorityWaits` reported is over. */
   | { readonly type: 'authorityRestored'; readonly waitedMs: number }
   /** This node, as coordinator, started a history. Exclusion is guaranteed only within one history. */
   | {
       readonly type: 'historyStarted'
       readonly history: string
-      readonly reason: 'firstStart' | 'upgrade' | 'lostVoters' | 'timeout' | 'override'
+      readonly reason: 'firstStart' | 'lostVoters' | 'override'
       readonly voters: number
     }
   /** This node lost its lease and aborts its units and locks. `superseded`: two histories have merged. */

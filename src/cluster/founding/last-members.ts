@@ -51,6 +51,19 @@ export function withFormer(
   return [...members, ...former.map((member) => ({ ...identityOf(member), isFormer: true }))]
 }
 
+/**
+ * Gives this node's own entry its present nodeId, so that it does not wait for itself. A nodeId that is generated or
+ * follows the address changes between two processes on one disk. `formerNodeIds` has the latest first.
+ */
+export function underNodeId(
+  stored: readonly StoredMember[],
+  nodeId: string,
+  formerNodeIds: readonly string[],
+): readonly StoredMember[] {
+  const own = [nodeId, ...formerNodeIds].find((name) => stored.some((one) => one.nodeId === name))
+  return stored.map((one) => (one.nodeId === own ? { ...one, nodeId } : one))
+}
+
 /** What a node remembers when it leaves. Undefined for the last member. */
 export function othersOf({ self, members }: ClusterState): readonly LastMember[] | undefined {
   const others = newestOf(members.filter(({ nodeId }) => nodeId !== self.nodeId))

@@ -185,7 +185,7 @@ export class Incarnation {
       publish: (event) => holder.hub.publish(event),
       fail: (error) => this.fail(error),
     })
-    this.#screen = joinScreenOf(this, {
+    this.#screen = joinScreenOf(this, holder.topics, {
       submit: (input) => this.submit(input),
       send: (to, message) => this.hasEnded || transport.send(to, parts.codec.encode(message)),
     })

@@ -5,6 +5,7 @@ import { errorText, SkeinError } from '../../errors.js'
 import { certificateText } from '../../transport/text/certificates.js'
 import { NOT_ADMITTED, NOT_TRUSTED, secretsText } from '../../transport/text/secrets.js'
 import type { TransportEvent } from '../../transport/transport.js'
+import { defaultDowningHint } from '../../wire/previous-release.js'
 import type { EventOf } from '../events/events.js'
 import { blockersText, formingText, isJoinRefusal, joinRefusalText } from '../text/events.js'
 
@@ -222,7 +223,7 @@ function joinRefused(attempt: JoinAttempt, detail: string): SkeinError {
   }
   return new SkeinError(
     name === 'notTheOwner' ? 'ERR_SKEIN_IDENTITY' : 'ERR_SKEIN_JOIN_REFUSED',
-    `cluster ${cluster} refused node ${nodeId} (uid ${uid}) at ${formatAddress(address)}: ${detail}${explanation}${CLOSED}`,
+    `cluster ${cluster} refused node ${nodeId} (uid ${uid}) at ${formatAddress(address)}: ${detail}${explanation}${defaultDowningHint(detail)}${CLOSED}`,
     { retryable: name === 'clusterFull' },
   )
 }

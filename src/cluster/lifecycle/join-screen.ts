@@ -1,14 +1,10 @@
 /** Connects a `JoinScreen` to the lanes and the control links of one incarnation. */
 import type { UniqueAddress } from '../../core/model/address.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
+import { type TopicTable, UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import type { Endpoints } from '../../messaging/endpoints.js'
 import { nodeText } from '../../messaging/log/event-text.js'
-import {
-  FEATURES_TOPIC,
-  JoinScreen,
-  type JoinScreenPorts,
-  UNSUPPORTED_PEER,
-} from '../../wire/previous-release.js'
+import { JoinScreen, type JoinScreenPorts, UNSUPPORTED_PEER } from '../../wire/previous-release.js'
 
 interface ScreenedIncarnation {
   readonly identity: { readonly nodeId: string }
@@ -19,29 +15,32 @@ interface ScreenedIncarnation {
 
 export function joinScreenOf(
   incarnation: ScreenedIncarnation,
+  topics: TopicTable,
   ports: Pick<JoinScreenPorts, 'submit' | 'send'>,
 ): JoinScreen {
   const { identity, endpoints } = incarnation
   return new JoinScreen({
     ...ports,
     isInside: () => incarnation.isInside,
-    probe: (peer, timeoutMs) => probe(endpoints, peer, timeoutMs),
-    onOffer(member) {
+    serves: (topic) => topics.has(topic),
+    runsWork: () => topics.has(UNIT_TOPIC),
+    probe: (peer, topic, timeoutMs) => probe(endpoints, peer, topic, timeoutMs),
+    onOffer(member, why) {
       // Safety: a node that only ignored the offer could found a second cluster.
-      const text = `node ${identity.nodeId} cannot join through ${nodeText(member)}: ${UNSUPPORTED_PEER.text}. This node is closed`
+      const text = `node ${identity.nodeId} cannot join through ${nodeText(member)}: ${why}. This node is closed`
       if (!incarnation.isInside) incarnation.fail(new SkeinError('ERR_SKEIN_JOIN_REFUSED', text))
     },
   })
 }
 
-async function probe(endpoints: Endpoints, peer: UniqueAddress, timeoutMs: number) {
+async function probe(endpoints: Endpoints, peer: UniqueAddress, topic: string, timeoutMs: number) {
   const association = endpoints.forSystem(peer).plane.ensureIfRoom(peer.uid, peer.address, peer.nodeId)
   if (association === undefined) return 'unknown'
   try {
-    await association.client.request(FEATURES_TOPIC, '', { timeoutMs })
-    return 'supported'
+    await association.client.request(topic, '', { timeoutMs })
+    return 'served'
   } catch (error) {
     if (association.dialFault === UNSUPPORTED_PEER) return 'unsupported'
-    return isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER' ? 'supported' : 'unknown'
+    return isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER' ? 'missing' : 'unknown'
   }
 }

@@ -13,7 +13,12 @@ import type { TlsOptions, Transport } from '../../transport/transport.js'
 import type { DeathWatches } from '../death-watches.js'
 import { CounterSums } from '../diagnostics/counter-sums.js'
 import type { Closed, ShellEvent } from '../events/events.js'
-import { changesLastMembers, type LastMembersStore, type StoredMember } from '../founding/last-members.js'
+import {
+  changesLastMembers,
+  type LastMembersStore,
+  type StoredMember,
+  underNodeId,
+} from '../founding/last-members.js'
 import type { Membership } from '../membership.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 import {
@@ -68,6 +73,8 @@ export interface SupervisedNode extends Omit<Holder, 'state' | 'isNew' | 'entere
   readonly watches: DeathWatches
   /** Calls `proceed` when a new member knows the state of its cluster, unless `stopWork` comes first. */
   catchUp(proceed: () => void): void
+  /** The nodeIds under which this node's disk was used before. */
+  formerNodeIds(): readonly string[]
   /** Stops all work that requires membership. */
   stopWork(): void
   /** The outcome as users see it, which includes state that a shutdown has left at risk. */
@@ -213,7 +220,8 @@ export class Supervisor {
   async #restore(store: LastMembersStore): Promise<void> {
     try {
       const stored = await store.read()
-      if (this.#parts.isCopy?.(stored) !== true) return this.#lifecycle.memory.restore(stored)
+      if (this.#parts.isCopy?.(stored) !== true)
+        return this.#lifecycle.memory.restore(underNodeId(stored, this.#nodeId, this.#node.formerNodeIds()))
       needsAction(this.#options.logger, 'SKEIN_COPIED_DISK').warn(
         { nodeId: this.#nodeId },
         'the stored members belong to another node, and this node is its own only seed, so it starts a separate cluster. To join them, list one of them as a seed',

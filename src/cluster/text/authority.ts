@@ -5,6 +5,10 @@ import type { EventOf } from '../events/events.js'
 const WORK = 'units, locks and elections'
 const OVERRIDE = 'run `skein found` or call cluster.found() on one member'
 
+const NO_DISK =
+  `${WORK} are refused, because no seed can remember who owns them. After a restart behind a partition, they could have two owners. ` +
+  'Give the seeds a `dataDir`, or all members an `arbiter`. To accept that risk instead, pass `dataDir: false` to the seeds'
+
 function namesOf({ missing, missingCount }: Pick<AuthorityWait, 'missing' | 'missingCount'>): string {
   const listed = missing.map(({ nodeId, address }) =>
     (nodeId ?? address) === address ? address : `${nodeId} at ${address}`,
@@ -21,7 +25,7 @@ function disksOf({ missing }: AuthorityWait): string {
 }
 
 export function authorityWaitText(wait: AuthorityWait): string {
-  const { reason, missing, detail } = wait
+  const { reason, missing, detail, cause } = wait
   const names = namesOf(wait)
   switch (reason) {
     case 'voters': {
@@ -33,6 +37,7 @@ export function authorityWaitText(wait: AuthorityWait): string {
       )
     }
     case 'seeds': {
+      if (cause === 'noDisk') return NO_DISK
       if (detail !== undefined)
         return `${WORK} wait until this cluster has merged with the one at ${detail}, which may be running them. If the two stay apart, stop one of them, or ${OVERRIDE}`
       const who =
@@ -42,15 +47,15 @@ export function authorityWaitText(wait: AuthorityWait): string {
       return `on a first start, ${WORK} wait until ${who}. Start them. If you are sure that they run no cluster, ${OVERRIDE}`
     }
     case 'members':
+      if (cause === 'noLeases')
+        return `${WORK} wait until these members have left, because they use no leases or differ in having an \`arbiter\`: ${names}. Restart them with the release and the options of this node`
       return `${WORK} wait for the votes of these members: ${names}. Check their network${disksOf(wait)}, or down them`
     case 'formerMembers':
-      return `${WORK} wait for \`stableAfterMs\` plus \`downRemovalMarginMs\`, because members of the previous cluster are missing and may still be working. To skip the wait, start them, or ${OVERRIDE}`
+      return `${WORK} wait for these former members, whose disks may have newer state: ${names}. Start them with their dataDir. If they are lost for good, ${OVERRIDE}. The override gives up state that only they have saved`
     case 'arbiter':
       return detail === undefined
         ? `${WORK} wait until ${names || 'another coordinator'} stops renewing the arbiter's lease. If this lasts, repair the network to that node, and check that no other cluster uses the same arbiter object`
         : `${WORK} wait for the arbiter. Restore access to ${detail}`
-    case 'newerState':
-      return `persisted units wait for one of these nodes, which kept running after a member of this cluster had stopped and may have newer state: ${names}. Start one with its dataDir. To continue from the older state, ${OVERRIDE}`
     case 'voterChange':
       return `a change of voters waits for ${names || 'the copy of the snapshot index'}. Leases continue while a quorum answers, but saves may fail, and the quorum may depend on nodes that have gone. Check the network of the voters${names === '' ? ' and the disks of those with a dataDir' : disksOf(wait)}, or add a member`
   }
@@ -73,8 +78,6 @@ export function pendingWaitText(wait: Omit<PendingWait, 'why'>): string {
 export function authorityText(facts: Omit<AuthorityFacts, 'why'>): string {
   const { wait, basis, voters, durableVoters } = facts
   if (wait !== undefined) return authorityWaitText(wait)
-  if (basis === 'margins')
-    return `${WORK} rely on removal margins instead of leases, because a member has other \`downing\` or \`arbiter\` options`
   if (!facts.hasLease)
     return `this node has no lease at the moment, so it runs no ${WORK.replace(' and ', ' or ')}`
   const backing =
@@ -91,9 +94,7 @@ function delayText(pending: readonly PendingWait[]): string {
 
 const HISTORY_CAUSES: Readonly<Record<EventOf<'historyStarted'>['reason'], string>> = {
   firstStart: 'this is the first start of the cluster',
-  upgrade: 'all members now support leases',
   lostVoters: 'the missing voters had no dataDir and are gone',
-  timeout: '`foundAloneAfterMs` has elapsed without a quorum',
   override: 'an operator has overridden the missing quorum',
 }
 
@@ -109,14 +110,14 @@ export function authorityEventText(
         text: `${WORK} continue after a wait of ${Math.round(event.waitedMs / 1000)} s`,
       }
     case 'historyStarted': {
-      const level = event.reason === 'firstStart' || event.reason === 'upgrade' ? 'info' : 'warn'
+      const level = event.reason === 'firstStart' ? 'info' : 'warn'
       return { level, text: `started a new history for ${WORK}: ${HISTORY_CAUSES[event.reason]}` }
     }
     case 'leaseExpired': {
       const cause =
         event.cause === 'expired'
           ? 'could not renew its lease in time'
-          : 'lost its lease when two clusters merged'
+          : 'lost its lease when two clusters merged, or when a member without leases joined'
       return { level: 'warn', text: `this node ${cause}, and aborts its ${WORK}` }
     }
   }

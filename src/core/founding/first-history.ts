@@ -16,7 +16,7 @@ const SAME_HOST_MS = 2 * SEED_REDIAL_MS
 const OTHER_HOSTS_MS = SAME_HOST_MS + 1000
 
 /** After its event loop was blocked, this node gets this time to read what has arrived. */
-export const CATCH_UP_MS = 250
+const CATCH_UP_MS = 250
 
 export class FirstHistoryWait {
   private startedMs: number | undefined
@@ -36,10 +36,13 @@ export class FirstHistoryWait {
     this.startedMs ??= this.context.nowMs
   }
 
-  /** Returns how much longer a running cluster may take to dial this node. */
-  founded(): number {
+  founded(): void {
     this.isFounder = true
-    return this.firstUntilMs() - this.context.nowMs
+  }
+
+  /** The rest of the wait, if this node has formed its cluster. Otherwise 0. */
+  founderWaitMs(nowMs: number): number {
+    return this.isFounder ? this.remainingMs(nowMs) : 0
   }
 
   /** Call this once a seed has been a member. */

@@ -10,9 +10,9 @@
 import { type Context, earliest } from '../context/context.js'
 import { type Address, addressKey, sameAddress, type UniqueAddress } from '../model/address.js'
 import type { Input } from '../model/machine-io.js'
+import type { LastMember } from '../model/settings.js'
 import { configuredSeeds, DIAL_INTERVAL_MS } from './contacts.js'
 import { FirstHistoryWait } from './first-history.js'
-import { FirstUnitsWait } from './first-units.js'
 import type { FoundingReason } from './founding.js'
 
 export interface FirstStart {
@@ -29,10 +29,8 @@ export interface FirstStart {
   readonly missingSeeds: readonly Address[]
   /** A former member that had a record on its disk. If there is one, this is no first start. */
   readonly formerVoter?: UniqueAddress | undefined
-  /** This node founded the cluster, and some members that it remembers have not joined it. */
-  readonly missesRemembered: boolean
-  /** This node founded the cluster through `found()`, or through an explicit `foundAloneAfterMs`. */
-  readonly isForced: 'operator' | 'timer' | undefined
+  /** This node founded the cluster through `found()`. */
+  readonly isForced: boolean
 }
 
 export interface Absence {
@@ -44,8 +42,12 @@ export interface Absence {
 
 export interface FormationFacts {
   firstStart(): FirstStart
-  /** F6: without leases, no unit may start within this time. Ask again when it has passed. */
-  unitsWaitMs(): number
+  /** F6: how much longer this node, if it has formed its cluster, listens for a running one. */
+  listensForMs(): number
+  /** True if the address is one of this node's configured seeds. */
+  isSeed(address: Address): boolean
+  /** U1: the members of the cluster to which this incarnation's predecessor belonged. */
+  rememberedMembers(): readonly LastMember[]
   /** Dials these non-member addresses every second. Replaces the previous list; `[]` stops. */
   probe(addresses: readonly Address[]): void
   /** F5: the cluster search dials these voters. Pass the same array until the list changes. */
@@ -54,10 +56,8 @@ export interface FormationFacts {
   setVoting(isVoting: boolean): void
   /** A7a: tells all present and future members that this node has a record on its disk. */
   announceRecord(): void
-  /** A7b, A7c. Only kept up to date for addresses that were passed to `probe`. */
+  /** A7b. Only kept up to date for addresses that were passed to `probe`. */
   absenceOf(address: Address): Absence
-  /** `foundAloneAfterMs`, if the user set it to a number. */
-  readonly explicitFoundAloneAfterMs: number | undefined
   /** F5: this incarnation is the first since all seeds have changed. */
   readonly hasNewSeeds: boolean
 }
@@ -70,7 +70,9 @@ export function formationFacts(node: {
 }): FormationFacts {
   return {
     firstStart: () => node.tracker().firstStart(node.nowMs()),
-    unitsWaitMs: () => node.tracker().unitsWait.remainingMs(node.nowMs()),
+    listensForMs: () => node.tracker().wait.founderWaitMs(node.nowMs()),
+    isSeed: (address) => node.tracker().isSeed(address),
+    rememberedMembers: () => node.tracker().rememberedMembers(),
     absenceOf: (address) => node.tracker().absenceOf(address, node.nowMs()),
     setVoting: (isVoting) => node.submit({ type: 'voting', isVoting }),
     setAbsentVoters: (voters, moved) => {
@@ -82,9 +84,6 @@ export function formationFacts(node: {
     probe: (addresses) => {
       if (addresses.map(addressKey).join() !== node.tracker().probed.map(addressKey).join())
         node.submit({ type: 'probeAddresses', addresses })
-    },
-    get explicitFoundAloneAfterMs() {
-      return node.tracker().explicitFoundAloneAfterMs
     },
     get hasNewSeeds() {
       return node.tracker().hasNewSeeds
@@ -104,12 +103,10 @@ export class FormationTracker {
   private recordHolder: UniqueAddress | undefined
   private dialAtMs = 0
   private missingSeeds: readonly Address[]
-  private missingNodeIds: readonly string[] = []
-  private isForced: FirstStart['isForced']
+  private isForced = false
   private membersVersion = -1
   private readonly seedCount: number
   readonly wait: FirstHistoryWait
-  readonly unitsWait: FirstUnitsWait
 
   constructor(
     private readonly context: Context,
@@ -118,12 +115,6 @@ export class FormationTracker {
     this.missingSeeds = configuredSeeds(context.settings)
     this.seedCount = this.missingSeeds.length
     this.wait = new FirstHistoryWait(context, otherCluster)
-    this.unitsWait = new FirstUnitsWait(context, () => otherCluster() !== undefined)
-  }
-
-  get explicitFoundAloneAfterMs(): number | undefined {
-    const { isFoundAloneExplicit, foundAloneAfterMs } = this.context.settings
-    return isFoundAloneExplicit === true && foundAloneAfterMs > 0 ? foundAloneAfterMs : undefined
   }
 
   get hasNewSeeds(): boolean {
@@ -131,12 +122,17 @@ export class FormationTracker {
   }
 
   founded(reason: FoundingReason): void {
+    this.wait.founded()
+    this.isForced = reason === 'operator'
+  }
+
+  isSeed(address: Address): boolean {
     const { settings, dials } = this.context
-    this.unitsWait.founded(this.wait.founded())
-    if (reason === 'operator' || (reason === 'timer' && settings.isFoundAloneExplicit)) this.isForced = reason
-    this.missingNodeIds = settings.lastMembers
-      .filter(({ isFormer, address }) => isFormer !== true && !dials.isOwn(address))
-      .map(({ nodeId }) => nodeId)
+    return configuredSeeds(settings).some((seed) => sameAddress(dials.resolve(seed), address))
+  }
+
+  rememberedMembers(): readonly LastMember[] {
+    return this.context.settings.lastMembers.filter(({ isFormer }) => isFormer !== true)
   }
 
   firstStart(nowMs: number): FirstStart {
@@ -154,7 +150,6 @@ export class FormationTracker {
       otherCluster,
       missingSeeds,
       formerVoter,
-      missesRemembered: this.missingNodeIds.length > 0,
       isForced,
     }
   }
@@ -182,7 +177,6 @@ export class FormationTracker {
       state.putPresence({ ...state.ownPresence, hasRecord: true })
     if (state.membersVersion !== this.membersVersion) this.noteMembers()
     if (this.hasSeed) this.wait.evaluate()
-    this.unitsWait.evaluate()
     if (this.probed.length === 0 || nowMs < this.dialAtMs) return
     this.dialAtMs = nowMs + DIAL_INTERVAL_MS
     for (const address of this.probed) dialTargets.redial(address)
@@ -190,12 +184,11 @@ export class FormationTracker {
 
   nextDeadline(): number | undefined {
     const dialAtMs = this.probed.length > 0 && this.context.isMember ? this.dialAtMs : undefined
-    return earliest(dialAtMs, this.wait.nextDeadline(), this.unitsWait.nextDeadline())
+    return earliest(dialAtMs, this.wait.nextDeadline())
   }
 
   discountPause(gapMs: number): void {
     this.wait.discountPause(gapMs)
-    this.unitsWait.discountPause(gapMs)
   }
 
   /** A seed is or has been a member. With discovery, any member counts. */
@@ -203,7 +196,7 @@ export class FormationTracker {
     return this.context.isMember && (this.seedCount === 0 || this.missingSeeds.length < this.seedCount)
   }
 
-  /** Strikes off the seeds and remembered nodes that have become members. This outlasts their tombstones. */
+  /** Strikes off the seeds that have become members. This outlasts their tombstones. */
   private noteMembers(): void {
     const { state, dials } = this.context
     this.membersVersion = state.membersVersion
@@ -211,13 +204,10 @@ export class FormationTracker {
       const flagged = state.presences.values().find(({ hasRecord }) => hasRecord)
       this.recordHolder = flagged && state.members.get(flagged.uid)
     }
-    if (this.missingSeeds.length + this.missingNodeIds.length === 0) return
+    if (this.missingSeeds.length === 0) return
     const members = state.members.values()
     const isMember = (at: Address) => members.some(({ address }) => sameAddress(address, at))
     this.missingSeeds = this.missingSeeds.filter((seed) => !isMember(dials.resolve(seed)))
-    if (this.missingNodeIds.length === 0) return
-    const present = new Set(members.map(({ nodeId }) => nodeId))
-    this.missingNodeIds = this.missingNodeIds.filter((nodeId) => !present.has(nodeId))
   }
 
   private hasEnoughSeeds(nowMs: number): boolean {

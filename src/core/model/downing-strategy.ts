@@ -92,12 +92,10 @@ export interface DowningStrategy {
    */
   readonly defaultUnstableMs?: number
   /**
-   * Safety delay before restarting the work of a member that was downed, or became unreachable while leaving.
-   * Reported in `memberRemoved`. Default `stableAfterMs`.
+   * How long a member may keep running after it was downed, or became unreachable while leaving. It is reported
+   * in `memberRemoved`, for work that has no lease. Default `stableAfterMs`.
    */
   readonly downRemovalMarginMs?: number
-  /** The margin is only the default. Where leases apply, it then does not delay the takeover of units and locks. */
-  readonly isMarginDefault?: boolean
   /**
    * Decide on each member once it has been unreachable for `stableAfterMs`, regardless of other changes.
    * Unsafe. Default false.

@@ -77,12 +77,8 @@ export interface MachineSettings extends IdentityRules {
   readonly mayBeSought: boolean
   /** The operating system chose this node's port, so no earlier cluster has this address as a seed. */
   readonly hasEphemeralPort?: boolean
-  /** F6: no other cluster runs if this node forms one. Only a test cluster knows that. */
-  readonly isFirstStart?: boolean | undefined
   /** How long to wait for missing contacts before forming a cluster without them. 0 means forever. */
   readonly foundAloneAfterMs: number
-  /** The user set `foundAloneAfterMs`, which makes it an override (A7c). */
-  readonly isFoundAloneExplicit?: boolean
   /** Set if, and only if, the node uses discovery instead of seeds. */
   readonly requiredContactPoints?: number | undefined
   /** If false, this cluster reports another cluster of its name but never yields to it. */

@@ -59,7 +59,7 @@ export class HostWork {
     const all = places.map((place) => nodeOptions(place, this.terms, this.modules))
     if (this.terms.nodesMax > 1) for (const [i, { tls }] of all.entries()) checkCertificate(places[i]!, tls)
     return {
-      folders: [...new Set(all.flatMap(({ dataDir }) => (dataDir === undefined ? [] : dirname(dataDir))))],
+      folders: [...new Set(all.flatMap(({ dataDir }) => (dataDir ? dirname(dataDir) : [])))],
       roles: all.map(({ roles = [] }) => roles),
     }
   }

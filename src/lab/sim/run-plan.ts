@@ -126,7 +126,6 @@ export class Run {
         joinTimeoutMs: settings.joinTimeoutMs,
         tombstoneKeepMs: settings.tombstoneKeepMs,
         foundAloneAfterMs: settings.foundAloneAfterMs,
-        isFoundAloneExplicit: settings.explicitFoundAlone,
         mayBeSought: !settings.loopback,
         sizes: settings,
         holdExit: settings.shards > 0,

@@ -14,7 +14,7 @@ export function overrideObstacle(
   const reason = authority?.wait?.reason
   if (reason === 'arbiter' || reason === 'members' || reason === 'voterChange')
     return `this wait cannot be overridden: ${authority?.why}`
-  if (hasUnreachable && reason !== 'newerState')
+  if (hasUnreachable)
     return 'some members are unreachable. If they are lost for good, run `skein down-unreachable --force`'
   if (reason === undefined) return 'this node is a member of a cluster and is not waiting for a quorum'
   return undefined

@@ -23,8 +23,7 @@ export const AUTHORITY: readonly Metric[] = [
   gauge(
     'authority_lease',
     { help: '1 while this node holds a lease for units and locks; absent if leases are not in use' },
-    ({ authority }) =>
-      authority === undefined || authority.basis === 'margins' ? undefined : Number(authority.hasLease),
+    ({ authority }) => authority && Number(authority.hasLease),
   ),
   gauge(
     'work_wait',

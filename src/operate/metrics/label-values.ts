@@ -35,7 +35,6 @@ export const WAIT_REASONS = all<AuthorityWait['reason']>({
   members: 0,
   formerMembers: 0,
   arbiter: 0,
-  newerState: 0,
   voterChange: 0,
 })
 

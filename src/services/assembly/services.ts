@@ -14,7 +14,6 @@ import { StoreAccess, serveWithoutStore } from '../access/store-access.js'
 import { Authority } from '../authority/authority.js'
 import type { AuthorityRecord } from '../authority/protocol/record.js'
 import { Coordination } from '../coordination/coordination.js'
-import { marginsOf } from '../coordination/mode.js'
 import { LiveDirectory } from '../directory/live-directory.js'
 import { LiveElection } from '../locks/election.js'
 import type { Election, ElectionOptions } from '../locks/lock.js'
@@ -34,6 +33,7 @@ import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 import { StoreMonitor } from '../snapshots/store-monitor.js'
 import { DiskWatchdog, watchedStorage } from '../storage/disk-watchdog.js'
 import type { OnFault } from '../storage/faults.js'
+import { formerNames } from '../storage/former-node-ids.js'
 import type { Storage } from '../storage/storage.js'
 import type { Hindrance } from '../units/delivery/errors.js'
 import { recordFailures } from '../units/delivery/failures.js'
@@ -63,6 +63,8 @@ export interface ServiceResources {
   detectionMs(): number
   /** Undefined: the node keeps its votes only in memory, and holds no snapshots. */
   readonly disk: ServiceDisk | undefined
+  /** D4: without a `disk`, this seed may start a history that it forgets in a restart. Default: true. */
+  readonly mayForget?: boolean | undefined
   /** An external snapshot store. Undefined: snapshots go to the members' disks. */
   readonly snapshots: SnapshotStore | undefined
   readonly acceptOlderSnapshots: boolean
@@ -99,7 +101,10 @@ export class Services {
   readonly #monitor: StoreMonitor | undefined
   readonly #arbiterAccess: ArbiterAccess | undefined
   readonly #storeAccess: StoreAccess | undefined
+  readonly #nodeId: string
   #snapshotDisk: LoggedBackend | undefined
+  /** The nodeIds under which the disk was used before. Undefined if it has recorded none. */
+  #formerNodeIds: readonly string[] | undefined
 
   constructor(runtime: ServiceRuntime, given: ServiceResources) {
     const watchdog =
@@ -109,6 +114,7 @@ export class Services {
     const { identity, clusterName, downing, detectionMs, arbiter, onCommitted } = resources
     const storage = disk?.storage
     this.#storage = storage
+    this.#nodeId = identity.nodeId
     this.#watchdog = watchdog
     const directory = new LiveDirectory(runtime, identity, storage)
     this.#arbiterAccess = arbiter && this.#watchArbiter(runtime, directory, arbiter)
@@ -118,6 +124,8 @@ export class Services {
       clusterName,
       downing,
       storage,
+      formerNodeIds: () => this.#formerNodeIds,
+      mayForget: resources.mayForget ?? true,
       arbiter,
       arbiterObserver: this.#arbiterAccess,
       failoverAfterMs: resources.failoverAfterMs,
@@ -126,8 +134,7 @@ export class Services {
     })
     // The coordinator has just assigned the unit, and has a lane to every member for their leases.
     directory.hubOf = (key) =>
-      [UNIT_PREFIX, SHARD_COUNT_PREFIX, STATE_VERSION_PREFIX].some((prefix) => key.startsWith(prefix)) &&
-      authority.protection === 'leases'
+      [UNIT_PREFIX, SHARD_COUNT_PREFIX, STATE_VERSION_PREFIX].some((prefix) => key.startsWith(prefix))
         ? authority.coordinator
         : undefined
     this.#runtime = runtime
@@ -141,7 +148,7 @@ export class Services {
     this.#storeAccess = resources.snapshots && new StoreAccess(runtime, resources.snapshots)
     if (this.#storeAccess === undefined) serveWithoutStore(runtime)
     this.#monitor = this.snapshots && this.#monitorStore(this.snapshots)
-    this.coordination = new Coordination(runtime, authority, marginsOf(downing), identity.uid)
+    this.coordination = new Coordination(runtime, authority, identity.uid)
     this.units = new UnitService(
       {
         runtime,
@@ -154,7 +161,7 @@ export class Services {
       },
       identity,
     )
-    this.locks = new Locks(this.#lockRuntime(), this.units, resources.messageBytesMax)
+    this.locks = new Locks(this.#lockRuntime(), resources.messageBytesMax)
     this.ownership = new OwnershipService({
       runtime,
       directory,
@@ -170,6 +177,11 @@ export class Services {
     return this.snapshots !== this.#replicated
   }
 
+  /** The nodeIds under which the `dataDir` was used before. Known after `load`. */
+  get formerNodeIds(): readonly string[] {
+    return this.#formerNodeIds ?? []
+  }
+
   election(name: string, options?: ElectionOptions): Election {
     return new LiveElection(name, this.#lockRuntime(), this.units, options)
   }
@@ -178,6 +190,9 @@ export class Services {
   async load(): Promise<void> {
     await this.#snapshotDisk?.load()
     await this.directory.load()
+    const indexed = this.#replicated?.knownNodeIds() ?? new Set()
+    this.#formerNodeIds =
+      this.#storage && (await formerNames(this.#storage.part('snapshots'), this.#nodeId, indexed))
     await this.authority.load()
     await this.units.load()
   }
@@ -209,12 +224,11 @@ export class Services {
 
   /** For the errors of calls that have waited for a unit. */
   get hindrance(): Hindrance {
-    const { waitText, waitsForLeases, seedWaitText, seedWaitMs } = this.authority
-    if (seedWaitText !== undefined) return { wait: seedWaitText, extraMs: seedWaitMs }
-    if (waitsForLeases) return { wait: waitText }
+    const { waitText, waitsForLeases, refusal, seedWaitMs } = this.authority
+    if (waitsForLeases) return { wait: waitText, refusal }
     const full =
       'the directory is full, so members cannot record the units that they start. Remove records from it'
-    return { note: this.directory.isFull ? full : waitText }
+    return { note: this.directory.isFull ? full : waitText, extraMs: seedWaitMs }
   }
 
   /** Why the `dataDir` accepts no writes, if it does not. */
@@ -253,7 +267,7 @@ export class Services {
     })
     return replicatedSnapshots(this.#runtime, this.directory, {
       disk: this.#snapshotDisk,
-      storage: disk.storage,
+      formerNodeIds: () => this.formerNodeIds,
       downing,
       authority: this.authority,
       acceptOlder: acceptOlderSnapshots,

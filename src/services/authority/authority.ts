@@ -1,7 +1,7 @@
 /**
  * The authority service of a node: the lease that units, locks, elections and saves need. It costs no timer,
  * message or file until one of them is used, the node finds a record on its disk, or another member starts
- * the protocol. With neither a quorum strategy nor an arbiter, removal margins replace leases.
+ * the protocol.
  *
  * This class is the facade for the other services. `AuthorityMachine` makes the decisions, and
  * `AuthorityDriver` does its I/O. Rule numbers refer to docs/internals/rules.md.
@@ -12,25 +12,22 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { authorityText, authorityWaitText, pendingWaitText } from '../../cluster/text/authority.js'
 import type { Uid } from '../../core/model/address.js'
 import type { DowningStrategy } from '../../core/model/downing-strategy.js'
+import { AUTHORITY_TOPICS } from '../../wire/previous-release.js'
 import type { SyncedDirectory } from '../directory/directory.js'
 import { type Register, registerIn, type Storage } from '../storage/storage.js'
 import { ArbiterClient, type ArbiterObserver } from './arbiter-client.js'
 import { decodeMessage, decodeState, encodeState, isStamp } from './codec.js'
 import { DisklessWarning } from './diskless-warning.js'
 import { AuthorityDriver } from './driver.js'
+import { FormerDisks } from './former-disks.js'
 import { withoutRecord } from './protocol/acceptor.js'
-import type { Protection } from './protocol/follower.js'
 import { AuthorityMachine } from './protocol/machine.js'
 import type { AuthoritySettings, VoterState } from './protocol/machine-io.js'
-import { countedVoters, isQuorum, MAJORITY, type QuorumRule, quorumRuleOf } from './protocol/quorum.js'
+import { countedVoters, isQuorum, type QuorumRule, quorumRuleOf } from './protocol/quorum.js'
 import { type AuthorityRecord, allVoters, compareRecords, type Stamp, stampOf } from './protocol/record.js'
 import { leaseTimeMs, stopSkewMs } from './protocol/timing.js'
 import { QuorumIndex } from './quorum-index.js'
-import { StaleStart } from './stale-start.js'
 import { WaitNotice } from './wait-notice.js'
-
-/** Nodes with and without an arbiter use different topics, so a mixed cluster falls back to margins. */
-const TOPICS = { quorum: 'skein:authority', arbiter: 'skein:authority:arbiter' } as const
 
 export interface AuthorityOptions {
   readonly runtime: ServiceRuntime
@@ -39,6 +36,10 @@ export interface AuthorityOptions {
   readonly downing: DowningStrategy
   /** Undefined: the node keeps its votes only in memory. */
   readonly storage: Storage | undefined
+  /** The nodeIds under which `storage` was used before. Undefined if it has recorded none. */
+  formerNodeIds(): readonly string[] | undefined
+  /** D4: without `storage`, this seed may start a history that it forgets in a restart. */
+  readonly mayForget: boolean
   readonly arbiter?: Arbiter | undefined
   readonly arbiterObserver?: ArbiterObserver | undefined
   /** The lease time of fast failover. Undefined: work moves only after its member is downed. */
@@ -66,12 +67,11 @@ export interface IndexQuorum {
 }
 
 export class Authority {
-  /** Exists only with a `dataDir`, no arbiter, and a strategy without a quorum. */
-  readonly staleStart: StaleStart | undefined
   readonly #options: AuthorityOptions
-  readonly #rule: QuorumRule | undefined
+  readonly #rule: QuorumRule
   readonly #register: Register | undefined
-  readonly #index: QuorumIndex | undefined
+  readonly #index: QuorumIndex
+  readonly #formerDisks: FormerDisks | undefined
   readonly #formation: ServiceRuntime['formation']
   readonly #notice: WaitNotice
   readonly #disklessWarning: DisklessWarning
@@ -87,7 +87,7 @@ export class Authority {
     const { runtime, directory, storage, downing, arbiter } = options
     const { cluster } = runtime
     this.#options = options
-    this.#rule = quorumRuleOf(downing) ?? (arbiter && MAJORITY)
+    this.#rule = quorumRuleOf(downing)
     this.#register = storage && registerIn(storage, 'authority')
     this.#formation = runtime.formation
     this.#notice = new WaitNotice(runtime)
@@ -96,10 +96,15 @@ export class Authority {
       this.#hasIncarnationEnded = this.#isRetiring = this.#isReleased = false
       this.#driver?.resume()
     })
-    if (this.#rule === undefined) {
-      this.staleStart = storage && new StaleStart(runtime, directory, storage.part('authority'), this.#notice)
-      return
-    }
+    const hasRecord = () => (this.record ?? this.#loadedState?.record) !== undefined
+    if (storage !== undefined && arbiter === undefined)
+      this.#formerDisks = new FormerDisks(
+        runtime,
+        directory,
+        storage.part('authority'),
+        options.formerNodeIds,
+        hasRecord,
+      )
     this.#index = new QuorumIndex(runtime, directory, this.#rule, () => this.#machine)
     // V2: the quorum must not depend on a leaver whose handover misses the deadline. So a leaver gives up its
     // vote after half of that time, or much sooner if the quorum is at risk.
@@ -125,15 +130,11 @@ export class Authority {
   }
 
   get #topic(): string {
-    return this.#options.arbiter === undefined ? TOPICS.quorum : TOPICS.arbiter
+    return this.#options.arbiter === undefined ? AUTHORITY_TOPICS.quorum : AUTHORITY_TOPICS.arbiter
   }
 
   get #machine(): AuthorityMachine | undefined {
     return this.#hasIncarnationEnded ? undefined : this.#driver?.machine
-  }
-
-  get protection(): Protection {
-    return this.#rule === undefined ? 'margins' : (this.#machine?.follower.protection ?? 'leases')
   }
 
   /** Reads the clock, so it is right even in the first moment after a process pause. */
@@ -179,7 +180,7 @@ export class Authority {
 
   get #wait(): AuthorityWait | undefined {
     const { wait, stuck } = this.#machine?.follower ?? {}
-    return wait ?? (stuck && { ...stuck, reason: 'voterChange' }) ?? this.staleStart?.wait
+    return wait ?? (stuck && { ...stuck, reason: 'voterChange' })
   }
 
   /** For errors: why exclusive work waits, and what to do. */
@@ -192,13 +193,14 @@ export class Authority {
    * first start has this wait.
    */
   get seedWaitMs(): number {
-    return this.protection === 'margins' ? Math.ceil(this.#formation.unitsWaitMs()) : 0
+    return this.record === undefined && this.#options.arbiter === undefined
+      ? Math.ceil(this.#formation.listensForMs())
+      : 0
   }
 
-  /** For errors: contact with another cluster can extend that wait. */
-  get seedWaitText(): string | undefined {
-    if (this.seedWaitMs === 0) return undefined
-    return 'this seed has just formed its cluster, and delays units and locks in case an earlier one still runs'
+  /** D4: why this cluster refuses units and locks, if it does. Only other options or an override end that. */
+  get refusal(): string | undefined {
+    return this.#machine?.follower.wait?.cause === 'noDisk' ? this.waitText : undefined
   }
 
   /** False if `waitText` describes a wait during which leases continue, so that it may not be an error's cause. */
@@ -212,19 +214,18 @@ export class Authority {
 
   /** To be called before the node joins. Rejects with `ERR_SKEIN_STORAGE`. */
   async load(): Promise<void> {
-    await this.staleStart?.load()
+    await this.#formerDisks?.load()
     const bytes = await this.#register?.read()
     const state = bytes && decodeState(bytes)
     if (state?.cluster !== this.#options.clusterName) return
-    if (this.#rule !== undefined && this.#options.arbiter === undefined) this.#loadedState = state
+    if (this.#options.arbiter === undefined) this.#loadedState = state
     // The record would be stale by the time that the user switches back to a quorum of voters.
     else if (state.record !== undefined) await this.#store(withoutRecord(state))
   }
 
   /** Starts the protocol on this node, and through the coordinator on all members. */
   start(): void {
-    const [rule, index] = [this.#rule, this.#index]
-    if (this.#driver !== undefined || rule === undefined || index === undefined) return
+    if (this.#driver !== undefined) return
     const { runtime, arbiter, arbiterObserver } = this.#options
     // A uid is unique and has a random part, so it serves as the id of a new voter.
     const state = this.#loadedState ?? {
@@ -233,9 +234,9 @@ export class Authority {
       promisedTo: '',
       discarded: [],
     }
-    this.#driver = new AuthorityDriver(new AuthorityMachine(this.#settings(rule), state), {
+    this.#driver = new AuthorityDriver(new AuthorityMachine(this.#settings(), state), {
       runtime,
-      index,
+      index: this.#index,
       topic: this.#topic,
       arbiter: arbiter && new ArbiterClient(arbiter, runtime.clock, arbiterObserver),
       store: (next) => this.#store(next),
@@ -271,10 +272,8 @@ export class Authority {
    * no wait that an override can end.
    */
   force(): boolean {
-    if (this.staleStart !== undefined) return this.staleStart.force()
     const reason = this.#wait?.reason
-    if (this.#machine === undefined || this.protection === 'margins' || this.#options.arbiter !== undefined)
-      return false
+    if (this.#machine === undefined || this.#options.arbiter !== undefined) return false
     // A new cluster has neither a lease nor a reported wait yet. A commit cancels the override.
     if (reason === 'members' || reason === 'voterChange' || (reason === undefined && this.hasLease))
       return false
@@ -302,19 +301,18 @@ export class Authority {
     this.#hasIncarnationEnded = true
     this.#driver?.suspend()
     this.#disklessWarning.cancel()
-    this.staleStart?.incarnationEnded()
     for (const resolve of this.#exitWaiters.splice(0)) resolve()
   }
 
   async close(): Promise<void> {
     this.stop()
-    await Promise.all([this.#driver?.close(), this.staleStart?.close()])
+    await Promise.all([this.#driver?.close(), this.#formerDisks?.close()])
   }
 
   /** Undefined: the index follows the members, because there is no record or an arbiter holds it. */
   indexQuorum(): IndexQuorum | undefined {
     const [{ record }, rule] = [this, this.#rule]
-    if (record === undefined || rule === undefined || this.#options.arbiter !== undefined) return undefined
+    if (record === undefined || this.#options.arbiter !== undefined) return undefined
     const idsOf = (uids: ReadonlySet<Uid>) =>
       allVoters(record).flatMap(({ uid, id }) => (uids.has(uid) ? id : []))
     return { stamp: stampOf(record), isMetBy: (uids) => isQuorum(rule, record, new Set(idsOf(uids))) }
@@ -329,20 +327,20 @@ export class Authority {
   /** Reads the index from a quorum and writes it to a quorum. Resolves with false if it must be repeated. */
   async synchronizeIndex(): Promise<boolean> {
     const { record } = this
-    if (this.protection === 'margins' || this.#options.arbiter !== undefined) return true
-    return record !== undefined && (await this.#index?.synchronize(record)) === true
+    if (this.#options.arbiter !== undefined) return true
+    return record !== undefined && (await this.#index.synchronize(record))
   }
 
   /** Undefined while the protocol is not in use. */
   facts(): AuthorityFacts | undefined {
     const [machine, wait] = [this.#machine, this.#wait]
-    if (machine === undefined && wait === undefined) return undefined
+    if (machine === undefined) return undefined
     const { record, hasLease, coordinator } = this
     const basis = this.#options.arbiter === undefined ? 'quorum' : 'arbiter'
-    const pending = machine?.pending(this.#options.runtime.clock.nowMs()) ?? []
+    const pending = machine.pending(this.#options.runtime.clock.nowMs())
     const voters = countedVoters(this.#options.downing, record?.voters ?? [])
     const facts = {
-      basis: this.protection === 'margins' ? 'margins' : basis,
+      basis,
       hasLease,
       coordinator,
       history: record?.history.id,
@@ -356,15 +354,15 @@ export class Authority {
     return { ...facts, why: authorityText(facts) }
   }
 
-  #settings(rule: QuorumRule): AuthoritySettings {
-    const { runtime, downing, storage, arbiter, failoverAfterMs } = this.#options
-    const { stableAfterMs, downRemovalMarginMs = stableAfterMs } = downing
+  #settings(): AuthoritySettings {
+    const { runtime, storage, arbiter, failoverAfterMs, mayForget, formerNodeIds } = this.#options
     return {
-      rule,
+      rule: this.#rule,
       isDurable: this.#register !== undefined && arbiter === undefined,
       hasArbiter: arbiter !== undefined,
       hasFastFailover: failoverAfterMs !== undefined,
-      marginMs: stableAfterMs + downRemovalMarginMs,
+      lacksMemory: storage === undefined && !mayForget,
+      diskPast: () => ({ awaits: this.#formerDisks?.awaited, formerNodeIds: formerNodeIds() }),
       formation: runtime.formation,
       leaseMs: () => this.leaseMs,
       isIndexBehind: () => storage?.fault !== undefined,
@@ -388,14 +386,17 @@ export class Authority {
     this.#disklessWarning.check()
     // Only the first record of a history is announced.
     if (term !== history.term || version > 0) return
-    const started = { history: history.id, reason: history.reason, voters: voters.length }
+    const reason =
+      history.reason === 'firstStart' || history.reason === 'lostVoters' ? history.reason : 'override'
+    const started = { history: history.id, reason, voters: voters.length } as const
     this.#options.runtime.publish({ type: 'historyStarted', ...started })
   }
 
   #onStep(): void {
     const wait = this.#wait
     if (wait !== undefined) this.#notice.waits(wait)
-    else if (this.hasLease || this.protection === 'margins') this.#notice.ended()
+    else if (this.hasLease) this.#notice.ended()
+    if (this.hasLease) this.#formerDisks?.recordStored()
     if (this.#exitWaiters.length > 0 && this.#machine?.mayExit !== false)
       for (const resolve of this.#exitWaiters.splice(0)) resolve()
     this.#leaseUser?.changed()

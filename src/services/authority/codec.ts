@@ -12,6 +12,7 @@ import * as json from '../../wire/json.js'
 import type { ArbiterValue, VoterState } from './protocol/machine-io.js'
 import {
   type Accept,
+  type FormerDisk,
   type Grant,
   type Message,
   type Prepare,
@@ -95,6 +96,7 @@ const wait = openObject<Wait>({
   ),
   missingCount: count,
   detail: optional(text),
+  cause: oneOf('noDisk', 'noLeases', undefined),
 })
 const round = { round: count, stamp: optional(stamp), patch: optional(patch) }
 const message = json.either(
@@ -104,7 +106,6 @@ const message = json.either(
     stamp,
     isCommitted: flag,
     losers: list(text),
-    areAllLeased: flag,
     isShutDown: flag,
     stuck: optional(wait),
   }),
@@ -125,6 +126,7 @@ const message = json.either(
   }),
   openObject<Wake>({ type: oneOf('wake') }),
 )
+const formerDisks = list(openObject<FormerDisk>({ nodeId: text, address }))
 const votes = { id: text, promisedTerm: count, promisedTo: text, discarded: list(text) }
 const status = openObject<Status>({
   ...votes,
@@ -137,7 +139,10 @@ const status = openObject<Status>({
   termMin: count,
   isReleased: flag,
   force: oneOf('operator', 'timer', undefined),
-  usesMargins: flag,
+  usesMargins: optional(flag),
+  lacksMemory: optional(flag),
+  awaits: optional(formerDisks),
+  formerNodeIds: optional(list(text)),
   isDiskBehind: flag,
   isIndexBehind: optional(flag),
   isRetiring: optional(flag),
@@ -179,17 +184,9 @@ export interface IndexReply {
   readonly entries?: readonly IndexEntry[] | undefined
 }
 
-export interface Successor {
-  readonly nodeId: string
-  readonly address: Address
-}
-
 const entries = optional(list(json.tuple(text, json.unchecked())))
-const successors = list(openObject<Successor>({ nodeId: text, address }))
 
 export const isStamp = (value: unknown): value is Stamp => json.read(stamp, value) !== undefined
-export const areSuccessors = (value: unknown): value is readonly Successor[] =>
-  json.read(successors, value) !== undefined
 
 const decodeJsonMessage = decoder<Message>(message)
 export const decodeStatus = decoder(status)
@@ -205,9 +202,9 @@ export const decodeIndexRequest = decoder(
 export const decodeIndexReply = decoder(
   openObject<IndexReply>({ voterId: text, entries, isUnstored: optional(flag) }),
 )
-export const decodeSuccessors = decoder(successors)
+export const decodeFormerDisks = decoder(formerDisks)
 
-export function encode(value: Message | Status | IndexRequest | IndexReply | readonly Successor[]): Buffer {
+export function encode(value: Message | Status | IndexRequest | IndexReply | readonly FormerDisk[]): Buffer {
   return Buffer.from(JSON.stringify(value))
 }
 

@@ -1,6 +1,6 @@
 /**
  * Publishes `authorityWaits` when units and locks have been blocked for a while, and `authorityRestored` when
- * such a published wait ends. `Authority` and `StaleStart` report their waits here.
+ * such a published wait ends.
  */
 import type { AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
@@ -15,7 +15,7 @@ export class WaitNotice {
 
   constructor(private readonly runtime: ServiceRuntime) {}
 
-  get waitedMs(): number {
+  private get waitedMs(): number {
     return this.#sinceMs === undefined ? 0 : this.runtime.clock.nowMs() - this.#sinceMs
   }
 

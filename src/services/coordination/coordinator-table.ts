@@ -50,9 +50,7 @@ export class CoordinatorTable {
 
   /** B1: sends an assignment once all grants so far may take effect, unless the term ends first. */
   whenStored(send: () => void): void {
-    const { table } = this.standby
-    if (table === undefined) send()
-    else table.whenStored((isStored) => isStored && send())
+    this.standby.table?.whenStored((isStored) => isStored && send())
   }
 
   /** The incarnation has ended. */

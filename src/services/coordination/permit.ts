@@ -1,21 +1,14 @@
 /**
  * The one answer to "may this node still do exclusive work?". Units, locks, elections and saves ask only
- * here. The permit is valid if the membership has not fenced the node, and
- * - it holds a lease (A5), or
- * - leases do not apply, and its unconfirmed pauses sum to less than the removal margin plus an allowance.
- *
- * Rule numbers refer to docs/internals/rules.md.
+ * here. The permit is valid while the node holds a lease (A5 in docs/internals/rules.md), and the membership has
+ * not fenced it.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { type Linked, LinkedList } from '../../platform/linked-list.js'
 import type { Authority } from '../authority/authority.js'
-import { askMembership, serveMembership } from './membership-question.js'
-import { PauseCheck } from './pause-check.js'
 
-/** Without leases: a node whose pauses exceed the removal margin by this much may have been replaced. */
-export const PAUSE_ALLOWANCE_MS = 5000
 /** How long a reply or a save waits for the permit. */
 const WAIT_MS = 10_000
 
@@ -25,48 +18,29 @@ interface RunningWrite extends Linked<RunningWrite> {
 }
 
 export class WorkPermit {
-  readonly #pauses: PauseCheck
-  #isInUse = false
   #revocations = 0
   readonly #waiters: (() => void)[] = []
   readonly #writes = new LinkedList<RunningWrite>()
 
-  /** `marginMs`: the removal margin. `onRevoked` must stop all exclusive work. */
+  /** `onRevoked` must stop all exclusive work. */
   constructor(
     private readonly runtime: ServiceRuntime,
-    marginMs: number,
     private readonly onRevoked: () => void,
-    private readonly authority: Pick<Authority, 'protection' | 'hasLease' | 'waitText'>,
+    private readonly authority: Pick<Authority, 'hasLease' | 'waitText'>,
   ) {
-    const { clock, cluster } = runtime
-    const ports = { clock, ask: () => askMembership(cluster), lost: () => this.revoke(), changed: this.#wake }
-    this.#pauses = new PauseCheck(ports, marginMs + PAUSE_ALLOWANCE_MS)
+    const { cluster } = runtime
     cluster.on('selfFenced', ({ cause }) => {
       if (cause === 'tooFew') this.revoke()
     })
     cluster.on('selfConfirmed', this.#wake)
-    serveMembership(cluster, () => this.#pauses.isWithinLimit && !cluster.state.fenced)
-  }
-
-  get usesLease(): boolean {
-    return this.authority.protection !== 'margins'
   }
 
   get isValid(): boolean {
-    const isCovered = this.usesLease ? this.authority.hasLease : this.#pauses.isWithinLimit
-    return isCovered && !this.runtime.cluster.state.fenced
-  }
-
-  /** Pauses are counted only while some work depends on the permit. */
-  setInUse(isInUse: boolean): void {
-    this.#isInUse = isInUse
-    this.refresh()
+    return this.authority.hasLease && !this.runtime.cluster.state.fenced
   }
 
   /** To be called when the lease may have changed. */
   refresh(): void {
-    if (this.#isInUse && !this.usesLease) this.#pauses.start()
-    else this.#pauses.stop()
     this.#wake()
   }
 
@@ -148,11 +122,10 @@ export class WorkPermit {
   }
 
   #fenced(unit: string): SkeinError {
-    const cause = this.usesLease ? 'has lost its lease' : 'was paused or partitioned for too long'
     const wait = this.authority.waitText
     return new SkeinError(
       'ERR_SKEIN_FENCED',
-      `this node ${cause}, so it no longer saves or answers for ${unit}. The next owner continues from the last snapshot${wait === undefined ? '' : `; ${wait}`}`,
+      `this node has lost its lease, so it no longer saves or answers for ${unit}. The next owner continues from the last snapshot${wait === undefined ? '' : `; ${wait}`}`,
     )
   }
 }

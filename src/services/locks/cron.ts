@@ -4,7 +4,6 @@
  * time again.
  */
 
-import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
 import { refuseOptions } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { Directory } from '../directory/directory.js'
@@ -29,7 +28,6 @@ interface CronCluster {
   tryLock(name: string, options?: LockOptions): Promise<Lock | undefined>
   readonly directory?: Directory
   beforeExit?(task: () => void): () => void
-  explain?(): Pick<ClusterExplanation, 'authority'>
 }
 
 /** The wall clocks of nodes may differ by this much. */
@@ -113,11 +111,11 @@ function onExit(cluster: CronCluster, task: () => void): (() => void) | undefine
   }
 }
 
-/** Returns false if the lock is still needed: without a directory, without leases, or after a failed write. */
+/** Returns false if the lock is still needed: without a directory, or after a failed write. */
 function recordRun(cluster: CronCluster, key: string): boolean {
   const { directory } = cluster
   try {
-    if (directory === undefined || cluster.explain?.().authority?.basis === 'margins') return false
+    if (directory === undefined) return false
     for (const old of directory.list(RAN_PREFIX))
       if (Number(old.value) < Date.now() - RAN_KEPT_MS) directory.remove(old.key)
     directory.put(RAN_PREFIX + key, Date.now())

@@ -12,14 +12,16 @@ import { lastFence } from '../units/allocation/fencing-token.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/delivery/locate.js'
 import { UNIT_LIMITS } from '../units/limits.js'
 import type { RunningUnit, UnitContext } from '../units/unit.js'
+import type { UnitService } from '../units/unit-service.js'
 import { LOCK_LIMITS } from './limits.js'
 import type { Election, ElectionOptions, Tenure } from './lock.js'
 import { endOf, type ParentEnd, watchParent } from './parent-watch.js'
-import type { LockUnits } from './table-hosts.js'
 import type { LockRuntime } from './table-server.js'
 
 /** Records the fencing token of the last leader that stepped down, because a unit's record outlives it. */
 const ENDED_PREFIX = 'election-ended/'
+
+type ElectionUnits = Pick<UnitService, 'offer' | 'withdraw'>
 
 const checkElectionName = text(LOCK_LIMITS.electionBytesMax)
 const checkOptions = optionsCheck<ElectionOptions>({ parent: true }, 'Iterate over its result with for await')
@@ -28,7 +30,7 @@ export class LiveElection implements Election {
   readonly name: string
   readonly #unit: string
   readonly #parts: LockRuntime
-  readonly #units: LockUnits
+  readonly #units: ElectionUnits
   #tenure: Tenure | undefined
   #loop: AsyncGenerator<Tenure, void> | undefined
   /** Resolves when the current iteration of the user's loop has ended. */
@@ -41,7 +43,7 @@ export class LiveElection implements Election {
   readonly #unlisten: () => void
   readonly #unwatchParent: (() => void) | undefined
 
-  constructor(name: string, parts: LockRuntime, units: LockUnits, options?: ElectionOptions) {
+  constructor(name: string, parts: LockRuntime, units: ElectionUnits, options?: ElectionOptions) {
     this.name = checkElectionName(name, 'name')
     const parent = parentOf(checkOptions(options).parent)
     const ended = endOf(parent)

@@ -1,6 +1,6 @@
 /**
  * Tracks the locks that this node holds or waits for, and reports changes in batches to the lock table, which
- * grants all locks from one node (see table-hosts.ts). After a failure, or to a new table, it sends a full
+ * grants all locks from the coordinator (table-server.ts). After a failure, or to a new table, it sends a full
  * report. A node that uses no locks only answers a table that asks.
  */
 
@@ -15,9 +15,7 @@ import { optionsCheck } from '../../options/argument.js'
 import { abortSignal, text } from '../../options/checks.js'
 import { needsAction } from '../../options/default-logger.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
-import { contextNeutral } from '../../platform/async-context.js'
 import { termOf } from '../units/allocation/fencing-token.js'
-import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/delivery/locate.js'
 import { HeldLock } from './held-lock.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
 import type { Lock, LockOptions } from './lock.js'
@@ -29,12 +27,9 @@ import {
   HOLDER_TOPIC,
   type Notice,
   readNotice,
-  TABLE_TOPIC,
-  TABLE_UNIT,
 } from './protocol.js'
 import type { ClaimStatus } from './table.js'
-import { isCoordinatorTable, type LockUnits, TableHosts } from './table-hosts.js'
-import type { LockRuntime } from './table-server.js'
+import { type LockRuntime, LockTableServer } from './table-server.js'
 import { timeoutReason } from './timeout-reason.js'
 
 interface Claim {
@@ -68,16 +63,17 @@ const TOO_LARGE =
 
 export class Locks {
   readonly #parts: LockRuntime
-  readonly #hosts: TableHosts
+  /** Undefined unless this node is the coordinator. */
+  #server: LockTableServer | undefined
   readonly #claims = new Map<number, Claim>()
   /** Not reported yet. */
   readonly #unreported = new Set<Claim>()
   #endedIds: number[] = []
   /** Called when the next report has been answered, or has failed. */
   #reportWaiters: (() => void)[] = []
-  /** The current table: the one with the highest id (`fence`) seen so far. */
-  #table: { readonly fence: number; readonly uid: Uid } | undefined
-  /** The coordinator and the term of this node's lease, if the coordinator hosts the table. */
+  /** The id of the current table: the highest seen so far, or 0. */
+  #table = 0
+  /** The coordinator and the term of this node's lease. */
   #host = ''
   /** The highest bound on fencing tokens that any table has announced. */
   #ceiling = 0
@@ -94,31 +90,24 @@ export class Locks {
   #endRetryDelay: (() => void) | undefined
   /** Stops waiting for the answer to the report in flight. */
   #abandonReport: (() => void) | undefined
-  #isUsed = false
   #isLeaving = false
   #isClosed = false
   #onEmpty: (() => void) | undefined
 
   constructor(
     parts: LockRuntime,
-    units: LockUnits,
     private readonly messageBytesMax: number = MESSAGING_LIMITS.messageBytesMax,
   ) {
     const { cluster } = parts.runtime
     this.#parts = parts
-    this.#hosts = new TableHosts(parts, units)
     parts.coordination.attachLocks({
       abort: (isMember) => this.#onLeaseLost(isMember),
       changed: () => this.#onLeaseChange(),
       leave: () => this.#leave(),
     })
-    parts.directory.onChange(
-      contextNeutral(({ key }) => key === UNIT_PREFIX + TABLE_UNIT && this.#endRetryDelay?.()),
-    )
     cluster.handle(HOLDER_TOPIC, (bytes, { from }) => {
       // Do not decline the request: the table would conclude that this node holds no locks.
-      if (cluster.state.members.some(({ uid }) => uid === from.uid))
-        this.#receive(from.uid, readNotice(bytes))
+      if (cluster.state.members.some(({ uid }) => uid === from.uid)) this.#receive(readNotice(bytes))
     })
     cluster.on('closed', () => this.#close())
   }
@@ -145,7 +134,9 @@ export class Locks {
         name,
         `this node holds or waits for ${LIMITS.claimsMax} locks; release some`,
       )
-    this.#startOnFirstUse()
+    const { refusal } = this.#parts.coordination.authority
+    if (refusal !== undefined) throw lockError('ERR_SKEIN_INVALID_OPTION', name, refusal)
+    this.#parts.coordination.useLocks()
     return new Promise((resolve, reject) => {
       const onAbort = () => this.#refuse(claim, lockError('ERR_SKEIN_ABORTED', name, 'the wait was aborted'))
       const { runtime, coordination } = this.#parts
@@ -178,14 +169,18 @@ export class Locks {
     })
   }
 
+  get isUsed(): boolean {
+    return this.#parts.coordination.usesLocks
+  }
+
   /** True while this node hosts the table as the coordinator. */
   get isCoordinator(): boolean {
-    return this.#hosts.isCoordinator
+    return this.#server !== undefined
   }
 
   /** The members without whose reports the table on this node grants nothing. */
   get awaited(): readonly Uid[] {
-    return this.#hosts.local?.awaited ?? []
+    return this.#server?.awaited ?? []
   }
 
   /** The callers on this node that wait for a lock. */
@@ -202,22 +197,23 @@ export class Locks {
       nodeId,
       fence: lock?.fence ?? 0,
     }))
-    return own.concat(this.#hosts.local?.inspect().filter((claim) => claim.uid !== uid) ?? [])
+    return own.concat(this.#server?.inspect().filter((claim) => claim.uid !== uid) ?? [])
   }
 
-  #startOnFirstUse(): void {
-    if (this.#isUsed) return
-    this.#hosts.offer()
-    this.#parts.coordination.useLocks()
-    this.#isUsed = true
+  #refreshServer(): void {
+    const shared = this.#parts.coordination.table.withAllUnits
+    if (shared === this.#server?.shared) return this.#server?.reviewHolders()
+    this.#server?.stop()
+    this.#server = shared && new LockTableServer(this.#parts, shared)
   }
 
   /** A new coordinator does not know the waiting claims, and its predecessor may never answer. */
   #onLeaseChange(): void {
-    const { mode, authority } = this.#parts.coordination
-    this.#hosts.refresh()
+    const { authority } = this.#parts.coordination
+    this.#refreshServer()
     this.#endRetryDelay?.()
-    const host = mode.accepted === 'withStandby' ? `${authority.coordinator} ${authority.leaseTerm}` : ''
+    if (authority.refusal !== undefined) this.#abortAll(authority.refusal, 'ERR_SKEIN_INVALID_OPTION')
+    const host = `${authority.coordinator} ${authority.leaseTerm}`
     if (host === this.#host) return
     this.#host = host
     this.#needsFullReport = true
@@ -228,7 +224,7 @@ export class Locks {
   #timeoutReason({ id, holder }: Claim): string {
     const { runtime, coordination } = this.#parts
     const isAnswered = !this.#needsFullReport && id <= this.#answeredId
-    const table = { ...this.#lastReport, isAnswered, local: this.#hosts.local }
+    const table = { ...this.#lastReport, isAnswered, local: this.#server }
     return timeoutReason(coordination, runtime.cluster.state, holder, table)
   }
 
@@ -255,19 +251,18 @@ export class Locks {
   }
 
   /** Returns false if the notice comes from an outdated table. */
-  #receive(from: Uid, { table, ceiling, verdicts, update }: Notice): boolean {
+  #receive({ table, ceiling, verdicts, update }: Notice): boolean {
     // Safety: a lease covers only the verdicts of its own term or a later one.
-    const isUncovered =
-      isCoordinatorTable(table) && termOf(table) < (this.#parts.coordination.authority.leaseTerm ?? 0)
-    if (isUncovered || table < (this.#table?.fence ?? 0)) return false
+    const isUncovered = termOf(table) < (this.#parts.coordination.authority.leaseTerm ?? 0)
+    if (isUncovered || table < this.#table) return false
     if (update !== undefined && !this.#parts.coordination.table.standby.storeUpdate(update)) {
       // The table repeats its grants in answer to a full report.
       this.#needsFullReport = true
       void this.#report()
       return false
     }
-    if (table !== this.#table?.fence) {
-      this.#table = { fence: table, uid: from }
+    if (table !== this.#table) {
+      this.#table = table
       this.#earlierCeiling = this.#ceiling
       this.#needsFullReport = true
       this.#endRetryDelay?.()
@@ -317,7 +312,7 @@ export class Locks {
       if (this.#isClosed && this.#reportWaiters.length === 0) break
       if (isAnswered || table !== this.#table || host !== this.#host || this.#isClosed) continue
       // A table that needs the report of a node without locks asks again.
-      if (!this.#isUsed) break
+      if (!this.isUsed) break
       await this.#retryDelay()
     }
     this.#isReporting = false
@@ -325,11 +320,8 @@ export class Locks {
 
   async #reportOnce(): Promise<boolean> {
     const { runtime, coordination } = this.#parts
-    const table = this.#table?.fence ?? 0
-    const [uid, topic] =
-      coordination.mode.accepted === 'withStandby'
-        ? [coordination.authority.coordinator, COORDINATOR_TOPIC]
-        : [this.#unitOwner(), TABLE_TOPIC]
+    const table = this.#table
+    const uid = coordination.authority.coordinator
     if (uid !== this.#lastReport.to) this.#lastReport = { to: uid }
     if (uid === undefined || (this.#claims.size > 0 && !coordination.mayClaim)) return false
     const isWhole = this.#needsFullReport
@@ -351,9 +343,9 @@ export class Locks {
       const answer = await new Promise<Uint8Array | undefined>((resolve, reject) => {
         this.#abandonReport = () => resolve(undefined)
         const options = { timeoutMs: LIMITS.requestTimeoutMs }
-        runtime.cluster.request({ uid }, topic, encode(report), options).then(resolve, reject)
+        runtime.cluster.request({ uid }, COORDINATOR_TOPIC, encode(report), options).then(resolve, reject)
       })
-      if (answer && self === runtime.cluster.self.uid && this.#receive(uid, readNotice(answer))) {
+      if (answer && self === runtime.cluster.self.uid && this.#receive(readNotice(answer))) {
         this.#answeredId = lastId
         this.#lastReport = { to: uid }
         return true
@@ -388,14 +380,6 @@ export class Locks {
     }
   }
 
-  /** The owner of the table's unit. Its notice can arrive before its directory record. */
-  #unitOwner(): Uid | undefined {
-    const record = this.#parts.directory.get(UNIT_PREFIX + TABLE_UNIT)
-    const table = this.#table
-    const isNewer = table !== undefined && table.fence > fenceIn(record) && !isCoordinatorTable(table.fence)
-    return isNewer ? table.uid : ownerOf(record)?.uid
-  }
-
   #retryDelay(): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#parts.runtime.clock.schedule(LIMITS.retryMs, resolve)
@@ -423,9 +407,9 @@ export class Locks {
       claim.id = ++this.#lastId
       this.#claims.set(claim.id, claim)
     }
-    if (!isMember) this.#table = undefined
+    if (!isMember) this.#table = 0
     this.#needsFullReport = true
-    if (this.#isUsed) void this.#report()
+    if (this.isUsed) void this.#report()
   }
 
   async #leave(): Promise<void> {
@@ -443,9 +427,9 @@ export class Locks {
     this.#endRetryDelay?.()
   }
 
-  #abortAll(why: string): void {
+  #abortAll(why: string, code: SkeinError['code'] = 'ERR_SKEIN_CLOSED'): void {
     for (const claim of [...this.#claims.values()]) {
-      const error = lockError('ERR_SKEIN_CLOSED', claim.name, why)
+      const error = lockError(code, claim.name, why)
       if (claim.lock === undefined) this.#refuse(claim, error)
       else claim.lock.abort(error)
     }

@@ -5,11 +5,10 @@ import * as json from '../../wire/json.js'
 import { LOCK_TABLE_UNIT } from '../units/allocation/offer.js'
 import { LOCK_LIMITS } from './limits.js'
 
-/** The unit that hosts the table unless the coordinator does. */
+/** The name under which operators see the table. */
 export const TABLE_UNIT = LOCK_TABLE_UNIT
-/** Reserved topics: reports to the table of a coordinator or of a unit, and notices to the members. */
+/** Reserved topics: reports to the coordinator's table, and notices to the members. */
 export const COORDINATOR_TOPIC = 'skein:lock-coordinator'
-export const TABLE_TOPIC = 'skein:lock-table'
 export const HOLDER_TOPIC = 'skein:lock-holder'
 
 /** `fence` is 0 while the claim waits. */

@@ -1,8 +1,9 @@
 /**
- * Serves the lock table on this node. The table is not persisted. A new one continues from the previous
+ * Serves the lock table on the coordinator. The table is not persisted. A new one continues from the previous
  * coordinator's copy (B2), or else asks every member which locks it holds (B4). Safety: it then grants
- * nothing until every possible holder has reported. The unit coordinator says which nodes those are, so locks
- * fail over at the same time as units. Rule numbers refer to docs/internals/rules.md.
+ * nothing until every holder of a lease has reported. The table itself needs no lease: a successor makes a copy
+ * refuse this term's updates, or else each member with a lease promises to ignore this term.
+ * Rule numbers refer to docs/internals/rules.md.
  */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
@@ -12,12 +13,14 @@ import type { Member } from '../../core/model/model.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { backoffMs, sleep } from '../../time/delays.js'
 import { queueMicrotask } from '../../time/unfaked.js'
+import { holderUidsOf } from '../authority/protocol/record.js'
 import { LOCK_CEILING_KEY } from '../authority/quorum-index.js'
 import type { Coordination } from '../coordination/coordination.js'
 import type { RankedDirectory } from '../directory/directory.js'
 import type { ReplicatedTable } from '../standby/replicated-table.js'
+import { ASSIGNMENT_MAX, fencingToken, lastFence } from '../units/allocation/fencing-token.js'
 import { LOCK_LIMITS as LIMITS } from './limits.js'
-import { encode, HOLDER_TOPIC, type Notice, readReport, type Verdict } from './protocol.js'
+import { COORDINATOR_TOPIC, encode, HOLDER_TOPIC, type Notice, readReport, type Verdict } from './protocol.js'
 import { type ClaimStatus, LockTable } from './table.js'
 import { readLocks, writeCeiling, writeClaim } from './table-entries.js'
 import { ceilingAbove, floorAfter, floorAt } from './token-ceiling.js'
@@ -28,19 +31,8 @@ export interface LockRuntime {
   readonly coordination: Coordination
 }
 
-/** What differs between the table of a coordinator and the table as a unit. */
-export interface TableHost {
-  /** Higher than that of every earlier table. */
-  readonly id: number
-  readonly topic: string
-  /** Where a coordinator replicates the held locks. */
-  readonly shared: ReplicatedTable | undefined
-  mayGrant(): boolean
-  /** The nodes that may hold a lock, or undefined if they are unknown. */
-  mayRun(): Promise<ReadonlySet<Uid> | undefined>
-  /** A member follows a table with a higher id. */
-  outrankedBy(id: number): void
-}
+/** Members follow the table with the highest id, which is the highest fencing token of its term. */
+const tableIdOf = (term: number): number => lastFence(fencingToken(term, ASSIGNMENT_MAX))
 
 /** Only grants wait until the standby has stored them (B1). The other verdicts name a holder. */
 const hasGrant = (verdicts: readonly Verdict[]) =>
@@ -50,14 +42,14 @@ export class LockTableServer {
   /** The members without whose reports nothing is granted. */
   awaited: readonly Uid[] = []
   readonly #parts: LockRuntime
-  readonly #host: TableHost
+  readonly #id: number
   readonly #table: LockTable
   readonly #control = new AbortController()
   /** Members with a notice in flight. */
   readonly #notifying = new Set<Uid>()
   /** Claimants that were downed or removed, or whose lease has ended. */
   readonly #lostClaimants = new Set<Uid>()
-  /** No token above it is given out. Where leases apply, a quorum has stored it. */
+  /** No token above it is given out. A quorum has stored it. */
   #ceiling = 0
   /** The ceiling is raised once the tokens have passed this, halfway up to it. */
   #raiseAbove = 0
@@ -66,19 +58,21 @@ export class LockTableServer {
   #isComplete = false
   #isPolling = false
 
-  constructor(parts: LockRuntime, host: TableHost) {
+  /** `shared` replicates the held locks to the standby. */
+  constructor(
+    parts: LockRuntime,
+    readonly shared: ReplicatedTable,
+  ) {
     const { cluster } = parts.runtime
     const { signal } = this.#control
-    const { shared } = host
     this.#parts = parts
-    this.#host = host
+    this.#id = tableIdOf(shared.id.term)
     this.#table = new LockTable(floorAt(parts.runtime.dateMs()), {
       isAway: (uid) => this.#memberOf(uid)?.reachability === 'unreachable',
-      changed: (claim, isHeld) => shared && writeClaim(shared, claim, isHeld),
+      changed: (claim, isHeld) => writeClaim(shared, claim, isHeld),
     })
-    if (shared === undefined) void this.#raiseCeiling()
-    else this.#restore(shared)
-    cluster.handle(host.topic, (bytes, { from }) => this.#receive(from.uid, bytes), { signal })
+    this.#restore(shared)
+    cluster.handle(COORDINATOR_TOPIC, (bytes, { from }) => this.#receive(from.uid, bytes), { signal })
     for (const type of ['memberDowned', 'memberRemoved'] as const)
       cluster.on(type, ({ member }) => this.#onClaimantDown(member.uid), { signal })
     cluster.on('reachable', ({ members }) => this.#onReachable(members), { signal })
@@ -97,7 +91,6 @@ export class LockTableServer {
 
   /** Looks for claimants whose lease has ended, or that were removed before this table began. */
   reviewHolders(): void {
-    if (this.#host.shared === undefined) return
     for (const uid of this.#table.claimants()) {
       if ((this.#memberOf(uid)?.status ?? 'down') === 'down') this.#onClaimantDown(uid)
       else if (!this.#parts.coordination.mayHold(uid)) this.#lostClaimants.add(uid)
@@ -128,9 +121,8 @@ export class LockTableServer {
   }
 
   #markComplete(): void {
-    const { shared } = this.#host
+    const { shared } = this
     this.#isComplete = true
-    if (shared === undefined) return
     writeCeiling(shared, Math.max(this.#ceiling, this.#table.lastFence))
     shared.complete()
   }
@@ -142,30 +134,29 @@ export class LockTableServer {
 
   #receive(uid: Uid, bytes: Uint8Array): string | Promise<string> {
     const member = this.#memberOf(uid)
-    const { id, shared } = this.#host
+    const { shared } = this
     // Safety: only members that are up may claim locks. The other side of a partition may not know a joining
     // member, and would not wait for it.
     if (member === undefined || member.status === 'down') throw new RequestDeclined()
     const report = readReport(bytes)
-    if (report.table > id) this.#host.outrankedBy(report.table)
     // An empty notice tells the member this table's id. A member of an older table then reports in full.
-    if (report.table !== id) return this.#notice([])
+    if (report.table !== this.#id) return this.#notice([])
     const isUp =
       member.status !== 'joining' && member.status !== 'weaklyUp' && this.#parts.coordination.mayHold(uid)
     if ((!isUp && report.claims.length > 0) || !this.#table.receive(uid, member.nodeId, report))
       throw new RequestDeclined()
     if (report.above > this.#table.lastFence) {
       this.#startAbove(report.above)
-      if (shared !== undefined) writeCeiling(shared, Math.max(this.#ceiling, report.above))
+      writeCeiling(shared, Math.max(this.#ceiling, report.above))
     }
     this.#decide()
     const verdicts = this.#table.takeVerdicts(uid)
     // If this node failed, no member could tell its successor of a release that the standby has missed.
     const isOwnRelease =
       report.ended.length > 0 && this.#isComplete && uid === this.#parts.runtime.cluster.self.uid
-    if (isOwnRelease) shared?.requireAll()
+    if (isOwnRelease) shared.requireAll()
     this.#notifyAll()
-    const mustWait = shared !== undefined && !shared.isStored && (hasGrant(verdicts) || isOwnRelease)
+    const mustWait = !shared.isStored && (hasGrant(verdicts) || isOwnRelease)
     return mustWait ? this.#noticeWhenStored(shared, uid, verdicts) : this.#notice(verdicts)
   }
 
@@ -185,11 +176,11 @@ export class LockTableServer {
   }
 
   #notice(verdicts: readonly Verdict[], update?: Notice['update']): string {
-    return encode({ table: this.#host.id, ceiling: this.#ceiling, verdicts, update })
+    return encode({ table: this.#id, ceiling: this.#ceiling, verdicts, update })
   }
 
   #decide(): void {
-    if (!this.#isComplete || !this.#host.mayGrant()) void this.#poll()
+    if (!this.#isComplete) void this.#poll()
     else this.#table.decide(this.#ceiling)
     const isInUse = this.#ceiling > 0 || this.#table.hasClaims
     if (isInUse && this.#table.lastFence > this.#raiseAbove) void this.#raiseCeiling()
@@ -202,20 +193,20 @@ export class LockTableServer {
     const { directory, runtime } = this.#parts
     if (this.#ceiling === 0) {
       // A recovered table has brought that ceiling.
-      if (this.#host.shared?.recovered === undefined && !(await this.#syncCeilingWithQuorum())) return
+      if (this.shared.recovered === undefined && !(await this.#syncCeilingWithQuorum())) return
       const previous = directory.get(LOCK_CEILING_KEY)?.value
       if (Number.isSafeInteger(previous)) this.#startAbove(previous as number)
     }
     const ceiling = await this.#nextCeiling()
     if (this.#isStopped) return
     try {
-      directory.put(LOCK_CEILING_KEY, ceiling, this.#host.id)
+      directory.put(LOCK_CEILING_KEY, ceiling, this.#id)
     } catch (error) {
       runtime.logger.warn({ err: error }, 'cannot record the fencing token ceiling of locks in the directory')
     }
     const usedBefore = this.#table.lastFence
     if (!(await this.#syncCeilingWithQuorum())) return
-    if (this.#host.shared !== undefined) writeCeiling(this.#host.shared, ceiling)
+    writeCeiling(this.shared, ceiling)
     this.#ceiling = ceiling
     this.#raiseAbove = usedBefore + Math.floor((ceiling - usedBefore) / 2)
     this.#isRaisingCeiling = false
@@ -260,40 +251,40 @@ export class LockTableServer {
     })
   }
 
-  /** Polls while a report is missing, a lost claimant may still run, or this node may not grant. */
+  /** Polls while a report is missing, or a lost claimant may still run. */
   async #poll(): Promise<void> {
     if (this.#isPolling) return
     this.#isPolling = true
     for (let round = 0; !this.#isStopped; round++) {
-      const gone = [...this.#lostClaimants]
-      const mayRun = await this.#host.mayRun()
-      if (this.#isStopped) break
-      for (const uid of gone) this.#releaseIfEnded(uid, mayRun)
+      // A round must not run inside the report or the membership event that has caused it.
+      await undefined
+      const { record } = this.#parts.coordination.table
+      if (this.#isStopped || record === undefined) break
+      const mayRun = holderUidsOf(record)
+      for (const uid of this.#lostClaimants) this.#releaseIfEnded(uid, mayRun)
       const silent = this.#requestReports(mayRun)
       this.#decide()
       this.#notifyAll()
-      if (this.#isComplete && silent.length + this.#lostClaimants.size === 0 && this.#host.mayGrant()) break
+      if (this.#isComplete && silent.length + this.#lostClaimants.size === 0) break
       await this.#pause(backoffMs(1, 2 * LIMITS.retryMs, round))
     }
     this.#isPolling = false
   }
 
-  #releaseIfEnded(uid: Uid, mayRun: ReadonlySet<Uid> | undefined): void {
+  #releaseIfEnded(uid: Uid, mayRun: ReadonlySet<Uid>): void {
     const isBack = (this.#memberOf(uid)?.status ?? 'down') !== 'down' && this.#parts.coordination.mayHold(uid)
-    if (mayRun?.has(uid) === false) this.#table.forget(uid)
+    if (!mayRun.has(uid)) this.#table.forget(uid)
     else if (!isBack) return
     this.#lostClaimants.delete(uid)
   }
 
   /** Returns the members that it has asked. A recovered table asks its holders, to learn of lost releases. */
-  #requestReports(mayRun: ReadonlySet<Uid> | undefined): readonly Uid[] {
-    const { members } = this.#parts.runtime.cluster.state
-    const others = this.#host.shared === undefined ? members.map(({ uid }) => uid) : []
-    const asked = this.#isComplete ? [...this.#table.claimants()] : [...(mayRun ?? []), ...others]
+  #requestReports(mayRun: ReadonlySet<Uid>): readonly Uid[] {
+    const asked = [...(this.#isComplete ? this.#table.claimants() : mayRun)]
     const silent = asked.filter((uid) => !this.#table.hasReported(uid))
     for (const uid of silent) void this.#notify(uid)
-    if (!this.#isComplete && mayRun !== undefined && silent.length === 0) this.#markComplete()
-    this.awaited = this.#isComplete ? [] : [...new Set(silent)]
+    if (!this.#isComplete && silent.length === 0) this.#markComplete()
+    this.awaited = this.#isComplete ? [] : silent
     return silent
   }
 
@@ -305,11 +296,11 @@ export class LockTableServer {
   async #notify(uid: Uid): Promise<void> {
     if (this.#notifying.has(uid) || this.#memberOf(uid) === undefined) return
     this.#notifying.add(uid)
-    const { shared } = this.#host
+    const { shared } = this
     const options = { timeoutMs: LIMITS.requestTimeoutMs }
     do {
       const verdicts = this.#table.takeVerdicts(uid)
-      const isPending = shared !== undefined && hasGrant(verdicts) && !shared.isStored
+      const isPending = hasGrant(verdicts) && !shared.isStored
       const update = isPending ? shared.lastUpdateFor(uid) : undefined
       const mustWait = isPending && update === undefined
       if (mustWait && !(await new Promise<boolean>((resolve) => shared.whenStored(resolve)))) return

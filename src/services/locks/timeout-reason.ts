@@ -25,8 +25,7 @@ export function timeoutReason(
   holder: string | undefined,
   table: TableFacts,
 ): string {
-  const { waitText, waitsForLeases, seedWaitText } = authority
-  if (seedWaitText !== undefined) return seedWaitText
+  const { waitText, waitsForLeases } = authority
   if (waitText !== undefined && waitsForLeases) return waitText
   if (holder !== undefined) return `it is still taken (held by ${holder} when the wait began)`
   if (state.self.status === 'joining' || state.self.status === 'weaklyUp') return 'this node is not up yet'

@@ -31,7 +31,6 @@ const INVENTORY = json.object<Inventory>({
 const KINDS = { oldest: 'singleton', spread: 'sharded', home: 'hosted' } as const
 
 function kindOf({ group, placement }: Offer): UnitOwnership['kind'] {
-  if (group === TABLE_UNIT) return 'lockTable'
   return group.startsWith('skein:election/') ? 'election' : KINDS[placement]
 }
 
@@ -39,10 +38,10 @@ export function localInventory(work: UnitService, locks: Locks, prefix: string):
   const { offers, units: supervised } = work.inspect()
   const table = { name: TABLE_UNIT, state: 'running', why: '' } as const
   const units = locks.isCoordinator ? [...supervised, table] : supervised
+  const declared = offers.map((offer) => [offer.group, kindOf(offer), offer.shards] as const)
+  if (locks.isUsed) declared.push([TABLE_UNIT, 'lockTable', 0])
   return {
-    declared: offers
-      .filter(({ group }) => group.startsWith(prefix))
-      .map((offer) => [offer.group, kindOf(offer), offer.shards]),
+    declared: declared.filter(([name]) => name.startsWith(prefix)),
     units: units
       .filter(({ name }) => name.startsWith(prefix))
       .map(({ name, state, why }) => [name, state, why.slice(0, LIMITS.whyCharactersMax)]),

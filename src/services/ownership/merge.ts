@@ -96,7 +96,7 @@ function addUnowned(survey: Survey, name: string, group: Group, blocker: string 
     const last = survey.lastOwners.get(shard === undefined ? name : shardOf(name, shard))
     const why =
       last !== undefined && !survey.members.has(last.uid)
-        ? `${last.nodeId} was removed; failover waits for its lease, the removal margin or a standby delay`
+        ? `${last.nodeId} was removed; failover waits for its lease or a standby delay`
         : 'the coordinator has not assigned it yet'
     statuses.set(shard, [{ state: 'waiting', why: blocker ?? why }])
   }
@@ -147,7 +147,7 @@ function blockerOf({ wait, members }: Survey): string | undefined {
 function whyUnanswered({ members, failures }: Survey, { uid, nodeId }: UnitOwner): string {
   const member = members.get(uid)
   if (member === undefined || member.status === 'down')
-    return `${nodeId} is down; failover waits for its lease or the removal margin`
+    return `${nodeId} is down; failover waits for its lease`
   if (member.reachability !== 'reachable') return `${nodeId} is ${member.reachability}`
   return `${nodeId} ${failures.get(uid) ?? `was not queried (limit: ${LIMITS.membersMax} members)`}`
 }

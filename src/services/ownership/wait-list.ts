@@ -125,11 +125,9 @@ export class WaitList {
   }
 
   #lockWaits(): Wait[] {
-    const { locks, units, coordination } = this.#sources
+    const { locks, units } = this.#sources
     // A coordinator starts its lock table only when it knows all units.
-    const blocker = this.#blocker(
-      coordination.mode.accepted === 'withStandby' && !locks.isCoordinator ? units.awaited : locks.awaited,
-    )
+    const blocker = this.#blocker(locks.isCoordinator ? locks.awaited : units.awaited)
     return locks.waiting().map(({ name, holder, sinceMs }) => {
       const isHeld = holder !== undefined && blocker.reason !== 'lease'
       const cause: Cause = isHeld ? { reason: 'holder', nodes: [holder] } : blocker

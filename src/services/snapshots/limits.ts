@@ -64,8 +64,6 @@ export const SNAPSHOT_LIMITS = {
   copies: 2,
   /** Holders per index entry. */
   holdersMax: 16,
-  /** Former nodeIds that a disk remembers, in addition to those in the index. */
-  formerNames: 8,
   /** The total size of replicas being received. Further ones are refused, and go to other members. */
   incomingBytesMax: 1024 * 1024 * 1024 + 4096,
   /** The timeout of a request to another member. */

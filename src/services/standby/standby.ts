@@ -56,7 +56,8 @@ export class Standby {
     const record = authority.committed
     const id = this.table?.id
     if (id?.term !== record?.term || id?.history !== record?.history.id) this.closeTable()
-    if (record === undefined || record.term === this.#endedTerm) return
+    // Under a stored record of the basic rules, nothing is granted until the coordinator has switched them.
+    if (record === undefined || !isIsolating(record) || record.term === this.#endedTerm) return
     const { members } = runtime.cluster.state
     const seen = this.#seen
     if (this.table?.isSealed === true) {
@@ -88,6 +89,6 @@ export class Standby {
     const holders = new Set(holdersOf(record).map(({ uid }) => uid))
     const isUsable = ({ uid, status, reachability }: Member) =>
       uid !== self.uid && holders.has(uid) && status !== 'down' && reachability === 'reachable'
-    return { self, copies: record.copies, usable: isIsolating(record) ? members.filter(isUsable) : undefined }
+    return { self, copies: record.copies, usable: members.filter(isUsable) }
   }
 }

@@ -3,6 +3,8 @@ export const STORAGE_LIMITS = {
   pathBytesMax: 4096,
   partNameBytesMax: 64,
   keyBytesMax: 1024,
+  /** Former nodeIds that a disk remembers, in addition to those in the index. */
+  formerNames: 8,
   /** Larger data belongs in its own file. */
   valueBytesMax: 16 * 1024 * 1024,
   /** The size of one group commit. A larger write is committed alone. */

@@ -15,7 +15,7 @@ import type { UnitService } from './unit-service.js'
 export interface StandByOptions {
   /**
    * How long the unit must be free before this backup owner takes it, in milliseconds. The wait starts when the
-   * previous owner's lease or removal margin has ended. Default: 10,000.
+   * previous owner's lease has ended. Default: 10,000.
    */
   readonly afterMs?: number | undefined
   /** Whether to hand the unit back when its regular node returns. Default: true. */

@@ -16,22 +16,6 @@ export const UNIT_LIMITS = {
   nameBytesMax: 128,
   /** The length of a unit name, including a shard number. */
   unitBytesMax: 136,
-  /** Downed members in one report. */
-  downedMax: 12_288,
-  /** Twice the longest removal margin. */
-  downedMsMax: 1_200_000,
-  /**
-   * Added to the removal margin, because the two sides detect a partition at different times. In simulations
-   * they are up to 7 s apart.
-   */
-  detectionSkewMs: 10_000,
-  /**
-   * How long an address must refuse connections before its process counts as ended. A node closes its port
-   * before its units have stopped.
-   */
-  refusedMs: 5000,
-  /** How long the lock table waits for an answer of the coordinator. */
-  requestTimeoutMs: 2000,
   /** How long a founder delays assignments for members of the previous cluster that are about to join. */
   returningMs: 3000,
   /**
@@ -112,8 +96,9 @@ export const UNIT_LIMITS = {
   snapshotIntervalMs: 10_000,
   /** The default time that a unit must be free before a backup owner takes it. */
   standByMs: 10_000,
-  /** A node with this many crashes within the removal margin gets units only if no other node can. */
+  /** A node with this many crashes within `crashWindowMs` gets units only if no other node can. */
   crashesMax: 2,
+  crashWindowMs: 30_000,
   /** Mixed versions count as a rolling upgrade for this long after the last membership change. */
   rolloutMs: 300_000,
   /** One in this many shards of a group may move at a time, rounded up. */

@@ -82,7 +82,7 @@ function receive(
   context: MessageContext,
   mayUseInPlace = true,
 ): NowOrLater<Payload | undefined> {
-  const { runtime, permit, authority } = ports
+  const { runtime, authority } = ports
   const message = splitName(bytes)
   const supervisor = message && ports.supervisorAt(message.name)
   if (message === undefined || supervisor === undefined) throw new RequestDeclined()
@@ -100,7 +100,7 @@ function receive(
   // Runs just before the handler, because the message may have waited in a mailbox.
   const refuseLate = () => {
     refuseIfDraining()
-    if (permit.usesLease && !authority.hasLease) throw new RequestDeclined('it is renewing its lease')
+    if (!authority.hasLease) throw new RequestDeclined('it is renewing its lease')
     if (isGivenUp(context, runtime.clock.nowMs())) throw new RequestExpired(`${UNIT_TOPIC}/${name}`, length)
   }
   refuseLate.unit = name

@@ -22,7 +22,7 @@ import type { UnitClaim, UnitStore } from '../snapshots/unit-claim.js'
 import { termOf } from './allocation/fencing-token.js'
 import { AllocationMachine } from './allocation/machine.js'
 import type { AllocationEffect, AllocationInput, AllocationMessage } from './allocation/machine-io.js'
-import { groupOf, LOCK_TABLE_UNIT, type Offer, SHARD_SIGN, unitsOf } from './allocation/offer.js'
+import { groupOf, type Offer, SHARD_SIGN, unitsOf } from './allocation/offer.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from './delivery/locate.js'
 import { ALLOCATION_TOPIC, AllocationChannel } from './io/channel.js'
 import { decodeAllocation } from './io/codec.js'
@@ -33,7 +33,6 @@ import { onMemberArrival } from './lifecycle/late-snapshots.js'
 import { UnitSupervisor } from './lifecycle/supervisor.js'
 import { WriteBatches } from './lifecycle/write-batches.js'
 import { UNIT_LIMITS } from './limits.js'
-import { MayRun } from './may-run.js'
 import { FaultTracker } from './operator/fault-tracker.js'
 import { OwnerRecords } from './owner-records.js'
 import { receiveAlarm, receiveUnitMessages } from './receiver.js'
@@ -86,7 +85,6 @@ export interface UnitServiceParts {
 }
 
 export class UnitService {
-  readonly mayRun: MayRun
   readonly faults: FaultTracker
   readonly #parts: UnitServiceParts
   /** The present incarnation of this node. */
@@ -104,8 +102,6 @@ export class UnitService {
   readonly #records: OwnerRecords
   /** Inputs that wait for the end of the current membership step. */
   readonly #pendingInputs: AllocationInput[] = []
-  /** Called once `AllocationMachine.isReleased` holds, or the node has closed. */
-  readonly #releaseWaiters: (() => void)[] = []
   /** Units that have stopped without their last snapshot while this node was leaving. */
   readonly #unsaved = new Set<string>()
   #termSeen = 0
@@ -124,13 +120,10 @@ export class UnitService {
     this.#terms =
       disk && new TermStore(disk, given.runtime, (term) => this.#submit([{ type: 'termStored', term }]))
     this.#machine = new AllocationMachine(self.uid, clock.nowMs(), this.#terms !== undefined)
-    this.#timer = new OneTimer(clock, () => this.#submit([this.#waitInput(), { type: 'deadline' }]))
-    this.#channel = new AllocationChannel(cluster, (from, message) =>
-      this.#submit([{ type: 'message', from, message }]),
-    )
+    this.#timer = new OneTimer(clock, () => this.#submit([{ type: 'deadline' }]))
+    this.#channel = new AllocationChannel(cluster)
     this.#inbox = new AllocationInbox(given.runtime, (inputs) => this.#submit(inputs))
     this.#permit = coordination.permit
-    this.mayRun = new MayRun(given.runtime, coordination, () => this.#machine)
     coordination.attachUnits(this.#coordinated())
     this.#machine.handle(this.#coordinationInputs(), clock.nowMs())
     cluster.on('rejoining', ({ uid }) => this.#switchIncarnation(uid))
@@ -266,10 +259,11 @@ export class UnitService {
 
   #coordinated(): CoordinatedUnits {
     return {
+      activate: () => this.#activate(),
       areRunning: () => this.#supervisors.size > 0,
       termMin: () => this.#machine.termMin(this.clock.nowMs()),
       changed: () => {
-        if (this.#parts.coordination.mode.committed === 'withStandby') this.#activate()
+        if (this.#parts.coordination.table.record !== undefined) this.#activate()
         this.#submit(this.#coordinationInputs())
       },
       abort: (reason) => {
@@ -280,16 +274,8 @@ export class UnitService {
         return this.#groups.size > 0
       },
       stop: () => this.#stop(),
-      handOver: () => {
-        const groups = [...this.#groups.keys()].filter((group) => group !== LOCK_TABLE_UNIT)
-        return Promise.all(groups.map((group) => this.withdraw(group)))
-      },
-      handOverLockTable: () => this.withdraw(LOCK_TABLE_UNIT),
+      handOver: () => Promise.all([...this.#groups.keys()].map((group) => this.withdraw(group))),
       abandon: () => this.#abandon(),
-      pendingReport: () =>
-        this.#isOutOfCluster || this.#machine.isReleased
-          ? undefined
-          : new Promise((resolve) => void this.#releaseWaiters.push(resolve)),
     }
   }
 
@@ -303,11 +289,9 @@ export class UnitService {
   }
 
   #coordinationInputs(): AllocationInput[] {
-    const { mode, table, authority, margins } = this.#parts.coordination
+    const { table, authority } = this.#parts.coordination
     const { coordinator, leaseTerm } = authority
-    const elected = mode.committed && electionOf(table)
-    const { takeoverDelayMs } = margins
-    return [{ type: 'coordination', view: { mode, coordinator, leaseTerm, elected, takeoverDelayMs } }]
+    return [{ type: 'coordination', view: { coordinator, leaseTerm, elected: electionOf(table) } }]
   }
 
   #intakeOf(group: string, program: UnitProgram): Intake {
@@ -338,14 +322,13 @@ export class UnitService {
   #abandon(): void {
     for (const group of this.#groups.keys()) void this.withdraw(group)
     for (const supervisor of [...this.#supervisors.values()])
-      if (supervisor.name !== LOCK_TABLE_UNIT) supervisor.abandon('stop before the shutdown deadline')
+      supervisor.abandon('stop before the shutdown deadline')
   }
 
   #end(): void {
     this.#isClosed = true
     this.faults.close()
     for (const { onWithdrawn } of this.#groups.values()) for (const resolve of onWithdrawn) resolve()
-    for (const resolve of this.#releaseWaiters.splice(0)) resolve()
   }
 
   /** Resets the allocation state after a rejoin, and repeats the current offers. */
@@ -388,11 +371,6 @@ export class UnitService {
     onMemberArrival(cluster, (member) => {
       for (const supervisor of this.#supervisors.values()) supervisor.meet(member)
     })
-    cluster.on('gated', ({ address, reason }) => {
-      if (reason !== 'handshake')
-        this.#submit([{ type: 'dialFailed', address, isRefused: reason === 'refused' }])
-    })
-    this.mayRun.serve()
     receiveUnitMessages({
       runtime: this.runtime,
       authority: this.#parts.coordination.authority,
@@ -437,8 +415,8 @@ export class UnitService {
   }
 
   /**
-   * Batches the events of one membership step ahead of the resulting state. Safety: the machine must start a
-   * removed member's margin before it sees that the member is gone.
+   * Batches the events of one membership step ahead of the resulting state. The machine must note a removed
+   * member's units before it sees that the member is gone.
    */
   #submitAfterStep(...events: readonly AllocationInput[]): void {
     if (this.#pendingInputs.length > 0) return void this.#pendingInputs.push(...events)
@@ -449,12 +427,8 @@ export class UnitService {
   #stateInputs(): AllocationInput[] {
     const { runtime } = this.#parts
     return this.#isActivated
-      ? [{ type: 'state', state: runtime.cluster.state, reported: runtime.reportedDate() }, this.#waitInput()]
+      ? [{ type: 'state', state: runtime.cluster.state, reported: runtime.reportedDate() }]
       : []
-  }
-
-  #waitInput(): AllocationInput {
-    return { type: 'unitsWait', forMs: this.runtime.formation.unitsWaitMs() }
   }
 
   #submit(inputs: readonly AllocationInput[]): void {
@@ -463,7 +437,6 @@ export class UnitService {
     // The table comes first, because other effects can cause further steps.
     writeUnits(this.#parts.coordination.table, effects)
     for (const effect of effects) this.#apply(effect)
-    if (this.#machine.isReleased) for (const resolve of this.#releaseWaiters.splice(0)) resolve()
     const deadlineMs = this.#machine.nextDeadline()
     this.#timer.arm(deadlineMs === Number.POSITIVE_INFINITY ? undefined : deadlineMs)
   }
@@ -479,7 +452,6 @@ export class UnitService {
     if (effect.type === 'stop') return this.#supervisors.get(unit)?.stop(effect.reason)
     const { program } = this.#groups.get(effect.group) as Group
     this.#supervisors.set(unit, this.#supervise(unit, program, effect.fence))
-    this.#permit.setInUse(true)
   }
 
   #send(to: Uid, message: AllocationMessage): void {
@@ -507,7 +479,7 @@ export class UnitService {
       faults: this.faults,
       claim: async (fence) => {
         const claim = program.isPersisted ? await this.#claim(unit, fence, isOver) : undefined
-        if (this.#permit.usesLease) await this.#permit.require(unit, isOver)
+        await this.#permit.require(unit, isOver)
         return claim
       },
       hasSnapshotAt: async (member, after) =>
@@ -537,7 +509,6 @@ export class UnitService {
         this.#supervisors.delete(unit)
         this.#records.stopped(unit)
         this.faults.forget(unit)
-        coordination.updatePauseDetection()
         const reportStopped = () => {
           if (machine === this.#machine) this.#submit([{ type: 'stopped', unit }])
         }

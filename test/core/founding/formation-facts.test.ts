@@ -11,8 +11,8 @@ it('allows a first start once most seeds have been members, also after their tom
   sim.runFor(7000)
   const facts = (node = other) => node.machine.formation.firstStart(sim.nowMs)
   expect([facts(), facts(first)]).toMatchObject([
-    { isAllowed: false, missingSeeds: [at(1), at(2)], isForced: undefined },
-    { isForced: 'operator' },
+    { isAllowed: false, missingSeeds: [at(1), at(2)], isForced: false },
+    { isForced: true },
   ])
   const second = start(sim, 1)
   sim.runFor(1000)
@@ -28,7 +28,7 @@ it('counts refusals from before the founding, and never silence', () => {
   sim.runUntil(() => sim.agree(1), 6000, 'a cluster')
   sim.command(node, { type: 'probeAddresses', addresses: [at(1), at(2)] })
   sim.runFor(500)
-  expect(formation.firstStart(sim.nowMs)).toMatchObject({ isAllowed: true, missesRemembered: true })
+  expect(formation.firstStart(sim.nowMs)).toMatchObject({ isAllowed: true })
   silence(sim, 2)
   sim.runFor(20_000)
   expect(formation.firstStart(sim.nowMs).isAllowed).toBe(false)
@@ -36,15 +36,12 @@ it('counts refusals from before the founding, and never silence', () => {
   expect(formation.absenceOf(at(2), sim.nowMs).refusedForMs).toBeUndefined()
 })
 
-it.each([
-  [true, 'timer'],
-  [false, undefined],
-])('the timer is an override if it is explicit: %s', (isFoundAloneExplicit, isForced) => {
-  const sim = new Simulation({ seed: 1, settings: { foundAloneAfterMs: 2000, isFoundAloneExplicit } })
+it('the timer is no override', () => {
+  const sim = new Simulation({ seed: 1, settings: { foundAloneAfterMs: 2000 } })
   silence(sim, 1, 2)
   const node = start(sim, 0)
   sim.runUntil(() => sim.agree(1), 3000, 'a cluster')
-  expect(node.machine.formation.firstStart(sim.nowMs)).toMatchObject({ isAllowed: false, isForced })
+  expect(node.machine.formation.firstStart(sim.nowMs)).toMatchObject({ isAllowed: false, isForced: false })
 })
 
 it.each([

@@ -39,8 +39,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   'services/standby/protocol': 'core/model',
   'services/standby': `${SERVICE} services/authority`,
   'services/coordination': `${SERVICE} services/authority services/standby`,
-  'services/units/allocation':
-    'core/model services/authority/protocol services/coordination/mode services/units/limits',
+  'services/units/allocation': 'core/model services/units/limits wire/previous-release',
   'services/units': `${SERVICE} core/downing services/directory services/authority services/standby services/coordination services/snapshots services/access node:`,
   'services/locks': `${SERVICE} services/directory services/authority services/standby services/coordination services/units`,
   'services/ownership': `${SERVICE} services/directory services/coordination services/units services/locks`,

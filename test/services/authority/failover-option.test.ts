@@ -12,9 +12,8 @@ test.each([499, 3_600_001, 1000.5, '2000', false])('%j is refused', (failoverAft
   expect(() => describe({ failoverAfterMs } as JoinOptions)).toThrow(/failoverAfterMs.*from 500 to 3600000/)
 })
 
-test('it needs a quorum or an arbiter', () => {
-  expect(() => describe({ downing: manual(), failoverAfterMs: 2000 })).toThrow('keepMajority()')
-  expect(describe({ downing: manual(), arbiter: memoryArbiter(), failoverAfterMs: 500 })).toMatchObject({
+test('it applies under every strategy', () => {
+  expect(describe({ downing: manual(), failoverAfterMs: 500 })).toMatchObject({
     failoverAfterMs: { value: 500, origin: 'given' },
   })
 })

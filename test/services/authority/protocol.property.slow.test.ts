@@ -112,17 +112,17 @@ class World {
       hasArbiter: false,
       hasFastFailover: this.seed % 2 === 0,
       isIndexBehind: () => this.hosts[index]?.diskFault !== undefined,
-      marginMs: 0,
+      lacksMemory: false,
+      diskPast: () => ({}),
       formation: {
         firstStart: () => ({
           isAllowed: true,
           missingSeeds: [],
-          missesRemembered: false,
-          isForced: undefined,
+          isForced: false,
         }),
         // A firewall can refuse connections to a node that is running. That ends only a volatile voter (A7b).
         absenceOf: () => ({ refusedForMs: this.seed % 5 === 0 ? undefined : 60_000, isUndiscovered: false }),
-        explicitFoundAloneAfterMs: undefined,
+        isSeed: () => true,
       },
       leaseMs: () => LEASE_MS * (1 + ((upNumber + this.retunes) % 3) / 2),
       termMin: () => 1,

@@ -17,7 +17,7 @@ import {
   type ReplicatedStore,
   replicatedSnapshots,
 } from '../../../src/services/snapshots/replication/replicated-snapshots.js'
-import type { Storage } from '../../../src/services/storage/storage.js'
+import { ScriptedLeases } from '../units/scripted-leases.js'
 import { type CallOptions, contextOf, failure, member, ScriptedNode, uidOf } from '../units/scripted-node.js'
 
 export const BYTES = Uint8Array.of(7)
@@ -175,19 +175,18 @@ interface LinkOptions extends Partial<Pick<ReplicatedOptions, 'copies' | 'accept
   readonly disks?: Readonly<Record<string, LoggedDisk>>
 }
 
-/** Unless `downing` says otherwise there is no quorum. */
+/** Unless `downing` says otherwise a majority is a quorum. */
 export function linked(nodeIds: string, options: LinkOptions = {}) {
   const all = [...nodeIds].map((nodeId) => new LinkedNode(nodeIds, nodeId))
   const downing = { name: 'custom', stableAfterMs: 1000, ...options.downing } as DowningStrategy
-  const storage = { part: () => ({ get: async () => {}, write: async () => {} }) } as unknown as Storage
   for (const node of all) {
     node.all = all
     node.store = replicatedSnapshots(node.runtime, node.directory, {
       acceptOlder: false,
-      authority: node.authorityWithoutLeases(),
+      authority: new ScriptedLeases(node),
       ...options,
       disk: options.disks?.[node.nodeId] ?? node.disk,
-      storage,
+      formerNodeIds: () => [],
       downing,
     })
   }

@@ -12,7 +12,6 @@ const stamp = { history: 'one', term: 1, version: 0 }
 /** Fifteen voters. `1` coordinates, and `1` to `8` are its first choice of a quorum. */
 function cluster() {
   const authority = {
-    protection: 'leases',
     coordinator: uidOf('1'),
     history: stamp.history,
     indexQuorum: () => ({ stamp, isMetBy: (uids: ReadonlySet<string>) => uids.size >= 8 }),
@@ -253,13 +252,6 @@ test("a member that sends one unit's entry for another does not count towards th
   const summary = { holders: { key: 'kept/x', version: 1 } }
   for (const one of all) one.instead['survey'] = json([summary, summary])
   expect(await soon(Promise.race([...'xy'].map((unit) => node('a').claim(unit, 10))))).toBe('pending')
-})
-
-test.each(['margins', 'both'])('under the protection %s, no request is relayed', async (protection) => {
-  const { authority, counts, save } = cluster()
-  authority.protection = protection
-  await save('a', 10)
-  expect(counts()).toEqual({ look: 28, claim: 14, keep: 2, holders: 14 })
 })
 
 test.each([

@@ -11,12 +11,12 @@ import {
 } from '../../../src/services/snapshots/format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { mergeRecords } from '../../../src/services/snapshots/model/order.js'
-import { formerNames } from '../../../src/services/snapshots/replication/former-node-ids.js'
 import { snapshotHealth } from '../../../src/services/snapshots/replication/health.js'
 import { HolderIndex } from '../../../src/services/snapshots/replication/holder-index.js'
 import { copiesMissing, inOrder } from '../../../src/services/snapshots/replication/placement.js'
 import { json } from '../../../src/services/snapshots/replication/replica-server.js'
 import { UnitQueue } from '../../../src/services/snapshots/unit-queue.js'
+import { formerNames } from '../../../src/services/storage/former-node-ids.js'
 import type { StoragePart } from '../../../src/services/storage/storage.js'
 import { gate, lower, MapDirectory, outcome, uidOf } from '../units/scripted-node.js'
 import { BYTES, markOf, ownerOf } from './backends.js'
@@ -147,9 +147,9 @@ describe('former names', () => {
     expect(part.write.mock.calls).toEqual([[[{ key: 'names', value: json([...'bacdefghk']) }]]])
   })
 
-  test('are none on a disk that fails', async () => {
+  test('are unknown on a disk that fails', async () => {
     const fail = () => Promise.reject(new Error('broken'))
-    expect(await names('a', { get: fail, write: fail })).toEqual([])
+    expect(await names('a', { get: fail, write: fail })).toBeUndefined()
   })
 })
 

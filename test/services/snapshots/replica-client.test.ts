@@ -1,4 +1,5 @@
 /** The requests and replies of the replication protocol. */
+
 import { describe, expect, test, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import { TopicTable } from '../../../src/messaging/dispatch/topics.js'
@@ -8,6 +9,7 @@ import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { ReplicaClient } from '../../../src/services/snapshots/replication/replica-client.js'
 import { json, WIRE_TOPICS } from '../../../src/services/snapshots/replication/replica-server.js'
 import { witnessSnapshots } from '../../../src/services/snapshots/replication/replicated-snapshots.js'
+import { ScriptedLeases } from '../units/scripted-leases.js'
 import { failure, gate, lower, member, outcome, settled } from '../units/scripted-node.js'
 import { BYTES, type LinkedNode, linked, markOf } from './backends.js'
 
@@ -164,7 +166,7 @@ describe('a member that is asked', () => {
       const { b, peers } = pair()
       if (!hasDisk) {
         b.topics = new TopicTable()
-        witnessSnapshots(b.runtime, b.directory, b.authorityWithoutLeases())
+        witnessSnapshots(b.runtime, b.directory, new ScriptedLeases(b))
       }
       const holders = { key: 'kept/job', version: 1 }
       expect([

@@ -289,10 +289,10 @@ describe('a save with one copy', () => {
 
 describe('a discard', () => {
   test('is remembered by the index if no disk that answers has its tombstone', async () => {
-    const { a, b } = linked('ab')
+    const { a, b, c } = linked('abc')
     const claim = await a.claim()
     await claim.save(BYTES)
-    b.instead['discard'] = LATE
+    for (const node of [b, c]) node.instead['discard'] = LATE
     await claim.discard()
     b.change('a', { reachability: 'unreachable' })
     a.disk.records.clear()
@@ -348,16 +348,10 @@ describe('witnesses', () => {
     expect(await saved).toBe(1)
   })
 
-  test.each([
-    [most, 1],
-    [{}, 'pending'],
-  ])('that are silent are waited for only where there is no quorum (%#)', async (downing, result) => {
-    const { a, c } = linked('abc', { downing })
+  test('that are silent are not waited for beyond a quorum', async () => {
+    const { a, c } = linked('abc')
     c.instead['holders'] = 'silence'
-    const saved = (await a.claim()).save(BYTES)
-    expect(await outcome(saved)).toBe(result)
-    await a.pass(2000)
-    expect(await outcome(saved)).toBe(1)
+    expect(await outcome((await a.claim()).save(BYTES))).toBe(1)
   })
 
   test('get an entry after a membership change only if they lack it', async () => {

@@ -1,9 +1,11 @@
 /** The quorums that saves and claims need. */
+
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { keepMajority } from '../../../src/index.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
+import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
 import { folderForTest } from '../../support/folders.js'
 import { ownerOf, start } from './nodes.js'
 import { bytes, textOf } from './store-contract.js'
@@ -46,7 +48,7 @@ test('a minority can neither save nor claim', async () => {
 
 test('a disk stays a holder across changes of nodeId', async () => {
   const dataDir = folderForTest()
-  const lives = SNAPSHOT_LIMITS.formerNames + 3
+  const lives = STORAGE_LIMITS.formerNames + 3
   let port = 0
   for (let life = 0; life < lives; life++) {
     // Only the last one moves: with a new name and address it may be a copy of the disk, and waits 15 s for the original.

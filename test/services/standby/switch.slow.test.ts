@@ -1,10 +1,7 @@
-/** The lock table moves between the coordinator and a unit when the rules change. All times are virtual. */
+/** The switch from the basic rules of a stored record. All times are virtual. */
 import { expect, test, vi } from 'vitest'
-import { type Cluster, keepMajority } from '../../../src/index.js'
+import type { Cluster } from '../../../src/index.js'
 import { Acceptor } from '../../../src/services/authority/protocol/acceptor.js'
-import { TABLE_TOPIC } from '../../../src/services/locks/protocol.js'
-import { ALLOCATION_TOPIC } from '../../../src/services/units/io/channel.js'
-import { decodeAllocation } from '../../../src/services/units/io/codec.js'
 import { DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
 import { testCluster } from '../../support/test-cluster.js'
 
@@ -47,51 +44,4 @@ test('a cluster continues from a stored record under the basic rules, and gets a
   expect(await cluster.advanceUntil(c.tryLock('held'))).toBeUndefined()
   const free = await cluster.advanceUntil(c.lock('free'), { timeoutMs: 1000 })
   expect([free.fence > held.fence, held.signal.aborted]).toEqual([true, false])
-})
-
-test('the lock table starts once as a unit when a member without leases joins', async () => {
-  await using cluster = await testCluster(3)
-  const [a, b] = cluster.nodes
-  const started: string[] = []
-  for (const node of cluster.nodes) node.on('unitStarted', ({ unit }) => started.push(unit))
-  await cluster.advanceUntil(a.lock('first'))
-  const held = await cluster.advanceUntil(b.lock('held'))
-  const { isEnough: _, ...withoutLeases } = keepMajority()
-  await cluster.add({ downing: withoutLeases })
-  await cluster.advanceUntil(() => b.explain().authority?.basis === 'margins')
-  expect((await cluster.advanceUntil(a.lock('free'), { timeoutMs: 2000 })).fence).toBeGreaterThan(held.fence)
-  expect(await cluster.advanceUntil(a.tryLock('held'))).toBeUndefined()
-  expect(started).toEqual(['skein:locks'])
-})
-
-test('a table that has missed its order to stop grants no lock that the coordinator has granted', async () => {
-  await using cluster = await testCluster(3)
-  const [a, b] = cluster.nodes
-  const { isEnough: _, ...withoutLeases } = keepMajority()
-  const visitor = await cluster.add({ downing: withoutLeases })
-  // The first user of locks hosts the table's unit.
-  await cluster.advanceUntil(b.lock('first').then((lock) => lock.release()))
-  // The unit hears neither the coordinator's orders nor its reports.
-  const request = a.request.bind(a) as (...args: unknown[]) => Promise<never>
-  const loss = vi
-    .spyOn(a, 'request')
-    .mockImplementation((...args: unknown[]) =>
-      (args[1] === ALLOCATION_TOPIC && decodeAllocation(args[2] as Uint8Array)?.type === 'orders') ||
-      args[1] === TABLE_TOPIC
-        ? Promise.reject(new Error('lost'))
-        : request(...args),
-    )
-  await cluster.advanceUntil(visitor.leave())
-  await cluster.advance(3000)
-  const held = await cluster.advanceUntil(a.lock('held'))
-
-  // This member has never heard of the coordinator's table, so it would accept a grant of the unit.
-  const joiner = await cluster.add({ downing: withoutLeases })
-  await cluster.advance(1000)
-  const attempt = joiner.tryLock('held')
-  await cluster.advance(1000)
-  expect(loss.mock.settledResults.some(({ value }) => value?.message === 'lost')).toBe(true)
-  loss.mockRestore()
-  expect((await cluster.advanceUntil(attempt))?.fence).toBeUndefined()
-  expect(held.signal.aborted).toBe(false)
 })

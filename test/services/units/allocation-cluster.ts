@@ -1,4 +1,5 @@
-/** A cluster of allocation machines. Messages arrive, and units start and stop, without delay. */
+/** A cluster of allocation machines. Messages arrive, and units start and stop, without delay. The oldest
+ * member coordinates, and a lease ends with its membership. */
 import { makeUid } from '../../../src/core/model/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../../src/core/model/model.js'
 import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
@@ -27,6 +28,8 @@ export class AllocationCluster {
   /** If set, units stop only when the test calls these functions. */
   pendingStops: (() => void)[] | undefined
   #ups = 0
+  /** The term of the present coordinator. */
+  #election = { uid: '', term: 0 }
 
   add(nodeId: string, offers: readonly Offer[], given: Partial<Member> = {}): Member {
     this.#ups += 1
@@ -57,15 +60,14 @@ export class AllocationCluster {
     this.#remove(member, { type: 'memberRemoved', member, cause: 'left' })
   }
 
-  /** Downs a crashed or partitioned member. The units of a partitioned one keep running. */
-  lose(member: Member, downRemovalMarginMs: number, isPartitioned = false): void {
-    if (!isPartitioned)
-      for (const [unit, nodeIds] of this.owners)
-        this.owners.set(
-          unit,
-          nodeIds.filter((nodeId) => nodeId !== member.nodeId),
-        )
-    this.#remove(member, { type: 'memberRemoved', member, cause: 'downed', downRemovalMarginMs })
+  /** Downs a crashed member. */
+  lose(member: Member): void {
+    for (const [unit, nodeIds] of this.owners)
+      this.owners.set(
+        unit,
+        nodeIds.filter((nodeId) => nodeId !== member.nodeId),
+      )
+    this.#remove(member, { type: 'memberRemoved', member, cause: 'downed' })
   }
 
   /** Changes how the other members see this one. */
@@ -127,6 +129,21 @@ export class AllocationCluster {
       const state = { members, self: member, fenced: false } as unknown as ClusterState
       this.submit(member, [...events, { type: 'state', state }])
     }
+    this.#elect()
+  }
+
+  #elect(): void {
+    const coordinator = this.#places.find(({ member }) => member.status === 'up')?.member.uid
+    if (coordinator !== undefined && coordinator !== this.#election.uid) {
+      const term = Math.max(...this.#places.map(({ machine }) => machine.termMin(this.nowMs)))
+      this.#election = { uid: coordinator, term }
+    }
+    const holders = new Set(this.#places.map(({ member }) => member.uid))
+    for (const { member } of this.#places.toReversed()) {
+      const elected =
+        member.uid === coordinator ? { term: this.#election.term, holders, recovered: undefined } : undefined
+      this.submit(member, [{ type: 'coordination', view: { coordinator, elected, leaseTerm: 0 } }])
+    }
   }
 
   #apply(member: Member, effect: AllocationEffect): void {
@@ -135,6 +152,9 @@ export class AllocationCluster {
       const isCut = member.reachability === 'unreachable' || to?.reachability === 'unreachable'
       if (to !== undefined && !isCut)
         this.submit(to, [{ type: 'message', from: member.uid, message: effect.message }])
+    } else if (effect.type === 'endTerm') {
+      this.#election = { uid: '', term: 0 }
+      this.#elect()
     } else if (effect.type === 'start') {
       const { unit, fence } = effect
       this.owners.set(unit, [...(this.owners.get(unit) ?? []), member.nodeId])

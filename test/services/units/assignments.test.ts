@@ -7,7 +7,7 @@ import type {
   AllocationMessage,
 } from '../../../src/services/units/allocation/machine-io.js'
 import { type Offer, unitsOf } from '../../../src/services/units/allocation/offer.js'
-import { type DownedMember, RemovalMargins } from '../../../src/services/units/allocation/removal-margins.js'
+import { RecentRemovals } from '../../../src/services/units/allocation/recent-removals.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { member, ScriptedNode, uidOf } from './scripted-node.js'
 
@@ -20,7 +20,7 @@ const standBy = (afterMs: number, handsBack = true): Offer => ({ ...HOME, standB
 
 function coordinating(nodeIds = 'ab') {
   const node = new ScriptedNode(nodeIds)
-  const removal = new Map<string, DownedMember>()
+  const removals = new RecentRemovals()
   const sent: string[] = []
   const assignment: Record<string, Message<'orders'>> = {}
   const emit = (effect: AllocationEffect) => {
@@ -28,10 +28,12 @@ function coordinating(nodeIds = 'ab') {
     sent.push(`${effect.message.type} ${effect.to.at(-1)}`)
     if (effect.message.type === 'orders') assignment[effect.to.slice(-1)] = effect.message
   }
-  const coordinator = new Coordinator(uidOf('a'), emit, new RemovalMargins(removal))
+  const coordinator = new Coordinator(uidOf('a'), emit, removals)
   const pass = (ms = 0) => {
     node.clock.runFor(ms)
-    coordinator.settle(node.state, node.clock.nowMs())
+    const holders = new Set(node.members.flatMap(({ uid, status }) => (status === 'joining' ? [] : uid)))
+    const leases = { term: 5, holders, recovered: undefined, dateMs: 60_000 }
+    coordinator.settle(node.state, node.clock.nowMs(), leases)
     return sent.splice(0)
   }
   let number = 0
@@ -41,13 +43,8 @@ function coordinating(nodeIds = 'ab') {
       order: assignment[nodeId]?.number ?? 0,
       offers: offer ? [offer] : [],
       holds: [],
-      downed: [],
     }
-    coordinator.receive(
-      uidOf(nodeId),
-      { type: 'report', term: coordinator.term!, ...facts, ...given },
-      node.clock.nowMs(),
-    )
+    coordinator.receive(uidOf(nodeId), { type: 'report', term: coordinator.term!, ...facts, ...given })
     return pass()
   }
   const begin = (start = { number: 5, assignmentNumbers: 0 }) => {
@@ -55,8 +52,12 @@ function coordinating(nodeIds = 'ab') {
     for (const nodeId of nodeIds) delete assignment[nodeId]
     return pass()
   }
-  const markDowned = (name: string, given: Partial<DownedMember> = {}) =>
-    removal.set(uidOf(name), { nodeId: name, host: name, untilMs: 9000, units: undefined, ...given })
+  const markDowned = (name: string, nodeId: string) =>
+    removals.note(
+      { type: 'memberRemoved', member: member(name, { nodeId }), cause: 'downed' },
+      undefined,
+      node.clock.nowMs(),
+    )
   const loads = () => [...nodeIds].map((nodeId) => assignment[nodeId]?.units.length ?? 0)
   begin()
   return { node, coordinator, assignment, pass, report, begin, markDowned, loads }
@@ -217,42 +218,19 @@ describe('assignments', () => {
   })
 })
 
-describe('a unit that a downed member may run', () => {
-  test.each<[string, Partial<DownedMember>, Offer, number]>([
-    ['1', {}, JOB, 0],
-    ['1', { units: new Set(['other']) }, JOB, 1],
-    ['1', { nodeId: 'a', host: 'a' }, JOB, 1],
-    ['1', { host: 'a' }, HOME, 0],
-    ['1', { nodeId: 'a' }, HOME, 0],
-    ['f', { nodeId: 'a', host: 'a' }, JOB, 0],
-    ['f', { nodeId: 'a', host: 'a' }, HOME, 1],
-    ['f', { nodeId: 'a', host: undefined }, HOME, 1],
-  ])('with uid %s and %j: of %j, %i are assigned at once', (name, removal, offer, count) => {
-    const { markDowned, report, loads } = coordinating('a')
-    markDowned(name, removal)
-    report('a', offer)
-    expect(loads()).toEqual([count])
-  })
-
-  test.each([
-    [1000, 2000],
-    [3000, 3000],
-  ])('is assigned after the earliest refusal, and another margin of %i ms', (untilMs, dueMs) => {
-    const { coordinator, markDowned, report, pass } = coordinating()
-    markDowned('e', { untilMs })
-    markDowned('f')
-    report('a', JOB, { refusals: [{ uid: uidOf('f'), forMs: 3000 }] })
-    report('b', JOB, { refusals: [{ uid: uidOf('f'), forMs: 0 }] })
-    expect([coordinator.nextDeadline(), pass(dueMs - 1), pass(1)]).toEqual([dueMs, [], ['orders a']])
-  })
-
-  test('returns to a node that crashed twice once the first margin has ended', () => {
-    const { coordinator, markDowned, report, pass } = coordinating()
-    for (const at of [0, 1, 2]) markDowned(`${at}`, { nodeId: 'a', untilMs: at * 1000 })
-    report('b', JOB, { holds: ['job'] })
-    report('a', JOB)
-    expect([coordinator.nextDeadline(), pass(999), pass(1)]).toEqual([1000, [], ['orders b']])
-  })
+test('a unit returns to a node that crashed twice once the first crash is long ago', () => {
+  const { coordinator, markDowned, report, pass } = coordinating()
+  markDowned('e', 'a')
+  pass(1000)
+  markDowned('f', 'a')
+  report('b', JOB, { holds: ['job'] })
+  report('a', JOB)
+  const { crashWindowMs } = UNIT_LIMITS
+  expect([coordinator.nextDeadline(), pass(crashWindowMs - 1001), pass(1)]).toEqual([
+    crashWindowMs,
+    [],
+    ['orders b'],
+  ])
 })
 
 test('members release shards one at a time, and a hung one delays the others only briefly', () => {

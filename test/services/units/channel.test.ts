@@ -18,7 +18,7 @@ const assignment = (number: number): AllocationMessage => ({
 
 function among(nodeIds: string) {
   const node = new ScriptedNode(nodeIds)
-  return { calls: node.calls, post: new AllocationChannel(node.runtime.cluster, () => {}) }
+  return { calls: node.calls, post: new AllocationChannel(node.runtime.cluster) }
 }
 
 test('a small cluster sends every retransmission', () => {

@@ -10,7 +10,6 @@ const uid = fc.integer({ min: 1, max: 2 ** 41 }).map((startedAtMs) => makeUid(st
 const term = fc.record({ number: fc.integer({ min: 1, max: 2 ** 32 }), coordinator: uid })
 const count = fc.integer({ min: 1, max: 1e6 })
 const name = fc.stringMatching(/^[a-z]{1,20}(#[0-9]{1,3})?$/)
-const forMs = fc.integer({ min: 0, max: 60_000 })
 const offer = fc.record({
   group: name,
   placement: fc.constantFrom('oldest' as const, 'spread' as const, 'home' as const),
@@ -26,8 +25,6 @@ const message: fc.Arbitrary<AllocationMessage> = fc.oneof(
     order: count,
     offers: fc.array(offer),
     holds: fc.array(name),
-    downed: fc.array(fc.record({ uid, nodeId: name, host: name, forMs })),
-    refusals: fc.array(fc.record({ uid, forMs })),
   }),
   fc.record({
     type: fc.constant('orders' as const),

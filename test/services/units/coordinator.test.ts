@@ -1,4 +1,4 @@
-/** The coordinator over time: exhausted terms, pauses and cluster merges. */
+/** The coordinator over time: exhausted terms and cluster merges. */
 import { expect, test } from 'vitest'
 import type { ClusterState, Member } from '../../../src/core/model/model.js'
 import { lastFence } from '../../../src/services/units/allocation/fencing-token.js'
@@ -37,20 +37,6 @@ test('starts above the stored terms of an earlier cluster', () => {
   cluster.submit(a, [{ type: 'offer', offer: ONE }])
   cluster.pass(1000)
   expect(cluster.fences.get('one')).toBeGreaterThan((number + 1) * 2 ** 16)
-})
-
-test('a local pause does not count towards the removal margin', () => {
-  const cluster = new AllocationCluster()
-  cluster.add('a', [CARTS])
-  const b = cluster.add('b', [CARTS])
-  cluster.pass(2000)
-  cluster.lose(b, 20_000)
-  cluster.pass(1000)
-  cluster.stall(60_000)
-  cluster.pass(20_000)
-  expect(cluster.loads).toEqual({ a: 6 })
-  cluster.pass(UNIT_LIMITS.detectionSkewMs)
-  expect(cluster.loads).toEqual({ a: 12 })
 })
 
 test('no member is assigned more than unitsMax units', () => {
@@ -134,14 +120,16 @@ test('after a cluster merge, one of two owners stops', () => {
   })) as [Member, Member, Member]
   const coordinator = new AllocationMachine(a.uid, 0)
   const state = { members: [a, b, c], self: a, fenced: false } as unknown as ClusterState
+  const elected = { term: 1, holders: new Set([a.uid, b.uid, c.uid]), recovered: undefined }
   const submit = (from: Member, term: Term, number: number) =>
     coordinator.handle(
       [
         { type: 'state', state },
+        { type: 'coordination', view: { coordinator: a.uid, elected, leaseTerm: 0 } },
         {
           type: 'message',
           from: from.uid,
-          message: { type: 'report', term, number, order: 0, offers: [ONE], holds: ['one'], downed: [] },
+          message: { type: 'report', term, number, order: 0, offers: [ONE], holds: ['one'] },
         },
       ],
       1000,

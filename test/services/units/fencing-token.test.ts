@@ -1,4 +1,5 @@
 /** Fencing tokens rise, whatever an owner does behind a partition. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { makeUid } from '../../../src/core/model/address.js'
@@ -12,6 +13,7 @@ import {
   termOf,
 } from '../../../src/services/units/allocation/fencing-token.js'
 import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
+import type { AllocationInput } from '../../../src/services/units/allocation/machine-io.js'
 
 const term = fc.integer({ min: 1, max: 2 ** 32 - 2 })
 const assignmentNumber = fc.integer({ min: 0, max: 254 })
@@ -70,14 +72,17 @@ function fenceWhenFounded(startedMs: number, nowMs: number, ...others: readonly 
     upNumber: index + 1,
   }))
   const state = { members, self: members[0], fenced: false } as unknown as ClusterState
-  const effects = machine.handle(
-    [
-      { type: 'state', state },
-      { type: 'offer', offer: OFFER },
-    ],
-    nowMs,
+  const submit = (...inputs: AllocationInput[]) => machine.handle(inputs, nowMs)
+  submit({ type: 'state', state }, { type: 'offer', offer: OFFER })
+  const { uid } = state.self
+  const elected = { term: machine.termMin(nowMs), holders: new Set([uid]), recovered: undefined }
+  const orders = submit({ type: 'coordination', view: { coordinator: uid, elected, leaseTerm: 0 } }).flatMap(
+    (effect) =>
+      effect.type === 'send' && effect.to === uid
+        ? ({ type: 'message', from: uid, message: effect.message } as const)
+        : [],
   )
-  const [start] = effects.flatMap((effect) => (effect.type === 'start' ? [effect] : []))
+  const [start] = submit(...orders).filter((effect) => effect.type === 'start')
   return start?.fence ?? 0
 }
 

@@ -15,7 +15,7 @@ const UNITS = ['a', 'b', 'c']
 /** A member and the coordinator's record of it, over a link that loses, duplicates and delays messages. */
 class Pair {
   readonly runner = new Runner((effect) => this.effects.push(effect), false)
-  readonly peer = new MemberRecord('00000000000000bb', 'b')
+  readonly peer = new MemberRecord('00000000000000bb')
   readonly effects: AllocationEffect[] = []
   readonly wire: AllocationMessage[] = []
   nowMs = 0
@@ -28,7 +28,7 @@ class Pair {
 
   talk(): void {
     this.nowMs += 1000
-    this.runner.settle(TERM.coordinator, () => ({ downed: [], refusals: [] }), this.nowMs)
+    this.runner.settle(TERM.coordinator, this.nowMs)
     for (const effect of this.effects.splice(0)) {
       if (effect.type === 'send') this.wire.push(effect.message)
       if (effect.type === 'stop') this.runner.stopped(effect.unit)
@@ -42,7 +42,7 @@ class Pair {
     const index = at % this.wire.length
     const message = this.wire[index] as AllocationMessage
     if (!stays) this.wire.splice(index, 1)
-    if (message.type === 'report') this.peer.receive(message, this.nowMs)
+    if (message.type === 'report') this.peer.receive(message)
     if (message.type === 'orders') this.runner.assigned(message)
   }
 }
@@ -88,11 +88,11 @@ test('under message faults the record covers all running units, and converges to
 })
 
 test('a unit that is revoked before its assignment is sent becomes free', () => {
-  const peer = new MemberRecord('00000000000000bb', 'b')
-  const report = { type: 'report', term: TERM, offers: [], holds: [], downed: [] } as const
-  peer.receive({ ...report, number: 1, order: 0 }, 0)
+  const peer = new MemberRecord('00000000000000bb')
+  const report = { type: 'report', term: TERM, offers: [], holds: [] } as const
+  peer.receive({ ...report, number: 1, order: 0 })
   peer.assign('a', 1)
   peer.revoke('a')
-  peer.receive({ ...report, number: 2, order: peer.nextAssignment(TERM, 0, 500)!.number }, 0)
+  peer.receive({ ...report, number: 2, order: peer.nextAssignment(TERM, 0, 500)!.number })
   expect(peer.mayHold('a')).toBe(false)
 })

@@ -10,7 +10,6 @@ import type {
   ServiceCluster,
   ServiceRuntime,
 } from '../../../src/cluster/service-runtime.js'
-import { manual } from '../../../src/core/downing/strategies/manual.js'
 import type { FormationFacts } from '../../../src/core/founding/formation-facts.js'
 import type { ClusterState, Member } from '../../../src/core/model/model.js'
 import { SkeinError } from '../../../src/errors.js'
@@ -28,8 +27,6 @@ import { DISTANCE } from '../../../src/messaging/peers/local-reachability.js'
 import { type ListenOptions, registered } from '../../../src/messaging/registration.js'
 import { ShutdownSequence } from '../../../src/messaging/shutdown/shutdown-sequence.js'
 import { silent } from '../../../src/options/network.js'
-import { Authority } from '../../../src/services/authority/authority.js'
-import { Coordination } from '../../../src/services/coordination/coordination.js'
 import type {
   DirectoryRecord,
   JsonValue,
@@ -148,14 +145,15 @@ interface Call extends CallOptions {
 
 /** A node that has founded nothing, and knows nothing about absent nodes. */
 const FORMATION: FormationFacts = {
-  firstStart: () => ({ isAllowed: false, missingSeeds: [], missesRemembered: false, isForced: undefined }),
-  unitsWaitMs: () => 0,
+  firstStart: () => ({ isAllowed: false, missingSeeds: [], isForced: false }),
+  listensForMs: () => 0,
+  isSeed: () => false,
+  rememberedMembers: () => [],
   absenceOf: () => ({ refusedForMs: undefined, isUndiscovered: false }),
   probe: () => {},
   setAbsentVoters: () => {},
   setVoting: () => {},
   announceRecord: () => {},
-  explicitFoundAloneAfterMs: undefined,
   hasNewSeeds: false,
 }
 
@@ -254,18 +252,6 @@ export class ScriptedNode implements ServiceCluster {
 
   change(nodeId: string, changes: Partial<Member>): void {
     this.members = this.members.map((one) => (one.nodeId === nodeId ? { ...one, ...changes } : one))
-  }
-
-  /** The authority service under a strategy without a quorum, where leases never apply. */
-  authorityWithoutLeases(): Authority {
-    const { runtime, directory } = this
-    const given = { clusterName: 'test', downing: manual(), storage: undefined, detectionMs: () => 0 }
-    return new Authority({ runtime, directory, ...given })
-  }
-
-  coordinationWithoutLeases(removalMarginMs = 0): Coordination {
-    const margins = { removalMarginMs, takeoverDelayMs: 0 }
-    return new Coordination(this.runtime, this.authorityWithoutLeases(), margins, this.self.uid)
   }
 
   on<T extends ShellEventType>(type: T, listener: Listener<T>, options?: ListenOptions): () => void {

@@ -2,9 +2,10 @@
 import { UnitClaim, type UnitStore } from '../../../src/services/snapshots/unit-claim.js'
 import { UnitService, type UnitServiceParts } from '../../../src/services/units/unit-service.js'
 import { unitHead } from './heads.js'
+import { scriptedCoordination } from './scripted-leases.js'
 import { member, ScriptedNode, uidOf } from './scripted-node.js'
 
-export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServiceParts> = {}, marginMs = 0) {
+export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServiceParts> = {}) {
   const node = new ScriptedNode(nodeIds, self)
   const store = {
     claims: [] as string[],
@@ -27,7 +28,7 @@ export function working(nodeIds = 'a', self = 'a', given: Partial<UnitServicePar
     holders: () => ['a', 'b', 'f'],
   }
   const { runtime, directory } = node
-  const coordination = node.coordinationWithoutLeases(marginMs)
+  const coordination = scriptedCoordination(node)
   const work = new UnitService(
     { runtime, directory, snapshots, coordination, ...given },
     { nodeId: self, uid: uidOf(self) },

@@ -23,8 +23,14 @@ function machineOf(self: string, ...first: AllocationInput[]) {
   const submit = (...inputs: AllocationInput[]) => machine.handle(inputs, 0)
   const receive = (from: string, message: AllocationMessage) =>
     submit({ type: 'message', from: uidOf(from), message })
+  const elect = (term: number) => {
+    const elected =
+      self === 'a' ? { term, holders: new Set([...'abc'].map(uidOf)), recovered: undefined } : undefined
+    return submit({ type: 'coordination', view: { coordinator: uidOf('a'), elected, leaseTerm: 0 } })
+  }
   submit(...first, { type: 'state', state: new ScriptedNode('abc', self).state })
-  return { machine, submit, receive, ask: (term: Term) => receive('a', { type: 'ask', term }) }
+  elect(1)
+  return { machine, elect, submit, receive, ask: (term: Term) => receive('a', { type: 'ask', term }) }
 }
 
 describe('a member with a disk', () => {
@@ -60,7 +66,7 @@ describe('a member with a disk', () => {
     for (const effect of machineOf('b', known).ask(coordinator.machine.term))
       if (effect.type === 'send')
         coordinator.receive('b', decodeAllocation(Buffer.from(encodeAllocation(effect.message)))!)
-    coordinator.machine.handle([], UNIT_LIMITS.repeatMs)
+    coordinator.elect(coordinator.machine.termMin(0))
     expect(coordinator.machine.term).toEqual(termBy('a', number))
   })
 
@@ -68,7 +74,7 @@ describe('a member with a disk', () => {
     const shardsOf = (shards: number): Offer => ({ ...JOB, placement: 'spread', shards })
     const { machine, submit, receive } = machineOf('a', { type: 'offer', offer: shardsOf(8) })
     const { term } = machine
-    const report = { type: 'report', term, number: 1, order: 0, holds: [], downed: [] } as const
+    const report = { type: 'report', term, number: 1, order: 0, holds: [] } as const
     const refused = [
       ...receive('b', { ...report, offers: [shardsOf(16)] }),
       ...receive('c', { ...report, offers: [shardsOf(8)] }),

@@ -4,25 +4,22 @@ import type { Member } from '../../../src/core/model/model.js'
 import { bytesFor, type Payload } from '../../../src/messaging/bytes.js'
 import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
 import type { AllocationInput } from '../../../src/services/units/allocation/machine-io.js'
-import { unitsOf } from '../../../src/services/units/allocation/offer.js'
 import { decodeAllocation, encodeAllocation } from '../../../src/services/units/io/codec.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { UnitService } from '../../../src/services/units/unit-service.js'
+import { scriptedCoordination } from './scripted-leases.js'
 import { member, ScriptedNode } from './scripted-node.js'
 
-const MARGIN_MS = 2000
 const OFFER = { group: 'shards', placement: 'spread', shards: 12, standBy: undefined } as const
 
 const members = ['a', 'b', 'c'].map((nodeId, index) => member(nodeId, { uid: `00000000000000a${index}` }))
-
-const only = (nodeIds: string) => members.filter(({ nodeId }) => nodeIds.includes(nodeId))
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 /** The unit service of node `a`, with allocation machines for two other members. */
 class Trio extends ScriptedNode {
   readonly others = new Map(members.slice(1).map(({ uid }) => [uid, new AllocationMachine(uid, 0)]))
-  readonly coordination = this.coordinationWithoutLeases()
+  readonly coordination = scriptedCoordination(this)
   readonly work: UnitService
   readonly differing: string[] = []
   /** The units in the last report of node `a`. */
@@ -35,6 +32,7 @@ class Trio extends ScriptedNode {
     this.work.offer(OFFER, { isPersisted: false, intervalMs: 1000, start: () => ({ stop }) })
     for (const uid of this.others.keys())
       this.submit(uid, [
+        { type: 'coordination', view: { coordinator: this.self.uid, elected: undefined, leaseTerm: 0 } },
         { type: 'offer', offer: OFFER },
         { type: 'state', state: this.state },
       ])
@@ -66,19 +64,6 @@ class Trio extends ScriptedNode {
   }
 }
 
-test('waits for a member that left with units still running', async () => {
-  const trio = new Trio()
-  await trio.pass(10_000)
-  const held = trio.work.countOf('shards')
-  const [, member] = members
-  trio.members = only('ac')
-  trio.emit('memberRemoved', { type: 'memberRemoved', member, cause: 'left' })
-  await trio.pass(UNIT_LIMITS.detectionSkewMs - 500)
-  expect(trio.work.countOf('shards')).toBe(held)
-  await trio.pass(2000)
-  expect(trio.work.countOf('shards')).toBeGreaterThan(held)
-})
-
 test('a member with a conflicting offer gets no unit, and is notified', async () => {
   const trio = new Trio()
   const [, , { uid }] = members as [Member, Member, Member]
@@ -86,28 +71,6 @@ test('a member with a conflicting offer gets no unit, and is notified', async ()
   await trio.pass(10_000)
   expect(trio.others.get(uid)?.holds).toEqual([])
   expect(trio.differing).toEqual(['shards'])
-})
-
-test('the margins of members that are removed together start before any assignment', async () => {
-  const trio = new Trio()
-  await trio.pass(10_000)
-  const held = trio.work.countOf('shards')
-  const others = [...trio.others.values()].map(({ holds }) => holds.length)
-  expect(others.every((count) => count > 0)).toBe(true)
-  expect(held + others.reduce((sum, count) => sum + count, 0)).toBe(unitsOf(OFFER).length)
-
-  trio.members = only('a')
-  for (const member of members.slice(1))
-    trio.emit('memberRemoved', {
-      type: 'memberRemoved',
-      member,
-      cause: 'downed',
-      downRemovalMarginMs: MARGIN_MS,
-    })
-  await trio.pass(MARGIN_MS + UNIT_LIMITS.detectionSkewMs - 500)
-  expect(trio.work.countOf('shards')).toBe(held)
-  await trio.pass(1000)
-  expect(trio.work.countOf('shards')).toBe(unitsOf(OFFER).length)
 })
 
 test('the next incarnation reports units that are still stopping', async () => {

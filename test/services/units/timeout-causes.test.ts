@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { connectWithEnvironment } from '../../../src/client/connect-cluster.js'
-import { type Cluster, manual } from '../../../src/index.js'
+import type { Cluster } from '../../../src/index.js'
 import { errorOf } from '../../support/errors.js'
 import { sourcesOn, testCluster } from '../../support/test-cluster.js'
 
@@ -20,26 +20,6 @@ function connect(run: Run) {
     connectWithEnvironment(options, { ...sourcesOn(network.clock), clock: network.clock }),
   )
 }
-
-test('a wait for newer state is the cause only for persisted units', async () => {
-  await using run = await testCluster({ nodes: 2, snapshots: 'replicated', downing: manual() })
-  const [a, b] = run.nodes
-  await run.advanceUntil(counters(a).entity('one').request(''))
-  counters(b)
-  for (const node of [a, b]) await run.advanceUntil(node.shutdown())
-  const node = await run.restart(a)
-  const entity = counters(node).entity('one')
-  node.singleton('broken', () => Promise.reject(new Error('no database')))
-  await run.advanceUntil(() => node.explain().authority?.wait?.reason === 'newerState')
-  await run.advance(10_000)
-  await run.advanceUntil(node.lock('job'))
-  const calls = [entity.request('', SOON), node.unit('broken').request('', SOON), node.lock('job', SOON)]
-  expect(await run.advanceUntil(Promise.all(calls.map((call) => errorOf(call))))).toMatchObject([
-    { code: 'ERR_SKEIN_UNREACHABLE', message: expect.stringContaining('deadline: persisted units wait') },
-    { code: 'ERR_SKEIN_REMOTE_ERROR', message: expect.stringContaining('no database') },
-    { code: 'ERR_SKEIN_TIMEOUT', message: expect.stringContaining('it is still taken') },
-  ])
-})
 
 test('a proxy names the missing quorum', async () => {
   await using run = await testCluster({ nodes: 3, snapshots: 'replicated' })

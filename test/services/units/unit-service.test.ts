@@ -34,8 +34,8 @@ function rejoin(node: ScriptedNode): void {
 }
 
 /** Node `b`, to which coordinator `a` has assigned `job`. */
-async function assigned(unit: Singleton = {}, marginMs = 0) {
-  const made = working('abc', 'b', {}, marginMs)
+async function assigned(unit: Singleton = {}) {
+  const made = working('abc', 'b')
   const job = singleton(made.work, 'job', () => unit)
   await say(made.node, { type: 'ask', term })
   await say(made.node, assignment(1, ['job']))
@@ -83,7 +83,6 @@ describe('an offer', () => {
     stop.open()
     expect(await outcome(Promise.all(both))).toEqual([undefined, undefined])
     expect(work.supervisor('job')).toBeUndefined()
-    expect(node.waitMs).toBe(500)
     await Promise.all([work.withdraw('other'), work.withdraw('unknown')])
     await settled()
     expect(node.waitMs).toBeUndefined()
@@ -175,30 +174,6 @@ describe('the fencing token of a unit', () => {
 })
 
 describe('other members', () => {
-  test.each([
-    'memberUp',
-    'memberLeft',
-    'memberExited',
-    'memberDowned',
-    'unreachable',
-    'reachable',
-    'stalled',
-    'recovered',
-    'selfFenced',
-    'selfConfirmed',
-  ])('are re-evaluated on each %s', async (type) => {
-    const { node } = await assigned()
-    for (const [upNumber, coordinator] of [
-      [0, 'c'],
-      [3, 'a'],
-    ] as const) {
-      node.change('c', { upNumber })
-      node.emit(type, { member: member('c') })
-      await settled()
-      expect(node.calls.at(-1)?.uid).toBe(uidOf(coordinator))
-    }
-  })
-
   test.each(['memberUp', 'reachable', 'recovered'])(
     'may bring a missing state along with %s',
     async (type) => {
@@ -227,10 +202,8 @@ describe('other members', () => {
     await say(node, { type: 'ask', term }, 'f')
     await node.receive('a', 'skein:work', Uint8Array.of(1))
     expect(node.topics.named('skein:unit').handler).toBeUndefined()
-    node.emit('memberRemoved', { type: 'memberRemoved', member: member('c'), cause: 'downed' })
-    await settled()
     await say(node, { type: 'ask', term })
-    expect(lastSent(node)).toMatchObject({ type: 'report', downed: [{ nodeId: 'c' }] })
+    expect(lastSent(node)).toMatchObject({ type: 'report', offers: [] })
     expect(node.calls).toMatchObject([{ timeoutMs: UNIT_LIMITS.repeatMs }])
   })
 
@@ -244,28 +217,6 @@ describe('other members', () => {
     expect(node.calls).toHaveLength(count)
   })
 
-  test.each([
-    ['ERR_SKEIN_NO_HANDLER', true],
-    ['ERR_SKEIN_TIMEOUT', false],
-  ] as const)('that answer with %s hold nothing: %s', async (code, isRunning) => {
-    const { node, work } = working('ab')
-    const job = singleton(work, 'job', nothing)
-    node.calls[0]?.fail(failure(code))
-    await settled()
-    expect(job.isRunning).toBe(isRunning)
-  })
-
-  test('are reported as refusing until they are silent, ignoring failed handshakes', async () => {
-    const { node } = await assigned()
-    node.change('c', { reachability: 'unreachable' })
-    node.emit('unreachable')
-    await settled()
-    for (const reason of ['refused', 'handshake', 'timeout']) {
-      node.emit('gated', { address: member('c').address, reason })
-      expect(lastSent(node)).toMatchObject({ refusals: reason === 'timeout' ? [] : [{ uid: uidOf('c') }] })
-    }
-  })
-
   test('count as copies while they are members', async () => {
     const { work } = await assigned()
     expect(work.supervisor('job')?.copies()).toEqual(['a'])
@@ -273,17 +224,12 @@ describe('other members', () => {
 })
 
 describe('a node with unconfirmed membership', () => {
-  test('withholds responses after a pause longer than the margin, and stops its units', async () => {
-    const { node, ask, stops } = await assigned({ handle: (bytes) => bytes }, 1000)
+  test('declines requests while it has no lease', async () => {
+    const { coordination, ask } = await assigned({ handle: (bytes) => bytes })
     await expect(ask('other')).rejects.toBeInstanceOf(RequestDeclined)
-    node.stalledMs = 6499
     expect(await outcome(ask('job', Buffer.of(7)))).toEqual(Uint8Array.of(7))
-    node.stalledMs = 9000
-    const answer = ask('job')
-    expect(await outcome(answer)).toBe('pending')
-    await node.pass(3500)
-    expect(await outcome(answer)).toMatchObject({ code: 'ERR_SKEIN_FENCED' })
-    expect(stops()).toEqual(['fenced'])
+    coordination.authority.isLeased = false
+    await expect(ask('job')).rejects.toBeInstanceOf(RequestDeclined)
   })
 
   test('claims no snapshot until it is confirmed', async () => {
@@ -355,14 +301,9 @@ describe('a closing node', () => {
     expect(node.calls).toEqual([])
   })
 
-  test.each(['heard', 'closed'])('exits when it is %s', async (how) => {
+  test('exits once its units have stopped', async () => {
     const { node, stops } = await assigned()
-    const exit = node.exit()
-    await node.pass(500)
-    expect([await outcome(exit), stops()]).toEqual(['pending', ['withdrawn']])
-    if (how === 'closed') node.emit('closed')
-    else await say(node, assignment(1, []))
-    expect(await outcome(exit)).toBeUndefined()
+    expect([await outcome(node.exit()), stops()]).toEqual([undefined, ['withdrawn']])
   })
 
   test('hands its copies over after the last write, and waits for that', async () => {

@@ -1,7 +1,6 @@
 /** Encodes any value, valid or not, with the keys that allocation messages have on the wire. */
 const WIRE_KEYS = new Map([
   ['coordinator', 'keeper'],
-  ['downed', 'mourned'],
   ['assignmentNumbers', 'gifts'],
   ['mismatched', 'unlike'],
 ])

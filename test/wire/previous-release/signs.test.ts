@@ -14,17 +14,7 @@ import { FLAGS, tapNetwork } from './tap.js'
 
 /** A node of 0.8.0 takes a missing handler on these for an older release. */
 const SYSTEM_TOPICS = [
-  ...[
-    'lock-holder',
-    'may-run',
-    'member',
-    'relay',
-    'ask',
-    'view',
-    'authority',
-    'ownership',
-    'access:snapshots',
-  ],
+  ...['lock-holder', 'relay', 'ask', 'view', 'authority', 'ownership', 'access:snapshots'],
   ...['index', 'append', 'reads-changes'].map((name) => `snapshots:${name}`),
 ].map((name) => `skein:${name}`)
 

@@ -17,8 +17,8 @@ export interface DowningOptions {
    */
   readonly downAllWhenUnstableMs?: number | false | undefined
   /**
-   * Safety delay between removing a downed member that may still be running and restarting its work
-   * elsewhere. Reported in `memberRemoved`. Default `stableAfterMs`.
+   * How long a downed member may keep running after its removal. It is reported in `memberRemoved`, for work that
+   * your program moves by itself. Units and locks have leases instead. Default `stableAfterMs`.
    */
   readonly downRemovalMarginMs?: number | undefined
 }
@@ -27,9 +27,7 @@ export interface DowningOptions {
 export function timesOf(
   options: DowningOptions,
   unstableMinMs = UNSTABLE_MIN_MS,
-): Required<
-  Pick<DowningStrategy, 'stableAfterMs' | 'downAllWhenUnstableMs' | 'downRemovalMarginMs' | 'isMarginDefault'>
-> &
+): Required<Pick<DowningStrategy, 'stableAfterMs' | 'downAllWhenUnstableMs' | 'downRemovalMarginMs'>> &
   Pick<DowningStrategy, 'defaultUnstableMs'> {
   const { stableAfterMs = STABLE_AFTER_MS } = options
   const derivedMs = Math.max(unstableMinMs, Math.floor((stableAfterMs * 3) / 4))
@@ -39,7 +37,6 @@ export function timesOf(
     downAllWhenUnstableMs: unstable === false ? 0 : unstable,
     ...(options.downAllWhenUnstableMs === undefined && { defaultUnstableMs: derivedMs }),
     downRemovalMarginMs: options.downRemovalMarginMs ?? stableAfterMs,
-    isMarginDefault: options.downRemovalMarginMs === undefined,
   }
 }
 

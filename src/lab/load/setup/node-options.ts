@@ -59,10 +59,11 @@ export function nodeOptions(
     ...Object.fromEntries(userEntries),
     ...{ name, nodeId, listen, seeds },
     ...(downing !== undefined && { downing: strategyFrom(downing, seeds) }),
-    ...(dataDir !== undefined && {
-      dataDir:
-        typeof dataDir === 'string' ? join(resolve(dataDir), `${name}-${host}`, nodeId) : (dataDir as string),
-    }),
+    // The state of a test is disposable.
+    dataDir:
+      typeof dataDir === 'string'
+        ? join(resolve(dataDir), `${name}-${host}`, nodeId)
+        : ((dataDir ?? false) as false),
     // Polling spins on the clock, so in dilated time an idle node would seem to need several cores.
     ...(dilation > 1 && { messaging: { ...(given['messaging'] as object), busyPollMicros: 0 } }),
     ...(management !== undefined && { management: managementAt(management, listen) }),

@@ -2,7 +2,6 @@
  * Reconstructs unit ownership from node events and process signals, independently of any node's directory.
  */
 import type { Uid } from '../../../core/model/address.js'
-import { LOCK_TABLE_UNIT } from '../../../services/units/allocation/offer.js'
 import type { UnitFigures } from '../result.js'
 import type { NodeEvent } from './journal.js'
 
@@ -83,13 +82,10 @@ class OwnerCount {
     }
   }
 
-  /** The lock table is a unit too, but any node may run it. */
   private noteStop(step: NodeEvent | ProcessSignal, held: ReadonlySet<UnitState>): void {
-    if (step.type === 'unitStopped' && step.unit !== LOCK_TABLE_UNIT) this.formerOwners.add(step.uid)
+    if (step.type === 'unitStopped') this.formerOwners.add(step.uid)
     if (step.type !== 'stood' && step.type !== 'ended') return
-    const lockTable = this.units.get(LOCK_TABLE_UNIT)
-    if (this.formerOwners.has(step.uid) || [...held].some((unit) => unit !== lockTable))
-      this.stoppedOwners.add(step.uid)
+    if (this.formerOwners.has(step.uid) || held.size > 0) this.stoppedOwners.add(step.uid)
   }
 
   private start(

@@ -1,14 +1,14 @@
-/** The scenarios for code that other plans do not run: locks under margins, and large clusters. */
+/** The scenarios for code that other plans do not run: strategies without a quorum rule, and large clusters. */
 import { createRandom, pick, randomInteger } from '../../../time/random.js'
 import type { Plan } from './plan.js'
 
 /** Separates these random streams from those of the swarm and of the run. */
 const SALT = 0x30de
 
-/** Gives a plan with units a strategy without a quorum. `unsafeAutoDown` is left out, because it promises nothing. */
-export function withMargins(plan: Plan): Plan {
+/** Gives a plan with units a strategy that has no quorum rule of its own. */
+export function withoutQuorumRule(plan: Plan): Plan {
   const strategy = pick(createRandom(plan.seed ^ SALT), ['leaseMajority', 'leaseMajority', 'manual'] as const)
-  return { ...plan, settings: { ...plan.settings, strategy, arbiter: false, marginLocks: true } }
+  return { ...plan, settings: { ...plan.settings, strategy, arbiter: false, locks: true } }
 }
 
 /** Lowers the thresholds in their real order. They stay near the cluster's size, so that faults also cross them. */

@@ -50,7 +50,6 @@ export function drawWithProductDefaults(options: PlanOptions, defaults: PlanSett
     dataDir: 'none',
     loopback: random() < 0.5,
     shards: 4,
-    marginLocks: true,
   }
   return {
     seed,

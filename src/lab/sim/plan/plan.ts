@@ -68,26 +68,22 @@ export interface PlanSettings extends SizeThresholds {
   readonly dataDir: 'kept' | 'lost' | 'none'
   /** How long a node waits for silent contacts before it founds a cluster. 0: forever. */
   readonly foundAloneAfterMs: number
-  /** Treats `foundAloneAfterMs` as set by the user, so that it may also start a new history (A7c). */
-  readonly explicitFoundAlone: boolean
   /** Keeps the authority record in an external store (A9). */
   readonly arbiter: boolean
   /** Keeps the snapshots in an object store that all nodes share. */
   readonly sharedStore: boolean
-  /** The option of that name, where leases apply. 0: not set. */
+  /** The option of that name. 0: not set. */
   readonly failoverAfterMs: number
   /** The maximum error of each host's wall clock. */
   readonly clockErrorMaxMs: number
   /** All nodes declare this many shards, a singleton and two units with a home. 0: no units. */
   readonly shards: number
-  /** With `shards`, and where leases apply: all nodes also take locks. */
+  /** With `shards`: all nodes also take locks. */
   readonly locks: boolean
-  /** With `shards`, and where margins apply: the same. */
-  readonly marginLocks: boolean
-  /** With `shards`, and where leases apply: some owners save unchanged state, and one discards snapshots. */
+  /** With `shards`: some owners save unchanged state, and one discards snapshots. */
   readonly discards: boolean
   /**
-   * With `shards`, and where leases apply: checks that one member's failure delays only its own work (G4),
+   * With `shards`: checks that one member's failure delays only its own work (G4),
    * and the rules of `successive-histories.ts`. Units, disks and messages then fail only as the plan says.
    */
   readonly isolation: boolean

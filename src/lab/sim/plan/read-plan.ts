@@ -26,7 +26,14 @@ const CHOICES: Readonly<Partial<Record<keyof PlanSettings, readonly string[]>>> 
 }
 
 /** A plan that names one of these gets an error with the remedy. */
-const REMOVED_SETTINGS = ['release', 'upgradedHosts']
+const SAME_CODE =
+  'all simulated nodes run the same code. Remove it. To mix full and quorum steps, set explicitDownAllHosts'
+const REMOVED_SETTINGS: Readonly<Record<string, string>> = {
+  release: SAME_CODE,
+  upgradedHosts: SAME_CODE,
+  explicitFoundAlone: 'no timer starts a history. Remove it',
+  marginLocks: 'all locks have leases. Set locks instead',
+}
 const REMOVED_FAULT_KINDS: readonly unknown[] = ['upgrade', 'rollback']
 
 /** Settings that are left out have their defaults. Throws `BadPlan`. */
@@ -52,11 +59,9 @@ export function readPlan(json: string): Plan {
 
 /** Returns `before` with the given overrides. Throws `BadPlan`. */
 export function changeSettings(before: PlanSettings, value: unknown): PlanSettings {
-  const removed = REMOVED_SETTINGS.find((name) => Object.hasOwn(value ?? {}, name))
+  const removed = Object.keys(REMOVED_SETTINGS).find((name) => Object.hasOwn(value ?? {}, name))
   if (removed !== undefined)
-    throw new BadPlan(
-      `settings.${removed} no longer exists, because all simulated nodes run the same code. Remove it. To mix full and quorum steps, set explicitDownAllHosts`,
-    )
+    throw new BadPlan(`settings.${removed} no longer exists, because ${REMOVED_SETTINGS[removed]}`)
   const given = readObject(value, 'settings', Object.keys(PLAN_DEFAULTS))
   for (const [name, setting] of Object.entries(given)) {
     const choices = CHOICES[name as keyof PlanSettings]

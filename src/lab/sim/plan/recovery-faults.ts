@@ -25,7 +25,7 @@ export function withRecoveryFaults(plan: Plan): Plan {
 /** For plans with units. Membership changes trigger the crashes, because voters then write their record. */
 export function withAuthorityFaults(plan: Plan): Plan {
   const random = createRandom(plan.seed ^ AUTHORITY_SALT)
-  const settings = { ...plan.settings, explicitFoundAlone: random() < 0.15, arbiter: random() < 0.1 }
+  const settings = { ...plan.settings, arbiter: random() < 0.1 }
   const crashes = Array.from(
     { length: pick(random, [0, 0, 0, 1, 2]) },
     (): Fault => ({

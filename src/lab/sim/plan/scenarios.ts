@@ -6,7 +6,7 @@ import { nativeAvailable } from '../../../transport/native/load.js'
 import { drawAmbush } from './ambush.js'
 import { withBusyLoop } from './busy-loops.js'
 import { drawChurn } from './churn.js'
-import { withLowThresholds, withMargins } from './modes.js'
+import { withLowThresholds, withoutQuorumRule } from './modes.js'
 import { drawOperations, drawWithProductDefaults } from './operations.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import { withAuthorityFaults } from './recovery-faults.js'
@@ -49,13 +49,11 @@ export const PLAN_DEFAULTS: PlanSettings = {
   seedOrder: 'same',
   dataDir: 'kept',
   foundAloneAfterMs: 120_000,
-  explicitFoundAlone: false,
   arbiter: false,
   failoverAfterMs: 0,
   clockErrorMaxMs: 0,
   shards: 0,
   locks: false,
-  marginLocks: false,
   discards: false,
   isolation: false,
   sharedStore: false,
@@ -87,9 +85,9 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       'deploys, crash loops, scale-in, a busy coordinator, bad disks and lost stores, under G1 to G4',
     draw: (options) => drawOperations(options, PLAN_DEFAULTS),
   },
-  margins: {
-    description: 'units and locks under a strategy without a quorum',
-    draw: (options) => withMargins(drawUnits(options)),
+  noQuorumRule: {
+    description: 'units and locks under manual downing or leaseMajority',
+    draw: (options) => withoutQuorumRule(drawUnits(options)),
   },
   defaults: {
     description: 'operations with the defaults of joinCluster: manual downing, one seed and no dataDir',

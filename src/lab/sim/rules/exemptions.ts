@@ -1,7 +1,6 @@
 /**
  * Exemptions: the situations in which membership alone does not promise a single cluster. The time that a run
- * relies on each is reported. The checks of G1 to G3 (docs/guarantees.md) in `authority/` do not use them,
- * and `owner-exemptions.ts` decides which of them also allow two owners.
+ * relies on each is reported. The checks of G1 to G3 (docs/guarantees.md) in `authority/` do not use them.
  * `one-cluster.ts` records the facts here. A cluster is identified by its founder, the node that formed it.
  */
 import type { Uid } from '../../../core/model/address.js'

@@ -105,40 +105,11 @@ export class OneCluster implements Rule {
     }
   }
 
-  /** Whether an exemption allows both nodes to own the same unit. */
-  mayBoth(a: SimNode, b: SimNode): boolean {
-    return this.reliesOn(this.exemptionOfOwners(a, b))
-  }
-
-  exemptionOfOwners(a: SimNode, b: SimNode): Exemption | undefined {
-    const exemption = this.exemptionOfPair(a, b)
-    const wasEitherRemoved = [...this.removed.values()].some((uids) => uids.has(a.uid) || uids.has(b.uid))
-    if (wasEitherRemoved && (exemption === 'order' || exemption === 'unsafeAutoDown')) return exemption
-    const clusters = this.clusters()
-    // An admitted node belongs to the cluster even before its welcome arrives.
-    const [own, other] = [a, b].map((node) =>
-      clusters.find((nodes) => nodes.some((member) => member === node || listsAsMember(member, node))),
-    )
-    if (own === undefined || other === undefined || own === other) return undefined
-    return this.exemptionOfClusters(own, other)
-  }
-
   private exemptionOfClusters(own: readonly SimNode[], other: readonly SimNode[]): Exemption | undefined {
     // Clusters have `MERGE_MS` to merge after they first know an address of each other.
     const noAddressMs = this.noAddressMs.get(this.pairKeyOf(own, other)) ?? Number.NEGATIVE_INFINITY
     const lackedAddresses = this.lackAddresses(own, other) || this.sim.nowMs < noAddressMs + MERGE_MS
     return lackedAddresses ? 'noAddress' : this.exemptionOf(own, other)
-  }
-
-  /** Whether the node started less than `MERGE_MS` ago. */
-  hasJustStarted(node: SimNode): boolean {
-    return this.sim.nowMs < (this.fleet().startOf(node)?.startedMs ?? 0) + MERGE_MS
-  }
-
-  /** Whether one node knows an address of the other, directly or through other nodes. */
-  mayFind(a: SimNode, b: SimNode): boolean {
-    const groups = this.fleet().knownAddresses.groupsOf(this.sim.running)
-    return groups.some((group) => group.includes(a) && group.includes(b))
   }
 
   private lackAddresses(cluster: readonly SimNode[], other: readonly SimNode[]): boolean {

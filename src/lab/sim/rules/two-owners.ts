@@ -8,7 +8,6 @@ import type { SimProcess } from '../services/process.js'
 import type { ServiceRule, SimProcesses } from '../services/processes.js'
 import { UnitRun } from '../services/unit-run.js'
 import type { SimNode } from '../sim-node.js'
-import type { OneCluster } from './one-cluster.js'
 import { type OwnerExemption, OwnerExemptions } from './owner-exemptions.js'
 import { Violation } from './rule.js'
 
@@ -34,19 +33,12 @@ export class TwoOwners implements ServiceRule {
   private readonly sharedMs = new Map<string, number>()
   private isSampling = false
 
-  constructor(
-    private readonly processes: SimProcesses,
-    clusters: OneCluster,
-  ) {
-    this.exemptions = new OwnerExemptions(processes, clusters)
+  constructor(private readonly processes: SimProcesses) {
+    this.exemptions = new OwnerExemptions(processes)
   }
 
   committed(_: SimProcess, record: AuthorityRecord): void {
     this.exemptions.committed(record)
-  }
-
-  truthChanged(): void {
-    this.exemptions.truthChanged()
   }
 
   started(run: UnitRun): void {

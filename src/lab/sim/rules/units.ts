@@ -2,7 +2,6 @@
 
 import { sameAddress } from '../../../core/model/address.js'
 import { ownerOf, UNIT_PREFIX } from '../../../services/units/delivery/locate.js'
-import { UNIT_LIMITS } from '../../../services/units/limits.js'
 import { HOLD_MS } from '../services/lock-user.js'
 import type { SimProcesses } from '../services/processes.js'
 import type { SimNode } from '../sim-node.js'
@@ -13,25 +12,22 @@ import { FaultsStayLocal } from './authority/isolation.js'
 import { OneLockHolder } from './authority/lock-exclusion.js'
 import { HistoriesHaveReasons } from './authority/new-histories.js'
 import { isQuorumOfHeldRecords, QuorumMakesProgress } from './authority/progress.js'
-import { usesLeases } from './authority/quorum.js'
 import { RecordsFormOneChain } from './authority/record-chain.js'
 import { SuccessiveHistories } from './authority/successive-histories.js'
-import { OneLockHolderUnderMargins } from './margin-locks.js'
+import { lacksSnapshot } from './missing-snapshots.js'
 import type { OneCluster } from './one-cluster.js'
-import { OneOwner } from './one-owner.js'
 import { type Rule, Violation } from './rule.js'
-import { KeptStateGoesOn } from './saved-state.js'
 import { TwoOwners } from './two-owners.js'
 
-/** A converged cluster runs all its units within this time, plus one lease or removal margin. */
+/** A converged cluster runs all its units within this time, plus one lease and a detection. */
 const OWNED_WITHIN_MS = 10_000
+const DETECTION_MS = 10_000
 const POLL_MS = 100
 const CALL_EVERY_MS = 1000
 
 export class UnitRules {
   readonly rules: readonly Rule[]
   readonly twoOwners: TwoOwners
-  private readonly saved: KeptStateGoesOn
   private readonly progress: QuorumMakesProgress
   private readonly isolation: FaultsStayLocal
 
@@ -40,24 +36,21 @@ export class UnitRules {
     truth: Truth,
     clusters: OneCluster,
   ) {
-    this.saved = new KeptStateGoesOn(processes, clusters, truth)
-    const mustWait = (unit: string, node: SimNode) => this.saved.mustWait(unit, node)
+    const mustWait = (unit: string, node: SimNode) => lacksSnapshot(processes, unit, node)
     this.progress = new QuorumMakesProgress(processes, mustWait)
-    this.twoOwners = new TwoOwners(processes, clusters)
+    this.twoOwners = new TwoOwners(processes)
     this.isolation = new FaultsStayLocal(processes, mustWait, (unit, node) =>
       this.twoOwners.lastSharedMs(unit, node),
     )
-    const checks = usesLeases(processes.plan)
-      ? [
-          new LeasedOwnership(processes),
-          new OneLockHolder(processes),
-          new DiscardsHold(processes),
-          new RecordsFormOneChain(processes),
-          new HistoriesHaveReasons(processes, clusters),
-          this.progress,
-          ...(processes.has('isolation') ? [this.isolation, new SuccessiveHistories(processes, truth)] : []),
-        ]
-      : [new OneOwner(processes, clusters), new OneLockHolderUnderMargins(processes, clusters), this.saved]
+    const checks = [
+      new LeasedOwnership(processes),
+      new OneLockHolder(processes),
+      new DiscardsHold(processes),
+      new RecordsFormOneChain(processes),
+      new HistoriesHaveReasons(processes, clusters),
+      this.progress,
+      ...(processes.has('isolation') ? [this.isolation, new SuccessiveHistories(processes, truth)] : []),
+    ]
     processes.rules = [...checks, this.twoOwners]
     this.rules = [processes, ...processes.rules]
   }
@@ -70,14 +63,14 @@ export class UnitRules {
   /** Waits until every unit runs or rightly waits for a snapshot. Called once the cluster has converged. */
   async settle(): Promise<void> {
     const { sim, plan } = this.processes
-    const withinMs = OWNED_WITHIN_MS + plan.settings.stableAfterMs + UNIT_LIMITS.detectionSkewMs
+    const withinMs = OWNED_WITHIN_MS + plan.settings.stableAfterMs + DETECTION_MS
     for (let waitedMs = 0; this.problem() !== undefined; waitedMs += POLL_MS) {
       if (waitedMs >= withinMs)
         throw (
           this.deferred ??
           new Violation(
             'everyUnitHasAnOwner',
-            `${usesLeases(plan) ? 'G3: ' : ''}${withinMs} ms after convergence, ${this.problem()}\n${sim.describe()}`,
+            `G3: ${withinMs} ms after convergence, ${this.problem()}\n${sim.describe()}`,
             'liveness',
           )
         )
@@ -102,8 +95,6 @@ export class UnitRules {
    */
   private needsOperator(node: SimNode): boolean {
     const { sim, plan, areVotersDurable } = this.processes
-    // Without leases, an override only ends the wait against a stale start.
-    if (!usesLeases(plan)) return true
     if (plan.settings.arbiter) return false
     const members = this.processes.membersOf(node)
     if (members.some(({ authority }) => authority.record !== undefined))
@@ -132,7 +123,7 @@ export class UnitRules {
     const members = this.processes.membersOf(node)
     const run = [...running].find((one) => one.unit === unit && one.isActive && members.includes(one.process))
     if (run === undefined)
-      return this.saved.mustWait(unit, node)
+      return lacksSnapshot(this.processes, unit, node)
         ? undefined
         : `the cluster of ${node.nodeId} does not run ${unit}`
     const named = ownerOf(byUid.get(node.uid)?.directory.get(UNIT_PREFIX + unit))

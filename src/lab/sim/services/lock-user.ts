@@ -13,8 +13,6 @@ import type { SimProcess } from './process.js'
 export const HOLD_MS = 1000
 const CONTENDED_GAP_MS = 8000
 const FREE_GAP_MS = 3000
-/** All nodes want it, and none gives it up. So it moves as soon as a margin ends, and its waits have no bound. */
-const STANDING_LOCK = 'standing'
 
 /** One holder's tenure, from the grant to the release. */
 export class LockHold {
@@ -46,9 +44,7 @@ export class LockHold {
 
   /** Whether the holder can have effects now. */
   get isActive(): boolean {
-    const { node } = this
-    if (this.history !== undefined) return isAwake(node) && this.hasLease
-    return !this.isOver && isAwake(node) && !node.state.fenced && node.state.self.status !== 'down'
+    return isAwake(this.node) && this.hasLease
   }
 }
 
@@ -73,7 +69,6 @@ export class LockUser {
       this.repeat(`held-${nodeId}`, false, HOLD_MS, untilAborted),
       this.repeat(`free-${uid}`, true, FREE_GAP_MS, async () => {}),
     ]
-    if (process.all.hasMarginLocks) loops.push(this.repeat(STANDING_LOCK, false, HOLD_MS, untilAborted))
     Promise.all(loops).catch((error) => process.all.sim.runner.fail(error))
   }
 
@@ -82,7 +77,7 @@ export class LockUser {
     for (;;) {
       await process.sleep(gapMs)
       const wait = { name, isFree, sinceMs: process.all.sim.nowMs }
-      if (name !== STANDING_LOCK) this.waits.add(wait)
+      this.waits.add(wait)
       const lock = await this.acquire(name)
       this.waits.delete(wait)
       if (lock === undefined) return

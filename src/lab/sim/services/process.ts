@@ -16,7 +16,6 @@ import type { Authority } from '../../../services/authority/authority.js'
 import type { LiveDirectory } from '../../../services/directory/live-directory.js'
 import { UNIT_LIMITS } from '../../../services/units/limits.js'
 import { HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
-import { usesLeases } from '../rules/authority/quorum.js'
 import type { Step } from '../rules/rule.js'
 import type { SimNode } from '../simulation.js'
 import { OpenDisk, type SimulatedDisk, type SyncResult } from './disk.js'
@@ -84,7 +83,7 @@ export class SimProcess {
       acceptOlderSnapshots: false,
       compactBytesMin: COMPACT_BYTES,
       arbiter: connectArbiter(this),
-      failoverAfterMs: (usesLeases(all.plan) && all.plan.settings.failoverAfterMs) || undefined,
+      failoverAfterMs: all.plan.settings.failoverAfterMs || undefined,
       onCommitted: (record) => all.notify((rule) => rule.committed?.(this, record)),
     })
     this.directory = this.services.directory
@@ -198,7 +197,7 @@ export class SimProcess {
           return run.begin()
         },
       })
-    if (this.all.has('locks') || this.all.hasMarginLocks) this.locks.start()
+    if (this.all.has('locks')) this.locks.start()
   }
 
   /**

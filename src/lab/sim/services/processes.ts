@@ -11,7 +11,6 @@ import { createRandom, type Random } from '../../../time/random.js'
 import type { SimulatedFleet } from '../fleet.js'
 import type { DiskFault } from '../injector.js'
 import type { FaultKind, Plan } from '../plan/plan.js'
-import { usesLeases } from '../rules/authority/quorum.js'
 import type { Rule, Step } from '../rules/rule.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { SimulatedArbiter } from './arbiter.js'
@@ -114,13 +113,8 @@ export class SimProcesses implements Rule {
     for (const process of this.byUid.values()) process.diskChanged()
   }
 
-  /** Whether the plan has this setting, which applies only under leases. */
   has(setting: 'locks' | 'discards' | 'isolation'): boolean {
-    return this.plan.settings[setting] && usesLeases(this.plan)
-  }
-
-  get hasMarginLocks(): boolean {
-    return this.plan.settings.marginLocks && !usesLeases(this.plan)
+    return this.plan.settings[setting]
   }
 
   /** Does what `skein found` does on a member. */

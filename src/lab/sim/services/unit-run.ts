@@ -35,7 +35,7 @@ export class UnitRun {
   hasSaved = false
   /** Since when it has tried to save without success. */
   unsavedSinceMs: number | undefined
-  /** The lease history (see docs/reference/glossary.md) in which it started. Undefined without leases. */
+  /** The lease history (see docs/reference/glossary.md) in which it started. */
   readonly history: string | undefined
   /** The lease under which it started has ended. A later lease does not cover it. */
   isRevoked = false
@@ -70,9 +70,7 @@ export class UnitRun {
 
   /** Whether the run can have effects now. */
   get isActive(): boolean {
-    const { node } = this
-    if (this.history !== undefined) return isAwake(node) && this.hasLease
-    return isAwake(node) && !node.state.fenced && node.state.self.status !== 'down'
+    return isAwake(this.node) && this.hasLease
   }
 
   begin(): RunningUnit {

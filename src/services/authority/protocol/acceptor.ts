@@ -80,11 +80,6 @@ export class Acceptor {
     return true
   }
 
-  /** Gives up the record, because the cluster continues without this protocol. */
-  discard(): void {
-    if (this.record !== undefined) this.#change(withoutRecord(this.#state))
-  }
-
   /** Starts the next write if one is needed. */
   flush(): void {
     if (this.isStored || this.isWriting || this.#hasWriteFailed) return

@@ -10,7 +10,7 @@ import { AUTHORITY_EXTRAS } from '../../../wire/previous-release.js'
 import { ENDED_HISTORIES_MAX } from './acceptor.js'
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Context } from './context.js'
-import { endedHistories, missingVoters, reasonToStart, winnerOf } from './histories.js'
+import { endedHistories, missingDisks, missingVoters, reasonToStart, winnerOf } from './histories.js'
 import { type Missing, type Prepare, type Wait, waitFor } from './messages.js'
 import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
 import { isQuorum, isQuorumOf } from './quorum.js'
@@ -61,6 +61,11 @@ export class Candidate {
     const { peers, arbiter, settings } = context
     const answered = peers.currentSince(this.#firstRound)
     this.probed = []
+    const unleased = answered.flatMap(({ member, status }) => (status.usesMargins ? member : []))
+    if (unleased.length > 0) {
+      this.wait = { ...waitFor('members', unleased), cause: 'noLeases' }
+      return undefined
+    }
     if (arbiter !== undefined) return this.#takeFromArbiter(context, arbiter, answered)
     // Safety (A8): the new coordinator lists every other history in reach as a loser, so earlier answers count too.
     const record = winnerOf(context, peers.recordsInReach(), answered)
@@ -210,10 +215,13 @@ export class Candidate {
     } = settings.formation.firstStart()
     this.probed = missingSeeds
     const seeds = missingSeeds.map((address) => ({ address }))
+    const disks = missingDisks(answered).map((disk) => ({ ...disk, isDurable: true }))
     if (formerVoter !== undefined) this.wait = waitFor('voters', [{ ...formerVoter, isDurable: true }])
     else if (otherCluster !== undefined) this.wait = waitFor('seeds', [], formatAddress(otherCluster.address))
     else if (isAllowed && listensForMs > 0) context.wakeAt(context.nowMs + listensForMs)
-    else this.wait = isAllowed ? waitFor('formerMembers', []) : waitFor('seeds', seeds)
+    else if (disks.length > 0) this.wait = waitFor('formerMembers', disks)
+    else if (!isAllowed || seeds.length > 0) this.wait = waitFor('seeds', seeds)
+    else this.wait = { ...waitFor('seeds', []), cause: 'noDisk' }
     return undefined
   }
 

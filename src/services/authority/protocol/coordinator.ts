@@ -107,7 +107,7 @@ export class Coordinator {
       if (this.#record.previous !== undefined) this.#next.change.noteWait(context, this.#record, inReach)
       this.#renew(context, this.#grants, followers)
     }
-    this.#callMembers(context, answered)
+    this.#callMembers(context)
     return true
   }
 
@@ -267,7 +267,7 @@ export class Coordinator {
     this.#grants?.setRecords(this.committed ?? this.#record, this.#record)
   }
 
-  #callMembers(context: Context, answered: readonly AnsweredPeer[]): void {
+  #callMembers(context: Context): void {
     const { peers, arbiter, self, nowMs, retryMs } = context
     const record = this.#record
     if (nowMs >= this.#roundAtMs + renewalMs(this.#leaseMs)) {
@@ -287,7 +287,6 @@ export class Coordinator {
       stamp: stampOf(record),
       isCommitted: this.committed === record,
       losers: this.#losers,
-      areAllLeased: answered.filter(({ status }) => !status.usesMargins).length === peers.all.length,
       isShutDown: this.#isShutDown,
       stuck: this.#next.change.stuck,
     }

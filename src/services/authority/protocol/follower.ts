@@ -12,17 +12,8 @@ import type { Accept, Call, Grant, Prepare, Status, Wait } from './messages.js'
 import { type AuthorityRecord, allVoters, compareRecords, holdersOf, stampOf } from './record.js'
 import { patchOf } from './record-patch.js'
 
-/**
- * What keeps two nodes from running the same work.
- * - `leases`: a node works only while it has a lease from the coordinator (A1 to A9).
- * - `margins`: removal margins, because the strategy has no quorum or a member does not speak this protocol.
- * - `both`: this node needs a lease, but other members may still rely on margins.
- */
-export type Protection = 'leases' | 'margins' | 'both'
-
 export class Follower {
   readonly lease: HeldLease
-  protection: Protection = 'leases'
   /** Why its coordinator cannot grant leases. */
   wait: Wait | undefined
   /** Why its coordinator cannot change the voters. */
@@ -86,12 +77,12 @@ export class Follower {
     this.hasNews = true
   }
 
-  useMargins(): void {
-    this.protection = 'margins'
-    this.wait = this.stuck = undefined
+  /** Safety: members without leases assign work by themselves, so this one runs none beside them. */
+  waitForLeases(wait: Wait): void {
+    this.wait = wait
+    this.stuck = undefined
     this.#isForced = false
-    this.acceptor.discard()
-    this.lease.forget()
+    this.lease.lose('superseded')
   }
 
   /**
@@ -107,7 +98,7 @@ export class Follower {
       return false
     }
     const isAccepted = this.acceptor.accept(from, call, from === this.follows)
-    if (isAccepted) this.#onAccepted(from, call, nowMs)
+    if (isAccepted) this.#onAccepted(from, call)
     return isAccepted
   }
 
@@ -136,14 +127,9 @@ export class Follower {
     if (winner !== undefined && winner !== this.acceptor.record?.history.id) this.lease.lose('superseded')
   }
 
-  #onAccepted(from: Uid, call: Accept, nowMs: number): void {
+  #onAccepted(from: Uid, call: Accept): void {
     const { lease } = this
     if (lease.grant !== undefined && lease.grant.history !== call.stamp.history) lease.lose('superseded')
-    if (this.protection === 'margins') {
-      this.protection = 'both'
-      if (!lease.isReleased) lease.awaitRenewal(nowMs)
-    }
-    if (call.areAllLeased) this.protection = 'leases'
     this.stuck = call.stuck
     if (call.isCommitted || call.stamp.version > 0) this.elected = from
     if (!call.isCommitted) return
@@ -157,7 +143,7 @@ export class Follower {
     const { settings, acceptor } = this
     const { id, promisedTerm, promisedTo, record, discarded } = acceptor.votes
     // A forced cluster formation overrides only the quorum that was missing at that time.
-    const foundedBy = this.#hasSeenCommit ? undefined : settings.formation.firstStart().isForced
+    const isForced = this.#isForced || (!this.#hasSeenCommit && settings.formation.firstStart().isForced)
     return {
       round,
       sentAtMs: nowMs,
@@ -171,8 +157,9 @@ export class Follower {
       follows: this.follows,
       termMin: settings.termMin(),
       isReleased: this.lease.isReleased,
-      force: this.#isForced ? 'operator' : foundedBy,
-      usesMargins: this.protection === 'margins',
+      force: isForced ? 'operator' : undefined,
+      lacksMemory: settings.lacksMemory || undefined,
+      ...(record === undefined && settings.diskPast()),
       isDiskBehind: !acceptor.isStored,
       ...AUTHORITY_EXTRAS,
       isIndexBehind: settings.isIndexBehind() || acceptor.hasWriteFailed || undefined,

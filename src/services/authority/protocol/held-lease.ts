@@ -51,12 +51,6 @@ export class HeldLease {
     this.#end()
   }
 
-  /** The work continues under removal margins. */
-  forget(): void {
-    this.grant = undefined
-    this.#end()
-  }
-
   #end(): void {
     this.untilMs = Number.NEGATIVE_INFINITY
     this.abortAtMs = undefined

@@ -5,10 +5,11 @@
  */
 import { sameAddress } from '../../../core/model/address.js'
 import type { Context } from './context.js'
+import type { FormerDisk } from './messages.js'
 import { type AnsweredPeer, idsOf } from './peers.js'
 import { isQuorum } from './quorum.js'
 import { type AuthorityRecord, allVoters, type HistoryReason, nextVoterId, type Voter } from './record.js'
-import { ALL_REFUSE_MS, expiryMs } from './timing.js'
+import { expiryMs } from './timing.js'
 
 /** The histories that an operator has overridden, or that were discarded in a downgrade. */
 export function endedHistories(
@@ -56,23 +57,18 @@ export function missingVoters(record: AuthorityRecord, present: ReadonlySet<stri
  * of `record` for `waitedMs`. Without a `record`, no member has one.
  */
 export function reasonToStart(
-  { settings }: Context,
+  context: Context,
   record: AuthorityRecord | undefined,
   peers: readonly AnsweredPeer[],
   waitedMs: number,
 ): HistoryReason | undefined {
-  const { formation } = settings
-  const timeoutMs = formation.explicitFoundAloneAfterMs
+  const { formation } = context.settings
   if (record === undefined) {
-    if (peers.some(({ status }) => status.usesMargins)) return 'upgrade'
-    const { isAllowed, missesRemembered, listensForMs = 0 } = formation.firstStart()
+    const { isAllowed, listensForMs = 0 } = formation.firstStart()
     if (listensForMs > 0) return undefined
-    // The remembered members may run without leases, and then stop their work only after the margin.
-    if (isAllowed && (!missesRemembered || waitedMs >= settings.marginMs)) return 'firstStart'
+    if (isAllowed && missingDisks(peers).length === 0 && hasMemory(context, peers)) return 'firstStart'
   }
   if (peers.some(({ status }) => status.force === 'operator')) return 'override'
-  if (peers.some(({ status }) => status.force === 'timer')) return 'timeout'
-  if (timeoutMs !== undefined && waitedMs >= timeoutMs) return 'timeout'
   if (record === undefined) return undefined
 
   const missing = missingVoters(record, idsOf(peers))
@@ -83,18 +79,36 @@ export function reasonToStart(
     return record.history.reason
 
   // Safety: silence never counts, because a silent voter may be working behind a partition.
-  const isGoneFor =
-    (forMs: number) =>
-    ({ nodeId, address }: Voter): boolean => {
-      const { refusedForMs, isUndiscovered } = formation.absenceOf(address)
-      const isReplaced = peers.some(
-        ({ member }) => member.nodeId === nodeId || sameAddress(member.address, address),
-      )
-      return isReplaced || isUndiscovered || (refusedForMs ?? -1) >= forMs
-    }
-  if (!missing.every(isGoneFor(0))) return undefined
-  // Safety: a durable voter can return with newer state, so only the user may give it up.
-  if (waitedMs >= expiryMs(record.leaseMs) && !missing.some(({ isDurable }) => isDurable)) return 'lostVoters'
-  const areLongGone = waitedMs >= ALL_REFUSE_MS && missing.every(isGoneFor(ALL_REFUSE_MS))
-  return timeoutMs !== undefined && areLongGone ? 'timeout' : undefined
+  const isGone = ({ nodeId, address }: Voter): boolean => {
+    const { refusedForMs, isUndiscovered } = formation.absenceOf(address)
+    const isReplaced = peers.some(
+      ({ member }) => member.nodeId === nodeId || sameAddress(member.address, address),
+    )
+    return isReplaced || isUndiscovered || refusedForMs !== undefined
+  }
+  // Safety (D6): a durable voter can return with newer state, so only the user may give it up.
+  const areLost = missing.every((voter) => !voter.isDurable && isGone(voter))
+  return areLost && waitedMs >= expiryMs(record.leaseMs) && hasMemory(context, peers)
+    ? 'lostVoters'
+    : undefined
+}
+
+/**
+ * D4. A seed that forgets a history could start a second one behind a partition. So one seed among the members
+ * must have a memory. If no member is a seed, as with discovery, any member counts.
+ */
+export function hasMemory({ settings }: Context, peers: readonly AnsweredPeer[]): boolean {
+  const seeds = peers.filter(({ member }) => settings.formation.isSeed(member.address))
+  return (seeds.length > 0 ? seeds : peers).some(({ status }) => status.lacksMemory !== true)
+}
+
+/** U1: the former members whose disks some member waits for, and that have not answered under any nodeId. */
+export function missingDisks(peers: readonly AnsweredPeer[]): readonly FormerDisk[] {
+  const present = new Set(
+    peers.flatMap(({ member, status }) => [member.nodeId, ...(status.formerNodeIds ?? [])]),
+  )
+  const missing = peers
+    .flatMap(({ status }) => status.awaits ?? [])
+    .filter(({ nodeId }) => !present.has(nodeId))
+  return [...new Map(missing.map((disk) => [disk.nodeId, disk])).values()]
 }

@@ -16,9 +16,11 @@ export interface AuthoritySettings {
   readonly hasArbiter: boolean
   /** The work of an unreachable member moves when its lease has ended, even if it is not downed. */
   readonly hasFastFailover: boolean
-  /** How long a node without leases can go on working after it was cut off. */
-  readonly marginMs: number
-  readonly formation: Pick<FormationFacts, 'firstStart' | 'absenceOf' | 'explicitFoundAloneAfterMs'>
+  /** D4: it has no disk, and nobody has accepted that it forgets a history. */
+  readonly lacksMemory: boolean
+  readonly formation: Pick<FormationFacts, 'firstStart' | 'absenceOf' | 'isSeed'>
+  /** U1: what this node's disk adds to its status while it has no record. */
+  diskPast(): Pick<Status, 'awaits' | 'formerNodeIds'>
   leaseMs(): number
   /** True if the disk has refused the last write to the index. */
   isIndexBehind(): boolean

@@ -27,7 +27,7 @@ const OWN_TICKET = -1
 
 export class AuthorityMachine {
   follower: Follower
-  /** The members whose `downing` has no quorum, or whose `arbiter` differs. They lack this protocol's handler. */
+  /** The members that lack this protocol's handler: their `arbiter` differs, or their release needs no leases. */
   readonly #withoutLeases = new Set<Uid>()
   readonly #settings: AuthoritySettings
   readonly #acceptor: Acceptor
@@ -103,6 +103,7 @@ export class AuthorityMachine {
     if (record === undefined || follower.follows === undefined) return true
     // A stalled member is likely to recover, and the quorum with it.
     const isStalled = () => this.#view?.members.some(({ reachability }) => reachability === 'stalled')
+    if (follower.wait?.cause === 'noLeases') return true
     if (follower.wait !== undefined && follower.wait.reason !== 'members' && !isStalled()) return true
     return follower.isDismissed || (follower.lease.grant === undefined && !follower.isListed)
   }
@@ -206,7 +207,9 @@ export class AuthorityMachine {
       if (this.#peers.has(uid)) continue
       this.#withoutLeases.delete(uid)
       this.follower.hasNews = true
+      this.follower.wait = undefined
     }
+    if (this.#withoutLeases.size > 0) this.#waitForLeases()
     this.#choice.see(view.members, this.#declining)
     this.#chooseCoordinator(nowMs)
   }
@@ -242,7 +245,12 @@ export class AuthorityMachine {
     if (!this.#peers.has(uid)) return
     if (this.#withoutLeases.size === 0) this.#role = this.#waitsSinceMs = undefined
     this.#withoutLeases.add(uid)
-    this.follower.useMargins()
+    this.#waitForLeases()
+  }
+
+  #waitForLeases(): void {
+    const members = [...this.#withoutLeases].map((uid) => this.#peers.get(uid)!.member)
+    this.follower.waitForLeases({ ...waitFor('members', members), cause: 'noLeases' })
   }
 
   #step(nowMs: number): void {

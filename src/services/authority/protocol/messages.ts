@@ -20,6 +20,14 @@ export interface Wait {
   readonly missingCount: number
   /** For `arbiter`: what is wrong with the store. For `seeds`: the address of another cluster. */
   readonly detail?: string | undefined
+  /** Narrows `seeds` and `members`. See `AuthorityWait`. */
+  readonly cause?: 'noDisk' | 'noLeases' | undefined
+}
+
+/** U1: a former member that had a `dataDir`. */
+export interface FormerDisk {
+  readonly nodeId: string
+  readonly address: Address
 }
 
 export const MISSING_LISTED_MAX = 16
@@ -50,7 +58,7 @@ export interface Prepare extends Round {
   readonly type: 'prepare'
   readonly term?: number | undefined
   readonly wait?: Wait | undefined
-  /** A member without leases. All members then fall back to removal margins. The name is a key on the wire. */
+  /** A member without leases. No member votes while it stays. The name is a key on the wire. */
   readonly legacy?: Uid | undefined
 }
 
@@ -61,8 +69,6 @@ export interface Accept extends Round {
   readonly isCommitted: boolean
   /** Histories that lose against this one. Their voters give them up (A8). */
   readonly losers: readonly string[]
-  /** No member runs work under removal margins any more. */
-  readonly areAllLeased: boolean
   /** All members are leaving and have released their leases, so no vote is needed any more. */
   readonly isShutDown: boolean
   /** The new voters that keep a change of voters from finishing (A4). */
@@ -100,7 +106,7 @@ export interface Status {
   readonly promisedTo: Uid
   readonly stamp?: Stamp | undefined
   readonly record?: RecordPatch | undefined
-  /** Histories whose record this member has discarded when it fell back to margins. */
+  /** Histories whose record this member has discarded, to use an arbiter or no leases. */
   readonly discarded: readonly string[]
   /** The member's own choice of coordinator. */
   readonly follows?: Uid | undefined
@@ -108,10 +114,15 @@ export interface Status {
   readonly termMin: number
   /** The member has stopped all work for good (A6). */
   readonly isReleased: boolean
-  /** On this member, an operator or `foundAloneAfterMs` has allowed a new history (A7c). */
+  /** On this member, an operator has allowed a new history (A7c). A `timer` counts for nothing (D6). */
   readonly force?: 'operator' | 'timer' | undefined
-  /** The member may run work under removal margins. */
-  readonly usesMargins: boolean
+  /** The member may run work without a lease. */
+  readonly usesMargins?: boolean | undefined
+  /** D4: it would forget a history in a restart, and nobody has accepted that risk. */
+  readonly lacksMemory?: boolean | undefined
+  /** U1, from a member without a record: the disks that it waits for, and the former nodeIds of its own. */
+  readonly awaits?: readonly FormerDisk[] | undefined
+  readonly formerNodeIds?: readonly string[] | undefined
   /** Its disk refuses or delays a write, so the votes above are behind. */
   readonly isDiskBehind: boolean
   /** Its disk hangs, or has refused the last write to the index or of its votes. */

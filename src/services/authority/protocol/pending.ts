@@ -24,8 +24,8 @@ export class PendingWaits {
   #stuckSinceMs: number | undefined
 
   /** To be called after each step. */
-  note({ follows, elected, stuck, protection }: Follower, nowMs: number): void {
-    const isElecting = protection !== 'margins' && (follows === undefined || follows !== elected)
+  note({ follows, elected, stuck }: Follower, nowMs: number): void {
+    const isElecting = follows === undefined || follows !== elected
     this.#electionSinceMs = isElecting ? (this.#electionSinceMs ?? nowMs) : undefined
     this.#stuckSinceMs = stuck && (this.#stuckSinceMs ?? nowMs)
   }

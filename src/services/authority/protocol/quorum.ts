@@ -12,17 +12,17 @@ export type QuorumRule = NonNullable<DowningStrategy['isEnough']>
 export const MAJORITY = keepMajority().isEnough as QuorumRule
 
 /**
- * The strategy's own rule, so that the side that survives downing has the quorum. `downAll` uses a majority.
- * Undefined: the strategy has no rule, or decides by an external lease.
+ * D1. The strategy's own rule, so that the side that survives downing has the quorum. A strategy that has none, keeps
+ * no side or decides by an external lease uses a majority.
  */
-export function quorumRuleOf(strategy: DowningStrategy): QuorumRule | undefined {
-  if (strategy.name === 'downAll') return MAJORITY
-  return strategy.decidesByLease === true ? undefined : strategy.isEnough?.bind(strategy)
+export function quorumRuleOf(strategy: DowningStrategy): QuorumRule {
+  if (strategy.name === 'downAll' || strategy.decidesByLease === true) return MAJORITY
+  return strategy.isEnough?.bind(strategy) ?? MAJORITY
 }
 
 /** For diagnostics. A record also lists the members that a quorum by role ignores. */
 export function countedVoters(strategy: DowningStrategy, voters: readonly Voter[]): readonly Voter[] {
-  const role = quorumRuleOf(strategy) && strategy.settings?.['role']
+  const role = quorumRuleOf(strategy) !== MAJORITY && strategy.settings?.['role']
   const counted = voters.filter(({ roles }) => roles.some((one) => one === role))
   // If no voter has the role, a quorum needs all of them.
   return counted.length > 0 ? counted : voters

@@ -20,6 +20,7 @@ export interface Voter extends UniqueAddress {
   readonly since: number
 }
 
+/** Only stored records have `upgrade` and `timeout`. */
 export const HISTORY_REASONS = ['firstStart', 'upgrade', 'lostVoters', 'timeout', 'override'] as const
 export type HistoryReason = (typeof HISTORY_REASONS)[number]
 

@@ -37,11 +37,5 @@ export function retryMs(members: number, leaseMs: number): number {
 /** A5: after a local pause, a renewal has failed if it takes longer than this. */
 export const RENEWAL_TIMEOUT_MS = 3000
 
-/**
- * A7c: with an explicit `foundAloneAfterMs`, a new history may also start once all missing voters have
- * refused connections for this long.
- */
-export const ALL_REFUSE_MS = 15_000
-
 /** V2: members that begin to leave within this time count as stopping together, and so keep their votes (A4). */
 export const stopSkewMs = (shutdownMs: number): number => Math.min(1000, Math.ceil(shutdownMs / 10))

@@ -72,7 +72,6 @@ export class IndexRelay {
     const { runtime, authority } = this.#parts
     return (
       runtime.cluster.state.members.length - 1 > sizesOf(runtime).fewPeersMax &&
-      authority.protection === 'leases' &&
       authority.coordinator !== undefined &&
       authority.indexQuorum() !== undefined
     )

@@ -9,8 +9,6 @@ export type Obstacle =
   | { readonly cause: 'directoryFull' }
   /** These members may still store the second copy (P6), or bring a newer snapshot. */
   | { readonly cause: 'secondCopy' | 'formerMembers'; readonly nodeIds: readonly string[] }
-  /** S1. `text` names the members that may have newer state, and the remedy. */
-  | { readonly cause: 'staleStart'; readonly text: string }
   /** This node has just joined, and the members that know the earlier entries have yet to answer. */
   | { readonly cause: 'olderMembers' }
 
@@ -45,8 +43,6 @@ export function explainObstacle(obstacle: Obstacle, quorumText: string): { why: 
         why: `${listed(obstacle.nodeIds)} may have newer state from before this cluster formed`,
         remedy: 'Start those nodes, and try again',
       }
-    case 'staleStart':
-      return { why: obstacle.text, remedy: 'Try again when that wait has ended' }
     case 'olderMembers':
       return {
         why: 'this node has just joined, and waits for the members that may know earlier saves',

@@ -76,8 +76,6 @@ export interface WitnessReport {
   readonly awaits?: unknown
   /** The owners of its snapshots that were never members of this cluster. */
   readonly strangers?: unknown
-  /** The members with disks that continued when it last left a cluster, and may have newer state (S1). */
-  readonly successors?: unknown
 }
 
 /** A member that cannot serve one of these under `stamp` answers false. */

@@ -6,7 +6,6 @@ import type { DowningStrategy } from '../../../core/model/downing-strategy.js'
 import type { Member } from '../../../core/model/model.js'
 import type { Authority } from '../../authority/authority.js'
 import type { SyncedDirectory } from '../../directory/directory.js'
-import type { Storage } from '../../storage/storage.js'
 import { FencedStore, type OnMissing } from '../fenced-store.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { LoggedDisk, SnapshotMeta, SnapshotPosition } from '../model/backend.js'
@@ -22,7 +21,6 @@ import { ReplicaClient } from './replica-client.js'
 import { serveIndex, serveReplicas, summarizeDisk } from './replica-server.js'
 import { type CopyCounts, ReplicatedBackend } from './replicated-backend.js'
 import { StandIns } from './stand-ins.js'
-import { TakeoverGuard } from './takeover-guard.js'
 import { Witnesses } from './witnesses.js'
 
 /** A snapshot store on the members' disks. */
@@ -34,6 +32,8 @@ export interface ReplicatedStore extends SnapshotStore {
    * `after`, the snapshot must continue from that one, which must come from an earlier cluster.
    */
   hasSnapshotAt(unit: string, member: Member, after?: SnapshotPosition): Promise<boolean>
+  /** The owners and holders that the index names. */
+  knownNodeIds(): ReadonlySet<string>
   facts(): Explained<SnapshotFacts>
   /** `snapshotsElsewhere` were saved only on other members, and `snapshotsUncopied` only on this disk. */
   counters(): Readonly<Record<string, number>>
@@ -41,8 +41,8 @@ export interface ReplicatedStore extends SnapshotStore {
 
 export interface ReplicatedOptions {
   readonly disk: LoggedDisk
-  /** The key-value store in the same `dataDir`. */
-  readonly storage: Storage
+  /** The nodeIds under which this disk was used before. */
+  readonly formerNodeIds: () => readonly string[]
   /** Defines the quorum. */
   readonly downing: DowningStrategy
   /** The option `acceptOlderSnapshots`. */
@@ -55,7 +55,14 @@ export interface ReplicatedOptions {
 export function replicatedSnapshots(
   runtime: ServiceRuntime,
   directory: SyncedDirectory,
-  { disk, storage, downing, acceptOlder, authority, copies = SNAPSHOT_LIMITS.copies }: ReplicatedOptions,
+  {
+    disk,
+    formerNodeIds,
+    downing,
+    acceptOlder,
+    authority,
+    copies = SNAPSHOT_LIMITS.copies,
+  }: ReplicatedOptions,
 ): ReplicatedStore {
   const { cluster, publish } = runtime
   cluster.once('listening', () => void disk.prepare())
@@ -66,12 +73,16 @@ export function replicatedSnapshots(
   const summarize = summarizerOf(disk, (unit) => witnesses.awaitedNodeIds(unit))
   const relay = new IndexRelay({ runtime, peers, holders, authority, summarize })
   const shared = { peers, holders, standIns }
-  const quorumRules = { downing, authority, acceptOlder }
-  const witnesses: Witnesses = new Witnesses({ ...shared, ...quorumRules, runtime, relay, changes, storage })
+  const quorumRules = { downing, authority }
+  const witnesses: Witnesses = new Witnesses({
+    ...shared,
+    ...quorumRules,
+    runtime,
+    relay,
+    changes,
+    formerNodeIds,
+  })
   const affiliationOf = affiliationsIn(runtime)
-  const takeoverGuard = witnesses.needsQuorum
-    ? undefined
-    : new TakeoverGuard({ cluster, disk, peers, witnesses })
   serveReplicas(cluster, {
     backend: disk,
     clock: runtime.clock,
@@ -100,14 +111,12 @@ export function replicatedSnapshots(
   runtime.shutdown.reportRisks(() => repair.unreplicated)
   const store = new FencedStore(replicated, publish, reportMissing(runtime, acceptOlder))
   return {
-    claim: (unit, owner, fence = 0) => {
-      const claim = () => store.claim(unit, owner, fence)
-      return fence > 0 && takeoverGuard !== undefined ? takeoverGuard.follow(unit, fence, claim) : claim()
-    },
+    claim: (unit, owner, fence) => store.claim(unit, owner, fence),
     history: (unit) => store.history(unit),
     holders: (unit) => holders.of(unit)?.at,
     hasSnapshotAt: (unit, member, after) => replicated.hasSnapshotAt(unit, member, after),
     handOver: (signal) => repair.handOver(signal),
+    knownNodeIds: () => holders.knownNodeIds(),
     facts: () => snapshotHealth(directory, cluster.self.nodeId, disk.fault, avoided.confirmed),
     counters: () => countersOf(replicated.counts),
     close: async () => {

@@ -4,11 +4,11 @@
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { Member } from '../../../core/model/model.js'
+import { readNames } from '../../storage/former-node-ids.js'
 import { evictOldest } from '../cache-limit.js'
 import { isClaim, isPosition } from '../format/metadata.js'
 import type { SnapshotPosition } from '../model/backend.js'
 import { newestFirst } from '../model/order.js'
-import { readNames } from './former-node-ids.js'
 import type { UnitSummary } from './replica-server.js'
 
 export interface Located {

@@ -8,9 +8,7 @@
  * quorum. Any two quorums intersect. What counts as one depends on the cluster:
  * - If the authority has voters (`indexQuorum()` is defined), it is a quorum of those. In a large cluster,
  *   the coordinator then asks them on this node's behalf (index-relay.ts).
- * - Otherwise it is all members, or a set that the downing strategy's `isEnough` accepts.
- * - If the strategy has no `isEnough`, the reachable members suffice. A read can then miss an entry (see
- *   takeover-guard.ts).
+ * - Otherwise no unit has run yet. It is then all members, or a set that the downing strategy accepts.
  *
  * In a newly formed cluster, a read may also wait for members of the previous one (returning-members.ts).
  * Rule numbers refer to docs/internals/rules.md.
@@ -24,10 +22,10 @@ import type { Member } from '../../../core/model/model.js'
 import { SkeinError } from '../../../errors.js'
 import { sleep } from '../../../time/delays.js'
 import type { Authority, IndexQuorum } from '../../authority/authority.js'
-import type { Storage } from '../../storage/storage.js'
+import { type QuorumRule, quorumRuleOf } from '../../authority/protocol/quorum.js'
+import { readNames } from '../../storage/former-node-ids.js'
 import { evictOldest } from '../cache-limit.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import { formerNames, readNames } from './former-node-ids.js'
 import type { HolderChanges } from './holder-changes.js'
 import type { HolderIndex, Indexed } from './holder-index.js'
 import type { IndexRelay } from './index-relay.js'
@@ -60,10 +58,9 @@ export interface WitnessParts {
   readonly changes: HolderChanges
   readonly standIns: StandIns
   readonly downing: DowningStrategy
-  readonly storage: Storage
   readonly authority: Authority
-  /** The option `acceptOlderSnapshots`. */
-  readonly acceptOlder?: boolean
+  /** The nodeIds under which this disk was used before. */
+  readonly formerNodeIds: () => readonly string[]
 }
 
 export class Witnesses {
@@ -75,8 +72,7 @@ export class Witnesses {
   readonly #standIns: StandIns
   readonly #downing: DowningStrategy
   readonly #authority: Authority
-  readonly #acceptOlder: boolean
-  readonly #isStrategyQuorum: DowningStrategy['isEnough']
+  readonly #isStrategyQuorum: QuorumRule
   /** For each unit, the version of its entry that a quorum has. Further saves then skip the index. */
   readonly #versionAtQuorum = new Map<string, number | undefined>()
   /**
@@ -92,8 +88,8 @@ export class Witnesses {
     string,
     { readonly version: number | undefined; readonly uids: readonly Uid[] }
   >()
+  readonly #formerNodeIds: () => readonly string[]
   readonly #returning: ReturningMembers
-  #formerNodeIds: Promise<readonly string[]> | undefined
   #isClosed = false
 
   constructor({
@@ -104,12 +100,11 @@ export class Witnesses {
     changes,
     standIns,
     downing,
-    storage,
     authority,
-    acceptOlder = false,
+    formerNodeIds,
   }: WitnessParts) {
+    this.#formerNodeIds = formerNodeIds
     this.#authority = authority
-    this.#acceptOlder = acceptOlder
     this.#runtime = runtime
     this.#peers = peers
     this.#relay = relay
@@ -119,25 +114,13 @@ export class Witnesses {
     this.#downing = downing
     this.#returning = new ReturningMembers(runtime, holders, this.quorumTimeoutMs)
     // With `downAll` no side survives, and any node may restart first, so all members are required.
-    this.#isStrategyQuorum = downing.name === 'downAll' ? () => false : downing.isEnough?.bind(downing)
-    runtime.cluster.once('listening', () => {
-      this.#formerNodeIds = formerNames(
-        storage.part('snapshots'),
-        runtime.cluster.self.nodeId,
-        holders.knownNodeIds(),
-      )
-    })
+    this.#isStrategyQuorum = downing.name === 'downAll' ? () => false : quorumRuleOf(downing)
     // After these events, the members that have an entry may no longer be a quorum.
     for (const type of ['memberUp', 'memberExited', 'memberDowned', 'memberRemoved'] as const)
       runtime.cluster.on(type, () => this.#versionAtQuorum.clear())
     runtime.cluster.on('closed', () => {
       this.#isClosed = true
     })
-  }
-
-  /** False if the strategy has no quorum, so that the reachable members suffice. */
-  get needsQuorum(): boolean {
-    return this.#isStrategyQuorum !== undefined
   }
 
   /** Long enough for the downing strategy to resolve a partition. */
@@ -147,7 +130,7 @@ export class Witnesses {
 
   /** What this node adds to its reply to `look`, besides the snapshots on its disk. */
   async witnessReport(unit: string): Promise<WitnessReport> {
-    const formerly = await this.#formerNodeIds
+    const formerly = this.#formerNodeIds()
     return {
       holders: this.#holders.record(unit),
       ownHolders: this.#holders.own(unit),
@@ -155,7 +138,6 @@ export class Witnesses {
       formerly,
       appointment: this.#standIns.appointmentFor(unit),
       awaits: this.#returning.awaitedFor(unit),
-      successors: this.#authority.staleStart?.successors,
     }
   }
 
@@ -203,10 +185,6 @@ export class Witnesses {
 
   /** The further conditions of a read if the index may lack the snapshots of an earlier cluster. */
   #awaitEarlierHolders(others: readonly Answer[], all: readonly Answer[]): Obstacle | undefined {
-    const answered = new Set(all.flatMap(namesOf))
-    const successors = all.map((one) => witnessReportOf(one).successors)
-    if (!this.#acceptOlder && this.#authority.staleStart?.allowsRestore(successors, answered) === false)
-      return { cause: 'staleStart', text: this.#authority.waitText ?? 'other members may have newer state' }
     const nodeIds = stillAwaited(all)
     if (nodeIds.length > 0) return { cause: 'formerMembers', nodeIds }
     return this.#lacksOlderMember(others.map(({ member }) => member)) ? { cause: 'olderMembers' } : undefined
@@ -261,7 +239,7 @@ export class Witnesses {
    * entry. Applies only until this node has received the entries written before it joined.
    */
   #lacksOlderMember(answered: readonly Member[]): boolean {
-    if (!this.needsQuorum || this.#holders.areHandedOver) return false
+    if (this.#holders.areHandedOver) return false
     const { members, self } = this.#runtime.cluster.state
     const isOlder = ({ upNumber }: Member) => upNumber > 0 && upNumber < self.upNumber
     return members.some(isOlder) && !answered.some(isOlder)
@@ -324,7 +302,7 @@ export class Witnesses {
     return true
   }
 
-  /** Sends the entry, and waits for a quorum. If the strategy has none, waits for all reachable members. */
+  /** Sends the entry, and waits for a quorum. */
   #writeDirectly(
     unit: string,
     quorum: IndexQuorum | undefined,
@@ -347,7 +325,7 @@ export class Witnesses {
     let isAtQuorum = false
     return new Promise((resolve, reject) => {
       const check = () => {
-        isAtQuorum ||= this.#isStrategyQuorum !== undefined && isMet()
+        isAtQuorum ||= isMet()
         if (isAtQuorum) resolve(true)
       }
       const own = localWrite.then((isStored) => {
@@ -374,7 +352,7 @@ export class Witnesses {
     return this.#authority?.indexQuorum()?.isMetBy(new Set(members.map(({ uid }) => uid)))
   }
 
-  /** Whether these members and this node are a quorum, of one of the three kinds in the file header. */
+  /** Whether these members and this node are a quorum, of either kind in the file header. */
   #isQuorumWithSelf(uids: readonly Uid[], quorum: IndexQuorum | undefined): boolean {
     const { members, self } = this.#runtime.cluster.state
     const reached = new Set([self.uid, ...uids])
@@ -383,7 +361,7 @@ export class Witnesses {
       .filter(({ upNumber, status }) => upNumber > 0 && status !== 'exiting')
       .sort((a, b) => compareAddress(a.address, b.address))
       .map((member) => ({ ...member, reachable: reached.has(member.uid) }))
-    if (this.#isStrategyQuorum === undefined || counted.every(({ reachable }) => reachable)) return true
+    if (counted.every(({ reachable }) => reachable)) return true
     return isAffirmative(this.#isStrategyQuorum(counted, reached))
   }
 

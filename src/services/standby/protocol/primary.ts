@@ -25,8 +25,8 @@ export interface PrimaryView {
   readonly self: Place
   /** From the last record that this coordinator has committed. */
   readonly copies: NamedCopies | undefined
-  /** The other holders that are reachable. Undefined: the record cannot name copies. */
-  readonly usable: readonly Place[] | undefined
+  /** The other holders that are reachable. */
+  readonly usable: readonly Place[]
 }
 
 export class Primary {
@@ -154,7 +154,7 @@ export class Primary {
   /** Returns when the next step is due. */
   step(nowMs: number): number {
     if (this.isSealed) return Number.POSITIVE_INFINITY
-    const mayChange = this.#isComplete && this.#proposed === undefined && this.#view.usable !== undefined
+    const mayChange = this.#isComplete && this.#proposed === undefined
     if (mayChange && nowMs >= this.#chooseAtMs) this.#chooseNextStandby(nowMs)
     this.#advanceStored()
     if (mayChange) this.#propose()
@@ -164,13 +164,9 @@ export class Primary {
     return Math.min(this.#flushAtMs, sealAtMs, chooseAtMs)
   }
 
-  /**
-   * Raises `stored` to what all copies have (B1), once a committed record names copies of this term (B2).
-   * Under rules without copies, the next coordinator collects reports, so nothing need wait.
-   */
+  /** Raises `stored` to what all copies have (B1), once a committed record names copies of this term (B2). */
   #advanceStored(): void {
-    const { copies, usable } = this.#view
-    if (usable !== undefined && copies?.term !== this.id.term) return
+    if (this.#view.copies?.term !== this.id.term) return
     // A successor counts from the time that it has the whole table, so that it catches up.
     const successor = this.#nextStandby?.acknowledged ?? -1
     const position = Math.min(
@@ -181,7 +177,7 @@ export class Primary {
   }
 
   #chooseNextStandby(nowMs: number): void {
-    const { self, usable = [] } = this.#view
+    const { self, usable } = this.#view
     for (const [uid, untilMs] of this.#avoidedUntilMs) if (untilMs <= nowMs) this.#avoidedUntilMs.delete(uid)
     this.#chooseAtMs = Math.min(...this.#avoidedUntilMs.values())
     const memberOf = (link: CopyLink | undefined) => {

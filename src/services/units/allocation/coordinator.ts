@@ -3,7 +3,7 @@
  *
  * Safety: it assigns a unit only if no node can hold it. It knows that from the previous coordinator's table
  * of who holds what (B2), or else every member that may hold units must first report its units, and promise
- * to ignore earlier terms (B4). A member keeps its units until its lease and any removal margin have expired.
+ * to ignore earlier terms (B4). A member keeps its units until its lease has ended.
  *
  * It is a pure state machine. Each `settle` asks silent members for reports, assigns free units to members
  * that offer them, and revokes those that should move. A revoked unit is free once its holder reports that it
@@ -15,7 +15,7 @@ import { memberByUid } from '../../../core/model/member-index.js'
 import { memoized } from '../../../core/model/memoized.js'
 import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
 import { siteOf } from '../../../core/model/site.js'
-import { type Mode, onlyHoldersWork } from '../../coordination/mode.js'
+import { isObsoleteOffer } from '../../../wire/previous-release.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { Eligibility } from './eligibility.js'
 import { ASSIGNMENT_MAX, type TermStart } from './fencing-token.js'
@@ -28,25 +28,23 @@ import {
   type Term,
 } from './machine-io.js'
 import { MemberRecord } from './member-record.js'
-import { LOCK_TABLE_UNIT, type Offer, unitsOf } from './offer.js'
+import { type Offer, unitsOf } from './offer.js'
 import { type Candidate, chooseOwner, type Sited, successorOf } from './placement.js'
-import type { RemovalMargins } from './removal-margins.js'
+import type { RecentRemovals } from './recent-removals.js'
 import { ShardAllocation } from './shard-allocation.js'
 import { UnitTokens } from './unit-tokens.js'
 
 /** Members with these statuses may hold units. */
 const HOLDING_STATUSES: ReadonlySet<MemberStatus> = new Set(['up', 'leaving', 'exiting', 'down'])
 
-/** What the coordinator needs where leases apply. */
-export interface Leases extends Election {
-  readonly mode: Mode
+interface Leases extends Election {
   readonly dateMs: number
 }
 
 export class Coordinator {
   readonly #self: Uid
   readonly #emit: (effect: AllocationEffect) => void
-  readonly #margins: RemovalMargins
+  readonly #removals: RecentRemovals
   #term: Term | undefined
   #peers = new Map<Uid, MemberRecord>()
   /** When each silent member was last asked. It is per member, so that a join does not re-ask them all. */
@@ -65,17 +63,18 @@ export class Coordinator {
   #tokens = new UnitTokens({ number: 0, assignmentNumbers: 0 })
   /** The member that is releasing shards for rebalancing, and how long the others wait for it. */
   #releasing: { readonly peer: MemberRecord; readonly untilMs: number } | undefined
-  /** Undefined: leases do not apply. */
-  #leases: Leases | undefined
+  /** The incarnations that may hold a lease. */
+  #leaseHolders: ReadonlySet<Uid> = new Set()
+  #dateMs = 0
   /** B4: it knows all units that any holder may have, and later reports only correct that. */
   #isComplete = false
   #isExhausted = false
   #deadlineMs = Number.POSITIVE_INFINITY
 
-  constructor(self: Uid, emit: (effect: AllocationEffect) => void, margins: RemovalMargins) {
+  constructor(self: Uid, emit: (effect: AllocationEffect) => void, removals: RecentRemovals) {
     this.#self = self
     this.#emit = emit
-    this.#margins = margins
+    this.#removals = removals
   }
 
   get term(): Term | undefined {
@@ -87,30 +86,16 @@ export class Coordinator {
     return this.#isExhausted
   }
 
-  get #hasStandby(): boolean {
-    return this.#leases?.mode.committed === 'withStandby'
-  }
-
-  get #leaseHolders(): ReadonlySet<Uid> | undefined {
-    return this.#leases?.holders
-  }
-
   /** The members without whose reports nothing is assigned. */
   get awaited(): readonly Uid[] {
     const silent = [...this.#peers.values()].filter(({ hasAnswered }) => !hasAnswered)
-    return this.#isComplete ? [] : silent.map(({ uid }) => uid).filter((uid) => this.#mayWork(uid))
+    return this.#isComplete ? [] : silent.map(({ uid }) => uid).filter((uid) => this.#leaseHolders.has(uid))
   }
 
   /** The units that a member may hold. Undefined if they are unknown. */
   unitsOf(uid: Uid): ReadonlySet<string> | undefined {
     const peer = this.#peers.get(uid)
     return peer?.isKnown === true ? new Set(peer.claims) : undefined
-  }
-
-  /** Lease holders and removed members that may still run. Undefined while a report is awaited. */
-  mayRunOn(nowMs: number): readonly Uid[] | undefined {
-    if (this.#term === undefined || this.awaited.length > 0) return undefined
-    return [...this.#margins.mayRun(this.#peers, nowMs), ...(this.#leaseHolders ?? [])]
   }
 
   begin(start: TermStart): void {
@@ -132,25 +117,26 @@ export class Coordinator {
     this.#stateVersions.set(unit, version)
   }
 
-  receive(from: Uid, report: Extract<AllocationMessage, { readonly type: 'report' }>, nowMs: number): void {
+  receive(from: Uid, report: Extract<AllocationMessage, { readonly type: 'report' }>): void {
     const term = this.#term
     const peer = this.#peers.get(from)
     if (term === undefined || peer === undefined) return
-    if (isSameTerm(report.term, term)) peer.receive(report, nowMs)
+    if (isSameTerm(report.term, term)) peer.receive(report)
     // The member ignored the request because it did not know yet that it is up. Ask again now.
     else if (!peer.hasAnswered && report.term.number < term.number) this.#askedMs.delete(peer)
   }
 
-  settle({ members }: ClusterState, nowMs: number, leases?: Leases): void {
+  settle({ members }: ClusterState, nowMs: number, leases: Leases): void {
     const term = this.#term
     if (term === undefined) return
-    this.#leases = leases
+    this.#leaseHolders = leases.holders
+    this.#dateMs = leases.dateMs
     this.#deadlineMs = Number.POSITIVE_INFINITY
     const current = new Map(
       members.filter(({ status }) => HOLDING_STATUSES.has(status)).map((m) => [m.uid, m]),
     )
     this.#syncMembers(current, nowMs)
-    if (leases?.mode.committed === 'withStandby') this.#applyIsolationRules(leases, current)
+    this.#applyIsolationRules(leases, current)
     const silent = [...this.#peers.values()].filter(({ hasAnswered }) => !hasAnswered)
     this.#ask(term, silent, nowMs)
     const mayAssign = this.#isComplete ? !this.#awaitsOffers(silent, current, nowMs) : silent.length === 0
@@ -172,7 +158,7 @@ export class Coordinator {
   }
 
   #syncMembers(current: ReadonlyMap<Uid, Member>, nowMs: number): void {
-    const gone = [...this.#peers.keys()].filter((uid) => !current.has(uid) && !this.#leaseHolders?.has(uid))
+    const gone = [...this.#peers.keys()].filter((uid) => !current.has(uid) && !this.#leaseHolders.has(uid))
     for (const uid of gone) {
       this.#peers.get(uid)?.endAll()
       this.#peers.delete(uid)
@@ -180,28 +166,22 @@ export class Coordinator {
     const upCount = [...current.values()].filter(({ status }) => status === 'up').length
     if (gone.length > 0 || upCount !== this.#upCount) this.#membersChangedAtMs = nowMs
     this.#upCount = upCount
-    for (const { uid, nodeId, address } of current.values()) {
+    for (const uid of current.keys()) {
       if (this.#peers.has(uid)) continue
-      this.#add(uid, nodeId, address.host, nowMs)
+      this.#add(uid, nowMs)
       this.#membersChangedAtMs = nowMs
     }
     // Safety (A6): a holder that is no member keeps its units. If it has not reported, it may have any unit.
-    for (const uid of this.#leaseHolders ?? []) if (!this.#peers.has(uid)) this.#add(uid, '', '', nowMs)
+    for (const uid of this.#leaseHolders) if (!this.#peers.has(uid)) this.#add(uid, nowMs)
   }
 
-  #add(uid: Uid, nodeId: string, host: string, nowMs: number): void {
-    const peer = new MemberRecord(uid, nodeId, host, (unit, claim) => {
-      if (this.#leases !== undefined) this.#emit({ type: 'claimChanged', uid, unit, claim })
-    })
+  #add(uid: Uid, nowMs: number): void {
+    const peer = new MemberRecord(uid, (unit, claim) =>
+      this.#emit({ type: 'claimChanged', uid, unit, claim }),
+    )
     peer.isKnown = this.#isComplete
     this.#peers.set(uid, peer)
     this.#addedMs.set(peer, nowMs)
-  }
-
-  /** False if that member is known to have no lease, and to need one. */
-  #mayWork(uid: Uid): boolean {
-    const leases = this.#leases
-    return leases === undefined || !onlyHoldersWork(leases.mode) || leases.holders.has(uid)
   }
 
   /** The rules that keep one member's failure from delaying the units of others (G4). */
@@ -215,9 +195,8 @@ export class Coordinator {
     }
     for (const peer of this.#peers.values()) {
       // A reachable member is given the time to stop its units, although its lease has ended.
-      if (!this.#mayWork(peer.uid) && current.get(peer.uid)?.reachability !== 'reachable') peer.endAll()
-      // The coordinator itself hosts the lock table.
-      if (peer.assigned.has(LOCK_TABLE_UNIT)) peer.revoke(LOCK_TABLE_UNIT)
+      if (!this.#leaseHolders.has(peer.uid) && current.get(peer.uid)?.reachability !== 'reachable')
+        peer.endAll()
     }
   }
 
@@ -226,7 +205,7 @@ export class Coordinator {
     this.#tokens.continueFrom(recovered, dateMs)
     for (const { uid, unit, isAssigned } of recovered.claims) {
       const peer = this.#peers.get(uid)
-      if (peer?.hasAnswered === false && this.#mayWork(uid)) peer.adopt(unit, isAssigned)
+      if (peer?.hasAnswered === false && this.#leaseHolders.has(uid)) peer.adopt(unit, isAssigned)
     }
   }
 
@@ -324,7 +303,7 @@ export class Coordinator {
    */
   #possibleLastLocations(unit: string): readonly Sited[] {
     const seen = this.#lastLocations.get(unit)
-    return seen === undefined ? this.#margins.locationsOf(unit) : [seen]
+    return seen === undefined ? this.#removals.locationsOf(unit) : [seen]
   }
 
   /** Rebalances a group, as if its `free` shards had reached their owners. */
@@ -377,7 +356,7 @@ export class Coordinator {
     const groups = new Map<string, Candidate[]>()
     const able = [...current.values()]
       .filter(({ status, reachability }) => status !== 'down' && reachability === 'reachable')
-      .filter(({ uid }) => this.#leaseHolders?.has(uid) !== false)
+      .filter(({ uid }) => this.#leaseHolders.has(uid))
       .sort((a, b) => Number(b.status === 'up') - Number(a.status === 'up') || a.upNumber - b.upNumber)
     for (const member of able) {
       const { uid, nodeId, address, appVersion, upNumber } = member
@@ -386,9 +365,7 @@ export class Coordinator {
       for (const [group, offer] of this.#peers.get(uid)?.offers ?? []) {
         const candidate = { uid, nodeId, host: address.host, site, appVersion, upNumber, offer }
         const known = groups.get(group)
-        if (group === LOCK_TABLE_UNIT && this.#hasStandby) continue
-        // Liveness: handlers on a leaving member need locks, even if no member that stays offers the table.
-        if (member.status !== 'up' && (group !== LOCK_TABLE_UNIT || known !== undefined)) continue
+        if (member.status !== 'up' || isObsoleteOffer(group)) continue
         if (known === undefined) groups.set(group, [candidate])
         else if (offersMatch((known[0] as Candidate).offer, offer)) known.push(candidate)
         else refused.push(group)
@@ -407,20 +384,13 @@ export class Coordinator {
   ): boolean {
     const sinceMs = this.#freeSince.get(unit) ?? nowMs
     this.#freeSince.set(unit, sinceMs)
-    const dateMs = this.#leases?.dateMs ?? 0
-    const token = this.#tokens.next(unit, dateMs)
-    const waitMs = this.#hasStandby ? this.#tokens.waitMs(token, dateMs) : 0
+    const token = this.#tokens.next(unit, this.#dateMs)
+    const waitMs = this.#tokens.waitMs(token, this.#dateMs)
     if (waitMs > 0) {
       this.#wakeAt(nowMs + waitMs)
       return false
     }
-    const startMsOn = this.#margins.earliestStart(unit, this.#peers, nowMs)
-    const free = candidates.filter((candidate) => {
-      if (!this.#hasRoom(candidate)) return false
-      const startMs = startMsOn(candidate)
-      if (startMs > nowMs) this.#wakeAt(startMs)
-      return startMs <= nowMs
-    })
+    const free = candidates.filter((candidate) => this.#hasRoom(candidate))
     const owner =
       shares === undefined
         ? chooseOwner(free, nowMs - sinceMs, this.#possibleLastLocations(unit))
@@ -435,7 +405,7 @@ export class Coordinator {
     this.#isExhausted ||= assignmentNumber > ASSIGNMENT_MAX
     if (assignmentNumber > ASSIGNMENT_MAX) return
     this.#tokens.use(unit, token)
-    if (this.#leases !== undefined) this.#emit({ type: 'highestToken', token: this.#tokens.highest })
+    this.#emit({ type: 'highestToken', token: this.#tokens.highest })
     this.#peers.get(uid)?.assign(unit, assignmentNumber, token)
   }
 
@@ -445,7 +415,7 @@ export class Coordinator {
 
   /** Excludes members in a crash loop, unless no other candidate remains. */
   #withoutCrashLoops(candidates: readonly Candidate[], nowMs: number): readonly Candidate[] {
-    const { crashCounts, untilMs } = this.#margins.recentCrashes(nowMs)
+    const { crashCounts, untilMs } = this.#removals.crashes(nowMs)
     const steady = candidates.filter(({ nodeId }) => (crashCounts.get(nodeId) ?? 0) < UNIT_LIMITS.crashesMax)
     if (steady.length === 0 || steady.length === candidates.length) return candidates
     this.#wakeAt(untilMs)

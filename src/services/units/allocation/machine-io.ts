@@ -2,30 +2,14 @@
  * The inputs and effects of the allocation machine, and the messages between members. Rules such as B1 and T1
  * are in docs/internals/rules.md. The table is the coordinator's replicated list of who holds what.
  */
-import type { Address, Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, ClusterState, ReportedDate } from '../../../core/model/model.js'
-import type { Mode } from '../../coordination/mode.js'
 import type { Offer } from './offer.js'
 
 /** A coordinator's period of office. Term numbers only rise. */
 export interface Term {
   readonly number: number
   readonly coordinator: Uid
-}
-
-/** A downed member that may keep running for another `forMs`. */
-export interface DownedEntry {
-  readonly uid: Uid
-  readonly nodeId: string
-  /** The host of its address. */
-  readonly host?: string | undefined
-  readonly forMs: number
-}
-
-/** An unreachable member whose address has refused connections for `forMs`. */
-export interface Refusal {
-  readonly uid: Uid
-  readonly forMs: number
 }
 
 export type AllocationMessage =
@@ -41,9 +25,6 @@ export type AllocationMessage =
       readonly order: number
       readonly offers: readonly Offer[]
       readonly holds: readonly string[]
-      readonly downed: readonly DownedEntry[]
-      /** Refusals that the sender has observed. */
-      readonly refusals?: readonly Refusal[] | undefined
     }
   /**
    * An assignment: all units that the receiver may hold from now on. `report` acknowledges its last report.
@@ -88,16 +69,13 @@ export interface Election {
  */
 export type Claim = 'granted' | 'running' | 'stopping' | 'ended'
 
-/** Where leases apply, they supply the coordinator and the term. Under margins, only `mode` counts. */
+/** The coordinator and the term, as the authority service knows them. */
 export interface CoordinationView {
-  readonly mode: Mode
   readonly coordinator: Uid | undefined
   /** Set on the elected coordinator. */
   readonly elected: Election | undefined
   /** The term of this node's own lease. Undefined: it has none. */
   readonly leaseTerm: number | undefined
-  /** How much of the removal margin applies in addition to leases. */
-  readonly takeoverDelayMs: number
 }
 
 export type AllocationInput =
@@ -105,8 +83,6 @@ export type AllocationInput =
   /** Assignments from before the loss are void. */
   | { readonly type: 'leaseLost' }
   | { readonly type: 'state'; readonly state: ClusterState; readonly reported?: ReportedDate | undefined }
-  /** F6: without leases, no unit may start within this time. Only an input with 0 ends the wait. */
-  | { readonly type: 'unitsWait'; readonly forMs: number }
   | { readonly type: 'event'; readonly event: ClusterEvent }
   /** Replaces an earlier offer of the group. Reports omit a withheld one, so its units move if they can. */
   | { readonly type: 'offer'; readonly offer: Offer; readonly isWithheld?: boolean }
@@ -116,8 +92,6 @@ export type AllocationInput =
   /** The unit has stopped, after a `stop` effect or by itself. */
   | { readonly type: 'stopped'; readonly unit: string }
   | { readonly type: 'message'; readonly from: Uid; readonly message: AllocationMessage }
-  /** A dial has failed. `isRefused`: the host refused the connection. */
-  | { readonly type: 'dialFailed'; readonly address: Address; readonly isRefused: boolean }
   /** A directory record shows that a unit has run in this term. */
   | { readonly type: 'termSeen'; readonly number: number }
   /** A directory record names the highest version among the unit's typed states. */

@@ -1,7 +1,6 @@
 /**
  * The sans-IO state machine that decides which member runs each unit. Every member has a `Runner`, and one
- * also acts as `Coordinator`. Leases ensure that a unit has one owner. Where they do not apply, that depends
- * on the downing strategy and its removal margin (see docs/guarantees.md). Rules such as A3 and B1 are in
+ * also acts as `Coordinator`. Leases ensure that a unit has one owner. Rules such as A3 and B1 are in
  * docs/internals/rules.md.
  *
  * `UnitService` feeds it inputs and performs its effects.
@@ -11,10 +10,8 @@ import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import { memoized } from '../../../core/model/memoized.js'
 import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
-import { MARGINS_MODE, onlyHoldersWork } from '../../coordination/mode.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { Coordinator, type Leases } from './coordinator.js'
-import { RefusedMembers } from './dead-processes.js'
+import { Coordinator } from './coordinator.js'
 import { termAt, termStart } from './fencing-token.js'
 import { LatestDate } from './latest-date.js'
 import type {
@@ -24,8 +21,8 @@ import type {
   CoordinationView,
   Term,
 } from './machine-io.js'
-import { RemovalMargins } from './removal-margins.js'
-import { type FailureReport, Runner } from './runner.js'
+import { RecentRemovals } from './recent-removals.js'
+import { Runner } from './runner.js'
 
 /** Bounds the local exchanges between runner and coordinator in one step. */
 const ROUNDS_MAX = 16
@@ -39,21 +36,16 @@ export class AllocationMachine {
   readonly #self: Uid
   readonly #runner: Runner
   readonly #coordinator: Coordinator
-  readonly #margins = new RemovalMargins()
+  readonly #removals = new RecentRemovals()
   readonly #date: LatestDate
-  readonly #refusals = new RefusedMembers()
   #state: ClusterState | undefined
   #view: CoordinationView = {
-    mode: MARGINS_MODE,
     coordinator: undefined,
     elected: undefined,
     leaseTerm: undefined,
-    takeoverDelayMs: 0,
   }
   /** The latest assignment, if it has arrived before a lease that covers it. */
   #earlyAssignment: Extract<AllocationMessage, { readonly type: 'orders' }> | undefined
-  /** The coordinator of the leases. Without leases, the oldest member that is up. */
-  #coordinatorUid: Uid | undefined
   /** The highest term seen, and the highest of another coordinator or an earlier cluster. */
   #highestTerm = 0
   #highestForeignTerm = 0
@@ -61,10 +53,6 @@ export class AllocationMachine {
   #highestRecordedTerm = 0
   /** Members of the previous cluster that are joining. Their stored terms and clocks bound the new tokens. */
   #returning: { readonly nodeIds: readonly string[]; readonly untilMs: number } | undefined
-  /** F6: this node has just formed a cluster, and listens for a running one. It asks again at this time. */
-  #listensUntilMs: number | undefined
-  #termBegunMs = Number.NEGATIVE_INFINITY
-  #hasReceivedReport = false
   #effects: AllocationEffect[] = []
   /** Messages to this member itself. */
   #messagesToSelf: AllocationMessage[] = []
@@ -76,11 +64,11 @@ export class AllocationMachine {
     const emit = (effect: AllocationEffect): void => {
       if (effect.type !== 'send' || effect.to !== self) this.#effects.push(effect)
       // Safety (B1): the coordinator's own assignments wait for the standby too.
-      else if (effect.message.type === 'orders' && this.#hasStandby) this.#effects.push(effect)
+      else if (effect.message.type === 'orders') this.#effects.push(effect)
       else this.#messagesToSelf.push(effect.message)
     }
     this.#runner = new Runner(emit, hasDisk)
-    this.#coordinator = new Coordinator(self, emit, this.#margins)
+    this.#coordinator = new Coordinator(self, emit, this.#removals)
   }
 
   /** The latest term that this node has promised to follow. */
@@ -91,15 +79,6 @@ export class AllocationMachine {
   /** The lowest term that a new coordinator may use. */
   termMin(nowMs: number): number {
     return Math.max(this.#highestTerm + 1, termAt(this.#date.at(nowMs)).number)
-  }
-
-  /** True if this node is the elected coordinator, and its grants go through the replicated table. */
-  get #hasStandby(): boolean {
-    return this.#view.mode.committed === 'withStandby'
-  }
-
-  get #usesLeases(): boolean {
-    return this.#view.mode.protection !== 'margins'
   }
 
   /** The members without whose reports this coordinator assigns nothing. */
@@ -117,29 +96,7 @@ export class AllocationMachine {
     return this.#runner.holds
   }
 
-  /** True if no unit runs here, and the coordinator needs no further report. */
-  get isReleased(): boolean {
-    // With leases, the coordinator learns it from the release of the lease.
-    const mustReport = this.#coordinatorUid !== undefined && !this.#usesLeases
-    return mustReport ? this.#runner.isReleased : this.#runner.holds.length === 0
-  }
-
-  /** All nodes that may run exclusive work. Known only to the coordinator, once it awaits no report. */
-  mayRun(nowMs: number): readonly Uid[] | undefined {
-    this.#margins.discountLocalPause(nowMs)
-    const uids = this.#coordinator.mayRunOn(nowMs)
-    return onlyHoldersWork(this.#view.mode) ? uids : this.#withMembers(uids)
-  }
-
-  #withMembers(removed: readonly Uid[] | undefined): readonly Uid[] | undefined {
-    return removed && [...(this.#state?.members ?? []).map(({ uid }) => uid), ...removed]
-  }
-
   handle(inputs: readonly AllocationInput[], nowMs: number): readonly AllocationEffect[] {
-    this.#margins.discountLocalPause(nowMs)
-    // Speed: dials to a crashed member fail many times per second, and an evaluation visits all members.
-    if (inputs.length === 1 && inputs[0]?.type === 'dialFailed' && !this.#noteDial(inputs[0], nowMs))
-      return []
     for (const input of inputs) this.#applyInput(input, nowMs)
     this.#evaluate(nowMs)
     for (let round = 0; this.#messagesToSelf.length > 0 && round < ROUNDS_MAX; round++) {
@@ -151,33 +108,12 @@ export class AllocationMachine {
     return effects
   }
 
-  /** Returns true if the failure is news. */
-  #noteDial(
-    { address, isRefused }: Extract<AllocationInput, { type: 'dialFailed' }>,
-    nowMs: number,
-  ): boolean {
-    const isNews = this.#refusals.note(address, isRefused, this.#state, nowMs)
-    if (isNews) this.#runner.changed()
-    return isNews
-  }
-
   /** Returns infinity if nothing is due. */
   nextDeadline(): number {
     const runnerMs =
-      this.#coordinatorUid === undefined ? Number.POSITIVE_INFINITY : this.#runner.nextDeadline()
-    const termMs =
-      this.#needsNewTerm && !this.#usesLeases
-        ? this.#termBegunMs + UNIT_LIMITS.repeatMs
-        : Number.POSITIVE_INFINITY
+      this.#view.coordinator === undefined ? Number.POSITIVE_INFINITY : this.#runner.nextDeadline()
     const returningMs = this.#returning?.untilMs ?? Number.POSITIVE_INFINITY
-    return Math.min(
-      runnerMs,
-      this.#coordinator.nextDeadline(),
-      termMs,
-      returningMs,
-      this.#listensUntilMs ?? Number.POSITIVE_INFINITY,
-      this.#margins.nextDeadline(),
-    )
+    return Math.min(runnerMs, this.#coordinator.nextDeadline(), returningMs)
   }
 
   #applyInput(input: AllocationInput, nowMs: number): void {
@@ -185,8 +121,6 @@ export class AllocationMachine {
       case 'state':
         if (input.reported !== undefined) this.#date.see(input.reported.date, input.reported.atMs)
         return this.#applyState(input.state, nowMs)
-      case 'unitsWait':
-        return this.#setUnitsWait(input.forMs, nowMs)
       case 'coordination':
         return this.#setView(input.view)
       case 'leaseLost':
@@ -204,8 +138,6 @@ export class AllocationMachine {
         return this.#runner.stopped(input.unit)
       case 'message':
         return this.#receive(input.from, input.message, nowMs)
-      case 'dialFailed':
-        return void this.#noteDial(input, nowMs)
       case 'termSeen':
         this.#highestRecordedTerm = Math.max(this.#highestRecordedTerm, input.number)
         // Records of the current term must not end it.
@@ -231,48 +163,22 @@ export class AllocationMachine {
     )
     const newest = newestUid(state.members)
     if (newest !== '') this.#date.see(newest, nowMs)
-    if (this.#refusals.see(state, this.#margins)) this.#runner.changed()
-    this.#findCoordinator()
-  }
-
-  #setUnitsWait(forMs: number, nowMs: number): void {
-    const hasListened = this.#listensUntilMs !== undefined
-    this.#listensUntilMs = forMs > 0 ? nowMs + forMs : undefined
-    // The report makes the coordinator ask again at once.
-    if (hasListened && forMs === 0 && !this.#usesLeases) this.#runner.changed()
   }
 
   #setView(view: CoordinationView): void {
-    const hadStandby = this.#hasStandby
+    const hasWork = this.#runner.offersAnything || this.#runner.holds.length > 0
+    if (hasWork && view.coordinator !== this.#view.coordinator) this.#runner.changed()
     this.#view = view
-    // Margins need all reports, and a lock table that outranks the coordinator's. So they need a new term.
-    if (hadStandby && !this.#hasStandby) this.#coordinator.end()
-    if (!this.#usesLeases) this.#margins.applyInFull()
-    this.#findCoordinator()
     if (this.#earlyAssignment !== undefined) this.#applyAssignment(this.#earlyAssignment)
   }
 
   /** Safety: a lease covers only assignments of its own term or a later one. */
   #applyAssignment(assignment: Extract<AllocationMessage, { readonly type: 'orders' }>): void {
     const { leaseTerm } = this.#view
-    const needsLease = this.#usesLeases && assignment.units.length > 0
+    const needsLease = assignment.units.length > 0
     const isCovered = !needsLease || (leaseTerm !== undefined && assignment.term.number >= leaseTerm)
     this.#earlyAssignment = isCovered ? undefined : assignment
     if (isCovered) this.#runner.assigned(assignment)
-  }
-
-  #findCoordinator(): void {
-    const oldest = () =>
-      this.#state?.members
-        .filter(({ status }) => status === 'up')
-        .reduce<ClusterState['self'] | undefined>(
-          (oldest, member) => (oldest === undefined || member.upNumber < oldest.upNumber ? member : oldest),
-          undefined,
-        )
-    const uid = this.#usesLeases ? this.#view.coordinator : oldest()?.uid
-    if (uid === this.#coordinatorUid) return
-    this.#coordinatorUid = uid
-    if (this.#runner.offersAnything || this.#runner.holds.length > 0) this.#runner.changed()
   }
 
   #applyEvent(event: ClusterEvent, nowMs: number): void {
@@ -282,7 +188,7 @@ export class AllocationMachine {
     if (event.type === 'clusterFounded' && event.newestUid !== undefined)
       this.#date.see(event.newestUid, nowMs)
     if (event.type === 'memberRemoved')
-      this.#margins.start(event, this.#coordinator.unitsOf(event.member.uid), this.#view, nowMs)
+      this.#removals.note(event, this.#coordinator.unitsOf(event.member.uid), nowMs)
   }
 
   #receive(from: Uid, message: AllocationMessage, nowMs: number): void {
@@ -294,17 +200,13 @@ export class AllocationMachine {
     if ((message.type === 'ask' || message.type === 'orders') && !this.#mayFollow(from)) return
     switch (message.type) {
       case 'ask':
-        // Safety (F6): the coordinator may be another member. It assigns nothing until all have answered.
-        if (this.#listensUntilMs !== undefined && !this.#usesLeases) return
         if (number < this.#highestRecordedTerm || !this.#runner.asked(message.term, nowMs))
           this.#rejectTerm(from, message.term)
         return
       case 'stale':
         return
       case 'report':
-        this.#hasReceivedReport = true
-        this.#margins.merge(message.downed, this.#state?.members ?? [], nowMs)
-        return this.#coordinator.receive(from, message, nowMs)
+        return this.#coordinator.receive(from, message)
       case 'orders':
         return this.#applyAssignment(message)
     }
@@ -333,18 +235,11 @@ export class AllocationMachine {
     const state = this.#state
     this.#endWaitForReturning(nowMs)
     if (state === undefined) return
-    const isCoordinator =
-      this.#coordinatorUid === this.#self && !state.fenced && this.#returning === undefined
-    if (this.#usesLeases) this.#followElection(this.#view.elected?.term, nowMs)
-    else if (!isCoordinator) this.#coordinator.end()
-    else if (this.#mustBeginTerm(nowMs)) this.#beginTerm(this.termMin(nowMs), nowMs)
-    this.#coordinator.settle(state, nowMs, this.#coordinatorLeases(nowMs))
-    this.#runner.settle(this.#coordinatorUid, () => this.#failureReport(nowMs), nowMs)
-  }
-
-  #coordinatorLeases(nowMs: number): Leases | undefined {
-    const { elected, mode } = this.#view
-    return elected && { ...elected, mode, dateMs: this.#date.at(nowMs) }
+    const { coordinator, elected } = this.#view
+    this.#followElection(elected?.term, nowMs)
+    if (elected !== undefined)
+      this.#coordinator.settle(state, nowMs, { ...elected, dateMs: this.#date.at(nowMs) })
+    this.#runner.settle(coordinator, nowMs)
   }
 
   /** A3: fencing tokens come from the elected term. Each term is begun once at most. */
@@ -354,13 +249,12 @@ export class AllocationMachine {
     const isBegun = this.#coordinator.term !== undefined
     if (isBegun ? this.#needsNewTerm : term <= this.#highestTerm)
       this.#effects.push({ type: 'endTerm', term })
-    else if (!isBegun && this.#mustBeginTerm(nowMs)) this.#beginTerm(term, nowMs)
+    else if (!isBegun) this.#beginTerm(term, nowMs)
   }
 
   #beginTerm(term: number, nowMs: number): void {
     this.#coordinator.begin(termStart(term, termAt(this.#date.at(nowMs))))
     this.#highestTerm = term
-    this.#termBegunMs = nowMs
   }
 
   #endWaitForReturning(nowMs: number): void {
@@ -370,20 +264,9 @@ export class AllocationMachine {
     if (nowMs >= untilMs || nodeIds.every((nodeId) => up.has(nodeId))) this.#returning = undefined
   }
 
-  /** Two members may both act as coordinator until their views converge, so new terms are rate-limited. */
-  #mustBeginTerm(nowMs: number): boolean {
-    if (this.#coordinator.term === undefined)
-      return this.#hasReceivedReport || this.#hasStandby || this.#runner.offersAnything
-    return this.#needsNewTerm && nowMs >= this.#termBegunMs + UNIT_LIMITS.repeatMs
-  }
-
   /** True if this coordinator needs a new term: its own is exhausted or superseded. */
   get #needsNewTerm(): boolean {
     const { term, isExhausted } = this.#coordinator
     return term !== undefined && (isExhausted || this.#highestForeignTerm >= term.number)
-  }
-
-  #failureReport(nowMs: number): FailureReport {
-    return { downed: this.#margins.list(nowMs), refusals: this.#refusals.list(nowMs) }
   }
 }

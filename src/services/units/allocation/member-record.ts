@@ -23,8 +23,6 @@ export class MemberRecord {
   readonly #fences = new Map<string, number>()
   /** The coordinator knew what the member may hold before its first report, so that report assigns nothing. */
   isKnown = false
-  /** Since when this member has found the addresses of other members refusing connections. */
-  refusals: ReadonlyMap<Uid, number> = new Map()
   #mismatched: readonly string[] = []
   /** Sequence numbers: the last assignment sent, the last one applied, and the last report. */
   #sentAssignment = 0
@@ -37,8 +35,6 @@ export class MemberRecord {
 
   constructor(
     readonly uid: Uid,
-    readonly nodeId: string,
-    readonly host = '',
     private readonly onClaim: (unit: string, claim: Claim) => void = () => {},
   ) {}
 
@@ -56,12 +52,11 @@ export class MemberRecord {
   }
 
   /** Applies a report. One that arrives out of order is only acknowledged. */
-  receive({ number, order, offers, holds, refusals = [] }: Message<'report'>, nowMs: number): void {
+  receive({ number, order, offers, holds }: Message<'report'>): void {
     this.#owesAck = true
     if (number <= this.#lastReport) return
     this.#lastReport = number
     this.#appliedAssignment = order
-    this.refusals = new Map(refusals.map(({ uid, forMs }) => [uid, nowMs - forMs]))
     this.offers = new Map(offers.map((offer) => [offer.group, offer]))
     const held = new Set(holds)
     for (const [unit, assignedIn] of this.#claims) {

@@ -44,5 +44,5 @@ export function groupOf<T>(unit: string, groups: ReadonlyMap<string, T>): string
   return unit.includes(SHARD_SIGN) && groups.has(group) ? group : undefined
 }
 
-/** The unit that decides who holds each lock. */
+/** The name under which operators see the coordinator's lock table. */
 export const LOCK_TABLE_UNIT = 'skein:locks'

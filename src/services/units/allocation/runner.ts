@@ -2,23 +2,10 @@
 import type { Uid } from '../../../core/model/address.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { fencingToken } from './fencing-token.js'
-import {
-  type AllocationEffect,
-  type AllocationMessage,
-  type DownedEntry,
-  isSameTerm,
-  type Refusal,
-  type Term,
-} from './machine-io.js'
+import { type AllocationEffect, type AllocationMessage, isSameTerm, type Term } from './machine-io.js'
 import { groupOf, type Offer } from './offer.js'
 
 type Message<T extends AllocationMessage['type']> = Extract<AllocationMessage, { readonly type: T }>
-
-/** What a member reports about downed and unreachable members. */
-export interface FailureReport {
-  readonly downed: readonly DownedEntry[]
-  readonly refusals: readonly Refusal[]
-}
 
 const NO_TERM: Term = { number: 0, coordinator: '' }
 
@@ -72,11 +59,6 @@ export class Runner {
   /** The offered groups that the coordinator has refused. */
   get mismatched(): readonly string[] {
     return this.#mismatched.filter((group) => this.#offers.has(group))
-  }
-
-  /** True if no unit runs here and the coordinator has acknowledged that. */
-  get isReleased(): boolean {
-    return this.#holds.size === 0 && this.#ackedReport === this.#newestReport
   }
 
   offer(offer: Offer, isWithheld = false): void {
@@ -178,7 +160,7 @@ export class Runner {
   }
 
   /** Sends the current report if it is unacknowledged and due. */
-  settle(coordinator: Uid | undefined, failureReport: () => FailureReport, nowMs: number): void {
+  settle(coordinator: Uid | undefined, nowMs: number): void {
     const to = this.#asker ?? coordinator
     if (to === undefined || nowMs < this.nextDeadline()) return
     this.#asker = undefined
@@ -190,7 +172,6 @@ export class Runner {
       order: this.#appliedAssignment,
       offers: [...this.#offers.values()].filter(({ group }) => !this.#withheld.has(group)),
       holds: this.holds,
-      ...failureReport(),
     } as const
     this.#emit({ type: 'send', to, message })
   }

@@ -17,7 +17,9 @@ import type { Obstacle } from './message-buffer.js'
 export interface Hindrance {
   /** Why all units wait for a quorum, if they do. */
   readonly wait?: string | undefined
-  /** The rest of that wait, if it does not count towards the timeout of a call. */
+  /** Why the cluster runs no units at all, if it refuses them (D4). */
+  readonly refusal?: string | undefined
+  /** The rest of the wait of a first start (F6). It does not count towards the timeout of a call. */
   readonly extraMs?: number | undefined
   /** Trouble that delays only some units, or hides their owners from this node. It may not be the cause. */
   readonly note?: string | undefined

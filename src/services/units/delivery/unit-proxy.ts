@@ -9,7 +9,7 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
 import { memberByUid } from '../../../core/model/member-index.js'
 import type { ClusterState } from '../../../core/model/model.js'
-import { isSkeinError } from '../../../errors.js'
+import { isSkeinError, SkeinError } from '../../../errors.js'
 import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
 import { checkCallValues, type InternalRequestOptions, IS_ONE_WAY } from '../../../messaging/call-options.js'
 import {
@@ -349,7 +349,10 @@ export class UnitMessages {
       if (signal?.aborted === true) throw aborted(to, false)
       const bytes =
         Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson))
-      const deadlineMs = clock.nowMs() + timeoutMs + (place.isOpen ? 0 : (this.hindrance?.().extraMs ?? 0))
+      const hindrance = place.isOpen ? undefined : this.hindrance?.()
+      if (hindrance?.refusal !== undefined)
+        throw new SkeinError('ERR_SKEIN_INVALID_OPTION', hindrance.refusal)
+      const deadlineMs = clock.nowMs() + timeoutMs + (hindrance?.extraMs ?? 0)
       const id = ++this.#lastId
       // With a signal, the handler has chosen how its request ends in a handover.
       const onSettled = isOneWay || options?.signal ? undefined : callingShard()?.requestStarted()

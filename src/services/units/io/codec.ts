@@ -5,11 +5,12 @@
 
 import { isUid } from '../../../core/model/address.js'
 import * as json from '../../../wire/json.js'
-import type { AllocationMessage, DownedEntry, Refusal, Term } from '../allocation/machine-io.js'
+import { REPORT_EXTRAS } from '../../../wire/previous-release.js'
+import type { AllocationMessage, Term } from '../allocation/machine-io.js'
 import type { Offer, StandBy } from '../allocation/offer.js'
 import { UNIT_LIMITS } from '../limits.js'
 
-const { downedMax, downedMsMax, offersMax, shardsMax, termMax, unitBytesMax, unitsMax } = UNIT_LIMITS
+const { offersMax, shardsMax, termMax, unitBytesMax, unitsMax } = UNIT_LIMITS
 
 export const TERM = json.where(
   json.object<Term>({ number: json.countIn(0, termMax), coordinator: json.keyed('keeper', json.text) }),
@@ -18,7 +19,6 @@ export const TERM = json.where(
 )
 
 const name = json.where(json.textUpTo(unitBytesMax), (text) => text !== '')
-const forMs = json.countIn(0, downedMsMax)
 const perUnit = json.list(json.count, unitsMax)
 const offer = json.object<Offer>({
   group: name,
@@ -28,13 +28,6 @@ const offer = json.object<Offer>({
   isPaused: json.optional(json.flag),
   stateVersion: json.optional(json.count),
 })
-const downed = json.object<DownedEntry>({
-  uid: json.uid,
-  nodeId: json.text,
-  host: json.normalized(json.optional(json.text), (host) => json.read(json.text, host)),
-  forMs,
-})
-const refusal = json.object<Refusal>({ uid: json.uid, forMs })
 
 const unlessEmpty = (list: unknown) =>
   Array.isArray(list) && list.length === 0 ? undefined : (list ?? undefined)
@@ -48,8 +41,6 @@ const MESSAGE = json.variants<AllocationMessage>({
     order: json.count,
     offers: json.list(offer, offersMax),
     holds: json.list(name, unitsMax),
-    downed: json.keyed('mourned', json.list(downed, downedMax)),
-    refusals: json.list(refusal, downedMax),
   },
   orders: {
     term: TERM,
@@ -62,5 +53,9 @@ const MESSAGE = json.variants<AllocationMessage>({
   },
 })
 
-export const encodeAllocation = (message: AllocationMessage): Uint8Array => json.encode(MESSAGE, message)
+export function encodeAllocation(message: AllocationMessage): Uint8Array {
+  const extras = message.type === 'report' && REPORT_EXTRAS
+  return Buffer.from(JSON.stringify({ ...(MESSAGE.write(message) as object), ...extras }))
+}
+
 export const decodeAllocation = (bytes: Uint8Array) => json.decode(MESSAGE, bytes)

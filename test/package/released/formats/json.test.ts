@@ -31,7 +31,6 @@ import {
   snapshotHeader,
 } from '../../../../src/services/snapshots/format/snapshot-file.js'
 import { STORED_RECORD } from '../../../../src/services/snapshots/object/stored-record.js'
-import { formerNames } from '../../../../src/services/snapshots/replication/former-node-ids.js'
 import { holdingsIn } from '../../../../src/services/snapshots/replication/holder-index.js'
 import {
   decodeReply,
@@ -40,6 +39,7 @@ import {
   encodeRequest,
 } from '../../../../src/services/snapshots/replication/replica-server.js'
 import * as standby from '../../../../src/services/standby/codec.js'
+import { formerNames } from '../../../../src/services/storage/former-node-ids.js'
 import type { Change, StoragePart } from '../../../../src/services/storage/storage.js'
 import { fenceIn, ownerOf } from '../../../../src/services/units/delivery/locate.js'
 import { decodeAllocation, encodeAllocation, TERM } from '../../../../src/services/units/io/codec.js'
@@ -115,7 +115,7 @@ const ROUND_TRIPS: Record<string, RoundTrip> = {
     return Buffer.concat([await snapshotHeader(meta.unit, meta, bytes), bytes])
   },
   async formerNames(sample) {
-    const [name] = await formerNames(storageWith(sample).part, 'renamed', new Set())
+    const [name] = (await formerNames(storageWith(sample).part, 'renamed', new Set()))!
     const { part, written } = storageWith(undefined)
     await formerNames(part, name!, new Set())
     return written[0]!

@@ -1,10 +1,10 @@
-// One process of a service, on any release since 0.2.0. It runs a singleton, takes a lock and writes to entities,
+// One process of a service, on either release. It runs a singleton, takes a lock and writes to entities,
 // and appends each step to a journal that all processes share. The argument is its configuration in JSON.
 import { appendFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 
-const { library, label, journal, entities, ...options } = JSON.parse(process.argv[2])
+const { library, label, journal, entities, strategy, ...options } = JSON.parse(process.argv[2])
 const { joinCluster, keepMajority } = await import(pathToFileURL(library).href)
 const GAP_MS = 50
 
@@ -12,7 +12,11 @@ const note = (entry) => appendFileSync(journal, `${JSON.stringify({ atMs: Date.n
 const textOf = (bytes) => Buffer.from(bytes).toString()
 
 process.once('disconnect', () => process.exit(1))
-const cluster = await joinCluster({ name: 'upgrade', downing: keepMajority(), ...options })
+const downing = strategy && keepMajority(strategy)
+const cluster = await joinCluster({ name: 'upgrade', downing, ...options }).catch((error) => {
+  note({ type: 'refused', error: error.message })
+  process.exit(1)
+})
 let isLeaving = false
 
 cluster.singleton('clock', {
@@ -76,6 +80,10 @@ process.on('message', async (command) => {
   if (command === 'read') {
     const read = async (_, entity) => JSON.parse(textOf(await lists.entity(`${entity}`).request('')))
     process.send(await Promise.all(Array.from({ length: entities }, read)))
+    return
+  }
+  if (command === 'basis') {
+    process.send(cluster.explain().authority?.basis ?? 'none')
     return
   }
   if (command === 'coordinator') {

@@ -17,17 +17,18 @@ import { buildRelease, hasCommit } from './build-release.js'
 const CURRENT = join(ROOT, 'dist/entries/index.js')
 const NODE_IDS = ['a', 'b', 'c']
 const ENTITIES = 6
-/** Only catches a hang. A step may wait for a lease or a removal margin. */
+/** Only catches a hang. A step may wait for a lease. */
 const STEP_TIMEOUT_MS = 120_000
 
 interface Entry {
   /** The process that wrote it. */
   readonly label: string
-  readonly type: 'tick' | 'locked' | 'unlocking' | 'saved' | 'failed' | 'closed'
+  readonly type: 'tick' | 'locked' | 'unlocking' | 'saved' | 'failed' | 'closed' | 'refused'
   readonly fence: number
   readonly entity: number
   readonly item: string
   readonly reason: string
+  readonly error: string
 }
 
 interface Started {
@@ -52,7 +53,8 @@ class Service {
     return lines.map((line) => JSON.parse(line))
   }
 
-  start(nodeId: string, library: string): void {
+  /** `options.strategy` has the options of `keepMajority`. Without it, the release's default applies. */
+  start(nodeId: string, library: string, options: object = { strategy: {} }): void {
     const { seeds } = this
     const label = `${nodeId}${++this.#starts} (${library === CURRENT ? 'current' : 'released'})`
     const given = { library, label, journal: this.#journal, entities: ENTITIES }
@@ -65,7 +67,7 @@ class Service {
     const transport = library === CURRENT ? 'auto' : 'net'
     const child = fork(
       new URL('service.mjs', import.meta.url),
-      [JSON.stringify({ ...given, ...place, transport })],
+      [JSON.stringify({ ...given, ...place, transport, ...options })],
       {
         execArgv: ['--no-warnings'],
       },
@@ -77,6 +79,22 @@ class Service {
     const { child } = this.#processes.get(nodeId)!
     child.send('leave')
     await once(child, 'exit')
+  }
+
+  /** Resolves with the error with which the process has failed to join. */
+  async refusal(nodeId: string): Promise<string | undefined> {
+    await once(this.#processes.get(nodeId)!.child, 'exit')
+    return this.entries.findLast(({ type }) => type === 'refused')?.error
+  }
+
+  basis(): Promise<string> {
+    return this.#ask('basis')
+  }
+
+  async lostWrites(): Promise<readonly Entry[]> {
+    const saved = this.entries.filter(({ type }) => type === 'saved')
+    const lists = await this.#ask<readonly string[][]>('read')
+    return saved.filter(({ entity, item }) => !lists[entity]?.includes(item))
   }
 
   /** Kills the coordinator, and starts it again with the same library, which it returns. */
@@ -109,11 +127,6 @@ class Service {
     }
   }
 
-  /** The items of each entity. */
-  read(): Promise<readonly string[][]> {
-    return this.#ask('read')
-  }
-
   async #ask<T>(question: string): Promise<T> {
     const [first] = this.#processes.values()
     first!.child.send(question)
@@ -137,7 +150,7 @@ function outOfTurn(steps: readonly Entry[]): readonly (readonly [Entry, Entry])[
   })
 }
 
-test(`an upgrade from ${PREVIOUS_RELEASE.version} and back loses no save, and keeps one owner`, {
+test.concurrent(`an upgrade from ${PREVIOUS_RELEASE.version} and back loses no save, and keeps one owner`, {
   timeout: 10 * STEP_TIMEOUT_MS,
 }, async ({ expect, skip, onTestFinished }) => {
   const { commit } = PREVIOUS_RELEASE
@@ -160,12 +173,52 @@ test(`an upgrade from ${PREVIOUS_RELEASE.version} and back loses no save, and ke
     }
 
   const { entries } = service
-  const lists = await service.read()
   const of = (...types: Entry['type'][]) => entries.filter(({ type }) => types.includes(type))
-  expect(of('saved').filter(({ entity, item }) => !lists[entity]?.includes(item))).toEqual([])
+  expect(await service.lostWrites()).toEqual([])
   expect(outOfTurn(of('tick'))).toEqual([])
   expect(outOfTurn(of('locked', 'unlocking'))).toEqual([])
   expect(killed).toEqual([released, CURRENT])
   expect(of('closed').map(({ reason }) => reason)).toEqual(Array(2 * NODE_IDS.length).fill('left'))
   expect(of('tick').some(({ label }) => label.includes('current'))).toBe(true)
 })
+
+test.concurrent.for(['a stop of all nodes', 'two rolls'])(
+  `a cluster with the defaults of ${PREVIOUS_RELEASE.version} refuses a new node, and loses no save in %s`,
+  { timeout: 10 * STEP_TIMEOUT_MS },
+  async (way, { expect, skip, onTestFinished }) => {
+    const { commit } = PREVIOUS_RELEASE
+    skip(!hasCommit(commit), `the git history lacks ${commit}: run "git fetch --unshallow"`)
+    const released = buildRelease(commit)
+    const addresses = (await reservePorts(NODE_IDS.length)).map((port) => `127.0.0.1:${port}`)
+    const service = new Service(addresses)
+    onTestFinished(() => service.close())
+    const defaults = { seeds: addresses.slice(0, 1) }
+    const roll = async (library: string, options: object) => {
+      for (const nodeId of NODE_IDS.toReversed()) {
+        await service.stop(nodeId)
+        service.start(nodeId, library, { ...defaults, ...options })
+        await service.works()
+      }
+    }
+    for (const nodeId of NODE_IDS) service.start(nodeId, released, defaults)
+    await service.works()
+    await service.stop('c')
+    service.start('c', CURRENT, defaults)
+    expect(await service.refusal('c')).toMatch(/stop all nodes.*first roll/)
+    service.start('c', released, defaults)
+    await service.works()
+
+    if (way === 'two rolls') {
+      const first = { failoverAfterMs: 20_000, rejoin: true, compatibilityCheck: 'warn' }
+      await roll(released, { strategy: { stableAfterMs: 600_000 }, ...first })
+      await expect.poll(() => service.basis()).toBe('quorum')
+      await roll(CURRENT, {})
+    } else {
+      for (const nodeId of NODE_IDS) await service.stop(nodeId)
+      for (const nodeId of NODE_IDS) service.start(nodeId, CURRENT, defaults)
+      await service.works()
+    }
+    expect(await service.lostWrites()).toEqual([])
+    expect(outOfTurn(service.entries.filter(({ type }) => type === 'tick'))).toEqual([])
+  },
+)

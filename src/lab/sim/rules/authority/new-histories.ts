@@ -1,6 +1,6 @@
 /**
  * Checks that the ground truth supports the reason for each new history (A7, "check 2" in messages). Also
- * checks G2: once every seed has stored a record and no disk is lost, only an override or an explicit timeout
+ * checks G2: once every seed has stored a record and no disk is lost, only an override
  * starts another. A history is one unbroken sequence of authority records. See docs/internals/rules.md.
  */
 import { type Address, sameAddress } from '../../../../core/model/address.js'
@@ -56,12 +56,7 @@ export class HistoriesHaveReasons implements ServiceRule {
       ...votes.filter((vote) => vote.record.history.id === id).map(({ atMs }) => atMs),
     )
     const what = `${recordText(record)} starts a history (${reason})`
-    if (
-      this.histories.size > 1 &&
-      reason !== 'override' &&
-      reason !== 'timeout' &&
-      this.doesG2Apply(startedMs)
-    )
+    if (this.histories.size > 1 && reason !== 'override' && this.doesG2Apply(startedMs))
       throw new Violation('oneHistory', `G2: ${what}, although every seed holds a record\n${sim.describe()}`)
     const objection = this.objectionTo(record, startedMs)
     if (objection !== undefined)
@@ -80,7 +75,7 @@ export class HistoriesHaveReasons implements ServiceRule {
   /** Returns why the history's stated reason is unjustified, or undefined if it is justified. */
   private objectionTo({ history, voters }: AuthorityRecord, startedMs: number): string | undefined {
     const { sim, plan, byUid, hasOverridden } = this.processes
-    const { arbiter, explicitFoundAlone, foundAloneAfterMs } = plan.settings
+    const { arbiter } = plan.settings
     if (arbiter) return this.histories.size > 1 ? 'the arbiter already holds one' : undefined
     const starter = sim.nodes.find(({ uid }) => uid === history.startedBy) as SimNode
     const refuses = ({ port }: Address) =>
@@ -95,12 +90,10 @@ export class HistoriesHaveReasons implements ServiceRule {
           : `a member holds ${recordText(heldRecords[0])}`
       case 'lostVoters':
         return this.objectionToLoss(heldRecords, starter, voters, refuses)
-      case 'timeout':
-        return explicitFoundAlone && foundAloneAfterMs > 0 ? undefined : 'foundAloneAfterMs is not explicit'
       case 'override':
         return hasOverridden ? undefined : 'no operator asked for it'
-      case 'upgrade':
-        return 'no member ran without leases'
+      default:
+        return 'only stored records have that reason'
     }
   }
 

@@ -6,11 +6,6 @@ import type { AuthorityRecord, Voter } from '../../../../services/authority/prot
 import type { Plan } from '../../plan/plan.js'
 import { quorumOf, REFEREE } from '../partition-survivors.js'
 
-/** Whether exclusive work runs under leases, so that G1 to G3 apply. */
-export function usesLeases({ settings }: Plan): boolean {
-  return settings.arbiter || !['manual', 'unsafeAutoDown', 'leaseMajority'].includes(settings.strategy)
-}
-
 /** A joint record, which lists the old and the new voters, needs a quorum of both sets. */
 export function hasQuorum(
   plan: Plan,

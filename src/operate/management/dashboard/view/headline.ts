@@ -116,8 +116,8 @@ function authorityWait({ explanation }: ClusterView): Headline | undefined {
   const subject =
     wait.reason === 'arbiter' ? 'the arbiter' : names(missing, wait.missingCount) || 'other nodes'
   if (wait.reason === 'voterChange') return plain('alarm', `A change of voters is waiting for ${subject}`)
-  const work = wait.reason === 'newerState' ? 'Persisted units' : 'Units, locks and elections'
-  return plain('alarm', `${work} are waiting for ${subject}`)
+  if (wait.cause === 'noDisk') return plain('alarm', 'Units, locks and elections need a dataDir on the seeds')
+  return plain('alarm', `Units, locks and elections are waiting for ${subject}`)
 }
 
 /** Reports resource and storage problems of the serving node. */
