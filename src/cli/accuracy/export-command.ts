@@ -12,12 +12,14 @@ import { EXIT } from '../exit.js'
 import { expectFolder } from '../expect-folder.js'
 import { printCodedFailure } from '../failure.js'
 import { linePrinter } from '../line-printer.js'
+import type { ZeroMeaning } from '../../lab/accuracy/trace/zero-round-trips.js'
 import { whole } from '../whole.js'
-import { scenariosIn, TRACE_HELP } from './flags.js'
+import { scenariosIn, TRACE_HELP, zeroRttOption } from './flags.js'
 
 interface ExportFlags {
   readonly trace?: string
   readonly allowTruncated: boolean
+  readonly zeroRtt?: ZeroMeaning
   readonly scenario?: readonly (string | CustomScenario)[]
   readonly case?: number
   readonly seed: number
@@ -29,6 +31,7 @@ export function exportCommand(): Command {
     .description('write the heartbeats of a trace or an engine A scenario as CSV')
     .addOption(new Option('--trace <file>', TRACE_HELP).conflicts(['scenario', 'case', 'seed']))
     .option('--allow-truncated', 'accept a truncated file', false)
+    .addOption(zeroRttOption().conflicts('scenario'))
     .option('--scenario <id>', 'an engine A scenario, such as S5a, or a scenario file', scenariosIn)
     .option('--case <number>', 'case of the scenario, starting at 1', whole)
     .option('--seed <number>', 'random seed', whole, 1)

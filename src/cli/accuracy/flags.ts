@@ -1,13 +1,14 @@
 /** Parses and validates the flags of `skein accuracy` and its subcommands before anything runs. */
 import { accessSync, existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CustomScenario } from '../../lab/accuracy/custom/scenario.js'
 import { readScenarioFile } from '../../lab/accuracy/custom/scenario-file.js'
 import { ACCURACY_LIMITS } from '../../lab/accuracy/limits.js'
 import type { Selection } from '../../lab/accuracy/replay/candidates.js'
 import type { EngineName } from '../../lab/accuracy/result.js'
 import { SCENARIOS, type ScenarioId } from '../../lab/accuracy/scenarios.js'
+import { ZERO_MEANINGS } from '../../lab/accuracy/trace/zero-round-trips.js'
 import { nearest } from '../../options/nearest.js'
 import { expectFolder } from '../expect-folder.js'
 import { whole } from '../whole.js'
@@ -90,10 +91,17 @@ export async function detectorsNamed(
   }
 }
 
+export function zeroRttOption(): Option {
+  return new Option(
+    '--zero-rtt <meaning>',
+    'what a round trip of 0 means in a CSV file (default: what the file shows)',
+  ).choices(ZERO_MEANINGS)
+}
+
 /** Adds the output flags. */
 export function withOutputs(command: Command): Command {
   return command
-    .option('--json', 'print one JSON object per result', false)
+    .option('--json', 'print one JSON object per result; the last also has the conclusion', false)
     .option('--csv <file.csv>', 'write one CSV row per result')
     .option('--report <file.html>', 'write a self-contained HTML report with all curves')
 }

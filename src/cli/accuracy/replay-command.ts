@@ -1,7 +1,8 @@
 /** Defines `skein accuracy replay`, which runs detectors on a trace of the user's network. */
 import { Command } from 'commander'
+import type { ZeroMeaning } from '../../lab/accuracy/trace/zero-round-trips.js'
 import { accuracy } from './accuracy.js'
-import { DETECTORS_HELP, detectorsNamed, expectOutputs, namesIn, TRACE_HELP, withOutputs } from './flags.js'
+import { DETECTORS_HELP, detectorsNamed, expectOutputs, namesIn, TRACE_HELP, withOutputs, zeroRttOption } from './flags.js'
 import { detectorNames } from './run-job.js'
 
 interface ReplayFlags {
@@ -9,6 +10,7 @@ interface ReplayFlags {
   readonly detectors?: readonly string[]
   readonly allowTruncated: boolean
   readonly oneClock: boolean
+  readonly zeroRtt?: ZeroMeaning
   readonly json: boolean
   readonly csv?: string
   readonly report?: string
@@ -25,8 +27,9 @@ export function replayCommand(): Command {
       'send and arrival times use the same clock, so their difference is the delay',
       false,
     )
+    .addOption(zeroRttOption())
   return withOutputs(command).action(async function (this: Command, flags: ReplayFlags) {
-    const { trace, allowTruncated, oneClock, json, csv, report } = flags
+    const { trace, allowTruncated, oneClock, zeroRtt, json, csv, report } = flags
     expectOutputs(this, flags, [trace])
     const { detectors, modules } = await detectorsNamed(this, flags.detectors)
     const { A: replayed } = detectors === undefined ? { A: [] } : await detectorNames()
@@ -35,7 +38,7 @@ export function replayCommand(): Command {
       this.error(
         `error: ${protocol} is a membership protocol and cannot replay a trace. Choose from ${replayed.join(', ')}`,
       )
-    const job = { name: trace, trace, detectors, modules, allowTruncated, oneClock }
+    const job = { name: trace, trace, detectors, modules, allowTruncated, oneClock, zeroRtt }
     process.exitCode = await accuracy([job], {
       json,
       details: true,

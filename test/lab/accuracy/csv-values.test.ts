@@ -80,6 +80,38 @@ describe('one-way CSV', () => {
   })
 })
 
+describe('a round trip of 0', () => {
+  const file = (rtts: readonly unknown[]) =>
+    Buffer.from(['time_s,rtt_ms', ...rtts.map((rtt, i) => `${1_770_000_000 + i},${rtt}`)].join('\n'))
+  function lost(rtts: readonly unknown[], meaning?: 'answer' | 'loss'): number {
+    const decoder = new TraceDecoder(meaning)
+    decoder.push(file(rtts))
+    return decoder.finish(false).links[0]!.arrivedMs.filter((ms) => ms === LOST).length
+  }
+
+  it.each([
+    ['most values are 0', [0, 0, 1, 0, 3, 0, 0], 0],
+    ['all values are 0', [0, 0, 0, 0], 0],
+    ['the others are as small', [1, 2, 0, 1, 1, 0, 2], 0],
+    ['whole numbers have a decimal place', ['1.0', '0.0', '2.0', '1.0'], 0],
+    ['losses are written in another way', [3, 0, '', 4, -1, 3], 2],
+    ['the others are far from it', [21, 0, 24, 20, 0, 22], 2],
+    ['the others are small, but precise', [0.412, 0, 0.398, 0.405], 1],
+  ])('follows the file if %s', (_, rtts, losses) => {
+    expect(lost(rtts)).toBe(losses)
+  })
+
+  it.each([
+    ['the others are neither near nor far', [4, 0, 5, 4, 6], 1],
+    ['the others are far, but few', [0, 0, 40, 0, 0, 25], 4],
+    ['the clock has coarse ticks', [15, 16, 0, 31, 16], 1],
+    ['the zeros form one long run', [1, 2, 1, 1, 0, 0, 0, 0, 0, 1, 2, 1], 5],
+  ])('needs the flag if %s', (_, rtts, zeros) => {
+    expect(() => lost(rtts)).toThrow('Pass --zero-rtt answer or --zero-rtt loss')
+    expect([lost(rtts, 'answer'), lost(rtts, 'loss')]).toEqual([0, zeros])
+  })
+})
+
 describe('round-trip CSV', () => {
   const START_MS = Date.UTC(2026, 0, 1)
 

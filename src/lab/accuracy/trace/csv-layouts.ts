@@ -89,14 +89,14 @@ function roundTrips([column, unitUs]: Column, [rttColumn, rttUnitUs]: Column): C
         ? isoTimeUs(time, column)
         : numericTimeUs(numbers.decimal(time, column), unitUs)
       const rttUs = (rttUnitUs ?? 1e3) * roundTrip(rtt, rttColumn, numbers)
-      return [rowIndex, sentUs, rttUs > 0 ? sentUs + Math.round(rttUs) : Number.NaN]
+      return [rowIndex, sentUs, rttUs >= 0 ? sentUs + Math.round(rttUs) : Number.NaN]
     },
   }
 }
 
-/** Returns 0 for a missing value. Unlike a timestamp, a duration is precise enough with an exponent. */
+/** Returns NaN for a missing value. Unlike a timestamp, a duration is precise enough with an exponent. */
 function roundTrip(cell: string, column: string, numbers: CsvNumbers): number {
-  if (NO_VALUE.test(cell)) return 0
+  if (NO_VALUE.test(cell)) return Number.NaN
   return SCIENTIFIC.test(cell) ? Number(cell.replace(',', '.')) : numbers.decimal(cell, column)
 }
 

@@ -18,6 +18,7 @@ import { readIntegers } from './read-integers.js'
 import type { Caveats } from './reader.js'
 import { SummaryRows } from './summary-rows.js'
 import type { LinkTrace } from './trace.js'
+import { withZerosRead, type ZeroMeaning } from './zero-round-trips.js'
 
 export const CSV_HEADING = ONE_WAY.columns.join()
 /** Optional columns that identify and describe a link. */
@@ -150,15 +151,17 @@ export class CsvRows {
   }
 
   /** Applies the rules that need all rows. `links` are in order of their first row. Throws `BadText`. */
-  finish(links: readonly LinkTrace[], caveats: Caveats): LinkTrace[] {
+  finish(links: readonly LinkTrace[], caveats: Caveats, zeroRtt: ZeroMeaning | undefined): LinkTrace[] {
     this.#numbers.finish()
     const seen = [...this.#links.values()]
     if (this.layout.lacksRttUnit === true) caveats.assumptions.add(RTT_ASSUMPTION)
     for (const name of this.#usedLossColumns)
       caveats.assumptions.add(`Counted the probes that the column ${name} marks as failed as lost.`)
     const others = seen.map((link) => link.others)
-    if (this.layout.isRoundTrip)
-      return numberProbes(links, others, this.layout, this.#resolutionUs / 1000, caveats)
+    if (this.layout.isRoundTrip) {
+      const probes = withZerosRead(links, zeroRtt, caveats)
+      return numberProbes(probes, others, this.layout, this.#resolutionUs / 1000, caveats)
+    }
     for (const [i, { intervalMs }] of seen.entries()) if (intervalMs > 0) checkInterval(links[i]!)
     return links.map(withLossMarkers)
   }

@@ -12,6 +12,7 @@ import { LineSplitter } from './line-splitter.js'
 import { PING_COMMANDS } from './ping-lines.js'
 import { medianGap } from './probe-times.js'
 import { readIntegers } from './read-integers.js'
+import type { ZeroMeaning } from './zero-round-trips.js'
 import type { Caveats, ToolBeat, ToolRows } from './reader.js'
 import { toolRowsUnder } from './tool-rows.js'
 import { LinkBuilder, type LinkInfo, type Trace, withCommonIntervals, withUsualInterval } from './trace.js'
@@ -49,6 +50,8 @@ export class TraceDecoder {
   private pauseCount = 0
   private isEnded = false
 
+  constructor(private readonly zeroRtt?: ZeroMeaning) {}
+
   push(chunk: Uint8Array): void {
     this.readLines(chunk)
   }
@@ -83,7 +86,7 @@ export class TraceDecoder {
     try {
       const isPing = this.tool?.timing === 'round trips'
       const own = isPing ? links.map((link) => withUsualInterval(link, medianGap(link.sentMs))) : links
-      const complete = withCommonIntervals(this.csv?.finish(links, caveats) ?? own)
+      const complete = withCommonIntervals(this.csv?.finish(links, caveats, this.zeroRtt) ?? own)
       const { assumptions, doubts } = caveats
       return {
         title: '',

@@ -8,6 +8,7 @@ import { TraceDecoder, truncated } from './decode-trace.js'
 import { TraceEncoder, type TraceHeader } from './encode-trace.js'
 import { TRACE_LIMITS } from './limits.js'
 import type { LinkInfo, LinkTrace, Trace } from './trace.js'
+import type { ZeroMeaning } from './zero-round-trips.js'
 
 const compress = promisify(gzip)
 /** Magic numbers in hex: gzip, pcap (both byte orders and precisions) and pcapng. */
@@ -121,15 +122,17 @@ export interface ReadTraceOptions {
   readonly allowTruncated?: boolean
   /** Treats send and arrival times as readings of one clock. Default: false. */
   readonly oneClock?: boolean
+  /** What a round trip of 0 means in a CSV file. Default: what the file shows. */
+  readonly zeroRtt?: ZeroMeaning | undefined
 }
 
 /** Reads a trace in any supported format, gzipped or not. Throws `ERR_SKEIN_TRACE` with the file name. */
 export async function readTraceFile(
   path: string,
-  { allowTruncated = false, oneClock = false }: ReadTraceOptions = {},
+  { allowTruncated = false, oneClock = false, zeroRtt }: ReadTraceOptions = {},
 ): Promise<Trace> {
   try {
-    const trace = await decodeFile(path, allowTruncated)
+    const trace = await decodeFile(path, new TraceDecoder(zeroRtt), allowTruncated)
     return oneClock ? { ...trace, links: trace.links.map(onOneClock) } : trace
   } catch (cause) {
     throw fileError(path, cause)
@@ -144,8 +147,7 @@ function onOneClock(link: LinkTrace): LinkTrace {
   )
 }
 
-async function decodeFile(path: string, allowTruncated: boolean): Promise<Trace> {
-  const decoder = new TraceDecoder()
+async function decodeFile(path: string, decoder: TraceDecoder, allowTruncated: boolean): Promise<Trace> {
   const { head, input } = await openAndPeek(path)
   if (CAPTURE_HEAD.test(head)) {
     input.destroy()
