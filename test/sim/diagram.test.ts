@@ -92,6 +92,26 @@ describe('space-time diagram', () => {
     ])
   })
 
+  it('keeps crowded and long labels apart, and within the page', () => {
+    const acts = ['up', 'exiting', 'removed', 'downUnreachable'].flatMap((what) =>
+      [0, 990, 1000, 2000].map((atMs) => ({ atMs, kind: 'leader' as const, by: '1', on: ['1'], what })),
+    )
+    const faults = [3, 40, 400].flatMap((length) => {
+      const fault = { ...PARTITION.faults[0]!, nodes: Array.from({ length }, (_, i) => i + 1) }
+      return [0, 400, 1990].map((fromMs) => ({ fault, fromMs, toMs: fromMs + 10 }))
+    })
+    const svg = drawDiagram({ ...RECORDING, acts, faults }, { fromMs: 0, toMs: 2000 })
+    const labels = [...svg.matchAll(/class="label halo" x="(\d+)" y="(\d+)">(.*?)</g)].map(
+      ([, x, y, text]) => ({ left: Number(x), right: Number(x) + 6 * text!.length, y: Number(y) }),
+    )
+    expect(labels).toHaveLength(9 + 4 * 3)
+    expect(labels.filter(({ left, right }) => left < 0 || right > 1280)).toEqual([])
+    const overlapping = labels.filter((a) =>
+      labels.some((b) => a !== b && Math.abs(a.y - b.y) < 12 && a.left < b.right && b.left < a.right),
+    )
+    expect(overlapping).toEqual([])
+  })
+
   it('marks the violation, and escapes its text', () => {
     const svg = drawDiagram(RECORDING, { fromMs: 0, toMs: 2000 })
     expect(svg).toContain('oneHolder at 1.5 s: first line</text>')

@@ -1,12 +1,17 @@
 /** Draws a recording as a self-contained SVG, with time from left to right and a lane per node. */
 import type { Uid } from '../../../core/model/address.js'
 import type { Fault } from '../plan/plan.js'
-import { LANE_HEIGHT, type Lane, LEFT, lanesOf, pack, RIGHT, rowsOf, Scale } from './lanes.js'
+import { CHARACTER_WIDTH, type Label, type Placed, rowsOfLabels, withoutRepeats } from './labels.js'
+import { type Lane, LEFT, lanesOf, RIGHT, rowsOf, Scale } from './lanes.js'
 import type { Act, Life, PeerView, Recording, Span } from './recording.js'
 import { legend, type Mark, STYLE } from './style.js'
 
 const WIDTH = RIGHT + 20
 const FAULT_HEIGHT = 18
+/** The height of a lane without the rows of labels below it. */
+const LANE_HEIGHT = 44
+const LABEL_HEIGHT = 13
+const VIOLATION_LINE_HEIGHT = 16
 const STATUS_HEIGHT = 16
 const REACH_HEIGHT = 12
 const STATUSES = ['up', 'leaving', 'exiting', 'weaklyUp', 'joining', 'down'] as const
@@ -22,23 +27,28 @@ const IN_LANES: ReadonlySet<Fault['kind']> = new Set([
   'pause',
   'block',
 ])
-/** The approximate width of one character in a label. */
-const CHARACTER_WIDTH = 5.6
 
 export function drawDiagram(recording: Recording, window: Span): string {
   const scale = new Scale({ fromMs: window.fromMs, toMs: Math.max(window.toMs, window.fromMs + 1) })
   const lanes = lanesOf(recording, scale)
   const rows = rowsOf(lanes)
   const shown = recording.faults.filter((f) => !IN_LANES.has(f.fault.kind) && scale.shows(f))
-  const msOfLabel = (160 / (RIGHT - LEFT)) * (scale.window.toMs - scale.window.fromMs)
-  const faults = pack(shown, msOfLabel)
-  const faultsTop = recording.violation === undefined ? 44 : 64
+  const faults = rowsOfLabels(shown.map((f) => faultLabel(f, scale)))
+  const acts = recording.acts.filter((a) => scale.shows({ fromMs: a.atMs, toMs: a.atMs }))
+  const labels = lanes.map((lane, row) => {
+    const own = acts.filter((act) => labelRowOf(act, rows) === row)
+    return rowsOfLabels(withoutRepeats(laneLabels(lane, own, scale)))
+  })
+  const violation = violationLines(recording)
+  const faultsTop = 44 + violation.length * VIOLATION_LINE_HEIGHT
   const top = faultsTop + faults.length * FAULT_HEIGHT + 26
-  const bottom = top + lanes.length * LANE_HEIGHT
+  const tops = [top]
+  for (const { length } of labels) tops.push(tops.at(-1)! + LANE_HEIGHT + length * LABEL_HEIGHT)
+  const bottom = tops.at(-1)!
   const height = bottom + 100
   const y = (uid: Uid): number | undefined => {
     const row = rows.get(uid)
-    return row === undefined ? undefined : top + row * LANE_HEIGHT + STATUS_HEIGHT + 6
+    return row === undefined ? undefined : tops[row]! + STATUS_HEIGHT + 6
   }
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" role="img">`,
@@ -46,12 +56,19 @@ export function drawDiagram(recording: Recording, window: Span): string {
     STYLE,
     `<text class="head" x="12" y="24">${escapeText(recording.title)}</text>`,
     ...axis(scale, top, bottom),
-    ...faults.flatMap((row, i) => row.map((f) => drawFault(f, scale, faultsTop + i * FAULT_HEIGHT))),
-    ...lanes.map((lane, i) => drawLane(lane, scale, top + i * LANE_HEIGHT)),
-    ...recording.acts
-      .filter((a) => scale.shows({ fromMs: a.atMs, toMs: a.atMs }))
-      .map((a) => drawAct(a, scale, y)),
+    ...violation.map(
+      (line, i) =>
+        `<text class="bad" x="12" y="${46 + i * VIOLATION_LINE_HEIGHT}">${escapeText(line)}</text>`,
+    ),
+    ...faults.flatMap((row, i) => row.map((label) => drawFault(label, faultsTop + i * FAULT_HEIGHT))),
+    ...lanes.map((lane, i) => drawLane(lane, scale, tops[i]!)),
+    ...acts.map((act) => drawAct(act, scale, y)),
     drawViolation(recording, scale, top, bottom),
+    ...labels.flatMap((own, lane) =>
+      own.flatMap((row, i) =>
+        row.map((label) => drawLaneLabel(label, tops[lane]! + LANE_HEIGHT - 4 + i * LABEL_HEIGHT)),
+      ),
+    ),
     legend(LEFT, bottom + 26),
     '</svg>\n',
   ].join('\n')
@@ -70,23 +87,52 @@ function axis(scale: Scale, top: number, bottom: number): string[] {
   return lines
 }
 
-function drawFault({ fault, ...span }: Span & { fault: Fault }, scale: Scale, top: number): string {
-  const [from, to] = [scale.x(span.fromMs), scale.x(span.toMs)]
+function faultLabel({ fault, ...span }: Span & { fault: Fault }, scale: Scale): Label {
   const nodes = fault.nodes.map((n) => `n${n}`).join(' ')
   const others = fault.others.length === 0 ? 'the rest' : fault.others.map((n) => `n${n}`).join(' ')
-  const label = `${fault.kind}: ${nodes} ${fault.kind === 'deaf' ? '\u2190' : '|'} ${others}`
-  // Right-align a label that would overflow.
-  const overflowsRight = from + label.length * CHARACTER_WIDTH > RIGHT
-  const at = overflowsRight ? `x="${RIGHT - 3}" text-anchor="end"` : `x="${from + 4}"`
-  return `<rect class="fault" x="${from}" y="${top}" width="${width(from, to)}" height="${FAULT_HEIGHT - 4}"/><text class="small halo" ${at} y="${top + 11}">${escapeText(label)}</text>`
+  const text = `${fault.kind}: ${nodes} ${fault.kind === 'deaf' ? '\u2190' : '|'} ${others}`
+  return { text, from: scale.x(span.fromMs), to: scale.x(span.toMs) }
+}
+
+function drawFault(label: Placed, top: number): string {
+  const { from, to } = label
+  return `<rect class="fault" x="${from}" y="${top}" width="${width(from, to)}" height="${FAULT_HEIGHT - 4}"/>${drawLabel(label, top + 11)}`
+}
+
+/** A decision is labelled at the node that made it, and any other act at its target. */
+function labelRowOf({ kind, by, on }: Act, rows: ReadonlyMap<Uid, number>): number | undefined {
+  const targets = kind === 'decision' ? [] : on
+  return [...targets, by].map((uid) => rows.get(uid)).find((row) => row !== undefined)
+}
+
+function laneLabels({ lives }: Lane, acts: readonly Act[], scale: Scale): Label[] {
+  const at = (text: string, atMs: number): Label => ({ text, from: scale.x(atMs), to: scale.x(atMs) })
+  return [
+    ...acts.map(({ what, atMs }) => at(what, atMs)),
+    ...lives.flatMap((life) => (endsWithin(life, scale) ? at(life.end!, life.toMs) : [])),
+  ]
+}
+
+function endsWithin({ end, toMs }: Life, scale: Scale): boolean {
+  return end !== undefined && scale.shows({ fromMs: toMs, toMs })
+}
+
+/** Covers the lines that cross the label. A tick shows the time, unless the text had to move over it. */
+function drawLaneLabel(label: Placed, top: number): string {
+  const tick = label.x > label.from ? `<path class="tick" d="M${label.from} ${top}v11"/>` : ''
+  const paper = `<rect class="paper" x="${label.x}" y="${top}" width="${round(label.text.length * CHARACTER_WIDTH)}" height="${LABEL_HEIGHT}"/>`
+  return paper + tick + drawLabel(label, top + 10)
+}
+
+function drawLabel({ text, x }: Placed, y: number): string {
+  return `<text class="label halo" x="${x}" y="${y}">${escapeText(text)}</text>`
 }
 
 function drawLane({ nodeId, lives }: Lane, scale: Scale, top: number): string {
   return [
     `<text x="12" y="${top + 15}">${escapeText(nodeId)}</text>`,
     `<text class="small" x="12" y="${top + 28}" opacity=".7">:${lives.map((life) => life.port).at(-1)}</text>`,
-    // Earlier incarnations are drawn last, so that their end labels stay on top.
-    ...lives.toReversed().map((life) => drawLife(life, scale, top)),
+    ...lives.map((life) => drawLife(life, scale, top)),
   ].join('\n')
 }
 
@@ -102,10 +148,7 @@ function drawLife(life: Life, scale: Scale, top: number): string {
     parts.push(`<line class="process" x1="${from}" x2="${to}" y1="${lineY}" y2="${lineY}"/>`)
     if (life.fromMs > scale.window.fromMs)
       parts.push(`<line class="process" x1="${from}" x2="${from}" y1="${lineY - 4}" y2="${lineY + 4}"/>`)
-    if (life.end !== undefined && life.toMs >= scale.window.fromMs)
-      parts.push(
-        `<path class="end" d="M${to - 4} ${lineY - 4}l8 8m0-8l-8 8"/><text class="small halo" x="${to + 7}" y="${lineY + 4}">${escapeText(life.end)}</text>`,
-      )
+    if (endsWithin(life, scale)) parts.push(`<path class="end" d="M${to - 4} ${lineY - 4}l8 8m0-8l-8 8"/>`)
   }
   for (const halt of life.halts) {
     if (!scale.shows(halt)) continue
@@ -151,22 +194,22 @@ function drawAct(act: Act, scale: Scale, y: (uid: Uid) => number | undefined): s
   })
   if (from !== undefined && act.kind === 'decision') lines.push(`<path d="M${x - 6} ${from}l6-6l6 6l-6 6z"/>`)
   if (from !== undefined && act.kind === 'operator') lines.push(`<path d="M${x - 5} ${from + 4}l5-9l5 9z"/>`)
-  const at = act.kind === 'decision' ? from : (targets[0] ?? from)
-  if (at === undefined) return ''
-  const overflowsRight = x + 9 + act.what.length * CHARACTER_WIDTH > RIGHT
-  // Decisions are labelled in the upper band, and the leader's actions in the lower.
-  const lift = act.kind === 'decision' ? -9 : 3
-  const label = `<text class="small halo" x="${overflowsRight ? x - 8 : x + 8}" y="${at + lift}"${overflowsRight ? ' text-anchor="end"' : ''}>${escapeText(act.what)}</text>`
-  return `<g class="${act.kind} act">${lines.join('')}</g>${label}`
+  return `<g class="${act.kind} act">${lines.join('')}</g>`
+}
+
+/** Wraps the first line of the violation. Its font is 1.2 times as wide as a label's. */
+function violationLines({ violation }: Recording): string[] {
+  if (violation === undefined) return []
+  const { atMs, rule, detail } = violation
+  const columns = Math.floor((RIGHT - 12) / (1.2 * CHARACTER_WIDTH))
+  const text = `${rule} at ${round(atMs / 1000)} s: ${detail.split('\n')[0]}`
+  return text.match(new RegExp(`\\S.{0,${columns - 1}}(?= |$)|\\S{${columns}}`, 'g')) ?? []
 }
 
 function drawViolation({ violation }: Recording, scale: Scale, top: number, bottom: number): string {
   if (violation === undefined) return ''
-  const { atMs, rule, detail } = violation
-  const [first = ''] = detail.split('\n')
-  const text = `<text class="bad" x="12" y="46">${escapeText(`${rule} at ${round(atMs / 1000)} s: ${first}`)}</text>`
-  const x = scale.x(atMs)
-  return `${text}<line class="violation" x1="${x}" x2="${x}" y1="${top - 6}" y2="${bottom}"/>`
+  const x = scale.x(violation.atMs)
+  return `<line class="violation" x1="${x}" x2="${x}" y1="${top - 6}" y2="${bottom}"/>`
 }
 
 function width(from: number, to: number): number {

@@ -5,7 +5,6 @@ import type { Life, Recording, Span } from './recording.js'
 /** The horizontal extent of the lanes. */
 export const LEFT = 96
 export const RIGHT = 1260
-export const LANE_HEIGHT = 46
 
 /** One row, with incarnations of one node that do not overlap in time. */
 export interface Lane {
@@ -52,18 +51,4 @@ export function lanesOf({ lives }: Recording, scale: Scale): readonly Lane[] {
 /** The row of each incarnation that is shown. */
 export function rowsOf(lanes: readonly Lane[]): ReadonlyMap<Uid, number> {
   return new Map(lanes.flatMap(({ lives }, row) => lives.map(({ uid }) => [uid, row] as const)))
-}
-
-/** Packs spans into rows without overlap. Each takes at least `widthMs`. */
-export function pack<T extends Span>(spans: readonly T[], widthMs: number): readonly (readonly T[])[] {
-  const rows: T[][] = []
-  for (const span of spans.toSorted((a, b) => a.fromMs - b.fromMs)) {
-    const free = rows.find((row) => {
-      const last = row.at(-1)
-      return last !== undefined && Math.max(last.toMs, last.fromMs + widthMs) <= span.fromMs
-    })
-    if (free === undefined) rows.push([span])
-    else free.push(span)
-  }
-  return rows
 }

@@ -23,10 +23,11 @@ function variables(mode: 0 | 1): string {
 }
 
 export const STYLE = `<style>
-svg{${variables(0)};background:var(--paper);font:12px system-ui,sans-serif}
+svg{${variables(0)};background:var(--paper);font:12px system-ui,sans-serif;max-width:100%;height:auto}
 @media(prefers-color-scheme:dark){svg{${variables(1)}}}
 text{fill:var(--ink)}
-.small{font-size:10px}.head{font-size:15px;font-weight:600}.bad{fill:var(--unreachable);font-weight:600}
+.small{font-size:10px}.head{font-size:15px;font-weight:600}
+.label{font:10px monospace}.bad{fill:var(--unreachable);font:600 12px monospace}.paper{fill:var(--paper)}.tick{stroke:var(--ink)}
 .halo{stroke:var(--paper);stroke-width:3px;paint-order:stroke}
 .grid{stroke:var(--faint);stroke-width:1}.frame{fill:none;stroke:var(--faint)}
 .process{stroke:var(--ink);stroke-width:2}.end{stroke:var(--ink);stroke-width:2;fill:none}
