@@ -35,6 +35,8 @@ describe('skein accuracy', () => {
     expect(new Set(results.map(({ detector }) => detector))).toEqual(new Set(['fixed', 'phi-akka']))
     expect(new Set(results.map(({ scenario }) => scenario))).toEqual(new Set(['S5a']))
     expect(readFileSync(report, 'utf8')).toContain('"scenario":"S5a"')
+    const { sentences } = results.at(-1)!['conclusion'] as { sentences: string[] }
+    expect(readFileSync(report, 'utf8')).toContain(JSON.stringify(sentences))
     const again = await accuracy(...flags)
     expect(again.lines).toEqual(first.lines)
   })
@@ -56,16 +58,15 @@ describe('skein accuracy', () => {
     )
   })
 
-  it('replays a trace and ends with a recommendation', async () => {
+  it('replays a trace and begins with a recommendation', async () => {
     const trace = join(folder, 'own.csv')
     const beats = Array.from({ length: 2000 }, (_, i) => `${i},${i * 1e5},${i * 1e5 + 200 + (i % 7)}`)
     writeFileSync(trace, ['seq,send_us,recv_us', ...beats].join('\n'))
     const { code, lines } = await accuracy('replay', '--trace', trace, '--detectors', 'fixed')
     expect(code).toBe(0)
-    expect(lines[0]).toBe('trace  recorded by you (replayed, one observer)')
-    expect(lines[2]).toMatch(/^ +fixed /)
+    expect(lines[lines.indexOf('trace  recorded by you (replayed, one observer)') + 2]).toMatch(/^ +fixed /)
     expect(lines.join('\n')).toMatch(/exclude the link's minimum delay.*--one-clock/)
-    expect(lines.slice(-5, -1)).toEqual([
+    expect(lines.slice(1, 5)).toEqual([
       expect.stringContaining("keep skein's defaults"),
       expect.stringContaining('a threshold of 2.9 s'),
       expect.stringMatching(/detection time.*mean 3\.0\d s/),
@@ -78,8 +79,9 @@ describe('skein accuracy', () => {
     const probes = Array.from({ length: 2000 }, (_, i) => `${i / 10},${i % 200 > 190 ? '' : 5}`)
     writeFileSync(trace, ['time,rtt', ...probes].join('\n'))
     const { lines } = await accuracy('replay', '--trace', trace, '--detectors', 'skein')
+    const [headings, ...rows] = lines.slice(lines.findIndex((line) => line.includes('DETECTOR')))
     const cells = (heading: string) =>
-      lines.slice(2, 4).map((line) => line.slice(lines[1]!.indexOf(heading)).split('  ')[0])
+      rows.slice(0, 2).map((line) => line.slice(headings!.indexOf(heading)).split('  ')[0])
     expect(cells('DETECTOR')).toEqual(['skein', 'skein, advised'])
     expect(cells('THRESHOLD')).toEqual(['300 ms', '2.9 s'])
     expect(cells('FP/DAY')).toEqual([expect.stringMatching(/^\d,\d00$/), expect.stringMatching(/^< /)])
@@ -89,7 +91,7 @@ describe('skein accuracy', () => {
   it('prints a conclusion, and the tables only with --details', async () => {
     const flags = ['--quick', '--engines', 'A', '--scenarios', 'S1', '--detectors', 'fixed,bertier']
     const [short, long] = await Promise.all([accuracy(...flags), accuracy(...flags, '--details')])
-    expect(short.lines[0]).toMatch(/^Detectors, by detection time/)
+    expect(short.lines[1]).toMatch(/^Recommended: "fixed"/)
     expect([short, long].map(({ lines }) => lines.some((line) => line.includes('FP/DAY')))).toEqual([
       false,
       true,
@@ -202,10 +204,10 @@ describe('the table of results', () => {
       }),
     )
     expect(linesOf(many).slice(1, 3)).toEqual([
-      '    CASE  AT     FIXED    PHI-AKKA',
-      'S0        1/day  <2–8 s *>  12–48 s',
+      '    CASE  AT     FIXED  PHI-AKKA',
+      'S0        1/day  <4 s *>  24 s',
     ])
-    expect(linesOf(many, 30)).toContain('Not shown: phi-akka. Widen the terminal or use --detectors.')
+    expect(linesOf(many, 28)).toContain('Not shown: phi-akka. Widen the terminal or use --detectors.')
   })
 
   it('stars the protocol with significantly fewest false positives if nothing crashes', () => {

@@ -35,7 +35,10 @@ export const detection = {
 /** Retells two rows of the output's first table, which has the default settings. */
 function accuracyHeadline(text) {
   const cellsOf = (label) => {
-    const line = text.split('\n').find((line) => line.startsWith(label))
+    const line = text
+      .slice(text.indexOf('WITH DEFAULT SETTINGS'))
+      .split('\n')
+      .find((line) => line.startsWith(label))
     if (line === undefined)
       throw new Error(`the output has no row "${label}". Update the headline, then use --reuse`)
     return line.trim().split(/ {2,}/)

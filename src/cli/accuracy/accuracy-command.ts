@@ -90,7 +90,6 @@ export function accuracyCommand(): Command {
         csv,
         report,
         origin,
-        remarks: quick ? [QUICK_REMARK] : [],
       })
     })
 }
@@ -99,8 +98,6 @@ export function accuracyCommand(): Command {
 function showsOnlyShipped({ quick, details, json, csv, report, engines, detectors }: AccuracyFlags): boolean {
   return quick && !details && !json && [csv, report, engines, detectors].every((flag) => flag === undefined)
 }
-
-const QUICK_REMARK = 'This is a small sample. Run without --quick before relying on a result.'
 
 const HELP = exitHelp({
   done: 'done',

@@ -1,8 +1,11 @@
 /** Runs the accuracy benchmark and writes its results to the terminal and to files. */
 import { writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import type { Conclusion } from '../../lab/accuracy/conclusion/answer.js'
+import { conclusionOf } from '../../lab/accuracy/conclusion/conclusion.js'
+import { inputOf, settingsAnswer } from '../../lab/accuracy/conclusion/settings-answer.js'
 import { accuracyReport } from '../../lab/accuracy/report/accuracy-report.js'
-import type { AccuracyResult, Recommendation } from '../../lab/accuracy/result.js'
+import type { AccuracyResult } from '../../lab/accuracy/result.js'
 import { resultsCsv } from '../../lab/accuracy/result-csv.js'
 import { resultJson } from '../../lab/accuracy/result-json.js'
 import { SHIPPED } from '../../lab/accuracy/scenarios.js'
@@ -11,18 +14,16 @@ import { describeMachine, machineText } from '../../lab/report/machine.js'
 import { linePrinter } from '../line-printer.js'
 import { painter, wantsColours } from '../style.js'
 import { wrapText } from '../wrap-text.js'
-import { conclusionLines } from './conclusion-lines.js'
+import { conclusionLines, paragraphs, sentenceLines } from './conclusion-lines.js'
 import type { Job } from './jobs.js'
-import { measure } from './measure.js'
-import { recommendationLines } from './recommendation-lines.js'
+import { type Measured, measure } from './measure.js'
 import { resultLines } from './results-table.js'
-import { shippedLines } from './shipped-table.js'
 
 const { version } = createRequire(import.meta.url)('../../../package.json') as { version: string }
 
 export interface AccuracyOutput {
   readonly json: boolean
-  /** Prints the detailed tables before the conclusion. */
+  /** Prints the detailed tables after the conclusion. */
   readonly details: boolean
   /** Identifies the run in every JSON line and CSV row. */
   readonly origin: Pick<AccuracyResult, 'seed' | 'trace' | 'isQuick'>
@@ -30,35 +31,45 @@ export interface AccuracyOutput {
   readonly csv?: string | undefined
   /** Path of the HTML report to write. */
   readonly report?: string | undefined
-  /** Caveats to show with the results, one sentence each. */
-  readonly remarks: readonly string[]
 }
 
 /** Resolves with the exit code. A signal ends the run early with partial results. */
 export async function accuracy(
   jobs: readonly Job[],
-  { json, details, origin, csv, report, remarks }: AccuracyOutput,
+  { json, details, origin, csv, report }: AccuracyOutput,
 ): Promise<number> {
   const startedAt = new Date()
   const machine = machineText(describeMachine())
   const print = linePrinter()
   const withOrigin = (result: AccuracyResult): AccuracyResult => ({ ...result, ...origin, version })
-  const { results, recommendations, errors, exit } = await measure(jobs, (result) => {
-    if (json)
-      print(resultJson(withOrigin(result.isDefault === false ? { ...result, tdQuantilesMs: [] } : result)))
+  const printJson = (result: AccuracyResult, conclusion?: Conclusion): void =>
+    print(
+      resultJson(
+        withOrigin(result.isDefault === false ? { ...result, tdQuantilesMs: [] } : result),
+        conclusion,
+      ),
+    )
+  // Every line stays a result, so the last one waits for the conclusion.
+  let last: AccuracyResult | undefined
+  const measured = await measure(jobs, (result) => {
+    if (json && last !== undefined) printJson(last)
+    last = result
   })
-  const notes = [...remarks, ...notesOf(results)]
-  const advice = recommendations.map(recommendationLines)
-  if (!json && results.length > 0) {
-    const shipped = shippedLines(results, painter(wantsColours(process.stdout)))
-    const isTableEnough =
-      !details && shipped.length > 0 && results.every(({ scenario }) => scenario === SHIPPED.id)
-    const findings = isTableEnough
-      ? []
-      : [...resultText(results, details, recommendations), ...notes.flatMap((note) => wrapText(note))]
-    for (const line of paragraphs(findings, ...advice, shipped)) print(line)
-  }
-  if (json) for (const note of [...timingNotes(results), ...advice.flat()]) console.error(note)
+  const { results, recommendations, errors, exit } = measured
+  const conclusion = conclusionOf({
+    results,
+    recommendations,
+    isQuick: origin.isQuick,
+    isIncomplete: errors.length > 0,
+  })
+  if (json) {
+    if (last !== undefined) printJson(last, conclusion)
+    const advice = recommendations.flatMap((one) => [
+      ...inputOf(one),
+      ...sentenceLines(settingsAnswer(one, undefined)),
+    ])
+    for (const note of [...timingNotes(results), ...advice]) console.error(note)
+  } else if (conclusion !== undefined) for (const line of textOf(conclusion, measured, details)) print(line)
   if (csv !== undefined && results.length > 0) {
     writeFileSync(csv, resultsCsv(results.map(withOrigin)))
     console.error(`Wrote the results to ${csv}`)
@@ -67,51 +78,21 @@ export async function accuracy(
     const command = ['skein', ...process.argv.slice(2)].join(' ')
     const tookMs = Date.now() - startedAt.getTime()
     const run = { command, startedAt: startedAt.toISOString(), tookMs, machine }
-    writeFileSync(
-      report,
-      accuracyReport({
-        results,
-        conclusion: paragraphs(
-          shippedLines(results, painter(false)),
-          isInDoubt(recommendations) ? [] : conclusionLines(results, painter(false)),
-          ...advice,
-        ),
-        run: { ...run, notes: [...errors, ...notes] },
-      }),
-    )
+    const notes = [...errors, ...notesOf(results)]
+    writeFileSync(report, accuracyReport({ results, conclusion, run: { ...run, notes } }))
     console.error(`Wrote the report to ${report}`)
   }
   return exit
 }
 
-/** True if the losses of a trace are unknown. No detector is then named as the best. */
-function isInDoubt(recommendations: readonly Recommendation[]): boolean {
-  return recommendations.some(({ doubts }) => doubts !== undefined)
-}
-
-/** Separates the non-empty groups of lines by blank lines. */
-function paragraphs(...groups: readonly (readonly string[])[]): string[] {
-  return groups.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1)
-}
-
-/** Falls back to the tables if there is nothing to compare, for example with a single detector. */
-function resultText(
-  results: readonly AccuracyResult[],
-  details: boolean,
-  recommendations: readonly Recommendation[],
-): string[] {
+function textOf(conclusion: Conclusion, { results, recommendations }: Measured, details: boolean): string[] {
   const paint = painter(wantsColours(process.stdout))
-  const conclusion = isInDoubt(recommendations) ? [] : conclusionLines(results, paint)
-  if (!details && conclusion.length > 0)
-    return [...conclusion, 'For all figures, add --details or --report <file.html>.']
-  return [
-    ...resultLines(
-      results,
-      paint,
-      process.stdout.columns ?? Number.POSITIVE_INFINITY,
-      recommendations.flatMap(({ result, doubts }) => (doubts === undefined ? result : [])),
-    ),
-    '',
-    ...conclusion,
-  ]
+  const lines = conclusionLines(conclusion, paint, details)
+  const hasAllFigures = conclusion.best.length > 0 && results.every(({ scenario }) => scenario === SHIPPED.id)
+  if (hasAllFigures && !details) return lines
+  const advised = recommendations.flatMap(({ result, doubts }) => (doubts === undefined ? result : []))
+  const figures = details
+    ? resultLines(results, paint, process.stdout.columns ?? Number.POSITIVE_INFINITY, advised)
+    : ['For all figures, add --details or --report <file.html>.']
+  return paragraphs(lines, [...figures, ...notesOf(results).flatMap((note) => wrapText(note))])
 }

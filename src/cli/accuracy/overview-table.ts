@@ -1,6 +1,6 @@
 /** Formats detection times at an equal false-positive rate: one row per case, one column per detector. */
 
-import { countText, withinText } from '../../lab/accuracy/summary/format.js'
+import { atRateText, countText } from '../../lab/accuracy/summary/format.js'
 import type { Panel } from '../../lab/accuracy/summary/panel.js'
 import { rateOf, standingsOf } from '../../lab/accuracy/summary/standing.js'
 import type { Paint } from '../style.js'
@@ -19,10 +19,7 @@ export function overviewLines(panels: readonly Panel[], paint: Paint, columns: n
   )
   const hidden = headings.slice(shown).map((name) => name.toLowerCase())
   return [
-    paint(
-      'bold',
-      'Mean detection time (confidence interval) at an equal false-positive rate, with the best settings',
-    ),
+    paint('bold', 'Mean detection time at an equal false-positive rate, with the best settings'),
     ...lines,
     ...(hidden.length === 0
       ? []
@@ -31,12 +28,12 @@ export function overviewLines(panels: readonly Panel[], paint: Paint, columns: n
   ]
 }
 
-/** Returns the false-positive rate of the comparison, followed by each detector's interval. */
+/** Returns the false-positive rate of the comparison, followed by each detector's time. */
 function timesOf(panel: Panel, detectors: readonly string[]): string[] {
   const standings = standingsOf(panel)
   const cells = detectors.map((detector) => {
     const own = standings.find(({ series }) => series.detector === detector)
-    return own === undefined ? '' : `${withinText(own.best)}${own.isWinner ? ' *' : ''}`
+    return own === undefined ? '' : `${atRateText(own.best)}${own.isWinner ? ' *' : ''}`
   })
   return [`${countText(rateOf(panel))}/day`, ...cells]
 }

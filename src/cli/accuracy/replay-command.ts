@@ -2,7 +2,15 @@
 import { Command } from 'commander'
 import type { ZeroMeaning } from '../../lab/accuracy/trace/zero-round-trips.js'
 import { accuracy } from './accuracy.js'
-import { DETECTORS_HELP, detectorsNamed, expectOutputs, namesIn, TRACE_HELP, withOutputs, zeroRttOption } from './flags.js'
+import {
+  DETECTORS_HELP,
+  detectorsNamed,
+  expectOutputs,
+  namesIn,
+  TRACE_HELP,
+  withOutputs,
+  zeroRttOption,
+} from './flags.js'
 import { detectorNames } from './run-job.js'
 
 interface ReplayFlags {
@@ -45,7 +53,6 @@ export function replayCommand(): Command {
       csv,
       report,
       origin: { trace },
-      remarks: [],
     })
   })
 }

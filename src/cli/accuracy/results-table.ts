@@ -1,5 +1,4 @@
 /** Formats the detailed result tables. A star marks a detector that is significantly the best. */
-import { detectorNamed } from '../../detectors/catalogue.js'
 import type { AccuracyResult } from '../../lab/accuracy/result.js'
 import {
   atRateText,
@@ -20,6 +19,7 @@ import {
   widestViews,
 } from '../../lab/accuracy/summary/panel.js'
 import { rateOf, standingsOf, winnerOf } from '../../lab/accuracy/summary/standing.js'
+import { thresholdText } from '../../lab/accuracy/summary/threshold.js'
 import type { Paint } from '../style.js'
 import { tableLines } from '../table.js'
 import { wrapText } from '../wrap-text.js'
@@ -44,14 +44,17 @@ const LEGEND: readonly (readonly [shown: RegExp, text: string])[] = [
     "THRESHOLD: the detector's usual setting at this heartbeat interval. The later columns use it.",
   ],
   [/ - tuned /, '- tuned: the detector above with its best other settings.'],
-  [/ skein, advised /, 'skein, advised: skein with the recommendation below.'],
+  [/ skein, advised /, 'skein, advised: skein with the recommendation above.'],
   [/ MEAN DETECTION /, 'MEAN DETECTION: the mean time to detect a failure.'],
   [/ P50 /, 'P50, P99: the median and the 99th percentile of the detection time.'],
   [/ FP\/DAY /, 'FP/DAY: false positives (suspicions of a live peer) per day. UP TO: their 95% upper bound.'],
   [/ ACCURACY/, 'ACCURACY: the share of the time in which a live peer is trusted.'],
   [/ BYTES\/S /, 'BYTES/S, MESSAGES/S: the traffic of one node.'],
   [/< \d/, '<: no false positive was observed, so this is the upper bound.'],
-  [/(?:<=|>) \d/, '<= or >: the tested thresholds or the length of the trace allow only this bound.'],
+  [
+    /(?:<=|>) \d/,
+    '<= or >: not a mean but a bound of it, because the tested thresholds or the trace allow no more.',
+  ],
   [/\*/, '*: significantly better than all others.'],
 ]
 
@@ -140,13 +143,6 @@ function sweptTable(panel: Panel, advised: readonly AccuracyResult[]): Table {
     headings: [`AT ${countText(rateOf(panel))}/DAY`, 'WITHIN', 'THRESHOLD', ...FIGURES],
     rows: [...rows, ...advice],
   }
-}
-
-/** The threshold of a custom detector has no known unit. */
-function thresholdText({ detector, threshold }: AccuracyResult): string {
-  const { unit = '', knob } = detectorNamed(detector) ?? {}
-  if (unit === 'ms') return timeText(threshold)
-  return [knob === 'phi' ? knob : '', Number(threshold.toPrecision(4)), unit].join(' ').trim()
 }
 
 /** One row for each protocol's defaults, other intervals, tunings and ablations. */

@@ -1,4 +1,5 @@
 /** Serialises results as JSON, with the required fields first and in a fixed order. */
+import type { Answer, Conclusion } from './conclusion/answer.js'
 import type { AccuracyResult } from './result.js'
 
 /** Significant digits of a measurement. */
@@ -7,8 +8,17 @@ const DIGITS = 5
 const EXACT_DIGITS = 15
 
 /** Returns a single line. NaN becomes null. */
-export function resultJson(result: AccuracyResult): string {
-  return JSON.stringify(inOrder(result), (_, value) => (typeof value === 'number' ? rounded(value) : value))
+export function resultJson(result: AccuracyResult, conclusion?: Conclusion): string {
+  const line = {
+    ...inOrder(result),
+    conclusion: conclusion && { ...wordsOf(conclusion), further: conclusion.further.map(wordsOf) },
+  }
+  return JSON.stringify(line, (_, value) => (typeof value === 'number' ? rounded(value) : value))
+}
+
+/** Omits the tables and the plot, whose figures are in the results. */
+function wordsOf({ question, best, sentences, options }: Answer): object {
+  return { question, best, sentences, options }
 }
 
 function inOrder(result: AccuracyResult): AccuracyResult {

@@ -85,6 +85,8 @@ export interface AccuracyResult {
   readonly isQuick?: boolean
   /** Set for a user's trace. */
   readonly timing?: Timing
+  /** True if the user's trace does not show its losses. No detector is then ranked. */
+  readonly hasUnknownLosses?: boolean
   /** Identifies the case within the scenario, for example by `frozenMs` or `without`. */
   readonly parameters?: Readonly<Record<string, number | string>>
 }

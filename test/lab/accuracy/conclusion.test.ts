@@ -1,10 +1,12 @@
 /** The conclusion of a benchmark run, and the options recommended for a trace. */
 import { describe, expect, it } from 'vitest'
-import { conclusionLines } from '../../../src/cli/accuracy/conclusion-lines.js'
-import { recommendationLines } from '../../../src/cli/accuracy/recommendation-lines.js'
+import { sentenceLines } from '../../../src/cli/accuracy/conclusion-lines.js'
+import { conclusionOf } from '../../../src/lab/accuracy/conclusion/conclusion.js'
+import { inputOf, settingsAnswer } from '../../../src/lab/accuracy/conclusion/settings-answer.js'
 import { edgeOutageNotes, withEndedOutage } from '../../../src/lab/accuracy/replay/edge-outages.js'
 import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { recommend } from '../../../src/lab/accuracy/replay/recommend.js'
+import type { Recommendation } from '../../../src/lab/accuracy/result.js'
 import { LinkBuilder } from '../../../src/lab/accuracy/trace/trace.js'
 import { result } from './fixed-results.js'
 
@@ -15,42 +17,54 @@ describe('the conclusion', () => {
         result({ scenario, detector, mistakes, parameters: { name } }, ms * 2 ** i),
       ),
     )
-  const findings = (...results: ReturnType<typeof curves>[]) =>
-    conclusionLines(results.flat(), (_, text) => text)
-      .slice(1)
-      .map((line) => line.trim())
-      .join(' ')
-      .split(/(?<=\.) /)
-      .filter((sentence) => sentence !== '' && !sentence.startsWith('Tied means'))
+  const sentencesOf = (...results: ReturnType<typeof curves>[]) =>
+    conclusionOf({ results: results.flat() })!.sentences
 
-  it('groups the scenarios by their leaders', () => {
+  it('says which detector, why, at what cost and how sure', () => {
+    const results = [curves('S0', { fixed: 100, chen: 110 }), curves('S2', { fixed: 100, chen: 900 })].flat()
+    expect(conclusionOf({ results, isQuick: true })!.sentences).toEqual([
+      'Recommended: "fixed", which ranks first among 2 detectors.',
+      expect.stringContaining('no detector beats "fixed" in any of 2 cases, and it beats another in 1.'),
+      'In the case "wide area", at 1 false positive per day, the mean detection time is 167 ms for "fixed" (threshold 200 ms or more).',
+      expect.stringMatching(/^This small sample .* run without --quick/),
+    ])
+  })
+
+  it('calls a tie a tie', () => {
     expect(
-      findings(
-        curves('S0', { a: 100, b: 110, c: 120 }),
-        curves('S2', { a: 100, b: 900, c: 900 }),
-        curves('S3', { a: 100, b: 110, c: 900 }),
-        curves('S4', { a: 120, b: 110, c: 100 }),
-      ),
-    ).toEqual([
-      'Overall, "a" is most often best or tied for best: in 4 of 4 cases.',
-      'In the scenarios "quiet network" and "route changes", none is clearly better than another.',
-      'In the scenario "wide area", "a" is the best.',
-      'In the scenario "random loss", "c" is worse, and the other 2 are tied.',
-    ])
+      sentencesOf(
+        curves('S2', { fixed: 100, chen: 900 }, 'x'),
+        curves('S2', { fixed: 900, chen: 100 }, 'y'),
+      )[0],
+    ).toBe('Recommended: "fixed" or "chen", which are tied for first among 2 detectors.')
   })
 
-  it('says when the leader depends on the case', () => {
-    expect(findings(curves('S2', { a: 100, b: 900 }, 'x'), curves('S2', { a: 900, b: 100 }, 'y'))).toEqual([
-      'In the scenario "wide area", the best depends on the case: "a" and "b" are best or tied for best in 1 of 2.',
-    ])
+  it("says who beats the user's detector, and marks it in the plot", () => {
+    const { sentences, plot } = conclusionOf({
+      results: curves('S0', { skein: 200, fixed: 100, mine: 300 }),
+    })!
+    expect(sentences[2]).toBe(
+      'Your detector "mine" is behind "fixed", and tied with "skein": "fixed" beats it in 1 of 1 case, and loses in 0.',
+    )
+    expect(plot!.lines.map(({ label }) => label)).toEqual(['skein (recommended)', 'fixed', 'mine (yours)'])
   })
 
-  it('is empty for a single detector', () => {
-    expect(findings(curves('S0', { a: 100 }))).toEqual([])
+  it('ranks neither a single detector, nor any on a trace with unknown losses', () => {
+    const doubtful = curves('trace', { fixed: 100, chen: 900 }).map((one) => ({
+      ...one,
+      hasUnknownLosses: true,
+    }))
+    for (const results of [curves('S0', { fixed: 100 }), doubtful])
+      expect(conclusionOf({ results })).toMatchObject({ best: [], further: [] })
   })
 })
 
 describe('the recommendation', () => {
+  const recommendationLines = (one: Recommendation) => [
+    ...inputOf(one),
+    ...sentenceLines(settingsAnswer(one, undefined)),
+  ]
+
   function recommended(intervalMs: number, beats: number, outageBeats = 0) {
     const builder = new LinkBuilder({ observer: 'a', subject: 'b', intervalMs, oneClock: true })
     for (let i = 0; i < beats; i++)
@@ -97,7 +111,7 @@ describe('the recommendation', () => {
       '(4 lost), 1 s apart, if the gaps in the times are losses',
     )
     const text = recommendationLines({ ...outage, doubts: ['The times are irregular.'] }).join(' ')
-    expect(text).toMatch(/^Read 996 heartbeats that arrived.* irregular\. No recommendation\./)
+    expect(text).toMatch(/^Read 996 heartbeats that arrived.* irregular\. No recommendation,/)
     expect(text).not.toMatch(/\d lost|heartbeat: /)
   })
 

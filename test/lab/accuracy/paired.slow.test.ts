@@ -1,14 +1,13 @@
 /** The paired comparison, on detectors whose true order is known. */
 import { expect, it } from 'vitest'
+import { contestsOf, headToHead, leadersOf } from '../../../src/lab/accuracy/conclusion/tally.js'
 import type { Candidate } from '../../../src/lab/accuracy/replay/candidates.js'
 import { withEqualTimes } from '../../../src/lab/accuracy/replay/equal-times.js'
 import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { sweep } from '../../../src/lab/accuracy/replay/sweep.js'
 import type { AccuracyResult } from '../../../src/lab/accuracy/result.js'
-import { againstSkein } from '../../../src/lab/accuracy/summary/conclusion.js'
 import { errsLessByRun, isFasterByRun } from '../../../src/lab/accuracy/summary/paired.js'
 import { panelsOf } from '../../../src/lab/accuracy/summary/panel.js'
-import { leadersOf } from '../../../src/lab/accuracy/summary/standing.js'
 import { sameZone } from '../../../src/lab/accuracy/trace/delay.js'
 import { independentLoss } from '../../../src/lab/accuracy/trace/loss.js'
 import { synthesise } from '../../../src/lab/accuracy/trace/synthesise.js'
@@ -43,32 +42,32 @@ function replayed(seed: number, entries: readonly Candidate[]) {
   )
 }
 
-/** Renames after the replay, which runs the native detector for that name. */
-function noisyAsSkein(one: AccuracyResult): AccuracyResult {
-  return { ...one, detector: one.detector.replace('noisy', 'skein') }
-}
+const contests = (results: readonly AccuracyResult[]) => contestsOf(panelsOf(results), 'A')
 
 it('separates equal detectors in at most 5% of traces, even with different thresholds', () => {
   const twins = [timeout('a', 1000), timeout('b', 1000, [1900, 5000])]
-  const leaders = Array.from({ length: 100 }, (_, seed) => leadersOf(panelsOf(replayed(seed, twins))[0]!))
+  const leaders = Array.from({ length: 100 }, (_, seed) => leadersOf(contests(replayed(seed, twins))))
   expect(leaders.filter(({ length }) => length !== 2).length).toBeLessThanOrEqual(5)
 })
 
 it('finds a difference that confidence intervals miss', () => {
   const results = replayed(1, [timeout('steady', 0), timeout('noisy', 1000)])
   const unpaired = results.map(({ mistakesAtEqualTime: _, ...rest }) => rest)
-  expect(leadersOf(panelsOf(results)[0]!)).toEqual(['steady'])
-  expect(leadersOf(panelsOf(unpaired)[0]!)).toEqual(['steady', 'noisy'])
-  expect(againstSkein(panelsOf(results.map(noisyAsSkein)))).toEqual([
-    { detector: 'steady', better: 1, worse: 0, alike: 0, undecided: 0 },
-  ])
+  expect(leadersOf(contests(results))).toEqual(['steady'])
+  expect(leadersOf(contests(unpaired))).toEqual(['steady', 'noisy'])
+  expect(headToHead(contests(results), 'steady', 'noisy')).toEqual({
+    better: 1,
+    worse: 0,
+    alike: 0,
+    undecided: 0,
+  })
 })
 
 it('distinguishes the same false positives from an undecided difference', () => {
   const against = (noiseMs: number) =>
-    againstSkein(panelsOf(replayed(1, [timeout('noisy', noiseMs), timeout('b', noiseMs)]).map(noisyAsSkein)))
-  expect(against(0)).toMatchObject([{ alike: 1 }])
-  expect(against(1000)).toMatchObject([{ undecided: 1 }])
+    headToHead(contests(replayed(1, [timeout('noisy', noiseMs), timeout('b', noiseMs)])), 'b', 'noisy')
+  expect(against(0)).toMatchObject({ alike: 1 })
+  expect(against(1000)).toMatchObject({ undecided: 1 })
 })
 
 it('separates equal protocols in at most 1% of samples, and finds a small steady lead', () => {

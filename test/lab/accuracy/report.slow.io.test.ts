@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { hasChromium, launchChromium, newPage } from '../../support/browser.js'
+import { conclusionOf } from '../../../src/lab/accuracy/conclusion/conclusion.js'
+import { hasChromium, launchChromium, layoutFaults, newPage } from '../../support/browser.js'
 import { folderForFile } from '../../support/folders.js'
 import { RESULTS } from './fixed-results.js'
 
@@ -18,6 +19,8 @@ const RUN = {
   notes: ['Nobody was there.'],
 }
 
+const CONCLUSION = conclusionOf({ results: RESULTS })!
+
 describe.skipIf(!hasChromium)('the report, in Chromium (skipped where there is none)', () => {
   const folder = folderForFile()
   const file = join(folder, 'report.html')
@@ -29,7 +32,7 @@ describe.skipIf(!hasChromium)('the report, in Chromium (skipped where there is n
     const { accuracyReport } = (await import(
       BUILT.href
     )) as typeof import('../../../src/lab/accuracy/report/accuracy-report.js')
-    writeFileSync(file, accuracyReport({ results: RESULTS, run: RUN }))
+    writeFileSync(file, accuracyReport({ results: RESULTS, run: RUN, conclusion: CONCLUSION }))
     browser = await launchChromium()
   })
 
@@ -43,7 +46,7 @@ describe.skipIf(!hasChromium)('the report, in Chromium (skipped where there is n
     expect(complaints).toEqual([])
   })
 
-  async function open(options: BrowserContextOptions = {}): Promise<void> {
+  async function open(options: BrowserContextOptions = {}, isFolded = false): Promise<void> {
     page = await newPage(browser, options)
     complaints = []
     page.on('console', (message) => complaints.push(message.text()))
@@ -52,8 +55,30 @@ describe.skipIf(!hasChromium)('the report, in Chromium (skipped where there is n
       if (request.url() !== pathToFileURL(file).href) complaints.push(`fetched ${request.url()}`)
     })
     await page.goto(pathToFileURL(file).href)
-    await page.waitForSelector('#results tbody tr')
+    await page.waitForSelector('#picture svg')
+    if (isFolded) return
+    await page.evaluate("for (const part of document.querySelectorAll('main details')) part.open = true")
+    await page.waitForFunction(
+      "[...document.querySelectorAll('figure')].every((one) => one.querySelector('svg'))",
+    )
   }
+
+  it.each([1280, 390])(
+    'begins with the conclusion and its plot at %i px, and folds the rest',
+    async (width) => {
+      await open({ viewport: { width, height: 800 } }, true)
+      expect(await page.locator('#conclusion p').allTextContents()).toEqual([
+        CONCLUSION.question,
+        ...CONCLUSION.sentences,
+      ])
+      const { y, height } = (await page.locator('#conclusion').boundingBox())!
+      expect(y + height).toBeLessThan(800)
+      expect(await page.textContent('#picture svg')).toMatch(/fixed \(recommended\).*phi-akka/)
+      expect(await page.locator('svg:visible').count()).toBe(1)
+      expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(4000)
+      expect(await layoutFaults(page)).toEqual([])
+    },
+  )
 
   it('has a plot with marks in every figure, and every section', async () => {
     await open()
@@ -69,7 +94,7 @@ describe.skipIf(!hasChromium)('the report, in Chromium (skipped where there is n
       'results',
       'notes',
     ])
-    const marks = await page.$$eval('figure', (figures) =>
+    const marks = await page.$$eval('section figure', (figures) =>
       figures.map((figure) => figure.querySelectorAll('.series path, .series circle, rect').length),
     )
     expect(marks.length).toBeGreaterThan(8)
@@ -83,7 +108,7 @@ describe.skipIf(!hasChromium)('the report, in Chromium (skipped where there is n
     await open({ viewport: { width: 390, height: 800 }, colorScheme: 'dark' })
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390)
     expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(18, 21, 26)')
-    await page.click('text=Light')
+    await page.click('#theme >> text=Light')
     expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(255, 255, 255)')
   })
 

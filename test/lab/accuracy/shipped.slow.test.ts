@@ -1,6 +1,7 @@
 /** The models of the systems as shipped, and the advice that follows from their results. */
 import { describe, expect, it } from 'vitest'
-import { shippedLines } from '../../../src/cli/accuracy/shipped-table.js'
+import { conclusionLines } from '../../../src/cli/accuracy/conclusion-lines.js'
+import { conclusionOf } from '../../../src/lab/accuracy/conclusion/conclusion.js'
 import { detectionFigures } from '../../../src/lab/accuracy/figures.js'
 import { runExperiment, type Setting } from '../../../src/lab/accuracy/protocols/experiment.js'
 import { shipped } from '../../../src/lab/accuracy/protocols/experiments/shipped.js'
@@ -92,6 +93,7 @@ describe('the tables', () => {
       Object.entries(systems).map(([detector, [ms, perRun]]) =>
         result({
           scenario: 'S19',
+          engine: 'B',
           parameters: { condition },
           detector,
           isDefault: i === 0,
@@ -103,24 +105,26 @@ describe('the tables', () => {
         }),
       ),
     )
-  const linesOf = (...rows: ReturnType<typeof row>[]) => shippedLines(rows.flat(), (_, text) => text)
+  const linesOf = (...rows: ReturnType<typeof row>[]) =>
+    conclusionLines(conclusionOf({ results: rows.flat() })!, (_, text) => text, false)
   const textOf = (...rows: ReturnType<typeof row>[]) =>
     linesOf(...rows)
       .join(' ')
       .replace(/ +/g, ' ')
 
-  it('say where skein loses, and recommend another system if that is better', () => {
+  it('recommend another system if that is better, and say what the recommended one costs', () => {
     const text = textOf(
       row('power loss', { skein: [3000, 0], memberlist: [2000, 0] }),
       row('packet loss', { skein: [3000, 2], memberlist: [9000, 0] }),
       row('blocked application', { skein: [30_000, 1], memberlist: [Infinity, 0] }),
     )
     expect(text).toContain('30.0 / 10 missed / 0')
-    expect(text).toContain('with power loss, it is slower than memberlist')
-    expect(text).toContain('with packet loss, it has more false positives than memberlist')
-    expect(text).toContain('it sends more packets than memberlist.')
+    expect(text).toContain("Recommended: memberlist tuned to skein's detection time")
     expect(text).toContain(
-      'choose memberlist for power loss, packet loss and low traffic, or skein for hung apps.',
+      'memberlist is best for power loss (detected in 2.0 s, the next in 3.0 s) and packet loss (0 false positives against 20); skein is best for hung apps (it alone detects them).',
+    )
+    expect(text).toContain(
+      'sends 2.0 packets/s per node, detects a power loss under packet loss in 9.0 s (skein: in 3.0 s) and detects a hung app in 0 of 10 runs (skein: in 30.0 s).',
     )
   })
 
@@ -130,7 +134,7 @@ describe('the tables', () => {
     )
     expect(text).toContain('SETTINGS skein Akka Quiet; power loss 2.7 / 0 5.6 / 0')
     expect(text).toContain('TIME skein Akka skein-3 Quiet; power loss 2.7 / 0 3.0 / 0 2.8 / 0')
-    expect(text).toMatch(/no system is clearly best\.$/)
+    expect(text).toContain('It is a tie: at equal detection time, none of the 2 systems is clearly best.')
   })
 
   it('show quiet skein beside the defaults', () => {
@@ -141,17 +145,17 @@ describe('the tables', () => {
     expect(text).toContain('TIME skein memberlist skein-3 Quiet')
   })
 
-  it('fit a screen of 30 lines and 100 columns', () => {
+  it('fit a screen of 40 lines and 100 columns, with the conclusion', () => {
     const systems: Systems = Object.fromEntries(SHIPPED_SYSTEMS.map(({ name }) => [name, [30_000, 18]]))
     const lines = linesOf(...SHIPPED.conditions.map((condition) => row(condition, systems)))
-    expect(lines.length).toBeLessThan(30)
+    expect(lines.length).toBeLessThan(40)
     expect(lines.filter(({ length }) => length > 100)).toEqual([])
   })
 
   it('omit a condition that not all systems have finished', () => {
     const systems: Systems = { skein: [1, 0], akka: [1, 0] }
     const unfinished = row('packet loss', systems).slice(0, -1)
-    expect(textOf(unfinished)).toBe('')
+    expect(conclusionOf({ results: unfinished })!.best).toEqual([])
     expect(textOf(row('power loss', systems), unfinished)).toBe(textOf(row('power loss', systems)))
   })
 })

@@ -112,6 +112,7 @@ export async function replayTrace(
       scenario: 'trace',
       parameters: { intervalMs, links: prepared.links.length },
       timing,
+      ...(trace.doubts !== undefined && { hasUnknownLosses: true }),
     } as const
     for (const entry of detectors) {
       reporter.progress(done / (groups.length * detectors.length), `${path}: ${entry.name}`)

@@ -59,7 +59,10 @@ function assertValidDeadlines(freshMs: Float64Array, warmUpBeats: number): void 
 }
 
 /** The fields that all results of a sweep share. */
-export type ResultLabels = Pick<AccuracyResult, 'scenario' | 'parameters' | 'replicates' | 'timing'>
+export type ResultLabels = Pick<
+  AccuracyResult,
+  'scenario' | 'parameters' | 'replicates' | 'timing' | 'hasUnknownLosses'
+>
 
 /** One result for each threshold, with each combination of the other settings. */
 export function* sweep(

@@ -79,6 +79,13 @@ export function timeAtRate(settings: Settings, rate: number): TimeAtRate {
   return { ...interval, ms: detectionMs(before) + share * (detectionMs(after) - detectionMs(before)) }
 }
 
+/** What a table states about the time, to its three digits: a value, or a range if it has only a bound. */
+export function shownRangeMs({ ms, edge, lowerMs, slowestMs }: TimeAtRate): readonly [number, number] {
+  const shown = (value: number): number => Number(value.toPrecision(3))
+  if (edge === 'slowest') return [shown(Math.min(lowerMs, slowestMs)), Number.POSITIVE_INFINITY]
+  return [edge === 'fastest' ? 0 : shown(ms), shown(ms)]
+}
+
 /**
  * Excludes settings that suspect almost constantly: they look fast and count only one long false positive.
  */

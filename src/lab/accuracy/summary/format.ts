@@ -1,7 +1,7 @@
 /** Formats accuracy results for both the terminal and the HTML report. */
 import { countText, digits, MISSING, timeText } from '../../../page/format.js'
 import type { AccuracyResult } from '../result.js'
-import { detectionMs, type TimeAtRate } from './curve.js'
+import { detectionMs, shownRangeMs, type TimeAtRate } from './curve.js'
 
 export { countText, timeText }
 
@@ -12,9 +12,10 @@ export function falsePositivesText({ mistakesPerNodeDay, mistakesUpper95 }: Accu
 }
 
 /** Prefixes `<=` or `>` if the time is at the edge of the tested thresholds. */
-export function atRateText({ ms, edge, slowestMs }: TimeAtRate): string {
-  if (edge === 'slowest') return slowestMs > 0 ? `> ${timeText(slowestMs)}` : MISSING
-  return `${edge === 'fastest' ? '<= ' : ''}${timeText(ms)}`
+export function atRateText(time: TimeAtRate): string {
+  const [leastMs, mostMs] = shownRangeMs(time)
+  if (time.edge === 'slowest') return leastMs > 0 ? `> ${timeText(leastMs)}` : MISSING
+  return `${time.edge === 'fastest' ? '<= ' : ''}${timeText(mostMs)}`
 }
 
 /** Formats the confidence interval of a detection time, which may be open at either end. */

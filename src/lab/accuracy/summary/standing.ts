@@ -4,7 +4,14 @@
  * idle message rate.
  */
 import type { AccuracyResult } from '../result.js'
-import { detectionMs, rateCompared, settingAtRate, type TimeAtRate, timeAtRate } from './curve.js'
+import {
+  detectionMs,
+  rateCompared,
+  settingAtRate,
+  shownRangeMs,
+  type TimeAtRate,
+  timeAtRate,
+} from './curve.js'
 import { errsLessAtEqualTime, errsLessByRun, hasFullRange, isFasterByRun, TIME_RATIO_MIN } from './paired.js'
 import type { Panel, Series } from './panel.js'
 
@@ -35,7 +42,8 @@ export function rateOf({ series }: Panel): number {
 /**
  * Ranks replayed detectors by their paired differences. Those exist only at detection times that both reach, so
  * a detector also wins if its whole interval is below the other's. The comparison rate depends on the sample, so
- * that must hold at the lowest and highest plausible rate too.
+ * that must hold at the lowest and highest plausible rate too. A detector whose mean in the table is the
+ * higher one never wins, and neither does any on a trace with unknown losses.
  */
 export function standingsOf(panel: Panel): Standing[] {
   const { series } = panel
@@ -45,6 +53,8 @@ export function standingsOf(panel: Panel): Standing[] {
     SEPARATION_RATIO * at[own]!.best.upperMs < at[other]!.best.lowerMs
   const isBetter = (own: number, other: number) =>
     own !== other &&
+    isRanked(panel) &&
+    shownRangeMs(times[own]!.best)[0] <= shownRangeMs(times[other]!.best)[1] &&
     (byRate.every((at) => isIntervalBelow(at, own, other)) ||
       (!isIntervalBelow(times, other, own) && errsLessAtEqualTime(series[own]!, series[other]!)))
   return times.map((time, own) => ({
@@ -52,6 +62,10 @@ export function standingsOf(panel: Panel): Standing[] {
     beatenBy: series.filter((_, other) => isBetter(other, own)).map(({ detector }) => detector),
     isWinner: series.length > 1 && series.every((_, other) => other === own || isBetter(own, other)),
   }))
+}
+
+function isRanked({ series }: Panel): boolean {
+  return series[0]?.standard.hasUnknownLosses !== true
 }
 
 /** The lowest and highest comparison rate that another sample could have chosen. */
@@ -109,20 +123,24 @@ export function winnerOf({ series }: Panel): AccuracyResult | undefined {
 }
 
 /**
- * Returns the detectors or protocols that no other one beats significantly. Empty if the panel allows no
- * comparison: it has a single entry, or its protocols did not run at an equal message rate.
+ * Maps each entrant to those that beat it significantly. A protocol enters if it ran at the budget, and beats
+ * another if it beats each of the other's runs.
  */
-export function leadersOf(panel: Panel): string[] {
-  if (panel.series.length < 2) return []
+export function beatenByOf(panel: Panel): Map<string, readonly string[]> {
+  if (!isRanked(panel)) return new Map()
   if (panel.engine === 'A')
-    return standingsOf(panel)
-      .filter(({ best, beatenBy }) => best.lowerMs < NEVER && beatenBy.length === 0)
-      .map(({ series }) => series.detector)
-  const runs = panel.series.flatMap(allAtBudget)
-  const unbeaten = runs.filter(
-    (own) => !runs.some((other) => other.detector !== own.detector && beats(other, own)),
+    return new Map(standingsOf(panel).map(({ series, beatenBy }) => [series.detector, beatenBy]))
+  const entrants = panel.series.filter((series) => allAtBudget(series).length > 0)
+  const beatsAll = (own: Series, other: Series) =>
+    allAtBudget(other).every((rival) => allAtBudget(own).some((run) => beats(run, rival)))
+  return new Map(
+    entrants.map((own) => [
+      own.detector,
+      entrants
+        .filter((other) => beatsAll(other, own) && !beatsAll(own, other))
+        .map(({ detector }) => detector),
+    ]),
   )
-  return [...new Set(unbeaten.map(({ detector }) => detector))]
 }
 
 /** The setting whose distribution of detection times is drawn. */

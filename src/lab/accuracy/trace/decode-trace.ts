@@ -12,10 +12,10 @@ import { LineSplitter } from './line-splitter.js'
 import { PING_COMMANDS } from './ping-lines.js'
 import { medianGap } from './probe-times.js'
 import { readIntegers } from './read-integers.js'
-import type { ZeroMeaning } from './zero-round-trips.js'
 import type { Caveats, ToolBeat, ToolRows } from './reader.js'
 import { toolRowsUnder } from './tool-rows.js'
 import { LinkBuilder, type LinkInfo, type Trace, withCommonIntervals, withUsualInterval } from './trace.js'
+import type { ZeroMeaning } from './zero-round-trips.js'
 
 const BRACE = 0x7b
 const NEWLINE = Uint8Array.of(0x0a)

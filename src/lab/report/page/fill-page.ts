@@ -14,8 +14,8 @@ export function fillPage(run: RunFacts, contents: Readonly<Record<string, readon
   document.querySelector('#notes ul')!.prepend(...run.notes.map((sentence) => element('li', {}, sentence)))
   for (const empty of document.querySelectorAll('section:not(:has(figure, table, li))')) empty.remove()
   document
-    .querySelector('nav')!
-    .append(
+    .querySelector('nav')
+    ?.append(
       ...[...document.querySelectorAll('section')].map(({ id, firstElementChild }) =>
         element('a', { href: `#${id}` }, firstElementChild!.textContent!),
       ),

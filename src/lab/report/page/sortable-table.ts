@@ -1,4 +1,4 @@
-/** A table whose header buttons sort it by any column. */
+/** Tables of the reports. On a small screen, a wide one shows each row as a block of labelled cells. */
 import { element } from '../../../page/element.js'
 
 export interface Column<T> {
@@ -10,11 +10,14 @@ export interface Column<T> {
   value?(row: T): number
 }
 
+const NARROW_COLUMNS_MAX = 3
+
 export interface SortableTable<T> {
   readonly element: HTMLElement
   show(rows: readonly T[]): void
 }
 
+/** A table whose header buttons sort it by any column. */
 export function sortableTable<T>(caption: string, columns: readonly Column<T>[]): SortableTable<T> {
   const body = element('tbody')
   let rows: readonly T[] = []
@@ -35,16 +38,8 @@ export function sortableTable<T>(caption: string, columns: readonly Column<T>[])
     })
     return heading
   })
-  const table = element(
-    'table',
-    {},
-    element('caption', {}, caption),
-    element('thead', {}, element('tr', {}, ...headings)),
-    body,
-  )
   return {
-    // `tabindex` lets keyboard users scroll a wide table.
-    element: element('div', { class: 'scroll', tabindex: '0', role: 'region', 'aria-label': caption }, table),
+    element: framed(caption, headings, body),
     show: (next) => {
       rows = next
       draw()
@@ -52,11 +47,41 @@ export function sortableTable<T>(caption: string, columns: readonly Column<T>[])
   }
 }
 
+/** A table of texts in a fixed order. */
+export function plainTable(
+  caption: string,
+  headings: readonly string[],
+  rows: readonly (readonly string[])[],
+): HTMLElement {
+  const columns = headings.map(
+    (heading, i): Column<readonly string[]> => ({ heading, text: (row) => row[i] ?? '' }),
+  )
+  return framed(
+    caption,
+    headings.map((heading) => element('th', { scope: 'col', class: 'plain' }, heading)),
+    element('tbody', {}, ...rows.map((row) => lineOf(columns, row))),
+  )
+}
+
+function framed(caption: string, headings: readonly HTMLElement[], body: HTMLElement): HTMLElement {
+  const table = element(
+    'table',
+    { class: headings.length > NARROW_COLUMNS_MAX ? 'wide' : undefined },
+    element('caption', {}, caption),
+    element('thead', {}, element('tr', {}, ...headings)),
+    body,
+  )
+  // `tabindex` lets keyboard users scroll a wide table.
+  return element('div', { class: 'scroll', tabindex: '0', role: 'region', 'aria-label': caption }, table)
+}
+
 function lineOf<T>(columns: readonly Column<T>[], row: T): HTMLElement {
   return element(
     'tr',
     {},
-    ...columns.map((column) => element('td', { class: kindOf(column) }, column.text(row))),
+    ...columns.map((column) =>
+      element('td', { class: kindOf(column), 'data-label': column.heading }, column.text(row)),
+    ),
   )
 }
 

@@ -1,0 +1,164 @@
+/** Answers which replayed detector (engine A) or simulated protocol (engine B) is best. */
+import { detectorNamed } from '../../../detectors/catalogue.js'
+import { groupBy } from '../summary/group.js'
+import { ALL_OF, ANY_OF, type Answer, certaintyText, type Framing, type Table } from './answer.js'
+import { costText, hasTimes, tradeOffOf } from './example.js'
+import { aheadOf, beats, type Contest, entrantsOf, headToHead, leadersOf } from './tally.js'
+
+const KINDS = {
+  A: {
+    noun: 'detector',
+    question: 'Which detector is best on a single link?',
+    measure: 'By how fast they detect a crash at an equal rate of false positives',
+  },
+  B: {
+    noun: 'protocol',
+    question: 'Which membership protocol is best at an equal message rate?',
+    measure: 'By detection time and false positives',
+  },
+} as const
+/** A longer list of names ends with a count. */
+const NAMES_MAX = 3
+const SIGNIFICANCE = 'counts a difference only if it is significant at 95%'
+
+/** Returns the detectors from the user's modules. */
+export function ownAmong(contests: readonly Contest[]): string[] {
+  const replayed = contests.filter(({ panel }) => panel.engine === 'A')
+  return entrantsOf(replayed).filter((name) => detectorNamed(name) === undefined)
+}
+
+/** `contests` belong to one engine. Returns undefined if there are none. */
+export function rankedAnswer(contests: readonly Contest[], framing: Framing): Answer | undefined {
+  if (contests.length === 0) return undefined
+  const { noun, question, measure } = KINDS[contests[0]!.panel.engine as keyof typeof KINDS]
+  const names = entrantsOf(contests)
+  const owns = ownAmong(contests).sort((a, b) => aheadOf(contests, a).length - aheadOf(contests, b).length)
+  const [own] = owns
+  const rank = (name: string): number => (name === 'skein' ? 0 : owns.includes(name) ? 1 : 2)
+  const best = leadersOf(contests).sort((a, b) => rank(a) - rank(b))
+  const first = best[0] ?? names.toSorted((a, b) => rank(a) - rank(b))[0]!
+  const rivals = own === undefined ? [] : [own, ...aheadOf(contests, own).slice(0, 1)]
+  const named = [...new Set([first, ...rivals, ...names.filter((name) => name === 'skein')])]
+  const example = exampleAmong(contests, own ?? first, named).panel
+  return {
+    question,
+    best,
+    sentences: [
+      firstText(best, `${names.length} ${noun}s`, framing),
+      `${measure}, ${recordText(contests, first, noun)}.`,
+      ...(own === undefined ? [] : [ownText(contests, own, owns.length)]),
+      ...costText(example, named),
+      certaintyText(SIGNIFICANCE, framing),
+    ],
+    tables: [
+      tallyTable(contests, own ?? (names.includes('skein') ? 'skein' : first), best),
+      ...scenarioTable(contests),
+    ],
+    plot: tradeOffOf(example, { named, owns, recommended: framing.isMain ? best[0] : undefined }),
+  }
+}
+
+function firstText(best: readonly string[], field: string, { isMain }: Framing): string {
+  const [first, ...tied] = best
+  if (first === undefined) return `It is a tie: each of the ${field} is behind another.`
+  if (!isMain)
+    return `${namesText(best)} ${tied.length === 0 ? 'ranks first' : 'are tied for first'} among ${field}.`
+  if (tied.length === 0) return `Recommended: "${first}", which ranks first among ${field}.`
+  if (first === 'skein')
+    return `Recommended: "skein", the default, which is tied for first with ${namesText(tied)}.`
+  return `Recommended: ${namesText(best, ANY_OF)}, which are tied for first among ${field}.`
+}
+
+function recordText(contests: readonly Contest[], name: string, noun: string): string {
+  const entered = contests.filter(({ beatenBy }) => beatenBy.has(name))
+  const lost = entered.filter(({ beatenBy }) => beatenBy.get(name)!.length > 0).length
+  const won = entered.filter((contest) => beatsAny(contest, name)).length
+  if (lost > 0)
+    return `"${name}" beats another ${noun} in ${won} of ${casesText(entered)}, and is beaten in ${lost}`
+  const unbeaten = `no ${noun} beats "${name}"`
+  if (entered.length === 1) return won === 0 ? unbeaten : `${unbeaten}, and it beats another`
+  return `${unbeaten} in any of ${casesText(entered)}${won === 0 ? '' : `, and it beats another in ${won}`}`
+}
+
+function ownText(contests: readonly Contest[], own: string, count: number): string {
+  const ahead = aheadOf(contests, own)
+  const others = entrantsOf(contests).filter((name) => name !== own && !ahead.includes(name))
+  const behind = others.filter((name) => aheadOf(contests, name).includes(own))
+  const tied = others.filter((name) => !behind.includes(name))
+  const parts = Object.entries({ behind: ahead, 'ahead of': behind, 'tied with': tied })
+    .filter(([, names]) => names.length > 0)
+    .map(([relation, names]) => `${relation} ${namesText(names)}`)
+  const standing = `Your ${count > 1 ? 'best ' : ''}detector "${own}" is ${parts.join(', and ')}`
+  if (ahead.length === 0) return `${standing}.`
+  const { better, worse } = headToHead(contests, ahead[0]!, own)
+  return `${standing}: "${ahead[0]}" beats it in ${better} of ${casesText(contests)}, and loses in ${worse}.`
+}
+
+/** Prefers a case that has detection times for `named`, and in which `subject` differs from another. */
+function exampleAmong(contests: readonly Contest[], subject: string, named: readonly string[]): Contest {
+  const scoreOf = (contest: Contest): number =>
+    4 * Number(hasTimes(contest.panel, named)) +
+    2 * Number(named.some((other) => beats(contest, other, subject))) +
+    Number(beatsAny(contest, subject))
+  const scores = contests.map(scoreOf)
+  return contests[scores.indexOf(Math.max(...scores))]!
+}
+
+function tallyTable(contests: readonly Contest[], reference: string, best: readonly string[]): Table {
+  const isReplay = contests[0]!.panel.engine === 'A'
+  const rows = entrantsOf(contests)
+    .map((name) => ({ name, ahead: aheadOf(contests, name) }))
+    .sort((a, b) => a.ahead.length - b.ahead.length)
+    .map(({ name, ahead }) => {
+      const { better, worse, alike, undecided } = headToHead(contests, name, reference)
+      const counts = [better, worse, ...(isReplay ? [alike] : []), undecided]
+      const place = best.length === 1 ? 'first' : 'tied for first'
+      const rest = ahead.length > 1 ? ` and ${ahead.length - 1} more` : ''
+      return [
+        name,
+        ...counts.map((count) => (name === reference ? '–' : String(count))),
+        ahead.length === 0 ? place : `behind ${ahead[0]}${rest}`,
+      ]
+    })
+  return {
+    title: `Number of cases in which each is better or worse than "${reference}"`,
+    headings: [
+      ...[isReplay ? 'Detector' : 'Protocol', 'Better', 'Worse'],
+      ...[...(isReplay ? ['Same mistakes'] : []), 'No clear difference', 'Overall'],
+    ],
+    rows,
+    note: 'One is behind another if it is worse than that one in more cases than it is better. Tied means that this sample shows no such lead.',
+  }
+}
+
+function scenarioTable(contests: readonly Contest[]): Table[] {
+  const rows = [...groupBy(contests, ({ panel }) => panel.scenario)].map(([{ id, title }, own]) => {
+    const leaders = leadersOf(own)
+    const others = entrantsOf(own).filter((name) => !leaders.includes(name))
+    const tie = others.length === 0 ? 'all tied' : `all but ${others.join(', ')}`
+    return [`${id} ${title}`, others.length < leaders.length ? tie : leaders.join(', ') || 'none']
+  })
+  if (rows.length === 1) return []
+  return [
+    {
+      title: 'Another question: Which is first in one scenario alone?',
+      headings: ['Scenario', 'First, or tied for first'],
+      rows,
+    },
+  ]
+}
+
+function beatsAny(contest: Contest, name: string): boolean {
+  return [...contest.beatenBy.keys()].some((other) => beats(contest, name, other))
+}
+
+function casesText({ length }: readonly Contest[]): string {
+  return `${length} case${length === 1 ? '' : 's'}`
+}
+
+/** Quotes the names, because some are ordinary words. */
+function namesText(names: readonly string[], list = ALL_OF): string {
+  const quoted = names.map((name) => `"${name}"`)
+  const rest = names.length - NAMES_MAX
+  return list.format(rest > 1 ? [...quoted.slice(0, NAMES_MAX), `${rest} others`] : quoted)
+}

@@ -1,0 +1,216 @@
+/**
+ * Answers which of the shipped systems to choose. It ranks them at equal detection time, because their
+ * defaults differ mainly in their timeouts.
+ */
+import type { AccuracyResult } from '../result.js'
+import { detectionMs } from '../summary/curve.js'
+import { groupBy } from '../summary/group.js'
+import { errsLessByRun, isFasterByRun } from '../summary/paired.js'
+import {
+  ALL_OF,
+  ANY_OF,
+  type Answer,
+  certaintyText,
+  type Framing,
+  type Line,
+  type TradeOff,
+} from './answer.js'
+import { nameOf, quietOf, type Row, rivalsOf, rowsOf, secondsText, tablesOf, trafficOf } from './systems.js'
+
+/** A system has less traffic if another sends this many times its packets. */
+const TRAFFIC_RATIO_MIN = 1.5
+/** The tuned times are only roughly equal, so a smaller ratio says nothing about the systems. */
+const TIME_RATIO_MIN = 1.25
+
+interface Criterion {
+  isBetter(own: AccuracyResult, other: AccuracyResult): boolean
+  /** Compares the winner with the closest of those that it beats. */
+  text(own: AccuracyResult, others: readonly AccuracyResult[]): string
+}
+
+/** In order of precedence: detecting the failure at all, accuracy, speed. */
+const CRITERIA: readonly Criterion[] = [
+  { isBetter: (own, other) => detects(own) && !detects(other), text: () => 'it alone detects them' },
+  {
+    isBetter: errsLessByRun,
+    text: (own, others) => `${own.mistakes} false positives against ${fewest(others).mistakes}`,
+  },
+  {
+    isBetter: isFaster,
+    text: (own, others) => `detected ${whenText(own)}, the next ${whenText(fastest(others))}`,
+  },
+]
+
+interface Win {
+  readonly row: Row
+  readonly winner: AccuracyResult
+  readonly reason: string
+}
+
+/** Returns undefined unless skein and another system ran. */
+export function systemsAnswer(results: readonly AccuracyResult[], framing: Framing): Answer | undefined {
+  const rows = rowsOf(results)
+  if (rows.length === 0) return undefined
+  const wins = rows.flatMap(winOf)
+  const names = rivalsOf(rows[0]!).map(({ detector }) => detector)
+  const winsOf = (name: string) => wins.filter(({ winner }) => winner.detector === name)
+  const most = Math.max(...names.map((name) => winsOf(name).length))
+  const best = names.filter((name) => winsOf(name).length === most)
+  const tied = rows.filter((row) => !wins.some((win) => win.row === row)).map(({ phrase }) => phrase)
+  const winners = [...groupBy(wins, ({ winner }) => winner.detector)].sort(
+    ([, a], [, b]) => b.length - a.length,
+  )
+  const reasons = winners.map(
+    ([name, own]) =>
+      `${proseName(name)} is best for ${ALL_OF.format(own.map(({ row, reason }) => `${row.phrase} (${reason})`))}`,
+  )
+  const runs = `${rows[0]!.systems[0].replicates} simulated runs per condition`
+  return {
+    question: 'Which system detects failures best?',
+    best,
+    sentences: [
+      firstText(best, names.length, framing),
+      ...(wins.length === 0
+        ? []
+        : [`With all tuned to detect a power loss equally fast, ${reasons.join('; ')}.`]),
+      ...(tied.length === 0 ? [] : [`It is a tie for ${ALL_OF.format(tied)}.`]),
+      ...costText(rows, best[0]!),
+      certaintyText(`has ${runs}, with models of all systems but skein`, framing),
+    ],
+    tables: tablesOf(rows),
+    plot: plotOf(
+      rows,
+      winsOf(best[0]!)[0]?.row ?? quietOf(rows),
+      best.length === 1 && framing.isMain ? best : [],
+    ),
+  }
+}
+
+function firstText(best: readonly string[], count: number, { isMain }: Framing): string {
+  const names = best.map(proseName)
+  if (best.length === count)
+    return `It is a tie: at equal detection time, none of the ${count} systems is clearly best.`
+  if (!isMain)
+    return `Among ${count} systems, ${ALL_OF.format(names)} ${best.length === 1 ? 'ranks' : 'are tied for'} first.`
+  if (best.length > 1)
+    return `Recommended: ${ANY_OF.format(names)}, which are tied for first among ${count} systems.`
+  const settings = best[0] === 'skein' ? 'with its default settings' : "tuned to skein's detection time"
+  return `Recommended: ${names[0]} ${settings}, which ranks first among ${count} systems.`
+}
+
+/** Narrows the systems by each criterion in turn. Empty if several remain. */
+function winOf(row: Row): Win[] {
+  let remaining = rivalsOf(row)
+  for (const { isBetter, text } of CRITERIA) {
+    const before = remaining
+    remaining = before.filter((own) => !before.some((other) => isBetter(other, own)))
+    const [winner] = remaining
+    if (winner === undefined || remaining.length > 1) continue
+    return [
+      {
+        row,
+        winner,
+        reason: text(
+          winner,
+          before.filter((other) => isBetter(winner, other)),
+        ),
+      },
+    ]
+  }
+  return []
+}
+
+/** Lists where another system is significantly better than `name`, and the worst of its false positives. */
+function costText(rows: readonly Row[], name: string): string[] {
+  const ownIn = (row: Row) => rivalsOf(row).find(({ detector }) => detector === name)!
+  const betterIn = (row: Row, isBetter: Criterion['isBetter']) =>
+    rivalsOf(row).filter((other) => isBetter(other, ownIn(row)))
+  const against = (other: AccuracyResult, figure: unknown) => `(${proseName(other.detector)}: ${figure})`
+  const worst = rows.reduce((a, b) => (ownIn(b).mistakes! > ownIn(a).mistakes! ? b : a))
+  const losses = rows.flatMap((row) => {
+    const [own, faster, surer] = [ownIn(row), betterIn(row, isFaster), betterIn(row, errsLessByRun)]
+    const variant = row.systems.find(
+      (one) => name === 'skein' && nameOf(one) === 'skein-3' && errsLessByRun(one, own),
+    )
+    const remedy = variant && ` (${variant.mistakes} with the settings of skein-3, below)`
+    const rival = surer.length === 0 ? undefined : ` ${against(fewest(surer), fewest(surer).mistakes)}`
+    const hasMistakes = rival !== undefined || (row === worst && own.mistakes! > 0)
+    return [
+      ...(hasMistakes
+        ? [`has ${own.mistakes} false positives with ${row.phrase}${rival ?? remedy ?? ''}`]
+        : []),
+      ...(faster.length === 0
+        ? []
+        : [`detects ${row.failure} ${whenText(own)} ${against(fastest(faster), whenText(fastest(faster)))}`]),
+    ]
+  })
+  const quiet = quietOf(rows)
+  const leanest = rivalsOf(quiet).reduce((a, b) => (trafficOf(b) < trafficOf(a) ? b : a))
+  const isLeaner = TRAFFIC_RATIO_MIN * trafficOf(leanest) < trafficOf(ownIn(quiet))
+  const packets = `sends ${trafficOf(ownIn(quiet)).toFixed(1)} packets/s per node`
+  const traffic = isLeaner ? `${packets} ${against(leanest, trafficOf(leanest).toFixed(1))}` : packets
+  return [`The cost: ${proseName(name)} ${ALL_OF.format([traffic, ...losses])}.`]
+}
+
+/** Plots the time for one failure against the false positives of all conditions. */
+function plotOf(rows: readonly Row[], shown: Row, recommended: readonly string[]): TradeOff {
+  const mistakesOf = ({ detector, threshold, isDefault }: AccuracyResult): number =>
+    rows
+      .flatMap(({ systems }) => systems)
+      .filter(
+        (one) => one.detector === detector && one.threshold === threshold && one.isDefault === isDefault,
+      )
+      .reduce((sum, { mistakes = 0 }) => sum + mistakes, 0)
+  const timed = shown.systems.filter(
+    ({ detector, isDefault, undetected = 0 }) =>
+      undetected === 0 && (detector !== 'skein' || isDefault === true),
+  )
+  const lines = [...groupBy(timed, nameOf)].map(([name, own]): Line => {
+    const isStressed = recommended.includes(own[0].detector)
+    return {
+      detector: own[0].detector,
+      label: isStressed ? `${name} (recommended)` : name,
+      isStressed,
+      points: own.map((one) => ({
+        ms: detectionMs(one),
+        count: mistakesOf(one),
+        marker: rivalsOf(shown).includes(one) ? 'filled' : 'hollow',
+      })),
+    }
+  })
+  return {
+    title: 'Detection time against false positives',
+    note: 'Lower left is better. A false positive reports a live node as failed. Filled markers are tuned to detect a power loss equally fast, and hollow ones are the other systems with their defaults.',
+    timeLabel: `mean time to detect ${shown.failure}`,
+    countLabel: `false positives in all ${rows.length * shown.systems[0].replicates!} runs`,
+    isRate: false,
+    lines,
+  }
+}
+
+function detects({ faults, undetected }: AccuracyResult): boolean {
+  return undetected !== faults
+}
+
+function isFaster(own: AccuracyResult, other: AccuracyResult): boolean {
+  return isFasterByRun(own, other, TIME_RATIO_MIN)
+}
+
+function fewest(results: readonly AccuracyResult[]): AccuracyResult {
+  return results.reduce((a, b) => (b.mistakes! < a.mistakes! ? b : a))
+}
+
+function fastest(results: readonly AccuracyResult[]): AccuracyResult {
+  return results.toSorted(
+    (a, b) => (a.undetected ?? 0) - (b.undetected ?? 0) || detectionMs(a) - detectionMs(b),
+  )[0]!
+}
+
+function whenText(result: AccuracyResult): string {
+  const { faults = 0, undetected = 0 } = result
+  return undetected > 0 ? `in ${faults - undetected} of ${faults} runs` : `in ${secondsText(result)} s`
+}
+
+function proseName(detector: string): string {
+  return `${detector === 'fixed' ? 'the ' : ''}${nameOf({ detector, isDefault: true, threshold: Number.NaN })}`
+}
