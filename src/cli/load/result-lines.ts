@@ -18,6 +18,8 @@ import {
   valueText,
   wholeText,
 } from '../../lab/load/verdicts/format.js'
+import { happeningsOf } from '../../lab/load/verdicts/story.js'
+import { timeCards } from '../../lab/load/verdicts/time-cards.js'
 import { flowText } from '../../lab/load/work/flows.js'
 import { timeText } from '../../page/format.js'
 import type { Paint } from '../style.js'
@@ -110,6 +112,7 @@ function consequenceLines(result: LoadResult, paint: Paint): string[] {
     ? paint('red', `calls were affected for ${timeText(users.noticedMs)}`)
     : 'no calls were affected'
   return [
+    ...faultLines(result),
     ...(downed.length === 0 ? [] : [paint('red', downedText(downed))]),
     ...largest.map(
       ({ by, strategy, decision, why }) => `${strategy} on ${by}: ${decision}${why === '' ? '' : `: ${why}`}`,
@@ -126,6 +129,14 @@ function consequenceLines(result: LoadResult, paint: Paint): string[] {
     ...(units === undefined ? [] : [unitsText(units)]),
     ...(Object.keys(troubles).length === 0 ? [] : [`error events: ${countsText(troubles)}`]),
     ...(Object.keys(counts).length === 0 ? [] : [`program counters: ${countsText(counts)}`]),
+  ]
+}
+
+/** Names the nodes that the scenario hit, and gives its times beside their bounds. */
+function faultLines(result: LoadResult): string[] {
+  return [
+    ...happeningsOf(result).flatMap(({ kind, text }) => (kind === 'fault' ? text : [])),
+    ...timeCards([result], () => '').map(({ question, answer }) => `${question}: ${answer}`.toLowerCase()),
   ]
 }
 

@@ -65,6 +65,7 @@ export function leave(test: LoadTest, scenario: Of<'leave'>): Promise<ViewResult
     }
     await cluster.expect(() => allUp(cluster.uids))
     const atMs = test.cluster.time.nowMs()
+    test.note('left', cluster.ledger.nodeIdsOf([...leaving]), atMs)
     await Promise.all(going.map(({ host, uids }) => cluster.ask(host, { cmd: 'leave', uids })))
     return {
       atMs,
@@ -178,6 +179,7 @@ function fewerText(scenario: Scenario, done: number, count: number, what: string
 }
 
 async function replace(test: LoadTest, { host, uid }: EligibleNode, end: 'leave' | 'close'): Promise<number> {
+  test.note(end === 'leave' ? 'left' : 'closed', test.cluster.ledger.nodeIdsOf([uid]))
   const { started } = await test.cluster.ask(host, { cmd: 'replace', uid, end })
   host.uids = host.uids.map((own) => (own === uid ? started!.uids[0]! : own))
   return started!.startedMs

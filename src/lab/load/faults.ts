@@ -3,6 +3,7 @@
  * processes that `layout.ts` reserves for a fault, because a signal affects all nodes of a process.
  */
 import type { Uid } from '../../core/model/address.js'
+import { expiryMs } from '../../services/authority/protocol/timing.js'
 import { LiveFailure } from '../live/live-failure.js'
 import { victimsKey } from './layout.js'
 import type { LoadCluster, LoadHost } from './load-cluster.js'
@@ -22,6 +23,7 @@ export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): P
   const { cluster } = test
   const victims = victimsOf(cluster, scenario)
   const gone = victims.flatMap(({ uids }) => uids)
+  await noteBounds(cluster, scenario.kind)
   const result = await test.measure(async () => {
     await cluster.expect(() => withUnreachable([...new Set([...cluster.uids, ...gone])], gone))
     await cluster.takeLastNotes(victims)
@@ -30,6 +32,7 @@ export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): P
       if (scenario.kind === 'crash') cluster.kill(victim)
       else cluster.stop(victim)
     }
+    test.note(scenario.kind === 'crash' ? 'killed' : 'silenced', nodeIdsOf(victims), atMs)
     await test.sleep(scenario.forMs)
     return { atMs }
   })
@@ -43,7 +46,7 @@ export function pause(test: LoadTest, scenario: Of<'pause'>): Promise<ViewResult
   return test.measure(async () => {
     await cluster.expect(() => allUp(cluster.uids, uidsOf(victims)))
     for (const victim of victims) cluster.stop(victim)
-    await test.sleep(scenario.forMs)
+    await test.endure('paused', nodeIdsOf(victims), scenario.forMs)
     for (const victim of victims) cluster.resume(victim)
     return { atMs: cluster.time.nowMs() }
   }, victims)
@@ -60,7 +63,7 @@ export function flap(test: LoadTest, scenario: Of<'flap'>): Promise<ViewResult> 
       while (cluster.time.nowMs() < untilMs) {
         const pauseMs = FLAP.stillMinMs + Math.random() * (FLAP.stillMaxMs - FLAP.stillMinMs)
         cluster.stop(victim)
-        await test.sleep(pauseMs)
+        await test.endure('flapped', nodeIdsOf([victim]), pauseMs)
         cluster.resume(victim)
         await test.sleep(FLAP.awakeMs)
       }
@@ -78,11 +81,16 @@ export async function partition(test: LoadTest, { forMs }: Of<'partition'>): Pro
   const { cluster } = test
   const { environment } = test.parts
   let detectedMs: number | null = null
+  const sides = [0, 1].map((side) =>
+    cluster.ledger.nodeIdsOf(uidsOf(cluster.hosts.filter((host) => host.side === side))),
+  )
+  await noteBounds(cluster, 'partition')
   const result = await test.measure(async (): Promise<ActionOutcome> => {
     const otherSideOf = ({ side }: LoadHost): readonly Uid[] =>
       uidsOf(cluster.hosts.filter((host) => host.side !== side))
     await cluster.expect((host) => withUnreachable(cluster.uids, otherSideOf(host)))
     const partitionedAtMs = cluster.time.nowMs()
+    test.note('cut', sides[0]!.length < sides[1]!.length ? sides[0] : sides[1], partitionedAtMs)
     await environment.cut()
     const wasDetected = await cluster.agree(partitionedAtMs + forMs)
     const seenMs = cluster.time.nowMs()
@@ -90,6 +98,7 @@ export async function partition(test: LoadTest, { forMs }: Of<'partition'>): Pro
     await test.sleep(Math.max(0, partitionedAtMs + forMs - seenMs))
     await cluster.expect((host) => allUp(cluster.uids, otherSideOf(host)))
     await environment.heal()
+    test.note('cut')
     const remark = wasDetected
       ? `each side saw the other unreachable after ${seconds(seenMs - partitionedAtMs)}`
       : `the sides did not fully detect the partition within ${seconds(forMs)}`
@@ -106,10 +115,28 @@ export function loss(test: LoadTest, { share, forMs }: Of<'loss'>): Promise<View
     await cluster.expect(() => allUp(cluster.uids))
     const atMs = cluster.time.nowMs()
     await environment.lose(share)
-    await test.sleep(forMs)
+    await test.endure('lossy', [], forMs)
     await environment.heal()
     return { atMs }
   })
+}
+
+/**
+ * Records the times that the manual promises under "Failover times". A killed process refuses connections, so
+ * its failover does not wait for a heartbeat timeout.
+ */
+async function noteBounds(cluster: LoadCluster, kind: 'crash' | 'silent' | 'partition'): Promise<void> {
+  const timeouts = await cluster.timeouts()
+  const detectionMs = Math.ceil(timeouts.detectionMs + (kind === 'silent' ? timeouts.freezeMs : 0))
+  const failoverMs = expiryMs(timeouts.leaseMs) + (kind === 'crash' ? 0 : detectionMs)
+  cluster.ledger.timeline.bounds = {
+    detectionMs,
+    failoverMs: timeouts.leaseMs > 0 ? 1000 * Math.ceil(failoverMs / 1000) : undefined,
+  }
+}
+
+function nodeIdsOf(hosts: readonly LoadHost[]): string[] {
+  return hosts.flatMap(({ places }) => places.map(({ nodeId }) => nodeId))
 }
 
 function victimsOf(cluster: LoadCluster, scenario: Scenario): readonly LoadHost[] {

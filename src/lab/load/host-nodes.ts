@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Membership } from '../../cluster/membership.js'
 import type { Uid } from '../../core/model/address.js'
 import { Deferred } from '../../time/deferred.js'
-import type { NodePlace, Roster, Started } from './host-protocol.js'
+import type { NodePlace, Roster, Started, Timeouts } from './host-protocol.js'
 import type { HostWork, Joined } from './host-work.js'
 import { testClockMs } from './work/test-clock.js'
 
@@ -63,6 +63,15 @@ export class HostNodes {
     return {
       uids: slots.flatMap(({ uid }) => uid ?? []),
       isWhole: slots.every(({ isListening }) => isListening),
+    }
+  }
+
+  timeouts(): Timeouts {
+    const members = [...this.members]
+    return {
+      detectionMs: Math.max(0, ...members.map((member) => member.detection().links.tdMaxMs)),
+      // All members have the lease time of their coordinator.
+      leaseMs: members[0]?.explain().authority?.leaseMs ?? 0,
     }
   }
 

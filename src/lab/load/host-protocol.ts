@@ -48,6 +48,8 @@ export type HostCommand =
   | { readonly cmd: 'expect'; readonly expectation: Expectation }
   /** Adds fault targets, whose unreachability is not a false positive. */
   | { readonly cmd: 'excuse'; readonly uids: readonly Uid[] }
+  /** Reads the timeouts that the running nodes use. */
+  | { readonly cmd: 'timeouts' }
   /** Starts graceful leaves and replies immediately. */
   | { readonly cmd: 'leave'; readonly uids: readonly Uid[] }
   /** Replaces a node with a new incarnation at the same address. Replies once that listens. */
@@ -84,6 +86,14 @@ export interface HostAnswer {
   readonly prepared?: Prepared
   readonly notes?: Notes
   readonly roster?: Roster
+  readonly timeouts?: Timeouts
+}
+
+/** Each is 0 if no node of the process has one. */
+export interface Timeouts {
+  /** The longest time in which a node would suspect a silent peer. */
+  readonly detectionMs: number
+  readonly leaseMs: number
 }
 
 export interface Prepared {

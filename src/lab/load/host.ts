@@ -71,6 +71,8 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
       return { pulse: { ...observer.share(), ...meter.pulse() } }
     case 'roster':
       return { roster: nodes.roster() }
+    case 'timeouts':
+      return { timeouts: nodes.timeouts() }
     case 'notes':
       setTestClock(command.offsetMs)
       // Throws if the workload has already failed, without waiting otherwise.

@@ -9,7 +9,15 @@ import { Deferred } from '../../time/deferred.js'
 import { LiveFailure } from '../live/live-failure.js'
 import { DEADLINE_GRACE_MS, Deadline } from './deadline.js'
 import type { ClusterTime, Elapsed } from './dilation/cluster-time.js'
-import type { Collected, HostAnswer, HostCommand, NodePlace, ProcessConfig, Pulse } from './host-protocol.js'
+import type {
+  Collected,
+  HostAnswer,
+  HostCommand,
+  NodePlace,
+  ProcessConfig,
+  Pulse,
+  Timeouts,
+} from './host-protocol.js'
 import type { Placement } from './layout.js'
 import type { Environment, NodeProcess } from './machines/environment.js'
 import type { Expectation } from './observer.js'
@@ -200,6 +208,16 @@ export class LoadCluster {
     if (this.#journalTimer === undefined) return
     for (const host of hosts) host.isStopped = true
     await Promise.all(hosts.map((host) => this.#drainJournal(host, true)))
+  }
+
+  /** Asks the running nodes, because their timeouts adapt. `freezeMs` is how long they tolerate a freeze. */
+  async timeouts(): Promise<Timeouts & { readonly freezeMs: number }> {
+    const all = (await this.#askAll(() => ({ cmd: 'timeouts' }))).map(({ timeouts }) => timeouts!)
+    return {
+      detectionMs: Math.max(0, ...all.map(({ detectionMs }) => detectionMs)),
+      leaseMs: Math.max(0, ...all.map(({ leaseMs }) => leaseMs)),
+      freezeMs: Number(this.#facts.settings['heartbeat.freezeToleranceMs']) || 0,
+    }
   }
 
   async pulse(): Promise<readonly Pulse[]> {

@@ -6,7 +6,7 @@ import type { HostMeasurement, HostSpec, LoadCluster, LoadHost } from './load-cl
 import type { Environment } from './machines/environment.js'
 import { resultOf } from './measure.js'
 import type { Expectation } from './observer.js'
-import type { ViewResult } from './result.js'
+import type { FaultKind, ViewResult } from './result.js'
 
 /** How long the expected view must persist to count as converged. */
 const CALM_MS = 1000
@@ -52,10 +52,23 @@ export class LoadTest {
     await this.cluster.begin()
     const outcome = await act()
     this.progress.atMs = outcome.atMs
+    this.cluster.ledger.timeline.timedFromMs = outcome.atMs
     const hasConverged = await this.settled(this.cluster.deadline.atMs)
     const hasFailed = !hasConverged || outcome.hasFailed === true
     this.progress.result = await this.collectResult({ ...outcome, hasFailed }, targeted)
     return this.progress.result
+  }
+
+  /** Records in the timeline that the test does this to these nodes now. A repeat extends the event. */
+  note(kind: FaultKind, nodeIds: readonly string[] = [], atMs = this.cluster.time.nowMs()): void {
+    this.cluster.ledger.timeline.note(kind, nodeIds, atMs)
+  }
+
+  /** Waits while a fault lasts, and records that time in the timeline. */
+  async endure(kind: FaultKind, nodeIds: readonly string[], forMs: number): Promise<void> {
+    this.note(kind, nodeIds)
+    await this.sleep(forMs)
+    this.note(kind)
   }
 
   /** Builds the failed result of a scenario that timed out, from the measurements already received. */
@@ -119,6 +132,17 @@ export class LoadTest {
     const collected = await this.cluster.collect()
     await this.cluster.takeNotes()
     const result = this.resultOf(outcome, targeted, collected)
+    const { timeline } = this.cluster.ledger
+    for (const {
+      host,
+      collected: {
+        observed: { detections },
+      },
+    } of collected)
+      if (detections !== undefined && !targeted.includes(host))
+        timeline.note('detected', detections.nodeIds, detections.firstMs, detections.lastMs)
+    for (const { subject, afterMs } of result.falseReports)
+      timeline.note('suspected', [subject], outcome.atMs + afterMs)
     return outcome.isPartial === true ? { ...result, isPartial: true } : result
   }
 

@@ -50,7 +50,15 @@ export interface Suspicion {
   reports: number
 }
 
+/** When local nodes reported fault targets as unreachable. */
+export interface Detections {
+  readonly nodeIds: readonly string[]
+  readonly firstMs: number
+  readonly lastMs: number
+}
+
 export interface Observed {
+  readonly detections?: Detections | undefined
   /** When each converged node reached the expected view. */
   readonly agreedMs: readonly number[]
   readonly disagreeing: number
@@ -123,6 +131,7 @@ export class Observer {
   private falseUnreachable = 0
   private falseReports: FalseReport[] = []
   private readonly suspicions = new Map<Uid, Suspicion>()
+  private detected: { nodeIds: Set<string>; firstMs: number; lastMs: number } | undefined
   private sizes: SizeSeen[] = []
   private waiting: (() => void)[] = []
 
@@ -138,6 +147,7 @@ export class Observer {
     this.views.clear()
     this.falseReports = []
     this.suspicions.clear()
+    this.detected = undefined
     this.sizes = []
     for (const node of this.nodes.values()) {
       node.agrees = false
@@ -253,6 +263,7 @@ export class Observer {
       else disagreedMs += nowMs - node.disagreesSinceMs
     }
     return {
+      detections: this.detected && { ...this.detected, nodeIds: [...this.detected.nodeIds] },
       agreedMs,
       disagreeing: this.nodes.size - agreedMs.length,
       disagreedMs,
@@ -270,7 +281,12 @@ export class Observer {
     const { number } = this.entryOf(uid)
     if ((node.flags[number]! & WAS_UNREACHABLE) !== 0) this.flaps += 1
     node.flags[number] = node.flags[number]! | WAS_UNREACHABLE
-    if (this.excused.has(uid)) return
+    if (this.excused.has(uid)) {
+      this.detected ??= { nodeIds: new Set(), firstMs: atMs, lastMs: atMs }
+      this.detected.nodeIds.add(nodeId)
+      this.detected.lastMs = atMs
+      return
+    }
     this.falseUnreachable += 1
     const suspicion = this.suspicions.get(uid) ?? { uid, nodeId, firstMs: atMs, reports: 0 }
     this.suspicions.set(uid, suspicion)

@@ -17,7 +17,7 @@ export function hogs(test: LoadTest, { count, forMs }: Of<'hogs'>): Promise<View
     await cluster.expect(() => allUp(cluster.uids))
     const busy = new CpuHogs(count, forMs)
     try {
-      await test.sleep(forMs)
+      await test.endure('starved', [], forMs)
     } finally {
       busy.close()
     }
@@ -39,7 +39,7 @@ export function quota(test: LoadTest, { share, forMs }: Of<'quota'>): Promise<Vi
       share * cores,
     )
     try {
-      await test.sleep(forMs)
+      await test.endure('starved', [], forMs)
     } finally {
       limited.close()
     }

@@ -182,6 +182,7 @@ export interface Advice {
 
 /** The effect of a scenario on members, calls and units. Times are relative to its start. */
 export interface Consequences {
+  readonly timeline: Timeline
   readonly downed: readonly Downed[]
   readonly decisions: readonly Decision[]
   /** Set if any calls were made. */
@@ -198,6 +199,53 @@ export interface Consequences {
   readonly troubles: Readonly<Record<string, number>>
   /** The program's `context.count` totals. */
   readonly counts: Readonly<Record<string, number>>
+}
+
+/** What the test did in a scenario, and what followed. */
+export interface Timeline {
+  /** The start of the scenario, from the start of the first. The other times are relative to it. */
+  readonly startMs: number
+  readonly durationMs: number
+  /** The origin of the convergence times. */
+  readonly timedFromMs: number
+  /** The start of second 0 of the calls. */
+  readonly callsFromMs: number
+  /** At most one of each kind, earliest first. */
+  readonly events: readonly TimelineEvent[]
+  /** Set if the scenario makes nodes fail. */
+  readonly bounds?: TimeBounds | undefined
+}
+
+/** What the test does to nodes. */
+export type FaultKind =
+  | 'killed'
+  | 'silenced'
+  | 'paused'
+  | 'flapped'
+  | 'cut'
+  | 'lossy'
+  | 'starved'
+  | 'left'
+  | 'closed'
+
+export interface TimelineEvent {
+  /** `suspected` is a false positive. `failed` and `late` describe calls, and `failed` includes lost ones. */
+  readonly kind: FaultKind | 'detected' | 'suspected' | 'downed' | 'moved' | 'failed' | 'late' | 'joined'
+  /** The first and the last occurrence. */
+  readonly fromMs: number
+  readonly untilMs: number
+  /** The ids of the nodes that it concerns. For `moved`, those are the new owners. */
+  readonly nodes: readonly string[]
+  /** The number of moves or calls, and otherwise 0. */
+  readonly count: number
+}
+
+/** What the running nodes promised just before the fault. */
+export interface TimeBounds {
+  /** The longest heartbeat timeout of any node. */
+  readonly detectionMs: number
+  /** Undefined if the nodes have no leases. */
+  readonly failoverMs?: number | undefined
 }
 
 export type Costs = Pick<

@@ -50,6 +50,7 @@ it.concurrent('runs a program and all flow kinds through a crash, and checks the
   for (const [name, { after }] of Object.entries(others)) expect(after.calls, name).toBeGreaterThan(0)
   for (const name of ['double', 'note', 'session']) expect(others[name]!.during.lost, name).toBe(0)
   expect([form!.counts['starts'], crash!.counts['starts'], crash!.units!.units]).toEqual([5, 1, 4])
+  expect(crash!.timeline.bounds!.failoverMs).toBeGreaterThan(0)
   expect(crash!.counts['notes']).toBeGreaterThan(0)
   expect(notes).toEqual(['The test overrode these options: name.'])
   expect(readdirSync(data)).toEqual([])

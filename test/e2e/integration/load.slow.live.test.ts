@@ -77,6 +77,12 @@ it('prints one line per scenario and writes the report and results', async () =>
   expect(crashed.messagesByType.welcome).toBe(0)
   expect(crashed.handleMs).toBeGreaterThan(0)
   expect(crashed.copiesPerUpdate).toBeGreaterThanOrEqual(1)
+  const nodesIn = (step: number, kind: string): string[] =>
+    kept.results[step].timeline.events.find((event: { kind: string }) => event.kind === kind).nodes.sort()
+  for (const kind of ['killed', 'detected', 'joined'])
+    expect(nodesIn(1, kind), kind).toEqual(['node-10', 'node-11'])
+  expect(nodesIn(3, 'left')).toEqual([expect.stringMatching(/^node-/), expect.stringMatching(/^node-/)])
+  expect(kept.results[1].timeline.bounds.detectionMs).toBeGreaterThan(0)
   expect(kept.run.machine).toContain('cores')
 }, 180_000)
 

@@ -4,6 +4,7 @@ import { sharedClockMs } from '../../../src/lab/live/shared-clock.js'
 import { churn, leave, rollingRestart } from '../../../src/lab/load/changes.js'
 import { ClusterTime } from '../../../src/lab/load/dilation/cluster-time.js'
 import type { LoadTest } from '../../../src/lab/load/load-test.js'
+import { Ledger } from '../../../src/lab/load/work/ledger.js'
 
 /** A stub process with three seeds, in which each restart appears to take an hour. */
 function testOf(nodes: number): LoadTest {
@@ -23,9 +24,15 @@ function testOf(nodes: number): LoadTest {
     time: new ClusterTime(),
     expect: nothing,
     excuse: nothing,
+    ledger: new Ledger([]),
     deadline: { start() {} },
   }
-  return { cluster, sleep: nothing, measure: (happen: () => unknown) => happen() } as unknown as LoadTest
+  return {
+    cluster,
+    note() {},
+    sleep: nothing,
+    measure: (happen: () => unknown) => happen(),
+  } as unknown as LoadTest
 }
 
 it('a rolling restart averages over the nodes actually restarted', async () => {

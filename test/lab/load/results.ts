@@ -54,6 +54,7 @@ export function result(line: Partial<LoadLine>, more: Partial<LoadResult> = {}):
       messages: SPREAD,
     },
     ...{ messageKinds: { beats: 1, gossip: 1, sent: 0, received: 0 }, coresUsed: 2 },
+    timeline: { startMs: 0, durationMs: 1000, timedFromMs: 0, callsFromMs: 0, events: [] },
     ...{ downed: [], decisions: [], troubles: {}, counts: {}, ...more },
   }
 }

@@ -66,7 +66,8 @@ const LAYERS: Readonly<Record<string, string>> = {
     'errors time options core detectors wire transport messaging cluster services lab/report/work-per-node node:',
   'lab/accuracy': `${BASE} core detectors wire transport cluster page lab/sim lab/live lab/report node:`,
   'lab/load': `${BASE} core wire transport/native transport/net transport/unix messaging cluster
-    transport/own-certificate transport/tls-options transport/transport services/units node index subpaths page lab/live lab/report node:`,
+    transport/own-certificate transport/tls-options transport/transport services/units
+    services/authority/protocol/timing node index subpaths page lab/live lab/report node:`,
   'lab/report/page': PAGE,
   'lab/accuracy/report/page': `${PAGE} lab/accuracy`,
   'lab/load/report/page': `${PAGE} lab/load`,

@@ -36,6 +36,8 @@ export interface Summary {
   readonly verdict: string
   /** Explanations and remedies. A note alone is no warning. */
   readonly notes: readonly string[]
+  /** What happened and when: a sentence for each of the main scenarios with a fault. */
+  readonly story: readonly string[]
   readonly answers: readonly Answer[]
 }
 

@@ -6,6 +6,8 @@ import type { CallFigures, Downed, LoadResult, TrafficFigures, UnitFigures, Verd
 export type NameOf = (result: LoadResult) => string
 
 const NAMES_MAX = 4
+/** Node ids or ranges in one list. */
+const NODE_PARTS_MAX = 10
 /** From this growth exponent of a cost per node, the total is called quadratic. */
 const QUADRATIC_FROM = 0.8
 
@@ -21,6 +23,22 @@ export function namesText(all: readonly string[]): string {
   const names = [...new Set(all)].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
   const rest = names.length - NAMES_MAX
   return rest > 1 ? `${names.slice(0, NAMES_MAX).join(', ')} and ${rest} more` : names.join(', ')
+}
+
+/** Writes more than four consecutive node ids as a range. */
+export function nodesText(nodeIds: readonly string[]): string {
+  const indexOf = (nodeId: string): number => Number(nodeId.slice('node-'.length))
+  const runs: string[][] = []
+  for (const nodeId of nodeIds.toSorted((a, b) => indexOf(a) - indexOf(b))) {
+    const run = runs.at(-1)
+    if (run !== undefined && indexOf(run.at(-1)!) + 1 === indexOf(nodeId)) run.push(nodeId)
+    else runs.push([nodeId])
+  }
+  const parts = runs.flatMap((run) => (run.length > NAMES_MAX ? [run] : run.map((nodeId) => [nodeId])))
+  const shown = parts.slice(0, NODE_PARTS_MAX)
+  const rest = nodeIds.length - shown.flat().length
+  const text = shown.map((run) => (run.length === 1 ? run[0] : `${run[0]} to ${run.at(-1)}`)).join(', ')
+  return rest > 0 ? `${text} and ${rest} more` : text
 }
 
 /** Lists counts in descending order. */

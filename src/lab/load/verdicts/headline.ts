@@ -9,7 +9,7 @@ import { judgeForRealMachines } from './real-machines.js'
 const AIM_NOTE =
   'A fault that stops no owner of a unit does not test failover. Aim it at the role of the owners, as in crash:1@worker, or raise its count.'
 
-export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'answers'> {
+export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'answers' | 'story'> {
   const { results, verdicts, breakdown } = measured
   const where = (what: string, applies: (result: LoadResult) => boolean, preposition = 'in'): string[] => {
     const names = results.filter(applies).map(nameOf)

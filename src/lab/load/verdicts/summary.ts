@@ -18,9 +18,12 @@ import {
 } from './format.js'
 import { headlineOf } from './headline.js'
 import { saturationText } from './real-machines.js'
+import { storyOf } from './story.js'
+import { timeCards } from './time-cards.js'
 
 /** Lines per summary card. The report's tables have the rest. */
 const DETAILS_MAX = 5
+const STORIES_MAX = 3
 
 export function summaryOf(measured: Measured): Summary {
   const { results } = measured
@@ -31,6 +34,7 @@ export function summaryOf(measured: Measured): Summary {
     results.length === 0
       ? []
       : [
+          ...timeCards(results, nameOf),
           callImpactCard(results, nameOf),
           falsePositivesCard(results, nameOf),
           costCard(results, nameOf),
@@ -38,8 +42,24 @@ export function summaryOf(measured: Measured): Summary {
         ]
   return {
     ...headlineOf(measured, nameOf),
+    story: storiesOf(results, nameOf),
     answers: answers.map((answer) => ({ ...answer, details: truncateDetails(answer.details) })),
   }
+}
+
+/** If there are too many, keeps the scenarios that failed, and then those in which calls failed. */
+function storiesOf(results: readonly LoadResult[], nameOf: NameOf): string[] {
+  const all = results.flatMap((result) => {
+    const text = storyOf(result, nameOf(result))
+    const hasFailedCalls = result.timeline.events.some(({ kind }) => kind === 'failed')
+    return text === undefined ? [] : { text, weight: 2 * Number(!result.line.ok) + Number(hasFailedCalls) }
+  })
+  const kept = all.toSorted((a, b) => b.weight - a.weight).slice(0, STORIES_MAX)
+  const rest = all.length - kept.length
+  return [
+    ...all.filter((story) => kept.includes(story)).map(({ text }) => text),
+    ...(rest > 0 ? [`The timeline has ${counted(rest, 'more such step')}.`] : []),
+  ]
 }
 
 function callImpactCard(results: readonly LoadResult[], nameOf: NameOf): Answer {

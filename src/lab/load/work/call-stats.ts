@@ -21,6 +21,11 @@ export interface Spans {
   readonly endMs: number
 }
 
+/** `during` starts one slot early, because a fault also hits calls in flight. */
+export function firstSlotOf({ fromMs }: Spans): number {
+  return slotOf(fromMs) - 1
+}
+
 interface Counted extends Calls {
   /** Computed on demand, and cleared when more arrivals are added. */
   duplicates?: number | undefined
@@ -60,12 +65,25 @@ export class CallStats {
     })
   }
 
-  /**
-   * Returns undefined without calls. `during` starts one slot early, because a fault also hits calls in
-   * flight.
-   */
-  figures({ beforeMs, fromMs, toMs, endMs }: Spans): UserFigures | undefined {
-    const [from, to, end] = [slotOf(fromMs) - 1, slotOf(toMs), slotOf(endMs)]
+  /** Counts the calls during and after the scenario that were late, and those that failed or were lost. */
+  affected(spans: Spans): { kind: 'late' | 'failed'; dueMs: number; count: number }[] {
+    return [...this.calls.values()]
+      .filter(({ slot }) => slot >= firstSlotOf(spans) && slot < slotOf(spans.endMs))
+      .flatMap((calls) => [
+        { kind: 'late' as const, dueMs: calls.slot * SLOT_MS, count: this.late(calls) },
+        {
+          kind: 'failed' as const,
+          dueMs: calls.slot * SLOT_MS,
+          count: total(calls.failed) + this.unaccounted(calls),
+        },
+      ])
+      .filter(({ count }) => count > 0)
+  }
+
+  /** Returns undefined without calls. */
+  figures(spans: Spans): UserFigures | undefined {
+    const { beforeMs, toMs, endMs } = spans
+    const [from, to, end] = [firstSlotOf(spans), slotOf(toMs), slotOf(endMs)]
     const first = beforeMs === undefined ? from : Math.min(from, slotOf(beforeMs))
     const all = [...this.calls.values()].filter(({ slot }) => slot >= first && slot < end)
     if (all.length === 0) return undefined
@@ -123,7 +141,7 @@ export class CallStats {
     return {
       calls,
       perSecond: Math.round((10 * calls * SLOTS_A_SECOND) / Math.max(1, slots)) / 10,
-      late: sum((calls) => Math.min(calls.late, this.completed(calls))),
+      late: sum((calls) => this.late(calls)),
       failed: sum(({ failed }) => total(failed)),
       lost: sum((calls) => this.unaccounted(calls)),
       duplicates: sum(duplicatesOf),
@@ -135,6 +153,10 @@ export class CallStats {
       maxMs,
       why,
     }
+  }
+
+  private late(calls: Counted): number {
+    return Math.min(calls.late, this.completed(calls))
   }
 
   /** Subtracts duplicates, so that they cannot hide lost messages. */

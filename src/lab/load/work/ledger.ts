@@ -1,16 +1,19 @@
 /** Merges the journals of all processes and derives the effects of each scenario. */
 import type { Uid } from '../../../core/model/address.js'
 import { FindingsLog } from '../dilation/findings-log.js'
-import type { Consequences } from '../result.js'
-import { CallStats, type Spans } from './call-stats.js'
+import type { Consequences, Downed, Timeline } from '../result.js'
+import { CallStats, firstSlotOf, type Spans } from './call-stats.js'
 import { downingsIn, downingsSince } from './downings.js'
 import type { Flow } from './flows.js'
-import type { NodeEvent, Notes } from './journal.js'
+import { type NodeEvent, type Notes, SLOT_MS } from './journal.js'
 import { addCounts } from './latencies.js'
 import { type ProcessSignal, unitFigures } from './owners.js'
+import { TimelineLog } from './timeline-log.js'
 
 export class Ledger {
   readonly calls: CallStats
+  readonly timeline = new TimelineLog()
+  private readonly nodeIds = new Map<Uid, string>()
   private readonly events: NodeEvent[] = []
   private readonly signals: ProcessSignal[] = []
   private readonly findings = new FindingsLog()
@@ -25,13 +28,20 @@ export class Ledger {
     // A pause that the test injects during a callback looks like a stall.
     if (findings !== undefined) this.findings.add(wasPaused ? { ...findings, stalls: [] } : findings)
     for (const some of calls) this.calls.add(some)
-    for (const event of events) this.events.push(event)
+    for (const event of events) {
+      this.events.push(event)
+      this.nodeIds.set(event.uid, event.nodeId)
+    }
     addCounts(this.troubles, troubles)
     addCounts(this.counts, counts)
   }
 
   signalled(type: ProcessSignal['type'], uids: readonly Uid[], atMs: number): void {
     for (const uid of uids) this.signals.push({ type, uid, atMs })
+  }
+
+  nodeIdsOf(uids: readonly Uid[]): string[] {
+    return uids.map((uid) => this.nodeIds.get(uid) ?? uid)
   }
 
   /** Returns when each incarnation was downed. Later `unreachable` events are not false positives. */
@@ -43,7 +53,11 @@ export class Ledger {
   close(spans: Spans): Consequences {
     const { fromMs, toMs, endMs } = spans
     const users = this.calls.figures(spans)
-    const units = unitFigures([...this.events, ...this.signals], fromMs, endMs)
+    const units = unitFigures([...this.events, ...this.signals], fromMs, endMs, (to, sinceMs, atMs) =>
+      this.timeline.note('moved', [to], sinceMs, atMs, 1),
+    )
+    const { downed, decisions } = downingsSince(this.events, fromMs)
+    const timeline = this.closeTimeline(spans, downed)
     const { troubles, counts } = this
     this.calls.forgetBefore(toMs)
     this.troubles = {}
@@ -51,6 +65,17 @@ export class Ledger {
     const waitsMs = [users?.during.maxMs, users?.after.maxMs, units?.ownerlessMs].flatMap((ms) => ms ?? [])
     const stoodStillMs = waitsMs.length === 0 ? undefined : Math.round(Math.max(...waitsMs))
     const findings = this.findings.take()
-    return { ...downingsSince(this.events, fromMs), users, units, stoodStillMs, troubles, counts, findings }
+    return { timeline, downed, decisions, users, units, stoodStillMs, troubles, counts, findings }
+  }
+
+  private closeTimeline(spans: Spans, downed: readonly Downed[]): Timeline {
+    const { timeline } = this
+    const { fromMs, endMs } = spans
+    for (const { nodeId, afterMs } of downed) timeline.note('downed', [nodeId], fromMs + afterMs)
+    for (const { type, nodeId, atMs } of this.events)
+      if (type === 'joined' && atMs >= fromMs) timeline.note('joined', [nodeId], atMs)
+    for (const { kind, dueMs, count } of this.calls.affected(spans))
+      timeline.note(kind, [], dueMs, dueMs + SLOT_MS, count)
+    return timeline.close(fromMs, endMs, firstSlotOf(spans) * SLOT_MS)
   }
 }

@@ -21,7 +21,12 @@ interface UnitState {
   sinceMs: number
   /** The highest fencing token so far. */
   fence: number
+  /** The incarnation that started it last. */
+  last: Uid
 }
+
+/** A unit has started on `nodeId` at `atMs`, after it lost another owner at `sinceMs`. */
+type OnMove = (nodeId: string, sinceMs: number, atMs: number) => void
 
 /**
  * Computes ownership statistics from `fromMs` to `toMs`, given the test's whole `history` in any order.
@@ -31,8 +36,9 @@ export function unitFigures(
   history: readonly (NodeEvent | ProcessSignal)[],
   fromMs: number,
   toMs: number,
+  onMove: OnMove = () => {},
 ): UnitFigures | undefined {
-  const count = new OwnerCount(fromMs)
+  const count = new OwnerCount(fromMs, onMove)
   for (const step of history.filter(({ atMs }) => atMs <= toMs).sort((a, b) => a.atMs - b.atMs))
     count.take(step)
   return count.figures(toMs)
@@ -47,7 +53,10 @@ class OwnerCount {
   private readonly stoppedOwners = new Set<Uid>()
   private readonly sums = { starts: 0, ownersMax: 0, twoOwnersMs: 0, ownerlessMs: 0, fencesFallen: 0 }
 
-  constructor(private readonly fromMs: number) {}
+  constructor(
+    private readonly fromMs: number,
+    private readonly onMove: OnMove,
+  ) {}
 
   take(step: NodeEvent | ProcessSignal): void {
     const { uid, atMs } = step
@@ -89,16 +98,25 @@ class OwnerCount {
   }
 
   private start(
-    { unit: name, uid, atMs, fence }: NodeEvent & { type: 'unitStarted' },
+    { unit: name, uid, nodeId, atMs, fence }: NodeEvent & { type: 'unitStarted' },
     held: Set<UnitState>,
   ): void {
-    const unit = this.units.get(name) ?? { holders: new Set(), owners: 0, sinceMs: atMs, fence: -1 }
+    const unit = this.units.get(name) ?? {
+      holders: new Set(),
+      owners: 0,
+      sinceMs: atMs,
+      fence: -1,
+      last: uid,
+    }
     this.units.set(name, unit)
     this.unitsOf.set(uid, held.add(unit))
     if (atMs >= this.fromMs) {
       this.sums.starts += 1
       if (fence <= unit.fence) this.sums.fencesFallen += 1
+      if (uid !== unit.last)
+        this.onMove(nodeId, unit.owners === 0 ? Math.max(unit.sinceMs, this.fromMs) : atMs, atMs)
     }
+    unit.last = uid
     unit.fence = Math.max(unit.fence, fence)
     unit.holders.add(uid)
     this.recount(unit, atMs)

@@ -10,6 +10,7 @@ import type { LoadReport } from '../report-data.js'
 import { COST_LABELS, drawAgreement, drawCost, drawSizes } from './plots.js'
 import { costsTable, dilationSection, resultsTable, setupTables } from './results.js'
 import { answerCards, limitsTable, verdictText } from './summary.js'
+import { timelines } from './timeline.js'
 import { callsTables, downedTables, unitsTable, usersDrawings } from './users.js'
 import { workTables } from './work.js'
 
@@ -59,6 +60,8 @@ export function main(): void {
   fillPage(run, {
     '#verdict': [verdictText(summary)],
     '#verdict-notes': summary.notes.map((note) => element('p', {}, note)),
+    '#story': summary.story.map((text) => element('p', {}, text)),
+    '#timeline': timelines(results),
     '#answers': answerCards(summary),
     '#dilation': dilationSection(results),
     '#limits': limitsTable(report.verdicts),

@@ -1,24 +1,31 @@
 /** Plots the cluster size over time, convergence, and the cost per node. */
 import * as Plot from '@observablehq/plot'
+import { element } from '../../../../page/element.js'
 import { timeText } from '../../../../page/format.js'
 import type { CostName } from '../../growth.js'
 import type { LoadResult } from '../../result.js'
+import { eventMarks } from './timeline.js'
 
 const HEIGHT = 260
 const MARGINS = { marginLeft: 50, marginTop: 26, marginBottom: 36 } as const
 
-export function drawSizes({ line, sizes }: LoadResult, width: number): Element {
+export function drawSizes(result: LoadResult, width: number): Element {
+  const { line, sizes, timeline } = result
   const dots = sizes.map(([second, members, nodes]) => ({ second, members, nodes }))
   const seconds = dots.map(({ second }) => second)
-  return Plot.plot({
+  const domain = [seconds.reduce((a, b) => Math.min(a, b), 0), seconds.reduce((a, b) => Math.max(a, b), 1)]
+  const most = dots.reduce((a, { members }) => Math.max(a, members), line.nodes)
+  const events = eventMarks(result, timeline.timedFromMs, domain)
+  const plot = Plot.plot({
     width,
     height: HEIGHT,
     ...MARGINS,
     ariaLabel: `${line.scenario}: reachable members per node over time`,
-    x: { label: 'seconds →', ticks: 5, domain: [Math.min(0, ...seconds), Math.max(1, ...seconds)] },
-    y: { label: '↑ reachable members', grid: true, domain: [0, line.nodes] },
-    r: { domain: [0, line.nodes], range: [1.5, 6] },
+    x: { label: 'seconds →', ticks: 5, domain, inset: 8 },
+    y: { label: '↑ reachable members', grid: true, domain: [0, most], insetTop: 8 },
+    r: { domain: [0, most], range: [1.5, 6] },
     marks: [
+      events.rules(),
       Plot.dot(dots, { x: 'second', y: 'members', r: 'nodes', fill: 'var(--line)', fillOpacity: 0.75 }),
       Plot.tip(
         dots,
@@ -30,6 +37,7 @@ export function drawSizes({ line, sizes }: LoadResult, width: number): Element {
       ),
     ],
   })
+  return element('div', {}, plot, element('p', { class: 'keys' }, ...events.keys))
 }
 
 /** Plots convergence, with one curve per cluster size. */

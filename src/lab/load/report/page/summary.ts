@@ -1,4 +1,4 @@
-/** Builds the top of the report: the verdict, four summary cards and the limits. */
+/** Builds the top of the report: the verdict, the summary cards and the limits. */
 import { element } from '../../../../page/element.js'
 import type { Verdict } from '../../result.js'
 import { valueText } from '../../verdicts/format.js'

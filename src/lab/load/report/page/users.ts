@@ -9,6 +9,7 @@ import type { Drawing } from '../../../report/page/drawing.js'
 import type { CallFigures, Downed, LoadResult, UserFigures } from '../../result.js'
 import { countsText, impactText, namesText } from '../../verdicts/format.js'
 import { numbers, table } from './table.js'
+import { eventMarks } from './timeline.js'
 
 const MARGINS = { marginLeft: 54, marginRight: 12, marginTop: 24 } as const
 const BAD_OUTCOMES = ['late', 'failed', 'lost'] as const
@@ -33,17 +34,25 @@ export function usersDrawings(results: readonly LoadResult[]): Drawing[] {
       cases: [
         {
           name: 'all',
-          draw: (width) => withLegend(drawLatency(users, scale, width), drawAffectedCalls(users, width)),
+          draw: (width) => drawCalls(result, scale, width),
         },
       ],
     }
   })
 }
 
-function withLegend(times: Element, harm: Element): Element {
+function drawCalls(result: LoadResult, scale: readonly [number, number], width: number): Element {
+  const users = result.users!
+  const events = eventMarks(result, result.timeline.callsFromMs, frame(users).domain)
   const key = (name: string, text = name) => element('span', { class: `key ${name}` }, text)
   const keys = [key('median', 'p50'), key('tail', 'p99'), ...BAD_OUTCOMES.map((name) => key(name))]
-  return element('div', {}, times, harm, element('p', { class: 'keys' }, ...keys))
+  return element(
+    'div',
+    {},
+    drawLatency(users, scale, events.rules(), width),
+    drawAffectedCalls(users, events.rules(), width),
+    element('p', { class: 'keys' }, ...keys, ...events.keys),
+  )
 }
 
 function frame({ seconds, duringMs }: UserFigures) {
@@ -53,7 +62,12 @@ function frame({ seconds, duringMs }: UserFigures) {
   }
 }
 
-function drawLatency(users: UserFigures, [least, most]: readonly [number, number], width: number): Element {
+function drawLatency(
+  users: UserFigures,
+  [least, most]: readonly [number, number],
+  rules: Plot.Markish[],
+  width: number,
+): Element {
   const { domain, shade } = frame(users)
   const x = ({ second }: { second: number }): number => second + 0.5
   const ticks = Array.from({ length: Math.round(Math.log10(most / least)) + 1 }, (_, i) => least * 10 ** i)
@@ -65,6 +79,7 @@ function drawLatency(users: UserFigures, [least, most]: readonly [number, number
     marks: [
       shade,
       Plot.gridY(ticks),
+      rules,
       Plot.line(users.seconds, { x, y: 'p99Ms', stroke: 'var(--tail)' }),
       Plot.line(users.seconds, { x, y: 'p50Ms', stroke: 'var(--line)' }),
       Plot.tip(
@@ -80,7 +95,7 @@ function drawLatency(users: UserFigures, [least, most]: readonly [number, number
   })
 }
 
-function drawAffectedCalls(users: UserFigures, width: number): Element {
+function drawAffectedCalls(users: UserFigures, rules: Plot.Markish[], width: number): Element {
   const { domain, shade } = frame(users)
   const bars = users.seconds.flatMap((second) =>
     BAD_OUTCOMES.map((harm) => ({
@@ -103,6 +118,7 @@ function drawAffectedCalls(users: UserFigures, width: number): Element {
       shade,
       Plot.rectY(bars, { x1: 'second', x2: ({ second }) => second + 1, y: 'share', fill: 'harm' }),
       Plot.ruleY([0]),
+      rules,
     ],
   })
 }
