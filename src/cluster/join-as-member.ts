@@ -30,6 +30,7 @@ import { version } from './options/checks.js'
 import type { MemberOptions, ResolvedOptions } from './options/member-options.js'
 import { resolveOptions } from './options/resolve.js'
 import { configurationOf } from './options/shared-config.js'
+import { hasRoomForLabel } from './options/site.js'
 
 /** The system clock for a node's shared timers, which must not inherit the async context of any one caller. */
 const cleanClock: ShellClock = {
@@ -50,6 +51,8 @@ export interface JoinEnvironment {
   /** Set if `findSeeds` uses discovery. */
   readonly requiredContactPoints?: number | undefined
   readonly lastMembers?: LastMembersStore | undefined
+  /** The node stores its votes and its state on a disk. */
+  readonly hasDisk?: boolean | undefined
   readonly setup?: NodeParts['setup']
 }
 
@@ -90,6 +93,7 @@ export async function startMember<Node extends MemberNode>(
   const { requiredContactPoints } = environment
   const formation = {
     requiredContactPoints,
+    hasDisk: hasRoomForLabel(options) ? environment.hasDisk === true : undefined,
     isWeaklyUpExplicit: given.weaklyUpAfterMs !== undefined,
     mayBeSought: requiredContactPoints === undefined && mayBeRemoteSeed(options),
     hasEphemeralPort: options.listen.port === 0 && options.advertise.port === 0,

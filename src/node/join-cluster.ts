@@ -115,6 +115,7 @@ async function joinWith(
   const environment: JoinEnvironment = {
     ...virtual,
     lastMembers: resources.lastMembers,
+    hasDisk: resources.storage !== undefined,
     setup: setup as ((node: Membership) => unknown) | undefined,
   }
   if (server === undefined) return startMember(makeNode, environment, options)

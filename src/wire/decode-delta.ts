@@ -69,7 +69,9 @@ function readMembers(root: Message, tables: DecodeTables): MemberEntry[] {
     const status = nameOf(MemberStatus, record.status(), 'members.status')
     const cause = nameOf(RemovalCause, record.cause(), 'members.cause')
     if ((status === 'removed') !== (cause !== 'none')) malformed(`members.cause: ${cause} of ${status}`)
-    const { roles, site, unknownLabels } = withoutLabels(tables.roles(record.roles(), 'members.roles'))
+    const { roles, site, hasDisk, unknownLabels } = withoutLabels(
+      tables.roles(record.roles(), 'members.roles'),
+    )
     const entry: { -readonly [Key in keyof MemberEntry]: MemberEntry[Key] } = {
       uid,
       nodeId: tables.string(record.nodeId(), CORE_LIMITS.nodeIdBytesMax, 'members.nodeId'),
@@ -88,6 +90,7 @@ function readMembers(root: Message, tables: DecodeTables): MemberEntry[] {
       seq: sequence(record.seq(), 'members.seq'),
     }
     if (record.knowsQuorumSteps()) entry.knowsQuorumSteps = true
+    if (hasDisk !== undefined) entry.hasDisk = hasDisk
     if (site !== undefined) entry.site = site
     if (unknownLabels !== undefined) entry.unknownLabels = unknownLabels
     members.push(sharedMember(entry))

@@ -269,7 +269,14 @@ function encodeAck(
 
 type EncodedRequest = Handled<
   JoinRequest,
-  'roles' | 'appVersion' | 'site' | 'unknownLabels' | 'knowsQuorumSteps' | 'configuration' | 'proof'
+  | 'roles'
+  | 'appVersion'
+  | 'site'
+  | 'hasDisk'
+  | 'unknownLabels'
+  | 'knowsQuorumSteps'
+  | 'configuration'
+  | 'proof'
 >
 
 function encodeJoin(builder: Builder, tables: EncodeTables, request: EncodedRequest): Uint8Array {
@@ -373,6 +380,7 @@ type EncodedMember = Handled<
   | 'roles'
   | 'appVersion'
   | 'site'
+  | 'hasDisk'
   | 'unknownLabels'
   | 'knowsQuorumSteps'
   | 'status'

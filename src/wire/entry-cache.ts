@@ -67,6 +67,7 @@ type ComparedMember = Handled<
   | 'roles'
   | 'appVersion'
   | 'site'
+  | 'hasDisk'
   | 'unknownLabels'
   | 'knowsQuorumSteps'
   | 'status'
@@ -90,6 +91,7 @@ const members = new EntryCache<ComparedMember>(
     a.address.host === b.address.host &&
     a.appVersion === b.appVersion &&
     sameSite(a.site, b.site) &&
+    a.hasDisk === b.hasDisk &&
     a.knowsQuorumSteps === b.knowsQuorumSteps &&
     isSameList(a.roles, b.roles) &&
     isSameList(a.unknownLabels, b.unknownLabels),

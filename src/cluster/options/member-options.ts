@@ -126,7 +126,7 @@ export interface MemberOptions {
   readonly maxLoopStallMs?: number | undefined
   /**
    * How long a seed must refuse connections before the others form a cluster without it, in milliseconds.
-   * Default: 5000, and at most half of `joinTimeoutMs`.
+   * A former member waits as long for silent peers. Default: 5000, and at most half of `joinTimeoutMs`.
    */
   readonly seedNodeTimeoutMs?: number | undefined
   /**

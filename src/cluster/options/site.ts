@@ -32,3 +32,8 @@ export function readSite(
     throw new InvalidOptionError('roles', roles.length, `at most ${rolesMax} beside ${names.join(' and ')}`)
   return { ...site, dataCenterContacts }
 }
+
+/** The announcement of a disk is sent as a role too. */
+export function hasRoomForLabel(options: ResolvedOptions): boolean {
+  return options.roles.length + Object.keys(siteOf(options) ?? {}).length < CORE_LIMITS.rolesPerMemberMax
+}

@@ -39,6 +39,7 @@ export type ShownEntry = Handled<
   | 'upNumber'
   | 'cause'
   | 'downReason'
+  | 'hasDisk'
   | 'unknownLabels'
   | 'knowsQuorumSteps'
   | 'origin'

@@ -3,7 +3,9 @@ import type { Uid } from '../model/address.js'
 import { isStrayPromise } from '../model/boolean-result.js'
 import type { DowningStrategy, Observation, ObservedMember, Verdict } from '../model/downing-strategy.js'
 import { DOWNING_DECISIONS, type DowningDecision } from '../model/model.js'
-import { isDownable } from '../state/member-status.js'
+import { countsDisks } from '../quorum/disk-votes.js'
+import { counts, isDownable } from '../state/member-status.js'
+import type { SideObservation } from './observation.js'
 import { indirectlyConnected, isIndirect, withoutIndirect } from './strategies/indirectly-connected.js'
 
 /** A verdict with the members that it downs, ordered by address. */
@@ -22,7 +24,7 @@ const REVERSED: Readonly<Record<DowningDecision, DowningDecision>> = {
   reverseDownIndirectlyConnected: 'reverseDownIndirectlyConnected',
 }
 
-export function decide(strategy: DowningStrategy, observation: Observation): Decided {
+export function decide(strategy: DowningStrategy, observation: SideObservation): Decided {
   const verdict = runStrategy(strategy, observation)
   const { down, evidence } = targetsOf(verdict, strategy, observation)
   return { ...verdict, down, evidence: { ...verdict.evidence, ...evidence } }
@@ -54,8 +56,22 @@ export function cautionOf(
   }
 }
 
-/** Calls the strategy. If a custom one throws or returns an invalid decision, no member is downed. */
-function runStrategy(strategy: DowningStrategy, observation: Observation): Verdict {
+/** Q8: the strategy sees members without a disk as exiting, so that they count on neither side. */
+function runStrategy(strategy: DowningStrategy, { disks, ...observation }: SideObservation): Verdict {
+  const hasDisk = ({ uid }: ObservedMember) => disks?.has(uid) === true
+  const counted =
+    strategy.isEnough !== undefined && countsDisks(strategy) ? observation.members.filter(counts) : []
+  if (!counted.some(hasDisk) || observation.members.every(hasDisk)) return callStrategy(strategy, observation)
+  const members = observation.members.map(
+    (m): ObservedMember => (hasDisk(m) || m.status === 'down' ? m : { ...m, status: 'exiting' }),
+  )
+  const verdict = callStrategy(strategy, { ...observation, members })
+  const why = `${verdict.evidence['why']} (only members with a dataDir count)`
+  return { ...verdict, evidence: { ...verdict.evidence, why } }
+}
+
+/** If a custom strategy throws or returns an invalid decision, no member is downed. */
+function callStrategy(strategy: DowningStrategy, observation: Observation): Verdict {
   try {
     const verdict = strategy.decide(observation)
     if (isStrayPromise(verdict)) throw new TypeError('decide() returned a promise. Make it synchronous')

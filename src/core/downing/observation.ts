@@ -7,18 +7,28 @@ import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Observation, ObservedAccusation, ObservedMember } from '../model/downing-strategy.js'
 import type { AggregationPolicy } from '../model/settings.js'
+import { countingOf } from '../quorum/disk-votes.js'
 import { collectSuspicions } from '../reachability/aggregate.js'
 import { sortedByAddress } from '../state/member-counts.js'
+
+/** What the machine knows beyond the strategy's input. */
+export interface SideObservation extends Observation {
+  /** Q8: the members with a disk, if they may count alone. */
+  readonly disks?: ReadonlySet<Uid> | undefined
+}
 
 /** `seenBy` is used only under `any` aggregation. */
 export function observe(
   context: ReadonlyContext,
   seenBy: ReadonlySet<Uid>,
   members: readonly ObservedMember[],
-): Observation {
+): SideObservation {
   const reachable = new Set(members.filter((m) => m.reachable).map((m) => m.uid))
   const { aggregation } = context.settings
+  const current = context.currentMembers()
+  const disks = countingOf(current) === 'disks' ? current.filter(({ hasDisk }) => hasDisk) : []
   return {
+    ...(disks.length > 0 && { disks: new Set(disks.map(({ uid }) => uid)) }),
     self: context.self,
     members,
     accusations: relevantSuspicions(suspicionsOf(context), reachable, aggregation),

@@ -15,7 +15,9 @@ export function isQuorumSide({ settings, voters }: ReadonlyContext, reached: (ui
   const rule = countingRule(settings.downing)
   if (rule === settings.downing) return voters.hasQuorum(reached)
   const counted = voters.counted()
-  return new Quorum(counted, rule).isMetBy(new Set(counted.map(({ uid }) => uid).filter(reached)))
+  return new Quorum(counted, rule, voters.counting).isMetBy(
+    new Set(counted.map(({ uid }) => uid).filter(reached)),
+  )
 }
 
 /** Returns the strategy if it defines a quorum by the members. For any other, a majority is the quorum. */

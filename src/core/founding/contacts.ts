@@ -30,6 +30,8 @@ export interface Contacts {
   readonly others: readonly Contact[]
   /** This node is a contact too. It is not if it left its last cluster. */
   readonly includesSelf: boolean
+  /** The contacts are remembered members. */
+  readonly wasMember: boolean
   /** This node is a seed or a former member. */
   readonly mayFound: boolean
   /** The seeds, the contacts, former members and the lowest addresses, without this node. */
@@ -53,7 +55,14 @@ export function chooseContacts(
     addresses.toSorted(compareAddress).slice(0, LOWEST_DIALLED),
   )
   const dialled = distinct([...addressesOf([...listed, ...all, ...former]), ...lowest])
-  return { others: all.filter(isOther), includesSelf, mayFound: includesSelf || members.length > 0, dialled }
+  const wasMember = members.length > 0
+  return {
+    others: all.filter(isOther),
+    includesSelf,
+    wasMember,
+    mayFound: includesSelf || wasMember,
+    dialled,
+  }
 }
 
 /** F5: remembered addresses are not dialled once all seeds have changed. */

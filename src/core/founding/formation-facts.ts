@@ -8,10 +8,10 @@
  * Rule numbers such as A7 refer to `docs/internals/rules.md`.
  */
 import { type Context, earliest } from '../context/context.js'
-import { type Address, addressKey, sameAddress, type UniqueAddress } from '../model/address.js'
+import { type Address, addressKey, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import type { Input } from '../model/machine-io.js'
 import type { LastMember } from '../model/settings.js'
-import { configuredSeeds, DIAL_INTERVAL_MS } from './contacts.js'
+import { type Contact, type Contacts, configuredSeeds, DIAL_INTERVAL_MS, distinct } from './contacts.js'
 import { FirstHistoryWait } from './first-history.js'
 import type { FoundingReason } from './founding.js'
 
@@ -25,7 +25,7 @@ export interface FirstStart {
   readonly listensForMs?: number
   /** A member of another cluster of this deployment. If there is one, this is no first start. */
   readonly otherCluster?: UniqueAddress | undefined
-  /** Seeds that have never been members. Pass them to `probe` while waiting. */
+  /** Seeds that have never been members, and contacts that may still have a quorum. Pass them to `probe` while waiting. */
   readonly missingSeeds: readonly Address[]
   /** A former member that had a record on its disk. If there is one, this is no first start. */
   readonly formerVoter?: UniqueAddress | undefined
@@ -58,6 +58,10 @@ export interface FormationFacts {
   announceRecord(): void
   /** A7b. Only kept up to date for addresses that were passed to `probe`. */
   absenceOf(address: Address): Absence
+  /** V1: if any voter has a disk, the downing strategy counts only those with one. */
+  countsOnlyDisks(): boolean
+  /** Those of these voting members that the downing strategy counts. */
+  countedAmong<T extends { readonly uid: Uid }>(members: readonly T[]): readonly T[]
   /** F5: this incarnation is the first since all seeds have changed. */
   readonly hasNewSeeds: boolean
 }
@@ -74,6 +78,8 @@ export function formationFacts(node: {
     isSeed: (address) => node.tracker().isSeed(address),
     rememberedMembers: () => node.tracker().rememberedMembers(),
     absenceOf: (address) => node.tracker().absenceOf(address, node.nowMs()),
+    countsOnlyDisks: () => node.tracker().voters.counting === 'disks',
+    countedAmong: (members) => node.tracker().voters.countedAmong(members),
     setVoting: (isVoting) => node.submit({ type: 'voting', isVoting }),
     setAbsentVoters: (voters, moved) => {
       if (voters !== node.tracker().absentVoters) node.submit({ type: 'absentVoters', voters, moved })
@@ -105,6 +111,8 @@ export class FormationTracker {
   private missingSeeds: readonly Address[]
   private isForced = false
   private membersVersion = -1
+  /** The contacts of a founder, as long as it lacks most of them. */
+  private awaited: Contacts | undefined
   private readonly seedCount: number
   readonly wait: FirstHistoryWait
 
@@ -115,6 +123,10 @@ export class FormationTracker {
     this.missingSeeds = configuredSeeds(context.settings)
     this.seedCount = this.missingSeeds.length
     this.wait = new FirstHistoryWait(context, otherCluster)
+  }
+
+  get voters(): Context['voters'] {
+    return this.context.voters
   }
 
   get hasNewSeeds(): boolean {
@@ -135,6 +147,14 @@ export class FormationTracker {
     return this.context.settings.lastMembers.filter(({ isFormer }) => isFormer !== true)
   }
 
+  /**
+   * A7a: the silent contacts may have continued as a cluster, and may start a history at any time. A founder with a
+   * disk knows which of them count, and follows U1 instead.
+   */
+  awaitMost(contacts: Contacts): void {
+    if (this.context.settings.hasDisk !== true) this.awaited = contacts
+  }
+
   firstStart(nowMs: number): FirstStart {
     this.noteMembers()
     const { missingSeeds, isForced } = this
@@ -143,12 +163,13 @@ export class FormationTracker {
       holder && this.context.state.currentMember(holder.uid) === undefined ? holder : undefined
     const { isMember, state } = this.context
     const otherCluster = this.wait.otherCluster()
-    const isOnlyCluster = otherCluster === undefined && state.yieldsTo.length === 0
+    const contacts = this.missingContacts(nowMs)
+    const isOnlyCluster = otherCluster === undefined && state.yieldsTo.length === 0 && contacts.length === 0
     return {
       isAllowed: isMember && isOnlyCluster && formerVoter === undefined && this.hasEnoughSeeds(nowMs),
       listensForMs: this.hasSeed ? this.wait.remainingMs(nowMs) : 0,
       otherCluster,
-      missingSeeds,
+      missingSeeds: contacts.length === 0 ? missingSeeds : distinct([...missingSeeds, ...contacts]),
       formerVoter,
       isForced,
     }
@@ -208,6 +229,23 @@ export class FormationTracker {
     const members = state.members.values()
     const isMember = (at: Address) => members.some(({ address }) => sameAddress(address, at))
     this.missingSeeds = this.missingSeeds.filter((seed) => !isMember(dials.resolve(seed)))
+  }
+
+  /** Empty once most awaited contacts are members, or all others keep refusing connections. */
+  private missingContacts(nowMs: number): readonly Address[] {
+    if (this.awaited === undefined) return []
+    const { others, includesSelf } = this.awaited
+    const { dials, settings } = this.context
+    const members = this.context.currentMembers()
+    const missing = others.filter(
+      (one) =>
+        !members.some(({ nodeId, address }) => nodeId === one.nodeId || sameAddress(address, one.address)),
+    )
+    const isGone = ({ address }: Contact) =>
+      (dials.refusedForMs(address, nowMs) ?? -1) >= settings.seedNodeTimeoutMs
+    if (2 * missing.length < others.length + Number(includesSelf) || missing.every(isGone))
+      this.awaited = undefined
+    return this.awaited === undefined ? [] : missing.map(({ address }) => address)
   }
 
   private hasEnoughSeeds(nowMs: number): boolean {

@@ -3,12 +3,12 @@
  * `join/joining.ts` asks the peers, and calls `decide`. The rules are those of `docs/internals/rules.md`:
  * - F1: keep asking all contacts (`contacts.ts`), and join any that is a member.
  * - F2: found if most contacts answer as non-members, if all missing ones keep refusing connections, or after
- *   `foundAloneAfterMs`. Normally listen for a running cluster first.
+ *   `foundAloneAfterMs`; a former member after `seedNodeTimeoutMs`. Normally listen for a running cluster first.
  * - F3: wait one turn for each *candidate* with a lower address: a node that expects to meet F2 soon.
- * - F4: a seed that rejects the handshake is not silent, so `foundAloneAfterMs` does not apply.
+ * - F4: a seed that rejects the handshake is not silent, so neither timer applies.
  *
  * Founding is best effort. A second cluster is legal and merges; exclusive work is protected by leases
- * (`services/authority`), if the strategy has a quorum or there is an arbiter.
+ * (`services/authority`).
  */
 import { type Context, nextAfter } from '../context/context.js'
 import {
@@ -52,12 +52,13 @@ export const FOUNDING_REASONS = {
   most: 'most contacts answer, and none is a member',
   discovery: 'the required contact points answer, and none is a member',
   refused: 'all missing contacts refuse connections',
+  silent: 'the other members of its last cluster were silent for seedNodeTimeoutMs',
   timer: 'the missing contacts were silent for foundAloneAfterMs',
 } as const
 export type FoundingReason = keyof typeof FOUNDING_REASONS
 
 export class Founding {
-  contacts: Contacts = { others: [], includesSelf: false, mayFound: false, dialled: [] }
+  contacts: Contacts = { others: [], includesSelf: false, wasMember: false, mayFound: false, dialled: [] }
   discovered: Discovered | undefined
   /** F3: this node announces that it expects to found a cluster soon. */
   isCandidate = false
@@ -160,7 +161,8 @@ export class Founding {
     }
     const missing = contacts.others.filter((contact) => !this.hasRecentAnswer(contact))
     const [reason, dueMs] = this.eligibility(missing)
-    const isSoonEligible = dueMs <= nowMs + settings.seedNodeTimeoutMs
+    // A node that lacks most contacts announces itself late, so that one which has them does not defer to it.
+    const isSoonEligible = dueMs <= nowMs + (reason === 'silent' ? 2 * LISTEN_MS : settings.seedNodeTimeoutMs)
     this.isCandidate = isSoonEligible || nowMs < this.startedMs + LISTEN_MS
     this.listeningSinceMs = isSoonEligible ? Math.min(this.listeningSinceMs, nowMs) : NEVER
     this.eligibleSinceMs = dueMs <= nowMs ? Math.min(this.eligibleSinceMs, nowMs) : NEVER
@@ -180,7 +182,7 @@ export class Founding {
   /** F2: by which rule, and from when, this node may found a cluster if nothing changes. */
   private eligibility(missing: readonly Contact[]): readonly [FoundingReason, number] {
     const { nowMs, settings, dials } = this.context
-    const { others, includesSelf } = this.contacts
+    const { others, includesSelf, wasMember } = this.contacts
     if (this.discovered?.isComplete === true) return ['discovery', nowMs]
     if (others.length === 0) return ['alone', nowMs]
     if (2 * missing.length < others.length + Number(includesSelf)) return ['most', nowMs]
@@ -189,7 +191,15 @@ export class Founding {
         ? this.startedMs
         : (dials.refusals(address, nowMs)?.sinceMs ?? NEVER)
     const refusedMs = Math.max(...missing.map(goneSinceMs)) + settings.seedNodeTimeoutMs
-    const timerMs = this.isRejected ? NEVER : this.startedMs + (settings.foundAloneAfterMs || NEVER)
+    const { foundAloneAfterMs, seedNodeTimeoutMs } = settings
+    if (this.isRejected || foundAloneAfterMs === 0) return ['refused', refusedMs]
+    // Plain calls need a cluster, but no quorum. So a former member hardly waits for one.
+    if (wasMember && seedNodeTimeoutMs < foundAloneAfterMs)
+      return [
+        refusedMs < NEVER ? 'refused' : 'silent',
+        Math.min(refusedMs, this.startedMs + seedNodeTimeoutMs),
+      ]
+    const timerMs = this.startedMs + foundAloneAfterMs
     return refusedMs < timerMs ? ['refused', refusedMs] : ['timer', timerMs]
   }
 

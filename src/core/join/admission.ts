@@ -31,7 +31,14 @@ interface PendingJoin {
 /** The last two fields only decide on the admission. The others go into the member entry. */
 type AdmittedRequest = Handled<
   JoinRequest,
-  'roles' | 'appVersion' | 'site' | 'unknownLabels' | 'knowsQuorumSteps' | 'configuration' | 'proof'
+  | 'roles'
+  | 'appVersion'
+  | 'site'
+  | 'hasDisk'
+  | 'unknownLabels'
+  | 'knowsQuorumSteps'
+  | 'configuration'
+  | 'proof'
 >
 
 export interface AdmissionHooks {
@@ -433,6 +440,7 @@ export class Admission {
       roles: request.roles,
       appVersion: request.appVersion,
       site: request.site,
+      hasDisk: request.hasDisk,
       unknownLabels: request.unknownLabels,
       knowsQuorumSteps: request.knowsQuorumSteps,
       status: 'joining',

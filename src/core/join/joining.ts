@@ -551,6 +551,7 @@ export class Joining {
       downReason: 'none',
     })
     this.formation.founded(reason)
+    if (reason === 'silent') this.formation.awaitMost(this.founding.contacts)
     // If there was a cluster, it may have admitted any of the peers without their knowing.
     const wasCluster = Number.isFinite(this.memberHeardMs) || this.context.settings.clusterAt.length > 0
     const peers = [...this.linked.values()].filter(({ answer }) => answer && (answer.remembers || wasCluster))

@@ -45,10 +45,12 @@ export class StateSize {
     )
   }
 
-  addMember({ nodeId, address, appVersion, roles, site, unknownLabels = [], status }: MemberEntry): void {
+  addMember(member: MemberEntry): void {
+    const { nodeId, address, appVersion, roles, site, hasDisk, unknownLabels = [], status } = member
     this.bytes += MEMBER_BYTES + (status === 'removed' ? 0 : OWNED_BYTES)
     // Each name of a site travels as a role, after a control character for its kind.
     const labels = Object.entries(site ?? {}).map(([kind, name]) => `\0${kind.charAt(0)}${name}`)
+    if (hasDisk !== undefined) labels.push(`\0${Number(hasDisk)}`)
     const list = [...roles, ...labels, ...unknownLabels]
     this.addStrings([nodeId, address.host, appVersion, ...list])
     const key = list.join('\n')

@@ -25,6 +25,7 @@ type Unstamped = Handled<
   | 'roles'
   | 'appVersion'
   | 'site'
+  | 'hasDisk'
   | 'unknownLabels'
   | 'knowsQuorumSteps'
   | 'status'
@@ -49,6 +50,7 @@ export function stamped(entry: Unstamped, origin: Uid, seq: number): MemberEntry
     seq,
   }
   if (entry.knowsQuorumSteps) copy.knowsQuorumSteps = true
+  if (entry.hasDisk !== undefined) copy.hasDisk = entry.hasDisk
   if (entry.site !== undefined) copy.site = entry.site
   if (entry.unknownLabels !== undefined) copy.unknownLabels = entry.unknownLabels
   return copy

@@ -38,6 +38,8 @@ export interface MemberEntry extends UniqueAddress {
   /** The node's `appVersion` option, or `''` if it has none. */
   readonly appVersion: string
   readonly site?: Site | undefined
+  /** Whether the member has a `dataDir`. Undefined if it has not announced that (`quorum/disk-votes.ts`). */
+  readonly hasDisk?: boolean | undefined
   /** Labels that this node does not know, and only forwards (`wire/labels.ts`). */
   readonly unknownLabels?: readonly string[] | undefined
   /** The member's settings allow quorum steps (`convergence/announcement.ts`). */
@@ -209,6 +211,7 @@ export interface JoinRequest {
   readonly roles: readonly string[]
   readonly appVersion: string
   readonly site?: Site | undefined
+  readonly hasDisk?: boolean | undefined
   readonly unknownLabels?: readonly string[] | undefined
   readonly knowsQuorumSteps?: true | undefined
   /** Digest of the joiner's `configuration`, or undefined to be admitted despite differences. */

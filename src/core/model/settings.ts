@@ -46,6 +46,8 @@ export interface MachineSettings extends IdentityRules {
   readonly roles: readonly string[]
   readonly appVersion: string
   readonly site?: Site | undefined
+  /** Whether this node has a `dataDir`. Undefined: it does not announce that, and all members count (Q8). */
+  readonly hasDisk?: boolean | undefined
   /** Addresses at which to look for other data centres. */
   readonly dataCenterContacts?: readonly Address[] | undefined
   readonly metadata: Metadata

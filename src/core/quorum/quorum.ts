@@ -8,23 +8,31 @@ import { isAffirmative, notBooleanText } from '../model/boolean-result.js'
 import type { DowningStrategy, ObservedMember } from '../model/downing-strategy.js'
 import { memoized } from '../model/memoized.js'
 import type { MemberEntry } from '../model/model.js'
+import { type Counting, withDisks } from './disk-votes.js'
 
 export class Quorum {
   constructor(
     private readonly members: readonly MemberEntry[],
     private readonly strategy: DowningStrategy,
+    private readonly counting: Counting = 'all',
     private readonly onError?: (text: string) => void,
   ) {}
 
   /** The full set is always a quorum. If the strategy has no `isEnough`, so is every other set. */
   isMetBy(here: ReadonlySet<Uid>): boolean {
-    const { members, strategy } = this
+    const { members, strategy, counting } = this
     if (strategy.isEnough === undefined || members.every(({ uid }) => here.has(uid))) return true
+    const counted = counting === 'all' ? members : withDisks(members)
+    if (counting === 'both' && counted !== members && !this.accepts(members, here)) return false
+    return this.accepts(counted, here)
+  }
+
+  private accepts(members: readonly MemberEntry[], here: ReadonlySet<Uid>): boolean {
     const shown = inAddressOrder(members).map((member) =>
       here.has(member.uid) ? member : { ...member, reachable: false },
     )
     try {
-      const result: unknown = strategy.isEnough(shown, here)
+      const result: unknown = this.strategy.isEnough?.(shown, here)
       if (typeof result !== 'boolean')
         this.onError?.(
           `it ${notBooleanText(result)}. Return a boolean on every path, or a side with a quorum may stop too`,

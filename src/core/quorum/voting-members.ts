@@ -16,6 +16,7 @@ import type { DowningStrategy } from '../model/downing-strategy.js'
 import { memoized } from '../model/memoized.js'
 import type { Digest, MemberEntry } from '../model/model.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
+import { type Counting, countingOf, countsDisks } from './disk-votes.js'
 import { Quorum } from './quorum.js'
 import type { StepRules } from './step-rules.js'
 import { sameView, type ViewDigests, viewDigestsOf } from './view-digest.js'
@@ -64,6 +65,18 @@ export class VotingMembers {
   /** Whether a quorum may take steps without the unreachable voters (Q1). Every member must have announced it. */
   get hasQuorumSteps(): boolean {
     return this.rules === 'quorum' && this.currentVoters().haveAllAnnounced
+  }
+
+  /** Q8: among which voters a side needs a quorum. */
+  get counting(): Counting {
+    return countsDisks(this.strategy) ? countingOf(this.state.counted().members) : 'all'
+  }
+
+  /** Q8: those of these voters that the strategy counts. */
+  countedAmong<T extends { readonly uid: Uid }>(voters: readonly T[]): readonly T[] {
+    if (this.counting !== 'disks') return voters
+    const disks = voters.filter(({ uid }) => this.state.members.get(uid)?.hasDisk)
+    return disks.length === 0 ? voters : disks
   }
 
   /** Both digests of this node's view; the same object until the view changes. */
@@ -216,7 +229,7 @@ export class VotingMembers {
 
   /** The numbers of reached and of all voters, for diagnostics. */
   tally(reached: (uid: Uid) => boolean): { readonly reached: number; readonly counted: number } {
-    const counted = this.counted()
+    const counted = this.countedAmong(this.counted())
     return { reached: counted.filter((m) => reached(m.uid)).length, counted: counted.length }
   }
 
@@ -224,7 +237,7 @@ export class VotingMembers {
     const onError = (text: string) => {
       this.ruleError ??= text
     }
-    return new Quorum(members, this.strategy, onError).isMetBy(here)
+    return new Quorum(members, this.strategy, this.counting, onError).isMetBy(here)
   }
 
   /** A member downed by the lease holder does not vote: the lease has one holder, and records removals. */

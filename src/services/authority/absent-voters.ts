@@ -8,7 +8,7 @@ import { missingVoters } from './protocol/histories.js'
 import { type AuthorityRecord, holdersOf, type Voter } from './protocol/record.js'
 
 export class AbsentVoters {
-  /** The stored voters that no record has listed as a new incarnation. */
+  /** The stored voters and holders that no record has listed as a new incarnation. */
   #awaited: readonly Voter[]
   #absent: readonly Voter[] = []
   #record: AuthorityRecord
@@ -16,7 +16,7 @@ export class AbsentVoters {
   moved: readonly Voter[] = []
 
   constructor(stored: AuthorityRecord) {
-    this.#awaited = missingVoters(stored, new Set())
+    this.#awaited = missingVoters({ ...stored, voters: [...holdersOf(stored), ...stored.voters] }, new Set())
     this.#record = stored
   }
 

@@ -17,7 +17,6 @@ import type { SyncedDirectory } from '../directory/directory.js'
 import { type Register, registerIn, type Storage } from '../storage/storage.js'
 import { ArbiterClient, type ArbiterObserver } from './arbiter-client.js'
 import { decodeMessage, decodeState, encodeState, isStamp } from './codec.js'
-import { DisklessWarning } from './diskless-warning.js'
 import { AuthorityDriver } from './driver.js'
 import { FormerDisks } from './former-disks.js'
 import { withoutRecord } from './protocol/acceptor.js'
@@ -74,7 +73,6 @@ export class Authority {
   readonly #formerDisks: FormerDisks | undefined
   readonly #formation: ServiceRuntime['formation']
   readonly #notice: WaitNotice
-  readonly #disklessWarning: DisklessWarning
   #leaseUser: LeaseUser | undefined
   #loadedState: VoterState | undefined
   #driver: AuthorityDriver | undefined
@@ -91,7 +89,6 @@ export class Authority {
     this.#register = storage && registerIn(storage, 'authority')
     this.#formation = runtime.formation
     this.#notice = new WaitNotice(runtime)
-    this.#disklessWarning = new DisklessWarning(runtime, downing, () => this.committed?.voters ?? [])
     cluster.on('rejoining', () => {
       this.#hasIncarnationEnded = this.#isRetiring = this.#isReleased = false
       this.#driver?.resume()
@@ -300,7 +297,6 @@ export class Authority {
     if (this.#hasIncarnationEnded) return
     this.#hasIncarnationEnded = true
     this.#driver?.suspend()
-    this.#disklessWarning.cancel()
     for (const resolve of this.#exitWaiters.splice(0)) resolve()
   }
 
@@ -383,7 +379,6 @@ export class Authority {
   #onCommitted(record: AuthorityRecord): void {
     const { history, term, version, voters } = record
     this.#options.onCommitted?.(record)
-    this.#disklessWarning.check()
     // Only the first record of a history is announced.
     if (term !== history.term || version > 0) return
     const reason =

@@ -50,7 +50,7 @@ describe('F2', () => {
   it.each([
     ['all listen for a second', [0, 1, 2, 3, 4], [], 'n0 at 1 s'],
     ['most need no seed', [2, 3, 4], [0, 1], 'n2 at 1 s'],
-    ['a minority with the only seed waits', [0, 1], [2, 3, 4], 'n0 at 120 s'],
+    ['a minority skips silent members', [0, 1], [2, 3, 4], 'n0 at 5 s'],
     ['a minority skips refusing members', [3, 4], [], 'n3 at 5 s'],
   ])('of five former members, %s', (_, started, silent, expected) => {
     const sim = new Simulation({ seed: 1, seeds: 1, settings: { lastMembers: remembered(5) } })
@@ -77,6 +77,14 @@ describe('F2', () => {
     silence(sim, 0)
     start(sim, 1, { lastMembers: remembered(2) })
     sim.start({ nodeId: 'n0', ...at(9) })
+    sim.runFor(4000)
+    expect(foundings(sim)).toEqual([])
+  })
+
+  it('a former member waits for silent contacts if foundAloneAfterMs is off', () => {
+    const sim = new Simulation({ seed: 1, settings: { lastMembers: remembered(3), foundAloneAfterMs: 0 } })
+    silence(sim, 1, 2)
+    start(sim, 0)
     sim.runFor(20_000)
     expect(foundings(sim)).toEqual([])
   })

@@ -87,7 +87,7 @@ test('the durable voters alone are a quorum after a power failure, even if they 
   const each = (index: number) => (index < 3 ? DISKS : {})
   await using run = await deploy(7, { downing, each })
   const nodes = [...run.test.nodes]
-  await run.test.advanceUntil(() => factsOf(nodes[0]!)?.voters === 7)
+  await run.test.advanceUntil(() => factsOf(nodes[0]!)?.durableVoters === 3)
   run.test.cut(nodes.slice(3))
   for (const node of nodes) run.test.crash(node)
   await run.restart(...nodes.slice(0, 3))

@@ -22,6 +22,8 @@ const SETTINGS: Omit<AuthoritySettings, 'leaseMs'> = {
   diskPast: () => ({}),
   formation: {
     firstStart: () => ({ isAllowed: true, missingSeeds: [], isForced: false }),
+    countsOnlyDisks: () => false,
+    countedAmong: (members) => members,
     absenceOf: () => ({ refusedForMs: undefined, isUndiscovered: false }),
     isSeed: () => true,
   },

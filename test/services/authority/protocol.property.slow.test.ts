@@ -63,7 +63,7 @@ class World {
 
   constructor(private readonly seed: number) {
     this.random = createRandom(seed)
-    // With seven nodes, the four volatile ones are a majority (V3).
+    // With seven nodes, the four volatile ones are a majority (V1, V3).
     this.hosts = Array.from({ length: seed % 5 === 0 ? 7 : 1 + (seed % 5) }, (_, index) => {
       const isDurable = seed % 5 !== 0 || index % 2 === 1
       const disk = encodeState({
@@ -120,6 +120,9 @@ class World {
           missingSeeds: [],
           isForced: false,
         }),
+        // The members can disagree on this during an upgrade.
+        countsOnlyDisks: () => (upNumber + this.retunes) % 3 !== 0,
+        countedAmong: (members) => members,
         // A firewall can refuse connections to a node that is running. That ends only a volatile voter (A7b).
         absenceOf: () => ({ refusedForMs: this.seed % 5 === 0 ? undefined : 60_000, isUndiscovered: false }),
         isSeed: () => true,

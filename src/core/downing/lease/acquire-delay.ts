@@ -132,7 +132,9 @@ export class AcquireDelay {
     const members = context
       .currentMembers()
       .filter(({ roles }) => typeof role !== 'string' || roles.includes(role))
-    const all = members.filter((member) => context.voters.counts(member) || this.hasRestartedHere(member))
+    const all = context.voters.countedAmong(
+      members.filter((member) => context.voters.counts(member) || this.hasRestartedHere(member)),
+    )
     const dead = this.crashedAmong(all)
     const hasHostHere = (member: MemberEntry) => this.hasRestartedHere(member) || dead.has(member)
     if (!all.some(hasHostHere)) return false

@@ -12,7 +12,7 @@ export interface KeepMajorityOptions extends DowningOptions {
 
 /**
  * Keeps the side with more members. In a tie, keeps the side with the lowest address. Up and leaving members
- * count.
+ * count. Without `role`, if any of them has a `dataDir`, only those with one count.
  *
  * Like Akka's split brain resolver, a winning side counts again pessimistically: its own leaving members may
  * be gone, and the other side's joiners may be up. If that changes the result, both sides could believe that

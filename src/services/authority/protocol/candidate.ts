@@ -14,7 +14,7 @@ import { endedHistories, missingDisks, missingVoters, reasonToStart, winnerOf } 
 import { type Missing, type Prepare, type Wait, waitFor } from './messages.js'
 import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
 import { isQuorum, isQuorumOf } from './quorum.js'
-import { mayBecomeHolder, voterOf } from './reconfiguration.js'
+import { firstVoters, mayBecomeHolder, voterOf } from './reconfiguration.js'
 import { type AuthorityRecord, type HistoryReason, ISOLATING_RULES, nextVoterId, stampOf } from './record.js'
 import { patchOf } from './record-patch.js'
 import { expiryMs, renewalMs } from './timing.js'
@@ -187,7 +187,9 @@ export class Candidate {
       answered.flatMap(({ member, status }) => (status.follows === self.uid ? member : [])),
     )
     const members = peers.all.map(({ member }) => member).filter(({ upNumber }) => upNumber > 0)
-    const hasQuorum = isQuorumOf(settings.rule, members, (member) => followers.has(member))
+    const hasQuorum = isQuorumOf(settings.rule, settings.formation.countedAmong(members), (member) =>
+      followers.has(member),
+    )
     const mayTake = coordinator === self.uid || (settings.isOwnCluster(coordinator) && hasQuorum)
     return mayTake ? continued(context, record, term) : undefined
   }
@@ -246,18 +248,20 @@ function continued({ leaseMs }: Context, base: AuthorityRecord, term: number): V
 
 /** The first record of a new history (A7). Returns undefined if no member may become a holder. */
 function firstRecord(
-  { peers, self, leaseMs }: Context,
+  context: Context,
   answered: readonly AnsweredPeer[],
   term: number,
   reason: HistoryReason,
 ): Victory | undefined {
+  const { peers, self, leaseMs } = context
   const records = peers.recordsOf(answered)
   const overridden = reason === 'override' ? records.map(({ history }) => history.id) : []
   const replaces = [...endedHistories(records, answered), ...overridden].slice(-ENDED_HISTORIES_MAX)
   const history = { id: `${term}-${self.uid}`, reason, term, startedBy: self.uid, replaces }
-  const voters = answered
+  const holders = answered
     .filter(mayBecomeHolder)
     .map((peer) => voterOf(peer, term, peer.status.stamp && nextVoterId(peer.status.id)))
-  if (voters.length === 0) return undefined
-  return { record: { history, term, version: 0, leaseMs, voters, rules: ISOLATING_RULES, holders: voters } }
+  if (holders.length === 0) return undefined
+  const voters = firstVoters(holders, context)
+  return { record: { history, term, version: 0, leaseMs, voters, rules: ISOLATING_RULES, holders } }
 }

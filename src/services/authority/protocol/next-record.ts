@@ -10,7 +10,7 @@ import type { Context } from './context.js'
 import type { LeaseGrants } from './lease-grants.js'
 import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
 import { isQuorum } from './quorum.js'
-import { countedVoters, nextHolders, withEntriesOf } from './reconfiguration.js'
+import { countedVoters, mayInstall, nextHolders, withEntriesOf } from './reconfiguration.js'
 import {
   type AuthorityRecord,
   allVoters,
@@ -144,7 +144,7 @@ export class NextRecord {
   /** Starts a change of voters or of rules, if one is due and can be finished. */
   #withVoters(context: Context, term: Term, next: AuthorityRecord): AuthorityRecord {
     const wanted = this.#targetRecord(context, term, next)
-    if (wanted === undefined || !wanted.voters.some(({ uid }) => uid === context.self.uid)) {
+    if (wanted === undefined || !mayInstall(wanted.voters, context)) {
       this.change.end()
       return next
     }

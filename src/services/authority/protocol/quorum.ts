@@ -57,8 +57,9 @@ export function isQuorumOf<T extends Counted>(
 const DURABLE_VOTERS_MIN = 3
 
 /**
- * True if V3 applies: all durable voters together are a quorum, and every other quorum needs one of them. So
- * a cluster recovers once its disks are back. `rules` is undefined under the basic rules, which lack V3.
+ * True if V3 applies: all durable voters together are a quorum, and every other quorum needs one of them. It
+ * matters only beside volatile voters, which V1 admits under a few strategies, and which stored records have.
+ * `rules` is undefined under the basic rules, which lack V3.
  */
 export function hasDurableQuorums(voters: readonly Voter[], rules: number | undefined): boolean {
   return rules !== undefined && voters.filter(({ isDurable }) => isDurable).length >= DURABLE_VOTERS_MIN

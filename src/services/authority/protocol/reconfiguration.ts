@@ -56,14 +56,13 @@ export function nextHolders(holders: readonly Voter[], facts: HolderFacts): read
 export function countedVoters(
   voters: readonly Voter[],
   holders: readonly Voter[],
-  { peers, isQuorumAtRisk }: Context,
+  { peers, settings, isQuorumAtRisk }: Context,
 ): readonly Voter[] {
   const voting = setOf(voters)
-  const joining = holders.filter((holder) => {
+  const mayJoin = (holder: Voter): boolean => {
     const peer = voting.has(holder) ? undefined : peers.get(holder.uid)
     return keepsVote(peer) && peer.member.status === 'up'
-  })
-  const replaced = new Set(joining.flatMap(indexOfSuccessors(joining.length === 0 ? [] : voters)))
+  }
   let byNodeId: ReadonlyMap<string, Peer> | undefined
   // A process that restarts with its `dataDir` casts the same vote, even before it is up.
   const isRestarting = ({ nodeId, id }: Voter): boolean => {
@@ -73,11 +72,30 @@ export function countedVoters(
   }
   // Liveness (V2): there may be time for only one change, so it drops all leavers once one has retired.
   const dropsLeavers = isQuorumAtRisk && voters.some(({ uid }) => peers.get(uid)?.status?.isRetiring)
-  const stays = (voter: Voter) =>
-    !replaced.has(voter) &&
+  const mayStay = (voter: Voter) =>
     !(dropsLeavers && isLeaver(peers.get(voter.uid)?.member)) &&
     (keepsVote(peers.get(voter.uid)) || isRestarting(voter))
-  return merged(voters, voters.filter(stays), joining)
+  const needsDisk =
+    settings.formation.countsOnlyDisks() &&
+    (voters.some((one) => one.isDurable && mayStay(one)) ||
+      holders.some((one) => one.isDurable && mayJoin(one)))
+  const qualifies = ({ isDurable }: Voter) => isDurable || !needsDisk
+  const joining = holders.filter((holder) => qualifies(holder) && mayJoin(holder))
+  const replaced = new Set(joining.flatMap(indexOfSuccessors(joining.length === 0 ? [] : voters)))
+  const staying = voters.filter((voter) => qualifies(voter) && !replaced.has(voter) && mayStay(voter))
+  return merged(voters, staying, joining)
+}
+
+/** V1: the voters of a first record. */
+export function firstVoters(holders: readonly Voter[], { settings }: Context): readonly Voter[] {
+  const disks = settings.formation.countsOnlyDisks() ? holders.filter(({ isDurable }) => isDurable) : []
+  return disks.length === 0 ? holders : disks
+}
+
+/** A4: only a coordinator that stays changes the voters. It is one of them, unless it lacks a disk. */
+export function mayInstall(voters: readonly Voter[], { peers, settings, self }: Context): boolean {
+  if (voters.some(({ uid }) => uid === self.uid)) return true
+  return !settings.isDurable && voters.some(({ isDurable }) => isDurable) && keepsVote(peers.get(self.uid))
 }
 
 /** V2: true if several members leave, and the voters that stay are no quorum yet, but can become one. */
@@ -90,7 +108,7 @@ export function quorumNeedsLeavers(
   const voters = allVoters(record)
   const staying = voters.filter(({ uid }) => memberByUid(members, uid)?.status === 'up')
   if (staying.some(({ uid }) => memberByUid(members, uid)?.reachability === 'unreachable')) return false
-  // V3: durable voters do not hurry to leave the history to members that forget it when they restart.
+  // Durable voters do not hurry to leave the history to members that forget it when they restart.
   const isDurable = (voter: Voter) => voter.isDurable
   if (staying.length === 0 || voters.some(isDurable) !== staying.some(isDurable)) return false
   return !isQuorum(rule, record, new Set(staying.map(({ id }) => id)))

@@ -221,10 +221,11 @@ export class IndexRelay {
     })
   }
 
-  /** This node, and then the oldest members, which are the most likely to be voters. */
+  /** This node, and then the voters, oldest first. */
   #reachableByPreference(): readonly Uid[] {
-    const { runtime, peers } = this.#parts
-    const rank = ({ upNumber }: Member) => upNumber || Number.MAX_SAFE_INTEGER
+    const { runtime, peers, authority } = this.#parts
+    const voters = new Set(authority.record?.voters.map(({ uid }) => uid))
+    const rank = ({ uid, upNumber }: Member) => (voters.has(uid) ? upNumber : Number.MAX_SAFE_INTEGER)
     return [runtime.cluster.self, ...peers.witnesses.sort((a, b) => rank(a) - rank(b))].map(({ uid }) => uid)
   }
 }

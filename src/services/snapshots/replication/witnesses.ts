@@ -8,7 +8,7 @@
  * quorum. Any two quorums intersect. What counts as one depends on the cluster:
  * - If the authority has voters (`indexQuorum()` is defined), it is a quorum of those. In a large cluster,
  *   the coordinator then asks them on this node's behalf (index-relay.ts).
- * - Otherwise no unit has run yet. It is then all members, or a set that the downing strategy accepts.
+ * - Otherwise no unit has run yet. It is then all counted members, or a set that the strategy accepts.
  *
  * In a newly formed cluster, a read may also wait for members of the previous one (returning-members.ts).
  * Rule numbers refer to docs/internals/rules.md.
@@ -357,9 +357,10 @@ export class Witnesses {
     const { members, self } = this.#runtime.cluster.state
     const reached = new Set([self.uid, ...uids])
     if (quorum !== undefined) return quorum.isMetBy(reached)
-    const counted = members
-      .filter(({ upNumber, status }) => upNumber > 0 && status !== 'exiting')
-      .sort((a, b) => compareAddress(a.address, b.address))
+    const voting = members.filter(({ upNumber, status }) => upNumber > 0 && status !== 'exiting')
+    const counted = this.#runtime.formation
+      .countedAmong(voting)
+      .toSorted((a, b) => compareAddress(a.address, b.address))
       .map((member) => ({ ...member, reachable: reached.has(member.uid) }))
     if (counted.every(({ reachable }) => reachable)) return true
     return isAffirmative(this.#isStrategyQuorum(counted, reached))

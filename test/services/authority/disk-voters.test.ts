@@ -1,0 +1,79 @@
+/** If any member has a disk, only those members count, for downing and for leases (Q8, V1). All times are virtual. */
+import { expect, test } from 'vitest'
+import { type Cluster, keepMajority, keepOldest } from '../../../src/index.js'
+import { memoryArbiter, type TestClusterOptions } from '../../../src/subpaths/testing.js'
+import { DISKS, deploy } from './deployment.js'
+
+const NO_DISK = { dataDir: false } as const
+const stableAfterMs = 7000
+const downing = keepMajority({ stableAfterMs })
+
+/** `layout` has a `d` for each node with a disk, and a `g` for each gateway without one. */
+function deployLayout(layout: string, options: TestClusterOptions = {}) {
+  return deploy(layout.length, {
+    downing,
+    each: (index) => (layout[index] === 'g' ? NO_DISK : DISKS),
+    ...options,
+  })
+}
+
+const factsOf = (node: Cluster) => node.explain().authority
+const uidsOf = (nodes: readonly Cluster[]) => nodes.map(({ self }) => self.uid)
+
+test.each([
+  ['keepMajority', {}],
+  ['keepOldest', { downing: keepOldest({ stableAfterMs }) }],
+  ['an arbiter', { arbiter: memoryArbiter() }],
+])('with %s, two of three disks continue without the third and four gateways', async (_, options) => {
+  await using run = await deployLayout('gdddggg', options)
+  const [oldest, a, b, ...others] = run.test.nodes as readonly [Cluster, Cluster, Cluster, ...Cluster[]]
+  await run.test.advance(3000)
+  const before = uidsOf([a, b])
+  run.test.cut([a, b], [oldest, ...others])
+  await run.failoverMs(a)
+  await run.test.advance(20_000)
+  expect(a.state.members.map(({ uid }) => uid)).toEqual(before)
+  expect([run.owners(), oldest.state.members.length]).toEqual([['node-1'], 5])
+  expect(run.expired).not.toContain('node-1')
+  run.test.heal()
+  await run.test.advanceUntil(() => a.state.members.length === 7 && factsOf(oldest)?.hasLease)
+  expect(run.histories).toEqual(['firstStart'])
+})
+
+test('the votes move to the first disk that joins, and back when the last one leaves', async () => {
+  await using run = await deployLayout('ggg')
+  const gateway = run.test.nodes[0]!
+  await run.test.advanceUntil(() => factsOf(gateway)?.voters === 3)
+  const disk = await run.test.add(DISKS)
+  await run.test.advanceUntil(() => factsOf(gateway)?.voters === 1)
+  expect(factsOf(gateway)).toMatchObject({ durableVoters: 1, hasLease: true, coordinator: gateway.self.uid })
+  expect(gateway.state.members.at(-1)).toMatchObject({ nodeId: 'node-3', roles: [], metadata: {} })
+  await run.test.advanceUntil(disk.shutdown())
+  await run.test.advance(20_000)
+  expect(factsOf(gateway)).toMatchObject({ voters: 3, durableVoters: 0, hasLease: true })
+  expect([run.histories, run.expired]).toEqual([['firstStart'], []])
+})
+
+test('gateways that lose the only disk form a cluster, whose exclusive work waits for that disk', async () => {
+  await using run = await deployLayout('dggg')
+  const [disk, gateway] = run.test.nodes as readonly [Cluster, Cluster]
+  await run.test.advance(3000)
+  run.test.crash(disk)
+  await run.test.advance(60_000)
+  expect([run.owners(), gateway.state.members.length]).toEqual([[], 3])
+  expect(factsOf(gateway)?.wait).toMatchObject({ reason: 'voters', missing: [{ nodeId: 'node-0' }] })
+  await run.test.restart(disk)
+  await run.test.advanceUntil(() => run.owners().length === 1)
+  expect(run.histories).toEqual(['firstStart'])
+})
+
+test('a role decides instead of the disks', async () => {
+  const each = (index: number) => (index === 0 ? DISKS : { ...NO_DISK, roles: ['judge'] })
+  await using run = await deploy(4, { downing: keepMajority({ stableAfterMs, role: 'judge' }), each })
+  const [disk, ...judges] = run.test.nodes
+  await run.test.advanceUntil(() => factsOf(disk)?.voters === 3)
+  const before = uidsOf(judges)
+  run.test.crash(disk)
+  await run.failoverMs(judges[0]!)
+  expect(uidsOf(judges)).toEqual(before)
+})
