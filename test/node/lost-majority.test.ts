@@ -5,7 +5,6 @@ import type { TestCluster } from '../../src/subpaths/testing.js'
 import { testCluster } from '../support/test-cluster.js'
 
 const options = { roles: ['worker'] }
-const DISK_KINDS = [[false]] as const
 
 /** The time in which requests between the two nodes fail, out of 45 s. */
 async function failingMs(run: TestCluster<5>, from: Cluster, to: Cluster): Promise<number> {
@@ -38,24 +37,35 @@ test.each([
   },
 )
 
-test.each(DISK_KINDS)('a minority with the only seed grants no first lock (dataDir: %s)', async (dataDir) => {
-  await using run = await testCluster(1, { ...options, dataDir })
-  const [seed] = run.nodes
-  const seeds = [seed.self.address]
-  const [a, b] = [await run.add({ seeds }), await run.add({ seeds })]
-  await run.advance(3000)
-  run.cut(seed, [a, b])
-  await run.advanceUntil(seed.once('rejoined'))
-  const lock = await run.advanceUntil(a.lock('job'))
-  let isGranted = false
-  const second = seed.lock('job', { timeoutMs: 70_000 }).then(
-    () => (isGranted = true),
-    () => {},
-  )
-  await run.advanceUntil(second, { timeoutMs: 80_000 })
-  expect([isGranted, lock.signal.aborted]).toEqual([false, false])
-  run.heal()
-  await run.advanceUntil(() => a.state.members.length === 3)
-  await run.advanceUntil(lock.release())
-  await run.advanceUntil(seed.lock('job'))
-})
+test.each([
+  ['every node has a disk', 'data', []],
+  ['no node has a disk', false, []],
+  ['gateways form its cluster', 'data', [false, false, false]],
+] as const)(
+  'a side that loses grants no first lock, although it has the seed: %s',
+  async (_, dataDir, others) => {
+    await using run = await testCluster(1, { dataDir })
+    const [first] = run.nodes
+    const gateways: Cluster[] = []
+    for (const none of others) gateways.push(await run.add({ dataDir: none }))
+    const [second, last] = [await run.add(), await run.add()]
+    // The seed has the highest address, so it forms a cluster only if it is alone.
+    const seeds = [last.self.address]
+    const restart = async (node: Cluster) => {
+      await run.advanceUntil(node.shutdown())
+      return run.restart(node, { seeds })
+    }
+    const [seed, a, b] = [await restart(last), await restart(first), await restart(second)]
+    const losers = [seed]
+    for (const gateway of gateways) losers.push(await restart(gateway))
+    await run.advance(3000)
+    run.cut(losers, [a, b])
+    await run.advanceUntil(seed.once('rejoined'))
+    const lock = await run.advanceUntil(a.lock('job'))
+    await expect(run.advanceUntil(seed.lock('job', { timeoutMs: 30_000 }))).rejects.toThrow('skein found')
+    run.heal()
+    await run.advanceUntil(() => a.state.members.length === run.running.length)
+    await run.advanceUntil(lock.release())
+    await run.advanceUntil(seed.lock('job'))
+  },
+)

@@ -17,6 +17,8 @@ const STORAGE_KEY = 'successors'
 export class FormerDisks {
   awaited: readonly FormerDisk[] = []
   #writing: Promise<void> | undefined
+  /** The last incarnation that has entered a cluster. */
+  #notedFor: string | undefined
 
   /** `ownNames`: the nodeIds of this folder's earlier processes, or undefined if it has not recorded them. */
   constructor(
@@ -30,10 +32,8 @@ export class FormerDisks {
     cluster.once('listening', () => {
       if (directory.list(HOLDERS_PREFIX).length > 0) this.#awaitRemembered()
     })
-    // A folder without state waits only if it forms a cluster. Otherwise that cluster knows of any history.
-    cluster.on('clusterFounded', () => {
-      if (ownNames() !== undefined) this.#awaitRemembered()
-    })
+    for (const type of ['clusterFounded', 'memberJoined', 'memberWeaklyUp', 'memberUp'] as const)
+      cluster.on(type, () => this.#noteCluster())
     cluster.on('memberUp', ({ member }) => {
       const arrived = member.uid === cluster.self.uid ? cluster.state.members : [member]
       this.#set(this.awaited.filter(({ nodeId }) => !arrived.some((one) => one.nodeId === nodeId)))
@@ -52,6 +52,16 @@ export class FormerDisks {
 
   async close(): Promise<void> {
     await this.#writing
+  }
+
+  /** A folder without state waits only in a new cluster. The one that it remembers knows of any history. */
+  #noteCluster(): void {
+    const { formation, cluster } = this.runtime
+    if (this.#notedFor === cluster.self.uid) return
+    this.#notedFor = cluster.self.uid
+    const remembered = new Set(formation.rememberedMembers().map(({ uid }) => uid))
+    const isNew = !cluster.state.members.some(({ uid }) => remembered.has(uid))
+    if (isNew && this.ownNames() !== undefined) this.#awaitRemembered()
   }
 
   #awaitRemembered(): void {

@@ -18,7 +18,10 @@ export interface AuthoritySettings {
   readonly hasFastFailover: boolean
   /** D4: it has no disk, and nobody has accepted that it forgets a history. */
   readonly lacksMemory: boolean
-  readonly formation: Pick<FormationFacts, 'firstStart' | 'absenceOf' | 'isSeed' | 'countsOnlyDisks' | 'countedAmong'>
+  readonly formation: Pick<
+    FormationFacts,
+    'firstStart' | 'absenceOf' | 'isSeed' | 'countsOnlyDisks' | 'countedAmong'
+  >
   /** U1: what this node's disk adds to its status while it has no record. */
   diskPast(): Pick<Status, 'awaits' | 'formerNodeIds'>
   leaseMs(): number
