@@ -160,6 +160,8 @@ export interface MessageIssue {
 interface PropertiesByCode {
   /** `cause` is absent if no handler threw, for example if the response was too large. */
   ERR_SKEIN_REMOTE_ERROR: { readonly cause?: RemoteCause }
+  /** `result` is what the task of `withLock` has returned, if its lock was lost meanwhile. */
+  ERR_SKEIN_FENCED: { readonly result?: unknown }
   ERR_SKEIN_INVALID_MESSAGE: { readonly issues: readonly MessageIssue[] }
   ERR_SKEIN_DETECTION_INFEASIBLE: {
     readonly nearest: Readonly<

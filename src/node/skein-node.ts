@@ -33,6 +33,7 @@ import type { Directory } from '../services/directory/directory.js'
 import type { KnownNode } from '../services/directory/known-node.js'
 import type { LiveDirectory } from '../services/directory/live-directory.js'
 import { NodeRegistry } from '../services/directory/node-registry.js'
+import type { HeldLock } from '../services/locks/held-lock.js'
 import type { Election, ElectionOptions, Lock, LockOptions } from '../services/locks/lock.js'
 import { Waits } from '../services/ownership/waits.js'
 import { sessionsOn } from '../services/sessions/live-sessions.js'
@@ -189,7 +190,8 @@ export interface Cluster extends TopicSource, Membership {
   lock(name: string, options?: LockOptions): Promise<Lock>
   /**
    * Acquires the lock, runs `task`, and releases the lock when the task has settled. Resolves with the task's
-   * result. Rejects with its error, or like `lock`. The task should stop when `lock.signal` aborts.
+   * result. Rejects with its error, or like `lock`. The task should stop when `lock.signal` aborts. If the lock
+   * was lost before the task ended, rejects with `ERR_SKEIN_FENCED`, whose `result` is the task's result.
    */
   withLock<T>(name: string, task: (lock: Lock) => T | PromiseLike<T>, options?: LockOptions): Promise<T>
   /** Like `lock`, but resolves with undefined if the lock is already held. */
@@ -403,12 +405,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     options?: LockOptions,
   ): Promise<T> {
     callable()(task, 'task')
-    const lock = await this.lock(name, options)
-    try {
-      return await task(lock)
-    } finally {
-      await lock.release()
-    }
+    return ((await this.lock(name, options)) as HeldLock).run(task)
   }
 
   tryLock(name: string, options: LockOptions = {}, task?: unknown): Promise<Lock | undefined> {

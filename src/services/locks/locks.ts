@@ -399,7 +399,7 @@ export class Locks {
       ? 'this node was paused or partitioned for too long'
       : 'this node is no longer a member'
     for (const claim of [...this.#claims.values()]) {
-      claim.lock?.abort(lockError('ERR_SKEIN_FENCED', claim.name, `${why}; stop, and release it`))
+      claim.lock?.lose(lockError('ERR_SKEIN_FENCED', claim.name, `${why}; stop, and release it`))
       if (!isMember && claim.lock !== undefined) void this.#end(claim)
       if (claim.lock !== undefined) continue
       // Safety: a grant that is still in flight belongs to the lost lease, and must not find its claim.
@@ -431,6 +431,7 @@ export class Locks {
     for (const claim of [...this.#claims.values()]) {
       const error = lockError(code, claim.name, why)
       if (claim.lock === undefined) this.#refuse(claim, error)
+      else if (this.#isClosed) claim.lock.lose(error)
       else claim.lock.abort(error)
     }
   }
