@@ -9,6 +9,12 @@ const BLOCK_BYTES = 32 * 1024
 const HEAD_BYTES = 7
 const TYPE_AT = 6
 const TYPES = 4
+const SECTOR_BYTES = 512
+/** A shorter run of zeros is taken for the end of a value, unless a sector starts in it. */
+const ZEROS_MIN = 8
+const MASK_DELTA = 0xa282ead8
+/** CRC32C's polynomial, with reversed bits. */
+const POLYNOMIAL = 0x82f63b78
 /** The record types: a whole record, or its first, middle or last fragment. */
 const [FULL, FIRST, , LAST] = [1, 2, 3, 4]
 
@@ -23,11 +29,14 @@ export interface LogContents {
 /** The masked CRC32C that LevelDB uses in logs and tables. */
 export function maskedSum(bytes: Uint8Array, start: number, end: number): number {
   const sum = crc32c(bytes, start, end)
-  return (((sum >>> 15) | (sum << 17)) + 0xa282ead8) >>> 0
+  return (((sum >>> 15) | (sum << 17)) + MASK_DELTA) >>> 0
 }
 
-/** With `mayEndEarly`, a truncated last record is not damage: its write was never acknowledged. */
-export function readLog(log: Buffer, mayEndEarly: boolean): LogContents {
+/**
+ * With `mayEndEarly`, a truncated last record is not damage: its write was never acknowledged. With
+ * `mayEndInZeros`, the same holds for one that a power loss has left as zeros, in whole or in part.
+ */
+export function readLog(log: Buffer, mayEndEarly: boolean, mayEndInZeros = false): LogContents {
   const records: Buffer[] = []
   const ends: number[] = []
   let isDamaged = false
@@ -55,6 +64,7 @@ export function readLog(log: Buffer, mayEndEarly: boolean): LogContents {
       continue
     }
     const isBlockPadding = blockEnd - at < HEAD_BYTES && blockEnd % BLOCK_BYTES === 0
+    if (!isBlockPadding && mayEndInZeros && isZeroFilled(log, at, blockEnd)) break
     if (!isBlockPadding && !(mayEndEarly && isUnfinished(log, at))) {
       isDamaged = true
       fragments = undefined
@@ -111,6 +121,37 @@ function isUnfinished(log: Buffer, at: number): boolean {
   if (end === undefined) return true
   if (end <= log.length || end > at - (at % BLOCK_BYTES) + BLOCK_BYTES) return false
   return holdsNoRecord(log, at)
+}
+
+/** True if the file has grown for the record at `at`, but only zeros follow the part that reached the disk. */
+function isZeroFilled(log: Buffer, at: number, blockEnd: number): boolean {
+  const zerosAt = log.findLastIndex((byte) => byte !== 0) + 1
+  if (zerosAt <= at + TYPE_AT) return true
+  const end = statedEnd(log, at, blockEnd)
+  if (end === undefined || end > blockEnd || zerosAt >= end) return false
+  const hasSectorStart = Math.ceil(zerosAt / SECTOR_BYTES) * SECTOR_BYTES < end
+  if (!hasSectorStart && log.length - zerosAt < ZEROS_MIN) return false
+  // Safety: a value may end in zeros by itself, and be damaged elsewhere.
+  return holdsNoRecord(log, at) && !isOneByteOff(log, at, end)
+}
+
+/** True if changing one byte makes the record match its checksum. */
+function isOneByteOff(log: Buffer, at: number, end: number): boolean {
+  const [stored, actual] = [log.readUInt32LE(at), maskedSum(log, at + TYPE_AT, end)]
+  if ([0, 8, 16, 24].some((shift) => ((stored ^ actual) & ~(0xff << shift)) === 0)) return true
+  // A CRC is linear. So running the difference of the sums backwards yields the error at a changed byte.
+  let difference = unmasked(stored) ^ unmasked(actual)
+  for (let position = end - 1; position >= at + TYPE_AT; position -= 1) {
+    for (let bit = 0; bit < 8; bit += 1)
+      difference = difference < 0 ? ((difference ^ POLYNOMIAL) << 1) | 1 : difference << 1
+    if (difference >>> 8 === 0) return true
+  }
+  return false
+}
+
+function unmasked(masked: number): number {
+  const rotated = (masked - MASK_DELTA) >>> 0
+  return (rotated >>> 17) | (rotated << 15)
 }
 
 /** True if the rest of the log has no intact record, not even one with a damaged length. */

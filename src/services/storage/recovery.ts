@@ -33,18 +33,20 @@ export async function recover(
   if (names === undefined && (await namesIn(rescued)) !== undefined) return rename(rescued, path)
   await rm(rescued, { recursive: true, force: true })
   if (names === undefined) return
-  const { files, fault } = await check(
+  const { files, fault, isManifestDamaged } = await check(
     path,
     names.filter((name) => name !== CHANGES_MARKER),
     options,
   )
   if (fault === undefined) return
-  const operations = await readAll(path, files)
+  const { operations, areIntact } = await readAll(path, files)
+  // The manifest only lists files, and a power loss can tear it. The marker would make units wait.
+  const isLossless = isManifestDamaged && areIntact && files.some((name) => LOG.test(name))
   const level = await open(rescued)
   try {
     const key = `${RECOVERY.part}\0${RECOVERY.key}`
     const marker: Operation = { type: 'put', key, value: addChecksum(key, new Uint8Array()) }
-    await level.batch([...operations, marker], { sync: true })
+    await level.batch(isLossless ? [...operations] : [...operations, marker], { sync: true })
   } finally {
     await level.close()
   }
@@ -53,7 +55,7 @@ export async function recover(
   await rename(path, setAside)
   await rename(rescued, path)
   await syncFolder(dirname(path))
-  const outcome = `${operations.length} entries were recovered, and recent changes may be missing`
+  const outcome = `${operations.length} entries were recovered${isLossless ? '' : ', and recent changes may be missing'}`
   onFault({ path, fault: `${fault}; ${outcome}`, setAside })
 }
 
@@ -62,11 +64,11 @@ async function check(
   path: string,
   names: readonly string[],
   { skipsTables, onWrites }: CheckOptions,
-): Promise<{ files: readonly string[]; fault: string | undefined }> {
-  const { live, fault } = await readLiveFiles(path, names)
+): Promise<{ files: readonly string[]; fault: string | undefined; isManifestDamaged?: true | undefined }> {
+  const { live, fault, isManifestDamaged } = await readLiveFiles(path, names)
   const isLive = (name: string) => live === undefined || live.tables.has(numberOf(name))
   const files = names.filter((name) => LOG.test(name) || (TABLE.test(name) && isLive(name)))
-  if (fault !== undefined) return { files, fault }
+  if (fault !== undefined) return { files, fault, isManifestDamaged }
   for (const name of files) {
     if (skipsTables && TABLE.test(name)) continue
     const { writes, isDamaged } = await readWrites(join(path, name))
@@ -77,15 +79,23 @@ async function check(
 }
 
 /** Returns the newest readable value of each key. */
-async function readAll(path: string, files: readonly string[]): Promise<readonly Operation[]> {
+async function readAll(
+  path: string,
+  files: readonly string[],
+): Promise<{ operations: readonly Operation[]; areIntact: boolean }> {
   const newest = new Map<string, LoggedWrite>()
-  for (const name of files)
-    for (const write of (await readWrites(join(path, name))).writes) {
+  let areIntact = true
+  for (const name of files) {
+    const { writes, isDamaged } = await readWrites(join(path, name))
+    areIntact &&= !isDamaged
+    for (const write of writes) {
       const key = write.key.toString()
       const known = newest.get(key)
       if (known === undefined || known.number < write.number) newest.set(key, write)
     }
-  return [...newest].flatMap(([key, { value }]) =>
+  }
+  const operations = [...newest].flatMap(([key, { value }]): Operation | [] =>
     value === undefined || verifyChecksum(key, value) === undefined ? [] : { type: 'put', key, value },
   )
+  return { operations, areIntact }
 }

@@ -56,7 +56,7 @@ export async function readWrites(
       .map((write) => ({ ...write, number: write.number + SALVAGED_OFFSET }))
     return { writes: entries.map(writeOf).concat(outranked), isDamaged }
   }
-  const { records, isDamaged } = readLog(file, true)
+  const { records, isDamaged } = readLog(file, true, true)
   const batches = records.map(readBatch)
   return {
     writes: batches.flatMap((batch) => batch ?? []),
@@ -77,7 +77,7 @@ export function writeOf({ key, value }: Entry): LoggedWrite {
 export async function readLiveFiles(
   path: string,
   names: readonly string[],
-): Promise<{ live: LiveFiles | undefined; fault: string | undefined }> {
+): Promise<{ live: LiveFiles | undefined; fault: string | undefined; isManifestDamaged?: true }> {
   const numbers = new Set(
     names.filter((name) => name !== CHANGES_MARKER && (LOG.test(name) || TABLE.test(name))).map(numberOf),
   )
@@ -90,7 +90,8 @@ export async function readLiveFiles(
   // Ignore a truncated last edit, as LevelDB does. If it had been applied, a file is found missing below.
   const { records, isDamaged } = readLog(withoutTornEnd(await readFile(join(path, manifest))), true)
   const live = liveFilesOf(records)
-  if (isDamaged || !live.isComplete) return { live: undefined, fault: `${manifest} is damaged` }
+  if (isDamaged || !live.isComplete)
+    return { live: undefined, fault: `${manifest} is damaged`, isManifestDamaged: true }
   const missing = [...live.tables, live.log].find((number) => number > 0 && !numbers.has(number))
   if (missing === undefined) return { live, fault: undefined }
   return { live: undefined, fault: `file ${missing} is missing` }

@@ -31,6 +31,29 @@ describe('a log', () => {
     expect([log.records.map(({ length }) => length), log.isDamaged]).toEqual([lengths, isDamaged])
   })
 
+  test('may end in zeros from any point of its last record', () => {
+    const last = logRecord(Buffer.alloc(600, 7))
+    const log = Buffer.concat([whole, last])
+    for (let at = whole.length; at <= log.length - 8; at += 1)
+      for (const length of at % 100 === 0 ? [log.length, 40_000] : [log.length]) {
+        const { records, isDamaged } = readLog(Buffer.concat([log.subarray(0, at)], length), true, true)
+        expect([at, records.length, isDamaged]).toEqual([at, 1, false])
+      }
+  })
+
+  test('is damaged by any changed byte, even if its last value ends in zeros', () => {
+    for (const zeros of [0, 3, 100]) {
+      const log = Buffer.concat([whole, logRecord(Buffer.concat([Buffer.alloc(450, 7)], 450 + zeros))])
+      for (const [at, byte] of log.entries())
+        for (const other of [0, byte ^ 1, byte ^ 0x80, byte ^ 0xff].filter((one) => one !== byte))
+          expect([at, readLog(Buffer.from(log.with(at, other)), true, true).isDamaged]).toEqual([at, true])
+    }
+  })
+
+  test('is damaged by zeros before an intact record', () => {
+    expect(readLog(Buffer.concat([whole, Buffer.alloc(512), whole]), true, true).isDamaged).toBe(true)
+  })
+
   test('ends early only where it may', () => {
     for (const log of [part(2), whole.subarray(0, 3), whole.subarray(0, 7)])
       expect([readLog(log, true).isDamaged, readLog(log, false).isDamaged]).toEqual([false, true])

@@ -39,10 +39,10 @@ async function storeOf(files: Files) {
   }
   const run = () => recover(path, open, (fault) => faults.push(fault))
   const operations = () => level.batch.mock.calls[0]![0]
-  /** Without the last entry, which records the recovery. */
+  /** Without the entry that records a loss. */
   const kept = () =>
     operations()
-      .slice(0, -1)
+      .filter(({ key }) => !key.startsWith('recovery'))
       .map((put) => `${put.key}${put.type === 'put' && put.value.at(-1)}`)
       .sort()
   return { folder, path, level, faults, run, operations, kept }
