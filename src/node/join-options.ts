@@ -35,9 +35,8 @@ export interface JoinOptions extends MemberOptions {
    */
   readonly snapshots?: SnapshotStore | undefined
   /**
-   * If no reachable member has a unit's latest snapshot, start the unit from an older one, or empty. This
-   * loses data, so use it only after a permanent disk loss. Default: false, so the unit waits and the node
-   * emits `snapshotMissing`.
+   * If a unit's latest snapshot is damaged, or no reachable member has it, start the unit from an older one, or
+   * empty. This loses data, so use it only after a permanent loss. Default: false, so the unit waits.
    */
   readonly acceptOlderSnapshots?: boolean | undefined
   /**

@@ -186,8 +186,8 @@ export type ShellEvent =
       readonly other: SnapshotMeta
     }
   /**
-   * A unit is due to start here, but only unreachable members hold its latest snapshot (`last` or newer).
-   * `found` is the newest snapshot available. If `isAccepted` is true, the unit starts from it (see
+   * A unit is due to start here, but the holders of its latest snapshot (`last` or newer) are unreachable, or
+   * their data is damaged. `found` is the newest snapshot available. If `isAccepted` is true, the unit starts from it (see
    * `acceptOlderSnapshots`). Otherwise it waits.
    */
   | {

@@ -219,9 +219,9 @@ function workText(
       const older = found === undefined ? 'with empty state' : `from snapshot ${found.version}`
       const outcome = isAccepted
         ? `the unit starts ${older}`
-        : 'the unit waits. Restart those nodes, or set `acceptOlderSnapshots` if their data is lost'
+        : 'the unit waits. Restart or restore those nodes, or set `acceptOlderSnapshots` if their data is lost'
       return warn(
-        `the latest state of ${unit} (snapshot ${last.version} or later) is only on unavailable nodes (${at.join(', ')}): ${outcome}`,
+        `the latest state of ${unit} (snapshot ${last.version} or later) is only on nodes that are unavailable or have damaged data (${at.join(', ')}): ${outcome}`,
       )
     }
     case 'unitStarted':

@@ -2,15 +2,13 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isSkeinError } from '../../errors.js'
 import { FencedStore } from '../snapshots/fenced-store.js'
+import { PROBE_PREFIX } from '../snapshots/model/claimant.js'
 import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 import type { StoreObserver } from '../snapshots/store-monitor.js'
 import { AccessCheck, ownFaultText } from './access-check.js'
 import { ACCESS_LIMITS as LIMITS } from './limits.js'
 
 const TOPIC = 'skein:access:snapshots'
-
-/** The prefix of the units with which members probe. They never have a snapshot. */
-const PROBE_PREFIX = 'skein:access'
 
 /**
  * - `unknown`: the first probe has not ended.
@@ -107,7 +105,7 @@ export class StoreAccess implements StoreObserver {
   /** Claims of one unit delay each other. A position, unlike a nodeId, bounds the number of records. */
   get #probeUnit(): string {
     const { self, members } = this.runtime.cluster.state
-    return `${PROBE_PREFIX}:${members.findIndex(({ uid }) => uid === self.uid) + 1}`
+    return `${PROBE_PREFIX}${members.findIndex(({ uid }) => uid === self.uid) + 1}`
   }
 
   #watch(request: Promise<unknown>): void {

@@ -3,12 +3,12 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { addClaimant, type Claimant, withClaimant } from '../snapshots/model/claimant.js'
 import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 
-/** Wraps `store`, so that each claim carries the description. */
+/** Wraps `store`, so that each claim and read carries the description. */
 export function identifiedStore(store: SnapshotStore, runtime: ServiceRuntime): SnapshotStore {
   const claimant = claimantFor(runtime)
   return {
     claim: (unit, owner, fence) => store.claim(unit, withClaimant(owner, claimant), fence),
-    history: (unit) => store.history(unit),
+    history: (unit) => store.history(unit, withClaimant(runtime.cluster.self, claimant)),
     holders: (unit) => store.holders?.(unit),
     close: () => store.close(),
   }

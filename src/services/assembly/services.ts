@@ -147,7 +147,7 @@ export class Services {
     runtime.cluster.handle(FEATURES_TOPIC, () => FEATURES_RESPONSE)
     this.#storeAccess = resources.snapshots && new StoreAccess(runtime, resources.snapshots)
     if (this.#storeAccess === undefined) serveWithoutStore(runtime)
-    this.#monitor = this.snapshots && this.#monitorStore(this.snapshots)
+    this.#monitor = this.snapshots && this.#monitorStore(this.snapshots, resources.acceptOlderSnapshots)
     this.coordination = new Coordination(runtime, authority, identity.uid)
     this.units = new UnitService(
       {
@@ -274,12 +274,13 @@ export class Services {
     })
   }
 
-  #monitorStore(store: SnapshotStore): StoreMonitor {
+  #monitorStore(store: SnapshotStore, acceptOlder: boolean): StoreMonitor {
     // The local disk reports its own faults.
     const monitor = new StoreMonitor(
       store,
       this.hasExternalSnapshots ? this.#reportFault : () => {},
       this.#storeAccess,
+      acceptOlder,
     )
     this.#runtime.cluster.on('unitStopped', ({ unit }) => monitor.forget(unit))
     return monitor

@@ -23,7 +23,7 @@ import type {
   UnitRecord,
 } from './model/backend.js'
 import { claimantOf } from './model/claimant.js'
-import { compareClaims, conflictsOf, newestFirst } from './model/order.js'
+import { compareClaims, conflictsOf, latestAfter, newestFirst } from './model/order.js'
 import type { Snapshot, SnapshotClaim, SnapshotOwner, SnapshotStore } from './snapshot-store.js'
 import { UnitQueue } from './unit-queue.js'
 
@@ -72,6 +72,7 @@ export class FencedStore implements SnapshotStore {
       // A `fence` of 0 means that the caller has no token from the coordinator, so the store counts one.
       const takeover = (fence > 0 && this.#backend.takeover?.()) || this.#backend
       const record = await takeover.look(unit, true)
+      const cluster = this.#clusterField(unit, owner, record)
       // Uids rise only within a cluster. After a clock was set back, a legitimate owner may have a lower one.
       // So a claim with a `fence` is checked only if this incarnation has claimed the unit before.
       const mayBeReplaced =
@@ -84,7 +85,7 @@ export class FencedStore implements SnapshotStore {
       const claim = {
         fence: isRepeatedClaim ? fence : Math.max(fence, nextFence(record)),
         owner: { nodeId, uid },
-        ...this.#checkCluster(unit, owner, record),
+        ...cluster,
         ...inheritedFields(record),
       }
       const claimInForce = await takeover.claim(unit, claim, claim.fence !== fence)
@@ -94,21 +95,18 @@ export class FencedStore implements SnapshotStore {
     throw new SkeinError('ERR_SKEIN_FENCED', `unit ${unit} was not claimed: ${why}`, { retryable: true })
   }
 
-  /** Warns of another cluster's claim, and returns the field that names this one. A renamed cluster must still start. */
-  #checkCluster(unit: string, owner: SnapshotOwner, { claim }: UnitRecord): Pick<ClaimMeta, 'cluster'> {
-    const claimant = claimantOf(owner)
-    if (claimant === undefined || this.#backend.isShared !== true) return {}
-    const { cluster } = claimant
-    if (claim?.cluster !== undefined && claim.cluster !== cluster)
-      claimant.warn(
-        'otherCluster',
-        `cluster ${cluster} takes over the state of unit ${unit} from cluster ${claim.cluster}. Unless you have renamed the cluster, the two overwrite each other's state: give each store its own prefix`,
-      )
-    return { cluster }
+  /** Refuses another cluster's unit. An owner that is no node keeps the name in the stored claim. */
+  #clusterField(unit: string, owner: SnapshotOwner, { claim }: UnitRecord): Pick<ClaimMeta, 'cluster'> {
+    if (this.#backend.checkCluster === undefined) return {}
+    const cluster = claimantOf(owner)?.cluster ?? claim?.cluster
+    this.#backend.checkCluster(unit, claim, cluster)
+    return cluster === undefined ? {} : { cluster }
   }
 
-  async history(unit: string): Promise<readonly Snapshot[]> {
-    const { snapshots } = await this.#backend.look(checkUnit(unit, 'unit'))
+  async history(unit: string, reader?: SnapshotOwner): Promise<readonly Snapshot[]> {
+    const { claim, snapshots } = await this.#backend.look(checkUnit(unit, 'unit'))
+    const claimant = reader && claimantOf(reader)
+    if (claimant) this.#backend.checkCluster?.(unit, claim, claimant.cluster)
     const found: Snapshot[] = []
     for (const meta of snapshots) {
       const bytes = await this.#backend.read(unit, meta)
@@ -154,7 +152,7 @@ export class FencedStore implements SnapshotStore {
           kept: eventPosition(meta),
           other: eventPosition(other),
         })
-      const damaged = unreadable && newestFirst(unreadable, meta) !== 0 ? unreadable.version : undefined
+      const damaged = damagedVersion(record, unreadable, meta)
       const [snapshot, versions] = [
         snapshotOf(unit, meta, bytes),
         this.#versionCounterFor(unit, claim, record, meta),
@@ -165,7 +163,14 @@ export class FencedStore implements SnapshotStore {
       return held
     }
     const versions = this.#versionCounterFor(unit, claim, record)
-    return new FencedClaim(this.#backend, unit, current, versions, undefined, unreadable?.version)
+    return new FencedClaim(
+      this.#backend,
+      unit,
+      current,
+      versions,
+      undefined,
+      damagedVersion(record, unreadable),
+    )
   }
 
   /**
@@ -329,7 +334,34 @@ function refuseReplacedIncarnation(
     throw fencedError(unit, claimInForce)
 }
 
+/** The version that damage keeps a claim from restoring, if there is one. */
+function damagedVersion(
+  { incomplete, missing }: UnitRecord,
+  unreadable: SnapshotMeta | undefined,
+  restored?: SnapshotMeta,
+): number | undefined {
+  if (unreadable && (restored === undefined || newestFirst(unreadable, restored) !== 0))
+    return unreadable.version
+  if (missing?.isDamaged) return Math.max(missing.version, (restored?.version ?? 0) + 1)
+  return latestAfter(restored, [incomplete])?.version
+}
+
+/** `found` is the newest intact snapshot. */
+export function damagedError(
+  unit: string,
+  where: string,
+  found: { version: number } | undefined,
+): SkeinError {
+  const older = found === undefined ? 'without state' : `from snapshot ${found.version}`
+  return new SkeinError(
+    'ERR_SKEIN_STORAGE',
+    `unit ${unit} waits, because its data ${where} is damaged, and its last save may be lost. Restore a backup, or set acceptOlderSnapshots to start it ${older}`,
+    { retryable: true },
+  )
+}
+
 function latestMissingError(unit: string, { missing, snapshots: [found] }: UnitRecord): SkeinError {
+  if (missing?.isDamaged) return damagedError(unit, `on ${missing.at.join(' and ')}`, found)
   const last = `snapshot ${missing?.version} or a later one, on ${missing?.at.join(' and ')}`
   const here = found === undefined ? 'no snapshot' : `only snapshot ${found.version}`
   return new SkeinError(

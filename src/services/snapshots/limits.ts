@@ -53,6 +53,8 @@ export const SNAPSHOT_LIMITS = {
   placesKnownMax: 262_144,
   /** The key prefix in a shared store. */
   prefixBytesMax: 255,
+  /** As for the name of a cluster. */
+  formerClusterBytesMax: 255,
   /** Default and maximum of a shared store's `timeoutMs`. */
   storeTimeoutMs: 10_000,
   storeTimeoutMaxMs: 3_600_000,

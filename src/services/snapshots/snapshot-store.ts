@@ -26,7 +26,7 @@ export interface SnapshotClaim {
   readonly fence: number
   /** The newest intact snapshot, if any. */
   readonly snapshot: Snapshot | undefined
-  /** The version of a newer snapshot that could not be read. */
+  /** The version of a newer snapshot that could not be read. A unit then waits for `acceptOlderSnapshots`. */
   readonly damaged?: number | undefined
   /**
    * Saves up to 1 GiB, and resolves with the version once it is durable. Until then, do not change `bytes` or
@@ -43,11 +43,14 @@ export interface SnapshotStore {
    * Makes `owner` the only writer. `fence` is the minimum fencing token. The coordinator supplies it, so that
    * partitioned replicas do not count independently. Rejects with `ERR_SKEIN_STORAGE`, or with
    * `ERR_SKEIN_FENCED` if a later incarnation of the same nodeId has claimed the unit. An owner's first claim
-   * with a `fence` is exempt from that check.
+   * with a `fence` is exempt from that check. A shared store refuses a node of another cluster.
    */
   claim(unit: string, owner: SnapshotOwner, fence?: number): Promise<SnapshotClaim>
-  /** All retained snapshots of a unit, newest first, including those that lost a conflict. */
-  history(unit: string): Promise<readonly Snapshot[]>
+  /**
+   * All retained snapshots of a unit, newest first, including those that lost a conflict. A shared store
+   * refuses a `reader` that is a node of another cluster.
+   */
+  history(unit: string, reader?: SnapshotOwner): Promise<readonly Snapshot[]>
   /**
    * The nodeIds known to hold the latest snapshot, or undefined if none was saved. Shared stores omit this.
    */

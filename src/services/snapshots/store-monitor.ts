@@ -1,11 +1,13 @@
 /**
  * Reports failed saves and damaged snapshots of a user-supplied store. For the members' disks, which report
  * their own faults, it only counts failed saves. Units keep running after a failed save, so the fault would
- * otherwise go unnoticed until a node is lost.
+ * otherwise go unnoticed until a node is lost. With any store, it keeps a unit from starting from the snapshot
+ * before a damaged one.
  */
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import { isSkeinError } from '../../errors.js'
 import { type OnFault, reasonOf } from '../storage/faults.js'
+import { damagedError } from './fenced-store.js'
 import type { SnapshotClaim, SnapshotStore } from './snapshot-store.js'
 import { UnitClaim, type UnitStore } from './unit-claim.js'
 
@@ -32,13 +34,17 @@ export class StoreMonitor {
     store: SnapshotStore,
     onFault: OnFault,
     private readonly observer?: StoreObserver,
+    /** The option `acceptOlderSnapshots`. */
+    private readonly acceptOlder = false,
   ) {
     this.#onFault = onFault
     this.watched = {
       claim: async (unit, owner, fence) => {
         const claim = Promise.resolve(store.claim(unit, owner, fence))
         observer?.observe(claim)
-        return this.#monitored(unit, await claim)
+        const held = await claim
+        if (held.damaged !== undefined) await this.#giveUpDamaged(unit, held)
+        return new UnitClaim(held).addGuard((write) => this.#monitor(unit, write()))
       },
       holders: (unit) => store.holders?.(unit),
     }
@@ -63,14 +69,13 @@ export class StoreMonitor {
     return { fault: fault ?? own, elsewhere: 0, uncopied: 0, why: own ?? why }
   }
 
-  #monitored(unit: string, claim: SnapshotClaim): UnitClaim {
+  async #giveUpDamaged(unit: string, claim: SnapshotClaim): Promise<void> {
     const { snapshot, damaged } = claim
-    if (damaged !== undefined) {
-      const from =
-        snapshot === undefined ? 'starts without state' : `resumes from snapshot ${snapshot.version}`
-      this.#report(`snapshot ${damaged} of unit ${unit} is damaged; the unit ${from}`)
-    }
-    return new UnitClaim(claim).addGuard((write) => this.#monitor(unit, write()))
+    if (!this.acceptOlder) throw damagedError(unit, 'in the snapshot store', snapshot)
+    const from = snapshot === undefined ? 'starts without state' : `resumes from snapshot ${snapshot.version}`
+    this.#report(`snapshot ${damaged} of unit ${unit} is damaged; the unit ${from}`)
+    // The accepted state becomes the latest, so that the next start needs no override.
+    if (snapshot !== undefined) await claim.save(snapshot.bytes)
   }
 
   /** Reports the first failure, and no other until all failing units have saved again. */

@@ -224,10 +224,13 @@ describe('the object backend', () => {
 
 describe('Redis', () => {
   const redis = (info: string | undefined, found: unknown[] = [null, null]) =>
-    redisSnapshots({
-      sendCommand: async ([word]) =>
-        word === 'INFO' ? (info ?? Promise.reject(boom)) : word === 'HMGET' ? found : 0,
-    })
+    redisSnapshots(
+      {
+        sendCommand: async ([word]) =>
+          word === 'INFO' ? (info ?? Promise.reject(boom)) : word === 'HMGET' ? found : 0,
+      },
+      { acceptUnsyncedWrites: true },
+    )
   test.each([
     ['maxmemory:9\r\nmaxmemory_policy:allkeys-lfu', 'evicts'],
     ['maxmemory:0\r\nmaxmemory_policy:allkeys-lru', 'refuses every conditional write'],

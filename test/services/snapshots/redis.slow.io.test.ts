@@ -40,7 +40,8 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     const folder = await mkdtemp(join(tmpdir(), 'skein-redis-'))
     const [port] = await reservePorts(1)
     const flags = ['--bind', '127.0.0.1', '--port', `${port}`, '--dir', folder, '--save', '']
-    const server = spawn('redis-server', flags, { stdio: ['ignore', 'pipe', 'inherit'] })
+    const durable = ['--appendonly', 'yes', '--appendfsync', 'always']
+    const server = spawn('redis-server', [...flags, ...durable], { stdio: ['ignore', 'pipe', 'inherit'] })
     signalServer = (signal) => void server.kill(signal)
     end = async () => {
       server.kill()
@@ -148,7 +149,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     expect(await (await open('one:')).history('job')).toHaveLength(1)
     expect(await visit(await open('one:'), 'one')).toEqual(['old', 'unprefixedKeys'])
     await expect(earlier.save(Buffer.from('late'))).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
-    expect(await visit(await open('two:'), 'two')).toEqual(['', 'otherCluster'])
+    expect(await visit(await open('two:'), 'two')).toEqual([''])
     expect(await visit(await open('one:'), 'one')).toEqual(['one', 'unprefixedKeys'])
     for (const key of await admin.keys(`${prefix}*`)) await admin.rename(key, `one:${key}`)
     expect(await visit(await open('one:'), 'one')).toEqual(['one'])
@@ -198,21 +199,50 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     const owner = { ...node.self }
     await node.snapshots?.claim('job', owner)
     await node.close()
-    expect([await visit(snapshots, 'two'), claimantOf(owner)]).toEqual([['', 'otherCluster'], undefined])
+    expect(claimantOf(owner)).toBeUndefined()
+    await expect(visit(snapshots, 'two')).rejects.toThrow('belongs to the cluster "one"')
   })
 
-  test('a node reports the claims of another cluster once', async () => {
-    const faults: string[] = []
-    for (const name of ['one', 'one', 'two']) {
-      const snapshots = redisSnapshots(await connect(), { prefix: 'shared/' })
-      const node = await joinCluster({ name, listen: '127.0.0.1:0', snapshots, logger: silent })
-      onTestFinished(() => node.close())
-      node.on('storageFault', ({ fault }) => void faults.push(fault))
-      const carts = node.sharded('carts', { shards: 2, state: {}, handle: () => 'ok' })
-      await carts.entity('a').request('')
-      await node.close()
+  test.each(clients)("refuses another cluster's unit with %s, until it is named", async (name, open) => {
+    const prefix = `shared-${name}/`
+    const store = redisSnapshots(await open(), { prefix })
+    await visit(store, 'one')
+    await expect(visit(store, 'two')).rejects.toThrow('formerCluster: "one"')
+    const reader = withClaimant(ownerOf('a'), { cluster: 'two', warn: () => {} })
+    await expect(store.history('job', reader)).rejects.toThrow('formerCluster: "one"')
+    expect(await visit(redisSnapshots(await open(), { prefix, formerCluster: 'one' }), 'two')).toEqual([
+      'one',
+    ])
+    expect(await visit(store, 'two')).toEqual(['two'])
+  })
+
+  const SYNCED = { appendonly: 'yes', appendfsync: 'always', 'no-appendfsync-on-rewrite': 'no' }
+
+  test.each(clients)('refuses claims with %s while Redis does not sync its writes', async (name, open) => {
+    const [admin, client, prefix] = [await connect(), await open(), `unsynced-${name}/`]
+    onTestFinished(async () => void (await admin.configSet(SYNCED)))
+    const claim = (acceptUnsyncedWrites?: boolean) =>
+      redisSnapshots(client, { prefix, acceptUnsyncedWrites }).claim('job', ownerOf('a'))
+    const lossy = { appendfsync: 'everysec', 'no-appendfsync-on-rewrite': 'yes', appendonly: 'no' }
+    for (const [i, [setting, value]] of Object.entries(lossy).entries()) {
+      await admin.configSet({ ...SYNCED, [setting]: value })
+      await expect(claim()).rejects.toThrow(new RegExp(`${setting} ${value}.*acceptUnsyncedWrites`))
+      expect((await claim(true)).fence).toBe(i + 1)
     }
-    expect(faults).toEqual([expect.stringMatching(/cluster two takes over .* from cluster one/)])
+  })
+
+  test('uses INFO if CONFIG is denied, and refuses a Redis that shows neither', async () => {
+    const admin = await connect()
+    onTestFinished(async () => void (await admin.configSet(SYNCED)))
+    const claimWithout = async (...denied: string[]) => {
+      await admin.aclSetUser('managed', ['reset', 'on', '>word', '~*', '+@all', ...denied])
+      const client = await connect({ username: 'managed', password: 'word' })
+      return redisSnapshots(client, { prefix: 'managed/' }).claim('job', ownerOf('a'))
+    }
+    expect((await claimWithout('-config')).fence).toBe(1)
+    await expect(claimWithout('-config', '-info')).rejects.toThrow('allow INFO')
+    await admin.configSet({ appendonly: 'no' })
+    await expect(claimWithout('-config')).rejects.toThrow('appendonly no')
   })
 
   const contentsIn = async (store: SnapshotStore) =>
@@ -325,7 +355,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
 
   test.each(['-hkeys', '+hkeys'])('a user without HDEL saves and deletes changes (%s)', async (rule) => {
     const [client, prefix] = [await connect(), `acl${rule}/`]
-    const commands = ['+eval', '+hget', '+hmget', '+hset', '+del', rule]
+    const commands = ['+info', '+eval', '+hget', '+hmget', '+hset', '+del', rule]
     await client.sendCommand(['ACL', 'SETUSER', 'narrow', 'reset', 'on', '>word', '~*', ...commands])
     const narrow = createClient({ url, username: 'narrow', password: 'word' })
     await narrow.connect()

@@ -5,7 +5,7 @@ import { objectSnapshots } from '../../../src/services/snapshots/object/object-s
 import { makeObjects } from './objects.js'
 import { bytes, owner } from './store-contract.js'
 
-async function start() {
+async function start(acceptOlderSnapshots = false) {
   const objects = new Map<string, { bytes: Uint8Array; etag: string }>()
   const sound = makeObjects(objects)
   const store = { isFull: false }
@@ -13,7 +13,7 @@ async function start() {
     ...sound,
     put: (...given) => (store.isFull ? Promise.reject(new Error('out of memory')) : sound.put(...given)),
   })
-  const node = await joinCluster({ name: 'watch', listen: '127.0.0.1:0', snapshots })
+  const node = await joinCluster({ name: 'watch', listen: '127.0.0.1:0', snapshots, acceptOlderSnapshots })
   onTestFinished(async () => void (await node.close()))
   const faults: string[] = []
   node.on('storageFault', ({ path, fault }) => faults.push(`${path}: ${fault}`))
@@ -79,13 +79,29 @@ test('a later claim does not count as a store failure', async () => {
 test.each([
   [1, 'resumes from snapshot 1', 11],
   [2, 'starts without state', 1],
-])('with %i of two snapshots damaged, the event says that the unit %s', async (damaged, what, answer) => {
-  const { objects, snapshots, faults, host, count } = await start()
+])(
+  'with %i of two snapshots damaged, acceptOlderSnapshots reports that the unit %s',
+  async (damaged, what, answer) => {
+    const { objects, snapshots, faults, host, count } = await start(true)
+    const claim = await snapshots.claim('job', owner('before', 1))
+    for (const state of ['10', '20']) await claim.save(bytes(state))
+    const stored = [...objects].filter(([key]) => !key.endsWith('.json'))
+    for (const [, object] of stored.slice(-damaged)) object.bytes.fill(0, object.bytes.length - 1)
+    host()
+    expect(await count()).toBe(answer)
+    expect(faults).toEqual([`snapshots: snapshot 2 of unit job is damaged; the unit ${what}`])
+  },
+)
+
+test('a unit whose latest snapshot is damaged waits until that is restored', async () => {
+  const { node, objects, snapshots, host, count } = await start()
   const claim = await snapshots.claim('job', owner('before', 1))
   for (const state of ['10', '20']) await claim.save(bytes(state))
-  const stored = [...objects].filter(([key]) => !key.endsWith('.json'))
-  for (const [, object] of stored.slice(-damaged)) object.bytes.fill(0, object.bytes.length - 1)
+  const { bytes: stored } = [...objects].findLast(([key]) => key.endsWith('.2.snapshot'))![1]
+  stored[stored.length - 1]! ^= 1
+  const failed = new Promise((resolve) => node.once('unitFailed', ({ error }) => resolve(error)))
   host()
-  expect(await count()).toBe(answer)
-  expect(faults).toEqual([`snapshots: snapshot 2 of unit job is damaged; the unit ${what}`])
+  expect(await failed).toMatchObject({ message: expect.stringContaining('acceptOlderSnapshots') })
+  stored[stored.length - 1]! ^= 1
+  expect(await count()).toBe(21)
 })

@@ -391,7 +391,7 @@ export class LoggedBackend implements LoggedDisk {
   }
 
   #reportLoss({ header, version }: Link): void {
-    const fault = `snapshot ${version} of unit ${header.unit} is lost on this disk, because a part of it is damaged or missing. The unit uses the copy of another member, or else an older snapshot`
+    const fault = `snapshot ${version} of unit ${header.unit} is lost on this disk, because a part of it is damaged or missing. The unit uses the copy of another member, or else waits`
     this.#parts.onFault({ path: this.#parts.storage.dataDir, fault, setAside: undefined })
   }
 

@@ -14,8 +14,7 @@ export interface SnapshotStoreOptions {
 
 export interface DiskSnapshotsOptions extends SnapshotStoreOptions {
   /**
-   * Called for each damaged file, after which the previous snapshot is used. Also called once for each series
-   * of failed writes.
+   * Called for each damaged file, and once for each series of failed writes.
    */
   readonly onFault?: OnFault | undefined
 }

@@ -75,7 +75,7 @@ export interface UnitRecord {
   readonly claim: ClaimMeta | undefined
   /** Newest first, except that those of another cluster may rank behind older ones of this cluster. */
   readonly snapshots: readonly SnapshotMeta[]
-  /** Set if a later snapshot exists, and none of its holders has answered. */
+  /** Set if a later snapshot may exist, and no undamaged holder of it has answered. */
   readonly missing?: Missing | undefined
   /**
    * A tombstone or index entry that has a higher token than the first snapshot, but a losing history (A8).
@@ -90,6 +90,8 @@ export interface UnitRecord {
 /** The nodes `at` hold this snapshot or a later one. */
 export interface Missing extends SnapshotPosition {
   readonly at: readonly string[]
+  /** True if all of them have answered, and damage is why none can supply it. */
+  readonly isDamaged?: boolean
 }
 
 /** A new version of a unit's state. */
@@ -117,8 +119,11 @@ export interface Appended {
 export interface SnapshotBackend {
   /** True if only current members can claim, so that no replaced incarnation can. */
   readonly knowsMembers?: boolean
-  /** True if other clusters may reach the same records. Claims then name their cluster. */
-  readonly isShared?: boolean
+  /**
+   * For a store that other clusters may reach, whose claims therefore name their cluster. Throws unless
+   * `cluster` may replace the `stored` claim.
+   */
+  checkCluster?(unit: string, stored: ClaimMeta | undefined, cluster: string | undefined): void
   /** The origins of the snapshots that continue from this one. */
   originsAfter?(meta: SnapshotMeta): readonly Origin[] | undefined
   /** The branch of a snapshot that is saved now, and continues from this one. */

@@ -6,10 +6,13 @@
 import { processWide } from '../../../platform/process-wide.js'
 import type { SnapshotOwner } from '../snapshot-store.js'
 
+/** The prefix of the units with which members probe a store. They have no snapshot, and belong to no cluster. */
+export const PROBE_PREFIX = 'skein:access:'
+
 export interface Claimant {
   readonly cluster: string
   /** Reports the first warning of each kind. */
-  warn(kind: 'otherCluster' | 'unprefixedKeys' | 'twoStates' | 'replicaReads', text: string): void
+  warn(kind: 'unprefixedKeys' | 'twoStates' | 'replicaReads', text: string): void
 }
 
 const CLAIMANTS = processWide('claimants', new WeakMap<SnapshotOwner, Claimant>())

@@ -2,7 +2,14 @@
  * Chooses the snapshot from which a new owner starts, or makes it wait. This decides whether an acknowledged
  * save can be lost. Rule numbers refer to docs/internals/rules.md.
  */
-import type { HistoryPosition, Holding, SnapshotMeta, SnapshotPosition, UnitRecord } from './backend.js'
+import type {
+  HistoryPosition,
+  Holding,
+  Missing,
+  SnapshotMeta,
+  SnapshotPosition,
+  UnitRecord,
+} from './backend.js'
 import { forksAfter, losingSnapshots, mergeInHistory } from './branches.js'
 import { type AffiliationOf, beganWithout, type Finding, ownFirst } from './foreign-snapshots.js'
 import { compareClaims, isDiscarded, newestFirst } from './order.js'
@@ -60,7 +67,8 @@ export function chooseRestore<Disk extends DiskFinding>(evidence: Evidence<Disk>
   if (lacksOwnDisk && holding === undefined)
     return { action: 'wait', reason: 'ownDiskUnreadable', record: ranked }
   const verdict = judge(evidence, holding, ranked, losers)
-  const record = verdict.action === 'wait' ? { ...ranked, missing: holding } : ranked
+  const record =
+    verdict.action === 'wait' ? { ...ranked, missing: missingOf(evidence, holding, ranked) } : ranked
   const [base] = ranked.snapshots
   const repairable = disks.filter((disk) => base && mayBuildOn(disk.record, base))
   return base && repairable.length > 0
@@ -92,13 +100,20 @@ function judge(
   { claim, snapshots }: UnitRecord,
   losers: readonly SnapshotMeta[],
 ): Verdict {
+  const [first] = snapshots
+  const trusted = evidence.disks.filter(({ record }) => !isDamaged(record, holding, first, evidence.history))
+  // Safety: a corrupt store may have lost the index entry too. Only an undamaged holder rules that out.
+  const isEntryInDoubt =
+    evidence.disks.some(({ record }) => record.isSuspect) &&
+    !trusted.some(({ names }) => names.some((name) => holding?.at.includes(name)))
+  if (first !== undefined && isEntryInDoubt) return { action: 'wait', reason: 'latestMissing' }
   if (holding === undefined) return { action: 'restore', reason: 'notIndexed' }
   // The entry belongs to a losing history, so the new owner does not wait for its holders (A8).
   if (losers.some((meta) => compareClaims(meta, holding) === 0))
     return { action: 'restore', reason: 'entryLost' }
   if (isDiscarded(holding, claim?.discarded)) return { action: 'restore', reason: 'discarded' }
   const counts = countsAsFound(evidence, holding, snapshots)
-  const found = trustedDisks(evidence, holding, snapshots[0]).flatMap(({ names, record }) =>
+  const found = trusted.flatMap(({ names, record }) =>
     names.map((name) => [name, record.snapshots.find((meta) => counts(meta, name))] as const),
   )
   return isLastFound(holding, found)
@@ -106,20 +121,31 @@ function judge(
     : { action: 'wait', reason: 'latestMissing' }
 }
 
-/** Safety: a holder that is away may have the version that is damaged on another. */
-function trustedDisks(
-  { disks, history }: Evidence,
-  holding: Holding,
+/** True if the disk may have lost a save that `first` lacks. It then cannot vouch for the latest snapshot (P3). */
+function isDamaged(
+  { isSuspect, incomplete: lost }: UnitRecord,
+  holding: Holding | undefined,
   first: SnapshotMeta | undefined,
-): readonly DiskFinding[] {
-  if (holding.at.every((nodeId) => disks.some(({ names }) => names.includes(nodeId)))) return disks
-  const isMissed = (lost: SnapshotPosition | undefined) => {
-    if (lost === undefined || first === undefined) return false
-    // A fork has the higher token, but lacks the versions after its start.
-    const isAfterFork = forksAfter(first, holding, history) && !forksAfter(first, lost, history)
-    return newestFirst(lost, first) < 0 || isAfterFork
-  }
-  return disks.filter(({ record }) => !record.isSuspect && !isMissed(record.incomplete))
+  history: string | undefined,
+): boolean {
+  if (isSuspect) return true
+  if (lost === undefined) return false
+  if (first === undefined || newestFirst(lost, first) < 0) return true
+  // A fork has the higher token, but lacks the versions after its start.
+  return holding !== undefined && forksAfter(first, holding, history) && !forksAfter(first, lost, history)
+}
+
+/** What a unit waits for. Without an entry, that is the newest snapshot on the disks with a corrupt store. */
+function missingOf(
+  { disks, history }: Evidence,
+  holding: Holding | undefined,
+  { snapshots: [first] }: UnitRecord,
+): Missing {
+  const damaged = disks.filter(({ record }) => isDamaged(record, holding, first, history))
+  const { fence, owner, version } = holding ?? first!
+  const at = holding?.at ?? damaged.map(({ names }) => names[0]!)
+  const isPresent = (nodeId: string) => disks.some(({ names }) => names.includes(nodeId))
+  return { fence, owner, version, at, isDamaged: damaged.length > 0 && at.every(isPresent) }
 }
 
 /** Tells which snapshots on the disk of a node can satisfy the entry. */

@@ -21,6 +21,7 @@ import type {
   UnitRecord,
   Update,
 } from '../model/backend.js'
+import { PROBE_PREFIX } from '../model/claimant.js'
 import { compareClaims, forbids, newestFirst, obsoleteSnapshots } from '../model/order.js'
 import type { ObjectStore } from './object-store.js'
 import {
@@ -74,7 +75,6 @@ interface Found {
 }
 
 export class ObjectBackend implements SnapshotBackend {
-  readonly isShared = true
   readonly #store: ObjectStore
   readonly #prefix: string
   readonly #unused = new UnusedObjects((unit, place) => this.#key(unit, place))
@@ -86,7 +86,12 @@ export class ObjectBackend implements SnapshotBackend {
   readonly #logs = new Map<string, Log>()
   readonly update: SnapshotBackend['update']
 
-  constructor(store: ObjectStore, prefix: string, changes?: ChangeStore) {
+  constructor(
+    store: ObjectStore,
+    prefix: string,
+    changes?: ChangeStore,
+    private readonly formerCluster?: string,
+  ) {
     this.#changes = changes
     this.update = changes && ((unit, mark, update) => this.#update(unit, mark, update))
     this.#store = store
@@ -97,10 +102,23 @@ export class ObjectBackend implements SnapshotBackend {
     return (await this.#read(unit)).record
   }
 
+  /** A claim of an early release names no cluster, so any cluster may replace it. */
+  checkCluster(unit: string, stored: ClaimMeta | undefined, cluster: string | undefined): void {
+    const owning = stored?.cluster
+    if (owning === undefined || owning === cluster || owning === this.formerCluster) return
+    if (unit.startsWith(PROBE_PREFIX)) return
+    throw new SkeinError(
+      'ERR_SKEIN_STORAGE',
+      `unit ${unit} in the snapshot store belongs to the cluster ${JSON.stringify(owning)}; its state was neither read nor changed. Give each cluster its own prefix. If you have renamed this cluster, pass formerCluster: ${JSON.stringify(owning)} to the store`,
+    )
+  }
+
   async claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
     let abandoned: SnapshotPosition | undefined
     const fencedBy = await this.#edit(unit, (record) => {
       if (record.claim !== undefined && record.claim.fence >= claim.fence) return record.claim
+      // Safety: another cluster may have claimed the unit since the lookup.
+      this.checkCluster(unit, record.claim, claim.cluster)
       // The previous owner may have crashed between uploading its next snapshot and committing it.
       const version = 1 + Math.max(0, ...record.snapshots.map((mark) => mark.version))
       if (record.claim !== undefined) this.#unused.touch(unit, [{ ...record.claim, version }])

@@ -14,6 +14,11 @@ export interface ObjectSnapshotsOptions extends SnapshotStoreOptions {
   /** The prefix of all keys. Give each cluster its own. Default: `skein/`. */
   readonly prefix?: string | undefined
   /**
+   * The earlier `name` of a renamed cluster, whose units this one takes over. A claim of any other cluster's
+   * unit rejects with `ERR_SKEIN_STORAGE`.
+   */
+  readonly formerCluster?: string | undefined
+  /**
    * The timeout of each request to the store, from 10 ms to 1 hour. Uploads add 1 s per MB, and the download
    * of a snapshot may take 12 times as long. A timeout rejects with `ERR_SKEIN_STORAGE`. Default: 10,000.
    */
@@ -22,17 +27,20 @@ export interface ObjectSnapshotsOptions extends SnapshotStoreOptions {
 
 export const DEFAULT_PREFIX = 'skein/'
 
-export const checkSnapshotOptions = optionsCheck<ObjectSnapshotsOptions>({
+export const SHARED_OPTIONS = {
   prefix: true,
+  formerCluster: true,
   timeoutMs: true,
   onConflict: true,
-})
+} as const
+
+const checkOptionNames = optionsCheck<ObjectSnapshotsOptions>(SHARED_OPTIONS)
 
 /**
  * Stores snapshots in an object store that all nodes share, such as S3. They are as durable as its objects.
  */
 export function objectSnapshots(store: ObjectStore, options: ObjectSnapshotsOptions = {}): SnapshotStore {
-  return sharedSnapshots(store, checkSnapshotOptions(options))
+  return sharedSnapshots(store, checkOptionNames(options))
 }
 
 /** `changesWith` is for a store that can also keep changes. */
@@ -42,12 +50,15 @@ export function sharedSnapshots(
   changesWith?: (timer: RequestTimer) => ChangeStore,
 ): SnapshotStore {
   const timer = new RequestTimer(timeoutOf(options))
-  const { prefix = DEFAULT_PREFIX, onConflict = () => {} } = options
+  const { prefix = DEFAULT_PREFIX, formerCluster, onConflict = () => {} } = options
   return new FencedStore(
     new ObjectBackend(
       withTimeouts(store, timer),
       text(SNAPSHOT_LIMITS.prefixBytesMax)(prefix, 'prefix'),
       changesWith?.(timer),
+      formerCluster === undefined
+        ? undefined
+        : text(SNAPSHOT_LIMITS.formerClusterBytesMax)(formerCluster, 'formerCluster'),
     ),
     onConflict,
   )

@@ -43,10 +43,10 @@ export function keySpaceStore(bare: KeySpace, prefixed: KeySpace, prefix: string
         `unit ${unit} uses its state under the client's keyPrefix, and ignores the state that an earlier release has stored at ${key}. Unless that belongs to another cluster, stop all nodes and keep one of the two under the keyPrefix`,
       )
     if (recorded !== undefined) return recorded
-    if (!isBare && cluster !== undefined)
-      claimant?.warn(
-        'otherCluster',
-        `unit ${unit} starts without state under the client's keyPrefix, because ${key} belongs to cluster ${cluster} with another keyPrefix or none. If that state is this cluster's, stop it and copy the keys`,
+    if (claimant !== undefined && cluster === claimant.cluster)
+      claimant.warn(
+        'twoStates',
+        `unit ${unit} starts without state under the client's keyPrefix, and ignores the state that a cluster of the same name has stored at ${key}. If that state is this cluster's, stop it and copy the keys`,
       )
     const choice = isBare ? bare : prefixed
     if (!isToClaim) return choice
@@ -73,7 +73,8 @@ export function keySpaceStore(bare: KeySpace, prefixed: KeySpace, prefix: string
         )
       return choice.store.claim(unit, owner, fence)
     },
-    history: async (unit) => (await choose(checkUnit(unit, 'unit'), false).catch(fail)).store.history(unit),
+    history: async (unit, reader) =>
+      (await choose(checkUnit(unit, 'unit'), false).catch(fail)).store.history(unit, reader),
     async close() {
       await Promise.all([bare.store.close(), prefixed.store.close()])
     },

@@ -1,12 +1,14 @@
 // The public snapshot store for Redis. It implements `ObjectStore` with hashes and Lua scripts.
 import { randomUUID } from 'node:crypto'
 import { SkeinError } from '../../../errors.js'
+import { optionsCheck } from '../../../options/argument.js'
+import { flag } from '../../../options/checks.js'
 import { claimantOf } from '../model/claimant.js'
 import type { SnapshotStore } from '../snapshot-store.js'
 import {
-  checkSnapshotOptions,
   DEFAULT_PREFIX,
   type ObjectSnapshotsOptions,
+  SHARED_OPTIONS,
   sharedSnapshots,
   timeoutOf,
 } from './object-snapshots.js'
@@ -21,11 +23,23 @@ import {
   withKeyPrefix,
 } from './redis-clients.js'
 import { keySpaceStore } from './redis-key-spaces.js'
-import { RequestTimer, timedRequest, withTimeouts } from './request-timeouts.js'
+import { checkServer } from './redis-server-check.js'
+import { RequestTimer, withTimeouts } from './request-timeouts.js'
 
 export type { IoRedisClient, RedisClient }
 
-export type RedisSnapshotsOptions = ObjectSnapshotsOptions
+export interface RedisSnapshotsOptions extends ObjectSnapshotsOptions {
+  /**
+   * Accepts a Redis that does not show that it syncs each write to its append-only file. A crash of that server
+   * can lose acknowledged saves. Default: false, so claims reject with `ERR_SKEIN_STORAGE`.
+   */
+  readonly acceptUnsyncedWrites?: boolean | undefined
+}
+
+const checkOptionNames = optionsCheck<RedisSnapshotsOptions>({
+  ...SHARED_OPTIONS,
+  acceptUnsyncedWrites: true,
+})
 
 /** A compare-and-swap. Redis runs scripts atomically. */
 const PUT = `
@@ -36,17 +50,17 @@ redis.call('HSET', KEYS[1], 'etag', ARGV[3], 'bytes', ARGV[4])
 return 1`
 
 /**
- * Stores snapshots of up to 512 MB in Redis, through a client of `redis` or `ioredis`. Redis must not evict
- * keys: set `maxmemory-policy noeviction`.
+ * Stores snapshots of up to 512 MB in Redis, through a client of `redis` or `ioredis`. Redis must keep what
+ * it acknowledges: set `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`.
  *
- * Durability is that of the server. With `appendfsync always`, a saved snapshot is on its disk. With
- * `everysec`, a crash can lose the last second. A failover loses unreplicated snapshots and claims.
+ * A failover loses unreplicated snapshots and claims.
  */
 export function redisSnapshots(
   client: RedisClient | IoRedisClient,
   options: RedisSnapshotsOptions = {},
 ): SnapshotStore {
-  options = checkSnapshotOptions(options)
+  options = checkOptionNames(options)
+  const acceptsUnsynced = flag(options.acceptUnsyncedWrites ?? false, 'acceptUnsyncedWrites')
   const send = senderOf(client)
   const keySpace = (sender: Send) => ({
     store: sharedSnapshots(redisObjects(sender), options, (timer) => redisChanges(sender, timer)),
@@ -64,33 +78,12 @@ export function redisSnapshots(
           'replicaReads',
           "the client's option scaleReads is not supported, because a unit could start from a replica's older state. Use a client with scaleReads: 'master'",
         )
-      await refuseEviction(send, timeoutOf(options))
+      await checkServer(send, timeoutOf(options), acceptsUnsynced)
       return store.claim(unit, owner, fence)
     },
-    history: (unit) => store.history(unit),
+    history: (unit, reader) => store.history(unit, reader),
     close: () => store.close(),
   }
-}
-
-/**
- * Safety: if Redis evicted a claim, an earlier owner could write again. The policy can change at run time, so
- * each claim checks it. The check is skipped if INFO returns an error, for example because the client may not
- * run it.
- */
-async function refuseEviction(send: Send, timeoutMs: number): Promise<void> {
-  const answer = await timedRequest('INFO', timeoutMs, (signal) =>
-    send(signal, 'INFO', 'memory').catch(() => ''),
-  )
-  const facts = new Map(
-    `${answer}`.split(/\r?\n/).map((line) => line.split(':', 2) as [string, string | undefined]),
-  )
-  const policy = facts.get('maxmemory_policy')
-  if (policy?.startsWith('allkeys-') !== true || facts.get('maxmemory') === '0') return
-  throw new SkeinError(
-    'ERR_SKEIN_STORAGE',
-    `Redis evicts any key when its memory is full (maxmemory-policy ${policy}), and could lose the ownership of units; nothing was claimed. Set maxmemory-policy to noeviction, or use a Redis that is not a cache`,
-    { retryable: true },
-  )
 }
 
 function redisObjects(send: Send): ObjectStore {

@@ -75,10 +75,11 @@ export class ShardCount {
     })
     await this.#check
     // The owner of the first shard is the only writer of the record in the store.
-    if (!isExternal || shard !== shardOf(this.name, 0) || (await this.#readFromStore()) === this.shards)
-      return
+    if (!isExternal || shard !== shardOf(this.name, 0)) return
+    // The claim also moves the record to a renamed cluster.
     const claim = await snapshots?.claim(this.#recordUnit, self(), fence)
-    await claim?.save(Buffer.from(`${this.shards}`))
+    const count = Buffer.from(`${this.shards}`)
+    if (!claim?.snapshot || !count.equals(claim.snapshot.bytes)) await claim?.save(count)
   }
 
   /** The unit name under which an external store keeps the number. */

@@ -138,16 +138,23 @@ describe.each(['file', 'change'])('if the latest %s is corrupt on the only reach
     expect(a.events).toContainEqual(missing(true))
   })
 
-  test('a claim falls back once every holder has answered, and a save restores the holder', async () => {
-    const { a, b, c } = await corrupted({ isEveryCopy: true })
+  test('a claim still waits once every holder has answered without an intact copy', async () => {
+    const { a, b } = await corrupted({ isEveryCopy: true })
+    b.instead = {}
+    await expect(a.claim('shard')).rejects.toThrow(/on a and b is damaged.*acceptOlderSnapshots.*snapshot 5/)
+  })
+
+  test('a save after acceptOlderSnapshots restores the holder', async () => {
+    const { a, b, c } = await corrupted({ isEveryCopy: true, acceptOlder: true })
     const away = b.instead
     b.instead = {}
     const claim = await a.claim('shard')
-    expect(claim.snapshot?.version).toBe(5)
+    expect([claim.snapshot?.version, claim.damaged]).toEqual([5, 6])
     c.instead['keep'] = failure('ERR_SKEIN_TIMEOUT')
     const version = await claim.save(claim.snapshot!.bytes)
     b.instead = away
     expect((await c.claim('shard')).snapshot?.version).toBe(version)
+    expect(c.events).not.toContainEqual(missing(true))
   })
 })
 

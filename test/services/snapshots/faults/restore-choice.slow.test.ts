@@ -128,12 +128,9 @@ function isLossHidden({ ofHolders }: Outcome): boolean {
 const RULES: Record<string, (outcome: Outcome) => boolean> = {
   'never passes over the acknowledged save on a disk that has answered': ({ loses, evidence }) =>
     !loses || !evidence.disks.some(({ record }) => record.snapshots.some(includesAcknowledged)),
-  'falls back only once every holder has answered (P3)': (outcome) =>
-    !outcome.loses || !outcome.ofHolders.includes(undefined) || isLossHidden(outcome),
+  'never falls back (P3)': (outcome) => !outcome.loses || isLossHidden(outcome),
   'starts if one holder has the acknowledged save': ({ starts, ofHolders }) =>
     starts || !ofHolders.some((record) => record?.snapshots.includes(ACKNOWLEDGED)),
-  'starts if all holders have the indexed version': ({ starts, ofHolders, given }) =>
-    starts || given.indexed > 2 || !ofHolders.every((record) => record?.snapshots.includes(V2)),
   "waits only for the winner's holders (A8)": ({ starts, choice: { action, record }, given }) =>
     starts ? action !== 'wait' : action !== 'restore' && record.missing?.at.join('') === given.holders,
   "passes on no tombstone over the winner's snapshots (A8)": ({ choice }) =>
@@ -162,6 +159,15 @@ describe('with one history', () => {
       const copies =
         choice.action === 'repair' ? choice.disks.map(({ names }) => [names[0], choice.base]) : []
       expect(copies).toEqual(needy.map((nodeId) => [nodeId, base]))
+    }
+  })
+
+  test('a corrupt store that has lost the index entry makes the unit wait, also after a copy', () => {
+    const indexed = evidenceOf({ states: ['suspect', 'old', 'empty'], holders: 'a', indexed: 2, reached: '' })
+    const earlier = { ...positionOf(markOf('a', 5)), at: ['a'] }
+    for (const awaited of [undefined, earlier]) {
+      const { record } = chooseRestore({ ...indexed, index: { awaited, isOfOwnCluster: false } })
+      expect(record.missing).toMatchObject({ at: ['a'], isDamaged: true })
     }
   })
 
