@@ -125,6 +125,15 @@ test('sockets of other servers are fetched, moved between rooms and disconnected
   expect([a, b, c].map((server) => server.heard)).toEqual([[['bye']], [['bye']], [['bye']]])
 })
 
+test('a request fails with the cause if another server cannot encode its response', async () => {
+  const { a, b } = await three()
+  b.io.of('/').adapter.on('error', () => {})
+  b.socket.data.self = b.socket.data
+  b.io.on('ask', (ack) => ack(b.socket.data))
+  await expect(a.io.timeout(NEVER_MS).fetchSockets()).rejects.toThrow(/circular.*sockets\.0\.data\.self/)
+  await expect(a.io.serverSideEmitWithAck('ask')).rejects.toThrow('circular')
+})
+
 test('servers exchange events and acknowledgements', async () => {
   const { a, b, c } = await three()
   const heard: unknown[] = []

@@ -200,6 +200,9 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     if (type === MessageType.ADAPTER_CLOSE) {
       for (const id of requestId === undefined ? [...this.#pendingRequests.keys()] : [requestId])
         this.#stopWaitingFor(id, from)
+    } else if (type === MessageType.RESPONSE_FAILURE) {
+      const error = new Error(`another server cannot send its response: ${data!['failure']}`)
+      if (this.#pendingRequests.get(requestId!)?.missing.has(from)) this.#endRequest(requestId!, error)
     } else if (RESPONSE_TYPES.includes(type)) {
       const open = this.#pendingRequests.get(requestId!)
       if (open?.missing.has(from) && open.collector.onResponse(type, data!, from))

@@ -9,10 +9,12 @@ type Part = readonly [Path, Uint8Array]
 
 const WITH_PARTS = 0
 const HEAD_BYTES = 5
+const DEEP_PATH = 100
+const SHOWN_KEYS = 6
 
 export function encodePacket(value: readonly unknown[]): Buffer {
   const parts: Part[] = []
-  const plain = withoutBinary(value, [], parts)
+  const plain = extractBinary(value, parts)
   if (parts.length === 0) return Buffer.from(JSON.stringify(plain))
   const text = Buffer.from(JSON.stringify([plain, parts.map(([path, { length }]) => [path, length])]))
   const head = Buffer.alloc(HEAD_BYTES, WITH_PARTS)
@@ -32,6 +34,20 @@ export function decodePacket(bytes: Uint8Array): unknown {
     at += length
   }
   return value
+}
+
+function extractBinary(value: unknown, parts: Part[]): unknown {
+  const path: (string | number)[] = []
+  try {
+    return withoutBinary(value, path, parts)
+  } catch (error) {
+    // Speed: the overflow of the stack finds a cycle, at no cost to other values.
+    if (!(error instanceof RangeError) || path.length < DEEP_PATH) throw error
+    const start = path.slice(1, 1 + SHOWN_KEYS).join('.')
+    throw new TypeError(
+      `a value is circular or nested too deeply, at ${start}…; send only JSON and binary data`,
+    )
+  }
 }
 
 /** Replaces binary data with null and collects it in `parts`. Only the objects that change are copied. */

@@ -17,6 +17,8 @@ export const MessageType = {
   RESTORE_SESSION_RESPONSE: 102,
   /** A closing server passes its recoverable sessions to another one. */
   HAND_OVER_SESSIONS: 103,
+  /** Replaces a response that cannot be sent, such as one with circular data. */
+  RESPONSE_FAILURE: 104,
 } as const
 
 export type MessageType = number

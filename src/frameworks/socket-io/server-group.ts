@@ -5,6 +5,7 @@
 
 import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
+import { textOf } from '../../messaging/failures.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { warnProcess } from '../../options/log-boundary.js'
@@ -38,6 +39,12 @@ const REQUEST_TYPES: readonly MessageType[] = [
   MessageType.FETCH_SOCKETS,
   MessageType.SERVER_SIDE_EMIT,
   MessageType.RESTORE_SESSION,
+]
+
+/** The responses whose request fails without them. */
+const REQUIRED_TYPES: readonly MessageType[] = [
+  MessageType.FETCH_SOCKETS_RESPONSE,
+  MessageType.SERVER_SIDE_EMIT_RESPONSE,
 ]
 
 export class ServerGroup {
@@ -128,10 +135,17 @@ export class ServerGroup {
   }
 
   answer(to: Uid, namespace: string, { type, data }: AdapterMessage): void {
-    try {
-      this.#send(to, encodePacket([type, namespace, data]), (error) => this.report(error, namespace))
-    } catch (error) {
+    const fail = (error: unknown) => {
       this.report(error, namespace)
+      const isOfValue = !isSkeinError(error) || error.code === 'ERR_SKEIN_FRAME_TOO_LARGE'
+      if (!isOfValue || !REQUIRED_TYPES.includes(type)) return
+      const failure = { requestId: data?.requestId, failure: textOf(error) }
+      this.answer(to, namespace, { type: MessageType.RESPONSE_FAILURE, data: failure })
+    }
+    try {
+      this.#send(to, encodePacket([type, namespace, data]), fail)
+    } catch (error) {
+      fail(error)
     }
   }
 
