@@ -7,6 +7,8 @@ import type { Member } from '../core/model/model.js'
 import type { MessagingEvent } from '../messaging/endpoint.js'
 import type { Messaging } from '../messaging/messaging.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
+import type { Router } from '../messaging/routing/router.js'
+import type { RoleRouterOptions, RouterOptions } from '../messaging/routing/router-options.js'
 import type { CreateTransportOptions } from '../node/create-transport.js'
 import type { AddressInput, AddressListInput } from '../options/types.js'
 import type { ShardedProxy, ShardedProxyOptions } from '../services/units/sharding/proxy.js'
@@ -38,8 +40,12 @@ export type ClientEvent =
 
 export interface ClusterClient
   extends Pick<Messaging<NodeReference>, 'send' | 'request' | 'stream' | 'peer'>,
-    Pick<Membership, 'router' | 'requestAll' | 'use' | 'setTls' | 'peers' | 'counters'>,
+    Pick<Membership, 'requestAll' | 'use' | 'setTls' | 'peers' | 'counters'>,
     AsyncDisposable {
+  /** Creates a load balancer over all reachable members. */
+  router(options?: RoleRouterOptions): Router
+  /** Creates a load balancer over the reachable members with `role`. Throws `ERR_SKEIN_INVALID_OPTION`. */
+  router(role: string, options?: RouterOptions): Router
   /** The members as `contact` sees them. The array is replaced on each change. */
   readonly members: readonly Member[]
   /** The member that supplies the member list, if any. */

@@ -8,14 +8,18 @@ import { isLoopback } from '../options/checks.js'
 import { admissionOf } from '../options/network.js'
 import { refuseOpenListener } from '../options/open-listener.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
+import type { TransportFactory } from '../options/types.js'
 import { inCleanContext } from '../platform/async-context.js'
 import type { ShellClock } from '../time/clock.js'
 import { systemClock } from '../time/clock.js'
 import { Deferred } from '../time/deferred.js'
 import { nextTick } from '../time/unfaked.js'
+import { callerAddress } from '../transport/caller-address.js'
 import { type AddonLoader, chooseTransport } from '../transport/choice.js'
+import { STANDALONE_NAME } from '../transport/defaults.js'
 import { loadAddon } from '../transport/native/load.js'
 import { createNetTransport } from '../transport/net/net-transport.js'
+import type { TransportOptions } from '../transport/transport.js'
 import { decodeMessage, encodeMessage } from '../wire/messages.js'
 import { joinChannel } from './events/tracing.js'
 import { isCopy } from './founding/copied-disk.js'
@@ -73,6 +77,7 @@ export async function startMember<Node extends MemberNode>(
     await refuseOpenListener({ listen: options.listen, ...admissionOf(options) })
   const appVersion = await awaitVersion(options)
   const choice = chooseTransport(options.transport, load)
+  const create = choice.create ?? createNetTransport
   const { random, dateMs, alarmDateMs, nextUid } = environment.sources ?? systemSources
   const uid = nextUid(options.name)
   const nodeId = options.nodeId ?? `${options.advertise.host}/${uid}`
@@ -80,7 +85,7 @@ export async function startMember<Node extends MemberNode>(
     uid: Uid,
     { listen, advertise, tls }: Pick<ResolvedOptions, 'listen' | 'advertise' | 'tls'>,
   ) =>
-    (choice.create ?? createNetTransport)({
+    create({
       identity: { cluster: options.name, nodeId, uid },
       listen,
       advertise,
@@ -114,6 +119,7 @@ export async function startMember<Node extends MemberNode>(
       const uid = nextUid(options.name, uidConstraints)
       return { uid, transport: createTransport(uid, { ...rejoinAddresses(options, address), tls }) }
     },
+    caller: (tls) => makeCaller(create, { ...options, tls }, nodeId, nextUid(STANDALONE_NAME)),
     makeMachine: (self, seeds, facts) =>
       new Machine({
         ...machineSettings({ ...options, appVersion, random }, self, seeds),
@@ -128,6 +134,24 @@ export async function startMember<Node extends MemberNode>(
     uid,
   })
   return node
+}
+
+/** Creates the transport through which a member calls services without a cluster. */
+function makeCaller(create: TransportFactory, options: ResolvedOptions, nodeId: string, uid: Uid) {
+  const { heartbeat, dial, unixSockets, tls } = options
+  const listen = callerAddress(uid, tls)
+  const settings: TransportOptions = {
+    identity: { cluster: STANDALONE_NAME, nodeId, uid },
+    listen,
+    advertise: listen,
+    heartbeat,
+    dial,
+    unixSockets,
+    isStandalone: true,
+    dialsOnly: true,
+    ...admissionOf(options),
+  }
+  return { settings, transport: create(settings) }
 }
 
 /**

@@ -16,6 +16,7 @@ import { callTimeout } from '../messaging/check-options.js'
 import { typeOf } from '../messaging/codecs/message-type.js'
 import { TopicTable } from '../messaging/dispatch/topics.js'
 import { ExceptionWarnings } from '../messaging/exception-warnings.js'
+import type { RouterTarget } from '../messaging/instances/targets.js'
 import type { AnyTopic } from '../messaging/messenger.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { type Registration, registered } from '../messaging/registration.js'
@@ -53,6 +54,7 @@ import { RUNTIME_LIMITS } from './limits.js'
 import type { Membership } from './membership.js'
 import { findMember, type NodeReference, outside } from './messaging/member-lookup.js'
 import { MemberMessaging } from './messaging/member-messaging.js'
+import { isServiceTarget } from './messaging/service-targets.js'
 import type { Operator } from './operator.js'
 import { broadcastsFull, checkBroadcast } from './options/broadcast-checks.js'
 import { metadata as metadataCheck } from './options/checks.js'
@@ -77,7 +79,7 @@ export class MemberNode extends NodeEvents implements Membership {
       this.refuseIfEnded()
       return this.queryOwnership(options)
     },
-    calls: () => this.#messaging.callReport(this.#parts.clock.nowMs()),
+    calls: () => this.#messaging.callReport(this.#parts.clock.nowMs(), this.#supervisor.services.avoided()),
     measureCalls: () => this.#messaging.meter.start(this.#parts.clock),
     entities: (name) => this.entityOperator(name),
     whatIf: () => decideAll(this.#incarnation.machine.downingObservation(), this.#options.downing),
@@ -126,12 +128,13 @@ export class MemberNode extends NodeEvents implements Membership {
       this.#exceptions?.warn('a beforeExit task', error),
     )
     const isReachable = (uid: string) =>
+      this.#supervisor.services.isLinked(uid) ||
       this.state.members.some((one) => one.uid === uid && one.reachability !== 'unreachable')
     drainOnShutdown(this.#shutdown, {
       clock,
       logger,
       isReachable,
-      endpoints: () => this.#incarnation.endpoints.both,
+      endpoints: () => this.#supervisor.endpoints,
     })
     const state = () => this.#supervisor.sharedState
     this.#removals = new Removals(this.#hub, clock, state)
@@ -153,7 +156,7 @@ export class MemberNode extends NodeEvents implements Membership {
       clock,
       publish: (event) => hub.publish(event),
       transport: () => this.#incarnation.transport,
-      endpoints: () => this.#incarnation.endpoints.both,
+      endpoints: () => this.#supervisor.endpoints,
       onReplaced: (tls) => this.#supervisor.noteTls(tls),
     })
     hub.on('connectionRejected', (event) => this.#certificates.monitor?.noteRejection(event))
@@ -387,8 +390,10 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#messaging.requestAll(topic, value, options) as Answers<Out>
   }
 
-  router(role?: string | RoleRouterOptions, options: RouterOptions = {}): Router {
+  router(role?: string | RoleRouterOptions | RouterTarget, options: RouterOptions = {}): Router {
     this.refuseIfEnded()
+    if (isServiceTarget(role, () => [this.self, ...this.members]))
+      return this.#supervisor.services.create(role, options)
     return this.#messaging.router(role, options)
   }
 
@@ -402,7 +407,7 @@ export class MemberNode extends NodeEvents implements Membership {
 
   queuedBytes(): Readonly<Record<'control' | DataLane | 'system', number>> {
     const control = this.peers().reduce((sum, { outboxBytes }) => sum + outboxBytes, 0)
-    return { control, ...this.#incarnation.endpoints.queuedBytes() }
+    return { control, ...this.#incarnation.endpoints.queuedBytes(this.#supervisor.services.endpoint) }
   }
 
   counters(): Readonly<Record<string, number>> {
@@ -435,6 +440,7 @@ export class MemberNode extends NodeEvents implements Membership {
       }),
       affiliationOf: (uid) => this.#incarnation.machine.affiliationOf?.(uid) ?? 'forgotten',
       reportedDate: () => this.#incarnation.machine.reportedDate?.(),
+      draining: () => this.#incarnation.endpoints.user.draining.signal,
       lendsBytes: this.topics.options.lendBytes,
       setSubscribers: (topic, handler) => this.topics.setSubscribers(topic, handler),
     }

@@ -4,6 +4,7 @@ import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.
 import type { Payload } from '../messaging/bytes.js'
 import type { Fixed, Sendable } from '../messaging/codecs/message-type.js'
 import type { Interceptor } from '../messaging/dispatch/interceptors.js'
+import type { RouterTarget, TransportRouterOptions } from '../messaging/instances/targets.js'
 import type { Messaging } from '../messaging/messaging.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
 import type { Router } from '../messaging/routing/router.js'
@@ -213,6 +214,11 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   router(options?: RoleRouterOptions): Router
   /** Creates a load balancer over the reachable members with `role`. Throws `ERR_SKEIN_INVALID_OPTION`. */
   router(role: string, options?: RouterOptions): Router
+  /**
+   * Creates a load balancer over the instances of a service without a cluster, as `MessageTransport.router` does. A
+   * string such as `pricing:7355` could be a role, so pass a host without a dot as `{ host, port }`.
+   */
+  router(targets: RouterTarget, options?: TransportRouterOptions): Router
   /**
    * Replaces the certificates for new connections. Requires the `tls` option. If `ca` loses an authority or `crl`
    * changes, it also ends the existing connections. Valid peers reconnect, and lose no call.

@@ -66,6 +66,8 @@ export interface ServiceRuntime {
   readonly flow: FlowControl
   /** The option `lendBytes`, for subscribers. */
   readonly lendsBytes?: boolean | undefined
+  /** The signal for `context.draining`. */
+  readonly draining?: (() => AbortSignal) | undefined
   readonly clock: ShellClock
   /** From 0 to 1. */
   readonly random: () => number

@@ -4,6 +4,7 @@ import { Reader } from '../options/reader.js'
 import { forgetAbort, sharedController, whenAborted } from '../options/signals.js'
 import { distinct } from './contact-points.js'
 import { aborted, type ContactPoint, type Discovery, discoveryOption } from './discovery.js'
+import { terminatingOf, withTerminating } from './endpoint-notes.js'
 import { DISCOVERY_LIMITS } from './limits.js'
 
 export interface AggregateDiscoveryOptions {
@@ -38,13 +39,11 @@ export function aggregateDiscovery(
       const answers = await Promise.allSettled(cached.map((each) => each.lookup(shared.signal, keepMs)))
       forgetAbort(signal, abort)
       if (signal.aborted) throw aborted(name, signal)
-      return distinct(
-        name,
-        answers.flatMap((answer) => {
-          if (answer.status === 'fulfilled') return answer.value
-          throw answer.reason
-        }),
-      )
+      const lists = answers.map((answer) => {
+        if (answer.status === 'fulfilled') return answer.value
+        throw answer.reason
+      })
+      return withTerminating(distinct(name, lists.flat()), lists.flatMap(terminatingOf))
     },
     watch: (changed) => {
       const stops = cached.map(({ part }) => part.watch?.(changed))

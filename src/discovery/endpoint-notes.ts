@@ -7,11 +7,14 @@ import type { ContactPoint } from './discovery.js'
 export interface EndpointNotes {
   /** The platform reports that the endpoint is not ready. */
   readonly isUnready?: boolean
+  /** For a point without a port: the only port of its service. */
+  readonly onlyPort?: number | undefined
   /** For the target of an SRV record: how many distinct priorities of its answer are preferred to its own. */
   readonly srvRank?: number
 }
 
 const NOTES = Symbol.for('skein.endpointNotes')
+const TERMINATING = Symbol.for('skein.terminatingEndpoints')
 
 export function withNotes<T extends ContactPoint>(point: T, notes: EndpointNotes): T {
   return Object.defineProperty({ ...point }, NOTES, { value: notes })
@@ -19,6 +22,18 @@ export function withNotes<T extends ContactPoint>(point: T, notes: EndpointNotes
 
 export function notesOf(point: ContactPoint): EndpointNotes {
   return (point as { [NOTES]?: EndpointNotes })[NOTES] ?? {}
+}
+
+/** Adds the endpoints that terminate but still serve to a result. Only routers see them, so no node joins one. */
+export function withTerminating<T extends readonly ContactPoint[]>(
+  points: T,
+  terminating: readonly ContactPoint[],
+): T {
+  return Object.defineProperty(points, TERMINATING, { value: terminating })
+}
+
+export function terminatingOf(points: readonly ContactPoint[]): readonly ContactPoint[] {
+  return (points as { [TERMINATING]?: readonly ContactPoint[] })[TERMINATING] ?? []
 }
 
 /** Whether a router would use `point` sooner than `other`. */

@@ -1,7 +1,7 @@
 /** Turns EndpointSlices into contact points. An invalid response must never look like an empty service. */
-import { readContactPoint } from './contact-points.js'
+import { distinct, readContactPoint } from './contact-points.js'
 import { type ContactPoint, DiscoveryError } from './discovery.js'
-import { withNotes } from './endpoint-notes.js'
+import { withNotes, withTerminating } from './endpoint-notes.js'
 
 /** The fields of `discovery.k8s.io/v1` that skein reads. An empty list may be null. */
 export interface EndpointSlice {
@@ -69,6 +69,7 @@ interface ListedEndpoint {
   readonly ports: NonNullable<EndpointSlice['ports']>
   readonly isTerminating: boolean
   readonly isUnready: boolean
+  readonly isServing: boolean
 }
 
 /** Returns one contact point per pod that is not terminating and, if `portName` is set, has that port. */
@@ -82,21 +83,34 @@ export function contactPointsOf(
   const terminatingPods = new Set(
     listed.flatMap(({ pod, isTerminating }) => (isTerminating ? (pod ?? []) : [])),
   )
-  const alive = listed.filter(
-    ({ pod, isTerminating }) => !(pod === undefined ? isTerminating : terminatingPods.has(pod)),
-  )
-  const withPort = alive.filter(
-    ({ ports }) => portName === undefined || ports.some(({ name }) => name === portName),
-  )
+  const terminates = ({ pod, isTerminating }: ListedEndpoint) =>
+    pod === undefined ? isTerminating : terminatingPods.has(pod)
+  const hasPort = ({ ports }: ListedEndpoint) =>
+    portName === undefined || ports.some(({ name }) => name === portName)
+  const alive = listed.filter((one) => !terminates(one))
+  const withPort = alive.filter(hasPort)
   if (alive.length > 0 && withPort.length === 0) {
     const names = [...new Set(alive.flatMap(({ ports }) => ports.map(({ name }) => name || '(unnamed)')))]
     const message = `the service has no port named ${portName}; it has ${names.join(', ') || 'none'}`
     throw new DiscoveryError(discovery, 'malformed', message)
   }
-  return oncePerPod(withPort, family).map(({ host, ports, isUnready }) => {
-    const port = portName === undefined ? undefined : ports.find(({ name }) => name === portName)?.port
-    return withNotes(readContactPoint(discovery, 'an endpoint', { host, port }), { isUnready })
-  })
+  const pointsOf = (endpoints: readonly ListedEndpoint[]) =>
+    distinct(
+      discovery,
+      oncePerPod(endpoints, family).map((one) => pointOf(discovery, one, portName)),
+    )
+  const serving = listed.filter((one) => terminates(one) && one.isServing && hasPort(one))
+  return withTerminating(pointsOf(withPort), pointsOf(serving.map((one) => ({ ...one, isUnready: false }))))
+}
+
+function pointOf(
+  discovery: string,
+  { host, ports, isUnready }: ListedEndpoint,
+  portName: string | undefined,
+): ContactPoint {
+  const port = portName === undefined ? undefined : ports.find(({ name }) => name === portName)?.port
+  const onlyPort = ports.length === 1 ? ports[0]!.port : undefined
+  return withNotes(readContactPoint(discovery, 'an endpoint', { host, port }), { isUnready, onlyPort })
 }
 
 function listedIn({ addressType, endpoints, ports }: EndpointSlice): ListedEndpoint[] {
@@ -108,6 +122,7 @@ function listedIn({ addressType, endpoints, ports }: EndpointSlice): ListedEndpo
     isTerminating: conditions?.terminating === true,
     // With `publishNotReadyAddresses`, `ready` is always true, and only `serving` shows the pod's readiness.
     isUnready: conditions?.ready === false || conditions?.serving === false,
+    isServing: conditions?.serving === true,
   }))
 }
 

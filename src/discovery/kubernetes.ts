@@ -3,7 +3,6 @@ import { Agent } from 'node:https'
 import { oneOf } from '../options/checks.js'
 import { namesOf, Reader } from '../options/reader.js'
 import { queuedLookup } from '../platform/name-lookups.js'
-import { distinct } from './contact-points.js'
 import { type Discovery, DiscoveryError, discoveryErrors } from './discovery.js'
 import { jsonIn } from './http.js'
 import {
@@ -22,7 +21,10 @@ export interface KubernetesServiceOptions extends KubernetesApiOptions {
 }
 
 export interface KubernetesDiscoveryOptions extends KubernetesServiceOptions {
-  /** Name of the service's management port. Default: assume the same port number as this node's. */
+  /**
+   * Name of the service's management port, or of the port that a router calls. Default: the same port number as this
+   * node's, or for a router the service's only port.
+   */
   readonly portName?: string | undefined
   /** Address family to use for a dual-stack pod. Its management server must listen on it. Default: `'IPv4'`. */
   readonly family?: 'IPv4' | 'IPv6' | undefined
@@ -48,8 +50,9 @@ const OPTION_NAMES = namesOf<KubernetesDiscoveryOptions>({
  * Finds the pods of a Kubernetes service. The pod's service account needs permission to `list` EndpointSlices.
  *
  * Returns one contact point per pod. Unready pods are included, because a node becomes ready only after it
- * has joined. A router uses them only while no pod is ready. Terminating pods are excluded. After a
- * `Retry-After`, lookups fail without a request for that time, up to one minute.
+ * has joined. Terminating pods are excluded. While no pod is ready, a router uses those that terminate but still
+ * serve, and then the unready ones. After a `Retry-After`, lookups fail without a request for that time, up to one
+ * minute.
  */
 export function kubernetesDiscovery(options: KubernetesDiscoveryOptions): Discovery {
   const reader = new Reader(options, '', OPTION_NAMES, new Map())
@@ -58,8 +61,7 @@ export function kubernetesDiscovery(options: KubernetesDiscoveryOptions): Discov
   const family = reader.optional('family', oneOf(['IPv4', 'IPv6'] as const), 'IPv4')
   return {
     name,
-    lookup: async (signal) =>
-      distinct(name, contactPointsOf(name, await slices(signal), { portName, family })),
+    lookup: async (signal) => contactPointsOf(name, await slices(signal), { portName, family }),
   }
 }
 

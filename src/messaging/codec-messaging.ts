@@ -128,7 +128,7 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
       )
       const encode = (values: unknown) =>
         isSource(values)
-          ? encodeStream(this.#responseCodec, topic, values as AsyncIterable<Out>, this.#bytesMax)
+          ? encodeStream(this.#responseCodec, topic, values as AsyncIterable<Out>, this.#bytesMax, true)
           : values
       return (
         isSource(outgoing) ? encode(outgoing) : Promise.resolve(outgoing).then(encode)

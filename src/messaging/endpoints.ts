@@ -128,10 +128,14 @@ export class Endpoints {
     return Object.assign(sums, { messagesIn, messagesOut })
   }
 
-  /** Returns the unsent and unacknowledged bytes, summed over all peers. */
-  queuedBytes(): Record<DataLane | 'system', number> {
-    const { ordinary, large } = this.system.queuedBytes()
-    return { ...this.user.queuedBytes(), system: ordinary + large }
+  /** Returns the unsent and unacknowledged bytes, summed over all peers, also those of `other`. */
+  queuedBytes(other?: MessagingEndpoint): Record<DataLane | 'system', number> {
+    const [user, system, more] = [this.user.queuedBytes(), this.system.queuedBytes(), other?.queuedBytes()]
+    return {
+      ordinary: user.ordinary + (more?.ordinary ?? 0),
+      large: user.large + (more?.large ?? 0),
+      system: system.ordinary + system.large,
+    }
   }
 
   withLanes(peers: readonly PeerStatus[]): readonly PeerStatus[] {

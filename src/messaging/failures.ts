@@ -40,15 +40,17 @@ export class RequestShed extends RequestExpired {
 /** Libraries wrap an abort in errors of their own, and a chain of causes can be a cycle. */
 const CAUSES_MAX = 4
 
-/** True if a handler has only stopped because its caller canceled, or its deadline passed. That is no failure. */
+/** True if a handler has only stopped because its caller canceled, its deadline passed, or its node drains. That is no failure. */
 export function isStopOnAbort(error: unknown, context: MessageContext): boolean {
   if (!hasCaller(context)) return false
-  if (!context.isGivenUp(Number.NEGATIVE_INFINITY) && context[TIME_LEFT]() > 0) return false
+  const isGivenUp = context.isGivenUp(Number.NEGATIVE_INFINITY) || context[TIME_LEFT]() <= 0
+  const { aborted: isDraining, reason } = context.draining
+  if (!isGivenUp && !isDraining) return false
   try {
     if (UNDELIVERED in Object(error)) return false
     let cause = unwrapped(error) as Error | undefined
     for (let depth = 0; depth < CAUSES_MAX; depth++, cause = cause?.cause as Error | undefined)
-      if (isAbort(cause)) return true
+      if ((isGivenUp && isAbort(cause)) || (isDraining && cause === reason)) return true
   } catch {
     // A getter of the thrown value has thrown.
   }

@@ -13,11 +13,12 @@ import type { HandlerContext, MessageContext, Sender, SessionPlace } from './typ
 export const TIME_LEFT = Symbol.for('skein.timeLeft')
 export const CURRENT_TURN = Symbol.for('skein.currentTurn')
 /** A symbol, so that a program can still serialize a context. */
-const TIMER = Symbol('timer')
+const HOST = Symbol('host')
 
-/** Gives a context with a deadline its clock. */
-export interface ContextTimer {
+/** What a context needs of its node. Many contexts share one. */
+export interface ContextHost {
   nowMs(): number
+  draining(): AbortSignal
   /** Called when the handler of a running call first reads `signal`. */
   watch?(context: InboundContext): void
 }
@@ -36,7 +37,7 @@ export class InboundContext implements HandlerContext {
   declare private controller: AbortController | undefined
   /** Only `abort` writes this. */
   declare aborted: boolean
-  declare readonly [TIMER]: ContextTimer | undefined
+  declare readonly [HOST]: ContextHost | undefined
   /** The code of a timeout that the wire has rounded up. `UNTIMED` if `deadlineMs` is exact. */
   declare readonly timeoutCode: number
   declare readonly correlation: number
@@ -51,7 +52,7 @@ export class InboundContext implements HandlerContext {
     headers = NO_HEADERS,
     deadlineMs = Number.POSITIVE_INFINITY,
     isSheddable = true,
-    timer?: ContextTimer,
+    host?: ContextHost,
     timeoutCode = UNTIMED,
     correlation = 0,
   ) {
@@ -64,7 +65,7 @@ export class InboundContext implements HandlerContext {
     this.isSheddable = isSheddable
     this.controller = undefined
     this.aborted = false
-    this[TIMER] = timer
+    this[HOST] = host
     this.timeoutCode = timeoutCode
     this.correlation = correlation
     this.phase = 'running'
@@ -72,7 +73,7 @@ export class InboundContext implements HandlerContext {
 
   /** The time until `deadlineMs`, at which the caller has certainly timed out. It can be negative. */
   [TIME_LEFT](): number {
-    return this.deadlineMs - (this[TIMER]?.nowMs() ?? Number.NEGATIVE_INFINITY)
+    return this.deadlineMs - (this[HOST]?.nowMs() ?? Number.NEGATIVE_INFINITY)
   }
 
   /** A getter, so that a handler can destructure it. It assumes the shortest timeout that the code stands for. */
@@ -80,6 +81,10 @@ export class InboundContext implements HandlerContext {
     const code = this.timeoutCode
     const roundingMs = code === UNTIMED ? 0 : decodeTimeout(code) - shortestTimeoutOf(code)
     return () => Math.max(0, Math.floor(this[TIME_LEFT]() - roundingMs))
+  }
+
+  get draining(): AbortSignal {
+    return this[HOST]?.draining() ?? sharedController().signal
   }
 
   get certificate(): X509Certificate | undefined {
@@ -95,7 +100,7 @@ export class InboundContext implements HandlerContext {
     if (this.controller === undefined) {
       this.controller = sharedController()
       if (this.aborted) this.controller.abort()
-      else if (this.phase === 'running') this[TIMER]?.watch?.(this)
+      else if (this.phase === 'running') this[HOST]?.watch?.(this)
     }
     return this.controller.signal
   }
@@ -138,6 +143,10 @@ export class InterceptedContext extends InboundContext {
 
   override get remainingMs(): () => number {
     return this.original.remainingMs ?? noDeadline
+  }
+
+  override get draining(): AbortSignal {
+    return this.original.draining ?? super.draining
   }
 
   override get signal(): AbortSignal {

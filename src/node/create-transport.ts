@@ -4,12 +4,12 @@ import { type InspectOptions, inspect } from 'node:util'
 import { NodeCertificates, warnOfCertificate } from '../cluster/diagnostics/node-certificates.js'
 import { type Address, formatAddress, parseAddress, type Uid } from '../core/model/address.js'
 import { readMessaging } from '../messaging/check-options.js'
-import { StandaloneDials } from '../messaging/dialing/standalone-dials.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { type AnyListener, Listeners } from '../messaging/events/listeners.js'
 import { PendingWaits, type WaitOptions } from '../messaging/events/pending-waits.js'
+import { StandaloneMessaging } from '../messaging/instances/standalone-messaging.js'
 import type { RouterTarget, TransportRouterOptions } from '../messaging/instances/targets.js'
-import { TransportRouters } from '../messaging/instances/transport-routers.js'
+import type { TransportRouters } from '../messaging/instances/transport-routers.js'
 import { type EndpointEnvironment, LiveEndpoint } from '../messaging/live-endpoint.js'
 import type { MessageTransport, MessageTransportEvent, PeerAddress } from '../messaging/message-transport.js'
 import { Messenger } from '../messaging/messenger.js'
@@ -20,7 +20,6 @@ import type { PeerLink } from '../messaging/peers/peer-link.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
 import type { Router } from '../messaging/routing/router.js'
 import { ProcessHold } from '../messaging/shutdown/process-hold.js'
-import { ShutdownNotices } from '../messaging/shutdown/shutdown-notices.js'
 import { TransportShutdown, type TransportShutdownOptions } from '../messaging/shutdown/transport-shutdown.js'
 import type { ManagementOptions } from '../operate/management/options.js'
 import { listenerMethod, optionsObject, refuseOptions } from '../options/argument.js'
@@ -43,6 +42,7 @@ import { callerAddress } from '../transport/caller-address.js'
 import { chooseTransport, type TransportChoice } from '../transport/choice.js'
 import type { LaneDialler } from '../transport/data/data-plane.js'
 import { withLanes } from '../transport/data/lane-status.js'
+import { STANDALONE_NAME } from '../transport/defaults.js'
 import { nextUid } from '../transport/incarnation.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
 import { nativeAvailable } from '../transport/native/load.js'
@@ -158,7 +158,7 @@ export function planTransport(
   createUid = nextUid,
 ): TransportPlan {
   const reader = new Reader(options, '', KNOWN, new Map())
-  const name = reader.optional('name', text(TRANSPORT_LIMITS.clusterNameBytesMax), 'transport')
+  const name = reader.optional('name', text(TRANSPORT_LIMITS.clusterNameBytesMax), STANDALONE_NAME)
   const given = reader.given('listen') || reader.given('advertise') ? readAddresses(reader) : undefined
   const nodeId = reader.optional('nodeId', text(TRANSPORT_LIMITS.nodeIdBytesMax), given?.nodeId)
   const admission = readAdmission(reader)
@@ -250,11 +250,9 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   readonly #listeners = new Listeners<MessageTransportEvent>(EVENT_TYPES)
   readonly #waits: PendingWaits
   #closing: Promise<void> | undefined
-  readonly #live: LiveEndpoint
   readonly #endpoint: MessagingEndpoint
-  readonly #dials: StandaloneDials
+  readonly #messaging: StandaloneMessaging
   readonly #clock: ShellClock
-  readonly #notices: ShutdownNotices
   readonly #routers: TransportRouters
   readonly #drain: TransportShutdown
   readonly #certificates: NodeCertificates
@@ -278,21 +276,13 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     )
     this.uid = identity.uid
     this.nodeId = identity.nodeId
-    this.#dials = new StandaloneDials(transport, { dial, listens, log, random }, (dialler) =>
-      make(this, dialler),
-    )
-    const { live, dialer, redials } = this.#dials
-    this.#live = live
-    this.#endpoint = live.endpoint
-    const { endpoint } = live
-    const notices = new ShutdownNotices(endpoint.plane, transport)
+    const settings = { dial, listens, hasTls: tls !== undefined, log, random }
+    this.#messaging = new StandaloneMessaging(transport, settings, (dialler) => make(this, dialler))
+    const { endpoint, notices, routers } = this.#messaging
+    this.#endpoint = endpoint
     this.#clock = clock
     this.#waits = new PendingWaits(clock)
-    this.#notices = notices
-    this.#routers = new TransportRouters(
-      { endpoint, transport, dialer, redials, notices, dial, hasTls: tls !== undefined, random },
-      log,
-    )
+    this.#routers = routers
     this.#drain = new TransportShutdown({
       clock,
       logger: log,
@@ -351,7 +341,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     starting.catch(() => this.#hold?.stop())
     this.#bound = await starting
     const { uid, nodeId, address } = this
-    this.#live.introduce({ uid, nodeId, address, bind: address })
+    this.#messaging.dials.live.introduce({ uid, nodeId, address, bind: address })
     this.#certificates.monitor?.start()
     if (release === undefined) return
     try {
@@ -453,13 +443,9 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   }
 
   #receive(original: TransportEvent): void {
-    if (this.#routers.takesSample(original)) return
-    const event = this.#dials.receive(original, (event) => {
-      this.#notices.onTransportEvent(event)
-      this.#routers.onTransportEvent(event)
-      this.#noteDescriptors(event)
-    })
+    const event = this.#messaging.receive(original)
     if (event === undefined) return
+    this.#noteDescriptors(event)
     if (event.type !== 'message' && event.type !== 'laneOpened' && event.type !== 'laneFailed')
       this.emit(event)
   }
@@ -480,7 +466,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   }
 
   #linkTo(to: PeerAddress): PeerLink {
-    const { dialer, inbound } = this.#dials
+    const { dialer, inbound } = this.#messaging.dials
     if (typeof to !== 'string' && 'uid' in to) return dialer.toSender(to)
     const known = typeof to === 'string' ? this.#endpoint.plane.getAt(to) : inbound.claimantOf(to)
     return known?.hasSocket === true ? known.client : dialer.at(addressOf(to))

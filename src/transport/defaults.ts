@@ -26,3 +26,6 @@ export const DIAL_DEFAULTS: DialOptions = {
   backoffWatchedMaxMs: 1000,
   confirmGoneMs: 50,
 }
+
+/** The default `name` of `createTransport`. A member calls services without a cluster under this name. */
+export const STANDALONE_NAME = 'transport'

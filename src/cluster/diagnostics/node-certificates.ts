@@ -32,10 +32,10 @@ export class NodeCertificates {
       throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport does not support TLS')
     const tls = plainTls(given)
     this.monitor.replace(tls, () => transport.setTls!(tls))
+    this.#node.onReplaced?.(tls)
     for (const { plane } of this.#node.endpoints())
       for (const association of [...plane.associations()])
         for (const lane of association.lanes()) lane.endIfDistrusted()
-    this.#node.onReplaced?.(tls)
   }
 }
 

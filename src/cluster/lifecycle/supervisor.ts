@@ -6,6 +6,7 @@
 import type { Address, Uid, UniqueAddress } from '../../core/model/address.js'
 import type { ClusterEvent, ClusterState, DiscoveredNode } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
+import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import { needsAction } from '../../options/default-logger.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { Deferred } from '../../time/deferred.js'
@@ -20,6 +21,7 @@ import {
   underNodeId,
 } from '../founding/last-members.js'
 import type { Membership } from '../membership.js'
+import { type CallerParts, ServiceRouters } from '../messaging/service-routers.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 import {
   type Ending,
@@ -35,7 +37,7 @@ import { stateCopier } from './private-state.js'
 import type { Rejoin } from './rejoin-policy.js'
 
 /** The dependencies of a node. Tests supply their own clock, machine or codec. */
-export interface NodeParts extends IncarnationParts {
+export interface NodeParts extends IncarnationParts, CallerParts {
   /** The wall clock. Default: the system's. */
   readonly dateMs?: (() => number) | undefined
   readonly alarmDateMs?: (() => number) | undefined
@@ -84,6 +86,7 @@ export interface SupervisedNode extends Omit<Holder, 'state' | 'isNew' | 'entere
 }
 
 export class Supervisor {
+  readonly services: ServiceRouters
   readonly #options: ResolvedOptions
   readonly #nodeId: string
   readonly #copyOf = stateCopier()
@@ -116,6 +119,7 @@ export class Supervisor {
     this.#parts = parts
     this.#node = node
     this.#tls = options.tls
+    this.services = new ServiceRouters(options, parts, node)
     this.#lifecycle = new NodeLifecycle(options, {
       clock: parts.clock,
       random: parts.random,
@@ -131,6 +135,11 @@ export class Supervisor {
   /** Switches to the next incarnation as soon as one ends. */
   get current(): Incarnation {
     return this.#current
+  }
+
+  /** The endpoints of the current incarnation, and the one to services. */
+  get endpoints(): readonly MessagingEndpoint[] {
+    return this.#current.endpoints.both.concat(this.services.endpoint ?? [])
   }
 
   /** The state for the application, with this node's own copies of the member lists. */
@@ -204,12 +213,14 @@ export class Supervisor {
   /** Later incarnations start with these certificates. */
   noteTls(tls: TlsOptions): void {
     this.#tls = tls
+    this.services.setTls(tls)
   }
 
   /** Summed over all incarnations. */
   counters(): Readonly<Record<string, number>> {
     const closing = new CounterSums()
     for (const last of this.#closing) closing.add(last.counters())
+    closing.add(this.services.endpoint?.allCounters() ?? {})
     return this.#closedCounters.with(closing.with(this.#current.counters()))
   }
 
@@ -333,7 +344,13 @@ export class Supervisor {
   }
 
   async #close(closed: Closed): Promise<void> {
-    await Promise.all([this.#earlierClosed, this.#current.closed, this.#parts.lastMembers?.settled?.()])
+    const { lastMembers } = this.#parts
+    await Promise.all([
+      this.#earlierClosed,
+      this.#current.closed,
+      this.services.close(),
+      lastMembers?.settled?.(),
+    ])
     this.#node.hub.publish({ type: 'closed', ...closed })
     this.#node.hub.end()
     this.#node.watches.close()

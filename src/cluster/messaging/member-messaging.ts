@@ -100,12 +100,12 @@ export class MemberMessaging implements Reach {
     return this.#endpoint.topics.meter
   }
 
-  callReport(atMs: number): CallReport {
+  callReport(atMs: number, ofServices: CallReport['avoided']): CallReport {
     return {
       atMs,
       latencyBoundsMs: LATENCY_BOUNDS_MS,
       types: this.meter.counts(),
-      avoided: this.routing.pools.avoided(),
+      avoided: [...this.routing.pools.avoided(), ...ofServices],
     }
   }
 

@@ -37,7 +37,6 @@ export class Responder {
   private readonly askers = new Map<Uid, Asker>()
   /** All cached requests, oldest first. */
   private readonly cache = new Set<CachedRequest>()
-  private readonly clock = { nowMs: () => this.ports.endpoint.plane.writes.readClock() }
   private cachedBytes = 0
   private runningHandlers = 0
 
@@ -70,7 +69,7 @@ export class Responder {
       headers,
       untilMs,
       true,
-      this.clock,
+      this.ports.endpoint.contextHost,
     )
     const deadline = new Deadline(() => this.discardReply(entry))
     const entry: CachedRequest = { asker, number: question.number, context, deadline, reply: undefined }

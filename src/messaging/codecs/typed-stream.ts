@@ -3,7 +3,8 @@
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { andThen, type NowOrLater } from '../../platform/now-or-later.js'
 import type { Payload } from '../bytes.js'
-import { isSource, isUnsent, responsesOf, unsentResult, watchEnd } from '../dispatch/results.js'
+import { isSource, isUnsent, responsesOf, unsentResult } from '../dispatch/results.js'
+import { type LazySource, overSource } from '../dispatch/sources.js'
 import { withDeclaredErrors } from '../dispatch/stream-errors.js'
 import { DECLARERS } from '../dispatch/topics.js'
 import { copyHeaders } from '../headers.js'
@@ -24,7 +25,7 @@ import {
   withInput,
 } from './message-type.js'
 import { payloadOf, type Refuse } from './shape.js'
-import { chunkOf, type Framing, readValues } from './value-stream.js'
+import { chunkOf, type Framing, readResponses, readValues } from './value-stream.js'
 
 /**
  * A `MessageStream` of values. An undecodable value throws `CodecError` in the read loop and cancels the
@@ -57,9 +58,6 @@ export type StreamTopic = string | AnyMessageType | AnyStreamType
 
 type Open = (topic: string, chunks: AsyncIterable<Payload> | undefined, options: OpenOptions) => MessageStream
 
-/** A function runs when the first value is wanted. A source is never awaited, because it may also be a thenable. */
-type Values = StreamSource<unknown> | (() => Promise<StreamSource<unknown>>)
-
 /** Errors in the framing name the codec `message`. Errors in a value name the codec of its message type. */
 function framingOf({ topic }: MessageType | StreamType, bytesMax: number): Framing {
   return { codecName: 'message', topic, bytesMax }
@@ -80,7 +78,9 @@ export function openStream<Stream>(
   const type = typeOf(given as AnyMessageType)
   const framing = framingOf(type, bytesMax)
   const stream = open(type.topic, chunksOfSource(type, framing, source), own)
-  return typedStream(stream, () => readValues(framing, stream, (bytes) => readAnswer(type, bytes))) as Stream
+  return typedStream(stream, () =>
+    readResponses(framing, stream, (bytes) => readAnswer(type, bytes)),
+  ) as Stream
 }
 
 /** Copies the options, because a router's stream may wait for an instance, or move to another. */
@@ -113,19 +113,12 @@ function openDeclared(
   const chunks =
     type.stream === 'server' ? chunksOfRequest(type, framing, input) : chunksOfSource(type, framing, input)
   const stream = open(topic, chunks, { ...options, onDiscarded })
-  const reader = stream[Symbol.asyncIterator]()
-  const values = readValues(framing, { [Symbol.asyncIterator]: () => reader }, (bytes) => {
+  const values = readResponses(framing, stream, (bytes) => {
     // One chunk can hold thousands of values, which would delay a timeout or a cancellation.
     if (failure !== undefined) throw failure.error
     return readAnswer(type, bytes)
   })
-  const iterator: AsyncIterableIterator<unknown> = {
-    [Symbol.asyncIterator]: () => iterator,
-    next: () => values.next(),
-    // A generator would not pass this on before its first step, or while it waits for a value.
-    return: () => Promise.resolve(reader.return?.()).then(() => values.return()),
-  }
-  return typedStream(stream, () => iterator)
+  return typedStream(stream, () => values)
 }
 
 export function typedStream<Out>(stream: MessageStream, iterate: () => AsyncIterator<Out>): TypedStream<Out> {
@@ -178,7 +171,7 @@ export function streamHandlerOf(
   const { conform, declare } = output
   const encode = (value: unknown) => payloadOf(output, value)
   const conformed = conform && ((value: unknown) => andThen(conform(value), encode))
-  const respond: Respond = (values) => chunksOf(framing, conformed ?? encode, values, true)
+  const respond: Respond = (values, of) => chunksOf(framing, conformed ?? encode, values, of)
   const isServer = isStreamType(type) && type.stream === 'server'
   const handler = isServer
     ? ofRequest(type, framing, given, respond)
@@ -191,7 +184,10 @@ export function streamHandlerOf(
 }
 
 /** Turns a handler's values into chunks. */
-type Respond = (values: Values) => AsyncIterable<Uint8Array>
+type Respond = (values: LazySource, of: Origin) => AsyncIterable<Uint8Array>
+
+/** Whose values they are. A `lazyHandler` starts only when its first value is wanted. */
+type Origin = 'opener' | 'handler' | 'lazyHandler'
 
 function ofRequest(
   type: StreamType,
@@ -204,7 +200,7 @@ function ofRequest(
       const request = await readRequest(type, framing, incoming)
       // A handler that listens for the abort would miss one that preceded it.
       return context.signal.aborted ? [] : responsesOf(type.topic, await handler(request as never, context))
-    })
+    }, 'lazyHandler')
 }
 
 function ofValues(
@@ -218,13 +214,15 @@ function ofValues(
     const isDeclared = type.stream !== undefined
     if (isDeclared && incoming instanceof IncomingHalf) incoming.endsWithHandler = true
     const result = handler(readValues(framing, incoming, read) as never, context)
-    if (isSource(result)) return respond(result)
+    if (isSource(result)) return respond(result, 'handler')
     // An interceptor can await this promise, to learn when the handler has finished.
     if (!isDeclared)
-      return Promise.resolve(result).then((late) => (isSource(late) ? respond(late) : (late as undefined)))
+      return Promise.resolve(result).then((late) =>
+        isSource(late) ? respond(late, 'handler') : (late as undefined),
+      )
     // The handler may reject before the stream asks for its first response.
     Promise.resolve(result).catch(() => {})
-    return respond(async () => responsesOf(type.topic, await result))
+    return respond(async () => responsesOf(type.topic, await result), 'handler')
   }
 }
 
@@ -250,16 +248,18 @@ async function readRequest(
  * Yields a chunk for each value. Speed: this is the only generator between the application's and the lane,
  * because each one costs several promises per value.
  */
-async function* chunksOf(
+function chunksOf(
   framing: Framing,
   encode: (value: unknown) => NowOrLater<Payload>,
-  given: Values,
-  isOfHandler = false,
-) {
-  const { values, returned } = watchEnd(typeof given === 'function' ? await given() : given)
-  for await (const value of values) {
-    const payload = encode(value)
-    yield chunkOf(framing, payload instanceof Promise ? await payload : payload)
-  }
-  if (isOfHandler && isUnsent(await returned())) throw unsentResult(framing.topic)
+  given: LazySource,
+  of: Origin = 'opener',
+): AsyncIterable<Uint8Array> {
+  return overSource(given, of === 'handler', async function* (open) {
+    const { values, returned } = await open()
+    for await (const value of values) {
+      const payload = encode(value)
+      yield chunkOf(framing, payload instanceof Promise ? await payload : payload)
+    }
+    if (of !== 'opener' && isUnsent(await returned())) throw unsentResult(framing.topic)
+  })
 }

@@ -5,7 +5,8 @@
 
 import { writeUtf8 } from '../../platform/utf8.js'
 import type { Payload } from '../bytes.js'
-import { watchEnd } from '../dispatch/results.js'
+import { isUnsent, unsentResult } from '../dispatch/results.js'
+import { overSource, withReturn } from '../dispatch/sources.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { IncomingHalf } from '../streams/incoming.js'
 import { type Codec, CodecError, decodeValue, encodeValue } from './codec.js'
@@ -24,18 +25,22 @@ export interface Framing {
 }
 
 /** Yields one chunk per value. Throws `CodecError` for a value that cannot be encoded or is too long. */
-export async function* encodeStream<T>(
+export function encodeStream<T>(
   codec: Codec<T>,
   topic: string,
   values: AsyncIterable<T>,
   bytesMax: number = MESSAGING_LIMITS.messageBytesMax,
-): AsyncGenerator<Uint8Array, unknown, undefined> {
+  isOfHandler = false,
+): AsyncIterableIterator<Uint8Array> {
   const framing = { codecName: codec.name, topic, bytesMax }
   // A custom `ByteMessaging` may transfer a chunk, so each has its own buffer.
   const allocate = (size: number) => new Uint8Array(size)
-  const source = watchEnd(values)
-  for await (const value of source.values) yield chunkOf(framing, encodeValue(codec, topic, value), allocate)
-  return source.returned()
+  return overSource(values, isOfHandler, async function* (open) {
+    const source = await open()
+    for await (const value of source.values)
+      yield chunkOf(framing, encodeValue(codec, topic, value), allocate)
+    if (isOfHandler && isUnsent(await source.returned())) throw unsentResult(topic)
+  })
 }
 
 /**
@@ -65,10 +70,29 @@ export function decodeStream<T>(
   topic: string,
   chunks: AsyncIterable<Uint8Array>,
   bytesMax: number = MESSAGING_LIMITS.messageBytesMax,
-): AsyncGenerator<T, void, undefined> {
-  return readValues({ codecName: codec.name, topic, bytesMax }, chunks, (bytes) =>
+): AsyncIterableIterator<T> {
+  return readResponses({ codecName: codec.name, topic, bytesMax }, chunks, (bytes) =>
     decodeValue(codec, topic, bytes),
   )
+}
+
+/** Like `readValues`, but `return()` reaches the stream at once, even while a step waits. */
+export function readResponses<T>(
+  framing: Framing,
+  stream: AsyncIterable<Uint8Array>,
+  read: (bytes: Uint8Array) => T,
+): AsyncIterableIterator<T> {
+  let reader: AsyncIterator<Uint8Array> | undefined
+  let hasLeft = false
+  const open = () => {
+    reader ??= stream[Symbol.asyncIterator]()
+    return reader
+  }
+  const values = readValues(framing, { [Symbol.asyncIterator]: open }, read, () => hasLeft)
+  return withReturn(values, () => {
+    hasLeft = true
+    return open().return?.()
+  })
 }
 
 /** Like `decodeStream`, for a `read` that throws its own errors. */
@@ -76,6 +100,7 @@ export async function* readValues<T>(
   framing: Framing,
   chunks: AsyncIterable<Uint8Array>,
   read: (bytes: Uint8Array) => T,
+  hasLeft?: () => boolean,
 ): AsyncGenerator<T, void, undefined> {
   const reassembler = new Reassembler()
   let length: number | undefined
@@ -99,7 +124,7 @@ export async function* readValues<T>(
       yield read(bytes)
     }
   }
-  if (length === undefined && reassembler.isEmpty) return
+  if ((length === undefined && reassembler.isEmpty) || hasLeft?.() === true) return
   throw new CodecError(
     'ERR_SKEIN_REMOTE_ERROR',
     framing.codecName,

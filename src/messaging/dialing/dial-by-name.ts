@@ -10,7 +10,8 @@
  *   for that link, and its own calls must continue.
  * - If two lanes in a row reach another process than their link, a balancer spreads the connections.
  * - A failed dial leaves its cause on the association, for the errors of its calls.
- * - A slow or busy listener fails no request.
+ * - A slow or busy listener fails no unsent request. Such a request neither extends nor uses up the
+ *   `unreachableTimeoutMs` of other calls: when that has passed, it moves to a new link.
  */
 
 import {
@@ -30,6 +31,7 @@ import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import type { PeerHello, Transport, TransportEvent } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { PeerLink } from '../peers/peer-link.js'
+import { hasOnlyUnsentRequests } from '../peers/unsent.js'
 import type { Sender } from '../types.js'
 import { AliasHold } from './alias-hold.js'
 import { faultOf, MOVED, type Rejection, SPREAD, TOO_MANY_PEERS } from './dial-faults.js'
@@ -57,6 +59,10 @@ export class ByNameDialer extends OnDemandDialer {
     private readonly log: Logger,
   ) {
     super(endpoint, transport, redials)
+    endpoint.plane.expire = (association) => {
+      if (association.dialFault?.kind === 'slow') this.endButKeepRequests(association.client)
+      else endpoint.plane.end(association, 'unreachable')
+    }
   }
 
   override at(address: Address): PeerLink {
@@ -77,6 +83,17 @@ export class ByNameDialer extends OnDemandDialer {
     const link = this.of({ uid, nodeId, address: placeholderAddress(uid) })
     if (!isDialable(link.association.address)) link.association.advertised ??= address
     return link
+  }
+
+  /** Frees the name for another process. The former one keeps its open lanes, but may never get another. */
+  displace(uid: Uid, address: Address): void {
+    const { plane } = this.endpoint
+    const association = plane.get(uid)
+    plane.unbind(address)
+    if (association === undefined || this.names.unbind(association, address)) return
+    this.names.unbindAll(association)
+    this.pin(association.client)
+    association.isDisplaced = true
   }
 
   /** Whether the event is a failure of a lane dial that nothing waits for, beside an open lane. */
@@ -111,6 +128,7 @@ export class ByNameDialer extends OnDemandDialer {
     const { association } = link
     const { kind, fault } = failure
     this.missed.delete(addressKey(failure.address))
+    if (association.hasWork) this.endpoint.plane.dials.startUnreachableDeadline(association)
     if (association.wanted && this.names.tryNext(association)) return
     if (kind === 'slow') return this.waitForListener(link, fault)
     // An association that knows the incarnation ends with the quarantine itself.
@@ -118,8 +136,6 @@ export class ByNameDialer extends OnDemandDialer {
     // Calls on an open lane can still succeed, so only a lasting fault is worth a report.
     if (!association.hasSocket || fault?.kind === 'lasting') this.setFault(link, fault)
     if (kind === 'quarantined') return this.endpoint.plane.end(association, 'unreachable')
-    if (fault?.kind === 'lasting' && !association.hasSocket && association.large !== undefined)
-      link.streams.onUnreachable()
     super.onDialFailed(link, failure, retryInMs)
   }
 
@@ -219,7 +235,6 @@ export class ByNameDialer extends OnDemandDialer {
     // Calls can still succeed on an open lane, or under another name.
     if (fault.kind !== 'lasting' || association.hasSocket || this.names.of(association).length > 1) return
     link.onUnreachable()
-    if (association.large !== undefined) link.streams.onUnreachable()
   }
 
   private waitForListener(link: PeerLink, fault: DialFault | undefined): void {
@@ -227,11 +242,8 @@ export class ByNameDialer extends OnDemandDialer {
     const { association } = link
     if (association.hasSocket) return
     if (plane.isClosing) return plane.end(association, 'closed')
-    // Only the requests that wait now extend the deadline, so that later ones cannot postpone it for ever.
-    if (association.dialFault?.kind !== 'slow' && association.hasUnreachableDeadline) {
-      const { unreachableDeadline } = association
-      plane.set(unreachableDeadline, Math.max(unreachableDeadline.atMs, link.requests.lastDeadlineMs))
-    }
+    // The next call starts the deadline again.
+    if (hasOnlyUnsentRequests(link)) plane.clear(association.unreachableDeadline)
     association.dialFault = fault
     association.gatedUntilMs = undefined
     if (!association.hasWork && !link.isWaiting) plane.dials.releaseLink(association)

@@ -47,7 +47,9 @@ const NOT_SKEIN = lasting(
 )
 
 const FAULTS: Partial<Record<BadInputReason | RefusalReason, DialFault>> = {
-  clusterMismatch: lasting('its `name` differs from that of this node; give both the same `name`'),
+  clusterMismatch: lasting(
+    'its `name` differs from that of this node; give both the same `name`, or the service none if a member calls it',
+  ),
   versionUnsupported: lasting('it supports no common protocol version; upgrade the older end'),
   quarantined: lasting('one end has quarantined the other; restart the quarantined one'),
   busy: BUSY,

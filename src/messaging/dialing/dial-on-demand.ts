@@ -8,6 +8,7 @@
  */
 import { type Address, addressKey, isDialable, sameAddress, type Uid } from '../../core/model/address.js'
 import type { PeerHello, Transport, TransportEvent } from '../../transport/transport.js'
+import { reportedTopic } from '../dispatch/dead-letters.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { PeerLink } from '../peers/peer-link.js'
@@ -132,6 +133,26 @@ export class OnDemandDialer {
     if (unsent.length > 0)
       this.handover = { unsent, successor: isElsewhere ? () => this.at(address) : successor }
     this.endpoint.plane.end(link.association, 'peerReset', () => this.finishHandover())
+  }
+
+  /** Ends the link as unreachable. Its unsent requests wait on a new link to the same peer, each for its own timeout. */
+  protected endButKeepRequests(link: PeerLink): void {
+    const { association, sender } = link
+    const { address, mark, isPinned } = this.outageOf(link)
+    const unsent = takeUnsent(link, mark)
+    const requests = unsent.filter(({ pending }) => pending !== undefined)
+    const successor = () => {
+      const next = isPinned && sender.uid !== '' ? this.of(sender) : this.at(address)
+      if (!next.association.linked) next.association.dialFault ??= association.dialFault
+      return next
+    }
+    if (requests.length > 0) this.handover = { unsent: requests, successor }
+    const lost = unsent.flatMap(({ pending, topic, bytes }) =>
+      pending === undefined ? { topic: reportedTopic(topic, bytes), size: bytes.length } : [],
+    )
+    this.endpoint.plane.end(association, 'unreachable', () => this.finishHandover())
+    for (const { topic, size } of lost) link.deadLetters('unreachable').add(topic, size, false)
+    link.closeLetters()
   }
 
   /** If the successor is quarantined, the messages return to the ended link, which reports them as lost. */

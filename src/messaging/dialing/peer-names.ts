@@ -92,6 +92,7 @@ export class PeerNames {
     }
     // The peer takes over the demand for the link, which must not close in between.
     if (waiting !== undefined) waiting.wanted = false
+    peer.isDisplaced = false
     plane.move(peer, address)
     if (isWanted) plane.dials.requestLink(peer)
   }

@@ -2,8 +2,7 @@
 import { types } from 'node:util'
 import { SkeinError } from '../../errors.js'
 import { isBytes, isThenable } from '../bytes.js'
-
-export type Source<Value = unknown> = AsyncIterable<Value> | (Iterable<Value> & object)
+import { overSource, type Source } from './sources.js'
 
 /** Bytes are iterable, but are one value. */
 export function isSource(value: unknown): value is Source {
@@ -30,25 +29,15 @@ export function unsentResult(topic: string): SkeinError {
   )
 }
 
-/** Keeps the value with which an iterator ends, which `for await` discards. It adds no promise to a step. */
-export function watchEnd<Value>(source: Source<Value>): {
-  values: Source<Value>
-  returned(): Promise<unknown>
-} {
-  const key = Symbol.asyncIterator in source ? Symbol.asyncIterator : Symbol.iterator
-  const iterator: Iterator<Value> | AsyncIterator<Value> = Object(source)[key]()
-  let step: ReturnType<typeof iterator.next> | undefined
-  const next = () => {
-    step = iterator.next()
-    return step
-  }
-  const values = { [key]: () => ({ next, return: iterator.return?.bind(iterator) }) }
-  return { values: values as unknown as Source<Value>, returned: async () => (await step)?.value }
-}
-
 /** Yields the responses in the result of a stream handler, which may be a promise. */
-export async function* yieldResponses(topic: string, result: unknown): AsyncGenerator<unknown> {
-  if (isUnsent(yield* responsesOf(topic, await result))) throw unsentResult(topic)
+export function yieldResponses(topic: string, result: unknown): AsyncIterableIterator<unknown> {
+  const given =
+    isSource(result) && !isThenable(result) ? result : async () => responsesOf(topic, await result)
+  return overSource(given, true, async function* (open) {
+    const { values, returned } = await open()
+    yield* values
+    if (isUnsent(await returned())) throw unsentResult(topic)
+  })
 }
 
 /** Makes a handler's generator throw if it ends with a value, which an interceptor's own generator would discard. */
@@ -56,9 +45,4 @@ export function withCheckedEnd(topic: string, result: unknown): unknown {
   if (types.isGeneratorObject(result)) return yieldResponses(topic, result)
   if (isSource(result) || !isThenable(result)) return result
   return Promise.resolve(result).then((late) => withCheckedEnd(topic, late))
-}
-
-/** Closes a source that nobody will read. A `Readable` ignores `return()` before its first step. */
-export async function discard(source: Source): Promise<void> {
-  for await (const _ of source) break
 }

@@ -1,5 +1,6 @@
 /** Recognizes the declared errors of a stream, which its handler or an interceptor may throw at any step. */
 import { whenDone } from '../../platform/now-or-later.js'
+import { iteratorOf } from './sources.js'
 
 /** Runs a stream handler or interceptor, and converts each error of it or of its iterable with `declare`. */
 export function withDeclaredErrors(run: () => unknown, declare: (thrown: unknown) => unknown): unknown {
@@ -8,7 +9,7 @@ export function withDeclaredErrors(run: () => unknown, declare: (thrown: unknown
   }
   const onResult = (result: unknown) => {
     if (typeof result !== 'object' || result === null || !(Symbol.asyncIterator in result)) return result
-    const iterator = (result as AsyncIterable<unknown>)[Symbol.asyncIterator]()
+    const iterator = iteratorOf(result as AsyncIterable<unknown>, true)
     // A generator would not pass `return` on before its first step.
     const steps: AsyncIterableIterator<unknown> = {
       [Symbol.asyncIterator]: () => steps,

@@ -83,7 +83,7 @@ export class InboundMessages {
       if (named?.name.startsWith(RESERVED_TOPICS) === false) {
         // Routers avoid this node even while the message waits, because its handler may never come.
         endpoint.topics.reports.onUnhandled(link, named.name)
-        const context = new InboundContext(link.from, named.name, lane, false, headers)
+        const context = this.contextOf(named, lane, headers)
         if (endpoint.topics.startup.keep(bytes.subarray(from, to), context)) return false
       }
       endpoint.notTaken(
@@ -95,7 +95,7 @@ export class InboundMessages {
       return false
     }
     const view = endpoint.views.view(bytes, from, to) as BorrowedBytes
-    const context = new InboundContext(link.from, named!.name, lane, false, headers)
+    const context = this.contextOf(named!, lane, headers)
     try {
       const result = handler(view, context)
       if (result === undefined || !isThenable(result)) return false
@@ -128,7 +128,8 @@ export class InboundMessages {
     })
   }
 
-  contextOf(topic: Topic, lane: DataLane): InboundContext {
-    return new InboundContext(this.link.from, topic.name, lane, false)
+  contextOf(topic: Topic, lane: DataLane, headers?: MessageHeaders): InboundContext {
+    const { from, endpoint } = this.link
+    return new InboundContext(from, topic.name, lane, false, headers, undefined, true, endpoint.contextHost)
   }
 }

@@ -5,6 +5,7 @@
  * 2. A sample of the advertised address *verifies* a candidate. Only then is it dialled, so no link is made to another
  *    process. A candidate that fails this is *hidden*, and is verified again after a back-off.
  * 3. A candidate is dropped when it stops or falls silent, or when chance no longer explains its absence from samples.
+ * 4. The samples also show the *weights* of the connected instances.
  */
 import { type Address, sameAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
 import { backoffMs } from '../../time/delays.js'
@@ -14,6 +15,7 @@ import type { Instance } from './instance.js'
 import type { InstanceTable } from './instance-table.js'
 import { SAMPLE_LIMITS as LIMITS } from './limits.js'
 import { SampleSchedule } from './sample-schedule.js'
+import { Weights } from './weights.js'
 
 export interface BalancedPorts {
   readonly endpoint: MessagingEndpoint
@@ -43,6 +45,7 @@ interface Candidate extends UniqueAddress {
 
 export class BalancedInstances {
   readonly #census = new Census()
+  readonly #weights = new Weights()
   readonly #candidates = new Map<Uid, Candidate>()
   /** The candidates that are not idle. */
   readonly #active = new Set<Candidate>()
@@ -59,6 +62,7 @@ export class BalancedInstances {
     this.#schedule = new SampleSchedule({
       plane: endpoint.plane,
       random,
+      isUrgent: () => !this.#has('connected') && !this.#has('connecting') && !ports.isLinked(),
       pauseMs: () => this.#pauseMs(),
       sample: (onEnd) =>
         table.samples.start(address, serverName, (found) => {
@@ -76,6 +80,11 @@ export class BalancedInstances {
     return [...this.#active].flatMap(({ uid, instance }) =>
       instance !== undefined && (instance.incarnation?.uid ?? uid) === uid ? [instance] : [],
     )
+  }
+
+  /** The instances whose weight is not 1. */
+  get weights(): ReadonlyMap<Uid, number> {
+    return this.#weights.unusual
   }
 
   /** True while the first round of a search, or a verification, may yet find an instance. */
@@ -142,7 +151,9 @@ export class BalancedInstances {
       const unused = { instance: undefined, state: 'idle', failures: 0, dueMs: 0 } as const
       this.#candidates.set(uid, { uid, nodeId, address, rank: random(), ...unused })
     }
-    for (const absent of this.#census.count(uid)) this.#drop(this.#candidates.get(absent)!)
+    this.#weigh(uid)
+    for (const absent of this.#census.count(uid, this.#weights.ratioOf(uid)))
+      this.#drop(this.#candidates.get(absent)!)
     this.#quietAnswers = isNew ? 0 : this.#quietAnswers + 1
     if (isNew && this.#census.size <= LIMITS.instancesMax) this.#schedule.search(this.#census.searchSamples)
     const candidate = this.#candidates.get(uid)!
@@ -152,6 +163,15 @@ export class BalancedInstances {
       if (one.state === 'connected' && this.#census.isDoubtful(one.uid))
         this.#schedule.search(LIMITS.roundSamples)
     this.update()
+  }
+
+  #weigh(answered: Uid): void {
+    const weights = this.#weights
+    const wasUneven = weights.unusual.size > 0
+    const used = [...this.#active].flatMap(({ uid, state }) => (state === 'connected' ? uid : []))
+    weights.count(answered, used)
+    if (weights.isOpen) this.#schedule.search(LIMITS.roundSamples)
+    if (wasUneven || weights.unusual.size > 0) this.ports.onChange()
   }
 
   /** The candidate that must make room for `added` more, if any must. */

@@ -1,13 +1,13 @@
 /**
- * Draws conclusions from the samples of a balanced address. It assumes that the balancer chooses evenly among the
- * incarnations that have answered so far. A balancer that takes turns only makes the conclusions safer.
+ * Draws conclusions from the samples of a balanced address. It assumes that the balancer chooses at random among
+ * the incarnations that have answered so far. A balancer that takes turns only makes the conclusions safer.
  */
 import type { Uid } from '../../core/model/address.js'
 import { INSTANCE_LIMITS, SAMPLE_LIMITS } from './limits.js'
 
 export class Census {
-  /** The number of each incarnation's latest answer, oldest first. */
-  readonly #latest = new Map<Uid, number>()
+  /** The number of each incarnation's latest answer, oldest first, and its share then as a multiple of an even one. */
+  readonly #latest = new Map<Uid, { readonly answer: number; readonly ratio: number }>()
   #answers = 0
 
   get size(): number {
@@ -21,14 +21,13 @@ export class Census {
   }
 
   /** Counts an answer. Removes and returns the incarnations whose absence chance no longer explains. */
-  count(uid: Uid): Uid[] {
+  count(uid: Uid, ratio: number): Uid[] {
     this.#latest.delete(uid)
-    this.#latest.set(uid, ++this.#answers)
+    this.#latest.set(uid, { answer: ++this.#answers, ratio: Math.min(ratio, 1) })
     const absent: Uid[] = []
     for (const one of this.#latest.keys()) {
       const isOverLimit = this.size - absent.length > INSTANCE_LIMITS.addressesMax
-      if (!isOverLimit && this.#chanceOfAbsence(one) >= SAMPLE_LIMITS.forgetChance) break
-      absent.push(one)
+      if (isOverLimit || this.#chanceOfAbsence(one) < SAMPLE_LIMITS.forgetChance) absent.push(one)
     }
     for (const one of absent) this.remove(one)
     return absent
@@ -44,6 +43,7 @@ export class Census {
   }
 
   #chanceOfAbsence(uid: Uid): number {
-    return (1 - 1 / this.size) ** (this.#answers - (this.#latest.get(uid) ?? this.#answers))
+    const { answer = this.#answers, ratio = 1 } = this.#latest.get(uid) ?? {}
+    return (1 - ratio / this.size) ** (this.#answers - answer)
   }
 }

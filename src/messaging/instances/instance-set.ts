@@ -264,7 +264,8 @@ export class InstanceSet implements RoutedTargets {
     if (available.size === 0 && this.#wasAvailable.size > 0)
       for (const one of instances) this.#ports.table.retry(one)
     this.#wasAvailable = available
-    this.#view = { state: { self: { uid: this.#ports.endpoint.self!.uid }, members }, available }
+    const weights = new Map([...this.#listed.values()].flatMap((listed) => [...listed.weights]))
+    this.#view = { state: { self: { uid: this.#ports.endpoint.self!.uid }, members, weights }, available }
     return this.#view
   }
 
@@ -291,6 +292,7 @@ export class InstanceSet implements RoutedTargets {
     for (const listed of this.#listed.values()) listed.update()
     this.#sampledCount = [...this.#listed.values()].filter(({ isSampled }) => isSampled).length
     const isAvailable = this.#current().available.size > 0
+    for (const listed of this.#listed.values()) listed.seekSuccessor(!isAvailable)
     this.#spreadUntilMs = isAvailable
       ? Math.min(this.#spreadUntilMs, this.#plane.nowMs() + INSTANCE_LIMITS.spreadMs)
       : Number.POSITIVE_INFINITY

@@ -7,7 +7,7 @@ import { type Address, addressKey, sameAddress, type Uid } from '../../core/mode
 import { isSkeinError } from '../../errors.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { DialOptions, Transport, TransportEvent } from '../../transport/transport.js'
-import type { OnDemandDialer } from '../dialing/dial-on-demand.js'
+import type { ByNameDialer } from '../dialing/dial-by-name.js'
 import type { FailedDial } from '../dialing/dial-outcomes.js'
 import type { Redials } from '../dialing/redials.js'
 import type { MessagingEndpoint } from '../endpoint.js'
@@ -21,7 +21,7 @@ import { ServerNames } from './server-names.js'
 export interface InstancePorts {
   readonly endpoint: MessagingEndpoint
   readonly transport: Transport
-  readonly dialer: OnDemandDialer
+  readonly dialer: ByNameDialer
   readonly redials: Redials
   readonly notices: ShutdownNotices
   readonly dial: DialOptions
@@ -61,6 +61,7 @@ export class InstanceTable {
     ports.notices.onServing = (uid) => this.#onServing(uid)
     ports.notices.onStarting = (uid) => this.#onStarting(uid)
     ports.notices.onLeaving = (uid) => this.onLeaving(uid)
+    ports.notices.onConfirmed = (uid) => this.#update(uid, { isConfirmed: true })
   }
 
   isInUse(address: Address): boolean {
@@ -110,6 +111,13 @@ export class InstanceTable {
     if (direct !== undefined && association !== undefined && sameAddress(association.address, address))
       this.#plane.move(association, direct.address)
     this.#plane.unbind(address)
+  }
+
+  /** Another process answers at the address of this instance. The calls to the former one continue. */
+  displace(instance: Instance): void {
+    const incarnation = instance.incarnation!
+    this.#ports.dialer.displace(incarnation.uid, instance.address)
+    this.#leave(instance, incarnation, undefined)
   }
 
   /** Discards the result of the latest dial, and dials again. */
@@ -284,6 +292,7 @@ export class InstanceTable {
         isSilent: false,
         isStalled: false,
         isLeaving,
+        isConfirmed: false,
       }
       this.#byUid.set(uid, incarnation)
       transport.watch(uid, instance.address)

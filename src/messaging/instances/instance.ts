@@ -27,6 +27,8 @@ export interface Incarnation {
   isStalled: boolean
   /** It has announced its shutdown. */
   isLeaving: boolean
+  /** This node has confirmed that announcement. */
+  isConfirmed: boolean
 }
 
 export class Instance {

@@ -20,6 +20,19 @@ export const INSTANCE_LIMITS = {
   nameRecheckMs: 5000,
 } as const
 
+/** The limits of the estimate of a balancer's weights. Answers are those that an even balancer gives one instance. */
+export const WEIGHT_LIMITS = {
+  /** A deviation counts if chance explains it with less than this probability. */
+  chance: 1e-5,
+  /** The answers that each tally covers. */
+  longAnswers: 256,
+  shortAnswers: 32,
+  /** A change with this probability starts a search. So does a deviation, until the tally has that many answers. */
+  openChance: 0.05,
+  openAnswers: 64,
+  talliesMax: 128,
+} as const
+
 /** The limits of the samples of one balanced address. */
 export const SAMPLE_LIMITS = {
   /** The instances that a router uses. Of more, it keeps a random subset. */

@@ -4,6 +4,7 @@
  * - If the process has that address as its own, it is the only instance, and nothing is sampled.
  * - Otherwise the address may be balanced, and the router looks for the instances behind it.
  * - If none of those can be dialled directly, the link through the address serves as the *fallback*.
+ * - While the process at the address shuts down and the router has no other, it looks for a successor there.
  */
 import { isIP } from 'node:net'
 import { type Address, addressKey, sameAddress, type Uid } from '../../core/model/address.js'
@@ -13,6 +14,7 @@ import { Deadline } from '../../time/deadlines.js'
 import { BalancedInstances, type BalancedPorts } from './balanced-instances.js'
 import type { Incarnation, Instance } from './instance.js'
 import { SAMPLE_LIMITS } from './limits.js'
+import { SuccessorSearch } from './successor-search.js'
 
 export interface ListedPorts extends Omit<BalancedPorts, 'isLinked'> {
   readonly hasDns: boolean
@@ -33,6 +35,7 @@ export class ListedAddress {
   #own: Instance | undefined
   #arrival: Arrival | undefined
   #balanced: BalancedInstances | undefined
+  #search: SuccessorSearch | undefined
   #hasChanged = true
 
   /** The listener of all instances. Each listed address needs its own, because they may share an instance. */
@@ -58,10 +61,14 @@ export class ListedAddress {
     return this.#own === undefined || this.#isWithheld ? behind : [this.#own, ...behind]
   }
 
+  get weights(): Iterable<readonly [Uid, number]> {
+    return this.#balanced?.weights ?? []
+  }
+
   /** True while an instance may appear that `instances` lacks. */
   get isAwaited(): boolean {
     const balanced = this.#balanced
-    if (this.#isWithheld) return true
+    if (this.#isWithheld || (this.#leaving !== undefined && this.#search?.isAwaited !== false)) return true
     if (balanced === undefined || this.#own?.isFailureLasting || this.#own?.isAvailable) return false
     return this.#hasChanged || balanced.isAwaited
   }
@@ -84,9 +91,32 @@ export class ListedAddress {
     this.#decide(this.#arrival!)
   }
 
+  /** Call it after each `update`. `isUrgent` is true if the router has no available instance. */
+  seekSuccessor(isUrgent: boolean): void {
+    const leaving = this.#leaving
+    // The end of its link would tell the instance that no call is in transit, so the confirmation must come first.
+    const mayConfirm = leaving?.isLinked && !leaving.isConfirmed && !leaving.isSilent && !leaving.isStalled
+    const wanted = isUrgent && !mayConfirm ? leaving : undefined
+    if (wanted === this.#search?.leaving) return
+    this.#search?.stop()
+    const onFound = () => {
+      if (this.#leaving === wanted) this.ports.table.displace(this.#own!)
+    }
+    this.#search = wanted && new SuccessorSearch(this.address, wanted, this.ports, onFound)
+  }
+
   close(): void {
+    this.#search?.stop()
     this.#releaseOwn()
     this.#balanced?.close()
+  }
+
+  /** The other process at the address itself, if it shuts down. */
+  get #leaving(): Incarnation | undefined {
+    const { endpoint, table } = this.ports
+    const incarnation = this.#own?.incarnation
+    const isOther = table.samples.isSupported && incarnation?.uid !== endpoint.self?.uid
+    return isOther && incarnation?.isLeaving === true ? incarnation : undefined
   }
 
   /** Calls must not use a link through a balancer yet, because their lanes could reach other processes. */

@@ -1,4 +1,4 @@
-/** Applies what a discovery says about its addresses: their SRV priorities, and that the service has gone. */
+/** Applies what a discovery says about its addresses: their SRV priorities and readiness, and that the service has gone. */
 import { type Address, addressKey, type Uid } from '../../core/model/address.js'
 import { notesOf } from '../../discovery/endpoint-notes.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -43,8 +43,9 @@ export class Listing {
     this.#remaining = undefined
     this.#ranks.clear()
     for (const address of addresses) {
-      const { srvRank = 0 } = notesOf(address)
-      if (srvRank > 0) this.#ranks.set(addressKey(address), srvRank)
+      const { srvRank = 0, isUnready = false } = notesOf(address)
+      const rank = srvRank + Number(isUnready)
+      if (rank > 0) this.#ranks.set(addressKey(address), rank)
     }
   }
 

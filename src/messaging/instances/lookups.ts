@@ -5,7 +5,7 @@
 import type { Address } from '../../core/model/address.js'
 import { readContactPoint } from '../../discovery/contact-points.js'
 import { type ContactPoint, type Discovery, DiscoveryError } from '../../discovery/discovery.js'
-import { notesOf, withNotes } from '../../discovery/endpoint-notes.js'
+import { notesOf, terminatingOf, withNotes } from '../../discovery/endpoint-notes.js'
 import { NoAddressError } from '../../discovery/system-lookup.js'
 import { inCleanContext } from '../../platform/async-context.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -135,21 +135,23 @@ export class Lookups {
   }
 }
 
-function addressesOf(name: string, points: readonly ContactPoint[]): Address[] {
-  if (!Array.isArray(points)) throw new DiscoveryError(name, 'malformed', 'the result is not a list')
+/** While no endpoint is ready, it returns the others, among which `Listing` prefers those that still serve. */
+function addressesOf(name: string, result: readonly ContactPoint[]): Address[] {
+  if (!Array.isArray(result)) throw new DiscoveryError(name, 'malformed', 'the result is not a list')
+  const isReady = (point: ContactPoint) => notesOf(Object(point)).isUnready !== true
+  const points = result.some(isReady) ? result.filter(isReady) : [...result, ...terminatingOf(result)]
   if (points.length === 0) throw new NoAddressError(name, 'unavailable', 'no address was found')
   if (points.length > LIMITS.addressesMax)
     throw new DiscoveryError(name, 'tooMuch', `a router takes at most ${LIMITS.addressesMax} addresses`)
-  const all = points.map((point, index) => {
-    const given = typeof point === 'object' && point !== null ? { host: point.host, port: point.port } : point
+  return points.map((point, index) => {
+    const isObject = typeof point === 'object' && point !== null
+    const given = isObject ? { host: point.host, port: point.port ?? notesOf(point).onlyPort } : point
     const { host, port } = readContactPoint(name, `contact point ${index}`, given)
     if (port !== undefined) return withNotes({ host, port }, notesOf(point))
     throw new DiscoveryError(
       name,
       'malformed',
-      `${host} has no port. Give the discovery the port of the service`,
+      `${host} has no port. Give the discovery the port of the service, or in Kubernetes its portName`,
     )
   })
-  const ready = all.filter((address) => notesOf(address).isUnready !== true)
-  return ready.length > 0 ? ready : all
 }

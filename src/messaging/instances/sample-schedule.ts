@@ -1,6 +1,7 @@
 /**
  * Decides when a balanced address is sampled. A *search* takes rounds of several samples in quick succession. Between
- * searches, single samples follow each other slowly. Slow handshakes stretch both, which relieves a busy service.
+ * searches, single samples follow each other slowly. Slow handshakes stretch both, which relieves a busy service,
+ * unless the router has no instance.
  */
 import { Deadline } from '../../time/deadlines.js'
 import type { MessagingEndpoint } from '../endpoint.js'
@@ -9,6 +10,8 @@ import { SAMPLE_LIMITS as LIMITS } from './limits.js'
 export interface SchedulePorts {
   readonly plane: Pick<MessagingEndpoint['plane'], 'nowMs' | 'set' | 'clear'>
   random(): number
+  /** True if calls have no instance to go to. */
+  isUrgent(): boolean
   /** The time between the samples outside a search. Infinite if none is needed. */
   pauseMs(): number
   /** Starts a sample. It calls `onEnd` before it acts on the result. */
@@ -50,8 +53,8 @@ export class SampleSchedule {
 
   /** Call it when `pauseMs` may have changed. */
   plan(): void {
-    const { plane, pauseMs } = this.ports
-    const tookMs = Math.min(...this.#tookMs)
+    const { plane, pauseMs, isUrgent } = this.ports
+    const tookMs = isUrgent() ? 0 : Math.min(...this.#tookMs)
     const stretched = (ms: number, factor: number) =>
       Math.max(ms, Math.min(factor * tookMs, LIMITS.stretchedMaxMs))
     const delayMs =

@@ -40,6 +40,23 @@ export function isAhead(mark: Mark | undefined, link: PeerLink): mark is Mark {
   return mark.epoch === epoch && mark.position >= highestSentPosition
 }
 
+/** True if small requests that have never left this node are all that waits for the peer. */
+export function hasOnlyUnsentRequests({
+  association: { ordinary, large },
+  requests,
+  waitingBytes,
+}: PeerLink): boolean {
+  if (requests.size === 0 || waitingBytes > 0 || large?.isNeeded === true || ordinary?.held !== 0)
+    return false
+  let unsent = 0
+  let hasOthers = false
+  ordinary.outbox.eachFrom(ordinary.outbox.ackedPosition, ({ kind, sent, correlation }) => {
+    if (kind === DataKind.request && !sent && requests.has(correlation)) unsent += 1
+    hasOthers ||= sent || kind === DataKind.message
+  })
+  return !hasOthers && unsent === requests.size
+}
+
 /**
  * Removes the messages queued during an outage (on the ordinary lane, from `mark` on). The caller must then
  * end the link.

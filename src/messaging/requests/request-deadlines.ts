@@ -3,21 +3,27 @@
  * As an optimisation, a request gets a timer only when its handler reads `signal`.
  */
 import { Deadline } from '../../time/deadlines.js'
-import type { ContextTimer, InboundContext } from '../message-context.js'
+import type { ContextHost, InboundContext } from '../message-context.js'
 import type { Endpoint } from '../ports.js'
 
-export class RequestDeadlines implements ContextTimer {
+export class RequestDeadlines implements ContextHost {
+  readonly #node: ContextHost
   readonly #plane: Endpoint['plane']
   readonly #expire: (context: InboundContext) => void
   #timers: Map<InboundContext, Deadline> | undefined
 
   constructor(endpoint: Endpoint, expire: (context: InboundContext) => void) {
+    this.#node = endpoint.contextHost
     this.#plane = endpoint.plane
     this.#expire = expire
   }
 
   nowMs(): number {
     return this.#plane.writes.readClock()
+  }
+
+  draining(): AbortSignal {
+    return this.#node.draining()
   }
 
   watch(context: InboundContext): void {

@@ -17,6 +17,7 @@ export class Chooser {
   readonly #pool: Pool
   readonly #random: () => number
   readonly #strategy: RoutingStrategy
+  #weighted: RoutingStrategy | undefined
   /** A type that avoids members has its own rotation, which does not disturb that of the others. */
   readonly #ownStrategies = new WeakMap<TypeHealth, RoutingStrategy>()
 
@@ -33,9 +34,12 @@ export class Chooser {
     if (routees.length === 0) return undefined
     if (key !== undefined) return BY_KEY.choose(routees, key)
     const zone = nowMs === undefined ? undefined : health?.zone
-    if (health === undefined || health.avoidances.isEmpty) return this.#strategy.choose(routees, '', zone)
+    const { isWeighted } = this.#pool.routees
+    if (health === undefined || health.avoidances.isEmpty)
+      return isWeighted ? this.#byWeight(routees) : this.#strategy.choose(routees, '', zone)
     const probed = nowMs === undefined ? undefined : health.avoidances.takeProbe(nowMs)
     if (probed !== undefined) return probed
+    if (isWeighted) return this.#byWeight(routees)
     // A member that throws at once looks idle, so a choice by load would favour it.
     if (health.avoidances.keepsThrower) return routees[Math.floor(this.#random() * routees.length)]
     const own = this.#ownStrategies.get(health) ?? this.#makeStrategy()
@@ -80,11 +84,43 @@ export class Chooser {
     return choose(retryable.filter((routee) => routee !== last)) ?? choose(retryable)
   }
 
+  #byWeight(routees: readonly Routee[]): Routee {
+    this.#weighted ??= new Weighted(this.#makeStrategy(), this.#random)
+    return this.#weighted.choose(routees, '')
+  }
+
   #makeStrategy(): RoutingStrategy {
     const { strategy = 'powerOfTwoChoices', preferZone, zoneInFlightMax } = this.#options
     const make = () => routingStrategy(strategy, this.#random)
     return preferZone && this.#pool.state.self.zone !== undefined
       ? new OwnZoneFirst(make, zoneInFlightMax)
       : make()
+  }
+}
+
+/** Chooses among members of unequal weights. Those of the usual weight share their calls by the router's strategy. */
+class Weighted implements RoutingStrategy {
+  /** The list that the other fields describe. */
+  #list: readonly Routee[] | undefined
+  #usual: readonly Routee[] = []
+  #total = 0
+
+  constructor(
+    private readonly amongUsual: RoutingStrategy,
+    private readonly random: () => number,
+  ) {}
+
+  choose(routees: readonly Routee[]): Routee {
+    if (routees !== this.#list) this.#describe(routees)
+    let left = this.random() * this.#total
+    let at = 0
+    for (; at < routees.length - 1 && left >= routees[at]!.weight; at++) left -= routees[at]!.weight
+    return routees[at]!.weight === 1 ? this.amongUsual.choose(this.#usual, '') : routees[at]!
+  }
+
+  #describe(routees: readonly Routee[]): void {
+    this.#list = routees
+    this.#usual = routees.filter(({ weight }) => weight === 1)
+    this.#total = routees.reduce((total, { weight }) => total + weight, 0)
   }
 }

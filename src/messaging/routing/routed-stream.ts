@@ -1,5 +1,6 @@
 /** A router's stream. It can move to another member after a refusal, because only an accepted stream reads its source. */
 import type { Payload } from '../bytes.js'
+import { iteratorOf } from '../dispatch/sources.js'
 import { isAsyncIterable } from '../streams/stream.js'
 import type { MessageStream } from '../types.js'
 
@@ -76,7 +77,7 @@ export class RoutedStream implements MessageStream {
 
   /** An attempt cannot close a source that it has not read. */
   #share(source: AsyncIterable<Payload>): AsyncIterator<Payload> {
-    this.#chunks ??= source[Symbol.asyncIterator]()
+    this.#chunks ??= iteratorOf(source, false)
     const chunks = this.#chunks
     return {
       next: () => {

@@ -8,6 +8,8 @@ import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { PeerLink } from '../peers/peer-link.js'
 
+const CHUNKS = new Set<number>([DataKind.chunk])
+
 export function ownRequests({ plane }: MessagingEndpoint): readonly { readonly topic: string }[] {
   return [...plane.associations()].flatMap(({ client }) => client.requests.pending())
 }
@@ -33,11 +35,20 @@ export async function deliverQueued(
   } while (!isAborted() && waits())
 }
 
-/** The frames of failed requests stay in the outbox of an unreachable peer, but nobody waits for them. */
+/** Whether the lane has an unacknowledged frame of one of these kinds. */
+export function hasFrame(lane: PeerLink['association']['large'], kinds: ReadonlySet<number>): boolean {
+  let isFound = false
+  lane?.outbox.eachFrom(lane.outbox.ackedPosition, ({ kind }) => {
+    isFound ||= kinds.has(kind)
+  })
+  return isFound
+}
+
+/** The frames of failed requests and streams stay in the outbox of an unreachable peer, but nobody waits for them. */
 function awaitsConnection(association: PeerLink['association']): boolean {
   const { hasSocket, hasUnackedData, address, client, ordinary, large } = association
   if (hasSocket || !isDialable(address)) return false
-  if (client.waitingBytes > 0 || large?.outbox.awaitsAck === true) return true
+  if (client.waitingBytes > 0 || hasFrame(large, CHUNKS)) return true
   if (!hasUnackedData || ordinary === undefined) return false
   const { outbox, topicsOut } = ordinary
   const nameOf = topicsOut?.namerFrom(outbox.ackedPosition)

@@ -9,8 +9,9 @@ import { DataKind } from '../../wire/data-frame.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { PeerLink } from '../peers/peer-link.js'
 import { SHUTDOWN_LIMITS } from './limits.js'
+import { hasFrame } from './own-calls.js'
 
-const DELIVERIES = new Set<number>([DataKind.message, DataKind.response, DataKind.failure])
+const DELIVERIES = new Set<number>([DataKind.message, DataKind.response, DataKind.failure, DataKind.chunk])
 
 export class ProcessHold {
   #timer: { cancel(): void } | undefined
@@ -56,12 +57,7 @@ export class ProcessHold {
   }
 }
 
-/** The frames of failed requests stay in the outbox of an unreachable peer, but nobody waits for them. */
+/** The frames of failed requests and streams stay in the outbox of an unreachable peer, but nobody waits for them. */
 function hasUndelivered({ hasUnackedData, hasSocket, ordinary, large }: PeerLink['association']): boolean {
-  if (!hasUnackedData || hasSocket || large?.outbox.awaitsAck === true) return hasUnackedData
-  let isFound = false
-  ordinary?.outbox.eachFrom(ordinary.outbox.ackedPosition, ({ kind }) => {
-    isFound ||= DELIVERIES.has(kind)
-  })
-  return isFound
+  return hasUnackedData && (hasSocket || hasFrame(ordinary, DELIVERIES) || hasFrame(large, DELIVERIES))
 }

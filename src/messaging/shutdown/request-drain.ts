@@ -67,6 +67,8 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
   shutdown.add('stopTakingWork', () => {
     hasHandoverBegun = false
     refuse('others')
+    // After the refusal, so that a feed that ends now is not opened here again.
+    for (const endpoint of ports.endpoints()) endpoint.draining.abort()
   })
   shutdown.add('finishRequests', (signal) => finish(signal, 'others'))
   shutdown.add('finishLocalWork', async (signal) => {

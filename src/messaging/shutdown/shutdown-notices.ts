@@ -25,6 +25,8 @@ export const SHUTTING_DOWN = 'it is shutting down'
 export class ShutdownNotices {
   /** Called when a peer announces its shutdown. */
   onLeaving: ((uid: Uid) => void) | undefined
+  /** Called when this node has confirmed that shutdown. */
+  onConfirmed: ((uid: Uid) => void) | undefined
   /** Called when a peer has accepted a subscription, and so will not close without notice. */
   onServing: ((uid: Uid) => void) | undefined
   /** Called when a peer has accepted a subscription, but takes no calls until `onServing`. */
@@ -105,6 +107,7 @@ export class ShutdownNotices {
       if (hasArrived?.() !== true) return plane.set(check, plane.nowMs() + MESSAGING_LIMITS.drainPollMs)
       this.#confirming.delete(uid)
       this.#send(uid, NOTICE.confirm)
+      this.onConfirmed?.(uid)
     })
     this.#confirming.set(uid, check)
     check.run()

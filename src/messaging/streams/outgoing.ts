@@ -6,6 +6,7 @@ import { bindContext } from '../../platform/async-context.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import { isBytes, notBytes, PAYLOAD, type Payload } from '../bytes.js'
 import type { LoopPace } from '../dispatch/loop-pace.js'
+import { iteratorOf } from '../dispatch/sources.js'
 
 export interface OutgoingOwner {
   /** True if the lane has room and no other stream is waiting for it. */
@@ -13,11 +14,12 @@ export interface OutgoingOwner {
   /** Requests a call to `step` when the lane has room. */
   onReady(): void
   write(bytes: Uint8Array, from: number, to: number): void
-  /** The source is exhausted. */
-  /** `returned` is the value with which the source has ended. */
+  /** The source is exhausted. `returned` is the value with which the source has ended. */
   onSourceEnd(returned?: unknown): void
   /** The source threw. This can also happen after `stop`, during its cleanup. */
   onSourceFailed(error: unknown): void
+  /** `closed` settles once the source has finished its cleanup. */
+  onSourceClosing(closed: Promise<unknown>): void
 }
 
 export class OutgoingHalf {
@@ -42,11 +44,11 @@ export class OutgoingHalf {
     private readonly pace?: LoopPace,
   ) {}
 
-  /** Starts pulling from the source. Without a source, this direction ends immediately. */
-  start(source: AsyncIterable<Payload> | undefined): void {
+  /** Starts pulling from the source. Without a source, this direction ends immediately. `isOwned`: see `iteratorOf`. */
+  start(source: AsyncIterable<Payload> | undefined, isOwned = false): void {
     if (source === undefined) return this.owner.onSourceEnd()
     try {
-      this.source = source[Symbol.asyncIterator]()
+      this.source = iteratorOf(source, isOwned)
     } catch (error) {
       return this.owner.onSourceFailed(error)
     }
@@ -99,9 +101,7 @@ export class OutgoingHalf {
     this.source = undefined
     this.chunk = undefined
     if (source?.return === undefined) return
-    callAsPromise(() => this.inContext(() => source.return!())).then(undefined, (error) =>
-      this.owner.onSourceFailed(error),
-    )
+    this.owner.onSourceClosing(callAsPromise(() => this.inContext(() => source.return!())))
   }
 
   /**

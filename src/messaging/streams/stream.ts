@@ -9,19 +9,13 @@ import { Deadline } from '../../time/deadlines.js'
 import { FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
 import type { LoopPace } from '../dispatch/loop-pace.js'
-import {
-  discard,
-  isSource,
-  isUnsent,
-  type Source,
-  unsentResult,
-  yieldResponses,
-} from '../dispatch/results.js'
+import { isSource, isUnsent, unsentResult, yieldResponses } from '../dispatch/results.js'
+import { discard, type Source } from '../dispatch/sources.js'
 import { RESERVED_TOPICS } from '../dispatch/topics.js'
 import { about, isRefusal, peerText, remoteFailure, textOf } from '../failures.js'
 import type { MessageHeaders } from '../headers.js'
 import { encodeIssues, refusedRequestIssues } from '../invalid-message.js'
-import { type ContextTimer, InboundContext } from '../message-context.js'
+import { type ContextHost, InboundContext } from '../message-context.js'
 import type { Endpoint } from '../ports.js'
 import type { MessageStream, Sender, StreamHandler, StreamOptions } from '../types.js'
 import { IncomingHalf, type IncomingOwner } from './incoming.js'
@@ -35,7 +29,8 @@ export interface OpenOptions extends Omit<StreamOptions, 'parent'> {
 }
 
 /** The operations that a stream needs from its `StreamTable`. */
-export interface StreamHost extends ContextTimer {
+export interface StreamHost {
+  readonly contextHost: ContextHost
   readonly peer: Sender
   /** The peer as handlers see it. */
   readonly from: Sender
@@ -168,6 +163,10 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   }
 
   abstract onSourceFailed(error: unknown): void
+
+  onSourceClosing(closed: Promise<unknown>): void {
+    closed.catch((error) => this.onSourceFailed(error))
+  }
 
   /** Fails both directions. */
   abort(how: StreamFailure): void {
@@ -316,9 +315,16 @@ export class AcceptedStream extends Stream {
 
   constructor(table: StreamHost, id: number, topic: string, deadlineMs: number, headers?: MessageHeaders) {
     super(table, id, topic, false, deadlineMs)
-    // Not the table itself, which a log of the context would show.
-    const timer: ContextTimer = { nowMs: () => table.nowMs() }
-    this.context = new InboundContext(table.from, topic, 'large', true, headers, deadlineMs, true, timer)
+    this.context = new InboundContext(
+      table.from,
+      topic,
+      'large',
+      true,
+      headers,
+      deadlineMs,
+      true,
+      table.contextHost,
+    )
   }
 
   start(handler: StreamHandler): void {
@@ -391,17 +397,20 @@ export class AcceptedStream extends Stream {
     else this.abort({ error, code: FailureCode.remoteError, text: textOf(error), thrown: error })
   }
 
+  /** The handler runs until its source has closed, as a generator does until the end of its `finally` blocks. */
+  override onSourceClosing(closed: Promise<unknown>): void {
+    super.onSourceClosing(this.table.follow(this.topic, closed))
+  }
+
   private onLateResult(result: unknown): void {
     if (!isSource(result)) this.onSourceEnd(result)
-    else if (this.isOver) discard(result).catch((error) => this.onSourceFailed(error))
     else this.respondWith(result)
   }
 
   private respondWith(source: Source): void {
+    if (this.isOver) return this.onSourceClosing(discard(source))
     const chunks = isAsyncIterable(source) ? source : yieldResponses(this.topic, source)
-    this.outgoing.start(chunks as AsyncIterable<Uint8Array>)
-    // The handler may already have canceled the stream.
-    if (this.isOver) this.outgoing.stop()
+    this.outgoing.start(chunks as AsyncIterable<Uint8Array>, true)
   }
 
   protected onResetBy(peer: Sender, code: FailureCode, text: string): void {

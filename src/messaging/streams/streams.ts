@@ -11,7 +11,7 @@ import { CREDIT_BYTES, DataFlag, DataKind, FailureCode } from '../../wire/data-f
 import type { Payload } from '../bytes.js'
 import { LoopPace } from '../dispatch/loop-pace.js'
 import { RELAY_TOPIC, RESERVED_TOPICS, type Topic } from '../dispatch/topics.js'
-import { endError, failureBody, forDialFault, peerText, readFailure } from '../failures.js'
+import { about, endError, failureBody, forDialFault, peerText, readFailure } from '../failures.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link } from '../ports.js'
@@ -74,6 +74,10 @@ export class StreamTable implements StreamHost {
     return this.link.endpoint.plane
   }
 
+  get contextHost(): StreamHost['contextHost'] {
+    return this.link.endpoint.contextHost
+  }
+
   get openedHere(): number {
     return this.opened.size
   }
@@ -124,7 +128,7 @@ export class StreamTable implements StreamHost {
 
   /** A missing timeout, or one of 0, means no deadline. The time of the turn would be stale after a long task. */
   private deadlineAfter(timeoutMs: number | undefined): number {
-    return timeoutMs ? this.nowMs() + timeoutMs : Number.POSITIVE_INFINITY
+    return timeoutMs ? this.timers.writes.readClock() + timeoutMs : Number.POSITIVE_INFINITY
   }
 
   onFrame(
@@ -197,10 +201,24 @@ export class StreamTable implements StreamHost {
     for (const stream of this.all(unwritten)) stream.abort({ error: error(), code: FailureCode.closed })
   }
 
-  /** Fails all streams because the peer refuses this node. Resets are queued, since it may accept it later. */
-  onUnreachable(): void {
-    const error = () => this.explained(endError(this.peer, 'unreachable', 'stream'))
-    for (const stream of this.all()) stream.abort({ error: error(), code: FailureCode.canceled })
+  /** Fails the streams that this node has opened, as its requests fail. Resets are queued, since the peer may return. */
+  onUnreachable(error: (what: string) => SkeinError): void {
+    for (const stream of [...this.opened.values()])
+      if (isOfApplication(stream))
+        stream.abort({ error: this.explained(error(whatOf(stream))), code: FailureCode.canceled })
+  }
+
+  /** Fails the streams whose opening has never left this node. It becomes a credit, which the peer ignores. */
+  withdrawUnsent(error: (what: string) => SkeinError): void {
+    const unsent: OpenedStream[] = []
+    this.link.association.large?.outbox.retagUnsent(
+      DataKind.streamOpen,
+      DataKind.streamCredit,
+      (id) => unsent.push(this.opened.get(id)!),
+      (id) => this.opened.has(id) && isOfApplication(this.opened.get(id)!),
+    )
+    for (const stream of unsent)
+      stream.abort({ error: about(this.explained(error(whatOf(stream))), this.peer, stream.topic, false) })
   }
 
   end(error: () => SkeinError, unwritten?: ReadonlySet<number>): void {
@@ -222,7 +240,7 @@ export class StreamTable implements StreamHost {
 
   /** Yields the topic of each application stream that the peer has open. */
   *owed(): Generator<string> {
-    for (const { topic } of this.accepted.values()) if (!topic.startsWith(RESERVED_TOPICS)) yield topic
+    for (const stream of this.accepted.values()) if (isOfApplication(stream)) yield stream.topic
   }
 
   // ---- StreamHost
@@ -235,10 +253,6 @@ export class StreamTable implements StreamHost {
   get initialWindowBytes(): number {
     const { fullWindowStreamsMax, streamWindowBytes, streamSmallWindowBytes } = MESSAGING_LIMITS
     return this.size < fullWindowStreamsMax ? streamWindowBytes : streamSmallWindowBytes
-  }
-
-  nowMs(): number {
-    return this.timers.writes.readClock()
   }
 
   paceFor(topic: string): LoopPace | undefined {
@@ -469,6 +483,15 @@ export class StreamTable implements StreamHost {
       { retryable: true },
     )
   }
+}
+
+/** skein's own streams have their own retries, and wait for `unreachableTimeoutMs`. */
+function isOfApplication({ topic }: Stream): boolean {
+  return !topic.startsWith(RESERVED_TOPICS)
+}
+
+function whatOf({ topic }: Stream): string {
+  return `stream ${JSON.stringify(topic)}`
 }
 
 function readCredit(bytes: Uint8Array, from: number, to: number): number | undefined {

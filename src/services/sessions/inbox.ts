@@ -160,6 +160,10 @@ export class Inbox implements ReceiverPorts {
     this.ports.notHandled(from, topic, bytes)
   }
 
+  get draining() {
+    return this.ports.draining
+  }
+
   get handlerStarted() {
     return this.ports.handlerStarted
   }

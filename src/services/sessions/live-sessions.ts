@@ -107,6 +107,7 @@ function portsOf(runtime: ServiceRuntime, topicOf: SessionRuntime['topicOf']): O
         count: 1,
         maybeDelivered: false,
       }),
+    draining: runtime.draining,
     handlerStarted: (topic) => runtime.shutdown.work.start(topic).finish,
     handlerFailed: (topic, from, error) => publish({ type: 'handlerFailed', topic, from, error }),
     undelivered: (peer, reason, messages, isReturned) => {

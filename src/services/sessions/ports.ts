@@ -37,6 +37,8 @@ export interface SessionPorts {
   notHandled(from: Sender, topic: string, bytes: number): void
   /** Counts an async handler as running, until the returned function is called. */
   readonly handlerStarted?: ((topic: string) => () => void) | undefined
+  /** The signal for `context.draining`. */
+  readonly draining?: (() => AbortSignal) | undefined
   handlerFailed(topic: string, from: Sender, error: unknown): void
   /** `isReturned`: the application gets the messages back. */
   undelivered(to: Sender, loss: SessionLoss, messages: readonly Undelivered[], isReturned: boolean): void

@@ -36,7 +36,14 @@ export type ResumeAfter = (session: string, from: Sender) => number | PromiseLik
 export interface ReceiverPorts
   extends Pick<
     SessionPorts,
-    'clock' | 'logger' | 'topicOf' | 'isFenced' | 'notHandled' | 'handlerFailed' | 'handlerStarted'
+    | 'clock'
+    | 'logger'
+    | 'topicOf'
+    | 'isFenced'
+    | 'notHandled'
+    | 'handlerFailed'
+    | 'handlerStarted'
+    | 'draining'
   > {
   readonly resumeAfter: ResumeAfter | undefined
   readonly counters: { sessionMessagesIn: number }
@@ -52,13 +59,17 @@ const UNHANDLED: HandledTopic = { handler: undefined }
 class SessionContext implements MessageContext {
   #place: SessionPlace | undefined
   #signal: AbortSignal | undefined
+  readonly #draining: SessionPorts['draining']
 
   constructor(
     readonly from: Sender,
     readonly topic: string,
     private readonly id: string,
     private readonly sequence: number,
-  ) {}
+    draining: SessionPorts['draining'],
+  ) {
+    this.#draining = draining
+  }
 
   get certificate(): MessageContext['certificate'] {
     return certificateOf(this.from)
@@ -75,6 +86,10 @@ class SessionContext implements MessageContext {
   get signal(): AbortSignal {
     this.#signal ??= sharedController().signal
     return this.#signal
+  }
+
+  get draining(): AbortSignal {
+    return this.#draining?.() ?? this.signal
   }
 
   get remainingMs(): () => number {
@@ -216,7 +231,13 @@ export class SessionReceiver {
     const attempts = (retry?.attempts ?? 0) + 1
     const context =
       retry?.context ??
-      new SessionContext(delivery.sender ?? this.from, name, this.incoming.session, this.sequence)
+      new SessionContext(
+        delivery.sender ?? this.from,
+        name,
+        this.incoming.session,
+        this.sequence,
+        this.ports.draining,
+      )
     try {
       const result = handler(view, context)
       if (result === undefined || !isThenable(result)) return true

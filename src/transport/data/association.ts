@@ -45,6 +45,8 @@ export class Association<T, C> {
   protocolVersion = 0
   /** The last control link failed, instead of being closed on purpose. */
   hasLinkFailed = false
+  /** Another process has taken its last name, so the association ends with its connections. */
+  isDisplaced = false
   /** The data plane has requested a control link. */
   wanted = false
   /** When the transport was last told that messages wait for this peer. */

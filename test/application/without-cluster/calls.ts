@@ -10,6 +10,7 @@ export interface Call {
     | 'send'
     | 'stream'
     | 'pages'
+    | 'feed'
     | 'nested'
     | 'callback'
     | 'payment'

@@ -1,5 +1,6 @@
 /** Services without a cluster, under random deployments and faults. See ../README.md. */
 import { expect, test } from 'vitest'
+import { isSkeinError } from '../../../src/index.js'
 import { pick, randomInteger } from '../../../src/time/random.js'
 import { addressOf, World } from '../../messaging/instances/world.js'
 import { TEST_SEED } from '../../support/seed.js'
@@ -98,13 +99,15 @@ test.each(SEEDS)('services without a cluster keep their guarantees with seed %i'
   await world.run(faults.length === 0 ? 16_000 : RECOVERY_MS)
   const recoveredAtMs = world.time.nowMs()
   await world.run(3000)
-  site.isCalling = false
+  site.stop()
   await world.run(RECOVERY_MS)
 
   const about = (rule: string) => `${rule} (${JSON.stringify(shape)}, faults: ${faults})`
-  const hasFailed = ({ outcome }: Call) => outcome !== 'success'
+  const hasFailed = ({ outcome, error }: Call) =>
+    outcome !== 'success' && !isSkeinError(error, 'ERR_SKEIN_ABORTED')
   expect(calls.all.at(-1)!.atMs, 'the traffic lasts').toBeGreaterThan(recoveredAtMs)
   calls.checkSafety()
+  if (faults.length === 0) expect(site.openFeeds, about('no feed outlasts its caller')).toBe(0)
   const lost = calls.all.filter((call) => call.kind === 'send' && !hasFailed(call) && call.ranIn.length === 0)
   if (!faults.includes('crash'))
     expect(lost.length, about('lost messages are reported')).toBeLessThanOrEqual(site.deadLetters)

@@ -1,7 +1,9 @@
 /**
- * Two services and their callers. Callers reach the instances of the first through a router. Those instances and some
- * short-lived jobs call the second, the ledger, through a proxy. Each process has its own timeouts.
+ * Two services and their callers. Callers reach the instances of the first through a router, and one of them is
+ * a member of a cluster. Those instances and some short-lived jobs call the second, the ledger, through a proxy. Each
+ * process has its own timeouts.
  */
+import { once } from 'node:events'
 import {
   type CreateTransportOptions,
   type MessageTransport,
@@ -21,6 +23,9 @@ export const job = message<{ id: number; ms?: number; next?: 'ledger' | 'sender'
 )
 
 const pages = message<{ id: number }, string>('pages', { stream: 'server' })
+
+/** Lasts until its instance drains. */
+const feed = message<{ id: number }, string>('feed', { stream: 'server' })
 
 export interface Shape {
   /**
@@ -47,10 +52,11 @@ export class Site {
   readonly routers: Router[] = []
   readonly ledgerProxy: TcpProxy
   deadLetters = 0
-  isCalling = true
   /** Called once, when the ledger next runs a payment. */
   onPayment: (() => void) | undefined
-  readonly #callers: MessageTransport[] = []
+  /** The feeds whose handlers have not finished. */
+  openFeeds = 0
+  readonly #stopped = new AbortController()
   readonly #neighbours: MessageTransport[] = []
   /** The name of each process, by uid. */
   readonly #names = new Map<string, string>()
@@ -72,17 +78,25 @@ export class Site {
     await this.#startProcess('ledger', { listen: addressOf('ledger'), advertise })
     await this.#startProcess('stranger', { listen: addressOf('private') })
     for (const name of directory.hosts) await this.addInstance(name)
+    const targets = shape.route === 'directory' ? directory : balancer.address
     for (const name of ['c0', 'c1']) {
       const caller = await this.#startProcess(name, shape.callersListen ? { listen: addressOf(name) } : {})
       const options = { strategy: pick(world.random, ROUTING_STRATEGIES), waitForReady: shape.waitForReady }
-      this.#callers.push(caller)
-      this.routers.push(caller.router(shape.route === 'directory' ? directory : balancer.address, options))
+      this.routers.push(caller.router(targets, options))
     }
+    const member = await world.member('member')
+    member.on('deadLetter', this.#onDeadLetter)
+    this.routers.push(member.router(targets, { waitForReady: shape.waitForReady }))
+    for (const router of this.routers) void this.#follow(router)
     for (const name of shape.hasNeighbours ? ['i0', 'i1', 'i3', 'proxy'] : []) {
       const options = { listen: addressOf(`neighbour-of-${name}`), advertise: addressOf(name) }
       this.#neighbours.push(await this.#startProcess(`neighbour-of-${name}`, options))
     }
     this.#call()
+  }
+
+  stop(): void {
+    this.#stopped.abort()
   }
 
   async addInstance(name: string): Promise<void> {
@@ -108,9 +122,7 @@ export class Site {
       : undefined
     const node = await world.start({ ...options, messaging: { unreachableTimeoutMs } })
     this.#names.set(node.uid, name)
-    node.on('deadLetter', ({ count }) => {
-      this.deadLetters += count
-    })
+    node.on('deadLetter', this.#onDeadLetter)
     node.handle(job, async ({ id, ms, next }, { from }) => {
       calls.onRun(id, name)
       if (calls.all[id]!.kind === 'payment') this.#notePayment()
@@ -118,7 +130,8 @@ export class Site {
       const sender = this.#names.get(from.uid)
       if (next === 'ledger')
         await calls.make('nested', isLedger, (id) => node.request(this.ledgerProxy.address, job, { id }))
-      if (next === 'sender')
+      // A member has no handlers for a service.
+      if (next === 'sender' && sender !== undefined)
         await calls.make(
           'callback',
           (one) => one === sender,
@@ -136,7 +149,29 @@ export class Site {
       calls.onRun(id, name)
       yield* [name, name]
     })
+    node.handleStream(feed, async ({ id }, { signal, draining }) => {
+      calls.onRun(id, name)
+      this.openFeeds += 1
+      await once(AbortSignal.any([signal, draining]), 'abort')
+      this.openFeeds -= 1
+      return [name]
+    })
     return node
+  }
+
+  readonly #onDeadLetter = ({ count }: { count: number }): void => {
+    this.deadLetters += count
+  }
+
+  /** Opens a feed again whenever it ends. */
+  async #follow(router: Router): Promise<void> {
+    const { signal } = this.#stopped
+    while (!signal.aborted) {
+      await this.calls.make('feed', isInstance, async (id) => {
+        for await (const _ of router.stream(feed, { id }, { key: `${id}`, signal }));
+      })
+      await sleep(this.world.time, CALL_INTERVAL_MS)
+    }
   }
 
   #notePayment(): void {
@@ -146,7 +181,7 @@ export class Site {
   }
 
   readonly #call = (): void => {
-    if (!this.isCalling) return
+    if (this.#stopped.signal.aborted) return
     const { random, time } = this.world
     const kind = pick(random, ['request', 'request', 'idempotent', 'send', 'stream', 'pages'] as const)
     const router = pick(random, this.routers)

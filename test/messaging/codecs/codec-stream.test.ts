@@ -50,7 +50,7 @@ describe('values over chunks', () => {
   it('arrive while more are still to come', async () => {
     const iterator = decodeStream(raw, 't', endless(Uint8Array.of(1, 0, 0, 0, 5, 1, 0, 0)))
     expect(await iterator.next()).toEqual({ done: false, value: Uint8Array.of(5) })
-    await iterator.return()
+    await iterator.return!()
   })
 
   it('are reassembled in memory that grows with the received bytes', async () => {

@@ -95,6 +95,22 @@ describe('behind a balancer', () => {
     expect(longestMs).toBeLessThan(2500)
   })
 
+  it('searches at once for the successor of its only instance, however slow the handshakes are', async () => {
+    const { world, open, ready, pods, balancer } = await site(['old'])
+    await world.instance('new')
+    for (const name of ['old', 'new'])
+      world.network.setLatency(addressOf(name), 'any', { minMs: 60, maxMs: 60 })
+    const router = open({ waitForReady: true })
+    router.request(work, { ms: 40_000 }, { timeoutMs: 60_000 }).catch(() => {})
+    await world.run(25_000)
+    const { connections } = balancer
+    await world.until(() => balancer.connections > connections)
+    ready('new')
+    void pods[0]!.shutdown()
+    await world.run(200)
+    expect(await world.settle(router.request(work, {}), 2500)).toBe('new')
+  })
+
   it('finds new instances without any failure, and forgets one that is no longer ready', async () => {
     const { world, open, ready } = await site(podNames(6))
     ready(...podNames(3))

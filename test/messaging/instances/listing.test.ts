@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { aggregateDiscovery } from '../../../src/discovery/aggregate.js'
 import { type EndpointNotes, withNotes } from '../../../src/discovery/endpoint-notes.js'
+import { contactPointsOf, type EndpointSlice } from '../../../src/discovery/kubernetes-slices.js'
 import { errorOf } from '../../support/errors.js'
 import { addressOf, Directory, namesOf, World, work } from './world.js'
 
@@ -26,6 +27,43 @@ describe('an endpoint that is not ready', () => {
     notes.b.isUnready = false
     await world.run(6000)
     expect(await world.answers(router)).toEqual(['b'])
+  })
+})
+
+describe('a pod of a Kubernetes service', () => {
+  const sliceOf = (host: string, conditions: object, ports = [{ name: '', port: 7355 }]): EndpointSlice => ({
+    addressType: 'FQDN',
+    endpoints: [{ addresses: [host], conditions }],
+    ports,
+  })
+  const pointsOf = (slices: EndpointSlice[]) =>
+    contactPointsOf('test', slices, { portName: undefined, family: 'IPv4' })
+  const routerOver = async (world: World, slices: EndpointSlice[]) =>
+    (await world.start()).router(aggregateDiscovery([{ name: 'test', lookup: async () => pointsOf(slices) }]))
+
+  it('that terminates and serves comes after a ready one, and before one that is not ready', async () => {
+    const world = new World()
+    const [old] = await Promise.all(['old', 'new', 'ready'].map((name) => world.instance(name)))
+    const slices = [
+      sliceOf('old', { ready: false, serving: true, terminating: true }),
+      sliceOf('new', { ready: false, serving: false }),
+      sliceOf('ready', { ready: true }),
+    ]
+    const router = await routerOver(world, slices)
+    expect(await world.answers(router)).toEqual(['ready'])
+    slices.pop()
+    await world.run(6000)
+    expect(await world.answers(router)).toEqual(['old'])
+    expect(pointsOf(slices), 'what bootstrap sees').toEqual([{ host: 'new' }])
+    void old!.shutdown()
+    expect(await world.answers(router)).toEqual(['new'])
+  })
+
+  it('needs portName only if it has several ports', async () => {
+    const world = new World()
+    const ports = [7355, 8080].map((port) => ({ name: `p${port}`, port }))
+    const router = await routerOver(world, [sliceOf('a', {}, ports)])
+    await expect(world.answers(router)).rejects.toThrow('portName')
   })
 })
 

@@ -1,5 +1,8 @@
 /** Transports without a cluster, on the in-memory network and in virtual time. */
 import { onTestFinished } from 'vitest'
+import { joinAsMember } from '../../../src/cluster/join-as-member.js'
+import type { Membership } from '../../../src/cluster/membership.js'
+import type { MemberOptions } from '../../../src/cluster/options/member-options.js'
 import { type Address, makeUid, parseAddress } from '../../../src/core/model/address.js'
 import type { ContactPoint, Discovery } from '../../../src/discovery/discovery.js'
 import {
@@ -62,6 +65,9 @@ export class World {
   readonly handled: { readonly by: string; readonly id: number | undefined; readonly atMs: number }[] = []
   readonly warnings: string[] = []
   #started = 0
+  readonly #nextUid = () => makeUid(++this.#started, 0)
+  readonly #warn = (_: unknown, text: string) => void this.warnings.push(text)
+  readonly #logger = { debug() {}, info() {}, warn: this.#warn, error: this.#warn }
 
   constructor(seed = TEST_SEED, engine: EngineKind = 'typescript') {
     this.network = testNetwork({ clock: this.time, seed, engine })
@@ -70,13 +76,21 @@ export class World {
   }
 
   start(options: CreateTransportOptions = {}): Promise<MessageTransport> {
-    const ignore = () => {}
-    const warn = (_: unknown, text: string) => void this.warnings.push(text)
-    const logger = { debug: ignore, info: ignore, warn, error: warn }
-    const uid = makeUid(++this.#started, 0)
-    const all = { transport: this.network.transport, logger, ...options }
+    const all = { transport: this.network.transport, logger: this.#logger, ...options }
     const environment = { clock: this.time, defer: queueMicrotask, random: this.random }
-    return startTransport(all, environment, () => uid)
+    return startTransport(all, environment, this.#nextUid)
+  }
+
+  /** Starts the only member of a cluster. */
+  member(name: string, options: Partial<MemberOptions> = {}): Promise<Membership> {
+    const all = {
+      name: 'shop',
+      listen: addressOf(name),
+      transport: this.network.transport,
+      logger: this.#logger,
+    }
+    const sources = { random: this.random, dateMs: () => this.time.nowMs(), nextUid: this.#nextUid }
+    return this.settle(joinAsMember({ ...all, ...options }, { clock: this.time, sources }))
   }
 
   async instance(name: string, options: CreateTransportOptions = {}): Promise<MessageTransport> {

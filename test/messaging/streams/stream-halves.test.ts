@@ -90,6 +90,8 @@ describe('the sending half', () => {
       onReady: vi.fn(),
       onSourceEnd: vi.fn(),
       onSourceFailed: vi.fn(),
+      onSourceClosing: (closed: Promise<unknown>): void =>
+        void closed.catch((error) => owner.onSourceFailed(error)),
       write: vi.fn((_: Uint8Array, at: number, to: number) => {
         written.push(to - at)
       }),

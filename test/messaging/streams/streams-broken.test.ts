@@ -281,7 +281,7 @@ describe('a stream with a peer that is', () => {
     expect((await world.settle(there[0]!)).code).toBe('ERR_SKEIN_UNREACHABLE')
   })
 
-  it('back in time continues without an error', async () => {
+  it('back before a dial fails continues without an error', async () => {
     const { world, a, b } = pair()
     const heard: string[] = []
     handle(b, 't', async (incoming) => {
@@ -291,7 +291,6 @@ describe('a stream with a peer that is', () => {
     const stream = a.to(b).stream('t', given)
     await world.pass(100)
     world.cut(a.node, b.node)
-    await world.pass(9000)
     given.give(bytesOf('b'))
     world.heal(a.node, b.node)
     await world.pass(1000)

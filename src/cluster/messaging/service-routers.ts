@@ -1,0 +1,127 @@
+/**
+ * A member's routers to services without a cluster. Such a service refuses the handshake of a member, so the first
+ * router starts a second transport, which only dials, and which outlasts a rejoin.
+ *
+ * Its calls share the member's credentials, options, interceptors, meter and events. It has no handlers, so a service
+ * cannot reach those of the member.
+ */
+import type { Uid } from '../../core/model/address.js'
+import type { TopicTable } from '../../messaging/dispatch/topics.js'
+import type { MessagingEndpoint } from '../../messaging/endpoint.js'
+import { StandaloneMessaging } from '../../messaging/instances/standalone-messaging.js'
+import type { RouterTarget, TransportRouterOptions } from '../../messaging/instances/targets.js'
+import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import { type EndpointEnvironment, LiveEndpoint } from '../../messaging/live-endpoint.js'
+import { TransportLog } from '../../messaging/observed/transport-log.js'
+import type { AvoidedMember } from '../../messaging/routing/pools.js'
+import type { Router } from '../../messaging/routing/router.js'
+import type { TlsOptions, Transport, TransportOptions } from '../../transport/transport.js'
+import type { EventHub } from '../events/hub.js'
+import type { ResolvedOptions } from '../options/member-options.js'
+
+export interface CallerParts extends EndpointEnvironment {
+  /** Creates the transport. Without it, the member cannot call services. */
+  readonly caller?:
+    | ((tls: TlsOptions | undefined) => { settings: TransportOptions; transport: Transport })
+    | undefined
+}
+
+interface Started {
+  readonly transport: Transport
+  readonly messaging: StandaloneMessaging
+  readonly log: TransportLog
+}
+
+export class ServiceRouters {
+  readonly #options: ResolvedOptions
+  readonly #parts: CallerParts
+  readonly #node: { readonly hub: EventHub; readonly topics: TopicTable }
+  #tls: TlsOptions | undefined
+  #started: Started | undefined
+
+  constructor(options: ResolvedOptions, parts: CallerParts, node: { hub: EventHub; topics: TopicTable }) {
+    this.#options = options
+    this.#parts = parts
+    this.#node = node
+    this.#tls = options.tls
+  }
+
+  /** Undefined until the first router. */
+  get endpoint(): MessagingEndpoint | undefined {
+    return this.#started?.messaging.endpoint
+  }
+
+  create(targets: RouterTarget, options: TransportRouterOptions): Router {
+    this.#started ??= this.#start()
+    return this.#started.messaging.routers.create(targets, options)
+  }
+
+  isLinked(uid: Uid): boolean {
+    return this.endpoint?.plane.get(uid)?.linked === true
+  }
+
+  avoided(): AvoidedMember[] {
+    return this.#started?.messaging.routers.avoided() ?? []
+  }
+
+  setTls(tls: TlsOptions): void {
+    this.#tls = tls
+    this.#started?.transport.setTls?.(tls)
+  }
+
+  /** Never rejects. */
+  async close(): Promise<void> {
+    if (this.#started === undefined) return
+    const { transport, messaging, log } = this.#started
+    const { clock } = this.#parts
+    messaging.routers.close()
+    await messaging.endpoint.close(
+      (delayMs, task) => clock.schedule(delayMs, task),
+      MESSAGING_LIMITS.closeTimeoutMs,
+    )
+    await transport.close().catch((error) => this.#report(error, 'did not close cleanly'))
+    log.close()
+  }
+
+  #start(): Started {
+    const { dial, logger } = this.#options
+    const { clock, random, caller } = this.#parts
+    const { hub, topics } = this.#node
+    const { settings, transport } = caller!(this.#tls)
+    const { identity, listen } = settings
+    const messaging = new StandaloneMessaging(
+      transport,
+      { dial, listens: false, hasTls: this.#tls !== undefined, log: logger, random },
+      (dialler) =>
+        new LiveEndpoint(
+          this.#options.messaging,
+          this.#parts,
+          dialler,
+          (event) => hub.publish(event),
+          topics.forCalls(),
+        ),
+    )
+    const log = new TransportLog(logger, identity, clock, () => true)
+    messaging.routers.onInstanceChanged = log.onInstanceChanged
+    // A transport without a port knows its address, and takes commands, before it has started.
+    messaging.dials.live.introduce({
+      uid: identity.uid,
+      nodeId: identity.nodeId,
+      address: listen,
+      bind: listen,
+    })
+    transport
+      .start((batch) => {
+        for (const event of batch) messaging.receive(event)
+      })
+      .catch((error) => this.#report(error, 'cannot start'))
+    return { transport, messaging, log }
+  }
+
+  #report(err: unknown, what: string): void {
+    this.#node.hub.log(
+      { level: 'error', text: `the transport to services without a cluster ${what}` },
+      { err },
+    )
+  }
+}
