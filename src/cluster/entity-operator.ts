@@ -16,6 +16,10 @@ export interface StoredEntity {
   readonly alarmAtMs?: number | undefined
   /** The fields of the initial state that a handler has deleted. */
   readonly deletedFields?: readonly string[] | undefined
+  /** Digests of the fields that its release declared. They show which absent fields a later release has added. */
+  readonly declaredFields?: string | undefined
+  /** The paths of the texts in `state` that stand for a `Date`. */
+  readonly dateFields?: readonly (readonly string[])[] | undefined
 }
 
 export interface EntityScanOptions {
@@ -79,6 +83,8 @@ const FIELDS = namesOf<StoredEntity>({
   version: true,
   alarmAtMs: true,
   deletedFields: true,
+  declaredFields: true,
+  dateFields: true,
 })
 const count = integer(0, Number.MAX_SAFE_INTEGER)
 
@@ -88,14 +94,30 @@ export function checkStoredEntity(given: unknown): StoredEntity {
   reader.required('id', entityIdCheck)
   reader.optional('version', count, undefined)
   reader.optional('alarmAtMs', count, undefined)
-  const { id, state, base64, deletedFields = [] } = given as StoredEntity
+  const { id, state, base64, deletedFields = [], declaredFields, dateFields = [] } = given as StoredEntity
   if ((state === undefined) === (base64 === undefined))
     throw new InvalidOptionError('entity', id, 'either state or base64')
   if (base64 !== undefined && !isBase64(base64))
     throw new InvalidOptionError('entity.base64', '(not shown)', 'Base64 text with padding')
-  if (!Array.isArray(deletedFields) || deletedFields.some((field) => typeof field !== 'string'))
+  if (!isNames(deletedFields))
     throw new InvalidOptionError('entity.deletedFields', deletedFields, 'a list of field names')
+  if (declaredFields !== undefined && !(isBase64(declaredFields) && /^[^=]+$/.test(declaredFields)))
+    throw new InvalidOptionError(
+      'entity.declaredFields',
+      declaredFields,
+      'the text that an export has printed',
+    )
+  if (!Array.isArray(dateFields) || !dateFields.every(isNames))
+    throw new InvalidOptionError(
+      'entity.dateFields',
+      dateFields,
+      'a list of paths, such as [["bids", "0", "at"]]',
+    )
   return given as StoredEntity
+}
+
+function isNames(value: unknown): boolean {
+  return Array.isArray(value) && value.every((name) => typeof name === 'string')
 }
 
 function isBase64(value: unknown): boolean {

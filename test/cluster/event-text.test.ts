@@ -75,7 +75,6 @@ it.each<[ShellEvent, RegExp]>([
   [{ ...missing, isAccepted: false }, /waits/],
   [{ type: 'saveIgnored', unit: 'u', reason: 'notRemembered' }, /^warn save\(\) of u .*remember: true/],
   [{ type: 'stateMismatch', unit: 'u', reason: 'missing', fields: ['a'] }, /^warn .*u lacks a.*migrate/],
-  [{ type: 'stateMismatch', unit: 'u', reason: 'dropped', fields: ['a'] }, /^warn .*drops the stored a/],
   [{ type: 'unitFailed', unit: 'u', error: 'e' }, /^warn u failed.*restarted: e/],
   [{ type: 'unitFailed', unit: 'u#3/anna', error: 'e' }, /^warn u#3\/anna failed: e/],
   [{ ...other, outcome: 'stays' }, /^error .*older/],

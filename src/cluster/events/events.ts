@@ -230,14 +230,13 @@ export type ShellEvent =
       readonly reason: 'notRemembered' | 'noSnapshot' | 'notPersisted' | 'starting'
     }
   /**
-   * A stored state does not fit its declaration. Emitted once per declared name, reason and field.
-   * - `missing`: it lacks fields of the initial state, and does not record whether a handler deleted them.
-   * - `dropped`: a write is about to drop stored fields that the schema omits.
+   * A stored state lacks fields of the initial state, and does not record whether a handler deleted them. Its schema
+   * or codec accepts that, so skein adds nothing. Emitted once per declared name and field.
    */
   | {
       readonly type: 'stateMismatch'
       readonly unit: string
-      readonly reason: 'missing' | 'dropped'
+      readonly reason: 'missing'
       readonly fields: readonly string[]
     }
   /**

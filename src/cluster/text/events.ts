@@ -203,9 +203,7 @@ function workText(
       return warn(`save() of ${event.unit} has stored nothing: ${SAVE_REMEDIES[event.reason]}`)
     case 'stateMismatch':
       return warn(
-        event.reason === 'missing'
-          ? `the stored state of ${event.unit} lacks ${event.fields.join(', ')}, which a handler may have deleted, so skein adds nothing. If a field is new, give it a default in the schema, or set version and migrate`
-          : `a write to ${event.unit} drops the stored ${event.fields.join(', ')}, which this release's schema omits. Add each field to the schema, or raise version to drop it on purpose`,
+        `the stored state of ${event.unit} lacks ${event.fields.join(', ')}, which a handler may have deleted, so skein adds nothing. If a field is new, give it a default in the schema, or set version and migrate`,
       )
     case 'snapshotConflict': {
       const { unit, kept, other } = event

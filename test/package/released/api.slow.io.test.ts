@@ -45,6 +45,7 @@ const INTENDED_BREAKS: readonly string[] = [
   '* reason=reliableDeliveryFailed',
   '* quarantine=reliableDeliveryFailed',
   '* keepsOne',
+  '* <stateMismatch>.reason=dropped',
   'skein DeclaredStreamOptions',
   'skein RouterDeclaredStreamOptions',
   'DeclaredStreamOptions',

@@ -16,6 +16,7 @@ const READERS_OF_STORED_DATA: readonly string[] = [
   'src/services/storage/held-logs.ts',
   'src/services/units/sharding/shard-count.ts',
   'src/services/units/state-versions.ts',
+  'src/services/units/state/stored-record.ts',
 ]
 
 /** It names the versions of other packages. */

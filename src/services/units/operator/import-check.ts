@@ -5,7 +5,7 @@ import * as json from '../../../wire/json.js'
 import { refusal } from '../state/state-format.js'
 import type { StateType } from '../state/state-type.js'
 import { readRecord, STRUCTURED_TAG, type StoredRecord } from '../state/stored-record.js'
-import { isObject } from '../state/values.js'
+import { isObject, kindOf } from '../state/values.js'
 import type { Row } from './commands.js'
 import { OPERATOR_LIMITS } from './limits.js'
 
@@ -33,12 +33,7 @@ async function faultOf(type: StateType, id: string, record: StoredRecord): Promi
     expected === undefined ? isObject(value) : kindOf(value) === expected
   if (isExpected(state)) return undefined
   // A schema or `migrate` may convert another kind.
-  const loaded = await type.load(record, id).catch(() => undefined)
+  const loaded = await type.load(record, id, id).catch(() => undefined)
   if (isExpected(loaded?.value)) return undefined
   return `its state is of the kind ${kindOf(state)}, but the declared state is of the kind ${expected ?? 'Object'}`
-}
-
-/** Such as `Object`, `Array`, `Map` or `String`. */
-function kindOf(value: unknown): string {
-  return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }

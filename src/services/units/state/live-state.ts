@@ -9,9 +9,8 @@ import type { UnitAnswer } from '../unit.js'
 import { AssignmentWatch } from './assignments.js'
 import { HeldResponse, type TurnResult } from './held-response.js'
 import { matchesOutline, type Outline, outlineOf } from './outline.js'
-import { markAsUsed } from './state-function.js'
 import type { LoadedState, StateType } from './state-type.js'
-import { readRecord, type StoredRecord, writeRecord } from './stored-record.js'
+import { readRecord, type StoredRecord, writeRecord, writtenAs } from './stored-record.js'
 import { UndoPoint } from './undo-point.js'
 import { freeze, restoreInto } from './values.js'
 
@@ -34,7 +33,6 @@ interface Capture {
   readonly record: StoredRecord | undefined
   readonly body: Uint8Array
   readonly isPlain: boolean
-  readonly isSubset: boolean
   readonly isDeletionCaptured: boolean
 }
 
@@ -60,9 +58,9 @@ export class LiveState {
   /** See `StateFormat.isPlain`. */
   #isPlain: boolean
   #isDeletionCaptured = false
-  #omitted: LoadedState['omitted']
+  readonly #declared: LoadedState['declared']
+  readonly #omitted: LoadedState['omitted']
   /** See `LoadedState`. They end with the first write. */
-  #isSubset: boolean
   #isVolatile: boolean
   #isFilledIn: boolean
   /** Undefined once the record has all of the state. */
@@ -94,8 +92,8 @@ export class LiveState {
   ) {
     const record = stored && readRecord(stored)
     if (record && !record.isInitial)
-      return new LiveState(type, owner, slot, await type.load(record, owner), record)
-    const state = new LiveState(type, owner, slot, await type.create(id), undefined)
+      return new LiveState(type, owner, slot, await type.load(record, id, owner), record)
+    const state = new LiveState(type, owner, slot, await type.create(id, owner), undefined)
     // Refuse an invalid initial state before any handler runs.
     await type.format.check(state.#value, state.#body, state.#body, owner)
     if (type.isComputed) await state.capture(true)
@@ -106,23 +104,23 @@ export class LiveState {
     type: StateType,
     owner: string,
     slot: StateSlot,
-    { value, omitted, isSubset = false, isVolatile = false, isFilledIn = false }: LoadedState,
+    { value, declared, omitted, isVolatile = false, isFilledIn = false }: LoadedState,
     record: StoredRecord | undefined,
   ) {
     this.#type = type
     this.#owner = owner
     this.#slot = slot
     this.#value = value
-    if (type.isComputed) markAsUsed(value)
     this.alarmAtMs = record?.alarmAtMs
     this.#record = record
     this.#omitted = omitted
-    this.#isSubset = isSubset
+    this.#declared = declared
     this.#isVolatile = isVolatile
     this.#isFilledIn = isFilledIn
     const body = type.format.encode(value, owner, captureDepth === 0)
     this.#body = record !== undefined && isSame(body, record.body) ? record.body : new Uint8Array(body)
     this.#isPlain = type.format.isPlain(value)
+    omitted?.follow(record!, this.#body, value)
     this.#awaitsWatch = record !== undefined || !type.isComputed
   }
 
@@ -136,7 +134,6 @@ export class LiveState {
       this.#assignments = new AssignmentWatch()
       this.#value = this.#assignments.watchCopyOf(template)
     }
-    if (!this.#type.isComputed) markAsUsed(this.#value)
     return this.#value
   }
 
@@ -203,6 +200,7 @@ export class LiveState {
       this.#isHandling = false
       this.#mayDiffer ||= !isReadOnly
       const needsCapture = ((autoSave || undoOnError) && !isReadOnly) || this.hasNewMetadata
+      if (!needsCapture && !isReadOnly) this.#type.copyForeignFields(this.#value)
       if (!needsCapture) return this.#hold(respond)
       return whenDone(
         () => (hasFailed && undoOnError ? this.#undo(point) : this.#captureOrUndo(point)),
@@ -276,24 +274,33 @@ export class LiveState {
     const { alarmAtMs } = this
     const followsHandler = this.#mayDiffer
     this.#mayDiffer = true
-    const body = type.format.encode(value, this.#owner, captureDepth === 1)
+    const body = type.format.encodeLive(value, this.#owner, captureDepth === 1)
     const isChanged =
       !isSame(body, this.#body) ||
       isAssigned ||
-      (isExplicit && !this.#isSubset && (record?.version !== type.version || !isSame(body, record.body)))
+      (isExplicit && (record?.version !== type.version || !this.#isStored(body, record)))
     const deleted = type.deletedIn(value, record?.deleted)
     const replaces = isChanged ? this.#body : undefined
-    const captured = andThen(type.format.check(value, body, replaces, this.#owner), (isPlain) => {
+    const omitted = isChanged ? this.#omitted : undefined
+    const checked = omitted
+      ? omitted.check(value, body, this.#body)
+      : type.format.check(value, body, replaces, this.#owner)
+    const captured = andThen(checked, (isPlain) => {
       const hasNewAlarm = alarmAtMs !== record?.alarmAtMs
       if (isChanged || (hasNewAlarm && record === undefined)) {
-        if (this.#omitted !== undefined) type.warn(this.#owner, 'dropped', this.#omitted)
-        this.#omitted = undefined
-        this.#isSubset = false
         this.#isVolatile = false
         this.#isFilledIn = false
         this.#view = undefined
         this.#endWatch()
-        this.#body = this.#put({ body, version: type.version, alarmAtMs, deleted }).body
+        const stored = this.#put({
+          body: omitted?.fullBody ?? body,
+          version: type.version,
+          alarmAtMs,
+          deleted,
+          declared: this.#declared,
+        })
+        this.#body = omitted ? new Uint8Array(body) : stored.body
+        omitted?.follow(stored, this.#body, value)
       } else if (hasNewAlarm) this.#put({ ...record!, alarmAtMs })
       this.#isPlain = isPlain
       this.#mayDiffer = false
@@ -306,6 +313,10 @@ export class LiveState {
       this.#capturing = undefined
     })
     return this.#capturing
+  }
+
+  #isStored(body: Uint8Array, record: StoredRecord): boolean {
+    return isSame(body, record.body) || this.#omitted?.isSubset === true
   }
 
   captureMetadata(): NowOrLater<void> {
@@ -331,7 +342,7 @@ export class LiveState {
     const bytes = writeRecord(record)
     this.#slot.put(bytes)
     this.#sequence += 1
-    this.#record = readRecord(bytes)
+    this.#record = writtenAs(record, bytes)
     return this.#record
   }
 
@@ -388,18 +399,16 @@ export class LiveState {
       record: this.#record,
       body: this.#body,
       isPlain: this.#isPlain,
-      isSubset: this.#isSubset,
       isDeletionCaptured: this.#isDeletionCaptured,
     }
   }
 
   /** A failed save may have reached a disk, so the earlier record is written again. */
-  #rollBack({ record, body, isPlain, isSubset, isDeletionCaptured }: Capture): NowOrLater<void> {
+  #rollBack({ record, body, isPlain, isDeletionCaptured }: Capture): NowOrLater<void> {
     this.#slot.put(record === undefined || isDeletionCaptured ? undefined : writeRecord(record))
     this.#record = record
     this.#body = body
     this.#isPlain = isPlain
-    this.#isSubset = isSubset
     this.#isDeletionCaptured = isDeletionCaptured
     this.#view = undefined
     this.#outline = undefined
@@ -416,6 +425,7 @@ export class LiveState {
       // The schema may have reordered or transformed the fields, which is not a change by user code.
       const body = format.encode(this.#value, this.#owner)
       if (!isSame(body, this.#body)) this.#body = new Uint8Array(body)
+      this.#omitted?.follow(this.#record!, this.#body, this.#value)
       this.#mayDiffer = false
       this.#watchAssignments()
     })

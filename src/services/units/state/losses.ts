@@ -1,6 +1,8 @@
 /** Finds the parts of a state that would not load back. */
 import { isDeepStrictEqual, types } from 'node:util'
 import { isSameValue } from './differences.js'
+import { isInvalidDate, isPlainDate } from './json-dates.js'
+import { isForeign } from './shared-objects.js'
 import { type Fields, isCollection, isObject, isPlainObject, partsOf } from './values.js'
 
 export interface Loss {
@@ -9,13 +11,31 @@ export interface Loss {
   readonly value?: string
 }
 
+export const INVALID_DATE = 'an invalid date'
 const LOSSES_MAX = 16
 /** Ends the matching of items with cycles. */
 const MATCH_DEPTH_MAX = 4
 
-/** The first value that JSON changes. An undefined property counts as absent. */
+/** Speed: the common case in one walk. True if JSON loses nothing, and no part is a date or foreign. */
+export function isOwnJson(value: unknown): boolean {
+  if (!isObject(value)) return isJsonPrimitive(value)
+  if (typeof value['toJSON'] === 'function' || isForeign(value)) return false
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length; i += 1) if (!isOwnJson(value[i])) return false
+    return Object.values(value).length === value.length
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false
+  for (const key in value) {
+    const child = value[key]
+    if (child !== undefined && !isOwnJson(child)) return false
+  }
+  return true
+}
+
+/** The first value that JSON with date marks changes. An undefined property counts as absent. */
 export function lostInJson(value: unknown): Loss | undefined {
   if (!isObject(value)) return isJsonPrimitive(value) ? undefined : { path: [], value: describe(value) }
+  if (isPlainDate(value)) return isInvalidDate(value) ? { path: [], value: INVALID_DATE } : undefined
   const isArray = Array.isArray(value)
   // Only `toJSON` can hide a cycle from the encoder, which has run before.
   if (typeof value['toJSON'] === 'function' || !(isArray || isPlainObject(value)))
@@ -78,7 +98,7 @@ class Comparison {
     } else if (isPlainObject(written) || hasOnlyFields(written)) {
       if (isObject(loaded) && !(Symbol.iterator in loaded)) this.#compareFields(written as Fields, loaded)
       else this.isConverted = true
-    } else if (!isSameKind(written, loaded)) this.#changed(written)
+    } else if (isInvalidDate(written) || !isSameKind(written, loaded)) this.#changed(written)
     else if (types.isMap(written) || types.isSet(written)) {
       const [before, after] = [[...written.values()], [...(loaded as Set<unknown>).values()]]
       if (before.length > 0 && after.length === 0) this.#changed(written)
@@ -104,7 +124,8 @@ class Comparison {
     for (let i = 0; i < written.length; i += 1) this.#compareAt(`${i}`, written[i], loaded[i])
     // A transform may have sorted the items, so a field or a kind of value is lost only if it has become rarer.
     for (const loss of this.losses.splice(known))
-      if (countOf(loss, loaded) < Math.max(1, countOf(loss, written))) this.losses.push(loss)
+      if (loss.value === INVALID_DATE || countOf(loss, loaded) < Math.max(1, countOf(loss, written)))
+        this.losses.push(loss)
   }
 
   /** The positions in a resized array do not correspond. New items are usually at an end. */
@@ -179,6 +200,7 @@ function isSameKind(written: object, loaded: unknown): boolean {
 }
 
 function describe(value: unknown): string {
+  if (isInvalidDate(value)) return INVALID_DATE
   if (isPlainObject(value)) return 'an object with a method toJSON'
   if (typeof value === 'object') return `an instance of ${value?.constructor?.name}`
   return typeof value === 'number' || value === undefined ? String(value) : `a ${typeof value}`

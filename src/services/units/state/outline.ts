@@ -2,7 +2,8 @@
  * An *outline* lists the keys and primitive values of a small, plain state. A state that still matches it has the
  * same JSON, and the comparison is several times as fast as encoding. It shares its strings with the state.
  */
-import { isObject } from './values.js'
+import { isForeign } from './shared-objects.js'
+import { isObject, isPlainObject } from './values.js'
 
 /** An entry takes 8 bytes. */
 const ENTRIES_MAX = 256
@@ -36,6 +37,7 @@ function append(value: unknown, entries: unknown[]): boolean {
     entries.push(ARRAY, value.length)
     return value.every((item) => append(item, entries))
   } else {
+    if (!isPlainObject(value)) return false
     entries.push(OBJECT)
     for (const key of Object.keys(value)) {
       entries.push(key)
@@ -50,7 +52,7 @@ function append(value: unknown, entries: unknown[]): boolean {
 function match(value: unknown, outline: Outline, from: number): number {
   let at = from + 1
   if (!isObject(value)) return value === outline[from] ? at : DIFFERS
-  if (typeof value['toJSON'] === 'function') return DIFFERS
+  if (typeof value['toJSON'] === 'function' || isForeign(value)) return DIFFERS
   if (Array.isArray(value)) {
     const { length } = value
     if (outline[from] !== ARRAY || outline[at++] !== length) return DIFFERS

@@ -17,13 +17,16 @@ import { issueText } from '../../../messaging/invalid-message.js'
 import { STRUCTURED_CODEC } from '../../../messaging/values/structured.js'
 import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
 import { utf8BytesMax, writeUtf8 } from '../../../platform/utf8.js'
+import * as json from '../../../wire/json.js'
 import { type Conversion, findHarm, type HarmfulConversion } from './conversions.js'
 import { type Fallback, fallbacksOf } from './declared-fallbacks.js'
-import { compareLoaded, type Loss, lostInJson } from './losses.js'
+import { dateMarksOf, reviveDates, validateDates } from './json-dates.js'
+import { compareLoaded, INVALID_DATE, isOwnJson, type Loss, lostInJson } from './losses.js'
+import { copyForeignParts } from './shared-objects.js'
 import { STRUCTURED_TAG } from './stored-record.js'
 import { copyOf } from './values.js'
 
-const NOT_SAVED = 'It was not saved; the last snapshot remains'
+export const NOT_SAVED = 'It was not saved; the last snapshot remains'
 const SCRATCH_BUFFER = new ArrayBuffer(64 * 1024)
 const SCRATCH = new Uint8Array(SCRATCH_BUFFER)
 
@@ -32,6 +35,8 @@ export class StateFormat {
   readonly #schema: StandardSchema['~standard'] | undefined
   readonly #shape: Shape<unknown> | undefined
   #fallbacks: readonly Fallback[] | undefined
+  /** Speed: the last result of `encode`, if its state satisfied `isOwnJson`. It needs no further walk. */
+  #ownJson: Uint8Array | undefined
 
   constructor(name: string, shape: Shape<unknown> | undefined, encoding: 'json' | 'structured') {
     // Refuses a shape that is neither a schema nor a codec.
@@ -63,7 +68,7 @@ export class StateFormat {
   encode(state: object, owner: string, mayUseScratch = false): Uint8Array {
     const encoding = this.#encoding
     try {
-      if (encoding === 'json') return bytesOf(stringifyJson(state), mayUseScratch && !this.hasSchema)
+      if (encoding === 'json') return this.#encodeJson(state, mayUseScratch && !this.hasSchema)
       const bytes = (encoding === 'structured' ? STRUCTURED_CODEC : encoding).encode(state)
       if (isBytes(bytes)) return bytes
       throw notBytes(bytes, 'the result of the codec')
@@ -74,12 +79,47 @@ export class StateFormat {
     }
   }
 
+  #encodeJson(state: object, mayUseScratch: boolean): Uint8Array {
+    const text = stringifyJson(state)
+    const isOwn = isOwnJson(state)
+    const body = bytesOf(isOwn ? text : text + dateMarksOf(state), mayUseScratch)
+    this.#ownJson = isOwn ? body : undefined
+    return body
+  }
+
+  /** Encodes a running state. Its foreign parts are replaced with copies. */
+  encodeLive(state: object, owner: string, mayUseScratch: boolean): Uint8Array {
+    const body = this.encode(state, owner, mayUseScratch)
+    if (body !== this.#ownJson) copyForeignParts(state)
+    return body
+  }
+
+  /** The content of a body: what it stores, without a schema or a codec. Undefined for a format of the application. */
+  parse(body: Uint8Array): unknown {
+    if (typeof this.#encoding === 'string') return decodeBody(body)
+    return this.allowsTrailer ? json.parse(body) : undefined
+  }
+
+  /** The reverse of `parse`. The content may be from a release with the other encoding. */
+  encodeContent(content: unknown, owner: string): Uint8Array {
+    if (typeof this.#encoding !== 'string') return Buffer.from(stringifyJson(content))
+    return this.#encoding === 'structured' || lostInJson(content) === undefined
+      ? this.encode(content as object, owner)
+      : STRUCTURED_CODEC.encode(content)
+  }
+
+  /** Applies the schema or the codec to a copy of a result of `parse`. */
+  loadContent(content: unknown, refuse: Refuse): NowOrLater<unknown> {
+    if (typeof this.#encoding === 'string') return this.validate(copyOf(content), refuse)
+    return this.decode(Buffer.from(stringifyJson(content)), refuse)
+  }
+
   /** Does not apply the schema. Both encodings are read, so that the option can change once state is stored. */
   decode(body: Uint8Array, refuse: Refuse): unknown {
     const encoding = this.#encoding
     try {
       if (typeof encoding !== 'string') return encoding.decode(new Uint8Array(body))
-      return body[0] === STRUCTURED_TAG ? STRUCTURED_CODEC.decode(body) : parseJson(body, 0, body.length)
+      return decodeBody(body)
     } catch (error) {
       throw refuse(decodingIssues(typeof encoding === 'string' ? encoding : encoding.name, error), error)
     }
@@ -93,7 +133,10 @@ export class StateFormat {
 
   /** Applies the schema. The result may contain the objects of its defaults. */
   validate(value: unknown, refuse: Refuse): NowOrLater<unknown> {
-    return this.#schema === undefined ? value : validate(this.#schema, value, refuse)
+    if (this.#schema === undefined) return value
+    return this.#encoding === 'json'
+      ? validateDates(this.#schema, value, refuse)
+      : validate(this.#schema, value, refuse)
   }
 
   /** True if `decode` alone restores this state. */
@@ -113,7 +156,8 @@ export class StateFormat {
     owner: string,
   ): NowOrLater<boolean> {
     const isJson = this.#encoding === 'json'
-    const loss = isJson ? lostInJson(state) : undefined
+    const loss = isJson && body !== this.#ownJson ? lostInJson(state) : undefined
+    if (loss?.value === INVALID_DATE) throw this.#lossError(loss, owner)
     const isPlain = isJson && loss === undefined
     if (isJson && this.#schema === undefined) {
       if (loss !== undefined) throw this.#lossError(loss, owner)
@@ -186,12 +230,25 @@ export class StateFormat {
       return invalidState(
         `the state of ${owner} has the field ${field}, which its ${shape} drops. ${NOT_SAVED}. Add the field to the ${shape}`,
       )
+    if (value === INVALID_DATE)
+      return invalidState(
+        `the state of ${owner} contains ${value}${field && ` in ${field}`}. ${NOT_SAVED}. Check the value from which the date was made`,
+      )
+    if (value === 'an instance of Date' && encoding === 'json')
+      return invalidState(
+        `the state of ${owner} contains a Date in ${field}, which its schema does not return as one. ${NOT_SAVED}. Declare the field as a date, as with z.date()`,
+      )
     const format = encoding === 'json' ? 'JSON' : `its ${shape === 'codec' ? shape : 'encoding'}`
     const remedy = encoding === 'json' ? "set encoding: 'structured'" : `a ${shape} that restores it`
     return invalidState(
       `the state of ${owner} contains ${value}${field && ` in ${field}`}, which ${format} does not preserve. ${NOT_SAVED}. Use plain data, or ${remedy}`,
     )
   }
+}
+
+export function decodeBody(body: Uint8Array): unknown {
+  if (body[0] === STRUCTURED_TAG) return STRUCTURED_CODEC.decode(body)
+  return reviveDates(parseJson(body, 0, body.length), body)
 }
 
 function bytesOf(text: string, mayUseScratch: boolean): Uint8Array {

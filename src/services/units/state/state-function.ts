@@ -3,45 +3,60 @@
  * result may be a constant, through which one entity's data would reach another.
  */
 import { isThenable } from '../../../messaging/bytes.js'
-import { needsAction } from '../../../options/default-logger.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import type { Logger } from '../../../options/types.js'
+import { DeclaredFields, sourceDigestOf, splitDigests } from './declared-fields.js'
+import type { Path } from './differences.js'
+import { lend } from './shared-objects.js'
 import { copyOf, type Fields, isObject } from './values.js'
 
-/** The live states of the declarations that have a function. */
-const used = new WeakSet<object>()
-
-export function markAsUsed(state: object): void {
-  used.add(state)
-}
-
 export class StateFunction {
-  #hasWarnedOfSharing = false
+  /** See `DeclaredFields`. They are those of the first result. */
+  objectPaths: readonly Path[] | undefined
+  readonly #source: string
+  readonly #sourceDigest: string
+  /** The digests that all results have had. They show a field that was added outside the function's own text. */
+  #common: readonly string[] | undefined
 
   constructor(
-    private readonly name: string,
     private readonly compute: (id: string) => unknown,
     private readonly logger: Logger,
-  ) {}
+  ) {
+    this.#source = String(compute)
+    this.#sourceDigest = sourceDigestOf(this.#source)
+  }
 
-  async call(id: string): Promise<object> {
+  async call(id: string): Promise<DeclaredFields> {
     const { compute } = this
     const returned = compute(id)
     // Safety: a function may reuse its result, so a synchronous one is copied before any other call.
     const result = checkState(isThenable(returned) ? await returned : returned)
-    const state = copyOf(result)
-    // An instance of a class cannot be copied.
-    if (state === result && used.has(result) && !Object.isFrozen(result)) this.#warnOfSharing()
-    return state
+    const fields = new DeclaredFields(copyOf(result), this.#source, result !== returned)
+    lend(result)
+    this.objectPaths ??= fields.objectPaths
+    const digests = new Set(splitDigests(fields.digests))
+    this.#common = (this.#common ?? [...digests]).filter((digest) => digests.has(digest))
+    return fields
   }
 
-  #warnOfSharing(): void {
-    if (this.#hasWarnedOfSharing) return
-    this.#hasWarnedOfSharing = true
-    needsAction(this.logger, 'SKEIN_SHARED_STATE', this.name).warn(
-      { unit: this.name },
-      `the state function of ${this.name} has returned a class instance that has already been a state. skein cannot copy it, so the data of one entity can reach another. Return a new instance each time`,
-    )
+  /** Calls the function for a stored state, unless the `declared` digests of its record cover every known field. */
+  async callAgain(
+    id: string,
+    owner: string,
+    declared: string | undefined,
+  ): Promise<DeclaredFields | undefined> {
+    const known = new Set(splitDigests(declared ?? ''))
+    const hasChanged = (this.#common ?? [this.#sourceDigest]).some((digest) => !known.has(digest))
+    if (declared !== undefined && hasChanged) return this.call(id)
+    if (declared !== undefined && this.#common !== undefined) return undefined
+    // Nothing shows that a field is missing, so the stored state must not depend on this call.
+    return this.call(id).catch((err) => {
+      this.logger.warn(
+        { unit: owner, err },
+        `the state function has failed, so ${owner} loads as it was stored`,
+      )
+      return undefined
+    })
   }
 }
 

@@ -15,6 +15,8 @@ interface Metadata {
   readonly alarmAtMs?: number | undefined
   /** Fields of the initial state that user code has removed. Undefined if the writer did not track them. */
   readonly deleted?: readonly string[] | undefined
+  /** The digests of the fields that the writer declared. See `declared-fields.ts`. */
+  readonly declared?: string | undefined
   /** The body is an untouched initial state, which was written only to outrank earlier owners (P1). */
   readonly isInitial?: boolean | undefined
 }
@@ -29,6 +31,7 @@ const METADATA = json.object<Metadata>({
   version: json.optional(json.count),
   alarmAtMs: json.optional(json.count),
   deleted: json.optional(json.list(json.text)),
+  declared: json.optional(json.text),
   isInitial: json.optional(json.flag),
 })
 
@@ -39,6 +42,11 @@ const TRAILER_END = Buffer.from('\r\t\r\n')
 const [NEWLINE, ZERO_BIT, ONE_BIT] = [0x0a, 0x20, 0x09]
 /** V8's encoding of `null`, at which the structured decoder stops. */
 const STRUCTURED_END = 0x30
+/** The digests precede the trailer, where 0.8.0 takes them for a part of the body. */
+const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
+const TRITS = [0x20, 0x09, 0x0d]
+const TRITS_PER_CHARACTER = 4
+const TRITS_PER_DIGEST = 4 * TRITS_PER_CHARACTER
 const NO_BYTES = new Uint8Array()
 const NONE_DELETED: Metadata = { deleted: [] }
 
@@ -48,21 +56,65 @@ export function needsHeader({ version, alarmAtMs }: Pick<StoredRecord, 'version'
 
 /** The result has its own buffer. */
 export function writeRecord(record: StoredRecord): Uint8Array {
-  const { body, deleted, isInitial } = record
+  const { body, deleted, declared, isInitial } = record
   if (needsHeader(record))
     return new Uint8Array(
       Buffer.concat([HEADER_START, json.encode(METADATA, record), Buffer.of(NEWLINE), body]),
     )
-  if (deleted === undefined && !isInitial) return new Uint8Array(body)
+  if (deleted === undefined && declared === undefined && !isInitial) return new Uint8Array(body)
   const metadata = deleted?.length || isInitial ? json.encode(METADATA, { deleted, isInitial }) : NO_BYTES
-  const bytes = new Uint8Array(body.length + 1 + 8 * metadata.length + TRAILER_END.length)
+  const digests = declared === undefined ? NO_BYTES : tritsOf(declared)
+  const digestBytes = digests.length + Math.sign(digests.length)
+  const bytes = new Uint8Array(body.length + digestBytes + 1 + 8 * metadata.length + TRAILER_END.length)
   bytes.set(body)
-  let at = body.length
+  bytes[body.length] = trailerStartOf(body)
+  bytes.set(digests, body.length + 1)
+  let at = body.length + digestBytes
   bytes[at++] = trailerStartOf(body)
   for (const byte of metadata)
     for (let bit = 0; bit < 8; bit += 1) bytes[at++] = (byte >> bit) & 1 ? ONE_BIT : ZERO_BIT
   bytes.set(TRAILER_END, at)
   return bytes
+}
+
+/** The same record, with its body as a view of `bytes`, which `writeRecord` has made of it. */
+export function writtenAs(record: StoredRecord, bytes: Uint8Array): StoredRecord {
+  const start = needsHeader(record) ? bytes.length - record.body.length : 0
+  return recordOf(bytes.subarray(start, start + record.body.length), record)
+}
+
+/** Speed: most records of a declaration have the same digests. */
+const encodedDigests = new Map<string, Uint8Array>()
+const ENCODED_DIGESTS_MAX = 64
+
+function tritsOf(digests: string): Uint8Array {
+  let trits = encodedDigests.get(digests)
+  if (trits !== undefined) return trits
+  trits = new Uint8Array(TRITS_PER_CHARACTER * digests.length)
+  for (let at = 0, rest = 0; at < trits.length; at += 1, rest = Math.floor(rest / 3)) {
+    if (at % TRITS_PER_CHARACTER === 0) rest = BASE64.indexOf(digests[at / TRITS_PER_CHARACTER]!)
+    trits[at] = TRITS[rest % 3]!
+  }
+  if (encodedDigests.size >= ENCODED_DIGESTS_MAX) encodedDigests.clear()
+  encodedDigests.set(digests, trits)
+  return trits
+}
+
+/** Splits off the digests at the end of `bytes`, if it has any. */
+function withDigests(bytes: Uint8Array, metadata: Metadata): StoredRecord {
+  let start = bytes.length
+  while (TRITS.includes(bytes[start - 1]!)) start -= 1
+  const count = bytes.length - start
+  if (count === 0 || count % TRITS_PER_DIGEST !== 0 || bytes[start - 1] !== trailerStartOf(bytes))
+    return recordOf(bytes, metadata)
+  const characters = Buffer.allocUnsafe(count / TRITS_PER_CHARACTER)
+  for (let index = 0; index < characters.length; index += 1) {
+    let value = 0
+    for (let trit = TRITS_PER_CHARACTER - 1; trit >= 0; trit -= 1)
+      value = 3 * value + TRITS.indexOf(bytes[start + TRITS_PER_CHARACTER * index + trit]!)
+    characters[index] = BASE64.charCodeAt(value % BASE64.length)
+  }
+  return recordOf(bytes.subarray(0, start - 1), { ...metadata, declared: characters.toString('latin1') })
 }
 
 /** Bytes without valid metadata are all body. The body is a view of `bytes`. */
@@ -84,7 +136,9 @@ function readHeader(bytes: Uint8Array): StoredRecord | undefined {
   if (!hasAt(bytes, 0, HEADER_START)) return undefined
   const end = bufferOf(bytes).indexOf(NEWLINE)
   const metadata = end < 0 ? undefined : json.decode(METADATA, bytes.subarray(HEADER_START.length, end))
-  return metadata && recordOf(bytes.subarray(end + 1), metadata)
+  if (metadata === undefined) return undefined
+  // When 0.8.0 changes only the alarm, it keeps the digests of a trailer in the body.
+  return (metadata.declared === undefined ? withDigests : recordOf)(bytes.subarray(end + 1), metadata)
 }
 
 function readTrailer(bytes: Uint8Array): StoredRecord | undefined {
@@ -94,7 +148,7 @@ function readTrailer(bytes: Uint8Array): StoredRecord | undefined {
   while (bytes[start - 1] === ZERO_BIT || bytes[start - 1] === ONE_BIT) start -= 1
   if (bytes[start - 1] !== trailerStartOf(bytes)) return undefined
   const metadata = start === end ? NONE_DELETED : json.decode(METADATA, packBits(bytes.subarray(start, end)))
-  return metadata && recordOf(bytes.subarray(0, start - 1), metadata)
+  return metadata && withDigests(bytes.subarray(0, start - 1), metadata)
 }
 
 function packBits(bits: Uint8Array): Uint8Array {
@@ -103,8 +157,11 @@ function packBits(bits: Uint8Array): Uint8Array {
   return bytes
 }
 
-function recordOf(body: Uint8Array, { version = 0, alarmAtMs, deleted, isInitial }: Metadata): StoredRecord {
-  return { body, version, alarmAtMs, deleted, isInitial }
+function recordOf(
+  body: Uint8Array,
+  { version = 0, alarmAtMs, deleted, declared, isInitial }: Metadata,
+): StoredRecord {
+  return { body, version, alarmAtMs, deleted, declared, isInitial }
 }
 
 function trailerStartOf(body: Uint8Array): number {

@@ -46,17 +46,27 @@ export function defineField(holder: object, key: string, value: unknown): boolea
   return Reflect.defineProperty(holder, key, { value, enumerable: true, writable: true, configurable: true })
 }
 
+/** Such as `Object`, `Array`, `Map` or `String`. */
+export function kindOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1)
+}
+
+/** False for an instance of a class that `copyOf` keeps as it is. */
+export function isCopied(value: object): boolean {
+  if (Array.isArray(value) || isPlainObject(value) || types.isTypedArray(value)) return true
+  return (types.isDate(value) || isCollection(value)) && value.constructor?.name === kindOf(value)
+}
+
 /** The copy of a map or set is empty. */
 function shallowCopyOf(value: object): object | undefined {
+  if (!isCopied(value)) return undefined
   if (Array.isArray(value)) return value.slice()
   if (Object.getPrototypeOf(value) === null) return Object.assign(Object.create(null), value)
   if (isPlainObject(value)) return { ...value }
   if (Buffer.isBuffer(value)) return Buffer.from(value)
   if (types.isTypedArray(value)) return value.slice()
-  const name = value.constructor?.name
-  if (name === 'Date' && types.isDate(value)) return new Date(value)
-  if (name === 'Map' && types.isMap(value)) return new Map()
-  return name === 'Set' && types.isSet(value) ? new Set() : undefined
+  if (types.isDate(value)) return new Date(value)
+  return types.isMap(value) ? new Map() : new Set()
 }
 
 /** Lists a value, and the keys and values below it. It enters each object once. */

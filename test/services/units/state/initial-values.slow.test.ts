@@ -191,20 +191,6 @@ describe('the result of a state function', () => {
     expect(await second.call(({ phone }) => phone)).toBe('')
   })
 
-  it.each([
-    ['one', 1, true],
-    ['no', 0, false],
-  ])('causes %s warning for a class instance', async (_, count, isConstant) => {
-    class Cart {
-      n = 0
-    }
-    const schema = jsonCodec({ validate: (fields) => Object.assign(new Cart(), fields) })
-    const constant = new Cart()
-    const { call, warnings } = await app({ state: () => (isConstant ? constant : new Cart()), schema })
-    for (const id of ['anna', 'ben', 'cleo']) await call(() => {}, id)
-    expect(warnings.filter((text) => text.includes('a new instance'))).toHaveLength(count)
-  })
-
   it('passes on no change of an object that another entity uses', async () => {
     const [scratch, team, live]: State[] = [{ id: '' }, { members: [] }, {}]
     const resultOf = (id: string) => {

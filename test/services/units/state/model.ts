@@ -115,7 +115,7 @@ export class Model {
 
   #written(stored: Stored, view: View): Stored {
     const { number, version } = this.release
-    const note = number === 2 ? (view.note ?? null) : stored.note === null ? null : undefined
+    const note = number === 2 ? (view.note ?? null) : stored.note
     return { ...stored, ...view, note, version }
   }
 }

@@ -12,6 +12,7 @@ const metadata = fc.record(
     version: fc.nat(1),
     alarmAtMs: fc.maxSafeNat(),
     deleted: fc.array(fc.string({ unit: 'binary' })),
+    declared: fc.base64String({ minLength: 4 }).map((text) => text.replaceAll('=', 'A')),
     isInitial: fc.constant(true),
   },
   { requiredKeys: ['version'] },

@@ -1,0 +1,244 @@
+/**
+ * Keeps the stored fields that a schema omits, such as those of a later release. Handlers never see them, and each
+ * write adds them again. They belong to their object, so they end when a handler removes it.
+ *
+ * This file compares *contents*: decoded bodies, to which no schema has been applied.
+ */
+import { inspect, isDeepStrictEqual, types } from 'node:util'
+import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
+import { differencesBetween, type Path } from './differences.js'
+import { invalidState, NOT_SAVED, refusal, type StateFormat } from './state-format.js'
+import type { StoredRecord } from './stored-record.js'
+import { defineField, type Fields, isObject, isPlainObject } from './values.js'
+
+/** Ends the matching of items with cycles. */
+const MATCH_DEPTH_MAX = 4
+
+/** What one object, map or list has lost. */
+interface Omission {
+  readonly fields: readonly (readonly [key: string, value: unknown])[]
+  /** By the name of a field, the key of a map, or the index of a visible item. */
+  readonly parts: ReadonlyMap<unknown, Omission>
+}
+
+export interface OmittedField {
+  readonly path: Path
+  readonly value: unknown
+  /** The fields that its object has gained at the load. */
+  readonly gained: Fields
+}
+
+/** Returns false for a field that need not be kept. */
+type Filter = (key: string, describe: () => OmittedField) => boolean
+
+/** The position and text of a list's item at the last capture. */
+interface Origin {
+  readonly index: number
+  readonly text: string
+}
+
+export function omittedBetween(full: unknown, visible: unknown): OmittedField[] {
+  const found: OmittedField[] = []
+  omissionOf(full, visible, (_, describe) => found.push(describe()) > 0)
+  return found
+}
+
+export class OmittedFields {
+  /** What to store after a successful `check`. */
+  fullBody: Uint8Array | undefined
+  #full: unknown
+  #omission: Omission | undefined
+  #visible: unknown
+  /** Finds the items that a handler has modified in place. */
+  readonly #origins = new WeakMap<object, Origin>()
+
+  /** `migrated` stands for the content of a record below `version`. The schema has converted the `consumed` fields. */
+  constructor(
+    private readonly format: StateFormat,
+    private readonly owner: string,
+    private readonly consumed: ReadonlySet<string>,
+    private readonly migrated?: { readonly content: unknown; readonly version: number },
+  ) {}
+
+  /** Call it whenever `value` equals its encoding `body`, and `record` is its stored form. */
+  follow(record: StoredRecord, body: Uint8Array, value: object): void {
+    const { format, migrated } = this
+    const isMigrated = migrated !== undefined && record.version < migrated.version
+    this.fullBody = undefined
+    this.#full = isMigrated ? migrated.content : format.parse(record.body)
+    this.#visible = format.parse(body)
+    this.#omission = omissionOf(this.#full, this.#visible, (key) => !this.consumed.has(key))
+    if (this.#omission !== undefined) this.#noteOrigins(this.#omission, this.#visible, value)
+  }
+
+  /** True if the record already has every value of the last capture. */
+  get isSubset(): boolean {
+    return differencesBetween(this.#visible, this.#full).every(({ before }) => before === undefined)
+  }
+
+  /** `StateFormat.check` for a change. It also throws or rejects if an omitted field would be lost. */
+  check(value: object, body: Uint8Array, replaces: Uint8Array): NowOrLater<boolean> {
+    const { format, owner } = this
+    if (this.#omission === undefined) return format.check(value, body, replaces, owner)
+    const content = format.parse(body)
+    this.#add(this.#omission, this.#visible, content, value, [])
+    const what = `the state of ${owner}, with the stored fields that its schema omits,`
+    const refuse = refusal(
+      what,
+      `${NOT_SAVED}. To drop those fields, raise version and delete them in migrate`,
+    )
+    return andThen(format.check(value, body, replaces, owner), (isPlain) =>
+      andThen(format.loadContent(content, refuse), () => {
+        this.fullBody = format.encodeContent(content, owner)
+        return isPlain
+      }),
+    )
+  }
+
+  #noteOrigins({ parts }: Omission, visible: unknown, live: unknown): void {
+    const [items, liveItems] = [itemsOf(visible), itemsOf(live)]
+    for (const [index, item] of liveItems?.entries() ?? [])
+      if (isObject(item)) this.#origins.set(item, { index, text: textOf(items?.[index]) })
+    for (const [key, part] of parts)
+      this.#noteOrigins(part, childOf(items ?? visible, key), childOf(liveItems ?? live, key))
+  }
+
+  /** Modifies `after`, which is the content of `live`. */
+  #add({ fields, parts }: Omission, before: unknown, after: unknown, live: unknown, path: Path): void {
+    const [earlier, items, liveItems] = [itemsOf(before), itemsOf(after), itemsOf(live)]
+    if (earlier !== undefined) {
+      if (items === undefined) return
+      for (const [index, from] of this.#match(earlier, items, liveItems, parts, path).entries()) {
+        const part = parts.get(from)
+        if (part) this.#add(part, earlier[from!], items[index], liveItems?.[index], [...path, `${index}`])
+      }
+      return
+    }
+    for (const [key, part] of parts)
+      this.#add(part, childOf(before, key), childOf(after, key), childOf(live, key), [...path, String(key)])
+    if (!isPlainObject(after)) return
+    for (const [key, value] of fields) if (childOf(after, key) === undefined) defineField(after, key, value)
+  }
+
+  /** The earlier index of each item, or undefined for a new one. */
+  #match(
+    earlier: unknown[],
+    items: unknown[],
+    live: unknown[] | undefined,
+    parts: Omission['parts'],
+    path: Path,
+  ) {
+    const unmatched = new Map(earlier.map((item, index) => [index, textOf(item)]))
+    const origins = items.map((_, at) => {
+      const origin = this.#origins.get(live?.[at] as object)
+      const isValid = origin !== undefined && unmatched.get(origin.index) === origin.text
+      return isValid && unmatched.delete(origin.index) ? origin.index : undefined
+    })
+    const byText = new Map<string, number[]>()
+    for (const [index, text] of [...unmatched].reverse())
+      byText.set(text, (byText.get(text) ?? []).concat(index))
+    for (const [at, item] of items.entries()) {
+      origins[at] ??= byText.get(textOf(item))?.pop()
+      unmatched.delete(origins[at]!)
+    }
+    // A new item in the place of a removed one may be its modified copy.
+    const [added, removed] = [
+      placesOf(origins.map((from) => from === undefined)),
+      placesOf(earlier.map((_, index) => unmatched.has(index))),
+    ]
+    const places = new Set(added.values())
+    for (const [index, place] of removed)
+      if (parts.has(index) && places.has(place))
+        throw this.#replaced([...path, `${index}`], parts.get(index)!)
+    return origins
+  }
+
+  #replaced(path: Path, omission: Omission): Error {
+    const nameOf = ({ fields, parts }: Omission): string => fields[0]?.[0] ?? nameOf([...parts.values()][0]!)
+    return invalidState(
+      `the state of ${this.owner} has a new item in place of ${path.join('.')}, whose stored field ${nameOf(omission)} the schema omits. ${NOT_SAVED}. Modify the item in place, add the field to the schema, or raise version and delete the field in migrate`,
+    )
+  }
+}
+
+/** For the index of each flagged item, the number of other items before it. */
+function placesOf(flags: readonly boolean[]): Map<number, number> {
+  const places = new Map<number, number>()
+  for (const [index, flag] of flags.entries()) if (flag) places.set(index, index - places.size)
+  return places
+}
+
+function omissionOf(
+  full: unknown,
+  visible: unknown,
+  keeps: Filter,
+  path: Path = [],
+  ancestors: readonly unknown[] = [],
+): Omission | undefined {
+  if (!isObject(full) || !isObject(visible) || ancestors.includes(full)) return undefined
+  const [fields, parts] = [[] as [string, unknown][], new Map<unknown, Omission>()]
+  const enter = (key: unknown, child: unknown, shown: unknown, ...steps: string[]) => {
+    const part = isObject(child) && omissionOf(child, shown, keeps, [...path, ...steps], [...ancestors, full])
+    if (part) parts.set(key, part)
+  }
+  const [items, shownItems] = [itemsOf(full), itemsOf(visible)]
+  if (items !== undefined && shownItems !== undefined)
+    for (const [index, from] of align(items, shownItems))
+      enter(index, items[from], shownItems[index], `${from}`)
+  else if (types.isMap(full) && types.isMap(visible))
+    for (const [at, [key, child]] of [...full].entries()) enter(key, child, visible.get(key), `${at}`, '1')
+  else if (isPlainObject(full) && isPlainObject(visible))
+    for (const [key, value] of Object.entries(full)) {
+      const shown = childOf(visible, key)
+      const describe = () => ({ path: [...path, key], value, gained: gainedBy(visible, full) })
+      if (shown !== undefined) enter(key, value, shown, key)
+      else if (value !== undefined && keeps(key, describe)) fields.push([key, value])
+    }
+  return fields.length + parts.size > 0 ? { fields, parts } : undefined
+}
+
+function gainedBy(visible: Fields, full: Fields): Fields {
+  return Object.fromEntries(Object.entries(visible).filter(([key]) => childOf(full, key) === undefined))
+}
+
+/** The index in `items` of each shown object. A schema may have sorted, filtered or normalized them. */
+function align(items: readonly unknown[], shown: readonly unknown[]): Map<number, number> {
+  const [pairs, free] = [new Map<number, number>(), new Set(items.keys())]
+  const pair = (index: number, from: number | undefined) =>
+    from !== undefined && free.delete(from) && pairs.set(index, from)
+  const open = () => [...shown.keys()].filter((index) => isObject(shown[index]) && !pairs.has(index))
+  const isSameLength = items.length === shown.length
+  if (isSameLength) for (const index of open()) if (agrees(items[index], shown[index])) pair(index, index)
+  for (const index of open())
+    for (const from of free) if (agrees(items[from], shown[index]) && pair(index, from)) break
+  const rest = [...free].filter((from) => isObject(items[from]))
+  if (isSameLength) for (const [at, index] of open().entries()) pair(index, rest[at])
+  return pairs
+}
+
+/** True if the fields that both have are equal. */
+function agrees(a: unknown, b: unknown, depth = 0): boolean {
+  if (!isObject(a) || !isObject(b)) return Object.is(a, b)
+  if (!(isPlainObject(a) || Array.isArray(a))) return !types.isDate(a) || isDeepStrictEqual(a, b)
+  return (
+    depth > MATCH_DEPTH_MAX ||
+    Object.keys(a).every((key) => b[key] === undefined || agrees(a[key], b[key], depth + 1))
+  )
+}
+
+function itemsOf(value: unknown): unknown[] | undefined {
+  return Array.isArray(value) ? value : types.isSet(value) ? [...value] : undefined
+}
+
+function childOf(value: unknown, key: unknown): unknown {
+  if (types.isMap(value)) return value.get(key)
+  return isObject(value) && Object.hasOwn(value, key as string) ? value[key as string] : undefined
+}
+
+function textOf(item: unknown): string {
+  try {
+    return JSON.stringify(item)
+  } catch {
+    return inspect(item, { depth: null, maxArrayLength: null, maxStringLength: null })
+  }
+}
