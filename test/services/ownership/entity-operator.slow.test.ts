@@ -54,6 +54,7 @@ test('an import under another shard count keeps the version, alarm and deleted f
     version: 2,
     alarmAtMs: expect.any(Number),
     deletedFields: ['coupon'],
+    declaredFields: expect.any(String),
   })
   ordersOn(await run.restart(host), 'copies', 5, fired)
   expect(await all(copy.export())).toEqual([original])
