@@ -25,7 +25,7 @@ export interface Summary {
   /** From the last process listening to all up everywhere. */
   formMs?: number
   /**
-   * The most file descriptors an agent holds beyond a bare node process with the same pipes; null without
+   * The most file descriptors an agent keeps open beyond a bare node process with the same pipes; null without
    * /proc.
    */
   fdsBeyondNode?: number | null

@@ -62,7 +62,7 @@ async function mustSeeAllUp(agent: DemoAgent, nodes: number): Promise<void> {
 }
 
 /** Returns the highest descriptor count of an agent, minus that of an idle Node.js process. */
-async function fdsBeyondNode(agents: readonly DemoAgent[]): Promise<number | null> {
+export async function fdsBeyondNode(agents: readonly DemoAgent[]): Promise<number | null> {
   if (!existsSync(`/proc/${process.pid}/fd`)) return null
   const bare = await bareNodeFds()
   return Math.max(...agents.map((agent) => countFds(agent.pid))) - bare

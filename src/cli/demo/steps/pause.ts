@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { wallClockMs } from '../../agent-lines.js'
 import { type DemoContext, WAIT } from '../context.js'
 import { emitted, MEMBERSHIP_CHANGES, must, mustNotHaveEmitted, SUSPICIONS, seenByAll } from '../observed.js'
-import { round } from './form.js'
+import { fdsBeyondNode, round } from './form.js'
 
 /** Checks for false positives in a healthy cluster. */
 export async function quiet(ctx: DemoContext): Promise<void> {
@@ -16,6 +16,9 @@ export async function quiet(ctx: DemoContext): Promise<void> {
   const suspicionEvents = fleet.alive.flatMap((agent) => emitted(agent, SUSPICIONS, sinceMs)).length
   summary.quiet = { ms: quietMs, suspicionEvents }
   mustNotHaveEmitted(fleet.alive, SUSPICIONS, sinceMs, 'no member should be suspected')
+  // Right after a join, a lane that moves to a Unix socket has two descriptors for a moment.
+  const fds = await fdsBeyondNode(fleet.alive)
+  if (fds !== null) summary.fdsBeyondNode = Math.min(fds, summary.fdsBeyondNode ?? fds)
   report.passed('no false positives', { quiet: summary.quiet })
 }
 
