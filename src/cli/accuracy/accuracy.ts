@@ -62,6 +62,15 @@ export async function accuracy(
     isQuick: origin.isQuick,
     isIncomplete: errors.length > 0,
   })
+  // The files come first, because the process ends if a reader such as `head` closes its output.
+  if (csv !== undefined && results.length > 0) writeFileSync(csv, resultsCsv(results.map(withOrigin)))
+  if (report !== undefined) {
+    const command = ['skein', ...process.argv.slice(2)].join(' ')
+    const tookMs = Date.now() - startedAt.getTime()
+    const run = { command, startedAt: startedAt.toISOString(), tookMs, machine }
+    const notes = [...errors, ...notesOf(results)]
+    writeFileSync(report, accuracyReport({ results, conclusion, run: { ...run, notes } }))
+  }
   if (json) {
     if (last !== undefined) printJson(last, conclusion)
     const advice = recommendations.flatMap((one) => [
@@ -70,18 +79,8 @@ export async function accuracy(
     ])
     for (const note of [...timingNotes(results), ...advice]) console.error(note)
   } else if (conclusion !== undefined) for (const line of textOf(conclusion, measured, details)) print(line)
-  if (csv !== undefined && results.length > 0) {
-    writeFileSync(csv, resultsCsv(results.map(withOrigin)))
-    console.error(`Wrote the results to ${csv}`)
-  }
-  if (report !== undefined) {
-    const command = ['skein', ...process.argv.slice(2)].join(' ')
-    const tookMs = Date.now() - startedAt.getTime()
-    const run = { command, startedAt: startedAt.toISOString(), tookMs, machine }
-    const notes = [...errors, ...notesOf(results)]
-    writeFileSync(report, accuracyReport({ results, conclusion, run: { ...run, notes } }))
-    console.error(`Wrote the report to ${report}`)
-  }
+  if (csv !== undefined && results.length > 0) console.error(`Wrote the results to ${csv}`)
+  if (report !== undefined) console.error(`Wrote the report to ${report}`)
   return exit
 }
 

@@ -18,7 +18,7 @@ import {
   valueText,
   wholeText,
 } from '../../lab/load/verdicts/format.js'
-import { happeningsOf } from '../../lab/load/verdicts/story.js'
+import { faultOf, happeningsOf } from '../../lab/load/verdicts/story.js'
 import { timeCards } from '../../lab/load/verdicts/time-cards.js'
 import { flowText } from '../../lab/load/work/flows.js'
 import { timeText } from '../../page/format.js'
@@ -113,7 +113,7 @@ function consequenceLines(result: LoadResult, paint: Paint): string[] {
     : 'no calls were affected'
   return [
     ...faultLines(result),
-    ...(downed.length === 0 ? [] : [paint('red', downedText(downed))]),
+    ...(downed.length === 0 ? [] : [paint('red', downedText(downed, faultOf(result)?.fromMs))]),
     ...largest.map(
       ({ by, strategy, decision, why }) => `${strategy} on ${by}: ${decision}${why === '' ? '' : `: ${why}`}`,
     ),

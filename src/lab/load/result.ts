@@ -229,12 +229,24 @@ export type FaultKind =
   | 'closed'
 
 export interface TimelineEvent {
-  /** `suspected` is a false positive. `failed` and `late` describe calls, and `failed` includes lost ones. */
-  readonly kind: FaultKind | 'detected' | 'suspected' | 'downed' | 'moved' | 'failed' | 'late' | 'joined'
+  /**
+   * `suspected` is a false positive. Units are `moved` from a node that the scenario hit, and `rebalanced` from
+   * any other. `failed` and `late` describe calls, and `failed` includes lost ones.
+   */
+  readonly kind:
+    | FaultKind
+    | 'detected'
+    | 'suspected'
+    | 'downed'
+    | 'moved'
+    | 'rebalanced'
+    | 'failed'
+    | 'late'
+    | 'joined'
   /** The first and the last occurrence. */
   readonly fromMs: number
   readonly untilMs: number
-  /** The ids of the nodes that it concerns. For `moved`, those are the new owners. */
+  /** The ids of the nodes that it concerns. For units, those are the new owners. */
   readonly nodes: readonly string[]
   /** The number of moves or calls, and otherwise 0. */
   readonly count: number

@@ -35,6 +35,11 @@ function crash(line: Partial<LoadLine> = {}, hasMoved = true): LoadResult {
   })
   if (hasMoved) journal.happened({ type: 'unitStarted', unit: 'u', fence: 2, atMs: 66_100, ...other })
   journal.happened({ type: 'joined', atMs: 68_100, nodeId: 'node-2', uid: 'c' })
+  if (hasMoved) {
+    // The unit returns to the restarted node, which is no part of the failover.
+    journal.happened({ type: 'unitStopped', unit: 'u', atMs: 68_500, ...other })
+    journal.happened({ type: 'unitStarted', unit: 'u', fence: 3, atMs: 68_600, nodeId: 'node-2', uid: 'c' })
+  }
   ledger.add(journal.take())
   const consequences = ledger.close({ beforeMs: undefined, fromMs: 60_000, toMs: 69_000, endMs: 70_100 })
   return result({ scenario: 'crash:1', ...line }, consequences)

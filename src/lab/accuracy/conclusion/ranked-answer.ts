@@ -47,7 +47,7 @@ export function rankedAnswer(contests: readonly Contest[], framing: Framing): An
       firstText(best, `${names.length} ${noun}s`, framing),
       `${measure}, ${recordText(contests, first, noun)}.`,
       ...(own === undefined ? [] : [ownText(contests, own, owns.length)]),
-      ...costText(example, named),
+      ...(framing.isMain ? costText(example, named) : []),
       certaintyText(SIGNIFICANCE, framing),
     ],
     tables: [
@@ -94,11 +94,16 @@ function ownText(contests: readonly Contest[], own: string, count: number): stri
   return `${standing}: "${ahead[0]}" beats it in ${better} of ${casesText(contests)}, and loses in ${worse}.`
 }
 
-/** Prefers a case that has detection times for `named`, and in which `subject` differs from another. */
+/**
+ * Prefers a case that has detection times for `named`, and is typical of `subject`: it is beaten there only if it
+ * is behind another overall.
+ */
 function exampleAmong(contests: readonly Contest[], subject: string, named: readonly string[]): Contest {
+  const isBehind = aheadOf(contests, subject).length > 0
+  const isBeaten = ({ beatenBy }: Contest): boolean => (beatenBy.get(subject)?.length ?? 0) > 0
   const scoreOf = (contest: Contest): number =>
     4 * Number(hasTimes(contest.panel, named)) +
-    2 * Number(named.some((other) => beats(contest, other, subject))) +
+    2 * Number(isBeaten(contest) === isBehind) +
     Number(beatsAny(contest, subject))
   const scores = contests.map(scoreOf)
   return contests[scores.indexOf(Math.max(...scores))]!

@@ -59,7 +59,8 @@ export function impactText(...phases: readonly CallFigures[]): string {
     .join(', ')
 }
 
-export function downedText(downed: readonly Downed[]): string {
+/** Times count from `originMs` of the scenario. */
+export function downedText(downed: readonly Downed[], originMs = 0): string {
   const by = new Set(downed.flatMap((member) => member.by))
   const deciders = [...by].filter((nodeId) => nodeId !== 'itself')
   const ownPart = by.has('itself') ? [downed.length === 1 ? 'itself' : 'themselves'] : []
@@ -69,9 +70,11 @@ export function downedText(downed: readonly Downed[]): string {
   const away = backMs.filter(Number.isNaN).length
   return [
     `${namesText(downed.map(({ nodeId }) => nodeId))} downed${whom === '' ? '' : ` by ${whom}`}`,
-    ` after ${timeText(Math.min(...downed.map(({ afterMs }) => afterMs)))}`,
+    ` after ${timeText(Math.min(...downed.map(({ afterMs }) => afterMs)) - originMs)}`,
     `; ${running} still running at the time`,
-    away > 0 ? `, ${away} did not rejoin` : `, all rejoined after ${timeText(Math.max(...backMs))}`,
+    away > 0
+      ? `, ${away} did not rejoin`
+      : `, all rejoined after ${timeText(Math.max(...backMs) - originMs)}`,
   ].join('')
 }
 

@@ -92,7 +92,7 @@ export function happeningsOf(result: LoadResult): Happening[] {
         'converged',
         timeline.timedFromMs,
         lastMs,
-        'all nodes agreed on the members within',
+        `all nodes ${fault === undefined ? '' : 'then '}agreed on the members within`,
         'the nodes did not agree on the members',
       ),
     )
@@ -113,7 +113,7 @@ export function storyOf(result: LoadResult, name: string): string | undefined {
     rows.find(({ kind }) => kind === 'fault') ??
     rows.find(({ kind }) => ['failed', 'suspected', 'downed'].includes(kind))
   if (first === undefined && result.line.ok) return undefined
-  const clauses = rows.filter(({ kind }) => kind !== 'late').map(({ text }) => text)
+  const clauses = rows.filter(({ kind }) => kind !== 'late' && kind !== 'rebalanced').map(({ text }) => text)
   if (result.users !== undefined && !rows.some(({ kind }) => kind === 'failed'))
     clauses.push('no call failed')
   if (result.isTimedOut === true) clauses.push('the step timed out')
@@ -146,6 +146,8 @@ function clauseOf(
       return `${theyWere} downed ${after(fromMs)}`
     case 'moved':
       return `${counted(count, 'unit')} moved to ${counted(event.nodes.length, 'node')}${count === 1 ? '' : ', the last'} ${after(untilMs)}`
+    case 'rebalanced':
+      return `${counted(count, 'unit was', 'units were')} rebalanced`
     case 'failed':
       return `${counted(count, 'call failed or was', 'calls failed or were')} lost`
     case 'late':

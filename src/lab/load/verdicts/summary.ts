@@ -18,7 +18,7 @@ import {
 } from './format.js'
 import { headlineOf } from './headline.js'
 import { saturationText } from './real-machines.js'
-import { storyOf } from './story.js'
+import { faultOf, storyOf } from './story.js'
 import { timeCards } from './time-cards.js'
 
 /** Lines per summary card. The report's tables have the rest. */
@@ -113,7 +113,9 @@ function falsePositivesCard(results: readonly LoadResult[], nameOf: NameOf): Ans
     const names = result.suspected.map(({ nodeId }) => nodeId)
     return [
       ...(names.length === 0 ? [] : [`${nameOf(result)}: ${namesText(names)} falsely reported unreachable`]),
-      ...(result.downed.length === 0 ? [] : [`${nameOf(result)}: ${downedText(result.downed)}`]),
+      ...(result.downed.length === 0
+        ? []
+        : [`${nameOf(result)}: ${downedText(result.downed, faultOf(result)?.fromMs)}`]),
     ]
   })
   return {

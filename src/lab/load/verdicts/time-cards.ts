@@ -24,8 +24,9 @@ export function timeCards(results: readonly LoadResult[], nameOf: NameOf): Answe
     return [{ name: nameOf(result), ...time, boundMs: result.timeline.bounds?.detectionMs }]
   })
   const failovers = results.flatMap((result): Timed[] => {
-    const { ownerlessMs: ms = 0, ownersStopped = 0, withoutOwner = 0 } = result.units ?? {}
-    if (faultOf(result) === undefined || (ownersStopped === 0 && ms === 0)) return []
+    const { ownerlessMs: ms = 0, withoutOwner = 0 } = result.units ?? {}
+    const hasMoved = result.timeline.events.some(({ kind }) => kind === 'moved')
+    if (faultOf(result) === undefined || (!hasMoved && withoutOwner === 0)) return []
     const time =
       withoutOwner > 0
         ? { ms: Number.POSITIVE_INFINITY, text: `Unfinished after ${timeText(ms)}` }
@@ -37,7 +38,7 @@ export function timeCards(results: readonly LoadResult[], nameOf: NameOf): Answe
       'Detection time',
       detections,
       'Until every node knew of the failure.',
-      "The bound is the nodes' longest heartbeat timeout.",
+      "The bound is the nodes' longest heartbeat timeout, without the time to spread the news.",
     ),
     ...cardOf(
       'Failover time',

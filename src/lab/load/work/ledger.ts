@@ -53,8 +53,8 @@ export class Ledger {
   close(spans: Spans): Consequences {
     const { fromMs, toMs, endMs } = spans
     const users = this.calls.figures(spans)
-    const units = unitFigures([...this.events, ...this.signals], fromMs, endMs, (to, sinceMs, atMs) =>
-      this.timeline.note('moved', [to], sinceMs, atMs, 1),
+    const units = unitFigures([...this.events, ...this.signals], fromMs, endMs, (from, to, sinceMs, atMs) =>
+      this.timeline.note(this.timeline.hasHit(from) ? 'moved' : 'rebalanced', [to], sinceMs, atMs, 1),
     )
     const { downed, decisions } = downingsSince(this.events, fromMs)
     const timeline = this.closeTimeline(spans, downed)

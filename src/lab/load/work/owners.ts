@@ -22,11 +22,11 @@ interface UnitState {
   /** The highest fencing token so far. */
   fence: number
   /** The incarnation that started it last. */
-  last: Uid
+  last: { readonly uid: Uid; readonly nodeId: string }
 }
 
-/** A unit has started on `nodeId` at `atMs`, after it lost another owner at `sinceMs`. */
-type OnMove = (nodeId: string, sinceMs: number, atMs: number) => void
+/** A unit has started on the node `to` at `atMs`. The node `from` ran it until `sinceMs`. */
+type OnMove = (from: string, to: string, sinceMs: number, atMs: number) => void
 
 /**
  * Computes ownership statistics from `fromMs` to `toMs`, given the test's whole `history` in any order.
@@ -106,17 +106,22 @@ class OwnerCount {
       owners: 0,
       sinceMs: atMs,
       fence: -1,
-      last: uid,
+      last: { uid, nodeId },
     }
     this.units.set(name, unit)
     this.unitsOf.set(uid, held.add(unit))
     if (atMs >= this.fromMs) {
       this.sums.starts += 1
       if (fence <= unit.fence) this.sums.fencesFallen += 1
-      if (uid !== unit.last)
-        this.onMove(nodeId, unit.owners === 0 ? Math.max(unit.sinceMs, this.fromMs) : atMs, atMs)
+      if (uid !== unit.last.uid)
+        this.onMove(
+          unit.last.nodeId,
+          nodeId,
+          unit.owners === 0 ? Math.max(unit.sinceMs, this.fromMs) : atMs,
+          atMs,
+        )
     }
-    unit.last = uid
+    unit.last = { uid, nodeId }
     unit.fence = Math.max(unit.fence, fence)
     unit.holders.add(uid)
     this.recount(unit, atMs)

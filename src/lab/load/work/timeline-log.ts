@@ -26,6 +26,13 @@ export class TimelineLog {
     for (const nodeId of nodes) entry.nodes.add(nodeId)
   }
 
+  /** True if the scenario has disturbed this node, or others have suspected it. */
+  hasHit(nodeId: string): boolean {
+    return [...this.entries].some(
+      ([kind, { nodes }]) => kind !== 'moved' && kind !== 'rebalanced' && nodes.has(nodeId),
+    )
+  }
+
   /** Ends the scenario that started at `startMs`. */
   close(startMs: number, endMs: number, callsFromMs: number): Timeline {
     this.testStartMs ??= startMs

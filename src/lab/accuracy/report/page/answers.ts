@@ -3,7 +3,7 @@ import { element } from '../../../../page/element.js'
 import { plainTable } from '../../../report/page/sortable-table.js'
 import type { Answer } from '../../conclusion/answer.js'
 
-const OPEN_ROWS_MAX = 14
+const OPEN_ROWS_MAX = 8
 
 export function answerText(answer: Answer): HTMLElement[] {
   return [element('p', { class: 'muted question' }, answer.question), ...sentencesOf(answer)]
