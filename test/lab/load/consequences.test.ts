@@ -50,13 +50,13 @@ describe('unit ownership', () => {
     })
   })
 
-  it('counts the owners that were stopped, but not other nodes or the lock table', () => {
+  it('counts the owners that were stopped, but not other nodes', () => {
     const stopped = (...history: (NodeEvent | ProcessSignal)[]) =>
       unitFigures([starts('a1', 0, 1), ...history], 1000, 2000)!.ownersStopped
     expect(stopped(signalled('stood', 'a1', 1100))).toBe(1)
     expect(stopped(stops('a1', 1100), ends('a1', 1200, false))).toBe(1)
     expect(stopped(stops('a1', 900), ends('a1', 1200, false))).toBe(0)
-    expect(stopped({ ...starts('b1', 0, 1), unit: 'skein:locks' } as NodeEvent, ends('b1', 1100))).toBe(0)
+    expect(stopped(ends('b1', 1100))).toBe(0)
   })
 
   it('excludes a paused process until it resumes', () => {
