@@ -157,7 +157,8 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of the calls of {{ $labels.type }} from {{ $labels.skein_node }} time out or are refused'
           runbook: >-
-            The label `code` of skein_call_errors_total gives the cause. Without a cluster,
+            These calls have failed after all their retries. The label `code` of skein_call_errors_total gives
+            the cause, and the dashboard quotes the error if most calls fail. Without a cluster,
             skein_instance_call_errors_total and skein_instance_call_duration_seconds show which instance fails
             or is slow, and the caller's log says why it cannot connect.
 

@@ -26,6 +26,7 @@ import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import { logEvent } from '../messaging/log/log-event.js'
 import type { Peer, RequestOptions, Sender } from '../messaging/messaging.js'
 import { type AnyTopic, Messenger } from '../messaging/messenger.js'
+import { UNMEASURED } from '../messaging/metering/call-meter.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { StallReach } from '../messaging/peers/stalled-lanes.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
@@ -65,6 +66,7 @@ import type { ClientEvent, ClusterClient } from './client.js'
 import { ContactLinks } from './contact-links.js'
 import { Follower } from './follower.js'
 import { CLIENT_LIMITS } from './limits.js'
+import { OBSERVED_CLIENT, type ObservedClient } from './observed-client.js'
 import { isInUse, PauseRecovery } from './pause-recovery.js'
 import { ShardRouter } from './shard-router.js'
 
@@ -189,6 +191,17 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     )
   }
 
+  get [OBSERVED_CLIENT](): ObservedClient {
+    const { cluster: name, nodeId } = this.#parts.identity
+    return {
+      name,
+      nodeId,
+      isReady: () => this.#closing === undefined && this.contact !== undefined,
+      calls: () => ({ types: this.topics.meter.counts(), avoided: this.#routing.pools.avoided() }),
+      measureCalls: () => this.topics.meter.start(this.#environment.clock),
+    }
+  }
+
   get members(): readonly Member[] {
     return this.#state.members
   }
@@ -222,14 +235,14 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     await this.until((members) => members.length > 0)
   }
 
-  override request<Out>(
+  override [UNMEASURED]<Out>(
     to: NodeReference,
     topic: AnyTopic,
     value?: unknown,
     options?: RequestOptions,
   ): Promise<Out> {
     return this.#recovery.request(
-      (...call) => super.request(to, ...call),
+      (...call) => super[UNMEASURED](to, ...call),
       topic,
       value,
       options,

@@ -14,6 +14,7 @@ import { callTimeout } from '../messaging/check-options.js'
 import { askTyped } from '../messaging/codecs/message-type.js'
 import type { RequestOptions } from '../messaging/messaging.js'
 import type { AnyTopic } from '../messaging/messenger.js'
+import { UNMEASURED } from '../messaging/metering/call-meter.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { type CallDefaults, resolveCall } from '../messaging/requests/parent.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
@@ -121,12 +122,15 @@ export class PauseRecovery {
     })
   }
 
-  /** Adds the retry to the `request` method of a router or peer. */
-  protect<T extends { request: unknown }>(sender: T): T {
-    const send = (sender.request as SendRequest).bind(sender)
-    const request = (topic: AnyTopic, value: unknown, options?: RequestOptions) =>
-      this.request(send, topic, value, options, 'role' in sender)
-    return Object.assign(sender, { request })
+  /** Adds the retry to the requests of a router or peer. The meter sees both attempts as one call. */
+  protect<T extends object>(sender: T): T {
+    const send = Reflect.get(sender, UNMEASURED) as (...call: unknown[]) => Promise<unknown>
+    const own: SendRequest = send.bind(sender)
+    const value = (topic: AnyTopic, given: unknown, options?: RequestOptions, framework?: unknown) =>
+      framework === undefined
+        ? this.request(own, topic, given, options, 'role' in sender)
+        : send.call(sender, topic, given, options, framework)
+    return Object.defineProperty(sender, UNMEASURED, { value })
   }
 
   async #wait(refreshed: Promise<void>, untilMs: number, signal: AbortSignal | undefined): Promise<void> {

@@ -2,8 +2,10 @@
  * Sends a client's messages straight to the owners of the shards of one name. It caches their locations, and
  * asks the client's contact for new ones when a proxy opens and while messages wait.
  */
+
 import { textOf } from '../messaging/failures.js'
 import type { DeadLetter } from '../messaging/messaging.js'
+import { type CallMeter, METER } from '../messaging/metering/call-meter.js'
 import type { Logger } from '../options/types.js'
 import type { DirectoryRecord } from '../services/directory/directory.js'
 import type { Hindrance } from '../services/units/delivery/errors.js'
@@ -25,7 +27,7 @@ export class ShardRouter {
 
   constructor(
     private readonly name: string,
-    private readonly client: ClusterClient,
+    private readonly client: ClusterClient & { readonly [METER]?: CallMeter },
     private readonly clock: ShellClock,
     private readonly logger: Logger,
     publish: (letter: DeadLetter) => void,
@@ -39,7 +41,7 @@ export class ShardRouter {
         else if (type === 'memberJoined') client.on('membersChanged', listener)
       },
     }
-    const runtime = { cluster, clock, logger, publish }
+    const runtime = { cluster, clock, logger, publish, meter: client[METER]! }
     this.post = new UnitMessages(runtime, this, this.hindrance)
   }
 

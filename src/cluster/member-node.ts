@@ -35,6 +35,7 @@ import { DeathWatches, type DeathWatchHandle, type WatchOptions } from './death-
 import type { DetectionReport } from './detection/report.js'
 import type { AuthorityFacts } from './diagnostics/authority-facts.js'
 import { assignCounters } from './diagnostics/counter-sums.js'
+import type { EntityLoad } from './diagnostics/entity-load.js'
 import { type ClusterExplanation, explanationOf } from './diagnostics/explanation.js'
 import { type Health, HealthWatch } from './diagnostics/health.js'
 import { HeartbeatRecorder } from './diagnostics/heartbeat-recorder.js'
@@ -82,6 +83,7 @@ export class MemberNode extends NodeEvents implements Membership {
     calls: () => this.#messaging.callReport(this.#parts.clock.nowMs(), this.#supervisor.services.avoided()),
     measureCalls: () => this.#messaging.meter.start(this.#parts.clock),
     entities: (name) => this.entityOperator(name),
+    entityLoads: () => this.entityLoads(),
     whatIf: () => decideAll(this.#incarnation.machine.downingObservation(), this.#options.downing),
     recordBeats: (listener) => {
       this.refuseIfEnded()
@@ -250,6 +252,10 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   protected unitFaults(): readonly UnitFault[] {
+    return []
+  }
+
+  protected entityLoads(): readonly EntityLoad[] {
     return []
   }
 

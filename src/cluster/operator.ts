@@ -4,6 +4,7 @@ import type { WhatIf } from '../core/downing/decide-all.js'
 import type { Troubles } from '../core/view/troubles.js'
 import type { AuthorityFacts } from './diagnostics/authority-facts.js'
 import type { CallReport } from './diagnostics/call-report.js'
+import type { EntityLoad } from './diagnostics/entity-load.js'
 import type { BeatListener } from './diagnostics/heartbeat-recorder.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
 import type { UnitFault } from './diagnostics/unit-faults.js'
@@ -35,6 +36,8 @@ export interface Operator {
    * Throws `ERR_SKEIN_INVALID_OPTION` for an unknown name, or `_CLOSED`.
    */
   entities(name: string): EntityOperator
+  /** Returns the number of this node's entities, and the depth of their mailboxes, for each sharded name. */
+  entityLoads(): readonly EntityLoad[]
   /** A dry run of every downing strategy on the current view. The configured strategy comes first. */
   whatIf(): readonly WhatIf[]
   /**

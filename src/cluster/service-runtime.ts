@@ -5,7 +5,6 @@ import type { Uid } from '../core/model/address.js'
 import type { Affiliation, ClusterState, Member, ReportedDate } from '../core/model/model.js'
 import type { SizeThresholds } from '../core/model/size-thresholds.js'
 import type { Payload } from '../messaging/bytes.js'
-import type { CallMeter } from '../messaging/call-meter.js'
 import type { FlowControl } from '../messaging/flow/flow-control.js'
 import type {
   Handler,
@@ -16,6 +15,7 @@ import type {
   StreamHandler,
   StreamOptions,
 } from '../messaging/messaging.js'
+import type { CallMeter } from '../messaging/metering/call-meter.js'
 import type { Reach } from '../messaging/peers/local-reachability.js'
 import type { ListenOptions } from '../messaging/registration.js'
 import type { RouterPorts } from '../messaging/routing/ports.js'

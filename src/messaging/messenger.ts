@@ -33,6 +33,8 @@ import type {
   StreamHandler,
   StreamOptions,
 } from './messaging.js'
+import { type CallMeter, METER, UNMEASURED } from './metering/call-meter.js'
+import { CALL_TRACERS } from './metering/outgoing-call.js'
 import type { PeerLink } from './peers/peer-link.js'
 import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
 import { resolveCall } from './requests/parent.js'
@@ -63,6 +65,10 @@ export abstract class Messenger<To> implements Messaging<To> {
     return this.#topics.options.messageBytesMax
   }
 
+  get [METER](): CallMeter {
+    return this.#topics.meter
+  }
+
   protected get topics(): TopicTable {
     return this.#topics
   }
@@ -75,6 +81,12 @@ export abstract class Messenger<To> implements Messaging<To> {
   }
 
   request<Out>(to: To, topic: AnyTopic, value?: unknown, options?: RequestOptions): Promise<Out> {
+    const { meter } = this.#topics
+    if (!meter.isOn && CALL_TRACERS.size === 0) return this[UNMEASURED](to, topic, value, options)
+    return meter.request(topic, this[UNMEASURED].bind(this, to, topic, value, options)) as Promise<Out>
+  }
+
+  [UNMEASURED]<Out>(to: To, topic: AnyTopic, value?: unknown, options?: RequestOptions): Promise<Out> {
     try {
       const type = typeof topic === 'string' ? undefined : typeOf(topic)
       if (type?.timeoutMs !== undefined || (options !== undefined && !hasOnlyTimeout(options)))
@@ -93,10 +105,12 @@ export abstract class Messenger<To> implements Messaging<To> {
   }
 
   stream<Stream>(to: To, topic: StreamTopic, source?: unknown, options?: StreamOptions): Stream {
-    if (options !== undefined) checkStream(options, topic)
-    return openStream(topic, source, options, this[MESSAGE_BYTES_MAX], (name, chunks, own) =>
-      this.#linkFor(to, name, true).stream(name, chunks, own),
-    )
+    return this[METER].stream(topic, (onEnded) => {
+      if (options !== undefined) checkStream(options, topic)
+      return openStream(topic, source, options, this[MESSAGE_BYTES_MAX], (name, chunks, own) =>
+        this.#linkFor(to, name, true).stream(name, chunks, { ...own, onEnded }),
+      )
+    })
   }
 
   peer(to: To, extra?: unknown): Peer {
@@ -148,6 +162,7 @@ export abstract class Messenger<To> implements Messaging<To> {
     try {
       return isSystemTopic(topic) ? this.#resolveSystem(to, isStream) : this.#resolve(to)
     } catch (error) {
+      this[METER].suspect('out', topic, error)
       throw about(error, undefined, topic, false)
     }
   }
@@ -177,6 +192,12 @@ class NamedPeer<To> implements Peer {
   }
 
   request<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
+    const { meter } = this.#link.endpoint.topics
+    if (!meter.isOn && CALL_TRACERS.size === 0) return this[UNMEASURED](topic, value, options)
+    return meter.request(topic, this[UNMEASURED].bind(this, topic, value, options)) as Promise<Out>
+  }
+
+  [UNMEASURED]<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
     try {
       const type = typeof topic === 'string' ? undefined : typeOf(topic)
       if (type?.timeoutMs !== undefined || (options !== undefined && !hasOnlyTimeout(options)))
@@ -195,14 +216,13 @@ class NamedPeer<To> implements Peer {
   }
 
   stream<Stream>(topic: StreamTopic, source?: unknown, options?: StreamOptions): Stream {
-    if (options !== undefined) checkStream(options, topic)
-    return openStream(
-      topic,
-      source,
-      options,
-      this.#link.endpoint.options.messageBytesMax,
-      (name, chunks, own) => this.#current(name).stream(name, chunks, own),
-    )
+    const { endpoint } = this.#link
+    return endpoint.topics.meter.stream(topic, (onEnded) => {
+      if (options !== undefined) checkStream(options, topic)
+      return openStream(topic, source, options, endpoint.options.messageBytesMax, (name, chunks, own) =>
+        this.#current(name).stream(name, chunks, { ...own, onEnded }),
+      )
+    })
   }
 
   get writableNeedDrain(): boolean {
@@ -223,6 +243,7 @@ class NamedPeer<To> implements Peer {
       if (!this.#isCurrent(this.#link)) this.#link = this.#resolve(this.#to)
       return this.#link
     } catch (error) {
+      this.#link.endpoint.topics.meter.suspect('out', topic, error)
       throw about(error, this.#link.sender, topic, false)
     }
   }

@@ -6,6 +6,7 @@
 
 import type { AuthorityFacts } from '../cluster/diagnostics/authority-facts.js'
 import { assignCounters } from '../cluster/diagnostics/counter-sums.js'
+import type { EntityLoad } from '../cluster/diagnostics/entity-load.js'
 import type { ClusterExplanation } from '../cluster/diagnostics/explanation.js'
 import type { Gauges } from '../cluster/diagnostics/os-resources.js'
 import type { Ownership, OwnershipOptions } from '../cluster/diagnostics/ownership.js'
@@ -449,6 +450,10 @@ export class SkeinNode extends MemberNode implements Cluster {
     return this.#waits.faults()
   }
 
+  protected override entityLoads(): readonly EntityLoad[] {
+    return this.#services.units.loads.list()
+  }
+
   protected override workWaits(): WorkWaits {
     return this.#waits.list()
   }
@@ -505,11 +510,13 @@ export class SkeinNode extends MemberNode implements Cluster {
     const shortages = this.#shortages?.facts() ?? []
     const authority = this.#services.authority.facts()
     const [waits, faults, badDisks] = [this.#waits.list(), this.#waits.faults(), this.#waits.badDisks()]
+    const failingCalls = this.#waits.failingCalls()
     return {
       ...explanation,
       ...(authority && { authority }),
       ...(waits.listed.length > 0 && { waits }),
       ...(faults.length > 0 && { faults }),
+      ...(failingCalls.length > 0 && { failingCalls }),
       ...(badDisks.length > 0 && { badDisks }),
       ...(snapshots && { snapshots }),
       ...(shortages.length > 0 && { shortages }),

@@ -10,7 +10,9 @@ export type {
   PeerQuality,
   ShadowQuality,
 } from '../cluster/detection/report.js'
+export type { EntityLoad } from '../cluster/diagnostics/entity-load.js'
 export type { Shortage, SnapshotFacts } from '../cluster/diagnostics/explanation.js'
+export type { FailingCalls } from '../cluster/diagnostics/failing-calls.js'
 export type { BeatEvent, BeatListener } from '../cluster/diagnostics/heartbeat-recorder.js'
 export type { UnitFault } from '../cluster/diagnostics/unit-faults.js'
 export type { EntityOperator, EntityScanOptions, StoredEntity } from '../cluster/entity-operator.js'

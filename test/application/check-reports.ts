@@ -4,15 +4,17 @@ import type { World } from './world.js'
 
 /** Longer than the longest back-off of an alarm, plus the time to share a report. */
 const REPORT_MS = 40_000
+const SHARE_MS = 5000
 
 export async function checkReports(world: World): Promise<void> {
   const { test, history } = world
   const members = world.processes.filter(({ isServing, node }) => isServing && node !== undefined)
   const expectReports = (rule: string, expected: string) => {
     for (const { name, node } of members) {
-      const { faults = [], waits, badDisks = [], snapshots } = node!.explain()
+      const { faults = [], waits, failingCalls = [], badDisks = [], snapshots } = node!.explain()
       const reports = [
         ...faults.map((fault) => `${fault.reason} ${fault.name} ${fault.ids}`),
+        ...failingCalls.map(({ direction, type }) => `${direction} ${type}`),
         ...[...(waits?.listed ?? []), ...badDisks].map(({ why }) => why),
         ...(snapshots?.fault === undefined ? [] : [snapshots.why]),
       ].join('; ')
@@ -21,6 +23,21 @@ export async function checkReports(world: World): Promise<void> {
   }
   expectReports('a healthy cluster reports no failure', '')
   world.expectsSilence = false
+  const [caller, host] = [members[0]!.node!, members.at(-1)!.node!]
+  let isBroken = true
+  using _ = host.handle('probe', () => (isBroken ? Promise.reject(new Error('planted')) : ''))
+  const probe = async () => {
+    for (let count = 0; count < 10; count++) {
+      await test.advanceUntil(caller.request(host.self, 'probe', '').catch(() => {}))
+      await test.advance(200)
+    }
+    await test.advance(SHARE_MS)
+  }
+  await probe()
+  expectReports('every member reports a handler that keeps failing', 'in probe')
+  isBroken = false
+  await probe()
+  expectReports('a report ends with its failure', '')
   if (!world.has('alarms')) return
   const [from, ledger] = [members[0]!, 'ledger-0']
   world.areAlarmsBroken = true

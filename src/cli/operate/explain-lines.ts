@@ -44,11 +44,18 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
   ]
 }
 
-function workFacts({ authority, waits, faults = [], badDisks = [] }: ClusterExplanation): Fact[] {
+function workFacts({
+  authority,
+  waits,
+  faults = [],
+  failingCalls = [],
+  badDisks = [],
+}: ClusterExplanation): Fact[] {
   const pending = (authority?.pending ?? []).map(timedPendingText)
   return [
     ['waiting', waits === undefined ? [] : waitLines(waits, WAITS_LISTED_MAX)],
     ['unit faults', faultLines(faults, WAITS_LISTED_MAX)],
+    ['failing calls', faultLines(failingCalls, WAITS_LISTED_MAX)],
     ['authority', authority === undefined ? [] : [authority.why, ...pending]],
     ['bad disks', badDisks.map(({ forMs, why }) => `for ${durationText(forMs)}, ${why}`)],
   ]

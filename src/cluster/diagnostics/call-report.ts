@@ -1,5 +1,5 @@
 /** The result of `operator.calls()`. */
-import type { CallCounts } from '../../messaging/call-meter.js'
+import type { CallCounts } from '../../messaging/metering/call-meter.js'
 import type { AvoidedMember } from '../../messaging/routing/pools.js'
 
 export type { AvoidedMember, CallCounts }

@@ -18,6 +18,7 @@ import { type DataCenterFacts, dataCenterFacts } from '../text/data-centers.js'
 import { ExplainText } from '../text/explain.js'
 import { type ZoneFacts, zoneFacts } from '../text/zones.js'
 import type { AuthorityFacts } from './authority-facts.js'
+import type { FailingCalls } from './failing-calls.js'
 import type { LaneFacts } from './lane-facts.js'
 import type { UnitFault } from './unit-faults.js'
 import type { BadDisk, WorkWaits } from './work-waits.js'
@@ -85,6 +86,8 @@ export interface ClusterExplanation {
   readonly waits?: WorkWaits
   /** Hung handlers, and failing starts, alarms and saves: up to 100 entries, this node's first. Absent if there are none. */
   readonly faults?: readonly UnitFault[]
+  /** Up to 100 message types of which most calls fail, on any reachable member. Absent if there are none. */
+  readonly failingCalls?: readonly FailingCalls[]
   /** The first 16 reachable members whose disk fails. Absent if there are none. */
   readonly badDisks?: readonly BadDisk[]
   /** The state of snapshot storage. Absent without `dataDir` or `snapshots`. */

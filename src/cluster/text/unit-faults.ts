@@ -30,7 +30,7 @@ function subjectText({ reason, name, ids, count }: Omit<UnitFault, 'why'>): stri
 }
 
 /** Describes the first `max` faults, and counts the rest. */
-export function faultLines(faults: readonly UnitFault[], max: number): string[] {
+export function faultLines(faults: readonly Pick<UnitFault, 'why'>[], max: number): string[] {
   const lines = faults.slice(0, max).map(({ why }) => why)
   const rest = faults.length - lines.length
   return rest === 0 ? lines : [...lines, `and ${rest} more; \`skein explain --json\` lists them`]

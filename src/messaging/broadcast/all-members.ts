@@ -17,6 +17,7 @@ import { callOf } from '../dispatch/interceptors.js'
 import { ASK_TOPIC, RESERVED_TOPICS } from '../dispatch/topics.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
 import type { AnyTopic } from '../messenger.js'
+import { CALL_TRACERS } from '../metering/outgoing-call.js'
 import { resolveCall } from '../requests/parent.js'
 import { type RequestTrace, requestChannel } from '../requests/request-tracing.js'
 import type { Handler } from '../types.js'
@@ -98,6 +99,8 @@ export class AllMembers {
       topic,
       signal: signal ?? undefined,
       isStalled: (uid) => memberOf(this.ports, uid)?.reachability === 'stalled',
+      unsent: (error) =>
+        void endpoint.topics.meter.request(topic, () => Promise.reject(error)).catch(() => {}),
       ended: () => {
         this.collectors.delete(collector)
         controller.abort(null)
@@ -108,12 +111,16 @@ export class AllMembers {
     const delegation = members.length > directMax ? this.delegationOf(asked, members.length) : undefined
     const direct = { timeoutMs, headers, signal: controller.signal }
     this.collectors.add(collector)
-    collector.begin(async (member) => {
+    const ask = async (member: Member) => {
+      endpoint.topics.meter.addressed(topic, member)
       const answer = await (delegation !== undefined && this.mayDelegate(member.uid)
         ? this.askByDelegate(delegation, member, asked, headers)
         : linkTo(this.ports, member).request(topic, bytes, direct))
       return type === undefined ? answer : readAnswer(type, answer)
-    })
+    }
+    const { meter } = endpoint.topics
+    const isMeasured = meter.isOn || CALL_TRACERS.size > 0
+    collector.begin(isMeasured ? (member) => meter.request(topic, () => ask(member)) : ask)
     return collector
   }
 

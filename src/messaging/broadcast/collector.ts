@@ -29,6 +29,8 @@ const CODES: Record<SilenceReason, SkeinErrorCode> = {
 export interface CollectorPorts {
   readonly topic: string
   readonly signal: AbortSignal | undefined
+  /** Reports a member that was not asked, because it is unreachable. */
+  unsent?(error: SkeinError): void
   isStalled(uid: Uid): boolean
   /** Called once, when no more responses are awaited. */
   ended(): void
@@ -65,7 +67,11 @@ export class Collector<T> implements Answers<T> {
           (value) => this.#answered(member, value),
           (error) => this.#failed(member, error),
         )
-      else this.#failAsUnreachable(member, new UnsentError(member, unreachableText(topic, member)), false)
+      else {
+        const error = new UnsentError(member, unreachableText(topic, member))
+        this.#ports.unsent?.(error)
+        this.#failAsUnreachable(member, error, false)
+      }
     }
   }
 

@@ -15,7 +15,7 @@ import { certificateOf } from '../caller-certificate.js'
 import { checkHeaders, emptyRecord, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { hasCaller, InterceptedContext } from '../message-context.js'
-import type { BorrowedBytes, Handler, Sender, StreamHandler } from '../types.js'
+import type { BorrowedBytes, Handler, MessageContext, Sender, StreamHandler } from '../types.js'
 import { isSource, withCheckedEnd, yieldResponses } from './results.js'
 import { inCurrentContext, laterInCurrentContext } from './stream-context.js'
 import { withDeclaredErrors } from './stream-errors.js'
@@ -121,7 +121,7 @@ export class Interceptors {
     return (bytes, context) => {
       admit?.(bytes, context)
       const kind = hasCaller(context) ? 'request' : 'message'
-      const call = callOf('in', kind, subjectOf(context.topic, bytes), context.from, context.headers)
+      const call = incomingCall(kind, subjectOf(context.topic, bytes), context)
       let kept = bytes
       const handled = new CallOutcome(() => {
         const answer = handler(kept, new InterceptedContext(context, call.headers))
@@ -140,7 +140,7 @@ export class Interceptors {
   /** Like `around`, for a stream handler. */
   aroundStream(handler: StreamHandler, declare?: (thrown: unknown) => unknown): StreamHandler {
     return (incoming, context) => {
-      const call = callOf('in', 'stream', { topic: context.topic }, context.from, context.headers)
+      const call = incomingCall('stream', { topic: context.topic }, context)
       const handled = new CallOutcome(() => {
         const responses = handler(incoming, new InterceptedContext(context, call.headers))
         return inCurrentContext(withCheckedEnd(call.topic, responses))
@@ -198,17 +198,30 @@ export function callOf(
   subject: Subject,
   peer: Sender,
   headers: MessageHeaders | undefined,
+  context?: MessageContext,
 ): Call {
   const given = direction === 'out' && headers !== undefined ? checkHeaders(headers) : headers
   const copy = emptyRecord()
   if (given !== undefined) for (const name of Object.keys(given)) copy[name] = given[name]!
-  return new InterceptedCall(direction, kind, subject, peer, copy)
+  return new InterceptedCall(direction, kind, subject, peer, copy, context)
+}
+
+function incomingCall(kind: Call['kind'], subject: Subject, context: MessageContext): Call {
+  return callOf('in', kind, subject, context.from, context.headers, context)
+}
+
+const CONTEXT = Symbol.for('skein.contextOfCall')
+
+/** The context of an incoming call. It also reads the calls of other copies of the package. */
+export function contextOf(call: Call): MessageContext {
+  return Reflect.get(call, CONTEXT)
 }
 
 class InterceptedCall implements Call {
   declare readonly topic: string
   declare readonly unit?: string
   declare readonly entity?: string
+  readonly #context: MessageContext | undefined
 
   constructor(
     readonly direction: Call['direction'],
@@ -216,8 +229,14 @@ class InterceptedCall implements Call {
     subject: Subject,
     readonly peer: Sender,
     readonly headers: Record<string, string>,
+    context: MessageContext | undefined,
   ) {
     Object.assign(this, subject)
+    this.#context = context
+  }
+
+  get [CONTEXT](): MessageContext | undefined {
+    return this.#context
   }
 
   get certificate(): X509Certificate | undefined {

@@ -15,6 +15,9 @@ export interface Subject {
   readonly entity?: string
 }
 
+/** The measured type of a message to a unit that is plain bytes, or whose type this process does not know. */
+export const UNTYPED = '_BYTES'
+
 /** A frame does not say whether it is typed. These names are certainly types. */
 const unitTypes = processWide('dispatchedTypes', new Set<string>())
 const UNIT_TYPES_MAX = 4096

@@ -1,5 +1,10 @@
 /** The internal topics that carry the messages of many application topics. */
 
+/**
+ * The prefix of internal topics. Their services retransmit or report losses, so the sender's link reports no
+ * dead letters for them, except for `PUBLISHED_TOPIC`.
+ */
+export const RESERVED_TOPICS = 'skein:'
 /** Carries published messages. These are not retransmitted, so losses do produce dead letters. */
 export const PUBLISHED_TOPIC = 'skein:topic'
 /** Carries messages to units, which application code handles. */

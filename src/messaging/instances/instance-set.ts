@@ -134,7 +134,6 @@ export class InstanceSet implements RoutedTargets {
           `${what}: no instance of ${this.name} is available: ${this.#problems().join('; ')}. Nothing was sent`,
           { retryable: all.length === 0 || !all.every(({ isFailureLasting }) => isFailureLasting) },
         )
-    this.#ports.endpoint.topics.meter.addUnsent(topic, error.code)
     return about(error, undefined, topic, false)
   }
 

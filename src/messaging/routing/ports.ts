@@ -4,6 +4,7 @@ import type { SkeinError } from '../../errors.js'
 import { queryHandler } from '../dispatch/handler-reports.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { about } from '../failures.js'
+import type { CallMeter } from '../metering/call-meter.js'
 import type { Reach } from '../peers/local-reachability.js'
 import type { PeerLink } from '../peers/peer-link.js'
 import type { HeldCalls } from './held-calls.js'
@@ -22,6 +23,7 @@ export interface RouterPorts extends PoolPorts {
   /** Set if `linkTo` can do more than to find a link. While it returns true, `linkTo` would not. */
   readonly isSettled?: (() => boolean) | undefined
   readonly pools: Pools
+  readonly meter: CallMeter
   /** A member gets a new endpoint when it rejoins. */
   endpoint(): MessagingEndpoint
   /** The timeout of requests without `timeoutMs`. */
@@ -77,6 +79,7 @@ export function routerPorts({ endpoint, linkTo, ...node }: RoutingNode): RouterP
     ...node,
     pools,
     endpoint,
+    meter: endpoint().topics.meter,
     requestTimeoutMs: endpoint().options.requestTimeoutMs,
     nowMs: () => endpoint().plane.writes.nowMs(),
     existingLink: (uid) => endpoint().plane.get(uid)?.client,

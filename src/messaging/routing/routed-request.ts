@@ -74,11 +74,11 @@ export class RoutedRequest implements RequestObserver {
    * Completes the first attempt on the straight path, and returns the caller's promise. If nothing else must see the
    * response, that is the promise of the link's request. Only a failure or an async schema starts the loop of attempts.
    */
-  completeStraight({ requests, endpoint }: StraightLink, isWritten: boolean): Promise<unknown> {
+  completeStraight({ requests }: StraightLink, isWritten: boolean): Promise<unknown> {
     const { topic, type, options, attemptMs } = this
     const bytes = isWritten ? WRITTEN : this.payload
     const isPlain = type === undefined || type.output.isPlainJson === true
-    const observer = isPlain && !endpoint.topics.meter.isOn ? this : undefined
+    const observer = isPlain ? this : undefined
     if (observer !== undefined) this.context = currentContext()
     this.begin()
     const response = requests.complete(
@@ -188,8 +188,19 @@ export class RoutedRequest implements RequestObserver {
   /** Returns the time. After a success that nobody records, it does not read the clock. */
   private end(outcome: Outcome, givenMs?: number): number {
     const { routee, tally, health, sentMs } = this
-    const nowMs =
-      tally === undefined && outcome === 'success' ? sentMs : (givenMs ?? this.routing.ports.nowMs())
+    const { ports } = this.routing
+    const link = ports.meter.isOn
+      ? (routee.link ?? ports.endpoint().plane.get(this.member.uid)?.client)
+      : undefined
+    let nowMs = sentMs
+    if (link !== undefined) {
+      nowMs = link.endpoint.plane.writes.nowMs()
+      link.requests.measured ??= { calls: 0, errors: 0, totalMs: 0 }
+      const { measured } = link.requests
+      measured.calls += 1
+      measured.totalMs += nowMs - sentMs
+      if (outcome !== 'success') measured.errors += 1
+    } else if (tally !== undefined || outcome !== 'success') nowMs = givenMs ?? ports.nowMs()
     routee.inFlight -= 1
     if (tally !== undefined) health.end(tally, outcome, sentMs, this.attemptMs, nowMs)
     health.note(routee, outcome, sentMs, nowMs)

@@ -16,6 +16,7 @@ import { about, isRefusal, peerText, remoteFailure, textOf } from '../failures.j
 import type { MessageHeaders } from '../headers.js'
 import { encodeIssues, refusedRequestIssues } from '../invalid-message.js'
 import { type ContextHost, InboundContext } from '../message-context.js'
+import type { CallMeter, StreamEnded } from '../metering/call-meter.js'
 import type { Endpoint } from '../ports.js'
 import type { MessageStream, Sender, StreamHandler, StreamOptions } from '../types.js'
 import { IncomingHalf, type IncomingOwner } from './incoming.js'
@@ -26,6 +27,8 @@ import { ReceiveWindow } from './windows.js'
 export interface OpenOptions extends Omit<StreamOptions, 'parent'> {
   /** Called if the stream fails and discards its unread chunks. */
   readonly onDiscarded?: ((error: unknown) => void) | undefined
+  /** Called when the stream ends, unless `sent` rejects. */
+  readonly onEnded?: StreamEnded | undefined
 }
 
 /** The operations that a stream needs from its `StreamTable`. */
@@ -47,6 +50,7 @@ export interface StreamHost {
   /** Counts a handler as running until `result` settles, which may be after the stream has ended. */
   follow(topic: string, result: Promise<unknown>): Promise<unknown>
   handlerFailed(error: unknown, context: InboundContext): void
+  readonly meter: CallMeter
   writeData(stream: Stream, bytes: Uint8Array, from: number, to: number): void
   grant(stream: Stream, bytes: number, hasWaited: boolean): void
   writeEnd(stream: Stream): void
@@ -204,6 +208,7 @@ export class OpenedStream extends Stream implements MessageStream {
   private isAccepted = false
   private signal: AbortSignal | undefined
   private onDiscarded: OpenOptions['onDiscarded']
+  private onEnded: OpenOptions['onEnded']
   private readonly onAbort = () =>
     this.abort({
       error: abortedError(this.topic, 'by its signal'),
@@ -230,6 +235,8 @@ export class OpenedStream extends Stream implements MessageStream {
   start(source: AsyncIterable<Payload> | undefined, options: OpenOptions | undefined): void {
     this.signal = options?.signal ?? undefined
     this.onDiscarded = options?.onDiscarded
+    this.onEnded = options?.onEnded
+    this.table.meter.addressed(this.topic, this.table.peer)
     this.startTimer()
     whenAborted(this.signal, this.onAbort)
     this.outgoing.start(source)
@@ -301,6 +308,7 @@ export class OpenedStream extends Stream implements MessageStream {
 
   protected onOver(broken: StreamFailure | undefined): void {
     forgetAbort(this.signal, this.onAbort)
+    this.sent.then(() => this.onEnded?.(broken)).catch(() => {})
     if (broken === undefined) return this.resolveSent()
     if (broken.discard === true) this.onDiscarded?.(broken.error)
     // Leave an error from the source unchanged: it may concern another peer or topic.
@@ -312,6 +320,8 @@ export class OpenedStream extends Stream implements MessageStream {
 export class AcceptedStream extends Stream {
   private readonly context: InboundContext
   private failure: unknown
+  /** Set while the handler is measured. */
+  private onEnded: StreamEnded | undefined
 
   constructor(table: StreamHost, id: number, topic: string, deadlineMs: number, headers?: MessageHeaders) {
     super(table, id, topic, false, deadlineMs)
@@ -328,6 +338,7 @@ export class AcceptedStream extends Stream {
   }
 
   start(handler: StreamHandler): void {
+    this.onEnded = this.table.meter.handleStream(this.context)
     try {
       const result: unknown = handler(this.incoming, this.context)
       if (!this.isOver) this.table.accept(this)
@@ -419,6 +430,8 @@ export class AcceptedStream extends Stream {
   }
 
   protected onOver(broken: StreamFailure | undefined): void {
+    const hasThrown = broken?.code === FailureCode.remoteError || broken?.code === FailureCode.invalid
+    this.onEnded?.(hasThrown ? broken : undefined)
     if (broken === undefined) return
     this.failure = broken.error
     this.context.abort()

@@ -78,6 +78,10 @@ export class StreamTable implements StreamHost {
     return this.link.endpoint.contextHost
   }
 
+  get meter(): StreamHost['meter'] {
+    return this.link.endpoint.topics.meter
+  }
+
   get openedHere(): number {
     return this.opened.size
   }

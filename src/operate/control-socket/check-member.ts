@@ -3,7 +3,7 @@ import type { Membership } from '../../cluster/membership.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 
 const EXPECTED =
-  'the result of joinCluster or createTransport, after you await it. A client has no metrics or management server'
+  'the result of joinCluster or createTransport, after you await it. A client has no management server'
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function checkMember(node: unknown, expected = EXPECTED): Membership {

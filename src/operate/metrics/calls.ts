@@ -44,6 +44,7 @@ const NO_ERRORS: Readonly<Record<'in' | 'out', ErrorCounts>> = {
     ERR_SKEIN_INVALID_OPTION: 0,
     ERR_SKEIN_ABORTED: 0,
     ERR_SKEIN_CLOSED: 0,
+    ERR_SKEIN_STREAM_RESET: 0,
   },
 }
 
@@ -119,9 +120,9 @@ export const CALL_METRICS: readonly CallMetric[] = [
   {
     name: 'skein_call_duration_seconds',
     kind: 'histogram',
-    of: 'all',
+    of: 'any',
     labels: ['direction', 'type', 'unit'],
-    help: 'Requests sent (out), and requests and messages handled (in), with their latency',
+    help: 'Requests and streams begun (out), and calls and messages handled (in), with their latency',
     read: ({ types, latencyBoundsMs }) =>
       types.flatMap(({ direction, type, unit, buckets, calls, totalMs }) => {
         const labels = { direction, type, unit }
@@ -145,7 +146,7 @@ export const CALL_METRICS: readonly CallMetric[] = [
   {
     name: 'skein_call_errors_total',
     kind: 'counter',
-    of: 'all',
+    of: 'any',
     labels: ['direction', 'type', 'unit', 'code'],
     help: 'Calls that failed, by the error code that a caller gets',
     read: ({ types }) =>
@@ -159,7 +160,7 @@ export const CALL_METRICS: readonly CallMetric[] = [
   {
     name: 'skein_router_avoided',
     kind: 'gauge',
-    of: 'all',
+    of: 'any',
     labels: ['role', 'type', 'member', 'reason'],
     help: '1 for each member that the routers of this node avoid for a message type',
     read: ({ avoided }) =>

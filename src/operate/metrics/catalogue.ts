@@ -21,7 +21,7 @@ import {
   type Values,
 } from './metric.js'
 import type { Counters, Live } from './reading.js'
-import { UNIT_FAULTS } from './unit-faults.js'
+import { UNITS } from './units.js'
 
 const CURRENT_STATUSES = MEMBER_STATUSES.filter((status) => status !== 'removed')
 
@@ -34,10 +34,10 @@ const MEMBERSHIP: readonly Metric[] = [
     'gauge',
     'ready',
     {
-      of: 'all',
+      of: 'any',
       help: '1 while this node is ready, as /health/ready reports; otherwise 0, also after it has closed',
     },
-    ({ live, transport }) => Number((live ?? transport)?.health.ready === true),
+    ({ live, transport, client }) => Number(((live ?? transport)?.health ?? client)?.ready === true),
   ),
   gauge(
     'in_cluster',
@@ -303,13 +303,7 @@ const TRAFFIC: readonly Metric[] = [
   ),
 ]
 
-export const METRICS: readonly Metric[] = [
-  ...MEMBERSHIP,
-  ...AUTHORITY,
-  ...UNIT_FAULTS,
-  ...DETECTION,
-  ...TRAFFIC,
-]
+export const METRICS: readonly Metric[] = [...MEMBERSHIP, ...AUTHORITY, ...UNITS, ...DETECTION, ...TRAFFIC]
 
 /** Returns the measured round-trip times in seconds, in ascending order. */
 function roundTrips(watched: Live['watched']): number[] {

@@ -27,6 +27,7 @@ const collected = processWide('collectedNodes', new WeakMap<object, Set<MeteredN
 export function collectWith(client: PromClient, node: MeteredNode, options: CollectOptions): Collected {
   const registry = options.registry ?? new client.Registry()
   const nodes = register(client, registry, node)
+  for (const other of nodes) if (keyOf(other) === keyOf(node) && hasClosed(other)) nodes.delete(other)
   nodes.add(node)
   const stopMeasuring = node.measureCalls()
   return {
@@ -69,9 +70,21 @@ function register(client: PromClient, registry: Registry, node: MeteredNode): Se
   return nodes
 }
 
-/** Deduplicates a node that both the application and its management server collect. */
+/**
+ * Keeps the latest node with the same labels. The application and its management server may both collect a node,
+ * and a reload may replace it without a call of `stop`.
+ */
 function distinct(nodes: ReadonlySet<MeteredNode>): Iterable<MeteredNode> {
-  return new Map([...nodes].map((node) => [node.cluster, node])).values()
+  return new Map([...nodes].map((node) => [keyOf(node), node])).values()
+}
+
+function keyOf({ labels }: MeteredNode): string {
+  return JSON.stringify(labels)
+}
+
+function hasClosed(node: MeteredNode): boolean {
+  const { live, transport, client } = node.read()
+  return (live ?? transport ?? client) === undefined
 }
 
 function make(

@@ -15,8 +15,8 @@ export interface Metric {
   readonly help: string
   /** An optional label in addition to those that identify the node. */
   readonly label: string | undefined
-  /** The nodes that have this metric. */
-  readonly of: NodeKind | 'all'
+  /** The nodes that have this metric. `all` means members and transports, and `any` adds clients. */
+  readonly of: NodeKind | 'all' | 'any'
   /** Returns undefined if the metric is currently absent. */
   read(reading: Reading): Values | undefined
 }
@@ -61,8 +61,8 @@ export function byValue(prefix: string, values: readonly string[]): (counters: C
   return (counters) => Object.fromEntries(values.map((value) => [value, counters[`${prefix}.${value}`] ?? 0]))
 }
 
-export function isOf({ of }: Pick<Metric, 'of'>, { kind }: { readonly kind: NodeKind }): boolean {
-  return of === 'all' || of === kind
+export function isOf({ of }: Pick<Metric, 'of'>, { kind }: Pick<MeteredNode, 'kind'>): boolean {
+  return of === 'any' || of === kind || (of === 'all' && kind !== 'client')
 }
 
 /** Calls back with each sample of a metric on one node. */

@@ -1,5 +1,6 @@
 /** The entry point for applications that have installed `prom-client`. */
 import * as client from 'prom-client'
+import type { ClusterClient } from '../../client/client.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'
 import { optionsCheck } from '../../options/argument.js'
@@ -9,14 +10,15 @@ import { meteredNode } from './metered-node.js'
 const checkOptionNames = optionsCheck<CollectOptions>({ registry: true })
 
 /**
- * Registers the metrics of a member or a transport, and measures its calls until you call `stop`. Each has the
+ * Registers the metrics of a member, transport or client, and measures its calls until you call `stop`. Each has the
  * labels `skein_cluster` and `skein_node` (the advertised address), so several nodes can share a registry. After the
- * node closes, its counters remain and `skein_ready` is 0 until you call `stop`.
+ * node closes, its counters remain and `skein_ready` is 0 until you call `stop`, or collect its successor
+ * at the same address.
  *
  * Throws `ERR_SKEIN_INVALID_OPTION`, and changes nothing, if the registry has other metrics with these names.
  */
 export function collectCluster(
-  cluster: Membership | MessageTransport,
+  cluster: Membership | MessageTransport | ClusterClient,
   options: CollectOptions = {},
 ): Collected {
   options = checkOptionNames(options)

@@ -3,6 +3,7 @@
 import type { DetectionReport } from '../../cluster/detection/report.js'
 import type { AuthorityFacts } from '../../cluster/diagnostics/authority-facts.js'
 import type { CallReport } from '../../cluster/diagnostics/call-report.js'
+import type { EntityLoad } from '../../cluster/diagnostics/entity-load.js'
 import { type LaneFacts, laneFacts } from '../../cluster/diagnostics/lane-facts.js'
 import type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
 import type { WorkWaits } from '../../cluster/diagnostics/work-waits.js'
@@ -18,6 +19,7 @@ import type { PeerStatus } from '../../transport/transport.js'
 /** How many addresses `missingPeers` remembers. */
 const MISSING_PEERS_MAX = 64
 const FAULT_LABELS_MAX = 64
+const SHARDED_NAMES_MAX = 128
 
 export type Counters = Readonly<Record<string, number>>
 
@@ -38,6 +40,7 @@ export interface Live extends Running {
   readonly waits: WorkWaits
   /** The faults on this node, by reason and label. Those that have ended have a count of 0, as in `missingPeers`. */
   readonly faults: ReadonlyMap<string, UnitFault>
+  readonly entityLoads: readonly EntityLoad[]
   /** By address: 1 if exclusive work waits for that node, 0 if it did earlier. */
   readonly missingPeers: Readonly<Record<string, number>>
   readonly detection: DetectionReport
@@ -47,18 +50,17 @@ export interface Reading {
   readonly counters: Counters
   readonly live: Live | undefined
   readonly transport?: Running
+  readonly client?: { readonly ready: boolean }
 }
 
 export function faultLabel({ name, messageType }: UnitFault): string {
   return messageType ? `${name}#${messageType}` : name
 }
 
-/** A member or a standalone transport whose metrics are collected. */
+/** A member, standalone transport or client whose metrics are collected. */
 export interface MeteredNode {
-  readonly kind: NodeKind
-  /** Identifies the node, which may be collected twice. */
-  readonly cluster: object
-  /** Constant labels that identify the node. */
+  readonly kind: NodeKind | 'client'
+  /** Constant labels that identify the node, which may be collected twice. */
   readonly labels: Readonly<Record<string, string>>
   read(): Reading
   calls(): CallReading
@@ -89,7 +91,7 @@ export class MeteredMember implements MeteredNode {
   readonly kind = 'member'
   readonly read = perScrape(() => this.snapshot())
   readonly labels: Readonly<Record<string, string>>
-  readonly cluster: Membership
+  private readonly cluster: Membership
   private everMissing: readonly string[] = []
   private lastFaults: Live['faults'] = new Map()
   private closed = false
@@ -153,6 +155,7 @@ export class MeteredMember implements MeteredNode {
         authority,
         waits: cluster.operator.waits(),
         faults: this.faults(),
+        entityLoads: cluster.operator.entityLoads().slice(0, SHARDED_NAMES_MAX),
         missingPeers: this.missingPeers(authority),
         detection: cluster.detection(),
         queuedBytes: cluster.queuedBytes(),

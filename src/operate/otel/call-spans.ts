@@ -10,9 +10,16 @@ import {
   trace,
 } from '@opentelemetry/api'
 import { isThenable } from '../../messaging/bytes.js'
-import { type Call, FOR_NEW_NODES, type Interceptor } from '../../messaging/dispatch/interceptors.js'
+import {
+  type Call,
+  contextOf,
+  FOR_NEW_NODES,
+  type Interceptor,
+} from '../../messaging/dispatch/interceptors.js'
 import { topicLabel } from '../../messaging/dispatch/subject.js'
-import { declaredCodeThrown } from '../../messaging/remote-error.js'
+import { RequestDeclined } from '../../messaging/failures.js'
+import { outcomeOfHandler, SUCCESS } from '../../messaging/metering/outcomes.js'
+import type { ClientSpans } from './client-spans.js'
 import type { Conventions } from './conventions.js'
 import { OpenSpans } from './open-spans.js'
 import { withTraceContext } from './trace-headers.js'
@@ -24,18 +31,24 @@ const activeInstances = new Set<CallSpans>()
 const INTERCEPTOR: Interceptor = (call, next) => {
   if (activeInstances.size === 0) return next()
   if (call.direction === 'in') return handle(call, next)
-  // A request carries the context of its client span, which starts after the interceptors.
-  if (call.kind !== 'request') Object.assign(call.headers, withTraceContext(context.active(), call.headers))
+  // A request gets its context after the interceptors.
+  if (call.kind === 'request') return next()
+  let sent = context.active()
+  if (call.kind === 'stream')
+    for (const { clients } of activeInstances) sent = clients.streamContext(call.topic, call.peer, sent)
+  Object.assign(call.headers, withTraceContext(sent, call.headers))
   return next()
 }
 
 export class CallSpans {
-  readonly open = new OpenSpans()
+  readonly open: OpenSpans
 
   constructor(
     private readonly tracer: Tracer,
     private readonly conventions: Conventions,
+    readonly clients: ClientSpans,
   ) {
+    this.open = new OpenSpans(conventions)
     activeInstances.add(this)
     FOR_NEW_NODES.add(INTERCEPTOR)
   }
@@ -112,7 +125,11 @@ function end(call: Call): void {
 }
 
 function fail(call: Call, error: unknown): never {
-  for (const { open } of activeInstances) open.fail(call, error, declaredCodeThrown(error))
+  const handled = contextOf(call)
+  // As for the meter, a stream is over once its caller has gone.
+  const isExcused = error instanceof RequestDeclined || (call.kind === 'stream' && handled.signal.aborted)
+  const outcome = isExcused ? SUCCESS : outcomeOfHandler(error, handled)
+  for (const { open } of activeInstances) open.record(call, outcome)
   end(call)
   throw error
 }

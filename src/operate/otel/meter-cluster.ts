@@ -11,23 +11,25 @@ import {
   metrics,
   type Observable,
 } from '@opentelemetry/api'
+import type { ClusterClient } from '../../client/client.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'
 import { optionsCheck } from '../../options/argument.js'
 import { flag } from '../../options/checks.js'
 import { ROUTER_INSTANCES } from '../metrics/calls.js'
 import { METRICS } from '../metrics/catalogue.js'
-import { meteredNode } from '../metrics/metered-node.js'
+import { meteredNode, meterOf } from '../metrics/metered-node.js'
 import { eachValue, isOf, type Metric } from '../metrics/metric.js'
 import type { MeteredNode } from '../metrics/reading.js'
+import { Conventions } from './conventions.js'
 import { rpcDurations } from './rpc-durations.js'
 
 export interface MeterOptions {
   /** Default: the global provider, which must already be registered. */
   readonly meterProvider?: MeterProvider
   /**
-   * Records `rpc.client.call.duration` and `rpc.server.call.duration` for each request. This adds an
-   * interceptor to the node; set it to false to avoid any cost per message. Default: true.
+   * Records `rpc.client.call.duration` and `rpc.server.call.duration` for each call. Set it to false to
+   * avoid any cost per message. Default: true.
    */
   readonly rpcDurations?: boolean | undefined
 }
@@ -40,11 +42,14 @@ export interface Metered {
 const checkOptionNames = optionsCheck<MeterOptions>({ meterProvider: true, rpcDurations: true })
 
 /**
- * Reports the metrics of a member or a transport whenever the SDK collects, and records request durations (see
+ * Reports the metrics of a member, transport or client whenever the SDK collects, and records call durations (see
  * `rpcDurations`). Each value has the attributes `skein.cluster` and `skein.node` (the advertised address). After the node
  * closes, its counters remain and `skein.ready` is 0 until you call `stop`.
  */
-export function meterCluster(cluster: Membership | MessageTransport, options: MeterOptions = {}): Metered {
+export function meterCluster(
+  cluster: Membership | MessageTransport | ClusterClient,
+  options: MeterOptions = {},
+): Metered {
   options = checkOptionNames(options)
   const meter = (options.meterProvider ?? metrics).getMeter('skein')
   const node = meteredNode(cluster, '.')
@@ -61,11 +66,13 @@ export function meterCluster(cluster: Membership | MessageTransport, options: Me
     routers?.observe(result)
   }
   const timesRequests = flag(options.rpcDurations ?? true, 'rpcDurations') && meter !== createNoopMeter()
-  const stopTiming = timesRequests ? cluster.use(rpcDurations(meter, node)) : undefined
+  const stops = timesRequests
+    ? [node.measureCalls(), meterOf(cluster).observe(rpcDurations(meter, node, new Conventions()))]
+    : []
   meter.addBatchObservableCallback(observe, observables)
   return {
     stop() {
-      stopTiming?.()
+      for (const stop of stops) stop()
       meter.removeBatchObservableCallback(observe, observables)
     },
   }

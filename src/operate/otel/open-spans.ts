@@ -1,7 +1,8 @@
 /** Tracks open spans, so that they can be ended when tracing stops. */
 import { type Span, SpanStatusCode } from '@opentelemetry/api'
-import { isSkeinError } from '../../errors.js'
 import { textOf } from '../../messaging/failures.js'
+import { type Outcome, SUCCESS } from '../../messaging/metering/outcomes.js'
+import type { Conventions } from './conventions.js'
 
 /** Not a `Map`, which would promote every span: see "Allocation" in docs/internals/data-lanes.md. */
 export class OpenSpans {
@@ -9,21 +10,27 @@ export class OpenSpans {
   private readonly spans: (Span | undefined)[] = []
   private readonly freeSlots: number[] = []
 
+  constructor(private readonly conventions: Conventions) {}
+
   add(call: object, span: Span): void {
     const slot = this.freeSlots.pop() ?? this.spans.length
     this.slots.set(call, slot)
     this.spans[slot] = span
   }
 
-  /** A declared error is an answer, so its `declaredCode` is only an attribute. */
-  fail(call: object, error: unknown, declaredCode?: string): void {
+  get(call: object): Span | undefined {
     const slot = this.slots.get(call)
-    const span = slot === undefined ? undefined : this.spans[slot]
-    if (span === undefined) return
-    if (declaredCode !== undefined) return void span.setAttribute('rpc.response.status_code', declaredCode)
+    return slot === undefined ? undefined : this.spans[slot]
+  }
+
+  record(call: object, outcome: Outcome): void {
+    const span = this.get(call)
+    if (span === undefined || outcome === SUCCESS) return
+    span.setAttributes(this.conventions.outcome(outcome))
+    if (outcome.code === undefined) return
+    const { error } = outcome
     const message = textOf(error)
     span.recordException(error instanceof Error ? error : message)
-    span.setAttribute('error.type', isSkeinError(error) ? error.code : '_OTHER')
     span.setStatus({ code: SpanStatusCode.ERROR, message })
   }
 

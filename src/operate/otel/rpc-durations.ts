@@ -1,12 +1,9 @@
-/** Records request durations in the histograms of OpenTelemetry's RPC conventions. */
+/** Records the calls that a node's meter counts in the histograms of OpenTelemetry's RPC conventions. */
 
 import type { Attributes, Meter } from '@opentelemetry/api'
-import { isSkeinError } from '../../errors.js'
-import { isThenable } from '../../messaging/bytes.js'
-import type { Call, Interceptor } from '../../messaging/dispatch/interceptors.js'
-import { topicLabel } from '../../messaging/dispatch/subject.js'
-import { declaredCodeReceived, declaredCodeThrown } from '../../messaging/remote-error.js'
+import type { CallObserver } from '../../messaging/metering/call-meter.js'
 import type { MeteredNode } from '../metrics/reading.js'
+import { type Conventions, methodOf } from './conventions.js'
 
 /** The buckets that the conventions advise, in seconds. */
 const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10]
@@ -15,64 +12,39 @@ const METHODS_MAX = 256
 /** The instances that a transport calls come and go, so calls to further ones are recorded without an address. */
 const SERVERS_MAX = 64
 
-/** Returns an interceptor that times requests in both directions. Messages and streams are not timed. */
-export function rpcDurations(meter: Meter, { labels, kind }: MeteredNode): Interceptor {
+export function rpcDurations(meter: Meter, node: MeteredNode, conventions: Conventions): CallObserver {
   const histogram = (name: string, description: string) =>
     meter.createHistogram(name, { description, unit: 's', advice: { explicitBucketBoundaries: BUCKETS } })
   const histograms = {
-    out: histogram('rpc.client.call.duration', 'Time from sending a request until its response or error'),
-    in: histogram('rpc.server.call.duration', 'Time that the handler of a request takes'),
+    out: histogram('rpc.client.call.duration', 'Time from the start of a call to its end, with its retries'),
+    in: histogram('rpc.server.call.duration', 'Time that the handler of a call or message takes'),
   }
-  const methods = new Set<string>()
-  const servers = new Set<string>()
-  const isNamed = ({ host, port }: Call['peer']['address']): boolean => {
-    const server = `${host}:${port}`
-    if (servers.size < SERVERS_MAX) servers.add(server)
-    return servers.has(server)
-  }
-
-  const record = (call: Call, startedMs: number, outcome?: Attributes): void => {
-    const { direction, unit, peer } = call
-    const topic = topicLabel(call)
-    const method = unit === undefined ? topic : `${unit}\0${topic}`
-    if (methods.size < METHODS_MAX) methods.add(method)
-    const isListed = methods.has(method)
-    histograms[direction].record((performance.now() - startedMs) / 1000, {
-      ...labels,
+  const isListed = firstOnes(METHODS_MAX)
+  const isNamed = node.kind === 'transport' ? firstOnes(SERVERS_MAX) : () => true
+  return (name, outcome, durationMs, peer) => {
+    const { direction, type, unit } = name
+    const hasName = isListed(`${unit}\0${type}`)
+    const attributes: Attributes = {
+      ...node.labels,
       'rpc.system.name': 'skein',
-      'rpc.method': isListed ? topic : '_OTHER',
-      ...(isListed && unit !== undefined && { 'skein.unit': unit }),
-      ...(direction === 'out' &&
-        (kind === 'member' || isNamed(peer.address)) && {
+      'rpc.method': hasName ? methodOf(name) : '_OTHER',
+      ...(hasName && unit !== '' && { 'skein.unit': unit }),
+      ...(peer !== undefined &&
+        isNamed(`${peer.address.host}:${peer.address.port}`) && {
           'server.address': peer.address.host,
           'server.port': peer.address.port,
         }),
-      ...outcome,
-    })
+      ...conventions.outcome(outcome),
+    }
+    histograms[direction].record(durationMs / 1000, attributes)
   }
+}
 
-  return (call, next) => {
-    if (call.kind !== 'request') return next()
-    const startedMs = performance.now()
-    const succeed = (result: unknown) => {
-      record(call, startedMs)
-      return result
-    }
-    const fail = (error: unknown) => {
-      const code = call.direction === 'in' ? declaredCodeThrown(error) : declaredCodeReceived(error)
-      const errorType = isSkeinError(error) ? error.code : '_OTHER'
-      record(
-        call,
-        startedMs,
-        code === undefined ? { 'error.type': errorType } : { 'rpc.response.status_code': code },
-      )
-      throw error
-    }
-    try {
-      const result = next()
-      return isThenable(result) ? Promise.resolve(result).then(succeed, fail) : succeed(result)
-    } catch (error) {
-      return fail(error)
-    }
+/** Returns a test that accepts the first `max` different keys. */
+function firstOnes(max: number): (key: string) => boolean {
+  const keys = new Set<string>()
+  return (key) => {
+    if (keys.size < max) keys.add(key)
+    return keys.has(key)
   }
 }

@@ -1,12 +1,14 @@
 /**
  * Tells the other members what only this node knows: which of its units and lock claims are waiting, and the
- * faults of its units and disk. The report is a directory record, which exists only during a wait or a fault, and
+ * faults of its units, calls and disk. The report is a directory record, which exists only during a wait or a fault, and
  * changes at most once per `shareEveryMs`.
  */
 
+import { BRIEF_FAILURE_MS } from '../../cluster/diagnostics/failing-calls.js'
 import type { WorkWait } from '../../cluster/diagnostics/work-waits.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { memberByUid } from '../../core/model/member-index.js'
+import type { FailingType } from '../../messaging/metering/failing-types.js'
 import { contextNeutral } from '../../platform/async-context.js'
 import * as json from '../../wire/json.js'
 import { faultsIn } from '../../wire/previous-release.js'
@@ -28,6 +30,7 @@ export interface WaitReport {
   readonly waits: readonly Wait[]
   readonly omitted: number
   readonly faults: readonly LocalFault[]
+  readonly calls: readonly FailingType[]
   readonly disk?: { readonly fault: string; readonly sinceMs: number } | undefined
 }
 
@@ -39,6 +42,14 @@ const FAULT = json.object<LocalFault>({
   ids: json.list(json.text),
   sinceMs: json.finite,
   detail: json.optional(json.text),
+})
+
+const FAILING_TYPE = json.object<FailingType>({
+  direction: json.oneOf('in', 'out'),
+  type: json.text,
+  unit: json.text,
+  sinceMs: json.finite,
+  detail: json.text,
 })
 
 export class SharedWaits {
@@ -92,11 +103,12 @@ export class SharedWaits {
       const author = memberByUid(members, uidOf(record) ?? '')
       if (author?.reachability !== 'reachable' || author.uid === self.uid) return []
       const value = record.value as unknown as WaitReport
-      const { waits, omitted, disk } = value
+      const { waits, omitted, calls, disk } = value
       const report = {
         waits: Array.isArray(waits) ? waits.filter(isWait) : [],
         omitted: Number.isSafeInteger(omitted) ? omitted : 0,
         faults: faultsIn(value).flatMap((fault) => json.read(FAULT, fault) ?? []),
+        calls: json.read(json.list(FAILING_TYPE), calls) ?? [],
         disk: typeof disk?.fault === 'string' && Number.isFinite(disk.sinceMs) ? disk : undefined,
       }
       return { nodeId: author.nodeId, ...shifted(report, this.#arrivals.get(record.key) ?? nowMs) }
@@ -108,9 +120,9 @@ export class SharedWaits {
     const { cluster, clock } = this.#runtime
     const { uid, nodeId } = cluster.self
     const all = this.#report()
-    if (all.waits.length + all.faults.length > 0 || all.disk !== undefined) this.watch()
+    if (!hasNothing(all)) this.watch()
     const report = bounded(shifted(all, -clock.nowMs()))
-    const isEmpty = report.waits.length + report.faults.length === 0 && report.disk === undefined
+    const isEmpty = hasNothing(report)
     // Compare without `sinceMs`: it is relative to now, so it would cause a write in every check.
     const content = isEmpty
       ? undefined
@@ -130,24 +142,42 @@ export class SharedWaits {
   }
 }
 
+function hasNothing({ waits, faults, calls, disk }: WaitReport): boolean {
+  return waits.length + faults.length + calls.length === 0 && disk === undefined
+}
+
 function uidOf(record: DirectoryRecord | undefined): string | undefined {
   const { uid } = (record?.value ?? {}) as { uid?: unknown }
   return typeof uid === 'string' ? uid : undefined
 }
 
-function shifted({ waits, omitted, faults, disk }: WaitReport, byMs: number): WaitReport {
+function shifted({ waits, omitted, faults, calls, disk }: WaitReport, byMs: number): WaitReport {
   const shift = <T extends { sinceMs: number }>(one: T) => ({ ...one, sinceMs: one.sinceMs + byMs })
-  return { waits: waits.map(shift), omitted, faults: faults.map(shift), disk: disk && shift(disk) }
+  return {
+    waits: waits.map(shift),
+    omitted,
+    faults: faults.map(shift),
+    calls: calls.map(shift),
+    disk: disk && shift(disk),
+  }
 }
 
 /** Keeps the first waits that are worth reporting and fit a record. Its times are relative to now. */
-function bounded({ waits: all, faults: allFaults, disk }: WaitReport): WaitReport {
+function bounded({ waits: all, faults: allFaults, calls: allCalls, disk }: WaitReport): WaitReport {
   const lasting = all.filter(({ reason, sinceMs }) => reason === 'owner' || -sinceMs >= LIMITS.briefWaitMs)
   const waits = lasting.slice(0, LIMITS.sharedWaitsMax)
   while (Buffer.byteLength(JSON.stringify(waits)) > DIRECTORY_LIMITS.valueBytesMax / 2) waits.pop()
   const faults = allFaults.slice(0, LIMITS.sharedWaitsMax)
   while (Buffer.byteLength(JSON.stringify(faults)) > DIRECTORY_LIMITS.valueBytesMax / 3) faults.pop()
-  return { waits, omitted: lasting.length - waits.length, faults, disk }
+  const calls = allCalls.filter(({ sinceMs }) => -sinceMs >= BRIEF_FAILURE_MS).slice(0, LIMITS.sharedWaitsMax)
+  const report = { waits, omitted: lasting.length - waits.length, faults, calls, disk }
+  // The rest of the record has the uid.
+  while (
+    calls.length > 0 &&
+    Buffer.byteLength(JSON.stringify(report)) > 0.95 * DIRECTORY_LIMITS.valueBytesMax
+  )
+    calls.pop()
+  return report
 }
 
 function isWait(wait: Partial<Wait> | null): boolean {

@@ -1,9 +1,10 @@
 /**
  * Combines the waits that this node knows of with those that other members report. A wait is a unit that does
  * not run, or a lock that is not granted, with its cause. The same reports also name failing disks and the
- * faults of units. They serve only diagnostics.
+ * faults of units and calls. They serve only diagnostics.
  */
 
+import { type FailingCalls, failingCallsOf } from '../../cluster/diagnostics/failing-calls.js'
 import type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
 import type { BadDisk, WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import { internal } from '../../cluster/events/hub.js'
@@ -49,6 +50,7 @@ export class Waits {
         internal(() => void (!this.#shared.isWatching && isInUse() && this.watch())),
       )
     units.faults.onFault = () => this.watch()
+    runtime.meter?.watchFailures(runtime.clock, () => this.watch())
     runtime.cluster.on('storageFault', () => {
       this.#refreshDiskFault()
       this.watch()
@@ -93,6 +95,12 @@ export class Waits {
       })
   }
 
+  failingCalls(): FailingCalls[] {
+    const { cluster, clock, meter } = this.#sources.runtime
+    const own = { nodeId: cluster.self.nodeId, calls: meter?.failingTypes() ?? [] }
+    return failingCallsOf([own, ...this.#shared.others()], clock.nowMs())
+  }
+
   badDisks(): BadDisk[] {
     const { cluster, clock } = this.#sources.runtime
     const reports = [
@@ -114,7 +122,9 @@ export class Waits {
 
   #report(): WaitReport {
     const waits = merged(this.#ofThisNode().filter(({ reason }) => reason !== 'holder'))
-    return { waits, omitted: 0, faults: this.#sources.units.faults.list(), disk: this.#refreshDiskFault() }
+    const { units, runtime } = this.#sources
+    const calls = runtime.meter?.failingTypes() ?? []
+    return { waits, omitted: 0, faults: units.faults.list(), calls, disk: this.#refreshDiskFault() }
   }
 
   #refreshDiskFault(): WaitReport['disk'] {

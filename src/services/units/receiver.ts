@@ -9,7 +9,7 @@
 import { DeliveryFailure, HandlerFailure } from '../../cluster/events/handler-failure.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Payload } from '../../messaging/bytes.js'
-import { ADMISSIONS } from '../../messaging/dispatch/topics.js'
+import { ADMISSIONS, CALL_NAMES } from '../../messaging/dispatch/topics.js'
 import { isGivenUp, RequestDeclined, RequestExpired } from '../../messaging/failures.js'
 import { InterceptedContext } from '../../messaging/message-context.js'
 import type { MessageContext } from '../../messaging/messaging.js'
@@ -32,23 +32,18 @@ export interface ReceiverPorts {
 }
 
 export function receiveUnitMessages(ports: ReceiverPorts): void {
-  const { cluster, meter } = ports.runtime
-  const take = (bytes: Uint8Array, context: MessageContext) =>
+  const handler = (bytes: Uint8Array, context: MessageContext) =>
     context instanceof InterceptedContext
       ? intercepted(ports, bytes, context)
       : receive(ports, bytes, context)
-  const takeMeasured = (bytes: Uint8Array, context: MessageContext) => {
+  CALL_NAMES.set(handler, (bytes) => {
     const message = splitName(bytes)
     const unit = message && ports.supervisorAt(message.name)?.name
     const type = unit && typeLabel(unit, message.rest)
-    return type
-      ? meter!.handle(type, unitLabel(unit), context, () => take(bytes, context))
-      : take(bytes, context)
-  }
-  const handler = (bytes: Uint8Array, context: MessageContext) =>
-    meter?.isOn === true ? takeMeasured(bytes, context) : take(bytes, context)
+    return type ? { type, unit: unitLabel(unit) } : undefined
+  })
   ADMISSIONS.set(handler, (bytes, context) => admit(ports, bytes, context))
-  cluster.handle(UNIT_TOPIC, handler)
+  ports.runtime.cluster.handle(UNIT_TOPIC, handler)
 }
 
 /** Declines what `receive` would decline at once, so that the interceptors of a former owner do not judge it. */

@@ -38,6 +38,7 @@ import { OwnerRecords } from './owner-records.js'
 import { receiveAlarm, receiveUnitMessages } from './receiver.js'
 import { AlarmQueue } from './sharding/alarm-queue.js'
 import type { AlarmHost } from './sharding/alarms.js'
+import { EntityLoads } from './sharding/entity-loads.js'
 import { mismatchError } from './sharding/shard-count.js'
 import { STATE_VERSION_PREFIX, StoredVersion, stateVersionInput } from './state-versions.js'
 import { electionOf, writeUnits } from './table-entries.js'
@@ -86,6 +87,7 @@ export interface UnitServiceParts {
 
 export class UnitService {
   readonly faults: FaultTracker
+  readonly loads = new EntityLoads()
   readonly #parts: UnitServiceParts
   /** The present incarnation of this node. */
   #self: NodeIdentity

@@ -87,12 +87,12 @@ describe.each(['member', 'transport'] as const)('a %s', (kind) => {
     expect(await reports()).toEqual([1, 1, 1])
   })
 
-  it('logs and counts a stream handler that throws, but does not measure it as a call', async () => {
+  it('logs and counts a stream handler that throws', async () => {
     const { service, peer, run, reports } = await start(kind)
     service.handleStream(watch, (): Promise<never> => Promise.reject(new TypeError('no item')))
     peer.stream(watch)
     await run(1000)
-    expect(await reports()).toEqual([1, 1, 0])
+    expect(await reports()).toEqual([1, 1, 1])
   })
 })
 

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { SkeinError } from '../../../src/errors.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { CallMeter } from '../../../src/messaging/metering/call-meter.js'
 import { Pools } from '../../../src/messaging/routing/pools.js'
 import { createRouter, type Router } from '../../../src/messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../../src/messaging/routing/router-options.js'
@@ -20,6 +21,7 @@ function routerOn(sim: Simulation, node: SimNode, options: RouterOptions = {}) {
     endpoint: () => {
       throw new Error('no call waits in this test')
     },
+    meter: new CallMeter(() => {}),
     pools: new Pools(() => false),
     existingLink: () => undefined,
     linkTo: (to) => ({

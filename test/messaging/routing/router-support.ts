@@ -4,6 +4,7 @@ import { makeUid } from '../../../src/core/model/address.js'
 import type { ClusterState, Member, MemberStatus, RowStatus } from '../../../src/core/model/model.js'
 import { SkeinError, type SkeinErrorCode } from '../../../src/errors.js'
 import type { RequestOptions } from '../../../src/messaging/messaging.js'
+import { CallMeter } from '../../../src/messaging/metering/call-meter.js'
 import { Pools } from '../../../src/messaging/routing/pools.js'
 import { Routee } from '../../../src/messaging/routing/routee.js'
 import { createRouter, type Router } from '../../../src/messaging/routing/router.js'
@@ -83,6 +84,7 @@ export class RouterRig {
       nowMs: () => this.nowMs,
       random,
       requestTimeoutMs: 10_000,
+      meter: new CallMeter(() => {}),
       endpoint: () => {
         throw new Error('no call waits in this test')
       },

@@ -2,7 +2,7 @@
 
 import { Registry } from 'prom-client'
 import { expect, test, vi } from 'vitest'
-import { dispatch, joinCluster, message, on } from '../../../src/index.js'
+import { connectCluster, dispatch, joinCluster, message, on } from '../../../src/index.js'
 import { callRates } from '../../../src/operate/management/dashboard/view/call-rates.js'
 import { serveManagement } from '../../../src/operate/management/server.js'
 import { collectCluster } from '../../../src/operate/metrics/prometheus.js'
@@ -112,6 +112,21 @@ test('the management server shows calls from its start, and whom routers avoid',
   expect(figure(samples, COUNT, { direction: 'in' })).toBe(2)
   expect(figure(samples, 'skein_router_avoided', { type: 'price', member: 'a', reason: 'noHandler' })).toBe(1)
   expect(await (await fetch(`${url}/cluster/calls`)).json()).toMatchObject({ avoided: [{ nodeId: 'a' }] })
+})
+
+test('a client counts its requests and its calls to entities, and has no metrics of a member', async () => {
+  await using node = await joinCluster({ name: 'shop', listen: '127.0.0.1:0' })
+  node.sharded('carts', { shards: 1, factory: () => ({ handle: dispatch(on(price, () => 7)) }) })
+  await using client = await connectCluster({ name: 'shop', contacts: [node.self.address] })
+  const { registry } = collectCluster(client)
+  await (await client.shardedProxy('carts')).entity('x').request(price, false)
+  await expect(client.router('none').request(price, false)).rejects.toThrow('no member')
+  const samples = await scrape(registry)
+  expect(figure(samples, COUNT, { unit: 'carts' })).toBe(1)
+  expect(figure(samples, 'skein_call_errors_total', { unit: '', code: 'ERR_SKEIN_UNREACHABLE' })).toBe(1)
+  expect(samples.filter(({ name }) => !name.startsWith('skein_call_'))).toMatchObject([
+    { name: 'skein_ready', value: 1 },
+  ])
 })
 
 test('without prom-client, the management server measures nothing until it is asked for calls', async () => {

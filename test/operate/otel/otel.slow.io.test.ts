@@ -49,7 +49,7 @@ describe('metrics', () => {
 })
 
 describe('RPC duration histograms', () => {
-  it('time requests on both sides in seconds, with the error type, until stopped', async () => {
+  it('time requests on both sides, and handled messages, in seconds, with the error type, until stopped', async () => {
     const { meterProvider, exporter, read } = memoryMetrics()
     nodes = new Nodes('memory')
     const [a, b] = (await nodes.form(2)) as [Membership, Membership]
@@ -66,7 +66,7 @@ describe('RPC duration histograms', () => {
     const once = expect.objectContaining({ count: 1 })
     const { host, port } = b.self.address
     expect(await read('rpc.server.call.duration')).toEqual({
-      'skein,echo': once,
+      'skein,echo': expect.objectContaining({ count: 2 }),
       'skein,broken,_OTHER': once,
     })
     expect(await read('rpc.client.call.duration')).toEqual({

@@ -142,7 +142,7 @@ it.each(['read to its end', 'left early'])(
     await within('export', async () => {
       for await (const chunk of a.stream(b.self, 'rows')) if (how === 'left early' && chunk.length > 5) break
     })
-    await expectChain('export', 'handle rows', 'second row')
+    await expectChain('export', 'request rows', 'handle rows', 'second row')
   },
 )
 
@@ -156,7 +156,7 @@ it("puts the code of a stream's declared error on its span, which has not failed
     for await (const row of a.stream(b.self, rows, 'all')) expect(row).toBe('first')
   }
   await expect(within('report', read)).rejects.toMatchObject({ cause: { code: 'QUOTA_EXCEEDED' } })
-  expect((await expectChain('report', 'handle export'))[1]).toMatchObject({
+  expect((await expectChain('report', 'request export', 'handle export'))[2]).toMatchObject({
     status: { code: SpanStatusCode.UNSET },
     attributes: { 'rpc.response.status_code': 'QUOTA_EXCEEDED' },
   })

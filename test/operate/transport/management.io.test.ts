@@ -108,3 +108,12 @@ it('accepts a transport in each function, or says what it needs', async () => {
   expect(await registry.metrics()).toMatch(/^skein_ready\{.*\} 0$/m)
   await expect(fetch(`${url}/health/alive`)).rejects.toThrow('fetch failed')
 })
+
+it('shows only the latest of the transports that had one address', async () => {
+  const first = await start({ management: undefined }).transport
+  const { registry } = collectCluster(first)
+  await first.close()
+  const address = `127.0.0.1:${first.address.port}`
+  collectCluster(await start({ management: undefined, advertise: address }).transport, { registry })
+  expect((await registry.metrics()).match(/^skein_ready\{.*/gm)).toEqual([expect.stringMatching(/ 1$/)])
+})

@@ -47,8 +47,9 @@ const LAYERS: Readonly<Record<string, string>> = {
   'services/topics': `${SERVICE} services/directory`,
 
   'operate/control-socket': `${BASE} core transport cluster node:`,
-  'operate/metrics': `${BASE} core transport messaging cluster operate/control-socket/check-member npm:prom-client`,
-  'operate/otel': `${BASE} messaging cluster operate/metrics node: npm:@opentelemetry/api`,
+  'operate/metrics': `${BASE} core transport messaging cluster client/client client/observed-client
+    operate/control-socket/check-member npm:prom-client`,
+  'operate/otel': `${BASE} messaging cluster client/client operate/metrics node: npm:@opentelemetry/api`,
   'operate/management': `${BASE} transport messaging/observed messaging/message-transport cluster operate/control-socket operate/metrics node: npm:ws`,
   'operate/management/api-types': 'core transport/transport cluster bootstrap operate',
   'operate/management/dashboard': 'page core options transport/transport cluster',
@@ -88,8 +89,8 @@ const INNER_LAYERS: Readonly<Record<string, string>> = {
     entity-operator operator membership lifecycle`,
   messaging: `limits bytes headers types options check-options counters registration events memory values
     invalid-message caller-certificate message-context remote-error failures answered-failures exception-warnings
-    call-options call-meter flow dispatch requests/parent ports streams codecs messaging codec-messaging requests
-    inbox peers messenger endpoint busy-poll live-endpoint dialing relay shutdown routing broadcast log instances warm-up`,
+    call-options dispatch/topic-names metering flow dispatch requests/parent ports streams codecs messaging
+    codec-messaging requests inbox peers messenger endpoint busy-poll live-endpoint dialing relay shutdown routing broadcast log instances warm-up`,
 }
 
 const moduleOf = (path: string) => path.replace(/^src\/|\.[jt]s$/g, '')

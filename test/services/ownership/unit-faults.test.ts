@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
 import { type Cluster, dispatch, message, on } from '../../../src/index.js'
 import { MeteredMember } from '../../../src/operate/metrics/reading.js'
-import { UNIT_FAULTS } from '../../../src/operate/metrics/unit-faults.js'
+import { UNITS } from '../../../src/operate/metrics/units.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const pay = message<string, void>('pay')
@@ -17,7 +17,7 @@ async function twoNodes() {
 function metricsOf(node: Cluster) {
   const metered = new MeteredMember(node, '_')
   return () =>
-    UNIT_FAULTS.filter(({ name }) => !name.endsWith('_failing')).map(({ read }) => read(metered.read()))
+    UNITS.filter(({ name }) => /unloadable|handler/.test(name)).map(({ read }) => read(metered.read()))
 }
 
 test('every member names two entities that wait for each other, until they give up', async () => {

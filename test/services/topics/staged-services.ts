@@ -1,5 +1,6 @@
 /** One node's topics and registry on a real directory, into which the test writes its peers' records. */
 
+import { CallMeter } from '../../../src/messaging/metering/call-meter.js'
 import { Pools } from '../../../src/messaging/routing/pools.js'
 import { LazyServices } from '../../../src/node/lazy-services.js'
 import type { JsonValue } from '../../../src/services/directory/directory.js'
@@ -23,6 +24,7 @@ export function stagedServices(prefix: string, random?: () => number) {
     state: () => cluster.state,
     nowMs: () => runtime.clock.nowMs(),
     random: runtime.random,
+    meter: new CallMeter(() => {}),
     pools: new Pools(() => false),
     requestTimeoutMs: 10_000,
     existingLink: () => undefined,

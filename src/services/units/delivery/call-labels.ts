@@ -1,12 +1,9 @@
 /** Names the calls to units for metrics, without shard numbers, entity ids or anything from a payload. */
-import type { CallMeter } from '../../../messaging/call-meter.js'
-import { isUnitType, unitLabel } from '../../../messaging/dispatch/subject.js'
+
+import { isUnitType, UNTYPED, unitLabel } from '../../../messaging/dispatch/subject.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import type { Addressee } from '../unit-names.js'
 import { firstName, splitName } from './protocol.js'
-
-/** The type of a message that is plain bytes, or whose type this process does not know. */
-const UNTYPED = '_BYTES'
 
 export { unitLabel }
 
@@ -22,13 +19,7 @@ export function dispatchedTypeOf(payload: Uint8Array): string | undefined {
   return name !== undefined && isUnitType(name) ? name : undefined
 }
 
-/** Measures a request to a unit, with its waits and retries, unless it is a query to a shard. */
-export function measuredRequest<T>(
-  meter: CallMeter,
-  { unit, entity }: Addressee,
-  type: string | undefined,
-  response: Promise<T>,
-): Promise<T> {
-  const isQuery = entity === undefined && unit.includes(SHARD_SIGN)
-  return isQuery ? response : meter.request(type ?? UNTYPED, unitLabel(unit), response)
+/** The type under which a request to a unit is measured. Undefined for skein's own queries to a shard. */
+export function measuredType({ unit, entity }: Addressee, type: string | undefined): string | undefined {
+  return entity === undefined && unit.includes(SHARD_SIGN) ? undefined : (type ?? UNTYPED)
 }

@@ -79,6 +79,11 @@ export class Mailbox {
     return !this.#isBusy
   }
 
+  /** The number of queued messages. */
+  get depth(): number {
+    return this.#messages
+  }
+
   /** The request whose turn it is, if any. */
   get request(): HandlerContext | undefined {
     return hasCaller(this.#current) ? this.#current : undefined

@@ -26,6 +26,7 @@ import { about, UnsentError } from '../../../messaging/failures.js'
 import { checkHeaders, type MessageHeaders, stringifyHeaders } from '../../../messaging/headers.js'
 import { MESSAGING_LIMITS } from '../../../messaging/limits.js'
 import type { DeadLetter, ParentContext, Sender } from '../../../messaging/messaging.js'
+import { CALL_TRACERS } from '../../../messaging/metering/outgoing-call.js'
 import { resolveCall } from '../../../messaging/requests/parent.js'
 import { retryRule } from '../../../messaging/routing/retry-rules.js'
 import { flag, text } from '../../../options/checks.js'
@@ -37,7 +38,7 @@ import type { Directory } from '../../directory/directory.js'
 import type { AwaitedKeys } from '../../directory/lookups.js'
 import { callingShard } from '../sharding/nested-calls.js'
 import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
-import { measuredRequest } from './call-labels.js'
+import { measuredType, unitLabel } from './call-labels.js'
 import { DirectMessages } from './direct-messages.js'
 import {
   aborted,
@@ -272,15 +273,11 @@ export class UnitMessages {
 
   #createProxy(name: string, to: Recipient): Unit {
     const request = (first: unknown, second?: unknown, options?: UnitRequestOptions) => {
-      const response = isType(first)
-        ? this.#requestTyped(to, first, second, options)
-        : new Promise((resolve, reject) =>
-            this.#submit(to, undefined, first, resolve, reject, second as UnitRequestOptions | undefined),
-          )
       const { meter } = this.#runtime
-      return meter?.isOn === true
-        ? measuredRequest(meter, to, isType(first) ? first.topic : undefined, response)
-        : response
+      const isMeasured = meter !== undefined && (meter.isOn || CALL_TRACERS.size > 0)
+      const type = isMeasured ? measuredType(to, isType(first) ? first.topic : undefined) : undefined
+      if (type === undefined) return this.#request(to, first, second, options)
+      return meter!.request(type, this.#request.bind(this, to, first, second, options), unitLabel(to.unit))
     }
     const send = (first: unknown, second?: unknown, options?: UnitSendOptions) => {
       if (!isType(first)) return this.#send(to, undefined, first, second as UnitSendOptions | undefined)
@@ -290,13 +287,11 @@ export class UnitMessages {
     return { name, request: request as Unit['request'], send }
   }
 
-  #requestTyped(
-    to: Recipient,
-    given: AnyMessageType,
-    value: unknown,
-    options?: UnitRequestOptions,
-  ): Promise<unknown> {
+  /** After bytes instead of a message type, `value` has the options. */
+  #request(to: Recipient, given: unknown, value: unknown, options?: UnitRequestOptions): Promise<unknown> {
     return new Promise((resolve, reject) => {
+      if (!isType(given))
+        return this.#submit(to, undefined, given, resolve, reject, value as UnitRequestOptions | undefined)
       const type = typeOf(given)
       const decode = (answer: Uint8Array) => {
         try {
@@ -523,6 +518,8 @@ export class UnitMessages {
     if (this.#remove(pending) === undefined) return
     const { to, type, maybeHandled } = pending
     const error = about(errorOf(to, pending), this.#peerOf(pending), type?.topic ?? topicOf(to), maybeHandled)
+    const measured = pending.isOneWay ? undefined : measuredType(to, type?.topic)
+    if (measured !== undefined) this.#runtime.meter?.suspect('out', measured, error, unitLabel(to.unit))
     pending.reject(error, maybeHandled)
   }
 

@@ -86,6 +86,7 @@ export interface EntityPorts {
 }
 
 export class Entities {
+  readonly busyMailboxes = new Set<Mailbox>()
   readonly #residents = new Map<string, Resident>()
   readonly #states: EntityStates
   readonly #factory: EntityFactory | TypedEntities
@@ -145,6 +146,10 @@ export class Entities {
       gate?.changed(id)
       this.#alarms?.set(id, alarmOf(state))
     }
+  }
+
+  get size(): number {
+    return this.#residents.size
   }
 
   /** Restarts the entities that were running. One that fails is retried with its next message. */
@@ -243,6 +248,7 @@ export class Entities {
       () => this.#answer(resident, message, refuseLate, headers, inPlace),
       message,
     )
+    if (mailbox.depth > 0) this.busyMailboxes.add(mailbox)
     const answer = typeof this.#factory === 'function' ? result : released(result, this.#context.name, id)
     return answer as NowOrLater<Payload | undefined>
   }
@@ -433,6 +439,7 @@ export class Entities {
       return known
     }
     const mailbox = new Mailbox(() => {
+      if (this.busyMailboxes.size > 0) this.busyMailboxes.delete(resident.mailbox)
       if (resident.entity !== undefined) return this.#idle.add(resident)
       this.#residents.delete(id)
       this.#clearStale(resident)

@@ -119,10 +119,17 @@ export function sharded(
       }
     },
   })
-  return handleOf(units, sender, name, shards)
+  return handleOf(units, sender, name, shards, running)
 }
 
-function handleOf(units: UnitService, sender: UnitSender, name: string, shards: number): Sharded {
+function handleOf(
+  units: UnitService,
+  sender: UnitSender,
+  name: string,
+  shards: number,
+  running: ReadonlyMap<string, Entities>,
+): Sharded {
+  units.loads.add(name, running)
   return {
     ...proxyOf(sender, name, shards),
     get shardsHere() {

@@ -1,4 +1,5 @@
-/** The metrics of the faults of this node's units and entities. No label holds an entity id. */
+/** The metrics of this node's units and entities. No label holds an entity id. */
+import type { EntityLoad } from '../../cluster/diagnostics/entity-load.js'
 import type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
 import { gauge, type Metric } from './metric.js'
 import { faultLabel, type Live } from './reading.js'
@@ -10,7 +11,23 @@ const valuesOf =
       [...faults.values()].flatMap((one) => (one.reason === reason ? [[faultLabel(one), value(one)]] : [])),
     )
 
-export const UNIT_FAULTS: readonly Metric[] = [
+const loadOf =
+  (figure: Exclude<keyof EntityLoad, 'name'>) =>
+  ({ entityLoads }: Live) =>
+    Object.fromEntries(entityLoads.map((load) => [load.name, load[figure]]))
+
+export const UNITS: readonly Metric[] = [
+  gauge('entities', { label: 'name', help: 'Entities in the memory of this node' }, loadOf('entities')),
+  gauge(
+    'mailbox_messages',
+    { label: 'name', help: 'Messages that wait in the mailboxes of all entities on this node' },
+    loadOf('queuedMessages'),
+  ),
+  gauge(
+    'mailbox_messages_max',
+    { label: 'name', help: 'Messages that wait in the fullest mailbox of an entity on this node' },
+    loadOf('queuedMessagesMax'),
+  ),
   gauge(
     'entities_unloadable',
     {

@@ -1,0 +1,68 @@
+/** Every member names the message types that mostly fail, although nobody collects metrics. */
+import { expect, it } from 'vitest'
+import { type Cluster, dispatch, message, on } from '../../../src/index.js'
+import { meterOf } from '../../../src/operate/metrics/metered-node.js'
+import { nodesOf } from '../../frameworks/support.js'
+
+const price = message<boolean, number>('price')
+const findPrice = (fails: boolean) => (fails ? Promise.reject(new Error('no database')) : 7)
+
+async function start() {
+  const test = await nodesOf(3)
+  const [caller, host, other] = test.nodes
+  /** Makes ten calls per second, and waits until the reports have spread. */
+  const repeat = async (count: number, call: (index: number) => Promise<unknown>) => {
+    for (let index = 0; index < count; index++) {
+      call(index).catch(() => {})
+      await test.advance(100)
+    }
+    await test.advance(3000)
+  }
+  const reports = (node: Cluster = other) => node.explain().failingCalls?.map(({ why }) => why)
+  return { test, caller, host, repeat, reports }
+}
+
+it('names a handler that keeps failing once, with its error, until it recovers', async () => {
+  const { test, caller, host, repeat, reports } = await start()
+  host.handle(price, findPrice)
+  await repeat(30, (index) => caller.request(host.self, price, index % 5 !== 4))
+  const report = new RegExp(`^most calls of "price" on ${host.self.nodeId} have failed for .*: no database$`)
+  for (const node of test.nodes) expect(reports(node)).toEqual([expect.stringMatching(report)])
+  await repeat(12, () => caller.request(host.self, price, false))
+  expect(reports()).toBeUndefined()
+  expect(test.nodes.map((node) => meterOf(node).isOn)).toEqual([false, false, false])
+})
+
+it('names the calls that find no member, and forgets them after a minute', async () => {
+  const { test, caller, repeat, reports } = await start()
+  const router = caller.router('pricing')
+  await repeat(20, () => router.request(price, false))
+  expect(reports()).toEqual([expect.stringMatching(/"price" from .*no member with the role "pricing"/)])
+  await test.advance(61_000)
+  expect([reports(), meterOf(caller).isOn]).toEqual([undefined, false])
+})
+
+it('names a rare type of an entity that fails beside a frequent one that works', async () => {
+  const { test, caller, host, repeat, reports } = await start()
+  const list = message('list')
+  const handle = dispatch(
+    on(price, findPrice),
+    on(list, () => 0),
+  )
+  host.sharded('carts', { shards: 1, factory: () => ({ handle }) })
+  const cart = (await test.advanceUntil(caller.shardedProxy('carts'))).entity('anna')
+  await repeat(100, (index) => (index % 10 === 0 ? cart.request(price, true) : cart.request(list)))
+  expect(reports()).toEqual([expect.stringMatching(/"price" to "carts" on .*: no database$/)])
+})
+
+it('ignores occasional failures, declared errors and cancellations', async () => {
+  const { caller, host, repeat, reports } = await start()
+  host.handle(price, findPrice)
+  await repeat(60, (index) => caller.request(host.self, price, index % 3 === 0))
+  expect(reports()).toBeUndefined()
+  await repeat(20, () => caller.request(host.self, price, true, { signal: AbortSignal.abort() }))
+  const find = message('find', { errors: { NOT_FOUND: true } })
+  host.handle(find, () => Promise.reject(find.error('NOT_FOUND')))
+  await repeat(20, () => caller.request(host.self, find))
+  expect(reports()).toBeUndefined()
+})
