@@ -23,13 +23,15 @@ export const INSTANCE_LIMITS = {
 /** The limits of the estimate of a balancer's weights. Answers are those that an even balancer gives one instance. */
 export const WEIGHT_LIMITS = {
   /** A deviation counts if chance explains it with less than this probability. */
-  chance: 1e-5,
+  chance: 1e-4,
   /** The answers that each tally covers. */
   longAnswers: 256,
   shortAnswers: 32,
   /** A change with this probability starts a search. So does a deviation, until the tally has that many answers. */
   openChance: 0.05,
   openAnswers: 64,
+  /** No estimate rules out the answers of the other instances. */
+  shareMax: 0.99,
   talliesMax: 128,
 } as const
 

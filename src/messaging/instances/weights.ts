@@ -8,8 +8,9 @@
 import type { Uid } from '../../core/model/address.js'
 import { WEIGHT_LIMITS as LIMITS } from './limits.js'
 
-/** The answers of one instance, and those that an even balancer would have given it. Older ones fade. */
+/** The answers of one instance, those that an even balancer would have given it, and all samples. Older ones fade. */
 interface Tally {
+  samples: number
   answers: number
   expected: number
 }
@@ -76,22 +77,24 @@ export class Weights {
 
 function add(tally: Tally, answers: number, expected: number, expectedMax: number): void {
   const kept = Math.min(1, expectedMax / (tally.expected + expected))
+  tally.samples = (tally.samples + 1) * kept
   tally.answers = (tally.answers + answers) * kept
   tally.expected = (tally.expected + expected) * kept
 }
 
 function sumOf(tallies: readonly Tally[]): Tally {
   const sum = (field: keyof Tally) => tallies.reduce((total, tally) => total + tally[field], 0)
-  return { answers: sum('answers'), expected: sum('expected') }
+  return { samples: sum('samples'), answers: sum('answers'), expected: sum('expected') }
 }
 
 /** One more answer on both sides keeps it above 0. */
-function ratioOf({ answers, expected }: Tally): number {
+function ratioOf({ answers, expected }: Omit<Tally, 'samples'>): number {
   return (answers + 1) / (expected + 1)
 }
 
 /** The Chernoff bound on the probability of so large a deviation, if the true ratio is `ratio`. */
-function chanceOf({ answers, expected }: Tally, ratio: number): number {
-  const mean = expected * ratio
-  return Math.exp(answers - mean - (answers > 0 ? answers * Math.log(answers / mean) : 0))
+function chanceOf({ samples, answers, expected }: Tally, ratio: number): number {
+  const mean = Math.min(expected * ratio, samples * LIMITS.shareMax)
+  const term = (seen: number, due: number) => (seen > 0 ? seen * Math.log(seen / due) : 0)
+  return Math.exp(-term(answers, mean) - term(samples - answers, samples - mean))
 }
