@@ -8,7 +8,6 @@ export function hostLots(cluster, charge) {
   return cluster.sharded('lots', {
     shards: 30,
     state: { status: 'new', endsAtMs: 0, bidder: null, cents: 0 },
-    undoOnError: true,
     passivateAfterMs: 60_000,
     handle: dispatch(
       on(openLot, ({ durationMs }, lot, context) => {
@@ -24,12 +23,8 @@ export function hostLots(cluster, charge) {
         if (lot.status !== 'open' || context.now() >= lot.endsAtMs) throw refusal('the lot is not open')
         if (cents <= lot.cents) throw refusal(`the leading bid is ${lot.cents}`)
         Object.assign(lot, { bidder, cents })
-        // Save first, so that nobody hears of a bid that a crash then erases.
-        // The handler does not await the save, so concurrent bids share a write.
-        context
-          .save()
-          .then(() => bids.publish({ lot: context.id, bidder, cents }))
-          .catch((error) => console.error(`a bid for lot ${context.id} was not published: ${error.message}`))
+        // skein holds this until the bid is saved, so nobody hears of a bid that a crash then erases.
+        bids.publish({ lot: context.id, bidder, cents })
         return lot
       }),
       on(getLot, (_, lot) => lot, { readOnly: true }),

@@ -16,22 +16,17 @@ const lotsOf = new WeakMap()
 const told = new Map()
 
 export function setup(cluster, { count }) {
-  const factory = (_id, context, kept) => {
+  const factory = (_id, _context, kept) => {
     let price = kept === undefined ? 0 : Number(Buffer.from(kept))
-    const raise = async (by) => {
-      price += by
-      await context.save() // Persist the bid before acknowledging it.
-      return price
-    }
     return {
       handle: dispatch(
         on(look, () => price),
-        on(bid, raise),
+        on(bid, (by) => (price += by)),
       ),
       snapshot: () => Buffer.from(`${price}`),
     }
   }
-  lotsOf.set(cluster, cluster.sharded('lots', { shards: 32, remember: true, snapshotIdle: false, factory }))
+  lotsOf.set(cluster, cluster.sharded('lots', { shards: 32, snapshotIdle: false, factory }))
   count('pricesFallen', 0)
 }
 

@@ -24,6 +24,7 @@ import type { Router } from '../messaging/routing/router.js'
 import type { RoleRouterOptions, RouterOptions } from '../messaging/routing/router-options.js'
 import { drainOnShutdown, unanswered } from '../messaging/shutdown/request-drain.js'
 import { ShutdownSequence } from '../messaging/shutdown/shutdown-sequence.js'
+import { holdingTurn } from '../messaging/turns/running-turn.js'
 import { AWAIT_IT, isEventArgument, listenerMethod, notOptions, refuseOptions } from '../options/argument.js'
 import { integer } from '../options/checks.js'
 import { DefaultLogger } from '../options/default-logger.js'
@@ -369,7 +370,10 @@ export class MemberNode extends NodeEvents implements Membership {
     checkBroadcast(name, bytes)
     const roomInMs = this.#incarnation.machine.broadcastRoomInMs(this.#parts.clock.nowMs())
     if (roomInMs > 0) throw broadcastsFull(roomInMs)
-    this.#incarnation.submit({ type: 'broadcast', name, bytes })
+    const turn = holdingTurn()
+    if (turn === undefined) return this.#incarnation.submit({ type: 'broadcast', name, bytes })
+    const copy = new Uint8Array(bytes)
+    turn.hold({ to: undefined, topic: name, bytes: copy.length, send: () => this.broadcast(name, copy) })
   }
 
   prepareShutdown(): void {

@@ -19,7 +19,7 @@ import { payloadOf } from './codecs/shape.js'
 import { openStream, type StreamTopic, streamHandlerOf } from './codecs/typed-stream.js'
 import { MESSAGE_BYTES_MAX } from './codecs/value-stream.js'
 import type { Interceptor } from './dispatch/interceptors.js'
-import { isSystemTopic, type TopicTable } from './dispatch/topics.js'
+import { checkTopic, isSystemTopic, type TopicTable } from './dispatch/topics.js'
 import { about } from './failures.js'
 import { HANDLE_NAMES, type HandleOptions, readHandleOptions } from './flow/handle-options.js'
 import type {
@@ -38,6 +38,8 @@ import { CALL_TRACERS } from './metering/outgoing-call.js'
 import type { PeerLink } from './peers/peer-link.js'
 import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
 import { resolveCall } from './requests/parent.js'
+import { holdingTurn, type RunningTurn, requestingTurn, TURNS } from './turns/running-turn.js'
+import { holdRequest, holdSend, isUserTopic, openInTurn } from './turns/turn-calls.js'
 
 /** The topic parameter of the implementations. The public overloads tie each topic to its value type. */
 export type AnyTopic = string | AnyMessageType
@@ -75,6 +77,9 @@ export abstract class Messenger<To> implements Messaging<To> {
 
   send(to: To, topic: AnyTopic, value: unknown, options?: SendOptions): boolean {
     if (options !== undefined) checkSend(options, topic)
+    const turn = TURNS.count > 0 && isUserTopic(topic) ? holdingTurn() : undefined
+    if (turn !== undefined)
+      return sendInTurn(turn, this.#linkFor(to, nameOf(topic)), this.#peerOf(to), topic, value, options)
     if (typeof topic === 'string') return this.#linkFor(to, topic).send(topic, value as Payload, options)
     const type = typeOf(topic)
     return this.#linkFor(to, type.topic).send(type.topic, payloadOf(type.input, value), options)
@@ -88,6 +93,9 @@ export abstract class Messenger<To> implements Messaging<To> {
 
   [UNMEASURED]<Out>(to: To, topic: AnyTopic, value?: unknown, options?: RequestOptions): Promise<Out> {
     try {
+      const turn = TURNS.count > 0 && isUserTopic(topic) ? requestingTurn() : undefined
+      if (turn !== undefined)
+        return requestInTurn(turn, this.#linkFor(to, nameOf(topic)), this.#peerOf(to), topic, value, options)
       const type = typeof topic === 'string' ? undefined : typeOf(topic)
       if (type?.timeoutMs !== undefined || (options !== undefined && !hasOnlyTimeout(options)))
         options = resolveCall(checkRequest(options, topic), topic)
@@ -108,14 +116,16 @@ export abstract class Messenger<To> implements Messaging<To> {
     return this[METER].stream(topic, (onEnded) => {
       if (options !== undefined) checkStream(options, topic)
       return openStream(topic, source, options, this[MESSAGE_BYTES_MAX], (name, chunks, own) =>
-        this.#linkFor(to, name, true).stream(name, chunks, { ...own, onEnded }),
+        openInTurn(name, own, (late) =>
+          this.#linkFor(to, name, true).stream(name, chunks, { ...late, onEnded }),
+        ),
       )
     })
   }
 
   peer(to: To, extra?: unknown): Peer {
     refuseOptions(extra)
-    return new NamedPeer(to, this.#resolve, (link) => this.isCurrent(link))
+    return this.#peerOf(to)
   }
 
   /** Whether a `Peer` handle can keep using this link without a new lookup. */
@@ -158,6 +168,10 @@ export abstract class Messenger<To> implements Messaging<To> {
     return registered(() => this.#topics.interceptors.add(interceptor), signalOf(options))
   }
 
+  #peerOf(to: To): NamedPeer<To> {
+    return new NamedPeer(to, this.#resolve, (link) => this.isCurrent(link))
+  }
+
   #linkFor(to: To, topic: string, isStream = false): PeerLink {
     try {
       return isSystemTopic(topic) ? this.#resolveSystem(to, isStream) : this.#resolve(to)
@@ -186,6 +200,8 @@ class NamedPeer<To> implements Peer {
 
   send(topic: AnyTopic, value: unknown, options?: SendOptions): boolean {
     if (options !== undefined) checkSend(options, topic)
+    const turn = TURNS.count > 0 && isUserTopic(topic) ? holdingTurn() : undefined
+    if (turn !== undefined) return sendInTurn(turn, this.#current(nameOf(topic)), this, topic, value, options)
     if (typeof topic === 'string') return this.#current(topic).send(topic, value as Payload, options)
     const type = typeOf(topic)
     return this.#current(type.topic).send(type.topic, payloadOf(type.input, value), options)
@@ -199,6 +215,9 @@ class NamedPeer<To> implements Peer {
 
   [UNMEASURED]<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
     try {
+      const turn = TURNS.count > 0 && isUserTopic(topic) ? requestingTurn() : undefined
+      if (turn !== undefined)
+        return requestInTurn(turn, this.#current(nameOf(topic)), this, topic, value, options)
       const type = typeof topic === 'string' ? undefined : typeOf(topic)
       if (type?.timeoutMs !== undefined || (options !== undefined && !hasOnlyTimeout(options)))
         options = resolveCall(checkRequest(options, topic), topic)
@@ -220,7 +239,7 @@ class NamedPeer<To> implements Peer {
     return endpoint.topics.meter.stream(topic, (onEnded) => {
       if (options !== undefined) checkStream(options, topic)
       return openStream(topic, source, options, endpoint.options.messageBytesMax, (name, chunks, own) =>
-        this.#current(name).stream(name, chunks, { ...own, onEnded }),
+        openInTurn(name, own, (late) => this.#current(name).stream(name, chunks, { ...late, onEnded })),
       )
     })
   }
@@ -247,6 +266,38 @@ class NamedPeer<To> implements Peer {
       throw about(error, this.#link.sender, topic, false)
     }
   }
+}
+
+function nameOf(topic: AnyTopic): string {
+  return typeof topic === 'string' ? topic : typeOf(topic).topic
+}
+
+function sendInTurn<To>(
+  turn: RunningTurn,
+  link: PeerLink,
+  peer: NamedPeer<To>,
+  ...call: [AnyTopic, unknown, SendOptions | undefined]
+): boolean {
+  const check = (topic: string, payload: Payload) => {
+    checkTopic(topic)
+    link.endpoint.checkLength(Buffer.byteLength(payload))
+  }
+  return holdSend(turn, { to: link, call: (...again) => peer.send(...again) }, check, ...call)
+}
+
+function requestInTurn<To, Out>(
+  turn: RunningTurn,
+  link: PeerLink,
+  peer: NamedPeer<To>,
+  ...call: [AnyTopic, unknown, RequestOptions | undefined]
+): Promise<Out> {
+  const { requestTimeoutMs } = link.endpoint.options
+  return holdRequest(
+    turn,
+    { to: link, call: (...again) => peer[UNMEASURED]<Out>(...again) },
+    requestTimeoutMs,
+    ...call,
+  )
 }
 
 /** The back-pressure of a new `Peer` handle, without that of the handler that last got a message. */

@@ -132,10 +132,13 @@ class Handlers {
     const { world, process } = this
     return this.#turn(ledger, context, () => {
       this.#noteHandling(change.id, context)
-      // The state changes before the wait, so that a snapshot in mid-handler would store half a change.
-      ledger.total += this.version + 1
+      const begin = () => (ledger.total += this.version + 1)
       const finish = () => this.#finishWrite(change, ledger, context as ClockedEntityContext)
-      if (change.nested === undefined) return world.afterQuery(process, finish) as Ledger | Promise<Ledger>
+      if (change.nested === undefined) {
+        // The state changes before the wait, so that a snapshot in mid-handler would store half a change.
+        begin()
+        return world.afterQuery(process, finish) as Ledger | Promise<Ledger>
+      }
       // With the signal, the application asks for its call to fail if it delays a handover.
       const signal = world.plan.isGraceful ? undefined : context.signal
       const nested = world.history.call('request', process, change.nested, (call) => {
@@ -144,7 +147,11 @@ class Handlers {
         const parent = world.plan.isGraceful ? context : undefined
         return requestLedger(world, call, {}, { timeoutMs: 3000, signal, parent })
       })
-      return world.after(nested, process, finish) as Promise<Ledger>
+      // A request saves the changes so far, so they follow it.
+      return world.after(nested, process, () => {
+        begin()
+        return finish()
+      }) as Promise<Ledger>
     })
   }
 

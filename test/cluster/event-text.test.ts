@@ -73,7 +73,6 @@ it.each<[ShellEvent, RegExp]>([
   [missing, /^warn .*snapshot 4.*n2.*from snapshot 2/],
   [{ ...missing, found: undefined }, /with empty state/],
   [{ ...missing, isAccepted: false }, /waits/],
-  [{ type: 'saveIgnored', unit: 'u', reason: 'notRemembered' }, /^warn save\(\) of u .*remember: true/],
   [{ type: 'stateMismatch', unit: 'u', reason: 'missing', fields: ['a'] }, /^warn .*u lacks a.*migrate/],
   [{ type: 'unitFailed', unit: 'u', error: 'e' }, /^warn u failed.*restarted: e/],
   [{ type: 'unitFailed', unit: 'u#3/anna', error: 'e' }, /^warn u#3\/anna failed: e/],

@@ -218,18 +218,6 @@ export type ShellEvent =
   /** A unit threw an error. It is restarted with backoff. */
   | { readonly type: 'unitFailed'; readonly unit: string; readonly error: unknown }
   /**
-   * `context.save()` has resolved without storing anything. Emitted once per declared name and reason.
-   * - `notRemembered`: the entities lack `remember: true`.
-   * - `noSnapshot`: the entity has no `snapshot`, or that has returned undefined.
-   * - `notPersisted`: a singleton has no state to save.
-   * - `starting`: the factory, `create` or `restore` has not returned yet.
-   */
-  | {
-      readonly type: 'saveIgnored'
-      readonly unit: string
-      readonly reason: 'notRemembered' | 'noSnapshot' | 'notPersisted' | 'starting'
-    }
-  /**
    * A stored state lacks fields of the initial state, and does not record whether a handler deleted them. Its schema
    * or codec accepts that, so skein adds nothing. Emitted once per declared name and field.
    */

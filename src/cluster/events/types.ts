@@ -26,7 +26,6 @@ const TYPES: Readonly<Record<ShellEventType, true>> = {
   unitStarted: true,
   unitStopped: true,
   unitFailed: true,
-  saveIgnored: true,
   stateMismatch: true,
   rejoining: true,
   rejoined: true,

@@ -33,7 +33,6 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   certificateFault: { key: ({ of, fault }) => `${of} ${fault}` },
   storageFault: {},
   closed: { key: ({ cutOff }) => cutOff !== undefined && 'cutOff' },
-  saveIgnored: { isOfProgram: true, key: ({ reason }) => reason },
   stateMismatch: { isOfProgram: true, key: ({ unit, reason, fields }) => `${unit} ${reason} ${fields}` },
   laneStalled: { key: ({ cause }) => cause },
   laneRejected: { key: ({ reason }) => reason === 'versionUnsupported' && reason },

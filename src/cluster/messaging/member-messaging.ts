@@ -30,6 +30,8 @@ import {
   type RouterOptions,
   resolveRouterOptions,
 } from '../../messaging/routing/router-options.js'
+import { holdingTurn } from '../../messaging/turns/running-turn.js'
+import { holdSend } from '../../messaging/turns/turn-calls.js'
 import { silent } from '../../options/network.js'
 import type { Logger } from '../../options/types.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -169,13 +171,20 @@ export class MemberMessaging implements Reach {
     const bytes = this.#endpoint.checkMessage(topic, payload)
     encodeHeaders(options.headers)
     const sendOptions = options.headers && { headers: options.headers }
+    const turn = holdingTurn()
+    const sendOne = (member: Member): number => {
+      if (turn === undefined) return this.#sendOne(member, topic, bytes, sendOptions)
+      const call = (_: unknown, copy: Payload, own?: SendOptions) =>
+        this.#sendOne(member, topic, copy as Uint8Array, own)
+      return Number(holdSend(turn, { to: undefined, call }, () => {}, topic, bytes, sendOptions))
+    }
     let count = 0
     for (const member of this.#state().members) {
       const { role } = options
       const isAvailable = member.status === 'up' && member.reachability === 'reachable'
       if (!isAvailable || (role !== undefined && !member.roles.includes(role))) continue
       if (member.uid === this.#self && options.includeSelf !== true) continue
-      count += this.#sendOne(member, topic, bytes, sendOptions)
+      count += sendOne(member)
     }
     return count
   }

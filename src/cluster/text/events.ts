@@ -113,7 +113,6 @@ export function eventText(event: ShellEvent): EventText {
     case 'unitStarted':
     case 'unitStopped':
     case 'unitFailed':
-    case 'saveIgnored':
     case 'stateMismatch':
       return workText(event)
     case 'authorityWaits':
@@ -167,16 +166,6 @@ function refusedText(event: EventOf<'refused'>): string {
     : text
 }
 
-const SAVE_REMEDIES = {
-  notRemembered:
-    'its entities are not persisted. Pass remember: true to sharded(), or a state instead of a factory',
-  noSnapshot: 'the entity provides no state. Give it a snapshot() method that returns bytes',
-  notPersisted:
-    'this singleton has no persisted state. Declare it with a state, such as { state: { count: 0 }, run }',
-  starting:
-    'its state does not exist yet. Call save() from handle or run, not from the factory, create or restore',
-} as const
-
 /** Messages about units and their storage. */
 function workText(
   event: Extract<
@@ -189,7 +178,6 @@ function workText(
         | 'unitStarted'
         | 'unitStopped'
         | 'unitFailed'
-        | 'saveIgnored'
         | 'stateMismatch'
     }
   >,
@@ -199,8 +187,6 @@ function workText(
       const aside = event.setAside === undefined ? '' : `; the original is kept as ${event.setAside}`
       return { level: 'error', text: `${event.path}: ${event.fault}${aside}` }
     }
-    case 'saveIgnored':
-      return warn(`save() of ${event.unit} has stored nothing: ${SAVE_REMEDIES[event.reason]}`)
     case 'stateMismatch':
       return warn(
         `the stored state of ${event.unit} lacks ${event.fields.join(', ')}, which a handler may have deleted, so skein adds nothing. If a field is new, give it a default in the schema, or set version and migrate`,

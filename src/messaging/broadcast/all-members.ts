@@ -20,6 +20,8 @@ import type { AnyTopic } from '../messenger.js'
 import { CALL_TRACERS } from '../metering/outgoing-call.js'
 import { resolveCall } from '../requests/parent.js'
 import { type RequestTrace, requestChannel } from '../requests/request-tracing.js'
+import { requestingTurn } from '../turns/running-turn.js'
+import { isUserTopic } from '../turns/turn-calls.js'
 import type { Handler } from '../types.js'
 import type { Answers, RequestAllOptions } from './answers.js'
 import { Collector } from './collector.js'
@@ -85,7 +87,9 @@ export class AllMembers {
     const { endpoint } = this.ports
     const type = typeof given === 'string' ? undefined : typeOf(given)
     const topic = type?.topic ?? (given as string)
-    const bytes = endpoint.checkMessage(topic, type?.input.encode(value) ?? (value as Payload))
+    const turn = isUserTopic(topic) ? requestingTurn() : undefined
+    const encoded = endpoint.checkMessage(topic, type?.input.encode(value) ?? (value as Payload))
+    const bytes = turn === undefined ? encoded : new Uint8Array(encoded)
     options = checkOptions(options, topic)
     const { headers, signal, timeoutMs: givenMs } = copyOptions(resolveCall(options, given))
     const { directMax = REQUEST_ALL_LIMITS.directMax } = options
@@ -111,8 +115,20 @@ export class AllMembers {
     const delegation = members.length > directMax ? this.delegationOf(asked, members.length) : undefined
     const direct = { timeoutMs, headers, signal: controller.signal }
     this.collectors.add(collector)
+    turn?.awaitsUntilEnd()
+    const saved = turn?.request({
+      to: undefined,
+      topic,
+      limits: () => direct,
+      start: async (leftMs) => {
+        direct.timeoutMs = leftMs ?? timeoutMs
+      },
+    })
+    // There may be no member to ask.
+    saved?.catch(() => {})
     const ask = async (member: Member) => {
       endpoint.topics.meter.addressed(topic, member)
+      if (saved !== undefined) await saved
       const answer = await (delegation !== undefined && this.mayDelegate(member.uid)
         ? this.askByDelegate(delegation, member, asked, headers)
         : linkTo(this.ports, member).request(topic, bytes, direct))

@@ -14,8 +14,8 @@ import type { MessagingEndpoint } from '../endpoint.js'
 import { about } from '../failures.js'
 import { encodeHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
+import { abortedError, HeldStream } from '../streams/held-stream.js'
 import type { DeadLetterReason, MessageStream, SendOptions, StreamOptions } from '../types.js'
-import { abortedError, HeldStream } from './held-stream.js'
 
 /** The memory that a call occupies. Large and small calls have separate bounds, as they have in the outboxes. */
 interface Charge {
@@ -200,7 +200,7 @@ export class HeldCalls {
   }
 }
 
-function reasonOf(error: unknown): DeadLetterReason {
+export function reasonOf(error: unknown): DeadLetterReason {
   if (isSkeinError(error, 'ERR_SKEIN_CLOSED')) return 'closed'
   if (isSkeinError(error, 'ERR_SKEIN_OUTBOX_FULL')) return 'outboxFull'
   return isSkeinError(error, 'ERR_SKEIN_UNREACHABLE') ? 'unreachable' : 'refused'

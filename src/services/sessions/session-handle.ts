@@ -1,5 +1,8 @@
 /** The session that the application gets. Its state refers to all other sessions, which a log of it must not show. */
+
 import type { AnyMessageType } from '../../messaging/codecs/message-type.js'
+import { SESSION_TOPIC } from '../../messaging/dispatch/topics.js'
+import { requestingTurn } from '../../messaging/turns/running-turn.js'
 import type { ReliableSession, Session, SessionTarget } from './session.js'
 
 export class SessionHandle implements Session {
@@ -36,22 +39,28 @@ export class SessionHandle implements Session {
   }
 
   flushed(extra?: unknown): Promise<void> {
-    return this.#session.flushed(extra)
+    return this.#afterSends(() => this.#session.flushed(extra))
   }
 
   stored(extra?: unknown): Promise<void> {
-    return this.#session.stored(extra)
+    return this.#afterSends(() => this.#session.stored(extra))
   }
 
   moveTo(to: SessionTarget): Promise<void> {
-    return this.#session.moveTo(to)
+    return this.#afterSends(() => this.#session.moveTo(to))
   }
 
   close(): Promise<void> {
-    return this.#session.close()
+    return this.#afterSends(() => this.#session.close())
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.#session[Symbol.asyncDispose]()
+    return this.#afterSends(() => this.#session[Symbol.asyncDispose]())
+  }
+
+  /** The messages of a unit's handler enter the session only once its changes are saved. */
+  #afterSends(start: () => Promise<void>): Promise<void> {
+    const limits = () => ({ timeoutMs: Number.POSITIVE_INFINITY })
+    return requestingTurn()?.request({ to: this.#session, topic: SESSION_TOPIC, limits, start }) ?? start()
   }
 }

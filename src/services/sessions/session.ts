@@ -11,6 +11,7 @@ import {
 import { checkTopic } from '../../messaging/dispatch/topics.js'
 import type { Sender } from '../../messaging/messaging.js'
 import { SHUTDOWN_LIMITS } from '../../messaging/shutdown/limits.js'
+import { holdingTurn, type RunningTurn, TURNS } from '../../messaging/turns/running-turn.js'
 import { refuseOptions, withoutOptions } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { inCleanContext } from '../../platform/async-context.js'
@@ -181,6 +182,8 @@ export class ReliableSession implements Session, StoreOwner {
     const size = bytes.length + ENTRY_OVERHEAD_BYTES
     if (outbox.bytes + size > this.options.bytesMax || outbox.messages >= this.options.messagesMax)
       this.makeRoom(size)
+    const turn = TURNS.count > 0 ? holdingTurn() : undefined
+    if (turn !== undefined) return this.sendInTurn(turn, topic, new Uint8Array(bytes))
     if (!this.isFlushScheduled) {
       this.isFlushScheduled = true
       this.turnMs = this.owner.clock.nowMs()
@@ -189,6 +192,11 @@ export class ReliableSession implements Session, StoreOwner {
     // The previous batch is full, so send it now.
     if (outbox.append(topic, bytes, this.turnMs) && outbox.length > 1)
       this.apply(this.machine.sendFull(this.turnMs))
+    return !this.writableNeedDrain
+  }
+
+  private sendInTurn(turn: RunningTurn, topic: string, bytes: Uint8Array): boolean {
+    turn.hold({ to: this, topic, bytes: bytes.length, send: () => this.send(topic, bytes) })
     return !this.writableNeedDrain
   }
 

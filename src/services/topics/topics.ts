@@ -14,6 +14,7 @@ import { checkHeaders } from '../../messaging/headers.js'
 import type { SendOptions } from '../../messaging/messaging.js'
 import { nearestOf } from '../../messaging/peers/local-reachability.js'
 import { registered } from '../../messaging/registration.js'
+import { holdingTurn, type RunningTurn, TURNS } from '../../messaging/turns/running-turn.js'
 import { optionsObject, refuseOptions } from '../../options/argument.js'
 import { flag, integer, text } from '../../options/checks.js'
 import { refuseGenerator } from '../../options/generator.js'
@@ -117,7 +118,25 @@ export class Topics {
     return this.#entries.malformed
   }
 
-  #publish(topic: string, bytes: Uint8Array, { onePerGroup, sending }: Publishing): number {
+  /** Returns the number of messages that it would send now. */
+  #publishInTurn(
+    turn: RunningTurn,
+    topic: string,
+    given: Uint8Array,
+    { onePerGroup, sending }: Publishing,
+  ): number {
+    const bytes = new Uint8Array(given)
+    const own = { onePerGroup, sending: sending && { headers: { ...sending.headers } } }
+    const send = () => this.#publish(topic, bytes, own)
+    turn.hold({ to: undefined, topic: `${PUBLISHED_TOPIC}/${topic}`, bytes: bytes.length, send })
+    const routes = this.#planOf(topic)[onePerGroup ? 'onePerGroup' : 'toAll']
+    return routes.reduce((sum, { to, members }) => sum + (to === 'one' ? 1 : members.length), 0)
+  }
+
+  #publish(topic: string, bytes: Uint8Array, publishing: Publishing): number {
+    const turn = TURNS.count > 0 ? holdingTurn() : undefined
+    if (turn !== undefined) return this.#publishInTurn(turn, topic, bytes, publishing)
+    const { onePerGroup, sending } = publishing
     const plan = this.#planOf(topic)
     this.#initialTurn += 1
     let sent = 0

@@ -13,6 +13,7 @@ import { payloadOf } from '../../messaging/codecs/shape.js'
 import { noteUnitType } from '../../messaging/dispatch/subject.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { refusedInput } from '../../messaging/invalid-message.js'
+import { noteHandler, resumeTurn } from '../../messaging/turns/running-turn.js'
 import type { HandlerContext } from '../../messaging/types.js'
 import { callable, flag } from '../../options/checks.js'
 import { refuseGenerator } from '../../options/generator.js'
@@ -137,10 +138,8 @@ function callCase(
     args.length === 3
       ? handler(value, args[1 - bytesAt], args[2])
       : handler(value, ...args.filter((_, at) => at !== bytesAt))
-  return encode(
-    type,
-    withInput(type, typed.rest, (args.length === 1 ? handler : invoke) as (value: unknown) => unknown),
-  )
+  const take = (args.length === 1 ? handler : invoke) as (value: unknown) => unknown
+  return encode(type, withInput(type, typed.rest, take, resumeTurn))
 }
 
 /** Like `answerOf`, but JSON stays a string. */
@@ -164,6 +163,7 @@ function tableOf(cases: readonly AnyCase[]): ReadonlyMap<string, AnyCase> {
     if (byTopic.has(topic)) throw new InvalidOptionError('cases', topic, 'one handler for each topic')
     byTopic.set(topic, { ...one, handler: withOutputRules(one.type.output, one.handler) })
     noteUnitType(topic)
+    noteHandler(one.handler)
   }
   return byTopic
 }

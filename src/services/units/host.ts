@@ -1,5 +1,6 @@
 /** `host`: a named unit whose state is persisted across owners and restarts. */
 
+import { noteHandler } from '../../messaging/turns/running-turn.js'
 import { optionsObject } from '../../options/argument.js'
 import { callable, flag, integer } from '../../options/checks.js'
 import { refuseGenerator } from '../../options/generator.js'
@@ -7,51 +8,15 @@ import { refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import type { StandBy } from './allocation/offer.js'
 import { wrapHandler } from './delivery/in-place.js'
+import type { HostOptions, StandByOptions } from './host-options.js'
 import { UNIT_LIMITS } from './limits.js'
 import { type Save, withReceipt } from './save.js'
-import type { UnitAnswer, UnitContext, UnitProgram } from './unit.js'
+import { snapshotUnit } from './turns/snapshot-unit.js'
+import type { Turn } from './turns/turn.js'
+import type { UnitProgram } from './unit.js'
 import type { UnitService } from './unit-service.js'
 
-export interface StandByOptions {
-  /**
-   * How long the unit must be free before this backup owner takes it, in milliseconds. The wait starts when the
-   * previous owner's lease has ended. Default: 10,000.
-   */
-  readonly afterMs?: number | undefined
-  /** Whether to hand the unit back when its regular node returns. Default: true. */
-  readonly handBack?: boolean | undefined
-}
-
-/**
- * Defines a hosted unit. Its state comes from `restore` if there is a snapshot, and otherwise from `create`.
- */
-export interface HostOptions<State> {
-  create(context: UnitContext): State | Promise<State>
-  /**
-   * Serializes the whole state. Called between messages every `intervalMs`, before a handoff, and by `save`.
-   */
-  snapshot(state: State): Uint8Array | Promise<Uint8Array>
-  restore(bytes: Uint8Array, context: UnitContext): State | Promise<State>
-  /**
-   * Background work. It should return soon after `context.signal` aborts. If it throws, the unit restarts
-   * from its last snapshot.
-   */
-  readonly run?: ((state: State, context: UnitContext) => Promise<void>) | undefined
-  /** Handles messages to `cluster.unit(name)`, one at a time. Use `dispatch` for `message()` types. */
-  readonly handle?:
-    | ((state: State, bytes: Uint8Array, context: UnitContext) => UnitAnswer | Promise<UnitAnswer>)
-    | undefined
-  readonly stop?: ((state: State) => void | Promise<void>) | undefined
-  /**
-   * Stops waiting for `create`, `restore` or a stop after this time, fences the instance and emits `unitFailed`.
-   * By default the unit is waited for until the node's shutdown deadline.
-   */
-  readonly abandonAfterMs?: number | undefined
-  /** The interval between automatic snapshots, in milliseconds. Default: 10,000. */
-  readonly intervalMs?: number | undefined
-  /** Runs the unit here only while its regular node is down, not merely unreachable. Default: false. */
-  readonly standBy?: boolean | StandByOptions | undefined
-}
+export type { HostOptions, StandByOptions }
 
 export interface HostedUnit extends AsyncDisposable {
   readonly name: string
@@ -74,6 +39,7 @@ const KEYS = namesOf<HostOptions<unknown>>({
   run: true,
   handle: true,
   stop: true,
+  autoSave: true,
   intervalMs: true,
   abandonAfterMs: true,
   standBy: true,
@@ -90,7 +56,10 @@ export function host<State>(units: UnitService, name: string, options: HostOptio
   for (const method of ['run', 'handle', 'stop'] as const)
     if (options[method] !== undefined) isFunction(options[method], method)
   refuseGenerator(options.handle, 'handle')
-  return offerPersisted(units, name, 'home', options, startOf(options))
+  noteHandler(options.handle)
+  const autoSave = flag(options.autoSave ?? true, 'autoSave')
+  const start = autoSave ? snapshotUnit(options, () => units.supervisor(name)?.copies()) : startOf(options)
+  return offerPersisted(units, name, 'home', options, start, autoSave)
 }
 
 /** With the placement `oldest`, the unit is a persisted singleton. */
@@ -140,7 +109,11 @@ function startOf<State>(options: HostOptions<State>): UnitProgram['start'] {
     return {
       handle:
         handle &&
-        wrapHandler(handle, (inner) => (bytes: Uint8Array) => inner.call(options, state, bytes, context)),
+        wrapHandler(
+          handle,
+          (inner) => (bytes: Uint8Array, turn: Turn) =>
+            turn.run(() => inner.call(options, state, bytes, context)),
+        ),
       snapshot: () => options.snapshot(state),
       work: options.run?.(state, context),
       stop: stop && (() => stop.call(options, state)),

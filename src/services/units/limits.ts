@@ -79,6 +79,8 @@ export const UNIT_LIMITS = {
   drainMs: 500,
   /** After this time, a request of its handlers may be waiting for a refused message. Senders retry later. */
   nestedRequestMs: 50,
+  /** The length of the header that names the callers of a request. A cycle is found within those that fit. */
+  callChainLengthMax: 2048,
   /** A shard is saved without its slow entities after `intervalMs` divided by this. */
   entityWaitShare: 4,
   /**

@@ -1,16 +1,14 @@
 /** The public `save` function of units and entities. */
-import type { EventOf } from '../../cluster/events/events.js'
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { isSkeinError } from '../../errors.js'
+import { isSkeinError, SkeinError } from '../../errors.js'
 import { listenerMethod } from '../../options/argument.js'
 
 /** Describes where a saved state is stored. */
 export interface SaveReceipt {
-  /** The snapshot version. Undefined if the state is unchanged or not persisted. */
+  /** The snapshot version. Undefined if the state is unchanged. */
   readonly version: number | undefined
   /**
    * The nodeIds of the other members that have the snapshot on disk. If it is empty, losing this machine
-   * loses the state. Undefined if nothing is persisted here, or with a store from `skein/snapshots`.
+   * loses the state. Undefined with a store from `skein/snapshots`.
    */
   readonly copies: readonly string[] | undefined
 }
@@ -21,38 +19,30 @@ export interface Save {
   (): Promise<number | undefined>
 }
 
-export type IgnoredReason = EventOf<'saveIgnored'>['reason']
+const REMEDIES = {
+  notRemembered:
+    'its entities are not persisted. Pass a state to sharded(), or remember: true with a snapshot()',
+  noSnapshot: 'the entity provides no state. Give it a snapshot() method that returns bytes',
+  notPersisted:
+    'this singleton has no persisted state. Declare it with a state, such as { state: { count: 0 }, run }',
+  starting:
+    'its state does not exist yet. Call save() from handle or run, not from the factory, create or restore',
+} as const
 
-/** The result of a save that had no state to store. Its receipt names no copies. */
-export const NOT_STORED = Symbol('not stored')
-
-/** The reasons that were reported for each declaration. */
-const reported = new WeakMap<object, Set<IgnoredReason>>()
-
-/** Emits `saveIgnored`, once per `declaration` and reason. */
-export function reportIgnoredSave(
-  { publish }: ServiceRuntime,
-  declaration: object,
-  unit: string,
-  reason: IgnoredReason,
-): void {
-  const reasons = reported.get(declaration) ?? new Set()
-  if (reasons.has(reason)) return
-  reported.set(declaration, reasons.add(reason))
-  publish({ type: 'saveIgnored', unit, reason })
+export function nothingToSave(unit: string, reason: keyof typeof REMEDIES): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_INVALID_OPTION',
+    `save() of ${unit} can store nothing: ${REMEDIES[reason]}`,
+  )
 }
 
 export function withReceipt(
-  save: () => Promise<number | undefined | typeof NOT_STORED>,
+  save: () => Promise<number | undefined>,
   copies: () => SaveReceipt['copies'],
 ): Save {
   return listenerMethod('save', ['receipt'], (options: { readonly receipt?: unknown }) => {
     const saved: Promise<unknown> = save().then(
-      (result) => {
-        const version = result === NOT_STORED ? undefined : result
-        if (options.receipt !== true) return version
-        return { version, copies: result === NOT_STORED ? undefined : copies() }
-      },
+      (version) => (options.receipt === true ? { version, copies: copies() } : version),
       (error) => {
         // An unawaited save from a leftover timer must not crash the process. `unitStopped` reports the stop.
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_FENCED') saved.catch(() => {})

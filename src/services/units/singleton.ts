@@ -1,5 +1,6 @@
 /** `singleton`: one instance in the cluster, on the oldest member that declares it. */
 
+import { noteHandler } from '../../messaging/turns/running-turn.js'
 import { isOptionsObject } from '../../options/argument.js'
 import { callable } from '../../options/checks.js'
 import { refuseGenerator } from '../../options/generator.js'
@@ -12,7 +13,7 @@ import type { RunningUnit, UnitAnswer, UnitContext, UnitProgram } from './unit.j
 import type { UnitService } from './unit-service.js'
 
 /** What a singleton factory may return. Declare the singleton with a `state` to persist one. */
-export type Singleton = Omit<RunningUnit, 'snapshot'>
+export type Singleton = Omit<RunningUnit, 'snapshot' | 'failure'>
 
 /** Called on each start. It may be a long-running loop like `run`, but messages wait until it returns. */
 export type SingletonFactory = (context: UnitContext) => Singleton | void | Promise<Singleton | void>
@@ -85,6 +86,7 @@ function startOf(options: SingletonOptions | SingletonHandler): UnitProgram['sta
   if (handle !== undefined) isFunction(handle, 'handle')
   refuseGenerator(handle, 'handle')
   if (stop !== undefined) isFunction(stop, 'stop')
+  noteHandler(handle)
   const run = async (context: UnitContext) => options.run?.(context)
   return (context) => ({
     handle:

@@ -7,6 +7,7 @@ import type { MessageContext } from '../../messaging/types.js'
 import type { SaveKind, UnitState } from './lifecycle/state-writer.js'
 import type { Save } from './save.js'
 import type { TurnResult } from './state/held-response.js'
+import type { Turn } from './turns/turn.js'
 
 /** The context of one running instance of a unit. */
 export interface UnitContext {
@@ -34,9 +35,9 @@ export interface UnitContext {
    */
   ready(): Promise<void>
   /**
-   * Saves the current state without waiting for the handler, for use in `handle` and `run`. Resolves with the
-   * version, or with undefined if the state is unchanged or not persisted. Rejects with `ERR_SKEIN_FENCED` or
-   * `_STORAGE`.
+   * Saves the current state without waiting for the handler, for use in `handle` and `run`. A later throw returns
+   * to this point. Resolves with the version, or with undefined if the state is unchanged. Rejects with
+   * `ERR_SKEIN_FENCED` or `_STORAGE`, or with `_INVALID_OPTION` if there is no state to store.
    */
   readonly save: Save
 }
@@ -60,10 +61,12 @@ export interface RefuseLate {
 export interface RunningUnit {
   /** If true, messages are not serialized, and `handle` gets borrowed bytes and the headers. */
   readonly isConcurrent?: boolean
+  /** A persisted unit starts the `turn` itself. Any other gets only the bytes. */
   readonly handle?:
     | ((
         bytes: Uint8Array,
-        refuseLate: RefuseLate,
+        turn: Turn,
+        refuseLate?: RefuseLate,
         headers?: MessageHeaders,
         mayUseInPlace?: boolean,
       ) => TurnResult | Promise<TurnResult>)
@@ -79,6 +82,8 @@ export interface RunningUnit {
     | undefined
   /** The background work. It should resolve soon after the signal aborts. */
   readonly work?: Promise<void> | undefined
+  /** Rejects if the unit must restart from its last snapshot. */
+  readonly failure?: Promise<never>
   readonly stop?: (() => void | Promise<void>) | undefined
   /**
    * Shortens the second interval between periodic snapshots to this share. Units that have started together

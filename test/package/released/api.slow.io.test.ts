@@ -46,6 +46,8 @@ const INTENDED_BREAKS: readonly string[] = [
   '* quarantine=reliableDeliveryFailed',
   '* keepsOne',
   '* <stateMismatch>.reason=dropped',
+  '* =saveIgnored',
+  '* <saveIgnored>',
   'skein DeclaredStreamOptions',
   'skein RouterDeclaredStreamOptions',
   'DeclaredStreamOptions',

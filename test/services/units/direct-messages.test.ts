@@ -1,9 +1,11 @@
 /** Messages that bypass the retry buffer, and handlers that read borrowed bytes. */
+
 import { describe, expect, test } from 'vitest'
 import { message } from '../../../src/messaging/codecs/message-type.js'
 import { UnitMessages } from '../../../src/services/units/delivery/unit-proxy.js'
 import { dispatch, on } from '../../../src/services/units/dispatch.js'
 import type { Entity } from '../../../src/services/units/sharding/entity.js'
+import { Turn } from '../../../src/services/units/turns/turn.js'
 import { entityHead, unitHead } from './heads.js'
 import { failure, outcome, ScriptedNode, settled, uidOf } from './scripted-node.js'
 import { shard } from './shard.js'
@@ -71,10 +73,10 @@ describe('a message to a healthy owner', () => {
 describe('an entity', () => {
   /** Delivers one message and then three at once. The receive buffer is overwritten after each. */
   async function deliverTo(handle: Entity['handle']) {
-    const { entities } = shard(() => ({ handle }))
+    const { entities, turns } = shard(() => ({ handle }))
     const deliver = async (value: string) => {
       const bytes = Buffer.concat([entityHead('x'), unitHead('add'), Buffer.from(`"${value}"`)])
-      const answer = entities.handle(bytes)
+      const answer = entities.handle(bytes, new Turn(turns))
       bytes.fill(0)
       return Buffer.from((await answer) ?? '').toString()
     }

@@ -56,6 +56,7 @@ async function carts(
     factory,
     shards: 1,
     remember: true,
+    autoSave: false,
     ...options,
   })
   await settled()
@@ -100,7 +101,8 @@ describe('entities', () => {
     const snapshot = vi.fn(() => ONE)
     const { shard, group, increment, contexts } = await carts(() => ({ snapshot }), { remember: false })
     await increment()
-    expect([await contexts[0]?.save(), await shard.save()]).toEqual([undefined, undefined])
+    await expect(contexts[0]?.save()).rejects.toThrow('can store nothing')
+    expect(await shard.save()).toBeUndefined()
     contexts[0]?.passivate()
     await settled()
     expect([await group.entities().count(), snapshot.mock.calls]).toEqual([0, []])
@@ -110,11 +112,8 @@ describe('entities', () => {
     const [made, handle, refuseLate] = [gate<Entity>(), vi.fn(), vi.fn()]
     const { shard, group, contexts, store } = await carts(() => made.passed)
     const answer = shard.handle(entityHead('x'), refuseLate)
-    expect([await group.entities().count(), await contexts[0]?.save(), store.kept]).toEqual([
-      0,
-      undefined,
-      [],
-    ])
+    await expect(contexts[0]?.save()).rejects.toThrow('can store nothing')
+    expect([await group.entities().count(), store.kept]).toEqual([0, []])
     const listed = await shard.handle(shardQuery('{"part":0,"parts":1}'))
     expect(JSON.parse(`${listed}`).running).toEqual([])
     refuseLate.mockImplementation(() => {

@@ -26,6 +26,7 @@ async function carts(factory: EntityFactory, kept?: EntityStates) {
     factory,
     shards: 1,
     remember: true,
+    autoSave: false,
     intervalMs: 60_000,
   })
   await settled()

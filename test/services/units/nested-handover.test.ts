@@ -5,7 +5,9 @@ import { type Cluster, type Sharded, text } from '../../../src/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 /** `orders` has one shard on the first node, and `stock` one on the second. */
-async function shop(callStock: 'at once' | 'with the signal' | 'never' | 'one way' | 'in vain') {
+async function shop(
+  callStock: 'at once' | 'after an await' | 'with the signal' | 'never' | 'one way' | 'in vain',
+) {
   const test = await testCluster({ nodes: 2 })
   const [leaver, other] = test.nodes
   const handledOn: string[] = []
@@ -22,7 +24,11 @@ async function shop(callStock: 'at once' | 'with the signal' | 'never' | 'one wa
               .request('', { timeoutMs: 10 })
               .catch(() => {})
           if (['never', 'one way', 'in vain'].includes(callStock)) return test.sleep(400)
-          return stockOnLeaver.entity('pears').request('', callStock === 'at once' ? {} : { signal })
+          if (callStock === 'after an await') await test.sleep(1)
+          const own = callStock === 'at once' ? undefined : new AbortController().signal
+          return stockOnLeaver
+            .entity('pears')
+            .request('', { signal: callStock === 'with the signal' ? signal : own })
         },
       }),
     })
@@ -49,11 +55,14 @@ async function shop(callStock: 'at once' | 'with the signal' | 'never' | 'one wa
   return { test, order, left, ordersOnOther, handledOn, [Symbol.asyncDispose]: () => test.close() }
 }
 
-test('a draining shard serves the call that the request of its handler awaits', async () => {
-  await using all = await shop('at once')
-  expect(text((await all.test.advanceUntil(all.order, { timeoutMs: 450 }))!)).toBe('reserved')
-  expect(await all.test.advanceUntil(all.left, { timeoutMs: 2000 })).toMatchObject({ reason: 'left' })
-})
+test.each(['at once', 'after an await'] as const)(
+  'a draining shard serves the call that a request made %s awaits',
+  async (how) => {
+    await using all = await shop(how)
+    expect(text((await all.test.advanceUntil(all.order, { timeoutMs: 450 }))!)).toBe('reserved')
+    expect(await all.test.advanceUntil(all.left, { timeoutMs: 2000 })).toMatchObject({ reason: 'left' })
+  },
+)
 
 test('such a request with the signal of its shard fails instead, and delays the handover no further', async () => {
   await using all = await shop('with the signal')

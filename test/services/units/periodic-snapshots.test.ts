@@ -11,6 +11,7 @@ async function snapshotTimes(shards: number, entities: number, intervals: number
   const carts = cluster.nodes[0].sharded('carts', {
     shards,
     remember: true,
+    autoSave: false,
     intervalMs: INTERVAL_MS,
     factory: (id) => ({
       snapshot: () => Uint8Array.of(times[Number(id)]!.push(cluster.nowMs)),

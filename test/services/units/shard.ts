@@ -6,7 +6,9 @@ import { shardQuery } from '../../../src/services/units/delivery/protocol.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import type { Entity, EntityFactory } from '../../../src/services/units/sharding/entity.js'
 import { EntityStates } from '../../../src/services/units/sharding/entity-states.js'
+import { Drain } from '../../../src/services/units/sharding/handoff-drain.js'
 import { Entities } from '../../../src/services/units/sharding/shard.js'
+import { Turn, TurnHost } from '../../../src/services/units/turns/turn.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import { entityHead } from './heads.js'
@@ -41,11 +43,12 @@ export function shard(
     snapshotIdle,
     copies: () => [],
     isHere: (id) => !id.startsWith('elsewhere'),
-    saveIgnored: (id, reason) => void failures.push(`${id}: ${reason}`),
+    snapshots: 'asDeclared',
     failed: (id, error) => void failures.push(`${id}: ${(error as Error).message}`),
   })
+  const turns = new TurnHost(context, { clock, publish() {} }, new Drain(clock))
   const ask = async (id: string, refuseLate?: () => void) =>
-    entities.handle(Buffer.concat([entityHead(id), Uint8Array.of(1)]), refuseLate)
+    entities.handle(Buffer.concat([entityHead(id), Uint8Array.of(1)]), new Turn(turns), refuseLate)
   const add = async (id: string) => ((await ask(id)) as Uint8Array | undefined)?.[0]
   /** Saves the shard and returns its snapshot. */
   const keep = async () => {
@@ -53,10 +56,10 @@ export function shard(
     return written
   }
   const list = async (part = 0, parts = 1) => {
-    const answer = await entities.handle(shardQuery(JSON.stringify({ part, parts })))
+    const answer = await entities.handle(shardQuery(JSON.stringify({ part, parts })), new Turn(turns))
     return JSON.parse(Buffer.from(answer!).toString())
   }
-  return { entities, clock, control, failures, ask, add, keep, list, written: () => written }
+  return { entities, turns, clock, control, failures, ask, add, keep, list, written: () => written }
 }
 
 export function statesIn(snapshot: Uint8Array | undefined): EntityStates {

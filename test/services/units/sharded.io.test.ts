@@ -135,7 +135,14 @@ test.each([
     snapshot: () => Uint8Array.of(asked.push(id)),
   })
   const a = await start('a')
-  const carts = a.sharded('carts', { shards: 1, remember: true, intervalMs: 10, snapshotIdle, factory })
+  const carts = a.sharded('carts', {
+    shards: 1,
+    remember: true,
+    autoSave: false,
+    intervalMs: 10,
+    snapshotIdle,
+    factory,
+  })
   for (const id of ['idle', 'other']) {
     await carts.entity(id).request(Buffer.of())
     await waitFor(() => asked.includes(id))

@@ -148,11 +148,11 @@ describe('a unit that is stopped', () => {
     expect(await outcome(supervisor.ended)).toBeUndefined()
   })
 
-  test('may call save without being persisted', async () => {
+  test('cannot save without being persisted', async () => {
     const start = vi.fn<UnitProgram['start']>(() => ({ snapshot }))
     const { supervisor } = await live(start, { claim: async () => undefined })
     supervisor.stop('closed')
-    expect(await start.mock.calls[0]![0].save()).toBeUndefined()
+    await expect(start.mock.calls[0]![0].save()).rejects.toThrow('can store nothing')
   })
 })
 

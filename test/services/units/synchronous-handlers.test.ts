@@ -12,10 +12,11 @@ type Make = (
 const KINDS = {
   'an entity': (node: Cluster, make: Make) =>
     node
-      .sharded('unit', { shards: 1, remember: true, factory: (_, context, kept) => make(context, kept) })
+      .sharded('unit', { shards: 1, autoSave: false, factory: (_, context, kept) => make(context, kept) })
       .entity('x'),
   'a hosted unit': (node: Cluster, make: Make) => {
     node.host('unit', {
+      autoSave: false,
       create: (context) => make(context),
       restore: (kept, context) => make(context, kept),
       snapshot: (unit) => unit.snapshot(),

@@ -29,6 +29,7 @@ import type { DeadLetter, ParentContext, Sender } from '../../../messaging/messa
 import { CALL_TRACERS } from '../../../messaging/metering/outgoing-call.js'
 import { resolveCall } from '../../../messaging/requests/parent.js'
 import { retryRule } from '../../../messaging/routing/retry-rules.js'
+import { holdingTurn, requestingTurn, runningTurn, TURNS } from '../../../messaging/turns/running-turn.js'
 import { flag, text } from '../../../options/checks.js'
 import { namesOf, Reader } from '../../../options/reader.js'
 import { forgetAbort, whenAborted } from '../../../options/signals.js'
@@ -36,7 +37,7 @@ import { contextNeutral } from '../../../platform/async-context.js'
 import { OneTimer } from '../../../time/clock.js'
 import type { Directory } from '../../directory/directory.js'
 import type { AwaitedKeys } from '../../directory/lookups.js'
-import { callingShard } from '../sharding/nested-calls.js'
+import { requestInTurn, sendInTurn } from '../turns/unit-calls.js'
 import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
 import { measuredType, unitLabel } from './call-labels.js'
 import { DirectMessages } from './direct-messages.js'
@@ -128,13 +129,6 @@ const DEFAULTS = {
   idempotent: false,
   signal: undefined,
   headers: undefined,
-}
-
-function preceded<Given extends unknown[]>(first: () => void, then: (...given: Given) => void) {
-  return (...given: Given): void => {
-    first()
-    then(...given)
-  }
 }
 
 /** A one-way message outlives its sender's handler, so it inherits nothing. */
@@ -279,7 +273,13 @@ export class UnitMessages {
       if (type === undefined) return this.#request(to, first, second, options)
       return meter!.request(type, this.#request.bind(this, to, first, second, options), unitLabel(to.unit))
     }
-    const send = (first: unknown, second?: unknown, options?: UnitSendOptions) => {
+    const send = (first: unknown, second?: unknown, options?: UnitSendOptions): void => {
+      const turn = TURNS.count > 0 ? holdingTurn() : undefined
+      if (turn !== undefined) {
+        const given = (isType(first) ? options : second) as UnitSendOptions | undefined
+        readOptions(given ?? NO_OPTIONS, undefined, to, true)
+        return sendInTurn(turn, to, send, isType(first), first, second, options)
+      }
       if (!isType(first)) return this.#send(to, undefined, first, second as UnitSendOptions | undefined)
       const type = typeOf(first)
       this.#send(to, type, payloadOf(type.input, second), options)
@@ -289,6 +289,9 @@ export class UnitMessages {
 
   /** After bytes instead of a message type, `value` has the options. */
   #request(to: Recipient, given: unknown, value: unknown, options?: UnitRequestOptions): Promise<unknown> {
+    const turn = TURNS.count > 0 ? requestingTurn() : undefined
+    if (turn !== undefined)
+      return requestInTurn(turn, to, this.#request.bind(this, to), isType(given), given, value, options)
     return new Promise((resolve, reject) => {
       if (!isType(given))
         return this.#submit(to, undefined, given, resolve, reject, value as UnitRequestOptions | undefined)
@@ -337,7 +340,9 @@ export class UnitMessages {
       const { clock, cluster } = this.#runtime
       const place = to.route.locate(this.#directory, cluster.state)
       const frame = frameOf(to, type, payload)
-      const checked = readOptions(options ?? NO_OPTIONS, type, to, isOneWay)
+      let checked = readOptions(options ?? NO_OPTIONS, type, to, isOneWay)
+      const chain = isOneWay || TURNS.count === 0 ? undefined : runningTurn()?.chainHeader()
+      if (chain !== undefined) checked = { ...checked, headers: { ...checked.headers, ...chain } }
       const { timeoutMs, signal, headers } = checked
       const headersJson = headers && stringifyHeaders(headers)
       if (this.#isClosed) throw closed(to, false)
@@ -349,8 +354,6 @@ export class UnitMessages {
         throw new SkeinError('ERR_SKEIN_INVALID_OPTION', hindrance.refusal)
       const deadlineMs = clock.nowMs() + timeoutMs + (hindrance?.extraMs ?? 0)
       const id = ++this.#lastId
-      // With a signal, the handler has chosen how its request ends in a handover.
-      const onSettled = isOneWay || options?.signal ? undefined : callingShard()?.requestStarted()
       const pending = new PendingMessage(
         id,
         to,
@@ -360,8 +363,8 @@ export class UnitMessages {
         deadlineMs,
         checked,
         place,
-        onSettled ? preceded(onSettled, resolve) : resolve,
-        onSettled ? preceded(onSettled, reject) : reject,
+        resolve,
+        reject,
         isOneWay,
       )
       // A change of owner can resend the message at any time.

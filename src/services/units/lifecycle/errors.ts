@@ -24,6 +24,11 @@ export function isCode(error: unknown, code: SkeinError['code']): boolean {
   return isSkeinError(error) && error.code === code
 }
 
+/** For the save of a `stop` hook. A unit that has failed, closed or been fenced takes no final snapshot either. */
+export function unlessFenced(error: unknown): void {
+  if (!isCode(error, 'ERR_SKEIN_FENCED')) throw error
+}
+
 /** For the `unitFailed` event of user code that is no longer waited for. */
 export function abandoned(name: string, what: string): SkeinError {
   return new SkeinError(

@@ -20,8 +20,11 @@ export interface UnitState {
   checkpoint(): Checkpoint
 }
 
-/** An `explicit` save is acknowledged to user code. An `automatic` one is periodic, or precedes a handoff. */
-export type SaveKind = 'explicit' | 'automatic'
+/**
+ * An `explicit` save is acknowledged to user code. So is a `shared` one, whose callers get one promise for each write.
+ * An `automatic` one is periodic, or precedes a handoff.
+ */
+export type SaveKind = 'explicit' | 'shared' | 'automatic'
 
 export interface WriteObserver {
   /** A periodic write queues behind a hung one, so only periodic writes need to be timed. */
@@ -100,14 +103,15 @@ export class StateWriter {
     const isNew = revision !== next.revision
     next.state = state
     next.revision = revision
-    next.isExplicit ||= kind === 'explicit'
+    next.isExplicit ||= kind !== 'automatic'
+    if (kind === 'shared') return next.done.promise
     // Each caller waits for the same number of steps, so they resume in order.
     return next.done.promise.then((version) => (isNew ? version : undefined))
   }
 
   #queueWrite(state: UnitState, kind: SaveKind): Promise<number | undefined> {
     const done = new Deferred<number | undefined>()
-    this.#queuedWrite = { state, revision: state.revision, isExplicit: kind === 'explicit', done }
+    this.#queuedWrite = { state, revision: state.revision, isExplicit: kind !== 'automatic', done }
     if (this.#runningWrite === undefined) this.batches.add(this.#begin)
     return done.promise
   }

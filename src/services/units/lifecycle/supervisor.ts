@@ -12,6 +12,7 @@ import { SkeinError } from '../../../errors.js'
 import { isBytes, notBytes, type Payload } from '../../../messaging/bytes.js'
 import { RequestDeclined, textOf } from '../../../messaging/failures.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
+import { noteHandler } from '../../../messaging/turns/running-turn.js'
 import { needsAction } from '../../../options/default-logger.js'
 import { refuseGenerator } from '../../../options/generator.js'
 import { sharedController } from '../../../options/signals.js'
@@ -30,10 +31,10 @@ import { inPlaceOf } from '../delivery/in-place.js'
 import { Mailbox, showCertificate } from '../delivery/mailbox.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { FaultTracker } from '../operator/fault-tracker.js'
-import { type IgnoredReason, NOT_STORED, reportIgnoredSave, withReceipt } from '../save.js'
+import { nothingToSave, withReceipt } from '../save.js'
 import { Drain } from '../sharding/handoff-drain.js'
-import { registerShard } from '../sharding/nested-calls.js'
-import { released } from '../state/held-response.js'
+import { released, type TurnResult } from '../state/held-response.js'
+import { Turn, TurnHost } from '../turns/turn.js'
 import type { RefuseLate, RunningUnit, SaveState, UnitAnswer, UnitContext, UnitProgram } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 import { abandoned, isCode, responseWithheld, STARTING, saveFenced } from './errors.js'
@@ -78,6 +79,7 @@ interface Incarnation {
   isStarting: boolean
   readonly context: UnitContext
   readonly writer: StateWriter | undefined
+  readonly turns: TurnHost
   /** The last snapshot that has gone to the writer. */
   newest?: { readonly sequence: number; readonly written: Promise<number | undefined> }
 }
@@ -170,15 +172,21 @@ export class UnitSupervisor {
   ): NowOrLater<Payload | undefined> {
     const incarnation = this.admit(borrowed)
     const { unit } = incarnation
+    const turn = new Turn(incarnation.turns, headers)
+    if (unit.isConcurrent !== true) turn.admit(undefined)
     const inPlace = mayUseInPlace && this.#mailbox.isIdle ? inPlaceOf(unit.handle) : undefined
     const bytes = unit.isConcurrent === true || inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
     const answer = () => {
       // The unit may have stopped or restarted while the message was queued.
       if (incarnation !== this.#running || !this.isRunning) throw new RequestDeclined(this.#whyNotStarted)
       if (unit.handle === undefined) throw new Error(`${this.name} has no message handler`)
-      if (unit.isConcurrent === true) return unit.handle(bytes, refuseLate, headers, mayUseInPlace)
-      const handler = inPlace ?? unit.handle
-      const result = withHeaders(incarnation.context, headers, () => handler.call(unit, bytes, refuseLate))
+      if (unit.isConcurrent === true) return unit.handle(bytes, turn, refuseLate, turn.headers, mayUseInPlace)
+      const handler: (bytes: Uint8Array, turn: Turn) => NowOrLater<TurnResult> = inPlace ?? unit.handle
+      const result = withHeaders(incarnation.context, turn.headers, () =>
+        this.#program.isPersisted
+          ? handler.call(unit, bytes, turn)
+          : turn.run(() => Reflect.apply(handler, unit, [bytes])),
+      )
       return this.#ports.faults?.watch(this.name, undefined, bytes, result) ?? result
     }
     this.#drain.enter()
@@ -308,11 +316,6 @@ export class UnitSupervisor {
     return this.#ports.copies?.()
   }
 
-  /** `unit` may name an entity of this shard. */
-  saveIgnored(reason: IgnoredReason, unit = this.name): void {
-    reportIgnoredSave(this.#ports.runtime, this.#program, unit, reason)
-  }
-
   /** Retries a failed claim now, because the set of available snapshot holders may have changed. */
   claimAgain(): void {
     if (this.#isClaimed) return
@@ -355,7 +358,6 @@ export class UnitSupervisor {
     const fence = claim?.fence ?? next
     this.#fence = fence
     const { signal } = this.#abortController
-    registerShard(signal, this.#drain)
     const { loop } = this.#ports.runtime.clock
     const lateSnapshots = this.#lateSnapshots
     const ready = () => this.#ready(signal, lateSnapshots)
@@ -375,8 +377,7 @@ export class UnitSupervisor {
       this.#mailbox.deferNext()
       if (claim !== undefined && incarnation !== undefined)
         return this.#saveAs('explicit', (snapshot) => snapshot(), incarnation)
-      this.saveIgnored(claim === undefined ? 'notPersisted' : 'starting')
-      return NOT_STORED
+      throw nothingToSave(this.name, claim === undefined ? 'notPersisted' : 'starting')
     }
     const context: UnitContext = {
       name: this.name,
@@ -398,7 +399,9 @@ export class UnitSupervisor {
     const unit = await (this.#program.mayRunInStart === true ? Promise.race([begun, turnEnds(loop)]) : begun)
     refuseGenerator(unit?.handle, 'handle')
     if (unit?.save !== undefined) writer?.forgetBytes()
-    incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer }
+    noteHandler(unit?.handle)
+    const turns = new TurnHost(context, this.#ports.runtime, this.#drain)
+    incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer, turns }
     if (incarnation.isStarting) incarnation.unit = { work: this.#finishStart(incarnation, begun) }
     // Avoid an unhandled rejection before `#runUntilStopped` awaits it.
     incarnation.unit.work?.catch(() => {})
@@ -423,6 +426,7 @@ export class UnitSupervisor {
    */
   async #finishStart(incarnation: Incarnation, begun: Promise<RunningUnit>): Promise<void> {
     incarnation.unit = await begun
+    noteHandler(incarnation.unit.handle)
     incarnation.isStarting = false
     this.#whyNotStarted = ''
     if (this.#stopReason === undefined) this.#ports.started(incarnation.context.fence)
@@ -485,10 +489,10 @@ export class UnitSupervisor {
         incarnation.unit.snapshotPhase,
       ),
     )
-    const { work } = incarnation.unit
+    const { work, failure = stopped } = incarnation.unit
     // The unit keeps handling messages after its background work has returned.
     const failed = work === undefined ? stopped : work.then(() => stopped)
-    await Promise.race([stopped, snapshotFailed, failed])
+    await Promise.race([stopped, snapshotFailed, failed, failure])
     await work?.catch((error) => {
       if (!signal.aborted) throw error
     })

@@ -5,22 +5,34 @@
 import { SkeinError } from '../../../errors.js'
 import { isBytes, isThenable, notBytes } from '../../../messaging/bytes.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
-import type { NowOrLater } from '../../../platform/now-or-later.js'
+import { noteHandler } from '../../../messaging/turns/running-turn.js'
+import { InvalidOptionError } from '../../../options/invalid-option.js'
+import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import { type Mailbox, showCertificate } from '../delivery/mailbox.js'
-import { type IgnoredReason, NOT_STORED, withReceipt } from '../save.js'
+import { unlessFenced } from '../lifecycle/errors.js'
+import { nothingToSave, withReceipt } from '../save.js'
 import type { TurnResult } from '../state/held-response.js'
 import type { LiveState, StateSlot } from '../state/live-state.js'
+import { readOnlyTest } from '../state/read-only.js'
 import type { SaveGate } from '../state/save-gate.js'
-import type { UnitContext } from '../unit.js'
+import { type SnapshotSlot, SnapshotState } from '../turns/snapshot-state.js'
+import type { Turn } from '../turns/turn.js'
+import type { UnitAnswer, UnitContext } from '../unit.js'
+import { pathOf } from '../unit-names.js'
 import type { Entity, EntityContext } from './entity.js'
 import { type EntityStates, isSameState } from './entity-states.js'
 
 /** The result of a factory, or an entity with a typed state. */
-export interface RunningEntity extends Omit<Entity, 'handle'> {
-  handle(bytes: Uint8Array): NowOrLater<TurnResult>
+export interface RunningEntity extends Omit<Entity, 'handle' | 'stop'> {
+  /** Only an entity with a typed state gets the turn. */
+  handle(bytes: Uint8Array, turn?: Turn): NowOrLater<TurnResult>
+  readonly stop?: Entity['stop'] | undefined
   /** `admit` resolves when the handler may start. */
-  alarm?(admit: () => Promise<void>): NowOrLater<TurnResult>
+  alarm?(turn: Turn, admit: () => Promise<void>): NowOrLater<TurnResult>
 }
+
+/** When a hand-written `snapshot` is saved. `refused`: never, although the declaration does not say so. */
+export type SnapshotUse = 'eachMessage' | 'asDeclared' | 'refused'
 
 /** What the instances of one shard share. */
 export interface InstancePorts {
@@ -28,16 +40,22 @@ export interface InstancePorts {
   readonly states: EntityStates
   /** Undefined unless the entities are persisted. */
   readonly gate: SaveGate | undefined
+  /** See `EntityPorts`. */
+  readonly snapshots: SnapshotUse
   readonly copies: () => readonly string[] | undefined
   hasShardStopped(): boolean
   failed(id: string, error: unknown): void
-  saveIgnored(id: string, reason: IgnoredReason): void
 }
 
-export class EntityInstance implements StateSlot {
+export class EntityInstance implements StateSlot, SnapshotSlot {
   readonly context: EntityContext
   /** Undefined for an entity with hand-written snapshots. */
   state: LiveState | undefined
+  /** True after an undo of a hand-written state. The next message needs another instance. */
+  isDiscarded = false
+  /** Defined if a hand-written snapshot is saved with each message. */
+  #snapshots: SnapshotState | undefined
+  #readsOnly: ((message: Uint8Array) => boolean) | undefined
   readonly #mailbox: Mailbox
   readonly #ports: InstancePorts
   #entity: RunningEntity | undefined
@@ -82,11 +100,56 @@ export class EntityInstance implements StateSlot {
   }
 
   started(entity: RunningEntity): void {
-    const { gate, states } = this.#ports
+    const { gate, states, snapshots } = this.#ports
+    if (this.state === undefined) noteHandler(entity.handle)
+    if (entity.snapshot !== undefined && snapshots === 'refused')
+      throw new InvalidOptionError(
+        'remember',
+        undefined,
+        `true, because ${this.id} has a snapshot() and its factory declares no third parameter for it. Pass false to store nothing`,
+      )
+    if (entity.snapshot !== undefined && snapshots === 'eachMessage') {
+      this.#snapshots = new SnapshotState(this)
+      this.#readsOnly = readOnlyTest(entity.handle)
+    }
     this.#entity = entity
     this.#phase = 'running'
     const isUntouched = this.state !== undefined && states.of(this.id) === undefined
     if (gate !== undefined && !isUntouched) states.wake(this.id)
+  }
+
+  /** Runs `handler`, which is the entity's `handle` or its in-place variant. */
+  handle(turn: Turn, handler: RunningEntity['handle'], message: Uint8Array): NowOrLater<TurnResult> {
+    const entity = this.#entity
+    if (this.state !== undefined) return handler.call(entity, message, turn)
+    const call = () => handler.call(entity, message) as NowOrLater<UnitAnswer>
+    if (this.#snapshots === undefined) return turn.run(call)
+    return this.#snapshots.respond(turn, call, this.#readsOnly!(message))
+  }
+
+  /** Settles when the messages so far are saved or undone. */
+  get pending(): Promise<void> | undefined {
+    return (this.state ?? this.#snapshots)?.pending
+  }
+
+  record(): Uint8Array | undefined {
+    return this.#ports.states.of(this.id)
+  }
+
+  differs(): NowOrLater<boolean> {
+    return whenDone(
+      () => this.#entity?.snapshot?.(),
+      (snapshot) => !isSameState(stateOf(this.id, snapshot), this.record()),
+      () => true,
+    )
+  }
+
+  discard(record: Uint8Array | undefined): void {
+    const { states, failed } = this.#ports
+    if (this.#phase === 'stopped') return
+    this.isDiscarded = true
+    states.put(this.id, record, false)
+    this.#mailbox.turn(() => this.stop(), true).catch((error) => failed(this.id, error))
   }
 
   put(record: Uint8Array | undefined): void {
@@ -100,7 +163,7 @@ export class EntityInstance implements StateSlot {
 
   /** Takes and records a snapshot. Returns undefined if that was synchronous. */
   collect(): Promise<void> | undefined {
-    if (this.#phase !== 'running') return undefined
+    if (this.#phase !== 'running' || this.isDiscarded) return undefined
     return this.state === undefined ? this.#takeSnapshot() : (this.state.poll() ?? undefined)
   }
 
@@ -117,7 +180,9 @@ export class EntityInstance implements StateSlot {
     const { id, state } = this
     const { gate, states, failed } = this.#ports
     const end = async () => {
-      if (this.#phase !== 'running') return
+      // Only this instance can undo its messages.
+      if (this.pending !== undefined) await this.pending.catch(() => {})
+      if (this.#phase !== 'running' || this.isDiscarded) return
       if (state !== undefined) {
         await state.capture()
         states.put(id, states.of(id), true)
@@ -134,15 +199,16 @@ export class EntityInstance implements StateSlot {
     await this.#mailbox.turn(end, isNext).catch((error) => failed(id, error))
   }
 
-  /** Call it within a turn of the mailbox, also after a failed start. The `stop` hook may still save. */
+  /** Call it within a turn of the mailbox, also after a failed start. The changes of a typed `stop` hook are saved. */
   async stop(phase: 'passivating' | 'stopping' = 'stopping'): Promise<void> {
+    if (this.pending !== undefined) await this.pending.catch(() => {})
     const { entity, state } = this
     if (this.#phase === 'stopped') return
     this.#phase = phase
     try {
       if (entity === undefined) return
-      await entity.stop?.()
-      if (state?.hasNewMetadata) await this.#save()
+      if (state === undefined) await entity.stop?.()
+      else if (await state.stop(entity.stop)) await this.#write().catch(unlessFenced)
     } finally {
       this.#phase = 'stopped'
       this.#finalRecord = this.#ports.states.of(this.id)
@@ -150,31 +216,33 @@ export class EntityInstance implements StateSlot {
   }
 
   /** Bypasses the mailbox, because the entity's handler may await the save. */
-  async #save(): Promise<number | undefined | typeof NOT_STORED> {
+  async #save(): Promise<number | undefined> {
     const { id, state } = this
     const { gate, states } = this.#ports
-    if (gate === undefined) return this.#ignoreSave('notRemembered')
-    if (this.isStarting && state === undefined) return this.#ignoreSave('starting')
+    if (gate === undefined) throw this.#nothingToSave('notRemembered')
+    if (this.isStarting && state === undefined) throw this.#nothingToSave('starting')
+    if (this.isDiscarded) throw stoppedError(id)
     const hasStopped = this.#phase === 'stopped'
     // A stopped instance can only confirm the record that it has left. Recording another one throws.
     if (hasStopped && (this.#entity === undefined || state?.isDeleted || states.of(id) !== this.#finalRecord))
       throw stoppedError(id)
     // The next message could modify the snapshot before it is copied.
     this.#mailbox.deferNext()
-    const write = () => {
-      if (this.#ports.hasShardStopped()) throw stoppedError(id)
-      // Even without a state, the write records that the entity runs.
-      return gate.save(id)
-    }
-    if (state === undefined) await this.#takeSnapshot()
-    const version = await (state === undefined ? write() : state.save(write))
-    if (this.#isStateless) return this.#ignoreSave('noSnapshot')
+    const write = () => this.#write()
+    const saver = state ?? (this.#phase === 'running' ? this.#snapshots : undefined)
+    if (saver === undefined) await this.#takeSnapshot()
+    const version = await (saver?.save(write) ?? write())
     return hasStopped ? undefined : version
   }
 
-  #ignoreSave(reason: IgnoredReason): typeof NOT_STORED {
-    this.#ports.saveIgnored(this.id, reason)
-    return NOT_STORED
+  #write(): Promise<number | undefined> {
+    if (this.#isStateless) return Promise.reject(this.#nothingToSave('noSnapshot'))
+    if (this.#ports.hasShardStopped()) return Promise.reject(stoppedError(this.id))
+    return this.#ports.gate!.save(this.id)
+  }
+
+  #nothingToSave(reason: Parameters<typeof nothingToSave>[1]): SkeinError {
+    return nothingToSave(pathOf({ unit: this.context.name, entity: this.id }), reason)
   }
 
   #takeSnapshot(): Promise<void> | undefined {
@@ -191,7 +259,7 @@ export class EntityInstance implements StateSlot {
     const [{ id }, { states }] = [this, this.#ports]
     const bytes = stateOf(id, snapshot)
     this.#isStateless = snapshot === undefined
-    if (this.#phase === 'stopped') {
+    if (this.#phase === 'stopped' || this.isDiscarded) {
       if (!isSameState(bytes, states.of(id))) throw stoppedError(id)
     } else if (snapshot === null || this.#phase === 'passivating') states.passivate(id, bytes)
     else states.record(id, bytes)

@@ -7,7 +7,7 @@ export interface Entity {
   /** Handles one message at a time. Use `dispatch` for `message()` types. */
   handle(bytes: Uint8Array): UnitAnswer | Promise<UnitAnswer>
   /**
-   * Serializes the state if `remember` is true. It is called between messages, or by `context.save()`. Return
+   * Serializes the state. It is called after each message, between messages, or by `context.save()`. Return
    * `null` to delete the state and stop the entity; a later message creates it again.
    */
   snapshot?(): Uint8Array | null | Promise<Uint8Array | null>
@@ -18,8 +18,8 @@ export interface Entity {
 /** `name`, `fence` and `signal` are those of the shard. */
 export interface EntityContext extends UnitContext {
   /**
-   * Saves this entity's current state without waiting for the handler to return. Await it before you respond,
-   * so that the change survives a crash. Saves of one shard in the same event loop turn share a write.
+   * Saves this entity's current state without waiting for the handler to return. Await it before an effect
+   * outside skein, such as a payment. Saves of one shard in the same event loop turn share a write.
    * Resolves and rejects like `UnitContext.save`.
    */
   readonly save: Save

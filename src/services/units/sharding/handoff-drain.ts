@@ -9,9 +9,8 @@
  */
 import type { ShellClock } from '../../../time/clock.js'
 import { UNIT_LIMITS } from '../limits.js'
-import type { CallingShard } from './nested-calls.js'
 
-export class Drain implements CallingShard {
+export class Drain {
   readonly #clock: ShellClock
   #inProgress = 0
   /** The unanswered requests of this shard's handlers, the oldest first. */

@@ -11,12 +11,18 @@ export interface ShardedOptions {
   readonly shards?: number | undefined
   /**
    * Persists entities, and restarts them with their state when their shard moves. Requires `dataDir` or
-   * `snapshots`. Default: false, so a moved entity starts empty with its next message.
+   * `snapshots`. Default: true if `factory` declares its third parameter, through which an entity gets its snapshot.
+   * Otherwise a moved entity starts empty with its next message.
    */
   readonly remember?: boolean | undefined
   /**
-   * The interval between automatic snapshots if `remember` is true, in milliseconds. A crash loses the
-   * changes since the last snapshot or `context.save()`. Default: 10,000.
+   * Whether an entity's `snapshot` is saved with each message, before its response and calls leave. A message that
+   * throws or cannot be saved is then undone: the entity restarts from its last snapshot. Default: true.
+   */
+  readonly autoSave?: boolean | undefined
+  /**
+   * The interval between automatic snapshots if `remember` is true, in milliseconds. With `autoSave: false`, a crash
+   * loses the changes since the last snapshot or `context.save()`. Default: 10,000.
    */
   readonly intervalMs?: number | undefined
   /**

@@ -23,22 +23,26 @@ import { abandoned, isCode } from '../lifecycle/errors.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { Activity, FaultTracker } from '../operator/fault-tracker.js'
 import { ShardCommands } from '../operator/shard-commands.js'
-import type { IgnoredReason } from '../save.js'
 import { released, type TurnResult } from '../state/held-response.js'
 import { SaveGate } from '../state/save-gate.js'
 import type { StateType } from '../state/state-type.js'
 import { alarmOf } from '../state/stored-record.js'
 import type { TypedEntities } from '../state/typed-entity.js'
+import type { Turn } from '../turns/turn.js'
 import type { RefuseLate, SaveState, UnitContext } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 import { handlerTime } from './alarm-queue.js'
 import { type AlarmHost, Alarms } from './alarms.js'
 import type { EntityFactory } from './entity.js'
-import { EntityInstance, type InstancePorts, type RunningEntity } from './entity-instance.js'
+import {
+  EntityInstance,
+  type InstancePorts,
+  type RunningEntity,
+  type SnapshotUse,
+} from './entity-instance.js'
 import { answerQuery, type EntityInfo } from './entity-list.js'
 import type { EntityStates } from './entity-states.js'
 import { IdleTracker } from './idle-tracker.js'
-import { callInShard } from './nested-calls.js'
 
 /** An entity that is starting, running or stopping. */
 class Resident {
@@ -68,6 +72,7 @@ export interface EntityPorts {
   readonly alarms?: AlarmHost
   /** Persists the shard. Undefined unless `remember` is true. */
   readonly saveState: SaveState | undefined
+  readonly snapshots: SnapshotUse
   /** Other members that have the shard's snapshot. */
   readonly copies: () => readonly string[] | undefined
   /** The interval between snapshots. */
@@ -82,7 +87,6 @@ export interface EntityPorts {
   isHere(id: string): boolean
   /** Reports the failure of one entity. The others keep running. */
   failed(id: string, error: unknown): void
-  saveIgnored(id: string, reason: IgnoredReason): void
 }
 
 export class Entities {
@@ -125,11 +129,11 @@ export class Entities {
     this.#idle = new IdleTracker(ports.clock, ports.passivateAfterMs, (resident) =>
       this.#passivateIfIdle(resident),
     )
-    const { clock, alarms, saveState, copies, failed, saveIgnored } = ports
+    const { clock, alarms, saveState, copies, failed, snapshots } = ports
     const gate = saveState && new SaveGate(states, saveState)
     this.#gate = gate
     const hasShardStopped = () => this.#hasStopped
-    this.#instancePorts = { context, states, gate, copies, failed, saveIgnored, hasShardStopped }
+    this.#instancePorts = { context, states, gate, copies, failed, snapshots, hasShardStopped }
     if (typeof factory !== 'function' && factory.hasAlarms && alarms !== undefined)
       this.#alarms = new Alarms({
         ...alarms,
@@ -198,7 +202,7 @@ export class Entities {
   /** Resolves with the entity's record, once that is saved. Starts no entity. */
   async readStored(id: string): Promise<Uint8Array | undefined> {
     const record = this.#states.of(id)
-    await this.#gate?.whenSaved(id)
+    await Promise.all([this.#residents.get(id)?.instance?.pending, this.#gate?.whenSaved(id)])
     return record
   }
 
@@ -228,6 +232,7 @@ export class Entities {
   /** Borrows `bytes`. It is synchronous if the entity is idle and its handler is synchronous. */
   handle(
     bytes: Uint8Array,
+    turn: Turn,
     refuseLate: RefuseLate = () => {},
     headers = NO_HEADERS,
     mayUseInPlace = true,
@@ -238,6 +243,7 @@ export class Entities {
       const why = `${id} is in another shard here; offer this name with the same number of shards on all members`
       throw new DeliveryFailure(this.#topicOf(id), new Error(why), 'start')
     }
+    turn.admit(id)
     const resident = this.#residentOf(id)
     const { mailbox, entity } = resident
     const inPlace = mayUseInPlace && mailbox.isIdle ? inPlaceOf(entity?.handle) : undefined
@@ -245,11 +251,11 @@ export class Entities {
     const result = mailbox.message(
       message.length,
       refuseLate,
-      () => this.#answer(resident, message, refuseLate, headers, inPlace),
+      () => this.#answer(resident, turn, message, refuseLate, headers, inPlace),
       message,
     )
     if (mailbox.depth > 0) this.busyMailboxes.add(mailbox)
-    const answer = typeof this.#factory === 'function' ? result : released(result, this.#context.name, id)
+    const answer = this.#gate === undefined ? result : released(result, this.#context.name, id)
     return answer as NowOrLater<Payload | undefined>
   }
 
@@ -379,6 +385,7 @@ export class Entities {
 
   #answer(
     resident: Resident,
+    turn: Turn,
     message: Uint8Array,
     refuseLate: RefuseLate,
     headers: MessageHeaders,
@@ -393,15 +400,17 @@ export class Entities {
       this.#touched?.add(resident)
       if (refuseLate.isAlarm) {
         const admit = () => this.#admitAlarm(resident.id, refuseLate)
-        return this.#watch(resident.id, '(alarm)', entity.alarm?.(admit))
+        return this.#watch(resident.id, '(alarm)', entity.alarm?.(turn, admit))
       }
-      const handler = inPlace ?? entity.handle
-      const result = withHeaders(resident.instance!.context, headers, () =>
-        callInShard(this.#context.signal, handler, entity, message),
+      const instance = resident.instance!
+      const result = withHeaders(instance.context, headers, () =>
+        instance.handle(turn, inPlace ?? entity.handle, message),
       )
       return this.#watch(resident.id, message, result)
     }
     const startAndHandle = async () => {
+      if (resident.instance?.isDiscarded)
+        await resident.instance.stop().catch((error) => this.#ports.failed(resident.id, error))
       const entity = await this.#createEntity(resident)
       if (!this.#hasStopped) refuseLate()
       return await handle(entity)
@@ -413,7 +422,10 @@ export class Entities {
       throw new HandlerFailure(topic, error)
     }
     return whenDone(
-      () => (resident.entity === undefined ? startAndHandle() : handle(resident.entity)),
+      () =>
+        resident.entity === undefined || resident.instance!.isDiscarded
+          ? startAndHandle()
+          : handle(resident.entity),
       (answer) => {
         if (!this.#isPastFinalSave || (this.#ports.saveState === undefined && !this.#hasStopped))
           return answer ?? undefined

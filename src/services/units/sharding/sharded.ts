@@ -35,6 +35,7 @@ const KEYS = namesOf<ShardedOptions>({
   factory: true,
   shards: true,
   remember: true,
+  autoSave: true,
   intervalMs: true,
   passivateAfterMs: true,
   snapshotIdle: true,
@@ -69,7 +70,7 @@ export function sharded(
   const intervalMs = reader.optional('intervalMs', interval, UNIT_LIMITS.snapshotIntervalMs)
   const abandonAfterMs = reader.optional('abandonAfterMs', interval, undefined)
   const alarmConcurrency = reader.optional('alarmConcurrency', concurrencyCheck, undefined)
-  const isPersisted = reader.optional('remember', flag, isTyped)
+  const { isPersisted, snapshots } = readPersistence(reader, factory)
   const count =
     countPorts &&
     new ShardCount(name, shards, { ...countPorts, snapshots: isPersisted ? countPorts.snapshots : undefined })
@@ -83,7 +84,7 @@ export function sharded(
   } as const
   units.offer(offer, {
     isPersisted,
-    savesBeforeResponse: isTyped && options.autoSave !== false,
+    savesBeforeResponse: snapshots === 'eachMessage',
     refused: (shard, bytes) => running.get(shard)?.refused(bytes),
     intervalMs,
     fault: () => count?.fault,
@@ -98,14 +99,13 @@ export function sharded(
         type,
         alarms: units.alarmHost(name, context.name, alarmConcurrency),
         saveState,
+        snapshots,
         copies: () => units.supervisor(context.name)?.copies(),
         intervalMs,
         passivateAfterMs,
         snapshotIdle,
         abandonAfterMs,
         isHere: (id) => shardNumberOf(id, shards) === number,
-        saveIgnored: (id, reason) =>
-          units.supervisor(context.name)?.saveIgnored(reason, pathOf({ unit: context.name, entity: id })),
         failed: (id, error) => units.reportFailure(pathOf({ unit: context.name, entity: id }), error),
       })
       await entities.ready()
@@ -120,6 +120,15 @@ export function sharded(
     },
   })
   return handleOf(units, sender, name, shards, running)
+}
+
+function readPersistence(reader: Reader, factory: object) {
+  // A shard is claimed before any entity exists. Only a factory that takes `kept` can restore a snapshot.
+  const remember = reader.optional('remember', flag, undefined)
+  const isPersisted = remember ?? (typeof factory !== 'function' || factory.length > 2)
+  const autoSave = reader.optional('autoSave', flag, true) && isPersisted
+  const snapshots = autoSave ? 'eachMessage' : isPersisted || remember === false ? 'asDeclared' : 'refused'
+  return { isPersisted, snapshots } as const
 }
 
 function handleOf(

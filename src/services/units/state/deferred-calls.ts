@@ -3,6 +3,7 @@
  * succeed, so that the alarm is retried after a throw or a crash. Within `alarm`, a successful `save()` applies
  * them too, because the saved alarm must belong to the saved state.
  */
+import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
 import type { LiveState, SaveParticipant } from './live-state.js'
 
 type Metadata = Pick<LiveState, 'alarmAtMs' | 'isDeleted'>
@@ -49,13 +50,14 @@ export class DeferredCalls implements SaveParticipant {
   }
 
   /** Takes back the calls that only a failed save has applied. Call it after the hook has thrown. */
-  async discardUnsaved(): Promise<void> {
+  discardUnsaved(): NowOrLater<void> {
     const { state } = this
     const [staged, saved] = [this.#staged, this.#saved]
-    if (staged === undefined) return
-    const { alarmAtMs, isDeleted } = await saved
-    // Background work may have set another alarm meanwhile.
-    if (state.alarmAtMs === staged.alarmAtMs) state.alarmAtMs = alarmAtMs
-    if (staged.isDeleted && !isDeleted) state.undelete()
+    if (staged === undefined) return undefined
+    return andThen(saved, ({ alarmAtMs, isDeleted }) => {
+      // Background work may have set another alarm meanwhile.
+      if (state.alarmAtMs === staged.alarmAtMs) state.alarmAtMs = alarmAtMs
+      if (staged.isDeleted && !isDeleted) state.undelete()
+    })
   }
 }

@@ -2,21 +2,39 @@
  * A response that waits for a save. It is not a promise, so the mailbox starts the next message meanwhile, and
  * both can share one write.
  */
+
 import { DeliveryFailure, HandlerFailure } from '../../../cluster/events/handler-failure.js'
+import { isBytes } from '../../../messaging/bytes.js'
 import type { NowOrLater } from '../../../platform/now-or-later.js'
 import type { UnitAnswer } from '../unit.js'
 import { topicOf } from '../unit-names.js'
+
+const ignore = () => {}
 
 export class HeldResponse {
   /** `respond` returns the handler's answer, or throws its error. */
   constructor(
     readonly saved: Promise<unknown>,
     readonly respond: () => UnitAnswer,
-  ) {}
+  ) {
+    // A shard that has stopped drops the response unread.
+    saved.catch(ignore)
+  }
 }
 
 /** The result of one turn of a mailbox. */
 export type TurnResult = UnitAnswer | HeldResponse
+
+/** The next message can modify the bytes of an answer while the response waits. */
+export function keptAnswer(answer: UnitAnswer): UnitAnswer {
+  return typeof answer !== 'string' && isBytes(answer) ? new Uint8Array(answer) : answer
+}
+
+export function throwing(error: unknown): () => never {
+  return () => {
+    throw error
+  }
+}
 
 /** Waits for a held response. Call it outside the mailbox. */
 export function released(

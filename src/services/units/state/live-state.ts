@@ -3,11 +3,13 @@
  * it, and replaces the record only if the encoding differs from that of the last capture or of the load, or
  * if user code has assigned a value that is not stored yet.
  */
-import { isBytes } from '../../../messaging/bytes.js'
+
 import { andThen, type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import type { Turn, TurnState } from '../turns/turn.js'
+import { type Output, UnsavedTurns } from '../turns/unsaved-turns.js'
 import type { UnitAnswer } from '../unit.js'
 import { AssignmentWatch } from './assignments.js'
-import { HeldResponse, type TurnResult } from './held-response.js'
+import { HeldResponse, keptAnswer, type TurnResult, throwing } from './held-response.js'
 import { matchesOutline, type Outline, outlineOf } from './outline.js'
 import type { LoadedState, StateType } from './state-type.js'
 import { readRecord, type StoredRecord, writeRecord, writtenAs } from './stored-record.js'
@@ -39,7 +41,7 @@ interface Capture {
 /** Safety: a getter can start a capture within another, whose encoding is still in the scratch buffer. */
 let captureDepth = 0
 
-export class LiveState {
+export class LiveState implements TurnState {
   alarmAtMs: number | undefined
   isDeleted = false
   /** True if `run` shares the state with the handlers. */
@@ -72,9 +74,16 @@ export class LiveState {
   #outline: Outline | undefined
   /** Counts the captures that have changed the slot. */
   #sequence = 0
-  #isHandling = false
-  /** Undefined if an undo returns to the last capture. */
+  /** Defined from the start of a handler until its result is held. A read-only one has no point. */
+  #turn: Turn | undefined
   #undoPoint: UndoPoint<Capture> | undefined
+  readonly #unsaved = new UnsavedTurns<UndoPoint<Capture>>((point, error) => this.#lose(point, error))
+  /** The latest failed save that has undone messages, and whether the object still has their changes. */
+  #loss: { readonly error: unknown; isInValue: boolean } | undefined
+  /** The loss that was the latest when the current handler got its state. */
+  #lossAtPrepare: object | undefined
+  /** Defined while such changes are being removed. */
+  #recovering: Promise<void> | undefined
   /** A handler has run since the last capture, or that capture has failed. */
   #mayDiffer = false
   /** A frozen copy of the last capture, once a read-only handler has needed it. */
@@ -96,7 +105,6 @@ export class LiveState {
     const state = new LiveState(type, owner, slot, await type.create(id, owner), undefined)
     // Refuse an invalid initial state before any handler runs.
     await type.format.check(state.#value, state.#body, state.#body, owner)
-    if (type.isComputed) await state.capture(true)
     return state
   }
 
@@ -175,6 +183,8 @@ export class LiveState {
    */
   prepare(isReadOnly: boolean): NowOrLater<object> {
     const { autoSave, undoOnError, format } = this.#type
+    if (this.#loss?.isInValue) return andThen(this.#recover(), () => this.prepare(isReadOnly))
+    this.#lossAtPrepare = this.#loss
     if (this.#isVolatile) return andThen(this.captureVolatile(), () => this.prepare(isReadOnly))
     if (isReadOnly && autoSave) {
       const body = this.#body
@@ -192,35 +202,39 @@ export class LiveState {
   }
 
   /** Runs a handler within a turn of the mailbox. Its answer or error is held until the state is saved. */
-  respond(handler: () => NowOrLater<UnitAnswer>, isReadOnly: boolean): NowOrLater<TurnResult> {
-    const { autoSave, undoOnError } = this.#type
+  respond(turn: Turn, handler: () => NowOrLater<UnitAnswer>, isReadOnly: boolean): NowOrLater<TurnResult> {
+    const { autoSave, undoOnError, isComputed } = this.#type
+    const point = isReadOnly ? undefined : new UndoPoint(this.#lastCapture())
     const finish = (respond: () => UnitAnswer, hasFailed: boolean) => {
-      const point = this.#undoPoint
-      this.#undoPoint = undefined
-      this.#isHandling = false
+      turn.end()
+      const isUndone = hasFailed && undoOnError
+      if (isUndone) turn.failRequests()
       this.#mayDiffer ||= !isReadOnly
-      const needsCapture = ((autoSave || undoOnError) && !isReadOnly) || this.hasNewMetadata
+      // The result of a `state` function is stored with the first handler that may write.
+      const isNew = isComputed && !isReadOnly && this.#record === undefined
+      const needsCapture = ((autoSave || undoOnError) && !isReadOnly) || isNew || this.hasNewMetadata
       if (!needsCapture && !isReadOnly) this.#type.copyForeignFields(this.#value)
-      if (!needsCapture) return this.#hold(respond)
+      if (!needsCapture) return this.#hold(turn, respond, isUndone)
       return whenDone(
-        () => (hasFailed && undoOnError ? this.#undo(point) : this.#captureOrUndo(point)),
-        () => this.#hold(respond),
+        () => (isUndone ? this.#undo(point) : this.#captureOrUndo(point, isNew)),
+        () => this.#hold(turn, respond, isUndone),
         // The handler's own error is the more useful one, unless it shows a state that cannot be saved.
-        (error) => this.#hold(hasFailed && !this.#mayDiffer ? respond : throwing(error)),
+        (error) => this.#hold(turn, hasFailed && !this.#mayDiffer ? respond : throwing(error), true),
       )
     }
     const answered = (answer: UnitAnswer) => {
-      // The next message can modify these bytes while the response waits.
-      const kept = typeof answer !== 'string' && isBytes(answer) ? new Uint8Array(answer) : answer
+      const kept = keptAnswer(answer)
       return finish(() => kept, false)
     }
-    this.#isHandling = true
-    return whenDone(handler, answered, (error) => finish(throwing(error), true))
+    this.#turn = turn
+    this.#undoPoint = point
+    // Without `autoSave` and an undo, nothing can take back what a message shows.
+    const begin = () => turn.begin(handler, autoSave || undoOnError ? this : undefined)
+    return whenDone(begin, answered, (error) => finish(throwing(error), true))
   }
 
   /** Implements `context.save()`: captures the state, and then calls `write`. */
   async save<T>(write: () => Promise<T>): Promise<T> {
-    if (this.#isHandling) this.#undoPoint ??= new UndoPoint(this.#lastCapture())
     const saving =
       this.saveParticipant?.joinSave(() => this.#captureAndWrite(write)) ?? this.#captureAndWrite(write)
     this.#undoPoint?.follow(saving)
@@ -228,8 +242,49 @@ export class LiveState {
   }
 
   async #captureAndWrite<T>(write: () => Promise<T>) {
+    const [earlier, messages] = [this.pending, this.#turn?.messagesSoFar()]
     const capture = await andThen(this.capture(true), () => this.#lastCapture())
-    return { capture, result: await write() }
+    const result = await write()
+    // If the save of an earlier message fails, its undo takes this capture back too.
+    if (earlier !== undefined) await earlier
+    messages?.release()
+    return { capture, result }
+  }
+
+  /** See `UnsavedTurns.pending`. */
+  get pending(): Promise<void> | undefined {
+    return this.#unsaved.pending
+  }
+
+  /** True if the running handler has seen changes that a failed save has undone since. */
+  get #isTurnLost(): boolean {
+    return this.#turn !== undefined && this.#loss !== this.#lossAtPrepare
+  }
+
+  isChanged(): boolean {
+    const point = this.#undoPoint
+    if (point === undefined) return this.hasNewMetadata
+    return point.capture.sequence !== this.#sequence || this.#differs()
+  }
+
+  captureSoFar(): NowOrLater<void> {
+    if (!this.#type.autoSave) return undefined
+    if (this.#undoPoint === undefined) return this.captureMetadata()
+    return this.capture(this.#type.isComputed && this.#record === undefined)
+  }
+
+  whenSaved(output?: Output, point?: UndoPoint<Capture>): Promise<unknown> | undefined {
+    if (this.#isTurnLost) return Promise.reject(this.#loss!.error)
+    return this.#unsaved.add(this.#type.autoSave ? this.#slot.whenSaved() : undefined, output, point)
+  }
+
+  /** Runs the `stop` hook. Returns true if the slot has changed, and must be written. */
+  async stop(hook: (() => unknown) | undefined): Promise<boolean> {
+    await this.#recover()
+    const sequence = this.#sequence
+    await hook?.()
+    await (hook === undefined ? this.captureMetadata() : this.capture())
+    return sequence !== this.#sequence
   }
 
   /** Captures the state between messages. */
@@ -246,6 +301,8 @@ export class LiveState {
    * state counts as changed. Throws or rejects with `ERR_SKEIN_INVALID_STATE`.
    */
   capture(isExplicit = false): NowOrLater<void> {
+    if (this.#isTurnLost) throw this.#loss!.error
+    if (this.#loss?.isInValue) return andThen(this.#recover(), () => this.capture(isExplicit))
     if (this.#capturing !== undefined) {
       const again = () => this.capture(isExplicit)
       return this.#capturing.then(again, again)
@@ -281,11 +338,13 @@ export class LiveState {
       (isExplicit && (record?.version !== type.version || !this.#isStored(body, record)))
     const deleted = type.deletedIn(value, record?.deleted)
     const replaces = isChanged ? this.#body : undefined
+    const loss = this.#loss
     const omitted = isChanged ? this.#omitted : undefined
     const checked = omitted
       ? omitted.check(value, body, this.#body)
       : type.format.check(value, body, replaces, this.#owner)
     const captured = andThen(checked, (isPlain) => {
+      if (loss !== this.#loss) throw this.#loss!.error
       const hasNewAlarm = alarmAtMs !== record?.alarmAtMs
       if (isChanged || (hasNewAlarm && record === undefined)) {
         this.#isVolatile = false
@@ -363,34 +422,84 @@ export class LiveState {
     this.#assignments = undefined
   }
 
-  #hold(respond: () => UnitAnswer): TurnResult {
-    const saved = this.#type.autoSave ? this.#slot.whenSaved() : undefined
+  /** A failed save returns to the turn's undo point, if the turn has changed the state. */
+  #hold(turn: Turn, respond: () => UnitAnswer, isUndone: boolean): TurnResult {
+    const point = this.#undoPoint
+    const isChanged = !isUndone && point !== undefined && point.capture.sequence !== this.#sequence
+    if (isUndone) {
+      turn.failRequests()
+      turn.dropMessages()
+    }
+    const saved = this.whenSaved(turn.messagesSoFar(), isChanged ? point : undefined)
+    if (this.#isTurnLost) this.#loss!.isInValue = true
+    this.#turn = undefined
+    this.#undoPoint = undefined
+    if (this.#loss?.isInValue) this.#recoverSoon()
     return saved === undefined ? respond() : new HeldResponse(saved, respond)
   }
 
-  /** By default, an invalid state stays if an undo could also discard the work of `run` or of earlier messages. */
-  #captureOrUndo(point?: UndoPoint<Capture>): NowOrLater<void> {
+  /** Without `undoOnError`, an invalid state stays if an undo could also discard the work of `run` or of earlier messages. */
+  #captureOrUndo(point?: UndoPoint<Capture>, isExplicit = false): NowOrLater<void> {
     const { autoSave, undoOnError } = this.#type
-    if (!undoOnError && (this.hasRun || !autoSave)) return this.capture()
+    if (!undoOnError && (this.hasRun || !autoSave)) return this.capture(isExplicit)
     return whenDone(
-      () => this.capture(),
+      () => this.capture(isExplicit),
       () => {},
       (error) => this.#undo(point).then(throwing(error)),
     )
   }
 
-  /** Returns to the last capture, and from there to `point` if the saves of the handler fail. */
+  /** Returns to the last capture, and from there to `point`, unless a `save()` stores that capture. */
   async #undo(point: UndoPoint<Capture> | undefined): Promise<void> {
     while (this.#capturing !== undefined) await this.#capturing.catch(() => {})
     const sequence = this.#sequence
-    // A save that starts meanwhile can still store that capture.
-    this.#undoPoint = point
+    // Speed: most handlers throw before they change anything.
+    if (this.#differs()) await this.#restore()
+    else this.#mayDiffer = false
+    if (point === undefined) return
+    await point.settled(sequence)
+    // A failed save of an earlier message has gone back further.
+    if (point.capture.sequence >= sequence || this.#isTurnLost) return
+    this.#rollBack(point.capture)
+    await this.#restore()
+  }
+
+  /** Whether the object or the metadata differ from the last capture. */
+  #differs(): boolean {
+    if (this.hasNewMetadata || this.#assignments?.isAssigned === true) return true
+    if (this.#matchesOutline()) return false
+    const { format } = this.#type
     try {
-      await this.#restore()
-      await point?.unlessSaved(sequence, (capture) => this.#rollBack(capture))
-    } finally {
-      this.#undoPoint = undefined
+      const body = format.encodeLive(this.#value, this.#owner, false)
+      return !isSame(body, this.#body) || format.isPlain(this.#value) !== this.#isPlain
+    } catch {
+      return true
     }
+  }
+
+  /** Undoes the messages of a failed save. A running handler keeps its object until it ends, and then fails. */
+  #lose(point: UndoPoint<Capture>, error: unknown): void {
+    this.#rollBack(point.capture)
+    this.#loss = { error, isInValue: true }
+    if (this.#turn === undefined) this.#recoverSoon()
+  }
+
+  /** After an error, the next message tries again and reports it. */
+  #recoverSoon(): void {
+    const ignore = () => {}
+    whenDone(() => this.#recover(), ignore, ignore)
+  }
+
+  #recover(): NowOrLater<void> {
+    const loss = this.#loss
+    if (this.#recovering !== undefined || loss?.isInValue !== true) return this.#recovering
+    const recovered = andThen(this.#restore(), () => {
+      loss.isInValue = false
+    })
+    this.#recovering = recovered?.finally(() => {
+      this.#recovering = undefined
+    })
+    return this.#recovering
   }
 
   #lastCapture(): Capture {
@@ -404,7 +513,7 @@ export class LiveState {
   }
 
   /** A failed save may have reached a disk, so the earlier record is written again. */
-  #rollBack({ record, body, isPlain, isDeletionCaptured }: Capture): NowOrLater<void> {
+  #rollBack({ record, body, isPlain, isDeletionCaptured }: Capture): void {
     this.#slot.put(record === undefined || isDeletionCaptured ? undefined : writeRecord(record))
     this.#record = record
     this.#body = body
@@ -412,7 +521,7 @@ export class LiveState {
     this.#isDeletionCaptured = isDeletionCaptured
     this.#view = undefined
     this.#outline = undefined
-    return this.#restore()
+    this.#sequence += 1
   }
 
   #restore(): NowOrLater<void> {
@@ -434,10 +543,4 @@ export class LiveState {
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && Buffer.compare(a, b) === 0
-}
-
-function throwing(error: unknown): () => never {
-  return () => {
-    throw error
-  }
 }

@@ -20,11 +20,14 @@ export interface StateOptions<State extends object> {
   /** `'structured'` also stores values such as `Date`, `Map` and `bigint`. Default: `'json'`. */
   readonly encoding?: 'json' | 'structured' | undefined
   /**
-   * Whether a changed state is saved before the response is sent. If false, it is saved every `intervalMs`,
-   * at a handoff and by `context.save()`. Default: true.
+   * Whether a changed state is saved before the handler's response and calls leave. If false, it is saved every
+   * `intervalMs`, at a handoff and by `context.save()`. Default: true.
    */
   readonly autoSave?: boolean | undefined
-  /** Discards the unsaved changes of a handler that throws. Recommended. Default: false, so they are saved. */
+  /**
+   * Whether a throw undoes the handler's changes since its last `save()`, and drops its messages. Default: true. With
+   * `autoSave: false` it is false, because an undo needs the state to be serialized after each message.
+   */
   readonly undoOnError?: boolean | undefined
   /**
    * The version of the state's shape, which is stored with each write. A node refuses to load a higher one.
@@ -71,7 +74,7 @@ export interface ClockedEntityContext extends StatefulEntityContext {
 /** Defines entities with a persistent, typed state. For `context.now()`, set `Context` to `ClockedEntityContext`. */
 export interface StatefulShardedOptions<State extends object, Context = StatefulEntityContext>
   extends StateOptions<State>,
-    Omit<ShardedOptions, 'factory' | 'remember' | 'snapshotIdle'> {
+    Omit<ShardedOptions, 'factory' | 'remember' | 'autoSave' | 'snapshotIdle'> {
   /**
    * Whether periodic snapshots serialize idle entities, to find changes that a timer has not saved. By default
    * they take turns beyond 4,096 small or 256 large states. One that was found changed is always included.
@@ -92,7 +95,7 @@ export interface StatefulShardedOptions<State extends object, Context = Stateful
   readonly alarmConcurrency?: number | undefined
   /** Handles one message at a time: `dispatch(on(type, (value, state, context) => response))`. */
   readonly handle: (state: State, bytes: Uint8Array, context: Context) => UnitAnswer | Promise<UnitAnswer>
-  /** Called when the entity stops on this node, after its last message. */
+  /** Called when the entity stops on this node, after its last message. Its changes are saved. */
   readonly stop?: ((state: State, context: Context) => void | Promise<void>) | undefined
 }
 

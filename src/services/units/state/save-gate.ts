@@ -28,13 +28,13 @@ export class SaveGate {
   whenSaved(id: string): Promise<unknown> | undefined {
     const change = this.#unsaved.get(id)
     if (change === undefined && this.#hasWritten) return undefined
-    return change?.saving ?? this.save(id)
+    return change?.saving ?? this.save(id, 'shared')
   }
 
   /** See `UnitContext.save`. */
-  save(id: string): Promise<number | undefined> {
+  save(id: string, kind?: SaveKind): Promise<number | undefined> {
     const change = this.#unsaved.get(id)
-    const saving = this.saveState(this.state)
+    const saving = this.saveState(this.state, kind)
     if (change !== undefined) change.saving = saving
     saving.then(
       () => {

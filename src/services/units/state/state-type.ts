@@ -66,7 +66,7 @@ export class StateType {
     )
     this.version = reader.optional('version', integer(0, Number.MAX_SAFE_INTEGER), 0)
     this.autoSave = reader.optional('autoSave', flag, true)
-    this.undoOnError = reader.optional('undoOnError', flag, false)
+    this.undoOnError = reader.optional('undoOnError', flag, this.autoSave)
     reader.optional('migrate', callable(), undefined)
     if (migrate !== undefined && this.version === 0)
       throw new InvalidOptionError(

@@ -1,7 +1,11 @@
 /** An entity with a `state`: its context, its hooks and its alarm. */
+
 import { types } from 'node:util'
+import { noteHandler } from '../../../messaging/turns/running-turn.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
+import { andThen, type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
 import type { EntityInstance, RunningEntity } from '../sharding/entity-instance.js'
+import type { Turn } from '../turns/turn.js'
 import { DeferredCalls } from './deferred-calls.js'
 import type { TurnResult } from './held-response.js'
 import { LiveState } from './live-state.js'
@@ -30,6 +34,7 @@ export function typedEntities(
   { handle, start, alarm, stop }: StatefulShardedOptions<object>,
   dateMs: () => number,
 ): TypedEntities {
+  noteHandler(alarm)
   const declaration = { handle: typedHandler(handle), start, alarm, stop, dateMs }
   return {
     hasAlarms: alarm !== undefined,
@@ -84,54 +89,65 @@ class TypedEntity implements RunningEntity, HandlerScope<ClockedEntityContext> {
   }
 
   /** The alarm stays stored until its handler has succeeded, or has saved another. */
-  async alarm(admit: () => Promise<void>): Promise<TurnResult> {
+  async alarm(turn: Turn, admit: () => Promise<void>): Promise<TurnResult> {
     const { state } = this
     const { dateMs } = this.declaration
-    const value = await state.prepare(false)
+    await state.prepare(false)
     const dueAtMs = state.alarmAtMs
     await state.captureMetadata()
     await admit()
+    // A failed save may have undone messages meanwhile.
+    const value = await state.prepare(false)
     // `start` or a timer may have changed it.
     if (state.isDeleted || dueAtMs === undefined || dueAtMs !== state.alarmAtMs || dueAtMs > dateMs()) return
     const nextAtMs = this.#successor?.dueAtMs === dueAtMs ? this.#successor.atMs : undefined
-    return state.respond(() => this.#fire(value, new DeferredCalls(state, nextAtMs)), false)
+    return state.respond(turn, () => this.#fire(value, new DeferredCalls(state, nextAtMs)), false)
   }
 
-  async #fire(value: object, deferred: DeferredCalls): Promise<void> {
+  /** It is synchronous if the handler is, so that such a program needs no `AsyncLocalStorage`. */
+  #fire(value: object, deferred: DeferredCalls): NowOrLater<void> {
     const { state, context } = this
     const { alarm } = this.declaration
-    state.saveParticipant = deferred
-    try {
-      await this.#deferring(
-        () => alarm?.(value, context),
-        deferred,
-        ({ alarmAtMs, isDeleted }) => {
-          state.alarmAtMs = alarmAtMs
-          if (isDeleted) this.#delete()
-        },
-      )
-    } catch (error) {
-      await deferred.discardUnsaved()
-      if (state.isDeleted) this.#delete()
-      throw error
+    const apply = ({ alarmAtMs, isDeleted }: DeferredCalls) => {
+      state.alarmAtMs = alarmAtMs
+      if (isDeleted) this.#delete()
     }
+    const onError = (error: unknown) =>
+      andThen(deferred.discardUnsaved(), () => {
+        if (state.isDeleted) this.#delete()
+        throw error
+      })
+    state.saveParticipant = deferred
+    return whenDone(
+      () => this.#deferring(() => alarm?.(value, context), deferred, apply),
+      () => {},
+      onError,
+    )
   }
 
-  stop(): void | Promise<void> {
+  get stop(): (() => void | Promise<void>) | undefined {
     const { stop } = this.declaration
-    return stop?.(this.state.value, this.context)
+    return stop && (() => stop(this.state.value, this.context))
   }
 
   /** Calls `apply` as the deferral ends. After another `await`, it could overwrite a call by background work. */
-  async #deferring(hook: () => unknown, deferred: DeferredCalls, apply: (result: DeferredCalls) => void) {
-    this.#deferred = deferred
-    try {
-      await hook()
-    } finally {
+  #deferring(hook: () => unknown, deferred: DeferredCalls, apply: (result: DeferredCalls) => void) {
+    const end = () => {
       this.#deferred = undefined
       this.state.saveParticipant = undefined
     }
-    apply(deferred)
+    this.#deferred = deferred
+    return whenDone(
+      hook,
+      () => {
+        end()
+        apply(deferred)
+      },
+      (error) => {
+        end()
+        throw error
+      },
+    )
   }
 
   #delete(): void {

@@ -1,8 +1,10 @@
 /** Adapts the `handle` of a declaration with a `state`. All instances share the result, as a method. */
+import { noteHandler } from '../../../messaging/turns/running-turn.js'
 import { refuseGenerator } from '../../../options/generator.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
 import { wrapHandler } from '../delivery/in-place.js'
+import type { Turn } from '../turns/turn.js'
 import type { UnitAnswer } from '../unit.js'
 import type { TurnResult } from './held-response.js'
 import type { LiveState } from './live-state.js'
@@ -15,7 +17,7 @@ export interface HandlerScope<Context> {
 
 export function typedHandler<Context>(
   handle: (state: object, bytes: Uint8Array, context: Context) => NowOrLater<UnitAnswer>,
-): (bytes: Uint8Array) => NowOrLater<TurnResult> {
+): (bytes: Uint8Array, turn: Turn) => NowOrLater<TurnResult> {
   if (typeof handle !== 'function')
     throw new InvalidOptionError(
       'handle',
@@ -23,16 +25,19 @@ export function typedHandler<Context>(
       'dispatch(on(type, (value, state) => response), ...), in the same options as state',
     )
   refuseGenerator(handle, 'handle')
+  noteHandler(handle)
   const readsOnly = readOnlyTest(handle)
   return wrapHandler(
     handle,
     (inner) =>
-      function (this: HandlerScope<Context>, borrowed: Uint8Array) {
+      function (this: HandlerScope<Context>, borrowed: Uint8Array, turn: Turn) {
         const { state, context } = this
         const isReadOnly = readsOnly(borrowed)
         const prepared = state.prepare(isReadOnly)
         const bytes = prepared instanceof Promise ? new Uint8Array(borrowed) : borrowed
-        return andThen(prepared, (value) => state.respond(() => inner(value, bytes, context), isReadOnly))
+        return andThen(prepared, (value) =>
+          state.respond(turn, () => inner(value, bytes, context), isReadOnly),
+        )
       },
   )
 }

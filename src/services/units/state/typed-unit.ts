@@ -1,5 +1,7 @@
 /** A singleton or job with a `state`. Its snapshot is one record. */
+
 import { wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
+import { unlessFenced } from '../lifecycle/errors.js'
 import { type SaveReceipt, withReceipt } from '../save.js'
 import type { StoredVersion } from '../state-versions.js'
 import type { RunningUnit, UnitContext, UnitProgram } from '../unit.js'
@@ -54,7 +56,11 @@ export function typedUnit(
         return gate.saveAll(kind)
       },
       work: run && (async () => run(state.value, context))(),
-      stop: stop && (() => stop(state.value)),
+      stop:
+        stop &&
+        (async () => {
+          if (await state.stop(() => stop(state.value))) await gate.save(name).catch(unlessFenced)
+        }),
     }
   }
 }

@@ -1,30 +1,28 @@
 /**
- * The capture to which an undo returns, while a handler runs that has called `save()`. A save captures the state
- * before it writes, but only a successful one moves this point.
+ * The capture to which the undo of a message returns. A `save()` captures the state before it writes, but only a
+ * successful one moves this point.
  */
 export class UndoPoint<Capture extends { readonly sequence: number }> {
-  #capture: Capture
-  readonly #pending = new Set<Promise<void>>()
+  #pending: Set<Promise<void>> | undefined
 
-  constructor(capture: Capture) {
-    this.#capture = capture
-  }
+  constructor(public capture: Capture) {}
 
   /** `saving` resolves with the capture that it has stored. */
   follow(saving: Promise<{ readonly capture: Capture }>): void {
+    this.#pending ??= new Set()
+    const pending = this.#pending
     const settled: Promise<void> = saving.then(
       ({ capture }) => {
-        this.#pending.delete(settled)
-        if (capture.sequence > this.#capture.sequence) this.#capture = capture
+        pending.delete(settled)
+        if (capture.sequence >= this.capture.sequence) this.capture = capture
       },
-      () => void this.#pending.delete(settled),
+      () => void pending.delete(settled),
     )
-    this.#pending.add(settled)
+    pending.add(settled)
   }
 
-  /** Calls `rollBack` once it is certain that no save stores the capture `sequence` or a later one. */
-  async unlessSaved(sequence: number, rollBack: (capture: Capture) => unknown): Promise<void> {
-    while (this.#capture.sequence < sequence && this.#pending.size > 0) await Promise.race(this.#pending)
-    if (this.#capture.sequence < sequence) await rollBack(this.#capture)
+  /** Resolves once the point has reached the capture `sequence`, or no save can move it. */
+  async settled(sequence = Number.POSITIVE_INFINITY): Promise<void> {
+    while (this.capture.sequence < sequence && this.#pending?.size) await Promise.race(this.#pending)
   }
 }

@@ -41,6 +41,8 @@ it.each(['one node', 'all nodes'])(
     if (who === 'all nodes') await Promise.all(crashed.map((node) => test.restart(node)))
     expect(expired).toEqual([])
     await test.advanceUntil(() => expired.length >= ids.length)
+    // An entity stops once its deletion is saved.
+    await test.advance(1000)
     expect([expired.sort(), await test.advanceUntil(handles.at(-1)!.entities().count())]).toEqual([ids, 0])
   },
 )
@@ -145,7 +147,8 @@ it.each([true, false])('fires only once it is saved (autoSave %s)', async (autoS
   expect(alarm).not.toHaveBeenCalled()
   test.repairDisk(test.nodes[0])
   await test.advance(60_000)
-  expect(alarm).toHaveBeenCalledOnce()
+  // With `autoSave`, the failed save has undone the message.
+  expect(alarm).toHaveBeenCalledTimes(autoSave ? 0 : 1)
 })
 
 it('does not see the unsaved change of a message that was ahead of it', async () => {

@@ -37,7 +37,7 @@ interface Stored {
   readonly isArmed: boolean
 }
 
-/** `unsaved`: the save has failed. `unknown`: the node has crashed before it responded. */
+/** `unsaved`: no disk has taken the save. `unknown`: the node has crashed before it responded. */
 export type Response =
   | { readonly answer: View }
   | { readonly thrown: View }
@@ -60,7 +60,8 @@ export class Model {
   observe(action: Action, value: number, response: Response): void {
     this.#alarmMayFire()
     const outcomes = this.#memory.map((stored) => this.#step(stored, action, value))
-    const isOpen = response === 'unsaved' || response === 'unknown'
+    if (response === 'unsaved') return
+    const isOpen = response === 'unknown'
     const fitting = outcomes.filter(([, expected]) => isOpen || isDeepStrictEqual(expected, response))
     if (fitting.length === 0)
       throw new Error(

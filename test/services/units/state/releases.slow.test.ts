@@ -66,8 +66,8 @@ it('a function runs for one stored state of an unchanged release, and its failur
 
 it('a value that a function adds is stored before a response shows it', async () => {
   let tickets = 0
-  const { read, deploy } = await app({ state: () => ({ n: 0 }) })
-  await read()
+  const { call, read, deploy } = await app({ state: () => ({ n: 0 }) })
+  await call(() => {})
   for (const _ of [1, 2]) {
     await deploy({ state: () => ({ n: 0, ticket: ++tickets }) })
     expect(await read()).toEqual({ n: 0, ticket: 1 })

@@ -50,8 +50,8 @@ describe.each(KINDS)('only user code changes stored state (%s)', (kind) => {
 
   it('the result of a function is kept', async () => {
     let calls = 0
-    const { read, deploy } = await app({ state: () => ({ n: ++calls }) }, kind)
-    await read()
+    const { call, read, deploy } = await app({ state: () => ({ n: ++calls }) }, kind)
+    await call(() => {})
     await deploy()
     expect(await read()).toEqual({ n: 1 })
   })

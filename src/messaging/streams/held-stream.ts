@@ -1,4 +1,4 @@
-/** A router's stream that opens once an instance is available. */
+/** A stream that opens after a wait, as for an instance of a router or for the save of a unit. */
 import { SkeinError } from '../../errors.js'
 import { Deferred } from '../../time/deferred.js'
 import { about } from '../failures.js'

@@ -1,4 +1,4 @@
-/** A `save()` that has no state to store warns once, and its receipt claims nothing. */
+/** A `save()` that has no state to store rejects, and says what to change. */
 import { expect, test } from 'vitest'
 import type { Cluster, Unit, UnitContext } from '../../../../src/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
@@ -12,19 +12,18 @@ const entities = (node: Cluster, options: Parameters<Cluster['sharded']>[1]) =>
 const DECLARATIONS: [string, RegExp, (node: Cluster, save: Save) => readonly Unit[]][] = [
   [
     'an entity without remember',
-    /carts#.\/a .*remember: true/,
-    (node, save) =>
-      entities(node, { factory: (_id, context) => ({ handle: () => save(context), snapshot }) }),
+    /carts#.\/. .*remember: true/,
+    (node, save) => entities(node, { factory: (_id, context) => ({ handle: () => save(context) }) }),
   ],
   [
     'an entity without a snapshot',
-    /carts#.\/a .*snapshot\(\)/,
+    /carts#.\/. .*snapshot\(\)/,
     (node, save) =>
       entities(node, { remember: true, factory: (_id, context) => ({ handle: () => save(context) }) }),
   ],
   [
     'a factory',
-    /carts#.\/a .*from handle/,
+    /carts#.\/. .*from handle/,
     (node, save) =>
       entities(node, {
         remember: true,
@@ -51,14 +50,14 @@ const DECLARATIONS: [string, RegExp, (node: Cluster, save: Save) => readonly Uni
 ]
 
 test.each(DECLARATIONS)('in %s', async (_what, remedy, declare) => {
-  const [warnings, receipts]: [string[], unknown[]] = [[], []]
-  const ignore = () => {}
-  const warn = (_fields: unknown, text: string) => void warnings.push(text)
-  const logger = { debug: ignore, info: ignore, warn, error: warn }
-  await using test = await testCluster(1, { snapshots: 'replicated', logger })
-  const save: Save = async (context) => void receipts.push(await context.save({ receipt: true }))
+  await using test = await testCluster(1, { snapshots: 'replicated' })
+  const errors: unknown[] = []
+  const save: Save = (context) =>
+    context.save().then(
+      () => undefined,
+      (error) => void errors.push(error),
+    )
   for (const unit of declare(test.nodes[0], save)) await test.advanceUntil(unit.request(''))
-  const nothing = { version: undefined, copies: undefined }
-  expect(receipts).toEqual([nothing, nothing])
-  expect(warnings.filter((text) => text.includes('save()'))).toEqual([expect.stringMatching(remedy)])
+  const refusal = { code: 'ERR_SKEIN_INVALID_OPTION', message: expect.stringMatching(remedy) }
+  expect(errors).toMatchObject([refusal, refusal])
 })

@@ -1,0 +1,309 @@
+/**
+ * One run of a unit's handler, for a message or an alarm. Nothing that the handler sends through skein leaves before
+ * the state that it may show is saved:
+ *
+ * - A one-way message waits until the handler has ended and its changes are saved. An undo drops it.
+ * - A request first saves the changes so far, because the handler awaits it.
+ * - A message leaves earlier with a `save()`, before a request to its recipient, or if nothing has changed.
+ */
+
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import { NO_UID } from '../../../core/model/address.js'
+import { isSkeinError, SkeinError } from '../../../errors.js'
+import { isThenable } from '../../../messaging/bytes.js'
+import { about } from '../../../messaging/failures.js'
+import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
+import { reasonOf } from '../../../messaging/routing/held-calls.js'
+import {
+  enterTurn,
+  followAwaits,
+  inTurnNow,
+  type RunningTurn,
+  TURNS,
+  type TurnMessage,
+  type TurnRequest,
+} from '../../../messaging/turns/running-turn.js'
+import { forgetAbort, whenAborted } from '../../../options/signals.js'
+import { bindContext } from '../../../platform/async-context.js'
+import { andThen, type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import { TIMER_DELAY_MAX_MS } from '../../../time/clock.js'
+import { turnEnds } from '../../snapshots/changes/slices.js'
+import { DELIVERY_LIMITS } from '../delivery/limits.js'
+import type { Drain } from '../sharding/handoff-drain.js'
+import type { UnitContext } from '../unit.js'
+import type { Addressee } from '../unit-names.js'
+import { CHAIN_HEADER, extendChain, linkOf, refuseCycle, withoutChain } from './call-chain.js'
+import type { Output } from './unsaved-turns.js'
+
+/** What a turn needs of the state that its handler works on. */
+export interface TurnState {
+  /** Whether an undo would take anything back now. */
+  isChanged(): NowOrLater<boolean>
+  /** Records the changes so far for the next write. An undo still takes them back. */
+  captureSoFar(): NowOrLater<void>
+  /** Releases `output` once the recorded state is saved. Returns undefined if it has done so at once. */
+  whenSaved(output?: Output): Promise<unknown> | undefined
+}
+
+/** What the turns of one incarnation of a unit share. */
+export class TurnHost {
+  /** The link of each running turn that has made a request to a unit, by entity. */
+  readonly links = new Map<string | undefined, string>()
+  linkCount = 0
+
+  constructor(
+    readonly context: Pick<UnitContext, 'name' | 'fence' | 'signal'>,
+    readonly runtime: Pick<ServiceRuntime, 'clock' | 'publish'>,
+    readonly drain: Pick<Drain, 'requestStarted'>,
+  ) {}
+}
+
+export class Turn implements RunningTurn {
+  isOver = false
+  isCalling = false
+  #entity: string | undefined
+  #state: TurnState | undefined
+  /** Speed: most turns make no call. */
+  #calls: Calls | undefined
+  /** The headers that the handler sees. */
+  readonly headers: MessageHeaders
+  /** The chain that waits for this turn. */
+  readonly #callers: string | undefined
+
+  constructor(
+    private readonly host: TurnHost,
+    headers = NO_HEADERS,
+  ) {
+    this.#callers = headers === NO_HEADERS ? undefined : headers[CHAIN_HEADER]
+    this.headers = this.#callers === undefined ? headers : withoutChain(headers)
+  }
+
+  get holdsMessages(): boolean {
+    return this.#state !== undefined
+  }
+
+  /** Names the entity that the message is for, if any. Throws if its current turn waits for this one. */
+  admit(entity: string | undefined): void {
+    this.#entity = entity
+    const link = this.#callers && this.host.links.get(entity)
+    if (link) refuseCycle(this.#callers!, link, this.#addressee)
+  }
+
+  /** Runs a handler whose unit has no state to save. */
+  run<T>(handler: () => NowOrLater<T>): NowOrLater<T> {
+    let result: NowOrLater<T>
+    try {
+      result = this.begin(handler, undefined)
+    } catch (error) {
+      this.end()
+      throw error
+    }
+    if (!isThenable(result)) {
+      this.end()
+      return result
+    }
+    const [promise, end] = [Promise.resolve(result), () => this.end()]
+    promise.then(end, end)
+    return promise
+  }
+
+  /** Calls the handler. Call `end` when it has finished. */
+  begin<T>(handler: () => T, state: TurnState | undefined): T {
+    this.#state = state
+    TURNS.count += 1
+    if (TURNS.storage !== undefined) return enterTurn(this, handler)
+    const result = inTurnNow(this, handler)
+    // The later calls of this turn cannot be seen.
+    if (isThenable(result) && followAwaits()) this.awaitsUntilEnd()
+    return result
+  }
+
+  end(): void {
+    this.isOver = true
+    TURNS.count -= 1
+    if (this.#calls === undefined) return
+    this.#calls.onEnd?.()
+    if (this.host.links.get(this.#entity) === this.#calls.link) this.host.links.delete(this.#entity)
+  }
+
+  /** The messages so far, to release after a save. They stay held if it fails. */
+  messagesSoFar(): Output | undefined {
+    const calls = this.#calls
+    if (calls === undefined || calls.held.length === 0) return undefined
+    const { count } = calls
+    return { release: () => this.#send(calls.take(({ number }) => number <= count)) }
+  }
+
+  /** Fails the requests that wait for a save, because an undo begins. */
+  failRequests(): void {
+    for (const fail of this.#calls?.waiting ?? []) fail('its handler has failed')
+  }
+
+  /** Call it after an undo, when no `save()` can release messages any more. */
+  dropMessages(): void {
+    this.#calls?.take(() => true)
+  }
+
+  hold(message: TurnMessage): void {
+    const calls = this.#ownCalls
+    const { heldMessagesMax, heldBytesMax } = DELIVERY_LIMITS
+    if (calls.held.length >= heldMessagesMax || calls.bytes > heldBytesMax) {
+      const text = `a handler may hold ${heldMessagesMax} messages or ${heldBytesMax} bytes until its save; nothing was queued. Await context.save(), which sends them`
+      throw about(new SkeinError('ERR_SKEIN_OUTBOX_FULL', text), undefined, message.topic, false)
+    }
+    calls.held.push({ ...message, number: ++calls.count, send: bindContext(message.send) })
+    calls.bytes += message.bytes
+    if (calls.isCheckDue) return
+    calls.isCheckDue = true
+    // A synchronous handler ends before this microtask.
+    void Promise.resolve()
+      .then(() => this.#releaseIfUnchanged(calls))
+      // The end of the handler reports a state that cannot be saved.
+      .catch(() => {})
+  }
+
+  /** Liveness: the handler may wait for the effect of its message. */
+  async #releaseIfUnchanged(calls: Calls): Promise<void> {
+    if (!this.isOver) await turnEnds(this.host.runtime.clock.loop)
+    calls.isCheckDue = false
+    if (this.isOver) return
+    const messages = this.messagesSoFar()
+    if (!(await this.#state!.isChanged()) && !this.isOver) await this.#state!.whenSaved(messages)
+  }
+
+  request<T>(request: TurnRequest<T>): Promise<T> {
+    const response =
+      this.#state === undefined ? this.#call(request.start) : this.#afterSave(request, this.#state)
+    // With that signal, the handler has chosen that its request fails in a handover.
+    if (request.signal === this.host.context.signal) return response
+    return response.finally(this.host.drain.requestStarted())
+  }
+
+  #afterSave<T>(request: TurnRequest<T>, state: TurnState): Promise<T> {
+    const { clock } = this.host.runtime
+    const calls = this.#ownCalls
+    const { count } = calls
+    const { to, topic } = request
+    return new Promise((resolve, reject) => {
+      let wait: { endMs: number; cancel(): void } | undefined
+      let { start } = request
+      const settle = () => {
+        wait?.cancel()
+        return calls.waiting.delete(fail)
+      }
+      const refuse = (error: unknown) => {
+        if (settle()) reject(unsent(error, topic))
+      }
+      const fail = (why: string, code: SkeinError['code'] = 'ERR_SKEIN_ABORTED') =>
+        refuse(new SkeinError(code, `${JSON.stringify(topic)} was not sent, because ${why}`))
+      const release = () => {
+        if (!settle()) return
+        if (to !== undefined) this.#send(calls.take((one) => one.to === to && one.number <= count))
+        const leftMs = wait && Math.max(1, Math.floor(wait.endMs - clock.nowMs()))
+        whenDone(() => this.#call(() => start(leftMs)), resolve, reject)
+      }
+      calls.waiting.add(fail)
+      try {
+        const saved = andThen(state.captureSoFar(), () => state.whenSaved({ release })) as
+          | Promise<unknown>
+          | undefined
+        if (saved === undefined) return
+        saved.catch(refuse)
+        start = bindContext(start)
+        wait = this.#bound(request, fail)
+      } catch (error) {
+        refuse(error)
+      }
+    })
+  }
+
+  #bound(request: TurnRequest<unknown>, fail: (why: string, code?: SkeinError['code']) => void) {
+    const { clock } = this.host.runtime
+    const { timeoutMs, signal } = request.limits()
+    const onAbort = () => fail('its signal aborted while it waited for a save')
+    if (signal?.aborted === true) return void onAbort()
+    const timer = clock.schedule(Math.min(timeoutMs, TIMER_DELAY_MAX_MS), () =>
+      fail(`the changes of its handler were not saved within ${timeoutMs} ms`, 'ERR_SKEIN_TIMEOUT'),
+    )
+    whenAborted(signal, onAbort)
+    const cancel = () => {
+      timer.cancel()
+      forgetAbort(signal, onAbort)
+    }
+    return { endMs: clock.nowMs() + timeoutMs, cancel }
+  }
+
+  awaitsUntilEnd(): void {
+    this.#ownCalls.onEnd ??= this.host.drain.requestStarted()
+  }
+
+  chainHeader(): Readonly<Record<string, string>> {
+    const [calls, { host }] = [this.#ownCalls, this]
+    calls.link ??= linkOf(this.#addressee, host.context.fence, ++host.linkCount)
+    host.links.set(this.#entity, calls.link)
+    return { [CHAIN_HEADER]: extendChain(this.#callers, calls.link) }
+  }
+
+  get #addressee(): Addressee {
+    return { unit: this.host.context.name, entity: this.#entity }
+  }
+
+  get #ownCalls(): Calls {
+    this.#calls ??= new Calls()
+    return this.#calls
+  }
+
+  #call<T>(call: (leftMs: undefined) => T): T {
+    const { isCalling } = this
+    this.isCalling = true
+    try {
+      return inTurnNow(this, () => call(undefined))
+    } finally {
+      this.isCalling = isCalling
+    }
+  }
+
+  /** The handler can no longer get the error of a message, so that becomes a dead letter. */
+  #send(messages: readonly TurnMessage[]): void {
+    for (const { send, topic, bytes } of messages) {
+      try {
+        this.#call(send)
+      } catch (error) {
+        const peer = (isSkeinError(error) && error.peer) || NOBODY
+        const letter = { peer, topic, bytes, count: 1, maybeDelivered: false }
+        this.host.runtime.publish({ type: 'deadLetter', reason: reasonOf(error), ...letter })
+      }
+    }
+  }
+}
+
+const NOBODY = { uid: NO_UID, nodeId: '', address: { host: '', port: 0 } }
+
+type HeldMessage = TurnMessage & { readonly number: number }
+
+class Calls {
+  held: HeldMessage[] = []
+  /** The number of the last message. */
+  count = 0
+  bytes = 0
+  isCheckDue = false
+  /** Each function fails a request that waits for a save. */
+  readonly waiting = new Set<(why: string) => void>()
+  link: string | undefined
+  onEnd: (() => void) | undefined
+
+  take(isTaken: (message: HeldMessage) => boolean): HeldMessage[] {
+    const [taken, kept]: [HeldMessage[], HeldMessage[]] = [[], []]
+    for (const message of this.held) (isTaken(message) ? taken : kept).push(message)
+    for (const { bytes } of taken) this.bytes -= bytes
+    this.held = kept
+    return taken
+  }
+}
+
+/** Several callers share the error of a save, so each request gets its own. */
+function unsent(error: unknown, topic: string): unknown {
+  if (!isSkeinError(error)) return error
+  const { code, message, cause, retryable } = error
+  return about(new SkeinError(code, message, { cause, retryable }), undefined, topic, false)
+}

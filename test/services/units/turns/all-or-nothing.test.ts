@@ -1,0 +1,106 @@
+/** What a throw or a failed save leaves of a message. */
+import { describe, expect, it } from 'vitest'
+import { type Cluster, type ShardedOptions, text, type Unit } from '../../../../src/index.js'
+import { testCluster } from '../../../support/test-cluster.js'
+import { app, KINDS, set } from '../state/app.js'
+
+describe.each(KINDS)('a typed state (%s)', (kind) => {
+  it('loses the messages of a failed save, and the running one that has seen them', async () => {
+    const { begin, call, read, test } = await app({ state: { items: [] } }, kind)
+    await call((state) => state.items.push(1))
+    test.failDisk(test.nodes[0], 'full')
+    const first = begin((state) => state.items.push(2))
+    const second = begin(async (state) => {
+      await test.sleep(100)
+      state.items.push(3)
+    })
+    const outcomes = Promise.allSettled([first, second])
+    await test.advance(50)
+    test.repairDisk(test.nodes[0])
+    expect(await test.advanceUntil(outcomes)).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
+    expect(await read()).toEqual({ items: [1] })
+  })
+
+  it('saves what stop changes', async () => {
+    const options = { state: { stops: 0 }, stop: (state: { stops: number }) => void state.stops++ }
+    const { read, deploy, test } = await app(options, kind)
+    await read()
+    await test.advanceUntil(test.nodes[0].shutdown())
+    await deploy()
+    expect(await read()).toEqual({ stops: 1 })
+  })
+})
+
+it('a failed save takes back a deletion and an alarm', async () => {
+  const { call, test } = await app({ state: { n: 0 }, alarm() {} })
+  await call(set({ n: 1 }))
+  test.failDisk(test.nodes[0], 'full')
+  await expect(call((_, context) => context.setAlarm({ afterMs: 60_000 }))).rejects.toThrow()
+  await expect(call((_, context) => context.delete())).rejects.toThrow()
+  test.repairDisk(test.nodes[0])
+  expect(await call(({ n }, context) => [n, context.getAlarm()])).toEqual([1, null])
+})
+
+it('an alarm that throws leaves no change for its retry', async () => {
+  let attempts = 0
+  const alarm = (state: { rings: number }) => {
+    state.rings += 1
+    if (++attempts < 3) throw new Error('not yet')
+  }
+  const { call, read, test } = await app({ state: { rings: 0 }, alarm })
+  await call((_, context) => context.setAlarm({ afterMs: 10 }))
+  await test.advanceUntil(() => attempts === 3)
+  expect(await read()).toEqual({ rings: 1 })
+})
+
+it('stores the result of a state function with the first handler that may write', async () => {
+  const { call, read, stored } = await app({ state: (id: string) => ({ id }) })
+  await read()
+  expect(await stored()).toBeUndefined()
+  await call(() => {})
+  expect(await stored()).toBeDefined()
+})
+
+function count(state: { n: number }, bytes: Uint8Array): string {
+  state.n += 1
+  if (text(bytes) === 'throw') throw new Error('declined')
+  return `${state.n}`
+}
+const restore = (kept?: Uint8Array) => ({ n: kept === undefined ? 0 : Number(text(kept)) })
+const snapshot = ({ n }: { n: number }) => Buffer.from(`${n}`)
+const job = { create: () => restore(), restore, snapshot, handle: count }
+const factory: ShardedOptions['factory'] = (_id, _context, kept) => {
+  const state = restore(kept)
+  return { handle: (bytes) => count(state, bytes), snapshot: () => snapshot(state) }
+}
+
+it.each<[string, (node: Cluster) => Unit]>([
+  ['an entity', (node) => node.sharded('halls', { shards: 1, factory }).entity('main')],
+  ['a job', (node) => node.host('hall', job)],
+  ['a job with run', (node) => node.host('hall', { ...job, run: async () => {} })],
+])('the hand-written snapshot of %s is saved and undone with each message', async (_, declare) => {
+  await using test = await testCluster({ nodes: 1, snapshots: 'replicated' })
+  let unit = declare(test.nodes[0])
+  const ask = (bytes = '') => test.advanceUntil(unit.request(bytes).then(text, () => 'failed'))
+  const answers = [await ask('throw'), await ask(), await ask('throw'), await ask()]
+  test.failDisk(test.nodes[0], 'full')
+  answers.push(await ask())
+  test.repairDisk(test.nodes[0])
+  answers.push(await ask())
+  unit = declare(await test.restart(test.nodes[0]))
+  expect([...answers, await ask()]).toEqual(['failed', '1', 'failed', '2', 'failed', '3', '4'])
+})
+
+it('refuses a snapshot that would not be stored, unless the declaration says so', async () => {
+  await using test = await testCluster({ nodes: 1, snapshots: 'replicated' })
+  const ask = (name: string, remember?: boolean) => {
+    const entities = test.nodes[0].sharded(name, {
+      remember,
+      shards: 1,
+      factory: (...all) => factory(...all),
+    })
+    return test.advanceUntil(entities.entity('main').request('').then(text))
+  }
+  await expect(ask('silent')).rejects.toThrow(/remember/)
+  expect(await ask('declared', false)).toBe('1')
+})
