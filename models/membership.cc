@@ -1,4 +1,4 @@
-// An exhaustive model of the membership steps: Q1 to Q5 in docs/internals/membership-protocol.md.
+// An exhaustive model of the membership steps: Q1 to Q5 and Q8 in docs/internals/membership-protocol.md.
 // The rules must hold in each row that says so. Each weakened variant must break one of the two checks.
 // Usage: membership [-v] [ROW]. ROW selects the rows with that text in their name, and -v prints counterexamples.
 // The rows named "deep" take minutes each, and run only if ROW selects them.
@@ -7,7 +7,7 @@
 // Each write goes into a pool, with all that its author knew. Any node may learn any write, at any time or never.
 // That covers delays, partitions and crashes. So the view of a node is only the least that it must know.
 // A step is atomic, because members acknowledge epochs in rising order, and an outbid leader does not act.
-// All joiners are admitted before the start. Each row runs under every strategy.
+// All joiners are admitted before the start. Each row runs under every strategy, or with disks under those of Q8.
 //
 // In every state, the steps that are possible next must pass two checks:
 //   One side:  no two of them have disjoint acks. So at most one side of a partition has a quorum.
@@ -44,6 +44,10 @@ enum Variant {
   NoneCommitted,         // Q4: uncommitted voters need only a quorum.
   UnmarkedRemoval,       // Q5: a full step removes a silent exiting member without a mark.
   NoFallback,            // A step leaves out voters although a member takes only full steps.
+  DisksOfThisSide,       // Q8: a side without a disk counts all voters.
+  IgnoresSilent,         // Q8: the disks count alone beside a member that announces nothing.
+  SwitchesAtOnce,        // Q8: all voters count until that member is removed, and then the disks.
+  RestartedStays,        // Q8: a side need not count the disks although that member has restarted.
 };
 enum Strategy { Majority, MajorityJoinersLowest, Oldest, OldestEvenAlone, Referee, Static2, Static3, STRATEGIES };
 const char* STRATEGY_NAMES[] = {"majority", "majority, joiners lowest", "oldest", "oldest even alone", "referee", "static 2", "static 3"};
@@ -61,13 +65,16 @@ struct Row {
   int members, joiners;
   int moves;  // Steps, exits and restarts. The checks look one step further on each side.
   int features;
+  Set disks = 0, silent = 0;  // The nodes that announce a disk, and those that announce nothing.
 };
 
 constexpr int NODES_MAX = 5;
 Row row;
 int nodes;
 Set all, fullOnly;
-bool isEnough[1 << NODES_MAX][1 << NODES_MAX];  // By the members, and those of them that are reached.
+enum Counting { All, Both, Disks, Either, COUNTINGS };
+bool quorums[COUNTINGS][1 << NODES_MAX][1 << NODES_MAX];  // By the members, and those of them that are reached.
+auto isEnough = quorums[All], mayBeEnough = isEnough;     // The rule of the leader, and those that others may follow.
 bool is(Variant variant) { return row.variant == variant; }
 bool has(Feature feature) { return row.features & feature; }
 bool tracksLeaders() { return (has(GossipAcks) && !is(FullSteps) && !is(JointOnly)) || is(LeadersByDigest); }
@@ -97,10 +104,30 @@ bool strategyAccepts(Strategy strategy, Set members, Set here) {
   }
 }
 
+// Q8. `countingOf` in src/core/quorum.
+void chooseCounting(View view, int leader, Set restarted = 0) {
+  Set listed = is(IgnoresSilent) ? 0 : row.silent & ~get(view, REMOVED);
+  Set staying = listed & votersOf(view) & ~get(view, MARKED) & ~get(view, EXITING) & ~(is(RestartedStays) ? 0 : restarted);
+  bool countsAll = row.silent >> leader & 1 || staying || (listed && is(SwitchesAtOnce));
+  isEnough = quorums[countsAll ? All : listed ? Both : Disks];
+  mayBeEnough = isEnough == quorums[Both] ? quorums[Either] : isEnough;
+}
+
+void tabulateQuorums(Strategy strategy) {
+  auto accepts = [&](Set members, Set here) { return !(members & ~here) || strategyAccepts(strategy, members, members & here); };
+  for (Set members = 0; members < 1 << NODES_MAX; members++)
+    EACH_SUBSET(here, members) {
+      bool hasDisk = row.disks & (is(DisksOfThisSide) ? here : members);
+      bool ofAll = accepts(members, here), ofDisks = hasDisk ? accepts(members & row.disks, here) : ofAll;
+      quorums[All][members][here] = ofAll, quorums[Disks][members][here] = ofDisks;
+      quorums[Both][members][here] = ofAll && ofDisks, quorums[Either][members][here] = ofAll || ofDisks;
+    }
+}
+
 // The guard of full steps for unmarked removals: the other side may have removed the exiting members that are here.
 bool mayOtherSideSurvive(View view, Set voters, Set here) {
   Set exiting = get(view, EXITING) & ~get(view, MARKED), staying = voters & ~(exiting & here), others = staying & ~here;
-  return staying != voters && others & ~exiting && isEnough[staying][others] && !isEnough[staying][staying & here];
+  return staying != voters && others & ~exiting && mayBeEnough[staying][others] && !isEnough[staying][staying & here];
 }
 
 // Q2. `VotingMembers.isQuorumOf` in src/core/quorum.
@@ -122,7 +149,7 @@ bool hasWitnesses(View view, Set restarted, Set acks) {
   if (!(restarted & voters) || is(RestartWithQuorum)) return true;
   if ((voters | lacking) != committed || lacking & get(view, MARKED)) return false;
   Set away = restarted | lacking, joiners = all & ~get(view, EXITED) & ~voters;
-  auto isQuorum = [](Set members, Set here) { return isEnough[members][members & here]; };
+  auto isQuorum = [](Set members, Set here) { return mayBeEnough[members][members & here]; };
   EACH_NODE(n, is(RestartSkipsAnyVoter) ? 0 : lacking) if (isQuorum(voters, away & ~(1 << n))) return false;
   EACH_NODE(n, is(RestartBesideJoiners) ? 0 : joiners) if (isQuorum(voters | 1 << n, away)) return false;
   return true;
@@ -137,9 +164,9 @@ struct State {
     if (pool.back()) puts("the pool is too small"), exit(2);
     pool.back() = view, std::ranges::sort(pool, std::greater());
   }
-  // Drops the promotions beyond `view` that none of the `others` can have received, and so can never arrive.
-  void dropLostPromotions(View view, Set others) {
-    for (View& write : pool) if (get(write & ~view, UP) && !(others & ~get(write, REMOVED))) write = 0;
+  // Drops the `changes` beyond `view` that none of the `others` can have received, and so can never arrive.
+  void dropLost(View changes, View view, Set others) {
+    for (View& write : pool) if (write & ~view & changes && !(others & ~get(write, REMOVED))) write = 0;
     std::ranges::sort(pool, std::greater());
   }
 };
@@ -184,6 +211,7 @@ template <class Found> void possibleSteps(const State& s, const std::vector<View
         Set missing = (get(view, LED) & ~acks & ~get(view, EXITED)) | (is(ForgetsLeaders) ? 0 : get(view, DOWNED));
         bool knowsAllCommits = tracksLeaders() && !isFull && !missing;
         EACH_SUBSET(restarted, s.restarted & ~get(view, EXITED)) {
+          chooseCounting(view, leader, restarted);
           // A restart is proven only if the old process has had no time to mark a member of this side.
           Set marked = 0;
           EACH_NODE(n, restarted) marked |= get(s.views[n], MARKED);
@@ -208,6 +236,7 @@ template <class Emit> void outcomes(const State& s, const std::vector<View>& mer
       View concluded = view | start | put(COMMITTED, votersOf(start) & ~get(start, MARKED));
       View lateMarks = put(MARKED, votersOf(view) & ~acks & ~unmarked);
       if (isFull || unmarked) concluded |= lateMarks;
+      if (exiting) chooseCounting(view | start, leader);
       if (exiting && !isQuorumOf(view | start, votersOf(view), acks, is(FullSteps))) continue;
       // Q2: while only the founder is committed, there is one batch of new voters.
       bool isFirstBatch = hasOnlyFounder(concluded) && !is(FounderBatches);
@@ -226,7 +255,8 @@ template <class Emit> void outcomes(const State& s, const std::vector<View>& mer
         // removed cannot deliver their promotions either: `LostPromotions` in src/core/quorum.
         Set confirmed = get(view, EXITED) & ~get(view, REMOVED);  // The view has all that these knew.
         Set silenced = get(start, REMOVED) | (s.restarted & get(start, MARKED)) | confirmed;
-        if (!hidden) t.dropLostPromotions(view, all & ~acks & ~silenced);
+        if (!hidden) t.dropLost(put(UP, all), view, all & ~acks & ~silenced);
+        if (row.silent) t.dropLost(put(REMOVED, row.silent), view, all & ~acks & ~(s.restarted & get(start, MARKED)));
         t.views[leader] = result | led, t.removed |= removed & ~unmarked, t.write(result | led);
         // A leader may promote joiners one by one on the same acks.
         if (!isFull && !needsFullStep && !isFirstBatch && std::popcount(promoted) > 1)
@@ -328,9 +358,8 @@ bool check(bool isVerbose) {
   bool isCut = false;
   const char* broken = nullptr;
   int strategy = 0;
-  for (; strategy < STRATEGIES && !broken; strategy++) {
-    for (Set members = 0; members < 1 << NODES_MAX; members++)
-      EACH_SUBSET(here, members) isEnough[members][here] = here == members || strategyAccepts(Strategy(strategy), members, here);
+  for (; strategy < (row.disks ? Referee : STRATEGIES) && !broken; strategy++) {
+    tabulateQuorums(Strategy(strategy));
     for (int n = 0; n < (has(MixedSteps) ? nodes : 1) && !broken; n++) fullOnly = has(MixedSteps) << n, broken = search(isVerbose, count, isCut);
   }
   printf("%-48s members %d, joiners %d, moves %2d: %9zu states, ", row.name, row.members, row.joiners, row.moves, count);
@@ -380,6 +409,17 @@ const Row ROWS[] = {
   {"the design, restarts beside joiners", true, Design, 4, 1, 4, GossipAcks | Restarts},
   {"the design, restarts beside joiners", true, Design, 2, 2, 5, GossipAcks | Restarts},
   {"the design, beside full steps", true, Design, 3, 1, 4, MixedSteps | Restarts | GossipAcks},
+  {"Q8: a side without a disk counts all", false, DisksOfThisSide, 3, 0, 1, 0, 0b100},
+  {"Q8: disks count beside a silent member", false, IgnoresSilent, 3, 0, 1, 0, 0b100, 0b001},
+  {"Q8: the rule switches with a removal", false, SwitchesAtOnce, 4, 0, 2, GossipAcks, 0b0100, 0b1000},
+  {"Q8: a restart hides the switch", false, RestartedStays, 4, 0, 4, GossipAcks | Restarts, 0b0100, 0b1000},
+  {"Q8: the first disk joins", true, Design, 3, 1, 4, Exits | Restarts, 0b1000},
+  {"Q8: the first two disks join", true, Design, 2, 2, 3, GossipAcks | Exits | Restarts, 0b1100},
+  {"Q8: the last disks go", true, Design, 4, 0, 4, Exits | Restarts, 0b1100},
+  {"Q8: a disk replaces another", true, Design, 3, 1, 3, GossipAcks | Exits | Restarts, 0b1100},
+  {"Q8: the last silent member goes", true, Design, 4, 0, 4, GossipAcks | Exits | Restarts, 0b0100, 0b1000},
+  {"Q8: the last two silent members go", true, Design, 5, 0, 3, GossipAcks | Restarts, 0b00100, 0b11000},
+  {"Q8: a silent member joins", true, Design, 3, 1, 4, GossipAcks | Exits | Restarts, 0b0100, 0b1000},
   {"deep: one joiner", true, Design, 3, 1, 5, Exits | Restarts},
   {"deep: one joiner of five", true, Design, 4, 1, 3, Exits | Restarts},
   {"deep: two joiners", true, Design, 2, 2, 5},

@@ -25,10 +25,14 @@ export function countsDisks({ name, settings, isEnough }: DowningStrategy): bool
  * such member departs or the first one joins, the other side may follow either rule.
  */
 export const countingOf = memoized((members: readonly MemberEntry[]): Counting => {
-  const silent = members.filter(({ hasDisk }) => hasDisk === undefined)
-  if (silent.length === 0) return 'disks'
-  return silent.some((member) => counts({ status: effectiveStatus(member) })) ? 'all' : 'both'
+  if (members.some(insistsOnAll)) return 'all'
+  return members.some(({ hasDisk }) => hasDisk === undefined) ? 'both' : 'disks'
 })
+
+/** Whether the member has announced nothing, and is up or leaving. */
+export function insistsOnAll(member: MemberEntry): boolean {
+  return member.hasDisk === undefined && counts({ status: effectiveStatus(member) })
+}
 
 /** The voters that have a disk. Returns the same list if all or none have one. */
 export const withDisks = memoized((voters: readonly MemberEntry[]): readonly MemberEntry[] => {

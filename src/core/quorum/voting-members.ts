@@ -16,7 +16,7 @@ import type { DowningStrategy } from '../model/downing-strategy.js'
 import { memoized } from '../model/memoized.js'
 import type { Digest, MemberEntry } from '../model/model.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
-import { type Counting, countingOf, countsDisks } from './disk-votes.js'
+import { type Counting, countingOf, countsDisks, insistsOnAll } from './disk-votes.js'
 import { Quorum } from './quorum.js'
 import type { StepRules } from './step-rules.js'
 import { sameView, type ViewDigests, viewDigestsOf } from './view-digest.js'
@@ -69,7 +69,12 @@ export class VotingMembers {
 
   /** Q8: among which voters a side needs a quorum. */
   get counting(): Counting {
-    return countsDisks(this.strategy) ? countingOf(this.state.counted().members) : 'all'
+    if (!countsDisks(this.strategy)) return 'all'
+    const { members } = this.state.counted()
+    const counting = countingOf(members)
+    if (counting !== 'all' || this.restarted.size === 0) return counting
+    // The other side may have removed a restarted member, with witnesses that have restarted too.
+    return members.some((member) => insistsOnAll(member) && !this.isRestarted(member.uid)) ? 'all' : 'both'
   }
 
   /** Q8: those of these voters that the strategy counts. */
@@ -184,10 +189,10 @@ export class VotingMembers {
     if (lacking.some(({ status }) => status === 'down')) return false
     const away = [...this.restarted, ...lacking.map(({ uid }) => uid)]
     const isQuorumWithout = ({ uid }: MemberEntry) =>
-      this.isQuorum(voters, new Set(away.filter((one) => one !== uid)))
+      this.mayBeQuorum(voters, new Set(away.filter((one) => one !== uid)))
     if (lacking.some(isQuorumWithout)) return false
     const joiners = this.state.counted().memberCounts.notUp.filter((m) => !this.hasVote(m) && !this.isOver(m))
-    return !joiners.some((joiner) => this.isQuorum([...voters, joiner], new Set(away)))
+    return !joiners.some((joiner) => this.mayBeQuorum([...voters, joiner], new Set(away)))
   }
 
   /** Q7: whether the `reached` members would be a quorum if exactly these members voted, and all were committed. */
@@ -224,7 +229,7 @@ export class VotingMembers {
     const others = rest.filter(({ uid }) => !here.has(uid))
     if (others.every(({ status }) => status === 'exiting')) return false
     // Without `isEnough`, both sides count as a quorum.
-    return this.isQuorum(rest, new Set(others.map(({ uid }) => uid))) && !this.isQuorum(rest, here)
+    return this.mayBeQuorum(rest, new Set(others.map(({ uid }) => uid))) && !this.isQuorum(rest, here)
   }
 
   /** The numbers of reached and of all voters, for diagnostics. */
@@ -233,11 +238,21 @@ export class VotingMembers {
     return { reached: counted.filter((m) => reached(m.uid)).length, counted: counted.length }
   }
 
-  private isQuorum(members: readonly MemberEntry[], here: ReadonlySet<Uid>): boolean {
+  /** Q8: whether another side may take itself for a quorum. While this one needs both rules, one suffices there. */
+  private mayBeQuorum(members: readonly MemberEntry[], there: ReadonlySet<Uid>): boolean {
+    if (this.counting !== 'both') return this.isQuorum(members, there)
+    return this.isQuorum(members, there, 'all') || this.isQuorum(members, there, 'disks')
+  }
+
+  private isQuorum(
+    members: readonly MemberEntry[],
+    here: ReadonlySet<Uid>,
+    counting = this.counting,
+  ): boolean {
     const onError = (text: string) => {
       this.ruleError ??= text
     }
-    return new Quorum(members, this.strategy, this.counting, onError).isMetBy(here)
+    return new Quorum(members, this.strategy, counting, onError).isMetBy(here)
   }
 
   /** A member downed by the lease holder does not vote: the lease has one holder, and records removals. */
