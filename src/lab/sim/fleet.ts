@@ -10,7 +10,7 @@ import { type Address, makeUid, sameAddress, startOf, type Uid } from '../../cor
 import type { Effect } from '../../core/model/machine-io.js'
 import { createRandom, type Random, randomInteger } from '../../time/random.js'
 import { KnownAddresses } from './known-addresses.js'
-import type { Plan } from './plan/plan.js'
+import { hasDisk, type Plan } from './plan/plan.js'
 import { EPOCH_MS, FAREWELL_MS, type SimNode, type Simulation } from './simulation.js'
 
 /** The host of nodes that restart at a new address, and of duplicates. */
@@ -143,7 +143,8 @@ export class SimulatedFleet {
     const host = this.hostOf(node)
     // It has been restarted already, or was a duplicate.
     if (host?.lives.at(-1) !== node) return
-    if (losesDisk || this.plan.settings.dataDir !== 'kept') host.stored = []
+    if (losesDisk || this.plan.settings.dataDir !== 'kept' || !hasDisk(this.plan.settings, host))
+      host.stored = []
     this.startIncarnation(host, isElsewhere ? this.nextAddress() : node.address)
   }
 

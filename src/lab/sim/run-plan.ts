@@ -8,7 +8,7 @@ import { MACHINE_DEFAULTS } from '../../core/model/settings.js'
 import type { WorkCounters } from '../../core/work-counts.js'
 import { Injector } from './injector.js'
 import { Operator } from './operator.js'
-import type { Fault, Plan, PlanSettings } from './plan/plan.js'
+import { type Fault, hasDisk, type Plan, type PlanSettings } from './plan/plan.js'
 import { LeavingIsNoFault } from './rules/departures.js'
 import { DecidesOnTruth, EndsHaveCauses, QuietBeforeDowning, ReplacesOnlyTheGone } from './rules/downing.js'
 import type { Exemption } from './rules/exemptions.js'
@@ -114,7 +114,11 @@ export class Run {
       latency: { minMs: settings.latencyMinMs, maxMs: settings.latencyMaxMs },
       driftPpmMax: settings.driftPpmMax,
       seeds: settings.seeds,
-      settingsOf: (nodeId) => ({ ...siteSettings(settings, 0, nodeId), ...deadlineSettings(plan, nodeId) }),
+      settingsOf: (nodeId) => ({
+        ...siteSettings(settings, 0, nodeId),
+        ...deadlineSettings(plan, nodeId),
+        hasDisk: hasDisk(settings, { nodeId }),
+      }),
       downing: downingOf(plan),
       settings: {
         aggregation: settings.aggregation,
@@ -150,7 +154,7 @@ export class Run {
       new QuietBeforeDowning(settings),
       new HealthyMembersStay(plan),
       new StepsKeepPace(sim, plan),
-      new LeaderActsOnAgreement(sim),
+      new LeaderActsOnAgreement(sim, settings),
       new ReplacesOnlyTheGone(sim, this.truth),
       new NewcomersComeIn(sim, this.truth, settings),
       new EndsHaveCauses(sim, this.oneCluster),

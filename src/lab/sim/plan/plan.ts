@@ -66,6 +66,8 @@ export interface PlanSettings extends SizeThresholds {
    * so voters are volatile and units save nothing.
    */
   readonly dataDir: 'kept' | 'lost' | 'none'
+  /** Every host whose number is a multiple of this has no disk, unless it is a seed. 0: there are no gateways. */
+  readonly gatewayEvery: number
   /** How long a node waits for silent contacts before it founds a cluster. 0: forever. */
   readonly foundAloneAfterMs: number
   /** Keeps the authority record in an external store (A9). */
@@ -180,3 +182,22 @@ export const PLAN_LIMITS = {
   /** Six hours of virtual time. */
   faultsMsMax: 21_600_000,
 } as const
+
+/** Host N has the nodeId `nN`. */
+export function hasDisk(
+  { dataDir, gatewayEvery, seeds }: PlanSettings,
+  { nodeId }: { readonly nodeId: string },
+): boolean {
+  const host = Number(nodeId.slice(1))
+  return dataDir !== 'none' && !(host > seeds && host % gatewayEvery === 0)
+}
+
+/** Q8 and V1 in docs/internals: those of these voters that count. */
+export function countedOf<T extends { readonly nodeId: string }>(
+  settings: PlanSettings,
+  voters: readonly T[],
+): readonly T[] {
+  const countsAll = settings.strategy === 'staticQuorum' || settings.strategy === 'keepReferee'
+  const disks = countsAll ? [] : voters.filter((voter) => hasDisk(settings, voter))
+  return disks.length === 0 ? voters : disks
+}

@@ -48,6 +48,7 @@ export const PLAN_DEFAULTS: PlanSettings = {
   seeds: 3,
   seedOrder: 'same',
   dataDir: 'kept',
+  gatewayEvery: 0,
   foundAloneAfterMs: 120_000,
   arbiter: false,
   failoverAfterMs: 0,
@@ -84,6 +85,11 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     description:
       'deploys, crash loops, scale-in, a busy coordinator, bad disks and lost stores, under G1 to G4',
     draw: (options) => drawOperations(options, PLAN_DEFAULTS),
+  },
+  gateways: {
+    description:
+      'a swarm, units or operations in turn, in which every second host that is no seed has no disk',
+    draw: drawWithGateways,
   },
   noQuorumRule: {
     description: 'units and locks under manual downing or leaseMajority',
@@ -207,4 +213,11 @@ function fault(
   others: readonly number[] = [],
 ): Fault {
   return { kind, atMs, forMs, nodes, others }
+}
+
+function drawWithGateways(options: PlanOptions): Plan {
+  const kind = options.seed % 3
+  const plan =
+    kind === 0 ? drawSwarm(options) : kind === 1 ? drawUnits(options) : drawOperations(options, PLAN_DEFAULTS)
+  return { ...plan, settings: { ...plan.settings, dataDir: 'kept', gatewayEvery: 2 } }
 }

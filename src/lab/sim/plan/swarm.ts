@@ -99,6 +99,7 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
     seeds: randomInteger(random, 1, PLAN_LIMITS.seedsMax),
     seedOrder: pick(random, SEED_ORDERS),
     dataDir: dataDirAt(random()),
+    gatewayEvery: 0,
     foundAloneAfterMs: pick(random, [0, 120_000]),
     arbiter: false,
     failoverAfterMs: 0,

@@ -3,7 +3,7 @@
  * pause down its own node. It applies to plans with no other faults, with the default down-all deadline, and
  * with a strategy listed in `NEEDS_FIRST_NODE`. Node 1 must be spared if the strategy needs it.
  */
-import type { Fault, Plan } from '../plan/plan.js'
+import { countedOf, type Fault, type Plan } from '../plan/plan.js'
 import { NEEDS_FIRST_NODE } from '../plan/staggered.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
@@ -35,7 +35,14 @@ function sparesQuorum({ nodes, settings, faults }: Plan): boolean {
     return false
   if (!faults.every(({ kind }) => kind === 'crash' || kind === 'pause')) return false
   const victims = new Set(faults.flatMap((fault) => fault.nodes))
-  return victims.size * 2 < nodes && !(needsFirst && victims.has(1))
+  const counted = countedOf(
+    settings,
+    Array.from({ length: nodes }, (_, i) => ({ host: i + 1, nodeId: `n${i + 1}` })),
+  )
+  return (
+    counted.filter(({ host }) => victims.has(host)).length * 2 < counted.length &&
+    !(needsFirst && victims.has(1))
+  )
 }
 
 function isHealthy(node: number, { settings, faults }: Plan): boolean {

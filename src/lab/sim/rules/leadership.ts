@@ -5,10 +5,12 @@
  * A partial step may leave out the voters that the leader finds unreachable. It must then satisfy Q1 and Q7, or M2
  * (docs/internals/membership-protocol.md).
  */
+
 import type { Uid } from '../../../core/model/address.js'
 import type { DowningStrategy } from '../../../core/model/downing-strategy.js'
 import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
 import { statusRank } from '../../../core/state/entry-order.js'
+import { countedOf, type PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { membersOf } from './lifecycle.js'
 import { type Rule, type Step, Violation } from './rule.js'
@@ -36,7 +38,10 @@ export class LeaderActsOnAgreement implements Rule {
   /** When each node published that a member has joined, or was downed without a timer. By the node's clock. */
   private readonly waitsFromMs = new Map<SimNode, Map<string, number>>()
 
-  constructor(private readonly sim: Simulation) {}
+  constructor(
+    private readonly sim: Simulation,
+    private readonly settings: PlanSettings,
+  ) {}
 
   step(step: Step): void {
     const { node, events, before, after } = step
@@ -129,7 +134,7 @@ export class LeaderActsOnAgreement implements Rule {
       (m) => voters.includes(m) || (m.status === 'exiting' && m.upNumber > 0 && !isUnaware(m)),
     )
     return [voters, withExiting].some((members) =>
-      isQuorumAmong(this.sim.downing, members, (m) => !isUnaware(m)),
+      isQuorumAmong(this.sim.downing, countedOf(this.settings, members), (m) => !isUnaware(m)),
     )
   }
 

@@ -4,7 +4,7 @@
  * leave, crash, or are cut off one by one. No host returns before the faults end.
  */
 import type { Uid } from '../../../core/model/address.js'
-import type { Fault, Plan } from '../plan/plan.js'
+import { countedOf, type Fault, type Plan } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { isQuorumAmong } from './leadership.js'
 import { type Rule, Violation } from './rule.js'
@@ -43,7 +43,11 @@ export class StepsKeepPace implements Rule {
 
   private hasQuorum({ state }: SimNode): boolean {
     const voters = state.members.filter(({ upNumber }) => upNumber > 0)
-    return isQuorumAmong(this.sim.downing, voters, ({ nodeId }) => this.goneForMs(nodeId) < 0)
+    return isQuorumAmong(
+      this.sim.downing,
+      countedOf(this.plan.settings, voters),
+      ({ nodeId }) => this.goneForMs(nodeId) < 0,
+    )
   }
 
   private check(node: SimNode): void {

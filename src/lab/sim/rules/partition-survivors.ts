@@ -5,7 +5,7 @@
  */
 import { type Address, sameAddress } from '../../../core/model/address.js'
 import type { Member } from '../../../core/model/model.js'
-import type { Plan } from '../plan/plan.js'
+import { countedOf, type Plan } from '../plan/plan.js'
 import { FIRST_SEED, type SimNode, type Simulation } from '../simulation.js'
 import { isAwake, type Truth } from '../truth.js'
 import { type Rule, Violation } from './rule.js'
@@ -15,7 +15,7 @@ import { DETECTED_WITHIN_MS } from './verdicts.js'
 type Side = readonly SimNode[]
 
 interface Partition {
-  /** All members when the partition began, including dead ones, ordered by address. */
+  /** The members that count when the partition began, including dead ones, ordered by address. */
   readonly members: readonly Member[]
   readonly parts: readonly Side[]
   /** The size of the `staticQuorum`. */
@@ -38,11 +38,10 @@ export function quorumOf(nodes: number): number {
 
 /** More than half of the members; or half of them, with the lowest address. */
 const majority: Survivors = ({ members, parts }) =>
-  parts.filter(
-    (part) =>
-      part.length * 2 > members.length ||
-      (part.length * 2 === members.length && includesMember(part, members[0])),
-  )
+  parts.filter((part) => {
+    const here = countIn(part, members)
+    return here * 2 > members.length || (here * 2 === members.length && includesMember(part, members[0]))
+  })
 
 const SURVIVORS: Readonly<Record<Plan['settings']['strategy'], Survivors>> = {
   keepMajority: majority,
@@ -53,8 +52,9 @@ const SURVIVORS: Readonly<Record<Plan['settings']['strategy'], Survivors>> = {
   keepOldest: ({ members, parts }) => {
     const oldest = members.toSorted((a, b) => a.upNumber - b.upNumber)[0]
     return parts.filter((part) => {
-      const others = members.length - part.length
-      return includesMember(part, oldest) ? part.length > 1 || others < 2 : others === 1 && part.length > 1
+      const here = countIn(part, members)
+      const others = members.length - here
+      return includesMember(part, oldest) ? here > 1 || others < 2 : others === 1 && here > 1
     })
   },
   keepReferee: ({ parts }) =>
@@ -130,7 +130,12 @@ export class OneSideGoesOn implements Rule {
     )
     const parts = haveSameHealthyView && !wasReported ? this.partsOf(awake) : undefined
     if (parts === undefined || (parts.length === 1 && awake.length === members.length)) return undefined
-    return { sinceMs: this.sim.nowMs, members, parts, quorum: quorumOf(this.plan.nodes) }
+    return {
+      sinceMs: this.sim.nowMs,
+      members: countedOf(this.plan.settings, members),
+      parts,
+      quorum: quorumOf(this.plan.nodes),
+    }
   }
 
   /** Returns undefined unless every pair of nodes is either fully connected or fully separated. */
@@ -152,6 +157,10 @@ export class OneSideGoesOn implements Rule {
 
 function viewOf(node: SimNode): string {
   return node.state.members.map((m) => `${m.uid}${m.status}${m.reachability}`).join()
+}
+
+function countIn(part: Side, members: readonly Member[]): number {
+  return members.filter((member) => includesMember(part, member)).length
 }
 
 function includesMember(part: Side, member: Member | undefined): boolean {

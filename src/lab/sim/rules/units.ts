@@ -121,6 +121,7 @@ export class UnitRules {
   private problemWith(unit: string, node: SimNode): string | undefined {
     const { running, byUid } = this.processes
     const members = this.processes.membersOf(node)
+    if (!members.some(({ member }) => this.processes.offersUnits(member.node))) return undefined
     const run = [...running].find((one) => one.unit === unit && one.isActive && members.includes(one.process))
     if (run === undefined)
       return lacksSnapshot(this.processes, unit, node)

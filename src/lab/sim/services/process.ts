@@ -16,6 +16,7 @@ import type { Authority } from '../../../services/authority/authority.js'
 import type { LiveDirectory } from '../../../services/directory/live-directory.js'
 import { UNIT_LIMITS } from '../../../services/units/limits.js'
 import { HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
+import { hasDisk } from '../plan/plan.js'
 import type { Step } from '../rules/rule.js'
 import type { SimNode } from '../simulation.js'
 import { OpenDisk, type SimulatedDisk, type SyncResult } from './disk.js'
@@ -75,10 +76,9 @@ export class SimProcess {
       clusterName: 'simulation',
       downing: sim.downing,
       detectionMs: () => silenceOf(HEARTBEAT_DEFAULTS),
-      disk:
-        all.plan.settings.dataDir === 'none'
-          ? undefined
-          : { storage: this.openDisk, openSnapshots: () => this.openDisk },
+      disk: !hasDisk(all.plan.settings, node)
+        ? undefined
+        : { storage: this.openDisk, openSnapshots: () => this.openDisk },
       snapshots: connectStore(this),
       acceptOlderSnapshots: false,
       compactBytesMin: COMPACT_BYTES,
@@ -187,7 +187,8 @@ export class SimProcess {
   private declareUnits(): void {
     const { nodeId, uid, address } = this.member.node
     this.member.emit({ type: 'listening', self: { nodeId, uid, address }, transport: 'memory' })
-    for (const offer of this.all.offersOf(this.member.node))
+    const offers = this.all.offersUnits({ nodeId }) ? this.all.offersOf({ nodeId }) : []
+    for (const offer of offers)
       this.services.units.offer(offer, {
         isPersisted: this.services.snapshots !== undefined && !STATELESS.has(offer.group),
         intervalMs: UNIT_LIMITS.snapshotIntervalMs,

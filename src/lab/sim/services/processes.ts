@@ -10,7 +10,7 @@ import { type Offer, unitsOf } from '../../../services/units/allocation/offer.js
 import { createRandom, type Random } from '../../../time/random.js'
 import type { SimulatedFleet } from '../fleet.js'
 import type { DiskFault } from '../injector.js'
-import type { FaultKind, Plan } from '../plan/plan.js'
+import { type FaultKind, hasDisk, type Plan } from '../plan/plan.js'
 import type { Rule, Step } from '../rules/rule.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { SimulatedArbiter } from './arbiter.js'
@@ -76,6 +76,12 @@ export class SimProcesses implements Rule {
     this.network = new ServiceNetwork(sim, plan.settings, faultOf, this.random)
   }
 
+  /** A gateway offers no units, unless it can save them in the shared store. */
+  offersUnits(node: Pick<SimNode, 'nodeId'>): boolean {
+    const { settings } = this.plan
+    return settings.dataDir === 'none' || settings.sharedStore || hasDisk(settings, node)
+  }
+
   /** One singleton, one group of shards, and a unit each on n1 and n2, with all others as backup owners. */
   offersOf({ nodeId }: Pick<SimNode, 'nodeId'>): readonly Offer[] {
     const { shards } = this.plan.settings
@@ -104,8 +110,9 @@ export class SimProcesses implements Rule {
 
   tick(): void {
     for (const run of this.running) if (run.node.ended !== undefined) this.running.delete(run)
-    if (!this.areVotersDurable)
-      for (const { disk, authority } of this.byUid.values()) disk.noteVote(authority.record, this.sim.nowMs)
+    for (const { disk, authority, member } of this.byUid.values())
+      if (!this.areVotersDurable || !hasDisk(this.plan.settings, member.node))
+        disk.noteVote(authority.record, this.sim.nowMs)
   }
 
   truthChanged(): void {
@@ -158,7 +165,10 @@ export class SimProcesses implements Rule {
       return previousProcess
     }
     previousProcess.member.isOver = true
-    const keepsDisk = this.plan.settings.dataDir === 'kept' && previous?.hasLostDisk === false
+    const keepsDisk =
+      this.plan.settings.dataDir === 'kept' &&
+      hasDisk(this.plan.settings, node) &&
+      previous?.hasLostDisk === false
     return new SimProcess(this, node, keepsDisk ? previousProcess.disk : new SimulatedDisk())
   }
 }

@@ -73,7 +73,10 @@ export class HistoriesHaveReasons implements ServiceRule {
   }
 
   /** Returns why the history's stated reason is unjustified, or undefined if it is justified. */
-  private objectionTo({ history, voters }: AuthorityRecord, startedMs: number): string | undefined {
+  private objectionTo(
+    { history, voters: counted, holders: voters = counted }: AuthorityRecord,
+    startedMs: number,
+  ): string | undefined {
     const { sim, plan, byUid, hasOverridden } = this.processes
     const { arbiter } = plan.settings
     if (arbiter) return this.histories.size > 1 ? 'the arbiter already holds one' : undefined
@@ -121,7 +124,7 @@ export class HistoriesHaveReasons implements ServiceRule {
     refuses: (address: Address) => boolean,
   ): string | undefined {
     const { plan, byUid, areVotersDurable } = this.processes
-    if (areVotersDurable) return 'the voters are durable'
+    if (areVotersDurable && plan.settings.gatewayEvery === 0) return 'the voters are durable'
     const members = [...voters, ...membersSeenBy(starter)]
     const newest = new Map(heldRecords.toSorted(oldestFirst).map((record) => [record.history.id, record]))
     const isLost = (record: AuthorityRecord): boolean => {
@@ -130,7 +133,10 @@ export class HistoriesHaveReasons implements ServiceRule {
         members.some(({ uid, nodeId }) => nodeId === old.nodeId && uid !== old.uid)
       const isQuorumHere = newest.size === 1 && hasQuorum(plan, record, isHere)
       return (
-        !isQuorumHere && record.voters.every((old) => isHere(old) || isReplaced(old) || refuses(old.address))
+        !isQuorumHere &&
+        record.voters.every(
+          (old) => isHere(old) || (!old.isDurable && (isReplaced(old) || refuses(old.address))),
+        )
       )
     }
     return newest.size === 0 || [...newest.values()].some(isLost)

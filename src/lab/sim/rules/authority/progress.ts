@@ -58,6 +58,7 @@ export class QuorumMakesProgress implements ServiceRule {
     const { record } = (byUid.get(node.uid) as SimProcess).authority
     // Units keep their owner until it is down, and under `manual` that takes an operator.
     if (record === undefined || plan.settings.strategy === 'manual') return
+    if (!node.state.members.some((member) => this.processes.offersUnits(member))) return
     const withinMs = DETECTED_WITHIN_MS + plan.settings.stableAfterMs + record.leaseMs
     if (sim.nowMs < sinceMs + withinMs) return
     // A stalled owner is not dead, so detection takes until `maxLoopStallMs`.

@@ -42,8 +42,8 @@ export class RecordsFormOneChain implements ServiceRule {
     const { plan, byUid, areVotersDurable } = this.processes
     const isSame = (other: AuthorityRecord) =>
       other.history.id === record.history.id && oldestFirst(other, record) === 0
-    const hasSynced = ({ uid }: Voter) =>
-      byUid.get(uid)?.disk.votes.some((vote) => isSame(vote.record)) === true
+    const hasSynced = ({ uid, isDurable }: Voter) =>
+      !isDurable || byUid.get(uid)?.disk.votes.some((vote) => isSame(vote.record)) === true
     if (areVotersDurable && !hasQuorum(plan, record, hasSynced))
       throw new Violation(this.name, `check 2: ${recordText(record)} was committed before a quorum synced it`)
   }
