@@ -1,4 +1,4 @@
-/** Random faults with mixed steps, under margins and churn, and in the code of large clusters. */
+/** Random faults with mixed steps, beside gateways, under churn, and in the code of large clusters. */
 import { expect, it, vi } from 'vitest'
 import { Context } from '../../src/core/context/context.js'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
@@ -10,11 +10,12 @@ import { BroadcastQueue } from '../../src/services/directory/broadcast-queue.js'
 const runOf = (plan: object) => new Run(readPlan(JSON.stringify({ seed: 1, ...plan })))
 
 it.each([
-  ['margins', 6, 5],
+  ['noQuorumRule', 6, 5],
   ['defaults', 4, 4],
   ['thresholds', 20, 7],
   ['sustained-churn', 6, 7],
   ['mixed', 6, 6],
+  ['gateways', 3, 6],
 ])('%s breaks no rule in %i seeds', async (scenario, seeds, nodesMax) => {
   for (let seed = 1; seed <= seeds; seed++) {
     const plan = SCENARIOS[scenario]!.draw({ seed, nodesMin: 3, nodesMax, faultsMs: 80_000 })
