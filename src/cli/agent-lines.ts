@@ -32,6 +32,14 @@ export type Line =
     }
   /** Changed certificate files were rejected. The agent keeps the old certificates. */
   | { readonly type: 'certificateFault'; readonly of: 'node' | 'management'; readonly message: string }
+  /** The management server has accepted a command, has refused a request, or has failed. */
+  | {
+      readonly type: 'management'
+      readonly level: 'info' | 'warn' | 'error'
+      readonly message: string
+      /** The body of an accepted command, without entity states. */
+      readonly body?: string
+    }
   /** An operation failed. `code` is a `SkeinError` code. */
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
   /** Earlier lines could not be written, because the disk was full or the pipe was closed. */
@@ -56,6 +64,11 @@ export function logLine(atMs: number, { level, text }: EventText): string {
   return `${timeOfDay(atMs)} ${level.toUpperCase().padEnd(5)} ${text}`
 }
 
+/** A request chooses parts of these lines. */
+function oneLine(text: string): string {
+  return text.replace(/[\p{Cc}\u2028\u2029]+/gu, ' ')
+}
+
 const OWNERS = { node: 'this node', management: 'the management server' } as const
 
 function lineText(line: Line): EventText {
@@ -64,6 +77,10 @@ function lineText(line: Line): EventText {
     return { level: 'info', text }
   }
   if (line.type === 'summary') return line
+  if (line.type === 'management') {
+    const body = line.body === undefined ? '' : `: ${line.body}`
+    return { level: line.level, text: oneLine(line.message + body) }
+  }
   if (line.type === 'failed') return { level: 'error', text: `${line.code}: ${line.message}` }
   if (line.type === 'uncontrolled' || line.type === 'memoryFault')
     return { level: 'warn', text: line.message }

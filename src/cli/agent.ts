@@ -15,6 +15,7 @@ import type { Controlled } from '../operate/control-socket/commands.js'
 import { Outsider } from '../operate/control-socket/outsider.js'
 import { type OpenedControl, openControl } from '../operate/control-socket/server.js'
 import { DefaultLogger } from '../options/default-logger.js'
+import type { Logger } from '../options/types.js'
 import type { MembersFile } from '../services/storage/members-file.js'
 import { systemClock } from '../time/clock.js'
 import { AgentCertificates, type AgentSources } from './agent-certificates.js'
@@ -72,7 +73,9 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
     const setup = (node: Cluster) => certificates?.renewFor(node, log)
     // The agent prints all events itself.
     const logger = new DefaultLogger('none')
-    const all = { ...certificates.addTo(options), setup, signal: joining.signal, logger }
+    const given = certificates.addTo(options)
+    const management = given.management && { ...given.management, logger: managementLogger(log) }
+    const all = { ...given, ...(management && { management }), setup, signal: joining.signal, logger }
     cluster = await joinWithDependencies(all, lastMembers, onNodeCreated)
     if (leavesAfterJoin) onLeave()
     const closed = await cluster.closed
@@ -89,6 +92,17 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
     unhook()
     unsubscribe()
   }
+}
+
+/** The management server has no events, so the agent prints its log. */
+function managementLogger(log: (line: Line) => void): Logger {
+  const at =
+    (level: 'info' | 'warn' | 'error') =>
+    ({ body, err }: { readonly body?: unknown; readonly err?: unknown }, text: string) => {
+      const message = err === undefined ? text : `${text}: ${errorText(err)}`
+      log({ type: 'management', level, message, ...(typeof body === 'string' && { body }) })
+    }
+  return { debug: () => {}, info: at('info'), warn: at('warn'), error: at('error') }
 }
 
 function memoryFor(

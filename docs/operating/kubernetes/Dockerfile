@@ -14,7 +14,8 @@ COPY . .
 ENV SKEIN_REQUIRE_NATIVE=1
 RUN npm pack --pack-destination /tmp
 WORKDIR /app
-RUN npm install --ignore-scripts --omit=dev --no-audit --no-fund /tmp/skein-*.tgz
+# The management server needs prom-client for /metrics.
+RUN npm install --ignore-scripts --omit=dev --no-audit --no-fund /tmp/skein-*.tgz prom-client@15.1.3
 
 FROM node:22-bookworm-slim
 ENV NODE_ENV=production PATH=/app/node_modules/.bin:$PATH

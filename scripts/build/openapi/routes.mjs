@@ -6,7 +6,7 @@ export const DESCRIPTION = [
   'Every path returns 403 (foreignHost) if the Host header is not allowed.',
   'Beyond loopback, every GET outside /health/, /metrics and /bootstrap/contact requires a token, and returns 403 (readsOff) if the server has none.',
   'If the server has a readToken, every GET outside /health/ requires a token, as a bearer token or a Basic password, and returns 401 (unauthorized) without it.',
-  'A transport without a cluster serves only /metrics, /health/ and this description. Its other paths return 501 (notInstalled).',
+  'A transport without a cluster serves only the dashboard, /transport, /cluster/calls, /metrics, /health/ and this description. Its other paths return 501 (notInstalled).',
   'A later release may add fields to any response.',
 ].join(' ')
 
@@ -27,7 +27,7 @@ const post = (summary, body, responses, description) => ({
   responses: {
     400: 'The body is invalid. Nothing changed.',
     401: 'The token is missing or wrong. Nothing changed.',
-    403: 'The server is read-only because it has no token.',
+    403: 'The server is read-only because it has no token. A request with an Origin header also gets this status instead of 401.',
     413: 'The body is too long. Nothing changed.',
     415: 'The content type is not application/json. Nothing changed.',
     ...RATE,
@@ -119,6 +119,11 @@ export const ROUTES = {
   '/cluster/join': post('Give seeds to a node that is still looking for its cluster', 'JoinRequest', {
     ...ACCEPTED,
     409: 'This node is not looking for a cluster. Nothing changed.',
+  }),
+  '/transport': get('Get the health, callers and instances of a transport without a cluster', {
+    200: ['The status.', 'TransportStatus'],
+    ...RATE,
+    501: 'This node is a member of a cluster.',
   }),
   '/bootstrap/contact': get(
     'Answer a bootstrap probe from another node',

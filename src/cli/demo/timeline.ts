@@ -85,6 +85,7 @@ export class Timeline implements Reporter {
       line.type === 'outputLost' ||
       line.type === 'uncontrolled' ||
       line.type === 'memoryFault' ||
+      line.type === 'management' ||
       line.type === 'certificateLoaded' ||
       line.type === 'certificateFault'
     )

@@ -1,5 +1,5 @@
 /** The state of a standalone transport, as its metrics and its management server read it. */
-import { type Address, formatAddress } from '../../core/model/address.js'
+import { type Address, formatAddress, isDialable } from '../../core/model/address.js'
 import type { ShellClock } from '../../time/clock.js'
 import { sleep } from '../../time/delays.js'
 import type { PeerStatus, TlsOptions } from '../../transport/transport.js'
@@ -7,7 +7,8 @@ import type { MessagingEndpoint } from '../endpoint.js'
 import type { InstanceState } from '../instances/instance-status.js'
 import type { TransportRouters } from '../instances/transport-routers.js'
 import type { EventText } from '../log/event-text.js'
-import type { CallCounts, PeerCalls } from '../metering/call-meter.js'
+import { type CallCounts, LATENCY_BOUNDS_MS, type PeerCalls } from '../metering/call-meter.js'
+import type { FailingType } from '../metering/failing-types.js'
 import type { AvoidedMember } from '../routing/pools.js'
 import type { ShutdownNotices } from '../shutdown/shutdown-notices.js'
 import type { TransportLog } from './transport-log.js'
@@ -24,6 +25,7 @@ export interface InstanceReport {
   readonly router: string
   readonly address: string
   readonly state: InstanceState
+  readonly problem: string
   /** The measured requests of this transport to the instance, if any. */
   readonly calls: Readonly<PeerCalls> | undefined
 }
@@ -121,8 +123,34 @@ export class ObservedTransport {
     return this.#parts.endpoint.topics.meter.start(this.#parts.clock)
   }
 
-  calls(): { readonly types: readonly CallCounts[]; readonly avoided: readonly AvoidedMember[] } {
-    return { types: this.#parts.endpoint.topics.meter.counts(), avoided: this.#parts.routers.avoided() }
+  calls(): {
+    readonly atMs: number
+    readonly latencyBoundsMs: readonly number[]
+    readonly types: readonly CallCounts[]
+    readonly avoided: readonly AvoidedMember[]
+  } {
+    const { clock, endpoint, routers } = this.#parts
+    const types = endpoint.topics.meter.counts()
+    return { atMs: clock.nowMs(), latencyBoundsMs: LATENCY_BOUNDS_MS, types, avoided: routers.avoided() }
+  }
+
+  /** From now on, `failingTypes` has the types that mostly fail. */
+  watchFailures(): void {
+    this.#parts.endpoint.topics.meter.watchFailures(this.#parts.clock)
+  }
+
+  failingTypes(): { readonly atMs: number; readonly calls: readonly FailingType[] } {
+    return { calls: this.#parts.endpoint.topics.meter.failingTypes(), atMs: this.#parts.clock.nowMs() }
+  }
+
+  /** The connected peers that have dialled this transport. */
+  callers(): { readonly nodeId: string; readonly address?: string }[] {
+    return [...this.#parts.endpoint.plane.associations()].flatMap(
+      ({ nodeId, advertised, linked, hasSocket }) => {
+        if (advertised === undefined || !(linked || hasSocket)) return []
+        return { nodeId, ...(isDialable(advertised) && { address: formatAddress(advertised) }) }
+      },
+    )
   }
 
   /** The instances by the name of their router. Discovery sources with one name count as one router. */
@@ -132,9 +160,9 @@ export class ObservedTransport {
     for (const { name: router, instances } of routers.statuses()) {
       const reports = all.get(router) ?? new Map<string, InstanceReport>()
       all.set(router, reports)
-      for (const { address, state, incarnation } of instances) {
+      for (const { address, state, problem, incarnation } of instances) {
         const calls = incarnation && endpoint.plane.get(incarnation.uid)?.client.requests.measured
-        reports.set(address, { router, address, state, calls })
+        reports.set(address, { router, address, state, problem, calls })
       }
     }
     return new Map([...all].map(([router, reports]) => [router, [...reports.values()]]))

@@ -136,6 +136,10 @@ export class Answers {
     })
   }
 
+  transport(): Reply {
+    return refusal(501, 'notInstalled', 'this node is a member of a cluster; read /cluster/explain instead')
+  }
+
   async entities(request: object): Promise<Reply> {
     const replied = await answerEntities(this.#controlled, { id: 0, request })
     if (replied.ok)

@@ -10,6 +10,7 @@ import type { Blocker, ClusterState, Member, OtherCluster, QuarantinedNode } fro
 import type { PeerStatus } from '../../transport/transport.js'
 import type { EntityRequest, EntityResult } from '../control-socket/entities.js'
 import type { ErrorCode } from './exchange.js'
+import type { TransportStatus } from './transport-status.js'
 
 type Authority = NonNullable<ClusterExplanation['authority']>
 
@@ -54,6 +55,8 @@ export interface Schemas {
   Authority: Authority
   /** For diagnosis only: members answer at different moments. */
   Ownership: Ownership
+  /** The health, callers and instances of a transport without a cluster. */
+  TransportStatus: TransportStatus
 }
 
 interface Certificate {

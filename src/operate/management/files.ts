@@ -58,9 +58,10 @@ export class Files {
   readonly #isOn: boolean
 
   /** `folder` is the dashboard's directory. Undefined disables the dashboard. */
-  constructor(folder: string | undefined) {
+  constructor(folder: string | undefined, isOfTransport = false) {
     this.#isOn = folder !== undefined
-    this.#page = fileAt(join(folder ?? '', 'index.html'), this.#isOn)
+    const page = fileAt(join(folder ?? '', 'index.html'), this.#isOn)
+    this.#page = page && isOfTransport ? markedForTransport(page) : page
     const assets = join(folder ?? '', 'assets')
     const names = this.#isOn && existsSync(assets) ? readdirSync(assets) : []
     this.#assets = new Map(
@@ -99,6 +100,12 @@ function fileAt(path: string, wanted: boolean): File | undefined {
     bytes,
     gzipped: existsSync(gzipped) ? readFileSync(gzipped) : undefined,
   }
+}
+
+/** The page's script reads this class. */
+function markedForTransport({ type, tag, bytes }: File): File {
+  const marked = Buffer.from(bytes.toString().replace('<body>', '<body class="of-transport">'))
+  return { type, tag: tag.replace(/"$/, '-transport"'), bytes: marked, gzipped: undefined }
 }
 
 function serve(file: File, { headers }: Request, more: Readonly<Record<string, string>> = {}): Reply {

@@ -164,7 +164,7 @@ export class RequestRouter {
   #servePost(request: Request, change: NonNullable<Route['POST']>): Outcome {
     const { answers, auth, limits, logger } = this.#parts
     const { path, remote, headers } = request
-    const refused = auth.refuse(headers.authorization)
+    const refused = auth.refuse(headers.authorization, headers.origin !== undefined)
     if (refused !== undefined) {
       if (refused.code === 'unauthorized' && this.#warningRate.admits('', performance.now()))
         logger.warn(

@@ -55,6 +55,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   '/cluster/leave': { POST: leave },
   '/cluster/join': { POST: join },
   [ENTITIES]: { POST: entities },
+  '/transport': getRoute(({ answers }) => answers.transport()),
   '/bootstrap/contact': getRoute(contact),
   '/bootstrap/explain': getRoute(({ answers }) => answers.bootstrap()),
   '/health/alive': getRoute(({ answers }) => answers.alive()),

@@ -49,8 +49,8 @@ export interface ManagementServer {
 }
 
 /**
- * Serves the management endpoints of a node until it has closed. A transport without a cluster has only metrics
- * and health checks.
+ * Serves the management endpoints of a node until it has closed. A transport without a cluster has only the
+ * dashboard, metrics and health checks.
  *
  * Rejects with `ERR_SKEIN_INVALID_OPTION`, and with `ERR_SKEIN_MANAGEMENT` if the server cannot start; the
  * node is unaffected.
@@ -77,8 +77,9 @@ export async function serveTransport(
     answers: (metrics) => new TransportAnswers(transport, metrics, MANAGEMENT_LIMITS.answerAgeMaxMs),
     names: () => [transport.host],
     measured: () => transport,
-    dashboard: undefined,
+    dashboard: DASHBOARD_FOLDER,
   })
+  transport.watchFailures()
   transport.whenClosed(() => server.close())
   return server
 }
@@ -135,7 +136,7 @@ interface ServedNode {
   /** The node's own host names. */
   names(): readonly string[]
   measured(): Membership | ObservedTransport | undefined
-  readonly dashboard: string | undefined
+  readonly dashboard: string
 }
 
 async function open(
@@ -166,7 +167,7 @@ async function open(
     limits,
     logger: options.logger,
     auth: new TokenAuth(options.tokens, options.readTokens, isExposed),
-    files: new Files(options.dashboard ? node.dashboard : undefined),
+    files: new Files(options.dashboard ? node.dashboard : undefined, answers instanceof TransportAnswers),
   })
   const host = await openHost({ ...options, tls }, router, limits)
   // The first scrape then includes the calls before it.

@@ -33,8 +33,9 @@ export class TokenAuth {
 
   /**
    * Returns the refusal for a change, or undefined if authorized. Requires a bearer token, to prevent CSRF.
+   * A browser gets 403, because after a 401 it forgets the login with which it reads.
    */
-  refuse(authorization: string | undefined): Reply | undefined {
+  refuse(authorization: string | undefined, isBrowser = false): Reply | undefined {
     if (this.#writeDigests.length === 0) {
       const why =
         'the management server is read-only because it has no token; set management.token or --management-token-file'
@@ -42,6 +43,7 @@ export class TokenAuth {
     }
     if (isAmong(this.#writeDigests, BEARER.exec(authorization ?? '')?.[1])) return undefined
     const why = 'send the token of this server as "Authorization: Bearer <token>"; nothing changed'
+    if (isBrowser) return refusal(403, 'unauthorized', why)
     return refusal(401, 'unauthorized', why, { 'www-authenticate': 'Bearer' })
   }
 

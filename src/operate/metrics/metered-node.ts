@@ -44,7 +44,6 @@ export function meteredTransport(transport: ObservedTransport, separator: '_' | 
     read: perScrape(() => snapshot(transport)),
     calls: perScrape(() => ({
       ...transport.calls(),
-      latencyBoundsMs: LATENCY_BOUNDS_MS,
       routers: transport.routers(),
     })),
     measureCalls: () => transport.measureCalls(),

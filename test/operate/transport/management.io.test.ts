@@ -80,7 +80,8 @@ it('says which routes need a cluster', async () => {
   const { get } = start()
   for (const [path, { GET }] of Object.entries(ROUTES)) {
     const { status, text } = await get(path.replace(/\{.*/, 'x'), { method: GET ? 'GET' : 'POST' })
-    if (/^\/(health|metrics|openapi)/.test(path)) expect(text).not.toContain('this route needs a cluster')
+    if (/^\/(health|metrics|openapi|transport|assets|cluster\/calls|$)/.test(path))
+      expect(text).not.toContain('this route needs a cluster')
     else expect([path, status, text]).toEqual([path, 501, expect.stringContaining('needs a cluster')])
   }
 })

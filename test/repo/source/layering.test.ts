@@ -52,7 +52,8 @@ const LAYERS: Readonly<Record<string, string>> = {
   'operate/otel': `${BASE} messaging cluster client/client operate/metrics node: npm:@opentelemetry/api`,
   'operate/management': `${BASE} transport messaging/observed messaging/message-transport cluster operate/control-socket operate/metrics node: npm:ws`,
   'operate/management/api-types': 'core transport/transport cluster bootstrap operate',
-  'operate/management/dashboard': 'page core options transport/transport cluster',
+  'operate/management/dashboard':
+    'page core options transport/transport cluster operate/management/transport-status',
 
   node: `${BASE} transport messaging cluster bootstrap services operate node:`,
   'node/settings': `${BASE} core/downing transport cluster bootstrap discovery operate node node:`,

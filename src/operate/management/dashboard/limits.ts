@@ -16,6 +16,9 @@ export const DASHBOARD_LIMITS = {
   callsEveryMs: 2000,
   callsWindowMs: 30_000,
   answerTimeoutMs: 10_000,
+  /** A quiet node is probed after this time, and its page turns grey after the longer one. */
+  probeAfterMs: 3000,
+  silentAfterMs: 7000,
   reconnectMinMs: 500,
   reconnectMaxMs: 20_000,
   /** The refresh interval of the text panels. The ring uses animation frames. */

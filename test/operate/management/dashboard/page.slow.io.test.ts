@@ -223,7 +223,7 @@ describe.skipIf(!hasChromium)('the dashboard, in Chromium (skipped where there i
     await page.fill('dialog input', 'not the token')
     await page.click('dialog .go')
     await says('dialog', 'rejected this token')
-    complaints = complaints.filter((text) => !text.includes('401'))
+    complaints = complaints.filter((text) => !text.includes('403'))
     await page.fill('dialog input', TOKEN)
     await page.click('dialog .go')
     await page.waitForSelector('dialog', { state: 'detached' })

@@ -59,6 +59,7 @@ export class Poller {
     this.#dueMs = Number.POSITIVE_INFINITY
     this.#isPolling = true
     const startedMs = performance.now()
+    let tookMs = 0
     try {
       const explanation = await ask<ClusterExplanation>('cluster/explain')
       this.#listener.explanation(explanation)
@@ -68,11 +69,12 @@ export class Poller {
         this.#listener.decisions((await ask<{ decisions: WhatIf[] }>('cluster/decisions')).decisions)
       this.#undecided = undecided
       this.#listener.fault(undefined)
+      tookMs = performance.now() - startedMs
     } catch (error) {
       this.#listener.fault(error instanceof Error ? error.message : String(error))
     }
     this.#isPolling = false
-    const pauseMs = askDelayMs(performance.now() - startedMs)
+    const pauseMs = askDelayMs(tookMs)
     this.#earliestMs = performance.now() + pauseMs / 4
     this.#schedule(pauseMs)
     if (this.#isPollRequested) this.soon()
@@ -99,6 +101,11 @@ export async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
   }
   const body = await response.json().catch(() => undefined)
   if (response.ok && body !== undefined) return body as T
-  if (response.status === 401) throw new Error('the server rejected this token; nothing changed')
+  if (body?.error?.code === 'unauthorized')
+    throw new Error(
+      init.method === 'POST'
+        ? 'the server rejected this token; nothing changed'
+        : 'the server needs a new login; reload the page',
+    )
   throw new Error(body?.error?.message ?? `the node responded with status ${response.status}`)
 }

@@ -8,33 +8,44 @@ interface Action {
   readonly path: string
   readonly name: string
   readonly consequence: string
+  appliesTo(member: Member): boolean
 }
 
 const LEAVE: Action = {
   path: 'cluster/leave',
   name: 'Remove gracefully',
   consequence: 'It hands over its work and leaves the cluster. It is not quarantined.',
+  // An unreachable member cannot hand anything over.
+  appliesTo: ({ status, reachability }) =>
+    reachability !== 'unreachable' && (status === 'joining' || status === 'weaklyUp' || status === 'up'),
 }
 const DOWN: Action = {
   path: 'cluster/down',
   name: 'Down',
   consequence:
     'It is removed permanently, and its work may restart elsewhere. The node can rejoin only as a new incarnation.',
+  appliesTo: ({ status }) => status !== 'down',
 }
 
 /** Held only in memory. */
 let token = ''
 
-export function actionButtons(memberNow: () => Member | undefined): HTMLElement {
-  const buttons = [LEAVE, DOWN].map((what) => {
-    const button = element('button', { type: 'button' }, `${what.name} …`)
-    button.addEventListener('click', () => {
-      const member = memberNow()
-      if (member !== undefined) confirm(what, member)
-    })
+/** `show` offers the actions that apply to a member. */
+export function actionButtons(): { readonly element: HTMLElement; show(member: Member): void } {
+  let shown: Member | undefined
+  const actions = [LEAVE, DOWN]
+  const buttons = actions.map((action) => {
+    const button = element('button', { type: 'button' }, `${action.name} …`)
+    button.addEventListener('click', () => shown !== undefined && confirm(action, shown))
     return button
   })
-  return element('p', { class: 'orders' }, ...buttons)
+  return {
+    element: element('p', { class: 'orders' }, ...buttons),
+    show: (member) => {
+      shown = member
+      for (const [at, button] of buttons.entries()) button.hidden = !actions[at]!.appliesTo(member)
+    },
+  }
 }
 
 function confirm(

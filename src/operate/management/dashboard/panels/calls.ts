@@ -5,7 +5,6 @@ import { ask } from '../feed/poller.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { type CallRate, callRates } from '../view/call-rates.js'
 import { showOnce } from './panel.js'
-import type { Shown } from './tables.js'
 
 const REASONS: Readonly<Record<AvoidedMember['reason'], string>> = {
   noHandler: 'It has no handler.',
@@ -14,7 +13,7 @@ const REASONS: Readonly<Record<AvoidedMember['reason'], string>> = {
   busy: 'It refuses calls because it is overloaded.',
 }
 
-export function callsPanel(): Shown {
+export function callsPanel(): { readonly element: HTMLElement; show(page: unknown, nowMs: number): void } {
   const list = element('div', { class: 'calls', tabindex: '0' }, 'Loading…')
   let reports: CallReport[] = []
   let dueMs = 0
@@ -59,7 +58,7 @@ function contents(first: CallReport, last: CallReport): HTMLElement[] {
     element('p', { class: 'muted' }, first === last ? 'Measuring…' : summary),
     ...table('Sent', 'out'),
     ...table('Handled', 'in'),
-    element('h3', {}, last.avoided.length === 0 ? 'Routers avoid no member' : 'Avoided by routers'),
+    ...(last.avoided.length === 0 ? [] : [element('h3', {}, 'Avoided by routers')]),
     ...last.avoided.map(avoidedRow),
   ]
 }

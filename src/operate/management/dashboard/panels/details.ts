@@ -16,25 +16,26 @@ type Fact = readonly [name: string, value: Node | string | readonly Node[]]
 export function detailsPanel({ focus }: Pick<PageState, 'focus'>): Show {
   const box = place('details')
   const about = element('div')
-  let shown: Member | undefined
+  const actions = actionButtons()
+  let shown: Uid | undefined
   const close = element('button', { type: 'button', class: 'close', 'aria-label': 'Close' }, '×')
   close.addEventListener('click', () => focus.select(undefined))
-  box.append(
-    close,
-    about,
-    actionButtons(() => shown),
-  )
+  box.append(close, about, actions.element)
   return (page, nowMs) => {
     const { view, focus } = page
     const member = view.member(focus.selected)
     box.hidden = member === undefined
-    shown = member
+    const isNew = member?.uid !== shown
+    shown = member?.uid
     if (member === undefined) return
+    actions.show(member)
     const peer = page.peers.find(({ uid }) => uid === member.uid)
     const why = memberText(view, member.uid, shownTime(page, nowMs))
     showOnce(about, JSON.stringify([member, why, view.facts(member.uid), peer, view.leader]), () =>
       contents(page, member, why, nowMs),
     )
+    // On a phone, the details are far from the ring and the tables.
+    if (isNew) for (const part of [box, close]) part.scrollIntoView({ block: 'nearest' })
   }
 }
 

@@ -1,5 +1,6 @@
 /** The list of problems, and the panel with the status of the healthy subsystems. */
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
+import type { Uid } from '../../../../core/model/address.js'
 import { element } from '../../../../page/element.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import type { Finding } from '../view/failures.js'
@@ -9,18 +10,23 @@ import { place, shownTime, showOnce } from './panel.js'
 import { severityIcon } from './top.js'
 
 export function findingsPanel({ focus }: Pick<PageState, 'focus'>): Show {
+  const show = findingsList((uid) => focus.select(uid))
+  return (page, nowMs) => show(findings(page.view, shownTime(page, nowMs)))
+}
+
+/** A click on a problem of a member calls `select`. */
+export function findingsList(select: (uid: Uid) => void): (all: readonly Finding[]) => void {
   const list = place('findings').querySelector('ul')!
   let showsAll = false
   const line = ({ severity, about, why, effects = [], uid }: Finding): HTMLElement => {
     const name =
       uid === undefined ? element('strong', {}, about) : element('button', { type: 'button' }, about)
-    name.addEventListener('click', () => uid !== undefined && focus.select(uid))
+    name.addEventListener('click', () => uid !== undefined && select(uid))
     const below = effects.map((effect) => element('p', {}, effect))
     const text = element('div', {}, name, ' ', element('span', {}, why), ...below)
     return element('li', {}, severityIcon(severity), text)
   }
-  return (page, nowMs) => {
-    const all = findings(page.view, shownTime(page, nowMs))
+  return (all) => {
     place('findings').hidden = all.length === 0
     const shown = showsAll ? all : all.slice(0, DASHBOARD_LIMITS.findingsShown)
     showOnce(list, JSON.stringify([shown, all.length]), () => {

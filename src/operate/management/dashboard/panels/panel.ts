@@ -16,13 +16,15 @@ export interface PageState {
   fault: string | undefined
   /** When data last arrived from the node. */
   heardAtMs: number
+  /** The connection is open, but the node has stopped answering. */
+  isSilent: boolean
 }
 
 export type Show = (page: PageState, nowMs: number) => void
 
 /** The time at which durations are shown. It stands still while the node is silent. */
-export function shownTime({ feed, heardAtMs }: Pick<PageState, 'feed' | 'heardAtMs'>, nowMs: number): number {
-  return feed.is === 'live' ? nowMs : heardAtMs
+export function shownTime({ feed, heardAtMs, isSilent }: PageState, nowMs: number): number {
+  return feed.is === 'live' && !isSilent ? nowMs : heardAtMs
 }
 
 export function place(id: string): HTMLElement {

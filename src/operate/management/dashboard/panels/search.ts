@@ -2,7 +2,7 @@
 import { formatAddress } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
-import { type PageState, place } from './panel.js'
+import { type PageState, place, type Show } from './panel.js'
 
 export function matches(member: Member, words: readonly string[]): boolean {
   const { nodeId, uid, address, status, reachability, roles, appVersion, metadata } = member
@@ -17,7 +17,8 @@ export function wordsOf(text: string): string[] {
   return text.toLowerCase().split(/\s+/).filter(Boolean)
 }
 
-export function makeSearch({ view, focus }: Pick<PageState, 'view' | 'focus'>): void {
+/** The result follows the members as they change. */
+export function searchPanel({ view, focus }: Pick<PageState, 'view' | 'focus'>): Show {
   const input = element('input', {
     type: 'search',
     placeholder: 'Find a member  /',
@@ -27,11 +28,15 @@ export function makeSearch({ view, focus }: Pick<PageState, 'view' | 'focus'>): 
   })
   const count = element('span', { class: 'muted', role: 'status' })
   place('search').append(input, count)
+  let version = view.version
   const find = (): void => {
+    version = view.version
     const words = wordsOf(input.value)
     const found = words.length === 0 ? undefined : view.members.filter((m) => matches(m, words))
-    count.textContent = found === undefined ? '' : `${found.length} found`
-    focus.find(found && new Set(found.map(({ uid }) => uid)))
+    const uids = found?.map(({ uid }) => uid)
+    if (uids?.join() === (focus.found && [...focus.found].join())) return
+    count.textContent = uids === undefined ? '' : `${uids.length} found`
+    focus.find(uids && new Set(uids))
   }
   input.addEventListener('input', find)
   input.addEventListener('keydown', ({ key }) => {
@@ -48,4 +53,7 @@ export function makeSearch({ view, focus }: Pick<PageState, 'view' | 'focus'>): 
     event.preventDefault()
     input.focus()
   })
+  return () => {
+    if (version !== view.version) find()
+  }
 }

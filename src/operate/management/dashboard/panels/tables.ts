@@ -15,13 +15,16 @@ export interface Shown {
   readonly show: Show
 }
 
-const nameButton = (name: string): HTMLElement => element('button', { type: 'button', class: 'node' }, name)
+const nameButton = (name: string): HTMLElement =>
+  element('button', { type: 'button', class: 'node', title: name }, name)
 
 /** Higher values are shown as "over 100". JSON encodes infinity as null. */
 const PHI_SHOWN_MAX = 100
+const PHI_SHOWN_MIN = 0.001
 
 export function phiText(phi: number | null): string {
-  return phi === null || phi > PHI_SHOWN_MAX ? `over ${PHI_SHOWN_MAX}` : digits(phi, 2)
+  if (phi === null || phi > PHI_SHOWN_MAX) return `over ${PHI_SHOWN_MAX}`
+  return phi < PHI_SHOWN_MIN ? '0' : digits(phi, 2)
 }
 
 export function membersTable({ view, focus }: Pick<PageState, 'view' | 'focus'>): Shown {

@@ -4,10 +4,12 @@ import type { Focus } from '../focus.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import type { ClusterView } from '../view/cluster-view.js'
 import { notesOf } from '../view/notes.js'
+import { shortNames } from '../view/short-names.js'
 import type { Colours } from './colours.js'
 import { type Place, type RingLayout, spread } from './layout.js'
 
 const LINE_HEIGHT = 15
+const NAME_CHARACTERS_MIN = 12
 const NAME_CHARACTERS_MAX = 26
 /** An approximation for the label font. */
 const CHARACTER_WIDTH = 6.6
@@ -95,11 +97,14 @@ function selectCallouts({ view, focus, layout, width, height }: Scene): Callout[
     if (status !== 'up') return 3
     return focus.found?.has(uid) === true ? 4 : 5
   }
+  const names = namesFor(view, width)
   const callouts = members.flatMap((member, i) => {
     const rank = rankOf(member)
     if (!all && rank === 5) return []
     const notes = notesOf(view, member)
-    return [{ member, rank, notes, name: shortened(member.nodeId), place: layout.places[i]!, from: i, to: i }]
+    return [
+      { member, rank, notes, name: names.get(member.nodeId)!, place: layout.places[i]!, from: i, to: i },
+    ]
   })
   if (all) return callouts
   return mergeNeighbours(callouts, layout)
@@ -211,9 +216,15 @@ function leaderLine(
   return rows === 1 ? [at(distance + 11), outside] : [[x, y], at(distance + cell / 2), outside]
 }
 
-/** Truncates without splitting surrogate pairs. */
-function shortened(name: string): string {
-  const characters = [...name]
-  if (characters.length <= NAME_CHARACTERS_MAX) return name
-  return `${characters.slice(0, NAME_CHARACTERS_MAX - 1).join('')}…`
+let cachedNames: { members: readonly Member[]; max: number; names: ReadonlyMap<string, string> } | undefined
+
+/** The names in the length that fits beside the ring. */
+function namesFor({ members }: ClusterView, width: number): ReadonlyMap<string, string> {
+  const fitting = Math.floor((width * 0.25 - NEAR_GAP) / CHARACTER_WIDTH)
+  const max = Math.max(NAME_CHARACTERS_MIN, Math.min(NAME_CHARACTERS_MAX, fitting))
+  if (cachedNames?.members !== members || cachedNames.max !== max) {
+    const nodeIds = members.map(({ nodeId }) => nodeId)
+    cachedNames = { members, max, names: shortNames(nodeIds, max) }
+  }
+  return cachedNames.names
 }

@@ -8,9 +8,12 @@ export function seconds(ms: number): string {
   return ms < 10_000 ? `${Math.max(0, Math.ceil(ms / 1000))} s` : durationText(ms)
 }
 
+/** Undefined while the explanation is older than the member's latest change. */
 export function memberText(view: ClusterView, uid: Uid, nowMs: number): string | undefined {
   const facts = view.facts(uid)
-  if (facts === undefined || facts.reachability === 'reachable') return facts?.why
+  const { status, reachability } = view.member(uid) ?? facts ?? {}
+  if (facts === undefined || facts.status !== status || facts.reachability !== reachability) return undefined
+  if (facts.reachability === 'reachable') return facts.why
   const passedMs = nowMs - view.explainedAtMs
   return shift(facts.why, `${facts.reachability} for`, facts.reachabilityForMs, passedMs)
 }

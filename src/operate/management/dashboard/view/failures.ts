@@ -44,7 +44,7 @@ export function separateFailures(
   explanation: ClusterExplanation,
   nowMs: number,
 ): { readonly failures: readonly Finding[]; readonly rest: ClusterExplanation } {
-  const failures = [...failedMembers(view, explanation, nowMs), ...removedMembers(explanation)]
+  const failures = [...failedMembers(view, nowMs), ...removedMembers(explanation)]
   if (failures.length === 0) return { failures, rest: explanation }
   const causeOf = (nodeIds: readonly (string | undefined)[]): Failure | undefined => {
     const causes = nodeIds.map((nodeId) => failures.find((one) => one.nodeIds.includes(nodeId ?? '')))
@@ -128,10 +128,10 @@ function pendingText({ reason, why, remainingMs }: PendingWait, passedMs: number
     : why
 }
 
-/** Uses the members of the explanation, so that they agree with its other parts. */
-function failedMembers(view: ClusterView, { members }: ClusterExplanation, nowMs: number): Failure[] {
-  return memberFindings(members.filter(hasFailed), ({ uid, status, reachability }) => {
-    const text = memberText(view, uid, nowMs)!
+function failedMembers(view: ClusterView, nowMs: number): Failure[] {
+  return memberFindings(view.members.filter(hasFailed), ({ uid, status, reachability }) => {
+    const text = memberText(view, uid, nowMs)
+    if (text === undefined) return status === 'down' ? status : reachability
     // "up for 3 h; unreachable for 2 s" would seem to contradict itself.
     return status === 'up' ? text.slice(Math.max(0, text.indexOf(`${reachability} for`))) : text
   }).map((finding) => ({ ...finding, effects: [] }))

@@ -4,6 +4,7 @@ import type { ClusterExplanation } from '../../../../cluster/diagnostics/explana
 import { nodeText } from '../../../../cluster/text/events.js'
 import { faultLines } from '../../../../cluster/text/unit-faults.js'
 import { timedPendingText, waitLines } from '../../../../cluster/text/waits.js'
+import type { Uid } from '../../../../core/model/address.js'
 import type { ClusterView } from './cluster-view.js'
 import { convergenceText, downingText, memberText } from './durations.js'
 import { type Finding, hasFailed, LISTED_MAX, memberFindings, separateFailures } from './failures.js'
@@ -13,11 +14,12 @@ const ORDER: readonly Severity[] = ['alarm', 'warning', 'change', 'calm']
 
 export function findings(view: ClusterView, nowMs = view.explainedAtMs): readonly Finding[] {
   if (view.explanation === undefined) return []
-  const { failures, rest: explanation } = separateFailures(view, view.explanation, nowMs)
+  const { failures, rest: explanation } = separateFailures(view, caughtUp(view, view.explanation), nowMs)
   return [
     ...ofZones(explanation),
     ...failures,
     ...ofDataCenters(explanation),
+    ...failingCallFindings(explanation),
     ...ofWork(explanation),
     ...ofCluster(explanation, downingText(view, nowMs), convergenceText(view, nowMs)),
     ...ofNode(explanation),
@@ -30,6 +32,28 @@ export function findings(view: ClusterView, nowMs = view.explainedAtMs): readonl
       (a, b) => ORDER.indexOf(a.finding.severity) - ORDER.indexOf(b.finding.severity) || a.place - b.place,
     )
     .map(({ finding }) => finding)
+}
+
+/** Events arrive before the next explanation. This applies them, so that the problems agree with the headline. */
+function caughtUp(view: ClusterView, explanation: ClusterExplanation): ClusterExplanation {
+  const { downing, convergence } = explanation
+  const isFailed = (uid: Uid) => {
+    const member = view.member(uid)
+    return member !== undefined && hasFailed(member)
+  }
+  const blockers = convergence.blockers.filter(({ uid, reason }) => reason !== 'unreachable' || isFailed(uid))
+  const isUnblocked = blockers.length === 0 && convergence.blockers.length > 0
+  return {
+    ...explanation,
+    downing: { ...downing, undecided: downing.undecided.filter(isFailed) },
+    convergence: { ...convergence, blockers, converged: convergence.converged || isUnblocked },
+  }
+}
+
+export function failingCallFindings({
+  failingCalls = [],
+}: Pick<ClusterExplanation, 'failingCalls'>): Finding[] {
+  return failingCalls.map(({ why }) => ({ severity: 'alarm', about: 'Failing calls', why }))
 }
 
 /** Waiting for the holder of a lock is normal, and is not listed. */

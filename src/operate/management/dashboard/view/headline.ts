@@ -1,5 +1,6 @@
 /** Summarises the cluster in one line: the first problem of its members, and then each kind of failing work. */
 
+import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import { zonesText } from '../../../../cluster/text/zones.js'
 import type { Member } from '../../../../core/model/model.js'
 import { zonesOf } from '../../../../core/model/zones.js'
@@ -32,7 +33,11 @@ export function headline(view: ClusterView, nowMs: number): Headline {
       'This node was paused or has no quorum; its work is suspended until its membership is confirmed',
     )
   const unreachable = unreachableMembers(view, nowMs)
-  const ofWork = [waitingWork(view, unreachable === undefined), ...unitFaults(view)]
+  const ofWork = [
+    waitingWork(view, unreachable === undefined),
+    failingCalls(view.explanation ?? {}),
+    ...unitFaults(view),
+  ]
   const ofMembers =
     splitBrain(view) ??
     unreachable ??
@@ -44,7 +49,7 @@ export function headline(view: ClusterView, nowMs: number): Headline {
 }
 
 /** Each problem is an alarm or a warning. */
-function joined(problems: readonly (Headline | undefined)[]): Headline | undefined {
+export function joined(problems: readonly (Headline | undefined)[]): Headline | undefined {
   const found = problems.filter((problem) => problem !== undefined)
   if (found.length === 0) return undefined
   return {
@@ -164,6 +169,13 @@ function waitingWork({ explanation }: ClusterView, showsDuration: boolean): Head
   return { severity: 'alarm', text: `Waiting for ${seconds(longestMs)}: ${who}`, spoken: `Waiting: ${who}` }
 }
 
+export function failingCalls({
+  failingCalls: all = [],
+}: Pick<ClusterExplanation, 'failingCalls'>): Headline | undefined {
+  const types = all.map(({ type, unit }) => ({ nodeId: unit === '' ? type : `${type} to ${unit}` }))
+  return types.length === 0 ? undefined : plain('alarm', `Failing calls: ${names(types)}`)
+}
+
 const FAULT_HEADINGS = [
   ['save', 'alarm', 'Failing saves'],
   ['load', 'alarm', 'Entities cannot load'],
@@ -220,7 +232,7 @@ function allUp({ members, converged, blockers, explanation }: ClusterView): Head
   return plain('warning', `${all}; convergence waits for ${names(blockers)}${links}`)
 }
 
-function plain(severity: Severity, text: string): Headline {
+export function plain(severity: Severity, text: string): Headline {
   return { severity, text, spoken: text }
 }
 
