@@ -12,7 +12,6 @@ const TOPICS = {
   'skein:authority': ['authorityMessage', 'authorityStatus'],
   'skein:authority:index': ['indexRequest', 'indexReply'],
   'skein:standby': ['standbyCall', 'standbyAnswer'],
-  'skein:lock-table': ['lockReport'],
   'skein:lock-coordinator': ['lockReport'],
   'skein:lock-holder': ['lockNotice'],
   'skein:snapshots': ['snapshotRequest', 'snapshotReply'],

@@ -194,8 +194,7 @@ describe('client authentication', () => {
     const pass = pack({ kind: 'pass', id: 1, to: [[a.self.uid, 1, 0]], headers: ['{}'], ...terms })
     const refused = { code: 'ERR_SKEIN_NO_HANDLER' }
     await expect(client.request('a', 'skein:ask', pass)).rejects.toMatchObject(refused)
-    await expect(client.request('a', 'skein:lock-table', '{}')).rejects.toMatchObject(refused)
-    expect(text(await client.request('a', 'skein:may-run', ''))).toBe('null')
+    await expect(client.request('a', 'skein:lock-coordinator', '{}')).rejects.toMatchObject(refused)
     expect(handled).toBe(0)
   })
 })

@@ -83,22 +83,22 @@ describe('shards', () => {
 
   it('are balanced across zones, and do not move while a member is unreachable', async () => {
     const running = new Map<string, Cluster>()
-    let starts = 0
     await using test = await testCluster(6, (i) => ({
       zone: 'abbccc'[i],
       downing: manual(),
       setup: (node) => {
-        node.on('unitStarted', ({ unit }) => void (running.set(unit, node) && starts++))
+        node.on('unitStarted', ({ unit }) => void running.set(unit, node))
         node.sharded('carts', { shards: 36, factory: () => ({ handle: () => '' }) })
       },
     }))
     expect(await shardsByZone(test, running)).toEqual({ a: 12, b: 12, c: 12 })
-    const before = starts
+    const owners = () => new Map([...running].map(([unit, { self }]) => [unit, self.nodeId]))
+    const before = owners()
     test.cut(test.nodes[5])
     await test.advance(20_000)
     test.heal()
     await test.advance(10_000)
-    expect(starts).toBe(before)
+    expect(owners()).toEqual(before)
     await test.advanceUntil(Promise.all(inZone(test, 'b').map((node) => node.leave())))
     expect(await shardsByZone(test, running)).toEqual({ a: 18, c: 18 })
   })

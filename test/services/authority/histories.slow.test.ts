@@ -71,24 +71,6 @@ test('volatile voters that refuse connections are given up', async () => {
   expect(run.histories).toEqual(['firstStart', 'lostVoters'])
 })
 
-test('an explicit foundAloneAfterMs starts a history, which loses against the larger one when they meet', async () => {
-  await using run = await deploy(3, { ...DISKS, downing, foundAloneAfterMs: 30_000 })
-  const [a, , c] = run.test.nodes
-  const { history } = a.explain().authority ?? {}
-  const held = await run.lock(a)
-  run.test.cut(c)
-  await run.failoverMs(c)
-  await run.lock(c)
-  expect(run.faults.splice(0)).toEqual([
-    'node-0 and node-2 both hold job',
-    'node-0 and node-2 both hold lock',
-  ])
-  run.test.heal()
-  await run.test.advanceUntil(() => areOne(run.test.nodes) && run.owners().length === 1)
-  expect(c.explain().authority?.history).toBe(history)
-  expect(run.histories).toEqual(['firstStart', 'timeout'])
-  expect(held.signal.aborted).toBe(true)
-})
 
 test('after staggered stops, the node that left first waits for the one that left last', async () => {
   await using run = await deploy(3, { ...DISKS, downing })
@@ -112,7 +94,7 @@ test.each([0, 1, 2])('after a simultaneous stop, the cluster restarts without no
 })
 
 test('at a first start, a seed whose peers are silent founds a cluster but waits for them', async () => {
-  await using cluster = await testCluster(3, { downing, joinTimeoutMs: 300_000 })
+  await using cluster = await testCluster(3, { downing, dataDir: false, joinTimeoutMs: 300_000 })
   const [a] = cluster.nodes
   const seeds = cluster.nodes.map(({ self }) => self.address)
   cluster.cut(a)

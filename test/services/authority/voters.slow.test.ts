@@ -29,16 +29,6 @@ test('one voter that has discarded its record does not end the history', async (
   expect(run.histories).toEqual(['firstStart'])
 })
 
-test('with an explicit foundAloneAfterMs, missing voters must refuse connections for 15 s on end', async () => {
-  await using run = await deploy(3, { ...DISKS, downing, foundAloneAfterMs: 600_000 })
-  const [a, b, c] = run.test.nodes
-  run.test.cut(c)
-  for (const node of [a, b]) run.test.crash(node)
-  await run.test.advance(40_000)
-  run.test.heal()
-  expect(await run.failoverMs(c)).toBeGreaterThanOrEqual(15_000)
-  expect(run.histories).toEqual(['firstStart', 'timeout'])
-})
 
 test('a new member that outlives all voters before it has their record starts no history', async () => {
   await using run = await deploy(1, { ...DISKS, downing })

@@ -1,7 +1,7 @@
-/** F6 without leases, on whole nodes in virtual time: a seed that remembers nothing delays its units and locks. */
+/** F6 on whole nodes in virtual time: a seed that remembers nothing delays its units and locks. */
 import { expect, test } from 'vitest'
 import { memoryArbiter } from '../../../src/cluster/lease/memory-arbiter.js'
-import { type Cluster, keepMajority, manual } from '../../../src/index.js'
+import type { Cluster } from '../../../src/index.js'
 import { silent } from '../../../src/options/network.js'
 import { DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
 import type { TestCluster, TestNodeOptions } from '../../../src/test-cluster/test-cluster.js'
@@ -9,12 +9,12 @@ import { testNetwork } from '../../../src/test-cluster/test-network.js'
 import { TestProcess, type TestWorld } from '../../../src/test-cluster/test-process.js'
 import { TestTime } from '../../../src/test-cluster/test-time.js'
 import { TEST_SEED } from '../../support/seed.js'
-import { sourcesOn, testCluster } from '../../support/test-cluster.js'
+import { sourcesOn } from '../../support/test-cluster.js'
 
 const at = (host: number) => ({ host: `10.0.0.${host}`, port: 7355 })
 const SEED = 5
 
-/** Unlike in `testCluster`, the seed here does not know whether other nodes run. */
+/** Each process starts with an empty disk. */
 function deployment() {
   const time = new TestTime()
   const network = testNetwork({ clock: time, seed: TEST_SEED })
@@ -50,7 +50,7 @@ function deployment() {
       const process = new TestProcess(
         world,
         machine,
-        { downing: manual(), setup, ...options },
+        { setup, ...options },
         { seeds: [at(SEED)] },
       )
       processes.push(process)
@@ -86,13 +86,13 @@ test.each([
   expect(nodes.starts.filter(({ owners }) => owners > 1)).toEqual([])
 })
 
-test('a first start runs its units and grants its locks within a second', async () => {
+test('a first start runs its units and grants its locks after a second', async () => {
   await using nodes = deployment()
   const seed = await nodes.until(nodes.start(SEED))
   const lockedMs = await nodes.until(seed.lock('report').then(() => nodes.time.nowMs()))
   for (const atMs of [lockedMs, nodes.starts[0]!.atMs]) {
-    expect(atMs).toBeGreaterThanOrEqual(800)
-    expect(atMs).toBeLessThan(900)
+    expect(atMs).toBeGreaterThanOrEqual(1000)
+    expect(atMs).toBeLessThan(1100)
   }
 })
 
@@ -135,7 +135,7 @@ test('a seed that shuts down during the wait does not join its former cluster', 
   expect(joined).toEqual([])
 })
 
-test.each([undefined, 2000])(
+test.each([undefined, 3000])(
   'a shutdown within %s ms still delivers messages to units',
   async (timeoutMs) => {
     await using nodes = deployment()
@@ -149,7 +149,6 @@ test.each([undefined, 2000])(
 
 test.each([
   ['of a node without units', { setup: () => {} }, undefined],
-  ['under leases', { downing: keepMajority() }, undefined],
   ['with a short deadline', {}, 700],
 ])('the wait does not hold up a shutdown %s', async (_, options, timeoutMs) => {
   await using nodes = deployment()
@@ -161,7 +160,7 @@ test.each([
 test('a later shutdown begins at once', async () => {
   await using nodes = deployment()
   const seed = await nodes.until(nodes.start(SEED))
-  await nodes.time.race(1000)
+  await nodes.time.race(1100)
   void seed.shutdown()
   await nodes.time.race(10)
   expect(seed.self.status).not.toBe('up')
@@ -174,12 +173,3 @@ test('with an arbiter, a first start does not wait', async () => {
   expect(nodes.starts).toHaveLength(1)
 })
 
-test('a test cluster does not wait', async () => {
-  let startedMs: number | undefined
-  const setup = (node: Cluster, cluster: TestCluster) =>
-    void node.singleton('job', () => {
-      startedMs = cluster.nowMs
-    })
-  await using _ = await testCluster(1, { downing: manual(), setup })
-  expect(startedMs).toBeLessThan(100)
-})
