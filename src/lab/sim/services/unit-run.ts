@@ -112,6 +112,7 @@ export class UnitRun {
   }
 
   private async saveNow(): Promise<void> {
+    if (this.saveState === undefined) return
     const { all } = this.process
     this.unsavedSinceMs ??= all.sim.nowMs
     try {
@@ -121,7 +122,7 @@ export class UnitRun {
       throw error
     }
     this.unsavedSinceMs = undefined
-    if (this.hasSaved || this.saveState === undefined) return
+    if (this.hasSaved) return
     this.hasSaved = true
     all.notify((rule) => rule.saved?.(this))
   }
