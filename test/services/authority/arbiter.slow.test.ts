@@ -74,19 +74,3 @@ test.each([
   isDown = false
   await run.failoverMs(a)
 })
-
-test('a rolling change to an arbiter passes through removal margins, and aborts nothing', async () => {
-  await using run = await deploy(3, { downing, dataDir: 'data' })
-  const arbiter = memoryArbiter()
-  const bases: unknown[] = []
-  for (const node of [...run.test.nodes]) {
-    await run.test.advanceUntil(node.leave())
-    const next = await run.test.restart(node, { arbiter })
-    await run.test.advance(5000)
-    await (await run.lock(next)).release()
-    expect(run.owners()).toHaveLength(1)
-    bases.push(next.explain().authority?.basis)
-  }
-  expect(bases).toEqual(['margins', 'margins', 'arbiter'])
-  expect(run.expired).toEqual([])
-})

@@ -71,6 +71,23 @@ test('volatile voters that refuse connections are given up', async () => {
   expect(run.histories).toEqual(['firstStart', 'lostVoters'])
 })
 
+test('an override behind a partition gives two owners, until the two clusters meet', async () => {
+  await using run = await deploy(3, { ...DISKS, downing })
+  const [a, , c] = run.test.nodes
+  const held = await run.lock(a)
+  run.test.cut(c)
+  await run.test.advanceUntil(() => c.members.length === 1 && waitOf(c)?.reason === 'voters')
+  c.found()
+  await run.failoverMs(c)
+  await run.lock(c)
+  expect(run.faults.splice(0)).toEqual([
+    'node-0 and node-2 both hold job',
+    'node-0 and node-2 both hold lock',
+  ])
+  run.test.heal()
+  await run.test.advanceUntil(() => areOne(run.test.nodes) && run.owners().length === 1)
+  expect([run.histories, held.signal.aborted]).toEqual([['firstStart', 'override'], true])
+})
 
 test('after staggered stops, the node that left first waits for the one that left last', async () => {
   await using run = await deploy(3, { ...DISKS, downing })

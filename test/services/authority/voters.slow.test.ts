@@ -29,7 +29,6 @@ test('one voter that has discarded its record does not end the history', async (
   expect(run.histories).toEqual(['firstStart'])
 })
 
-
 test('a new member that outlives all voters before it has their record starts no history', async () => {
   await using run = await deploy(1, { ...DISKS, downing })
   const [a] = run.test.nodes

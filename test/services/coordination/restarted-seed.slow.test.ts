@@ -47,12 +47,7 @@ function deployment() {
     until,
     start(host: number, options: TestNodeOptions = {}) {
       const machine = { index: host, address: at(host), disk: new DiskInMemory() }
-      const process = new TestProcess(
-        world,
-        machine,
-        { setup, ...options },
-        { seeds: [at(SEED)] },
-      )
+      const process = new TestProcess(world, machine, { setup, ...options }, { seeds: [at(SEED)] })
       processes.push(process)
       return process.joined
     },
@@ -172,4 +167,3 @@ test('with an arbiter, a first start does not wait', async () => {
   await nodes.time.race(500)
   expect(nodes.starts).toHaveLength(1)
 })
-
