@@ -117,9 +117,9 @@ function endsWithin({ end, toMs }: Life, scale: Scale): boolean {
   return end !== undefined && scale.shows({ fromMs: toMs, toMs })
 }
 
-/** Covers the lines that cross the label. A tick shows the time, unless the text had to move over it. */
+/** Covers the lines that cross the label. A tick shows the time. */
 function drawLaneLabel(label: Placed, top: number): string {
-  const tick = label.x > label.from ? `<path class="tick" d="M${label.from} ${top}v11"/>` : ''
+  const tick = `<path class="tick" d="M${label.from} ${top}v11"/>`
   const paper = `<rect class="paper" x="${label.x}" y="${top}" width="${round(label.text.length * CHARACTER_WIDTH)}" height="${LABEL_HEIGHT}"/>`
   return paper + tick + drawLabel(label, top + 10)
 }

@@ -24,7 +24,7 @@ export function rowsOfLabels(labels: readonly Label[]): Placed[][] {
   const placed = labels.map(({ text: whole, from, to }) => {
     const text = whole.length > CHARACTERS_MAX ? `${whole.slice(0, CHARACTERS_MAX - 1)}\u2026` : whole
     const width = text.length * CHARACTER_WIDTH
-    const x = Math.round(Math.min(from + GAP, RIGHT - width))
+    const x = Math.round(leftOfText(from, to, width))
     return { label: { text, from, to, x }, left: Math.min(from, x), right: Math.max(to, x + width) }
   })
   for (const { label, left, right } of placed.sort((a, b) => a.left - b.left)) {
@@ -34,6 +34,12 @@ export function rowsOfLabels(labels: readonly Label[]): Placed[][] {
     row.until = right
   }
   return rows.map((row) => row.labels)
+}
+
+/** The text goes inside the extent, or else after it, or else before it. */
+function leftOfText(from: number, to: number, width: number): number {
+  if (from + GAP + width <= to) return from + GAP
+  return to + GAP + width <= RIGHT ? to + GAP : Math.max(LEFT, from - GAP - width)
 }
 
 /** Drops a label that would overlap an earlier one with the same text. */
