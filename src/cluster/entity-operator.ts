@@ -29,6 +29,7 @@ export interface EntityScanOptions {
 
 /**
  * Reads and replaces the saved states of one sharded type, through the owners of its shards. No entity starts.
+ * A singleton or job counts as one entity, whose id is its name. An import restarts it, and it cannot be deleted.
  * Methods reject like a request to an entity, or with `ERR_SKEIN_INVALID_OPTION`.
  */
 export interface EntityOperator {
@@ -64,8 +65,22 @@ export interface ImportFinding {
 export interface CheckingEntityOperator extends EntityOperator {
   /** Writes nothing. The findings are sorted, and may be incomplete after the first fault. */
   check(entities: readonly StoredEntity[]): Promise<readonly ImportFinding[]>
+  /** Like `export`, but reads the snapshots, for a name that no member declares. */
+  exportStored(options: EntityScanOptions): AsyncIterable<StoredEntity>
   /** Called for each running entity of which `show` or `export` has only the last snapshot. */
   onStale: (id: string) => void
+}
+
+/** A sharded type, singleton or job that may have stored state. */
+export interface StoredName {
+  readonly name: string
+  /** False if no available member declares it. */
+  readonly isDeclared: boolean
+}
+
+/** What the `entities` command needs of `cluster.operator` in addition. It is not public. */
+export interface NamingOperator {
+  storedNames(): Promise<readonly StoredName[]>
 }
 
 export function staleText(id: string): string {

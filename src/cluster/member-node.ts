@@ -45,7 +45,7 @@ import { NodeCertificates } from './diagnostics/node-certificates.js'
 import type { Ownership, OwnershipOptions } from './diagnostics/ownership.js'
 import type { UnitFault } from './diagnostics/unit-faults.js'
 import type { WorkWaits } from './diagnostics/work-waits.js'
-import type { EntityOperator } from './entity-operator.js'
+import type { EntityOperator, NamingOperator, StoredName } from './entity-operator.js'
 import type { Closed } from './events/events.js'
 import { EventHub } from './events/hub.js'
 import { leaveChannel } from './events/tracing.js'
@@ -85,6 +85,7 @@ export class MemberNode extends NodeEvents implements Membership {
     measureCalls: () => this.#messaging.meter.start(this.#parts.clock),
     entities: (name) => this.entityOperator(name),
     entityLoads: () => this.entityLoads(),
+    ...({ storedNames: () => this.storedNames() } satisfies NamingOperator),
     whatIf: () => decideAll(this.#incarnation.machine.downingObservation(), this.#options.downing),
     recordBeats: (listener) => {
       this.refuseIfEnded()
@@ -250,6 +251,10 @@ export class MemberNode extends NodeEvents implements Membership {
 
   protected entityOperator(name: string): EntityOperator {
     throw new InvalidOptionError('name', name, 'a sharded type, but this member has no services')
+  }
+
+  protected async storedNames(): Promise<readonly StoredName[]> {
+    throw new InvalidOptionError('action', 'names', 'a member that has services')
   }
 
   protected unitFaults(): readonly UnitFault[] {

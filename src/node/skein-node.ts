@@ -13,7 +13,7 @@ import type { Ownership, OwnershipOptions } from '../cluster/diagnostics/ownersh
 import { ResourceMonitor } from '../cluster/diagnostics/resource-monitor.js'
 import type { UnitFault } from '../cluster/diagnostics/unit-faults.js'
 import type { WorkWaits } from '../cluster/diagnostics/work-waits.js'
-import type { EntityOperator } from '../cluster/entity-operator.js'
+import type { EntityOperator, StoredName } from '../cluster/entity-operator.js'
 import type { Closed } from '../cluster/events/events.js'
 import type { LastMembersStore } from '../cluster/founding/last-members.js'
 import type { Arbiter } from '../cluster/lease/arbiter.js'
@@ -52,6 +52,7 @@ import type { TopicSource } from '../services/topics/topic.js'
 import type { Unit } from '../services/units/delivery/unit-proxy.js'
 import { type HostedUnit, type HostOptions, host } from '../services/units/host.js'
 import { LiveEntityOperator } from '../services/units/operator/live-entity-operator.js'
+import { storedNamesOf } from '../services/units/operator/stored-names.js'
 import type { ShardedOptions } from '../services/units/sharding/ports.js'
 import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
 import { recordedShardCount } from '../services/units/sharding/shard-count.js'
@@ -443,7 +444,12 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   protected override entityOperator(name: string): EntityOperator {
     this.refuseIfEnded()
-    return new LiveEntityOperator(name, this.#lazyServices, this.directory, this.#services.units)
+    return new LiveEntityOperator(name, this.#lazyServices, this.#services)
+  }
+
+  protected override async storedNames(): Promise<readonly StoredName[]> {
+    this.refuseIfEnded()
+    return storedNamesOf(this.#services)
   }
 
   protected override unitFaults(): readonly UnitFault[] {

@@ -7,7 +7,12 @@ import type { World } from './world.js'
 export function exportLedgers(world: World, from: Process) {
   return world.history.call('export', from, GROUP, async ({ startMs }) => {
     const revisions = new Map<string, number>()
-    for await (const { id, state, version = 0 } of from.node!.operator.entities(GROUP).export()) {
+    const { operator } = from.node!
+    async function* stored() {
+      for (const name of ledgerNames(world).includes(SINGLETON) ? [GROUP, SINGLETON] : [GROUP])
+        yield* operator.entities(name).export()
+    }
+    for await (const { id, state, version = 0 } of stored()) {
       const { revision, total } = state as Ledger
       const { depth, mustBeDiscarded } = world.history.revisions[revision]!
       if (from.isCrashed) return
@@ -17,7 +22,7 @@ export function exportLedgers(world: World, from: Process) {
     }
     for (const name of ledgerNames(world)) {
       const revision = world.history.revisionOf(name, revisions.get(name) ?? INITIAL)
-      if (name !== SINGLETON) world.history.observe('export', name, revision, false, startMs)
+      world.history.observe('export', name, revision, false, startMs)
     }
   })
 }

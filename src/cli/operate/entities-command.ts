@@ -1,4 +1,4 @@
-/** `skein entities`: lists, shows, deletes, exports and imports the saved states of a sharded type. */
+/** `skein entities`: lists, shows, deletes, exports and imports the saved states of entities, singletons and jobs. */
 import { once } from 'node:events'
 import { stat } from 'node:fs/promises'
 import { inspect } from 'node:util'
@@ -11,15 +11,15 @@ import { exitHelp } from '../exit.js'
 import type { AgentClient } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
-import { jsonText, oversizeText, readPages } from './entity-file.js'
+import { type EntityPage, jsonText, oversizeText, readPages } from './entity-file.js'
 import { ImportReview, warn } from './import-review.js'
 import { OPERATE_MEANINGS, type OperatorFlags, operatorCommand } from './operator-command.js'
-import { OperatorError } from './operator-error.js'
+import { OperatorError, wrongUsage } from './operator-error.js'
 
 interface Call {
   readonly client: AgentClient
   readonly name: string
-  readonly flags: OperatorFlags & { readonly yes?: boolean }
+  readonly flags: OperatorFlags & { readonly yes?: boolean; readonly all?: boolean }
   print(line: string): void
 }
 
@@ -27,23 +27,53 @@ export function entitiesCommand(): Command {
   const parent = new Command('entities')
     .description('list, show, delete, export and import the saved states of entities')
     .addHelpText('after', exitHelp(OPERATE_MEANINGS))
-  const add = (action: string, description: string, run: (call: Call, argument: string) => Promise<void>) => {
-    const command: Command = operatorCommand(action, description, async (name, flags, print) =>
-      run({ client: await connectAgent(flags), name: name!, flags, print }, command.args[1]!),
-    )
+  const add = (
+    action: string,
+    description: string,
+    run: (call: Call, argument: string) => Promise<unknown>,
+  ) => {
+    const command: Command = operatorCommand<Call['flags']>(action, description, async (_, flags, print) => {
+      const [name, argument] = argumentsOf(command, flags)
+      await run({ client: await connectAgent(flags), name, flags, print }, argument)
+    })
     parent.addCommand(command)
-    return command.argument('<name>', 'the name passed to sharded()')
+    const isOptional = action === 'export' || action === 'import'
+    return command.argument(isOptional ? '[name]' : '<name>', 'the name of a sharded type, singleton or job')
   }
   add('list', 'print the ids of the entities that run or have a saved state', (call) => scan(call, 'list'))
   add('show', "print an entity's saved state, version and alarm", show).argument('<id>', 'the entity')
   add('delete', 'stop an entity, and delete its state and alarm', remove)
     .argument('<id>', 'the entity')
     .option('--yes', 'skip the confirmation')
-  add('export', 'print all saved states, one JSON object per line', (call) => scan(call, 'export'))
+  add('export', 'print all saved states, one JSON object per line', (call) =>
+    call.flags.all ? exportAll(call) : scan(call, 'export'),
+  ).option('--all', 'export every name, instead of one')
   add('import', 'save the entities of an export, replacing those with the same ids', importFile)
-    .argument('<file>', 'the output of export, or - for standard input')
+    .argument('[file]', 'the output of export, or - for standard input')
+    .option('--all', 'import the output of export --all, without a name')
     .option('--yes', 'skip the confirmation')
   return parent
+}
+
+/** `--all` takes the place of the name. */
+function argumentsOf(command: Command, { all }: Call['flags']): [name: string, argument: string] {
+  const words = all ? ['', ...command.args] : command.args
+  const [, ...others] = command.registeredArguments.map((one) => ` <${one.name()}>`)
+  if (words.length === 1 + others.length) return [words[0]!, words[1]!]
+  throw wrongUsage(
+    `expected \`skein entities ${command.name()} <name>${others}\`, or --all in place of the name`,
+  )
+}
+
+async function exportAll(call: Call): Promise<void> {
+  const { names = [] } = await ask(call.client, { action: 'names' })
+  for (const { name, isDeclared } of names) {
+    const count = await scan({ ...call, name }, isDeclared ? 'export' : 'exportStored').catch((error) => {
+      throw withNote(error, `The export stopped at ${jsonText(name)}`)
+    })
+    if (!isDeclared && count > 0)
+      warn(`no available member declares ${jsonText(name)}, so the export has its newest stored copy`)
+  }
 }
 
 async function ask(client: AgentClient, request: EntityRequest): Promise<EntityResult> {
@@ -52,20 +82,27 @@ async function ask(client: AgentClient, request: EntityRequest): Promise<EntityR
   return result!
 }
 
-async function scan({ client, name, flags, print }: Call, action: 'list' | 'export'): Promise<void> {
+/** Resolves with the number of entities. */
+async function scan(
+  { client, name, flags, print }: Call,
+  action: 'list' | 'export' | 'exportStored',
+): Promise<number> {
   const lineOf = (one: StoredEntity) =>
-    action === 'export' || flags.json ? jsonText(one) : printable('', one.id)
+    action !== 'list' || flags.json ? jsonText(flags.all ? { name, ...one } : one) : printable('', one.id)
   let after: string | undefined
+  let count = 0
   do {
     const { entities = [], next } = await ask(client, { action, name, after }).catch((error) => {
       throw after === undefined ? error : withNote(error, 'The output is incomplete')
     })
     if (entities.length > 0) print(entities.map(lineOf).join('\n'))
-    const warnings = action === 'export' ? entities.flatMap((one) => oversizeText(one) ?? []) : []
+    const warnings = action !== 'list' ? entities.flatMap((one) => oversizeText(one) ?? []) : []
     for (const text of warnings) warn(text)
     if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
     after = next
+    count += entities.length
   } while (after !== undefined)
+  return count
 }
 
 async function show({ client, name, flags, print }: Call, id: string): Promise<void> {
@@ -97,34 +134,35 @@ async function remove({ client, name, flags, print }: Call, id: string): Promise
 
 async function importFile({ client, name, flags, print }: Call, path: string): Promise<void> {
   let imported = 0
-  const review = new ImportReview(
-    path,
-    async (entities) => (await ask(client, { action: 'check', name, entities })).findings ?? [],
-  )
+  const askAbout = (page: EntityPage, action: 'check' | 'import') =>
+    ask(client, { action, name: page.name ?? name, entities: page.entities })
+  const review = new ImportReview(path, async (page) => (await askAbout(page, 'check')).findings ?? [])
+  const pages = () => readPages(path, flags.all)
+  const target = flags.all ? 'the cluster' : jsonText(name)
   // A pipe can be read only once, so only a file is checked in advance.
   const isFile = path !== '-' && (await stat(path).catch(() => undefined))?.isFile() !== false
-  const what = isFile ? countText(await checkFile(path, review)) : 'the entities'
+  const what = isFile ? countText(await checkFile(pages(), review)) : 'the entities'
   if (flags.yes !== true && canAsk())
-    await confirm(`Import ${what} into ${jsonText(name)}, and replace those with the same ids?`)
+    await confirm(`Import ${what} into ${target}, and replace those with the same ids?`)
   try {
-    for await (const page of readPages(path)) {
+    for await (const page of pages()) {
       if (!isFile) {
         await review.check(page)
         review.flush()
       }
-      imported += (await ask(client, { action: 'import', name, entities: page.entities })).count
+      if (page.entities.length > 0 || !flags.all) imported += (await askAbout(page, 'import')).count
     }
   } catch (error) {
     throw withNote(error, `The import stopped after ${countText(imported)}, and can be repeated`)
   }
-  print(flags.json ? JSON.stringify({ imported }) : `imported ${countText(imported)} into ${jsonText(name)}`)
+  print(flags.json ? JSON.stringify({ imported }) : `imported ${countText(imported)} into ${target}`)
 }
 
 /** Resolves with the number of entities. */
-async function checkFile(path: string, review: ImportReview): Promise<number> {
+async function checkFile(pages: AsyncIterable<EntityPage>, review: ImportReview): Promise<number> {
   let count = 0
   try {
-    for await (const page of readPages(path)) {
+    for await (const page of pages) {
       await review.check(page)
       count += page.entities.length
     }

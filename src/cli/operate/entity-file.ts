@@ -16,6 +16,8 @@ export function jsonText(value: unknown, indent?: number): string {
 }
 
 export interface EntityPage {
+  /** The `name` of its lines, in an export of all names. */
+  name?: string | undefined
   readonly entities: StoredEntity[]
   readonly lineNumbers: number[]
 }
@@ -25,25 +27,30 @@ export function sourceText(path: string): string {
 }
 
 /**
- * Yields the entities of a file, or of standard input for `-`, in pages. A page is emptied before the next one
+ * Yields the entities of a file, or of standard input for `-`, in pages of one name. A page is emptied before the next one
  * is read, because the heap may have room for only one. Throws `OperatorError`.
  */
-export async function* readPages(path: string): AsyncGenerator<EntityPage> {
+export async function* readPages(path: string, hasNames = false): AsyncGenerator<EntityPage> {
   let page: EntityPage = { entities: [], lineNumbers: [] }
   let [length, lineNumber] = [0, 1]
+  function* flush() {
+    yield page
+    page.entities.length = 0
+    page = { entities: [], lineNumbers: [] }
+    length = 0
+  }
   try {
     for await (const line of linesOf(path === '-' ? process.stdin : createReadStream(path))) {
       if (line.trim() !== '') {
-        page.entities.push(entityIn(line))
+        const { name, entity } = entityIn(line, hasNames)
+        if (page.entities.length > 0 && name !== page.name) yield* flush()
+        page.name = name
+        page.entities.push(entity)
         page.lineNumbers.push(lineNumber)
       }
       lineNumber += 1
       length += line.length
-      if (length < CONTROL_LIMITS.entityPageLength) continue
-      yield page
-      page.entities.length = 0
-      page = { entities: [], lineNumbers: [] }
-      length = 0
+      if (length >= CONTROL_LIMITS.entityPageLength) yield* flush()
     }
   } catch (error) {
     const where = 'syscall' in (error as Error) ? '' : `line ${lineNumber} of `
@@ -61,11 +68,17 @@ export function oversizeText({ id, state, base64 }: StoredEntity): string | unde
   return `the state of ${jsonText(id)} has ${bytes} bytes, but an import takes at most ${stateBytesMax}; reduce it, or remove its line`
 }
 
-function entityIn(line: string): StoredEntity {
-  const entity = checkStoredEntity(parse(line))
+function entityIn(line: string, hasName: boolean): { name: string | undefined; entity: StoredEntity } {
+  const parsed = parse(line)
+  const { name, ...rest } = Object(parsed)
+  if (hasName && typeof name !== 'string')
+    throw new Error('it has no name; to import one name, pass that instead of --all')
+  if (!hasName && name !== undefined)
+    throw new Error('it is from `skein entities export --all`; import it with --all')
+  const entity = checkStoredEntity(hasName ? rest : parsed)
   const fault = inexactNumberIn(line) ?? oversizeText(entity)
   if (fault !== undefined) throw new Error(fault)
-  return entity
+  return { name, entity }
 }
 
 function parse(line: string): unknown {

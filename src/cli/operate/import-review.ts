@@ -1,5 +1,5 @@
 /** Has the cluster check the pages of an import, and reports its findings by line number. */
-import type { ImportFinding, StoredEntity } from '../../cluster/entity-operator.js'
+import type { ImportFinding } from '../../cluster/entity-operator.js'
 import { printable } from '../../operate/control-socket/client.js'
 import { type EntityPage, sourceText } from './entity-file.js'
 import { OperatorError, wrongUsage } from './operator-error.js'
@@ -13,13 +13,14 @@ export class ImportReview {
 
   constructor(
     private readonly path: string,
-    private readonly findingsOf: (entities: readonly StoredEntity[]) => Promise<readonly ImportFinding[]>,
+    private readonly findingsOf: (page: EntityPage) => Promise<readonly ImportFinding[]>,
   ) {}
 
   /** Rejects with `OperatorError` if a line is refused. */
-  async check({ entities, lineNumbers }: EntityPage): Promise<void> {
+  async check(page: EntityPage): Promise<void> {
+    const { entities, lineNumbers } = page
     if (entities.length === 0) return
-    const findings = await this.findingsOf(entities).catch((error) => this.#onError(error, lineNumbers))
+    const findings = await this.findingsOf(page).catch((error) => this.#onError(error, lineNumbers))
     for (const { index, fault, migratesTo = 0 } of findings) {
       const line = lineNumbers[index]!
       if (fault !== undefined)

@@ -1,14 +1,25 @@
 /** The `entities` command. Lists and exports come in pages, so neither side holds more than one. */
-import type { CheckingEntityOperator, ImportFinding, StoredEntity } from '../../cluster/entity-operator.js'
+import type {
+  CheckingEntityOperator,
+  ImportFinding,
+  NamingOperator,
+  StoredEntity,
+  StoredName,
+} from '../../cluster/entity-operator.js'
 import type { Operator } from '../../cluster/operator.js'
 import { oneOf } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import { CONTROL_LIMITS } from './limits.js'
 
-export type EntityRequest = { readonly name: string } & (
+/** `names` lists what has stored state. `exportStored` exports a name that no member declares. */
+export type EntityRequest = {
+  /** For every action but names. */
+  readonly name?: string
+} & (
+  | { readonly action: 'names' }
   | {
-      readonly action: 'list' | 'export'
+      readonly action: 'list' | 'export' | 'exportStored'
       /** For list and export: the `next` of the previous page. */
       readonly after?: string | undefined
     }
@@ -32,17 +43,21 @@ export interface EntityResult {
   readonly next?: string
   /** The running entities whose changes since their last snapshot are missing. */
   readonly stale?: readonly string[]
+  /** The result of `names`. */
+  readonly names?: readonly StoredName[]
   /** The result of `check`. */
   readonly findings?: readonly ImportFinding[]
 }
 
 const ARGUMENTS = {
-  list: 'after',
-  export: 'after',
-  show: 'id',
-  delete: 'id',
-  import: 'entities',
-  check: 'entities',
+  names: [],
+  list: ['name', 'after'],
+  export: ['name', 'after'],
+  exportStored: ['name', 'after'],
+  show: ['name', 'id'],
+  delete: ['name', 'id'],
+  import: ['name', 'entities'],
+  check: ['name', 'entities'],
 } as const
 const actionCheck = oneOf(Object.keys(ARGUMENTS) as EntityRequest['action'][])
 
@@ -52,18 +67,26 @@ export async function executeEntityRequest(
   request: EntityRequest,
 ): Promise<EntityResult> {
   // The reader rejects the fields of other actions.
-  new Reader(request, '', ['action', 'name', ARGUMENTS[actionCheck(request?.action, 'action')]])
-  const stored = operator.entities(request.name) as CheckingEntityOperator
+  new Reader(request, '', ['action', ...ARGUMENTS[actionCheck(request?.action, 'action')]])
+  if (request.action === 'names') {
+    const names = await (operator as Operator & NamingOperator).storedNames()
+    return { count: names.length, names }
+  }
+  const stored = operator.entities(request.name!) as CheckingEntityOperator
   const stale: string[] = []
   stored.onStale = (id) => void stale.push(id)
   const result = await execute(stored, request)
   return stale.length === 0 ? result : { ...result, stale }
 }
 
-async function execute(stored: CheckingEntityOperator, request: EntityRequest): Promise<EntityResult> {
+async function execute(
+  stored: CheckingEntityOperator,
+  request: Exclude<EntityRequest, { action: 'names' }>,
+): Promise<EntityResult> {
   switch (request.action) {
     case 'list':
     case 'export':
+    case 'exportStored':
       return firstPage(stored[request.action]({ after: request.after }))
     case 'show': {
       const entity = await stored.show(request.id)

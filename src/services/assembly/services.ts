@@ -38,6 +38,8 @@ import type { Storage } from '../storage/storage.js'
 import type { Hindrance } from '../units/delivery/errors.js'
 import { recordFailures } from '../units/delivery/failures.js'
 import { UNIT_PREFIX } from '../units/delivery/locate.js'
+import { serveSingleUnits } from '../units/operator/single-units.js'
+import { serveStoredNames } from '../units/operator/stored-names.js'
 import { SHARD_COUNT_PREFIX } from '../units/sharding/shard-count.js'
 import { serveShardLocations } from '../units/sharding/shard-locations.js'
 import { STATE_VERSION_PREFIX } from '../units/state-versions.js'
@@ -161,6 +163,8 @@ export class Services {
       },
       identity,
     )
+    serveSingleUnits(this)
+    serveStoredNames(this)
     this.locks = new Locks(this.#lockRuntime(), resources.messageBytesMax)
     this.ownership = new OwnershipService({
       runtime,

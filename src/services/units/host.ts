@@ -70,13 +70,20 @@ export function offerPersisted(
   options: Pick<HostOptions<unknown>, 'standBy' | 'intervalMs' | 'abandonAfterMs'>,
   start: UnitProgram['start'],
   savesBeforeResponse = false,
-  stateVersion?: number,
+  stateType?: UnitProgram['stateType'],
 ): HostedUnit {
   const intervalMs = interval(options.intervalMs ?? UNIT_LIMITS.snapshotIntervalMs, 'intervalMs')
   const standBy = standByOf(options.standBy ?? false)
   units.offer(
-    { group: name, placement, shards: 0, standBy, stateVersion },
-    { isPersisted: true, savesBeforeResponse, intervalMs, abandonAfterMs: abandonTimeOf(options), start },
+    { group: name, placement, shards: 0, standBy, stateVersion: stateType?.version },
+    {
+      isPersisted: true,
+      savesBeforeResponse,
+      stateType,
+      intervalMs,
+      abandonAfterMs: abandonTimeOf(options),
+      start,
+    },
   )
   return handleOf(units, name)
 }

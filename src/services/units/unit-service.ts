@@ -34,6 +34,7 @@ import { UnitSupervisor } from './lifecycle/supervisor.js'
 import { WriteBatches } from './lifecycle/write-batches.js'
 import { UNIT_LIMITS } from './limits.js'
 import { FaultTracker } from './operator/fault-tracker.js'
+import { PendingImports } from './operator/pending-imports.js'
 import { OwnerRecords } from './owner-records.js'
 import { receiveAlarm, receiveUnitMessages } from './receiver.js'
 import { AlarmQueue } from './sharding/alarm-queue.js'
@@ -88,6 +89,7 @@ export interface UnitServiceParts {
 export class UnitService {
   readonly faults: FaultTracker
   readonly loads = new EntityLoads()
+  readonly imports: PendingImports
   readonly #parts: UnitServiceParts
   /** The present incarnation of this node. */
   #self: NodeIdentity
@@ -116,6 +118,7 @@ export class UnitService {
     this.#batches = new WriteBatches(clock)
     this.#self = self
     this.faults = new FaultTracker(clock)
+    this.imports = new PendingImports(clock)
     this.#alarmQueue = new AlarmQueue(clock)
     this.#records = new OwnerRecords(given.runtime, given.directory)
     const { disk, coordination } = given
@@ -165,7 +168,7 @@ export class UnitService {
   }
 
   /** This node's offers, and when it made them. */
-  get declared(): Iterable<Pick<Group, 'offer' | 'sinceMs'>> {
+  get declared(): Iterable<Pick<Group, 'offer' | 'program' | 'sinceMs'>> {
     return this.#groups.values()
   }
 
@@ -530,7 +533,9 @@ export class UnitService {
     const { nodeId, uid } = this.#self
     await this.#permit.require(unit, isOver)
     const claim = await this.#parts.snapshots?.claim(unit, { nodeId, uid }, fence)
-    return claim?.addGuard((write) => this.#permit.guard(unit, write, isOver))
+    claim?.addGuard((write) => this.#permit.guard(unit, write, isOver))
+    if (claim !== undefined) await this.imports.apply(unit, claim, { nodeId, uid }, this.runtime.dateMs())
+    return claim
   }
 
   /** Completes the withdrawal of groups whose units have all stopped. */

@@ -7,6 +7,7 @@ import type { MessageContext } from '../../messaging/types.js'
 import type { SaveKind, UnitState } from './lifecycle/state-writer.js'
 import type { Save } from './save.js'
 import type { TurnResult } from './state/held-response.js'
+import type { StateType } from './state/state-type.js'
 import type { Turn } from './turns/turn.js'
 
 /** The context of one running instance of a unit. */
@@ -97,6 +98,8 @@ export interface UnitProgram {
   readonly isPersisted: boolean
   /** True if responses wait for their save, so that a stop without a final snapshot loses nothing acknowledged. */
   readonly savesBeforeResponse?: boolean
+  /** The typed state of a singleton or job. */
+  readonly stateType?: StateType | undefined
   readonly intervalMs: number
   /** True if `start` may be the work itself, and return only when the unit stops. */
   readonly mayRunInStart?: boolean

@@ -137,7 +137,7 @@ test('a deletion reports the state that the messages ahead of it have saved', as
 
 test('what cannot be stored is refused', async () => {
   const { node, done } = await threeNodes()
-  expect(() => node.operator.entities('rooms')).toThrow(/a sharded type that a member has started/)
+  expect(() => node.operator.entities('rooms')).toThrow(/singleton or job that a member has started/)
   node.sharded('rooms', { shards: 1, factory: () => ({ handle() {} }) })
   const importing = (entity: object) => done(node.operator.entities('rooms').import([{ id: 'a', ...entity }]))
   await expect(importing({ state: {} })).rejects.toThrow(/have no saved state/)
@@ -213,4 +213,37 @@ test('a typed state of the wrong kind is refused before any write, unless migrat
   )
   expect(await all(stored.list())).toEqual([])
   expect(await done(stored.import([{ id: 'b', state: 5 }]))).toBe(1)
+})
+
+test('a singleton and a job count as one entity each, and an import repairs and restarts them', async () => {
+  const { run, node, done, all } = await threeNodes()
+  const declare = (owner: Cluster) => {
+    owner.singleton('till', {
+      state: { cents: 0 },
+      schema: z.object({ cents: z.number() }),
+      autoSave: false,
+      handle: dispatch(on(add, (cents, till) => (till.cents += cents))),
+    })
+    owner.host('job', {
+      create: () => ({ text: '' }),
+      snapshot: ({ text }) => Buffer.from(text),
+      restore: (bytes) => ({ text: Buffer.from(bytes).toString() }),
+      handle: (job) => job.text,
+    })
+  }
+  declare(run.nodes[2]!)
+  await done(node.unit('till').request(add, 5))
+  await done(node.unit('job').request(''))
+  const [till, job] = [node.operator.entities('till'), node.operator.entities('job')]
+  const exported = await all(till.export())
+  expect(exported).toMatchObject([{ id: 'till', state: { cents: 5 } }])
+  await expect(done(till.import([{ id: 'other', state: {} }]))).rejects.toThrow('its only id is "till"')
+  await expect(done(till.import([{ id: 'till', state: [] }]))).rejects.toThrow('of the kind Array')
+  await expect(done(till.delete('till'))).rejects.toThrow('cannot be deleted')
+  await done(till.import([{ id: 'till', state: { cents: 'invalid' } }]))
+  await done(till.import(exported))
+  await done(job.import([{ id: 'job', base64: btoa('restored') }]))
+  expect(Buffer.from(await done(node.unit('job').request(''))).toString()).toBe('restored')
+  declare(await run.restart(run.nodes[2]!))
+  expect(await done(node.unit('till').request(add, 1))).toBe(6)
 })

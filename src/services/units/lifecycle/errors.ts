@@ -36,3 +36,10 @@ export function abandoned(name: string, what: string): SkeinError {
     `${name} was abandoned, because it did not ${what}. This instance can no longer save or answer, and the next one starts from the last snapshot. Make the code return when context.signal aborts, or allow it more time`,
   )
 }
+
+export function turnTimedOut(unit: string, turnMs: number): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_TIMEOUT',
+    `${unit} has handled one message for ${turnMs} ms, and its state is not saved; within handle and run use context.save()`,
+  )
+}

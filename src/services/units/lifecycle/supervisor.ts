@@ -37,7 +37,7 @@ import { released, type TurnResult } from '../state/held-response.js'
 import { Turn, TurnHost } from '../turns/turn.js'
 import type { RefuseLate, RunningUnit, SaveState, UnitAnswer, UnitContext, UnitProgram } from '../unit.js'
 import { topicOf } from '../unit-names.js'
-import { abandoned, isCode, responseWithheld, STARTING, saveFenced } from './errors.js'
+import { abandoned, isCode, responseWithheld, STARTING, saveFenced, turnTimedOut } from './errors.js'
 import { LateSnapshotCheck } from './late-snapshots.js'
 import { type SaveKind, StateWriter, type UnitState, type WriteObserver } from './state-writer.js'
 import { WriteBatches } from './write-batches.js'
@@ -224,8 +224,8 @@ export class UnitSupervisor {
    * unchanged or not persisted. Rejects with `ERR_SKEIN_TIMEOUT` after `turnMs`, because a handler that
    * awaits this call would deadlock.
    */
-  save(): Promise<number | undefined> {
-    return this.#saveAs('explicit', (snapshot) => this.#withTurnTimeout(this.#mailbox.turn(snapshot)))
+  save(kind: SaveKind = 'explicit'): Promise<number | undefined> {
+    return this.#saveAs(kind, (snapshot) => this.#withTurnTimeout(this.#mailbox.turn(snapshot)))
   }
 
   async #saveAs(
@@ -323,6 +323,12 @@ export class UnitSupervisor {
     this.#endBackoff?.()
   }
 
+  /** Ends the running instance after its final snapshot, and claims the unit again. */
+  restart(): void {
+    this.#abortController.abort(new SkeinError('ERR_SKEIN_ABORTED', `${this.name} restarts for an import`))
+    this.#endBackoff?.()
+  }
+
   /** Checks whether a new member has a snapshot that the claim has missed. */
   meet(member: Member): void {
     this.#lateSnapshots?.came(member)
@@ -330,6 +336,7 @@ export class UnitSupervisor {
 
   async #supervise(): Promise<void> {
     while (this.#stopReason === undefined) {
+      if (this.#abortController.signal.aborted) this.#abortController = sharedController()
       try {
         await this.#start()
         await this.#runUntilStopped()
@@ -337,7 +344,7 @@ export class UnitSupervisor {
         this.#failed(error)
       }
       await this.#endIncarnation()
-      if (this.#stopReason === undefined) await this.#backOff()
+      if (this.#stopReason === undefined && !this.#abortController.signal.aborted) await this.#backOff()
     }
     if (!this.#hasEnded) this.#finish(this.#stopReason)
   }
@@ -577,13 +584,7 @@ export class UnitSupervisor {
 
   #withTurnTimeout<T>(turn: Promise<T>): Promise<T> {
     const { turnMs } = UNIT_LIMITS
-    const why = `${this.name} has handled one message for ${turnMs} ms, and its state is not saved; within handle and run use context.save()`
-    return withTimeout(
-      turn,
-      this.#ports.runtime.clock,
-      turnMs,
-      () => new SkeinError('ERR_SKEIN_TIMEOUT', why),
-    )
+    return withTimeout(turn, this.#ports.runtime.clock, turnMs, () => turnTimedOut(this.name, turnMs))
   }
 
   #stopFailed(error: unknown): void {

@@ -17,6 +17,10 @@ export const OPERATOR_LIMITS = {
   writesMax: 32,
   /** An imported state. In Base64 and with the rest of its batch, it fits the sender's buffer for one unit. */
   stateBytesMax: 10 * 1024 * 1024,
+  /** The pause between two attempts to reach the owner of a singleton or job. */
+  askAgainMs: 200,
+  /** How long a member may take to list the names that it declares. */
+  namesTimeoutMs: 30_000,
   /** How long a shard reuses its sorted ids for a scan. */
   indexMs: 10_000,
 } as const

@@ -15,8 +15,8 @@ import { needsAction } from '../../../options/default-logger.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { Reader } from '../../../options/reader.js'
 import * as json from '../../../wire/json.js'
-import type { Directory } from '../../directory/directory.js'
-import { shardOf } from '../allocation/offer.js'
+import { SHARD_SIGN, shardOf } from '../allocation/offer.js'
+import { UNIT_PREFIX } from '../delivery/locate.js'
 import { shardQuery } from '../delivery/protocol.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { shardNumberOf, type UnitSender } from '../sharding/proxy.js'
@@ -32,7 +32,9 @@ import {
   type ShardReply,
 } from './commands.js'
 import { OPERATOR_LIMITS as LIMITS } from './limits.js'
+import { askSingleUnit, type OperatorPorts, storedRowsOf } from './single-units.js'
 import { entityOf, recordOf } from './stored-entity.js'
+import { storedRowsOfShard } from './stored-names.js'
 
 export class LiveEntityOperator implements CheckingEntityOperator {
   onStale = (id: string) =>
@@ -41,26 +43,31 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   readonly #name: string
   readonly #sender: Pick<UnitSender, 'unit'>
   readonly #shards: number
+  /** True for a singleton or job. */
+  readonly #isSingle: boolean
+  readonly #ports: OperatorPorts
 
   /** Throws `ERR_SKEIN_INVALID_OPTION`. */
-  constructor(
-    name: string,
-    sender: Pick<UnitSender, 'unit'>,
-    directory: Directory,
-    units: Pick<UnitService, 'declared' | 'runtime'>,
-  ) {
+  constructor(name: string, sender: Pick<UnitSender, 'unit'>, ports: OperatorPorts) {
+    const { directory, units } = ports
+    this.#ports = ports
     this.#name = text(UNIT_LIMITS.nameBytesMax)(name, 'name')
     this.#sender = sender
     this.#logger = units.runtime.logger
-    const own = [...units.declared].find(({ offer }) => offer.group === name && offer.placement === 'spread')
-    const shards = recordedShardCount(directory, name) ?? own?.offer.shards
+    const own = [...units.declared].find(({ offer }) => offer.group === name)
+    const hasRun = !name.includes(SHARD_SIGN) && directory.get(UNIT_PREFIX + name) !== undefined
+    const shards =
+      own?.offer.shards === 0
+        ? 0
+        : (recordedShardCount(directory, name) ?? own?.offer.shards ?? (hasRun ? 0 : undefined))
     if (shards === undefined)
       throw new InvalidOptionError(
         'name',
         name,
-        'a sharded type that a member has started; `skein units` lists them',
+        'a sharded type, singleton or job that a member has started; `skein units` lists them',
       )
-    this.#shards = shards
+    this.#isSingle = shards === 0
+    this.#shards = Math.max(1, shards)
   }
 
   async *list(options?: EntityScanOptions) {
@@ -70,6 +77,23 @@ export class LiveEntityOperator implements CheckingEntityOperator {
 
   async *export(options?: EntityScanOptions) {
     for await (const rows of this.#scan(true, options)) yield* this.#entitiesIn(rows)
+  }
+
+  async *exportStored({ after }: EntityScanOptions) {
+    const { snapshots } = this.#ports
+    if (snapshots === undefined)
+      throw new InvalidOptionError(
+        'name',
+        this.#name,
+        'a name that a member declares, because this node has no storage to read it from. Export through a node that has',
+      )
+    if (this.#isSingle)
+      return yield* this.#entitiesIn(after === undefined ? await storedRowsOf(snapshots, this.#name) : [])
+    const first = after === undefined ? 0 : this.#shardOf(after)
+    for (let shard = first; shard < this.#shards; shard += 1) {
+      const rows = await storedRowsOfShard(snapshots, shardOf(this.#name, shard), this.#ports)
+      yield* this.#entitiesIn(rows.filter(({ id }) => shard > first || id > (after ?? '')))
+    }
   }
 
   async show(id: string): Promise<StoredEntity | undefined> {
@@ -181,6 +205,7 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   }
 
   async #ask(shard: number, command: ShardCommand): Promise<ShardReply> {
+    if (this.#isSingle) return askSingleUnit(this.#ports, this.#name, command)
     const unit = this.#sender.unit(shardOf(this.#name, shard))
     const query = shardQuery(JSON.stringify(COMMAND.write(command)))
     const reply = json.decode(REPLY, await unit.request(query, { idempotent: true }))

@@ -15,11 +15,16 @@ const ATTEMPTS_MAX = 64
 
 /** False for a subclass, and for a date with fields of its own. */
 export function isPlainDate(value: unknown): value is Date {
-  return types.isDate(value) && value.constructor.name === 'Date' && Object.keys(value).length === 0
+  return (
+    isObject(value) &&
+    value.constructor?.name === 'Date' &&
+    types.isDate(value) &&
+    Object.keys(value).length === 0
+  )
 }
 
 export function isInvalidDate(value: unknown): boolean {
-  return types.isDate(value) && Number.isNaN(value.getTime())
+  return isObject(value) && 'getTime' in value && types.isDate(value) && Number.isNaN(value.getTime())
 }
 
 /** The marks depend on this test, so it must never change. A year beyond 9999 takes three more characters. */
@@ -38,11 +43,12 @@ export function dateFrom(value: unknown): Date | undefined {
 export function dateMarksOf(state: unknown): string {
   let marks = START
   const visit = (given: unknown, key: string): void => {
-    if (isPlainDate(given)) {
-      if (!isInvalidDate(given)) marks += DATE
+    const isConverted = isObject(given) && typeof given['toJSON'] === 'function'
+    if (isConverted && isPlainDate(given)) {
+      if (!Number.isNaN(given.getTime())) marks += DATE
       return
     }
-    const value = isObject(given) && typeof given['toJSON'] === 'function' ? given['toJSON'](key) : given
+    const value = isConverted ? (given['toJSON'] as (key: string) => unknown)(key) : given
     if (looksLikeDate(value)) marks += STRING
     else if (Array.isArray(value)) for (let i = 0; i < value.length; i += 1) visit(value[i], `${i}`)
     else if (isObject(value)) for (const name of Object.keys(value)) visit(value[name], name)

@@ -27,7 +27,8 @@ export function isOwnJson(value: unknown): boolean {
   if (Object.getPrototypeOf(value) !== Object.prototype) return false
   for (const key in value) {
     const child = value[key]
-    if (child !== undefined && !isOwnJson(child)) return false
+    if (typeof child === 'string' || Number.isFinite(child) || child === undefined) continue
+    if (!isOwnJson(child)) return false
   }
   return true
 }
@@ -35,7 +36,8 @@ export function isOwnJson(value: unknown): boolean {
 /** The first value that JSON with date marks changes. An undefined property counts as absent. */
 export function lostInJson(value: unknown): Loss | undefined {
   if (!isObject(value)) return isJsonPrimitive(value) ? undefined : { path: [], value: describe(value) }
-  if (isPlainDate(value)) return isInvalidDate(value) ? { path: [], value: INVALID_DATE } : undefined
+  if ('getTime' in value && isPlainDate(value))
+    return Number.isNaN(value.getTime()) ? { path: [], value: INVALID_DATE } : undefined
   const isArray = Array.isArray(value)
   // Only `toJSON` can hide a cycle from the encoder, which has run before.
   if (typeof value['toJSON'] === 'function' || !(isArray || isPlainObject(value)))

@@ -84,7 +84,7 @@ export function unitWithState(
     options,
     start,
     options.autoSave !== false,
-    type.version,
+    type,
   )
 }
 
