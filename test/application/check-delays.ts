@@ -20,7 +20,8 @@ export function checkDelays(world: World): void {
 
 /** An export calls one shard after another. */
 function scanMs({ plan }: World, { kind }: Call): number {
-  return kind === 'export' ? plan.shards * (2 * plan.latencyMs + plan.diskMs) : 0
+  // The owner of the singleton also asks the holders of its snapshots, and reads them.
+  return kind === 'export' ? (plan.shards + 4) * (2 * plan.latencyMs + plan.diskMs) : 0
 }
 
 /** A session keeps its messages while their receiver restarts. */
