@@ -187,7 +187,7 @@ test('an import names the lines that will be migrated', async () => {
 
 test('an export warns of an entity whose current state it lacks', async () => {
   const factory = () => ({ handle() {}, snapshot: () => Promise.reject(new Error('broken')) })
-  await node.sharded('rooms', { shards: 1, remember: true, factory }).entity('a').request('')
+  await node.sharded('rooms', { shards: 1, remember: true, autoSave: false, factory }).entity('a').request('')
   expect((await skein(['export', 'rooms', ...byUrl])).error).toMatch(/"a" is busy or cannot be serialized/)
 })
 

@@ -23,6 +23,7 @@ async function start(acceptOlderSnapshots = false) {
       restore: (kept) => ({ count: Number(Buffer.from(kept)) }),
       snapshot: ({ count }) => bytes(`${count}`),
       handle: (state) => Uint8Array.of(++state.count),
+      autoSave: false,
       intervalMs: 600_000,
     })
   const count = async (name = 'job') => (await node.unit(name).request(Uint8Array.of()))[0]

@@ -52,7 +52,7 @@ describe('a hosted unit', () => {
 
 test('the save receipt of a unit or entity lists its copies', async () => {
   const a = await start('a')
-  const unit = a.host('counter', { ...counter, intervalMs: 86_400_000 })
+  const unit = a.host('counter', { ...counter, autoSave: false, intervalMs: 86_400_000 })
   const carts = a.sharded('carts', {
     shards: 1,
     remember: true,

@@ -47,15 +47,13 @@ describe('units', () => {
     expect(polls).toEqual(['node-0', 'node-0', 'node-0', 'node-1', 'node-1'])
   })
 
-  it('a hosted unit resumes from its last snapshot after a crash', async () => {
+  it('a hosted unit resumes from its last response after a crash', async () => {
     await using test = await testCluster(3, (index) =>
       index === 1 ? { setup: (node) => void counter(node) } : {},
     )
     const [a, b] = test.nodes
     const next = async () => (await test.advanceUntil(a.unit('counter').request(NOTHING)))[0]
     expect([await next(), await next()]).toEqual([1, 2])
-    await test.advance(10_000)
-    expect(await next()).toBe(3)
     await test.restart(b)
     expect(await next()).toBe(3)
   })
