@@ -99,7 +99,7 @@ export class UnitRun {
       if (!isUnchanging) this.step()
       all.notify((rule) => rule.acted?.(this))
       if (all.chance(FAILING_STEP_SHARE)) throw new Error('a step has failed')
-      await this.saveNow()
+      if (this.saveState !== undefined) await this.saveNow()
     }
   }
 
