@@ -292,8 +292,8 @@ export class SkeinNode extends MemberNode implements Cluster {
       () => this.#services.diskFault,
     )
     this.directory.onChange(contextNeutral(() => this.changed()))
-    const isDurable = storage !== undefined
-    this.#registry = new NodeRegistry(runtime, this.directory, { cluster, nodeSecret, isDurable })
+    const disk = { isDurable: storage !== undefined, formerNodeIds: () => this.formerNodeIds() }
+    this.#registry = new NodeRegistry(runtime, this.directory, { cluster, nodeSecret, ...disk })
     const topicOf = (name: string) => this.topics.ofMessages(name)
     this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, rejoins: options.rejoin })
     this.#lazyServices = new LazyServices(

@@ -48,6 +48,8 @@ export interface FormationFacts {
   isSeed(address: Address): boolean
   /** U1: the members of the cluster to which this incarnation's predecessor belonged. */
   rememberedMembers(): readonly LastMember[]
+  /** U1: identifies this node's cluster, also after all its members were replaced. */
+  founder(): Uid | undefined
   /** Dials these non-member addresses every second. Replaces the previous list; `[]` stops. */
   probe(addresses: readonly Address[]): void
   /** F5: the cluster search dials these voters. Pass the same array until the list changes. */
@@ -77,6 +79,7 @@ export function formationFacts(node: {
     listensForMs: () => node.tracker().wait.founderWaitMs(node.nowMs()),
     isSeed: (address) => node.tracker().isSeed(address),
     rememberedMembers: () => node.tracker().rememberedMembers(),
+    founder: () => node.tracker().founder,
     absenceOf: (address) => node.tracker().absenceOf(address, node.nowMs()),
     countsOnlyDisks: () => node.tracker().voters.counting === 'disks',
     countedAmong: (members) => node.tracker().voters.countedAmong(members),
@@ -127,6 +130,10 @@ export class FormationTracker {
 
   get voters(): Context['voters'] {
     return this.context.voters
+  }
+
+  get founder(): Uid | undefined {
+    return this.context.state.lineage?.founder
   }
 
   get hasNewSeeds(): boolean {

@@ -126,7 +126,7 @@ const message = json.either(
   }),
   openObject<Wake>({ type: oneOf('wake') }),
 )
-const formerDisks = list(openObject<FormerDisk>({ nodeId: text, address }))
+const formerDisks = list(openObject<FormerDisk>({ nodeId: text, address, founder: optional(text) }))
 const votes = { id: text, promisedTerm: count, promisedTo: text, discarded: list(text) }
 const status = openObject<Status>({
   ...votes,

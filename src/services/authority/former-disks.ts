@@ -5,20 +5,25 @@
  * The list is stored, because the remembered members change as soon as this node is in a cluster.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Member } from '../../core/model/model.js'
+import { contextNeutral } from '../../platform/async-context.js'
 import type { Directory } from '../directory/directory.js'
-import { NODE } from '../directory/known-node.js'
+import { formerNodeIdsIn, NODE } from '../directory/known-node.js'
 import type { StoragePart } from '../storage/storage.js'
 import { decodeFormerDisks, encode } from './codec.js'
 import type { FormerDisk } from './protocol/messages.js'
 import { HOLDERS_PREFIX } from './quorum-index.js'
 
 const STORAGE_KEY = 'successors'
+const FOUNDER_KEY = 'founder'
 
 export class FormerDisks {
   awaited: readonly FormerDisk[] = []
   #writing: Promise<void> | undefined
   /** The last incarnation that has entered a cluster. */
   #notedFor: string | undefined
+  /** The founder of the last cluster that this folder has entered. */
+  #founder: string | undefined
 
   /** `ownNames`: the nodeIds of this folder's earlier processes, or undefined if it has not recorded them. */
   constructor(
@@ -34,15 +39,22 @@ export class FormerDisks {
     })
     for (const type of ['clusterFounded', 'memberJoined', 'memberWeaklyUp', 'memberUp'] as const)
       cluster.on(type, () => this.#noteCluster())
-    cluster.on('memberUp', ({ member }) => {
-      const arrived = member.uid === cluster.self.uid ? cluster.state.members : [member]
-      this.#set(this.awaited.filter(({ nodeId }) => !arrived.some((one) => one.nodeId === nodeId)))
-    })
+    cluster.on('memberUp', ({ member }) =>
+      this.#noteArrived(member.uid === cluster.self.uid ? cluster.state.members : [member]),
+    )
+    directory.onChange(
+      contextNeutral(({ key }) => {
+        if (this.awaited.length === 0 || !key.startsWith(NODE)) return
+        this.#noteArrived(cluster.state.members.filter((m) => m.status === 'up' && NODE + m.nodeId === key))
+      }),
+    )
   }
 
   async load(): Promise<void> {
     const bytes = await this.disk.get(STORAGE_KEY)
     this.awaited = (bytes && decodeFormerDisks(bytes)) ?? []
+    const founder = await this.disk.get(FOUNDER_KEY)
+    this.#founder = founder && Buffer.from(founder).toString()
   }
 
   /** From now on, the record says which disks count. */
@@ -58,10 +70,29 @@ export class FormerDisks {
   #noteCluster(): void {
     const { formation, cluster } = this.runtime
     if (this.#notedFor === cluster.self.uid) return
+    // Without stored names, a folder cannot tell its own earlier process from the other members.
+    const knowsOwnNames = this.#notedFor !== undefined || this.ownNames() !== undefined
     this.#notedFor = cluster.self.uid
     const remembered = new Set(formation.rememberedMembers().map(({ uid }) => uid))
     const isNew = !cluster.state.members.some(({ uid }) => remembered.has(uid))
-    if (isNew && this.ownNames() !== undefined) this.#awaitRemembered()
+    if (isNew && knowsOwnNames) this.#awaitRemembered()
+    const founder = formation.founder()
+    if (founder === undefined || this.hasRecord()) return
+    // This cluster knows what became of the disks that the folder last saw in it.
+    this.#set(this.awaited.filter((disk) => disk.founder !== founder))
+    if (founder === this.#founder) return
+    this.#founder = founder
+    this.#write(FOUNDER_KEY, Buffer.from(founder))
+  }
+
+  #noteArrived(members: readonly Member[]): void {
+    if (this.awaited.length === 0) return
+    const namesOf = ({ nodeId, uid }: Member) => [
+      nodeId,
+      ...formerNodeIdsIn(this.directory.get(NODE + nodeId)?.value, uid),
+    ]
+    const arrived = new Set(members.flatMap(namesOf))
+    this.#set(this.awaited.filter(({ nodeId }) => !arrived.has(nodeId)))
   }
 
   #awaitRemembered(): void {
@@ -72,13 +103,18 @@ export class FormerDisks {
     const added = formation
       .rememberedMembers()
       .filter(({ nodeId }) => !known.has(nodeId) && this.directory.get(NODE + nodeId) !== undefined)
-    this.#set([...this.awaited, ...added.map(({ nodeId, address }) => ({ nodeId, address }))])
+    const founder = this.#founder
+    this.#set([...this.awaited, ...added.map(({ nodeId, address }) => ({ nodeId, address, founder }))])
   }
 
   #set(awaited: readonly FormerDisk[]): void {
     if (awaited.length === this.awaited.length) return
     this.awaited = awaited
+    this.#write(STORAGE_KEY, encode(awaited))
+  }
+
+  #write(key: string, value: Uint8Array): void {
     // The storage reports its own faults.
-    this.#writing = this.disk.write([{ key: STORAGE_KEY, value: encode(awaited) }]).catch(() => {})
+    this.#writing = this.disk.write([{ key, value }]).catch(() => {})
   }
 }

@@ -4,6 +4,7 @@
  */
 import { parseAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
 import type { MemberStatus } from '../../core/model/model.js'
+import { readNames } from '../storage/former-node-ids.js'
 import type { JsonValue } from './directory.js'
 
 export const NODE = 'node/'
@@ -47,6 +48,12 @@ export function readNodeRecord(value: JsonValue | undefined): NodeRecord | undef
     roles.every((role) => typeof role === 'string') &&
     typeof seenAtMs === 'number'
   return isValid ? { uid, address, roles, seenAtMs } : undefined
+}
+
+/** The nodeIds under which the `dataDir` of that incarnation was used before. */
+export function formerNodeIdsIn(value: JsonValue | undefined, uid: Uid): readonly string[] {
+  const fields = fieldsOf(value)
+  return fields['uid'] === uid ? readNames(fields['formerly']) : []
 }
 
 export interface RefusedImpostor {

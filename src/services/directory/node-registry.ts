@@ -9,6 +9,7 @@ import { formatAddress, type Uid, type UniqueAddress } from '../../core/model/ad
 import type { IdentityProof, Member } from '../../core/model/model.js'
 import type { IdentityRules, IdentityVerdict } from '../../core/model/settings.js'
 import { contextNeutral } from '../../platform/async-context.js'
+import { STORAGE_LIMITS } from '../storage/limits.js'
 import { DepartedMembers } from './departed-members.js'
 import type { JsonValue } from './directory.js'
 import {
@@ -31,6 +32,8 @@ export interface RegistrySettings {
   readonly nodeSecret: Uint8Array | undefined
   /** The node is to be recorded even without a `nodeSecret`, for example because it has a `dataDir`. */
   readonly isDurable: boolean
+  /** The nodeIds under which its `dataDir` was used before, the latest first. */
+  formerNodeIds?(): readonly string[]
 }
 
 const { claimsMax, impostorsMax, impostorsWithinMs } = DIRECTORY_LIMITS
@@ -145,7 +148,9 @@ export class NodeRegistry {
   #recordSelf({ nodeId, uid, address, roles }: Member): void {
     if (this.#proof !== undefined) this.#put(KEY + nodeId, publicKeyText(this.#proof))
     if (this.#proof === undefined && !this.#settings.isDurable) return
-    const record = { uid, address: formatAddress(address), roles, seenAtMs: Date.now() }
+    const formerly = this.#settings.formerNodeIds?.().slice(0, STORAGE_LIMITS.formerNames) ?? []
+    const fields = { uid, address: formatAddress(address), roles, seenAtMs: Date.now() }
+    const record = formerly.length === 0 ? fields : { ...fields, formerly }
     this.#ownRecord = { key: NODE + nodeId, record }
     this.#put(NODE + nodeId, record)
   }

@@ -83,6 +83,42 @@ describe('a folder with state but no record', () => {
   })
 })
 
+describe('a cluster that has not used a lock yet', () => {
+  test('grants none on a seed that was cut off in its first process', async () => {
+    await using run = await testCluster(3, { seeds: SEEDS, logger })
+    const [seed, b] = run.nodes
+    run.cut(seed)
+    await run.advance(40_000)
+    const held = await run.advanceUntil(b.lock('stock'))
+    await expect(run.advanceUntil(seed.lock('stock', { timeoutMs: 10_000 }))).rejects.toThrow(
+      'former members',
+    )
+    await run.advanceUntil(held.release())
+    run.heal()
+    await run.advanceUntil(seed.lock('stock', { timeoutMs: 30_000 }))
+  })
+
+  test('does not wait for a disk that left while another was away', async () => {
+    await using run = await testCluster(3, { seeds: SEEDS, logger })
+    const [seed, away, retired] = run.nodes
+    for (const node of [away, retired]) await run.advanceUntil(node.shutdown())
+    await run.add({ dataDir: false })
+    await run.advanceUntil(seed.shutdown())
+    await run.restart(seed)
+    const node = await run.restart(away)
+    expect(await run.advanceUntil(node.withLock('stock', () => 'held', { timeoutMs: 5000 }))).toBe('held')
+  })
+
+  test('does not wait for a disk that has returned under another nodeId, and left', async () => {
+    await using run = await testCluster(2, { seeds: SEEDS, logger })
+    const before = run.nodes
+    await run.advanceUntil(Promise.all(before.map((node) => node.shutdown())))
+    const seed = await run.restart(before[0])
+    await run.advanceUntil((await run.restart(before[1], { nodeId: 'renamed' })).shutdown())
+    expect(await run.advanceUntil(seed.withLock('stock', () => 'held', { timeoutMs: 5000 }))).toBe('held')
+  })
+})
+
 test('a lone node does not wait for its former nodeId', async () => {
   await using run = await testCluster(1, { setup })
   await run.advanceUntil(count(run.nodes[0]))

@@ -149,6 +149,7 @@ const FORMATION: FormationFacts = {
   listensForMs: () => 0,
   isSeed: () => false,
   rememberedMembers: () => [],
+  founder: () => undefined,
   absenceOf: () => ({ refusedForMs: undefined, isUndiscovered: false }),
   probe: () => {},
   countsOnlyDisks: () => true,

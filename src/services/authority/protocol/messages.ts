@@ -28,6 +28,8 @@ export interface Wait {
 export interface FormerDisk {
   readonly nodeId: string
   readonly address: Address
+  /** Identifies the cluster in which it was last seen. */
+  readonly founder?: Uid | undefined
 }
 
 export const MISSING_LISTED_MAX = 16
