@@ -23,7 +23,7 @@ export function checkReceipt(world: World, owner: Process, { copies }: SaveRecei
   const hasSecondCopy = copies.length > (owner.disk!.isBrokenSince(startMs) ? 1 : 0)
   for (const { uid, nodeId, status, reachability } of owner.node!.members) {
     const other = processes.find(({ node }) => node?.self.uid === uid)
-    if (other === undefined || other === owner) continue
+    if (other?.disk === undefined || other === owner) continue
     if (copies.includes(nodeId)) {
       if (other.disk!.isBrokenSince(startMs)) violate('a receipt names only disks that have the save', nodeId)
     } else if (!hasSecondCopy && status === 'up' && reachability === 'reachable' && isWorking(other, startMs))

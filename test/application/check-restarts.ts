@@ -33,7 +33,7 @@ export async function checkRestarts(world: World, fleet: Fleet): Promise<void> {
     )
   }
   await test.advance(2 * SNAPSHOT_MS)
-  await restart(world, fleet, fleet.machines, (machine) => {
+  await restart(world, fleet, fleet.all, (machine) => {
     fleet.crash(machine)
     return test.sleep(1000)
   })

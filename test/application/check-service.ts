@@ -8,10 +8,10 @@ const CALLS_PER_MEMBER = 16
 /** If the neighbours that forward a record leave, digests repair it after up to this time. */
 const REPAIR_MS = 5000
 
-export async function checkEveryMemberServes(world: World, { machines }: Fleet): Promise<void> {
+export async function checkEveryMemberServes(world: World, { all }: Fleet): Promise<void> {
   const { history, test } = world
   await test.sleep(PROMPT_MS + (world.has('largeCluster') ? REPAIR_MS : 0))
-  const members = machines.map(({ process }) => process)
+  const members = all.map(({ process }) => process)
   for (const from of world.processes.filter(({ isServing }) => isServing)) {
     const { node, router } = from
     if (node && world.has('topics'))

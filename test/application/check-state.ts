@@ -19,12 +19,9 @@ export async function checkFinalState(world: World, fleet: Fleet): Promise<void>
   const serving = world.processes.filter(({ isServing }) => isServing)
   const members = serving.filter(({ node }) => node !== undefined)
   const sizes = members.map(({ node }) => node!.members.length)
-  if (members.length !== fleet.machines.length || sizes.some((size) => size !== members.length))
-    return history.violate(
-      'all nodes form one cluster',
-      `${fleet.machines.length} nodes see ${sizes} members`,
-    )
-  const shards = members.map(({ ledgers }) => ledgers!.shardsHere!)
+  if (members.length !== fleet.all.length || sizes.some((size) => size !== members.length))
+    return history.violate('all nodes form one cluster', `${fleet.all.length} nodes see ${sizes} members`)
+  const shards = fleet.machines.map(({ process }) => process.ledgers!.shardsHere!)
   if (shards.reduce((sum, count) => sum + count) !== plan.shards)
     history.violate('every shard runs', `${shards.join(' + ')} of ${plan.shards}`)
   if (!world.has('versions') && Math.max(...shards) - Math.min(...shards) > 1)

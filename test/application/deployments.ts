@@ -66,11 +66,11 @@ export class Deployer {
       case 'joins':
         return this.#add(Math.min(some.length, MACHINES_MAX - machines.length), one.release)
       case 'leaves':
-        return this.#retire(some.slice(0, machines.length - MACHINES_MIN))
+        return this.#retire(some.slice(0, machines.length - Math.min(MACHINES_MIN, world.plan.nodes)))
       case 'replacements':
         return this.#replace(choices.chance(0.7) ? inAnyOrder : some, choices.chance(0.5))
       case 'restarts':
-        return this.#restart(choices.chance(0.5) ? inAnyOrder : [one])
+        return this.#restart(choices.chance(0.5) ? [...inAnyOrder, ...this.fleet.gateways] : [one])
       case 'canaries':
         if (world.plan.isGraceful && choices.chance(0.6)) return this.#tryCanary()
         if (machines.length > world.plan.nodes) return this.#restart(machines.slice(-1), this.#nextRelease())
@@ -151,7 +151,9 @@ export class Deployer {
     const { world, fleet, choices } = this
     for (const machine of machines) {
       if (world.plan.isGraceful) await this.#keepVersion([machine])
-      const endOutage = this.#takesVersion([machine]) ? world.history.begin('missingVersion') : undefined
+      // Without its only machine, the service is down.
+      const outage = fleet.machines.length === 1 ? 'fault' : 'missingVersion'
+      const endOutage = this.#takesVersion([machine]) ? world.history.begin(outage) : undefined
       let started: Promise<void> | undefined
       await new Promise<void>((onStopped, onFailed) => {
         started = fleet.control(machine, async () => {
@@ -169,7 +171,7 @@ export class Deployer {
         started.catch(onFailed)
       })
       await this.#step('a join', () => started!)
-      endOutage?.(PROMPT_MS)
+      endOutage?.(outage === 'fault' ? RECOVERY_MS : PROMPT_MS)
       await this.#gap()
     }
   }
@@ -177,7 +179,7 @@ export class Deployer {
   /** True if no other machine can load the states that these may have written. */
   #takesVersion(machines: readonly Machine[]): boolean {
     const others = this.fleet.machines.filter((machine) => !machines.includes(machine))
-    return newestRelease(machines).stateVersion > newestRelease(others).stateVersion
+    return others.length === 0 || newestRelease(machines).stateVersion > newestRelease(others).stateVersion
   }
 
   async #keepVersion(leavers: readonly Machine[]): Promise<void> {

@@ -28,7 +28,7 @@ export async function injectFaults(
   const faults: Promise<void>[] = []
   for (let left = kinds.length === 0 ? 0 : choices.between(2, 8); left > 0; left--) {
     await world.test.sleep(choices.between(1, choices.oneOf([3000, 40_000])))
-    const machines = fleet.machines.filter(({ node }) => node !== undefined)
+    const machines = fleet.all.filter(({ node }) => node !== undefined)
     const [first, share] = [choices.oneOf(machines), choices.oneOf([0, 0, 0, 0.4, 1])]
     const victims = machines.filter((machine) => machine === first || choices.chance(share))
     const end = world.history.begin('fault')
@@ -122,7 +122,9 @@ function pause(machine: Machine, { world: { test, history }, fleet, forMs }: Fau
 }
 
 /** Cuts the victims off from all other processes, or from one. */
-async function partition({ world: { test, history, cutsMs }, choices, victims, forMs }: Fault) {
+async function partition(fault: Fault) {
+  const { world, choices, victims, forMs } = fault
+  const { test, history, cutsMs } = world
   const here = victims.map(({ node }) => node.self.address)
   const all = [...test.nodes.map(({ self }) => self.address), CLIENT_ADDRESS]
   const others = all.filter(({ host }) => !here.some((address) => address.host === host))
@@ -135,9 +137,21 @@ async function partition({ world: { test, history, cutsMs }, choices, victims, f
     test.network.cut(a, b, { oneWay })
     if (!cutsMs.has(linkKey(a, b))) cutsMs.set(linkKey(a, b), test.nowMs)
   }
+  if (world.plan.config === 'manual' && choices.chance(0.5)) void downVictims(fault)
   await test.sleep(forMs)
   for (const [a, b] of links) {
     test.network.heal(a, b)
     cutsMs.delete(linkKey(a, b))
+  }
+}
+
+/** An operator downs members that are only cut off, and that may still hold their units and locks. */
+async function downVictims({ world: { test, history }, fleet, choices, victims, forMs }: Fault) {
+  await test.sleep(choices.between(1, forMs))
+  const { node } =
+    fleet.all.find((one) => !victims.includes(one) && one.process.isServing && !one.process.paused) ?? {}
+  for (const member of node?.state.unreachable ?? []) {
+    history.note(`an operator downs ${member.nodeId} on ${node!.self.nodeId}`)
+    node!.down(member)
   }
 }

@@ -1,13 +1,15 @@
 /** Starts the application's processes, and restarts those that end, as an orchestrator does. */
 import { connectWithEnvironment } from '../../src/client/connect-cluster.js'
 import { seededSources } from '../../src/cluster/lifecycle/sources.js'
-import { type Cluster, isSkeinError, keepMajority, manual } from '../../src/index.js'
+import { type Cluster, type DowningStrategy, isSkeinError, leaseMajority, manual } from '../../src/index.js'
 import type { TestNodeOptions } from '../../src/subpaths/testing.js'
 import { ProcessClock } from '../../src/test-cluster/process-clock.js'
 import { Deferred } from '../../src/time/deferred.js'
 import { START_DATE_MS, testCluster } from '../support/test-cluster.js'
+import { virtualLease } from '../support/virtual-lease.js'
 import { Disk } from './disk.js'
 import { declareLedgers, GROUP } from './ledgers.js'
+import { competeForLock } from './one-owner.js'
 import { Process, type Release } from './process.js'
 import { declareServices } from './services.js'
 import { openSession } from './sessions.js'
@@ -28,6 +30,8 @@ export class Machine {
     readonly index: number,
     public release: Release,
     readonly disk: Disk,
+    /** A gateway has no `dataDir`, so its disk stays unused. It calls the ledgers, but hosts none. */
+    readonly isGateway = false,
   ) {}
 
   get nodeId(): string {
@@ -39,13 +43,24 @@ const RESTART_DELAY_MS = 3000
 const START_ATTEMPTS_MAX = 50
 
 export class Fleet {
+  /** The machines with a `dataDir`. */
   readonly machines: Machine[] = []
+  readonly gateways: Machine[] = []
   /** These have left for good. */
   readonly retired: Machine[] = []
   readonly #store: ExternalStore
+  readonly #downing: DowningStrategy | undefined
 
   constructor(private readonly world: World) {
     this.#store = new ExternalStore(world)
+    const { config } = world.plan
+    if (config === 'manual') this.#downing = manual()
+    if (config === 'leaseMajority')
+      this.#downing = leaseMajority({ lease: virtualLease(() => world.test?.nowMs ?? 0).lease })
+  }
+
+  get all(): readonly Machine[] {
+    return [...this.machines, ...this.gateways]
   }
 
   async form(): Promise<void> {
@@ -54,14 +69,16 @@ export class Fleet {
     for (let index = 0; index < nodes; index++)
       machines.push(this.#newMachine({ appVersion: 1, stateVersion: 0 }))
     for (const machine of machines) machine.neighbour = machines[(machine.index + 1) % nodes]!
-    const options = machines.map((machine) => this.#nextProcess(machine))
+    while (this.gateways.length < world.plan.gateways)
+      this.gateways.push(this.#newMachine(machines[0]!.release, true))
+    const options = this.all.map((machine) => this.#nextProcess(machine))
     await testCluster({
-      nodes,
+      nodes: options.length,
       seed,
       latency: { minMs: latencyMs / 5, maxMs: latencyMs },
       each: (index) => options[index],
     })
-    for (const machine of machines) this.#serve(machine)
+    for (const machine of this.all) this.#serve(machine)
     if (world.has('client')) await world.test.advanceUntil(this.#connectClient())
     await world.test.advance(10_000)
   }
@@ -101,9 +118,9 @@ export class Fleet {
     for (const process of this.world.processes) process.isLost ||= process.disk === machine.disk
   }
 
-  #newMachine(release: Release): Machine {
-    const index = this.machines.length + this.retired.length
-    return new Machine(index, release, new Disk(this.world, this.world.choices.fork()))
+  #newMachine(release: Release, isGateway = false): Machine {
+    const index = this.all.length + this.retired.length
+    return new Machine(index, release, new Disk(this.world, this.world.choices.fork()), isGateway)
   }
 
   async #start(machine: Machine): Promise<void> {
@@ -129,23 +146,31 @@ export class Fleet {
   #nextProcess(machine: Machine, onUp = () => {}): TestNodeOptions {
     const { world } = this
     const { appVersion, stateVersion } = machine.release
-    const process = new Process(`node-${machine.index}.${++machine.starts}`, machine.disk)
+    const process = new Process(
+      `node-${machine.index}.${++machine.starts}`,
+      machine.isGateway ? undefined : machine.disk,
+    )
     const failoverAfterMs = world.has('fastFailover') ? 7000 : undefined
-    const freezeToleranceMs = machine.index < world.plan.freezeTolerant ? (failoverAfterMs ?? 15_000) : 0
+    const freezeToleranceMs =
+      machine.index < world.plan.freezeTolerant ? (failoverAfterMs ?? 15_000) : undefined
     machine.process = process
     world.processes.push(process)
     return {
       appVersion: world.has('appVersions') ? String(appVersion) : undefined,
-      dataDir: 'data',
+      // A test cluster would make a gateway the seed if no other node runs.
+      ...(machine.isGateway && {
+        dataDir: false,
+        seeds: this.machines.map(({ index }) => `10.0.0.${index + 1}:7355`),
+      }),
       snapshots: world.has('externalStore')
         ? this.#store.connect(process, () => machine.disk.isBroken)
-        : 'replicated',
-      downing: world.has('defaultDowning') ? manual() : keepMajority(),
+        : undefined,
+      downing: this.#downing,
       failoverAfterMs,
       heartbeat: { freezeToleranceMs },
-      rejoin: world.has('rejoin'),
+      rejoin: world.has('noRejoin') ? false : undefined,
       logger: this.#loggerOf(process),
-      setup: (node, test) => {
+      setup: async (node, test) => {
         world.test = test
         machine.node = process.node = node
         machine.disk.attach(node, process)
@@ -154,8 +179,9 @@ export class Fleet {
         const isIdle = () => ![...world.history.pending].some(({ from }) => from === process)
         process.abandonsCalls = world.has('unawaitedCalls')
         if (!process.abandonsCalls) node.beforeExit(() => world.until(isIdle, 2 * PROMPT_MS))
-        declareLedgers(world, process, stateVersion)
+        if (!machine.isGateway) declareLedgers(world, process, stateVersion)
         declareServices(world, process)
+        process.ledgers ??= await node.shardedProxy(GROUP, { shards: world.plan.shards })
       },
     }
   }
@@ -192,7 +218,9 @@ export class Fleet {
   #serve(machine: Machine): void {
     machine.process.isServing = true
     machine.process.readyMs = this.world.test.nowMs
-    if (this.world.has('sessions')) void openSession(this.world, machine)
+    if (this.world.has('sessions') && !machine.isGateway) void openSession(this.world, machine)
+    if (this.world.has('locks') && !this.world.plan.isGraceful)
+      void competeForLock(this.world, machine.process)
   }
 
   async #connectClient(): Promise<void> {

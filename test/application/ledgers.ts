@@ -12,6 +12,7 @@ import {
 import { checkFirstWrite, checkReceipt } from './check-copies.js'
 import { checkAlarmDelay } from './check-delays.js'
 import { type Call, INITIAL } from './history.js'
+import { checkOwner } from './one-owner.js'
 import type { Process } from './process.js'
 import { MONTH_MS, REJECTED, rejection, type World } from './world.js'
 
@@ -269,6 +270,7 @@ class Handlers {
   #turn<T>(ledger: Ledger, context: UnitContext, handle: () => T): T {
     const { history, test } = this.world
     this.process.requireAlive()
+    checkOwner(this.world, this.process, context)
     const { depth, mustBeDiscarded } = history.revisions[ledger.revision]!
     const violate = (rule: string) =>
       history.violate(rule, `${this.process.name} got ${JSON.stringify(ledger)} at ${test.nowMs} ms`)

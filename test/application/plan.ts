@@ -32,7 +32,7 @@ const FEATURES = [
   'client',
   'externalStore',
   'fastFailover',
-  'rejoin',
+  'noRejoin',
   'largeCluster',
   'appVersions',
   'asyncHandlers',
@@ -45,22 +45,27 @@ export const FAULTS = ['badDisks', 'slowDisks', 'crashes', 'pauses', 'partitions
 export const DEPLOYMENTS = ['restarts', 'canaries', 'rollouts', 'pausedRollouts', 'rollbacks'] as const
 /** These overlap no fault, because a machine that leaves for good takes its disk with it. */
 export const RESIZES = ['joins', 'leaves', 'replacements'] as const
+/** Under `defaults`, the nodes set no option but `dataDir`. The last two differ from `tuned` in their strategy. */
+export const CONFIGS = ['defaults', 'tuned', 'manual', 'leaseMajority'] as const
+/** The features that are options of `joinCluster`. */
+const OPTIONS = ['externalStore', 'fastFailover', 'noRejoin', 'appVersions'] as const
 const TRAFFIC = ['steady', 'none', 'bursts'] as const
 
 export type Operation = (typeof DEPLOYMENTS | typeof RESIZES)[number]
+export type Config = (typeof CONFIGS)[number]
 export type Traffic = (typeof TRAFFIC)[number]
-export type Feature =
-  | (typeof FEATURES | typeof LOADS | typeof LOSSES | typeof FAULTS)[number]
-  | Operation
-  | 'defaultDowning'
+export type Feature = (typeof FEATURES | typeof LOADS | typeof LOSSES | typeof FAULTS)[number] | Operation
 
 export interface Plan {
   readonly seed: number
   readonly isGraceful: boolean
+  readonly config: Config
   readonly features: ReadonlySet<Feature>
   /** Each operation and each fault chooses one of these for the time until the next. */
   readonly traffic: readonly Traffic[]
+  /** The members with a disk, and those without one. */
   readonly nodes: number
+  readonly gateways: number
   readonly shards: number
   readonly entities: number
   readonly latencyMs: number
@@ -70,8 +75,10 @@ export interface Plan {
   readonly freezeTolerant: number
 }
 
-export function drawPlan(seed: number): Plan {
+export function drawPlan(seed: number, given?: Config): Plan {
   const random = createRandom(seed)
+  const drawn = pick<Config>(random, ['defaults', 'defaults', 'tuned', ...CONFIGS])
+  const config = given ?? drawn
   const isGraceful = seed % 3 === 0
   const features = new Set([
     ...subset(random, FEATURES, 0.55),
@@ -82,30 +89,36 @@ export function drawPlan(seed: number): Plan {
   if (!features.has('sends')) features.add('requests')
   if (!features.has('alarms')) features.delete('alarmInStart')
   if (!features.has('sessions')) features.delete('durableSessions')
+  if (config === 'defaults') for (const option of OPTIONS) features.delete(option)
   // Short leases make the quiet period costly.
-  if (random() < 0.5 || features.has('defaultDowning') || features.has('lostHolders'))
-    features.delete('fastFailover')
+  if (random() < 0.5 || features.has('lostHolders')) features.delete('fastFailover')
   // The first two exempt a run from the checks of the members' disks, or of each response.
   for (const feature of ['externalStore', 'manualSaves', 'largeCluster'] as const)
     if (random() < 0.45 || features.has('lostHolders')) features.delete(feature)
   // A majority must outlive an owner and both of its holders.
-  const nodes = features.has('lostHolders') ? 7 : pick(random, [2, 2, 3, 3, 3, 3, 4, 4, 5])
+  const nodes = features.has('lostHolders') ? 7 : pick(random, [1, 1, 2, 2, 3, 3, 3, 4, 5])
+  // Gateways may outnumber the others.
+  const gateways = nodes > 5 ? 0 : pick(random, [0, 0, 0, 0, 1, nodes < 4 ? nodes + 1 : 1])
   // One of two nodes is no quorum.
   if (nodes < 3) features.delete('lostMachine')
+  // A session needs a neighbour.
+  if (nodes < 2) for (const feature of ['sessions', 'durableSessions'] as const) features.delete(feature)
   return {
     seed,
     isGraceful,
+    config,
     features,
     traffic:
       !isGraceful && random() < 0.5
         ? ['steady']
         : [pick(random, TRAFFIC), pick(random, TRAFFIC), 'bursts', 'bursts'],
     nodes,
+    gateways,
     shards: pick(random, isGraceful ? [2, 12, 24] : [2, 7, 12]),
     entities: pick(random, isGraceful ? [3, 20, 40] : [3, 8, 20]),
     latencyMs: pick(random, [0.5, 5, 25]),
     diskMs: pick(random, isGraceful ? [0, 0, 0, 2, 10, 30] : [0, 2, 10, 30]),
-    freezeTolerant: pick(random, [0, 0, 2, Number.POSITIVE_INFINITY]),
+    freezeTolerant: config === 'defaults' ? 0 : pick(random, [0, 0, 2, Number.POSITIVE_INFINITY]),
   }
 }
 
@@ -113,15 +126,9 @@ function subset(random: Random, all: readonly Feature[], share: number): Feature
   return all.filter(() => random() < share)
 }
 
-/** Only a run without faults can use `manual()`, because the test has no operator to down a member. */
 function drawOperations(random: Random): Feature[] {
   const all = [...DEPLOYMENTS, ...RESIZES]
-  return [
-    pick(random, DEPLOYMENTS),
-    pick(random, RESIZES),
-    ...subset(random, all, 0.5),
-    ...subset(random, ['defaultDowning'], 0.35),
-  ]
+  return [pick(random, DEPLOYMENTS), pick(random, RESIZES), ...subset(random, all, 0.5)]
 }
 
 function drawFaults(random: Random): Feature[] {
@@ -136,7 +143,7 @@ function drawFaults(random: Random): Feature[] {
 
 export function describePlan(plan: Plan): string {
   const { seed, isGraceful, features, traffic, nodes, shards, entities, latencyMs, diskMs } = plan
-  return `Seed ${seed}${isGraceful ? ' (graceful)' : ''}: ${nodes} nodes (${Math.min(nodes, plan.freezeTolerant)} tolerate freezes), ${shards} shards, ${entities} entities, latency up to ${latencyMs} ms, disks up to ${diskMs} ms
+  return `Seed ${seed}${isGraceful ? ' (graceful)' : ''}: ${plan.config}, ${nodes} nodes (${Math.min(nodes, plan.freezeTolerant)} tolerate freezes), ${plan.gateways} gateways, ${shards} shards, ${entities} entities, latency up to ${latencyMs} ms, disks up to ${diskMs} ms
 Features: ${[...features].join(', ')}
 Traffic: ${traffic.join(', ')}`
 }

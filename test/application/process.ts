@@ -30,7 +30,7 @@ export class Process {
   paused: Promise<void> | undefined
   readonly pauseEndsMs: number[] = []
 
-  /** The client has no disk. */
+  /** The client and the gateways have no disk. */
   constructor(
     readonly name: string,
     readonly disk?: Disk,

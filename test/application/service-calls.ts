@@ -44,7 +44,7 @@ function memberActions(world: World, fleet: Fleet, choices: Choices, from: Proce
   const sender = (from.node ?? from.client)!
   const isKnown = ({ isServing, isDraining, node }: Process) =>
     isServing && !isDraining && sender.members.some(({ uid }) => uid === node!.self.uid)
-  const candidates = fleet.machines.filter(
+  const candidates = fleet.all.filter(
     ({ process }) => process && (!world.plan.isGraceful || isKnown(process)),
   )
   const router = choices.chance(0.7) ? from.router : undefined

@@ -13,9 +13,7 @@ type Finish = () => Promise<void>
 
 /** Resolves once the work is idle. It uses no process that is draining. */
 export async function beginStandingWork(world: World, fleet: Fleet, choices: Choices): Promise<Finish> {
-  const staying = fleet.machines
-    .map(({ process }) => process)
-    .filter((one) => one.isServing && !one.isDraining)
+  const staying = fleet.all.map(({ process }) => process).filter((one) => one.isServing && !one.isDraining)
   if (!world.plan.isGraceful || staying.length === 0 || choices.chance(0.5)) return async () => {}
   const [one, other] = [choices.oneOf(staying), choices.oneOf(staying)]
   const finishes = await Promise.all([

@@ -7,13 +7,16 @@ import { lower } from '../services/units/scripted-node.js'
 import { useStraightPath } from '../support/paths.js'
 import { TEST_SEED } from '../support/seed.js'
 import type { History } from './history.js'
-import { describePlan, drawPlan, type Plan } from './plan.js'
+import { CONFIGS, describePlan, drawPlan, type Plan } from './plan.js'
 import { runApplication } from './run.js'
 
 const DEFAULT_COUNT = 54
 /** These seeds run a second time, on the general path. */
 const GENERAL_EVERY = 4
-const { SKEIN_APP_SEEDS, SKEIN_APP_TRACE } = process.env
+const { SKEIN_APP_CONFIG, SKEIN_APP_SEEDS, SKEIN_APP_TRACE } = process.env
+const config = CONFIGS.find((name) => name === SKEIN_APP_CONFIG)
+if (SKEIN_APP_CONFIG && !config)
+  throw new Error(`SKEIN_APP_CONFIG is "${SKEIN_APP_CONFIG}". Use one of ${CONFIGS.join(', ')}`)
 
 function seeds(range = `${(TEST_SEED - 1) * DEFAULT_COUNT + 1}-${TEST_SEED * DEFAULT_COUNT}`): number[] {
   const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? []
@@ -27,7 +30,7 @@ function report(plan: Plan, { violations, timeline }: History): string {
     const all = violations.filter((one) => one.rule === rule)
     return `Violated (${all.length}): ${rule}: ${all[0]!.detail}`
   })
-  const repeat = `Repeat: SKEIN_APP_SEEDS=${plan.seed} SKEIN_APP_TRACE=1 npx vitest run test/application`
+  const repeat = `Repeat: SKEIN_APP_SEEDS=${plan.seed} SKEIN_APP_CONFIG=${plan.config} SKEIN_APP_TRACE=1 npx vitest run test/application`
   return [describePlan(plan), ...rules, repeat, ...timeline].join('\n')
 }
 
@@ -37,7 +40,7 @@ const seedsWithStandIns = new Set<number>()
 async function check(seed: number): Promise<void> {
   // The states are small, so a disk would otherwise never compact their changes.
   lower(SNAPSHOT_LIMITS, { compactBytesMin: 600 })
-  const plan = drawPlan(seed)
+  const plan = drawPlan(seed, config)
   // From four members on, the directory forwards updates, and the index goes through the coordinator.
   if (plan.features.has('largeCluster')) lower(SIZE_THRESHOLDS, { fewPeersMax: 2 })
   const standIns = plan.features.has('lostHolders') ? vi.spyOn(StandIns.prototype, 'namesOf') : undefined

@@ -49,6 +49,10 @@ export class World {
   readonly checkedOwners = new Set<string>()
   /** The highest fencing token of each lock. */
   readonly lockFences = new Map<string, number>()
+  /** The highest fencing token under which a handler of each unit has run. */
+  readonly unitFences = new Map<string, number>()
+  /** The holders of the lock for which all members compete, and their signals. */
+  readonly lockHolders = new Map<Process, AbortSignal>()
   /** When each link that is cut at present was cut, by `linkKey`. */
   readonly cutsMs = new Map<string, number>()
   /** How long the application's database takes at present. */

@@ -1,24 +1,15 @@
 /** Under `leaseMajority`, a majority waits for a dead holder's lease, but not beyond the removal margin. */
 import { expect, it } from 'vitest'
-import { LeaseState } from '../../../src/cluster/lease/lease-state.js'
-import { type Lease, leaseMajority } from '../../../src/index.js'
+import { leaseMajority } from '../../../src/index.js'
 import { testCluster } from '../../support/test-cluster.js'
+import { virtualLease } from '../../support/virtual-lease.js'
 
 const ttlMs = 10_000
 
 async function start(count: number, { downRemovalMarginMs = 20_000, hasNote = true } = {}) {
-  const state = new LeaseState()
   let now = () => 0
-  const lease: Lease = {
-    ttlMs,
-    async acquire(holder) {
-      const grant = state.acquire(holder, now(), ttlMs)
-      return grant ? { granted: true, token: grant.token } : { granted: false, holder: state.holderAt(now()) }
-    },
-    renew: async (token) => state.renew(token, now(), ttlMs),
-    release: async (token) => state.release(token),
-    ...(hasNote && { note: async (token, removed) => state.note(token, removed, now()) }),
-  }
+  const { lease, state } = virtualLease(() => now(), ttlMs)
+  if (!hasNote) delete lease.note
   const test = await testCluster(count, { downing: leaseMajority({ lease, downRemovalMarginMs }) })
   now = () => test.nowMs
   const take = (forMs: number) => state.acquire('another', now(), forMs)

@@ -1,0 +1,36 @@
+/** Checks that no unit or lock has two owners. No fault excuses that. */
+import type { UnitContext } from '../../src/index.js'
+import type { Process } from './process.js'
+import type { World } from './world.js'
+
+const RETRY_MS = 1000
+
+/** Call it as a handler begins. */
+export function checkOwner(
+  { history, test, unitFences }: World,
+  by: Process,
+  { name, fence }: UnitContext,
+): void {
+  if (fence >= (unitFences.get(name) ?? 0)) unitFences.set(name, fence)
+  else
+    history.violate(
+      'a unit has one owner',
+      `${by.name} runs ${name} at ${test.nowMs} ms, after its successor`,
+    )
+}
+
+/** Every member wants this lock, and keeps it until it aborts. So it moves as early as skein allows. */
+export async function competeForLock({ history, test, lockHolders }: World, process: Process): Promise<void> {
+  while (process.isServing) {
+    const lock = await process.node!.lock('standing', { timeoutMs: 600_000 }).catch(() => undefined)
+    if (lock !== undefined && !lock.signal.aborted && !process.isCrashed) {
+      for (const [other, signal] of lockHolders)
+        if (!signal.aborted && !other.isCrashed && other.paused === undefined)
+          history.violate('a lock has one holder', `${other.name} and ${process.name} at ${test.nowMs} ms`)
+      lockHolders.set(process, lock.signal)
+      await new Promise((resolve) => lock.signal.addEventListener('abort', resolve))
+    }
+    void lock?.release()
+    await test.sleep(RETRY_MS)
+  }
+}
