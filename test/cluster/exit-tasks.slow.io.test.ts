@@ -58,7 +58,7 @@ describe('tasks before the exit', () => {
 
   it('do not run when a node is closed or downed', async () => {
     nodes = new Nodes('memory')
-    const [a, b, c] = (await nodes.form(3)) as [Membership, Membership, Membership]
+    const [a, b, c] = (await nodes.form(3, { rejoin: false })) as [Membership, Membership, Membership]
     let run = 0
     for (const node of [b, c]) node.beforeExit(() => void run++)
     a.down('n2')

@@ -75,7 +75,7 @@ for (const transport of TRANSPORTS) {
       for (const node of [a, b]) {
         expect(node.state.quarantined).toMatchObject([{ uid, nodeId: 'n3', reason: 'removedAfterDown' }])
       }
-      const again = await nodes.join({ nodeId: 'n3' }, [a])
+      const again = await nodes.join({ nodeId: 'n3', downing: manual() }, [a])
       expect(again.self.uid > uid).toBe(true)
       await waitFor(() => [a, b].every((node) => statuses(node.state) === 'up,up,up'))
     })
@@ -297,7 +297,6 @@ describe('node cleanup', () => {
     const removed: string[] = []
     a.on('memberRemoved', ({ member }) => removed.push(member.uid))
     a.down(at(address))
-    await b.closed
     await waitFor(() => removed.length === 1)
     expect(removed).toEqual([uid])
     expect(() => a.down({ uid })).toThrowError(/no member is called/)

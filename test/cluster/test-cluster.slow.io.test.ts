@@ -220,9 +220,10 @@ describe('faults', () => {
     test.heal()
     await test.advance(30_000)
     expect([idsOf(a), [a, b, c].map(unreachableOf)]).toEqual([ALL_UP, [0, 0, 0]])
+    const rejoining = new Promise((resolve) => c.once('rejoining', resolve))
     test.cut(c)
     await test.advance(60_000)
-    expect([test.running, (await c.closed).reason]).toEqual([[a, b], 'downed'])
+    expect(await rejoining).toMatchObject({ reason: 'downed' })
     expect(idsOf(a)).toEqual(['node-0 up', 'node-1 up'])
   })
 

@@ -52,8 +52,9 @@ describe('serveControl', () => {
     })
     await ask(path, { cmd: 'leave', node: 'n3' })
     expect(await third!.closed).toMatchObject({ reason: 'left' })
+    const rejoining = new Promise((resolve) => second!.once('rejoining', resolve))
     await ask(path, { cmd: 'down', node: 'n2' })
-    expect(await second!.closed).toMatchObject({ reason: 'downed' })
+    expect(await rejoining).toMatchObject({ reason: 'downed' })
     await expect(ask(path, { cmd: 'down', node: 'n7' })).rejects.toMatchObject({
       code: 'ERR_SKEIN_NOT_MEMBER',
     })

@@ -7,6 +7,7 @@ import { PREVIOUS_RELEASE } from './previous.js'
 export const BROKEN_SNIPPETS: readonly string[] = [
   // One entry per line.
   'ask-all.mjs',
+  'failover.ts',
 ]
 
 /** Without the broken ones. Pages are parsed one by one, because a file name is unique only within its page. */

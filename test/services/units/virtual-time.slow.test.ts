@@ -85,8 +85,9 @@ describe('units', () => {
     test.crash(a)
     await test.advance(1000)
     expect(await askAll(b)).toEqual([2])
-    test.crash(b)
-    expect(await askAll(await test.restart(c))).toEqual([3])
+    for (const node of [b, c]) test.crash(node)
+    const [again] = await Promise.all([a, b, c].map((node) => test.restart(node)))
+    expect(await askAll(again!)).toEqual([3])
   })
 })
 
