@@ -19,9 +19,7 @@ import type { TestNetwork } from './test-network.js'
 import { disposedError, type TestTime } from './test-time.js'
 
 /** The addresses through which a new process finds the running ones. */
-interface Contacts extends Pick<JoinOptions, 'seeds' | 'dataCenterContacts'> {
-  /** No other node of its data centre is running. */
-}
+type Contacts = Pick<JoinOptions, 'seeds' | 'dataCenterContacts'>
 
 export interface TestWorld {
   readonly test: TestCluster

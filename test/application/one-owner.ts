@@ -1,4 +1,5 @@
 /** Checks that no unit or lock has two owners. No fault excuses that. */
+import { once } from 'node:events'
 import type { UnitContext } from '../../src/index.js'
 import type { Process } from './process.js'
 import type { World } from './world.js'
@@ -20,15 +21,17 @@ export function checkOwner(
 }
 
 /** Every member wants this lock, and keeps it until it aborts. So it moves as early as skein allows. */
-export async function competeForLock({ history, test, lockHolders }: World, process: Process): Promise<void> {
-  while (process.isServing) {
+export async function competeForLock(world: World, process: Process): Promise<void> {
+  const { history, test, lockHolders, quietBegan } = world
+  while (process.isServing && world.isActive) {
     const lock = await process.node!.lock('standing', { timeoutMs: 600_000 }).catch(() => undefined)
     if (lock !== undefined && !lock.signal.aborted && !process.isCrashed) {
       for (const [other, signal] of lockHolders)
         if (!signal.aborted && !other.isCrashed && other.paused === undefined)
           history.violate('a lock has one holder', `${other.name} and ${process.name} at ${test.nowMs} ms`)
       lockHolders.set(process, lock.signal)
-      await new Promise((resolve) => lock.signal.addEventListener('abort', resolve))
+      await Promise.race([once(lock.signal, 'abort'), quietBegan.promise])
+      lockHolders.delete(process)
     }
     void lock?.release()
     await test.sleep(RETRY_MS)

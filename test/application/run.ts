@@ -67,6 +67,7 @@ async function exercise(world: World, fleet: Fleet): Promise<void> {
     test.sleep(ACTIVE_MIN_MS),
   ]).finally(() => {
     world.isActive = false
+    world.quietBegan.resolve()
   })
   await test.advanceUntil(Promise.all([disturbances, workload.run()]), {
     timeoutMs: ACTIVE_MAX_MS,

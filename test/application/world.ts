@@ -1,6 +1,7 @@
 /** What the parts of one run share: the plan, the cluster, the history and the random choices. */
 import type { Address } from '../../src/index.js'
 import type { TestCluster } from '../../src/subpaths/testing.js'
+import { Deferred } from '../../src/time/deferred.js'
 import { createRandom, forkRandom, type Random, randomInteger } from '../../src/time/random.js'
 import { History } from './history.js'
 import type { Feature, Plan } from './plan.js'
@@ -59,6 +60,7 @@ export class World {
   databaseMs = 0
   /** False once the quiet period has begun. */
   isActive = true
+  readonly quietBegan = new Deferred<void>()
   /** While true, every alarm throws. */
   areAlarmsBroken = false
   /** True in a graceful run, until the final checks inject their faults. */

@@ -245,7 +245,7 @@ describe('faults', () => {
     await test.advance(60_000)
     expect([idsOf(a).length, idsOf(c), test.running.length]).toEqual([2, ALL_UP, 3])
     test.resume(c)
-    await test.advanceUntil(c.closed)
+    await test.advanceUntil(new Promise((resolve) => c.once('rejoined', resolve)))
   })
 
   it('restarts the first node into the same cluster, and adds another one', async () => {
