@@ -16,7 +16,7 @@ const SEARCHES = [
   ['mixed', '3..7', 0.5],
   ['upgrades', '3..7', 0.5],
   ['margins', '3..7', 0.5],
-  ['defaults', '3..7', 0.5],
+  ['defaults', '1..5', 0.5],
   ['ambush', '3..5', 1],
   ['thresholds', '4..9', 1],
   ['units', '11..17', 0.1],

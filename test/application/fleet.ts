@@ -152,7 +152,7 @@ export class Fleet {
     )
     const failoverAfterMs = world.has('fastFailover') ? 7000 : undefined
     const freezeToleranceMs =
-      machine.index < world.plan.freezeTolerant ? (failoverAfterMs ?? 15_000) : undefined
+      machine.index < world.plan.freezeTolerant ? (failoverAfterMs ?? 15_000) : 0
     machine.process = process
     world.processes.push(process)
     return {
@@ -167,7 +167,7 @@ export class Fleet {
         : undefined,
       downing: this.#downing,
       failoverAfterMs,
-      heartbeat: { freezeToleranceMs },
+      heartbeat: freezeToleranceMs > 0 ? { freezeToleranceMs } : undefined,
       rejoin: world.has('noRejoin') ? false : undefined,
       logger: this.#loggerOf(process),
       setup: async (node, test) => {

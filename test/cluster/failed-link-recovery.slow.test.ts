@@ -121,7 +121,10 @@ it('a relay search is neither traced nor counted as a timeout', async () => {
 })
 
 it('shutdown() does not wait for a member without a route', async () => {
-  const { a, b } = await start(4, { dataDir: false, each: (index) => ({ messaging: { relay: index % 3 > 0 } }) })
+  const { a, b } = await start(4, {
+    dataDir: false,
+    each: (index) => ({ messaging: { relay: index % 3 > 0 } }),
+  })
   await outcomeOf(a.request(b.self, 'who', ''))
   await test.advance(200)
   test.cut(a, b)

@@ -10,7 +10,10 @@ async function start(count: number, { downRemovalMarginMs = 20_000, hasNote = tr
   let now = () => 0
   const { lease, state } = virtualLease(() => now(), ttlMs)
   if (!hasNote) delete lease.note
-  const test = await testCluster(count, { downing: leaseMajority({ lease, downRemovalMarginMs }), rejoin: false })
+  const test = await testCluster(count, {
+    downing: leaseMajority({ lease, downRemovalMarginMs }),
+    rejoin: false,
+  })
   now = () => test.nowMs
   const take = (forMs: number) => state.acquire('another', now(), forMs)
   return Object.assign(test, { lease, take })

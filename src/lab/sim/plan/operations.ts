@@ -3,6 +3,7 @@
  * episodes have one failing host, so that G4 (docs/guarantees.md) applies: the failure of one member delays
  * only that member's units and locks.
  */
+import { STABLE_AFTER_MS } from '../../../core/downing/timing.js'
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import type { PlanOptions } from './swarm.js'
@@ -32,12 +33,17 @@ export function drawOperations(options: PlanOptions, defaults: PlanSettings): Pl
     seed,
     nodes,
     settings,
-    faults: drawEpisodes(new Script(random, nodes, settings), faultsMs, stores !== undefined),
+    faults: drawEpisodes(new Script(random, nodes, settings), faultsMs, () =>
+      stores !== undefined && random() < 0.6 ? loseAccess : pick(random, EPISODES),
+    ),
     faultsMs,
   }
 }
 
-/** The scenario `defaults`: the same episodes for nodes that name one seed, and set no other option. */
+/**
+ * The scenario `defaults`: the same episodes and partitions, for nodes that set no option but `dataDir`. In a
+ * third of the seeds, some are gateways. No seed loses its disk, so nothing excuses a second owner.
+ */
 export function drawWithProductDefaults(options: PlanOptions, defaults: PlanSettings): Plan {
   const { seed, nodesMin, nodesMax, faultsMs } = options
   const random = createRandom(~seed ^ SALT)
@@ -45,26 +51,33 @@ export function drawWithProductDefaults(options: PlanOptions, defaults: PlanSett
   const settings: PlanSettings = {
     ...defaults,
     engine: variationsOf(seed).engine,
-    strategy: 'manual',
-    seeds: 1,
-    dataDir: 'none',
+    stableAfterMs: STABLE_AFTER_MS,
+    explicitDownAll: false,
+    rejoin: true,
+    seeds: pick(random, [1, Math.min(3, nodes)]),
+    gatewayEvery: pick(random, [0, 0, 0, 0, 1, 2]),
     loopback: random() < 0.5,
     shards: 4,
+    locks: true,
+    discards: true,
+    isolation: true,
   }
-  return {
-    seed,
-    nodes,
-    settings,
-    faults: drawEpisodes(new Script(random, nodes, settings), faultsMs, false),
-    faultsMs,
-  }
+  const script = new Script(random, nodes, settings)
+  const faults = drawEpisodes(script, faultsMs, () => (random() < 0.4 ? partition : pick(random, EPISODES)))
+  const keepSeedDisks = (fault: Fault): Fault =>
+    fault.kind === 'diskLoss' && fault.nodes.some((number) => script.isSeed(number))
+      ? { ...fault, kind: 'crash' }
+      : fault
+  return { seed, nodes, settings, faults: faults.map(keepSeedDisks), faultsMs }
 }
 
-function drawEpisodes(script: Script, faultsMs: number, hasStores: boolean): readonly Fault[] {
-  const { random } = script
+function drawEpisodes(
+  script: Script,
+  faultsMs: number,
+  next: () => (script: Script) => void,
+): readonly Fault[] {
   while (script.nowMs < faultsMs) {
-    if (hasStores && random() < 0.6) loseAccess(script)
-    else pick(random, EPISODES)(script)
+    next()(script)
     script.nowMs = script.endMs + script.between(5000, 25_000)
   }
   return script.faults.filter(({ atMs }) => atMs < faultsMs).sort((a, b) => a.atMs - b.atMs)
@@ -125,8 +138,14 @@ class Script {
     return number <= this.settings.seeds
   }
 
-  add(kind: FaultKind, afterMs: number, forMs: number, nodes: readonly number[]): void {
-    this.faults.push({ kind, atMs: this.nowMs + afterMs, forMs, nodes, others: [] })
+  add(
+    kind: FaultKind,
+    afterMs: number,
+    forMs: number,
+    nodes: readonly number[],
+    others: readonly number[] = [],
+  ): void {
+    this.faults.push({ kind, atMs: this.nowMs + afterMs, forMs, nodes, others })
     this.endMs = Math.max(this.endMs, this.nowMs + afterMs + forMs)
   }
 
@@ -222,6 +241,20 @@ function badDisk(script: Script): void {
 function loseOne(script: Script): void {
   const kind = pick(script.random, ['crash', 'pause', 'cut', 'cut'] as const)
   script.restart(kind, 0, script.between(2000, 15_000 + 2 * script.settings.stableAfterMs), [script.one()])
+}
+
+/** Any members are cut off. Behind the partition, some may restart, or an operator may down one. */
+function partition(script: Script): void {
+  const { random, members } = script
+  const first = script.one()
+  const side = members.filter((number) => number === first || random() < 0.3)
+  const others = members.filter((number) => !side.includes(number))
+  if (others.length === 0) return restartAll(script)
+  const forMs = script.between(5000, 5 * script.settings.stableAfterMs)
+  script.restart('cut', 0, forMs, side)
+  const [atMs, draw] = [script.between(0, forMs), random()]
+  if (draw < 0.5) script.add('crash', atMs, script.between(300, 5000), pick(random, [[first], side]))
+  else if (draw < 0.75) script.add('down', atMs, 0, [first], others)
 }
 
 /** One member loses its arbiter, its snapshot store or both. Meanwhile it or another one may be deployed. */

@@ -96,7 +96,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     draw: (options) => withoutQuorumRule(drawUnits(options)),
   },
   defaults: {
-    description: 'operations with the defaults of joinCluster: manual downing, one seed and no dataDir',
+    description: 'operations and partitions with no option but dataDir, sometimes beside gateways',
     draw: (options) => drawWithProductDefaults(options, PLAN_DEFAULTS),
   },
   thresholds: {

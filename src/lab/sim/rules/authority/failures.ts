@@ -5,6 +5,7 @@
  * A member with a blocked event loop counts as failing, but does not advance `lastFailureAtMs`: it is alive
  * and keeps its units, so it must not postpone the failover of another member.
  */
+import { countedOf } from '../../plan/plan.js'
 import type { SimProcesses } from '../../services/processes.js'
 import type { SimNode } from '../../sim-node.js'
 
@@ -50,13 +51,15 @@ export class MemberFailures {
 
   /** The node that has run longest speaks for the cluster, because a restarted seed may form a second one. */
   private updateMajority(notFailing: readonly SimNode[]): void {
-    const { sim, faultOf } = this.processes
+    const { sim, plan, faultOf } = this.processes
     const members = notFailing.find(({ state }) => state.self.status === 'up')?.state.members ?? []
     const counted = members.filter(({ status }) => status === 'up' || status === 'leaving')
     const present = notFailing.filter((node) => counted.some(({ uid }) => uid === node.uid))
     const areConnected = present.every((a) => present.every((b) => faultOf(a, b) === undefined))
     const staying = present.filter(({ state }) => state.self.status === 'up')
-    this.hasMajority = areConnected && 2 * present.length > counted.length
+    const voters = countedOf(plan.settings, counted)
+    const votes = voters.filter(({ uid }) => present.some((node) => node.uid === uid))
+    this.hasMajority = areConnected && 2 * votes.length > voters.length
     this.healthy = new Map(staying.map((node) => [node, this.healthy.get(node) ?? sim.nowMs]))
   }
 
