@@ -151,8 +151,7 @@ export class Fleet {
       machine.isGateway ? undefined : machine.disk,
     )
     const failoverAfterMs = world.has('fastFailover') ? 7000 : undefined
-    const freezeToleranceMs =
-      machine.index < world.plan.freezeTolerant ? (failoverAfterMs ?? 15_000) : 0
+    const freezeToleranceMs = machine.index < world.plan.freezeTolerant ? (failoverAfterMs ?? 15_000) : 0
     machine.process = process
     world.processes.push(process)
     return {

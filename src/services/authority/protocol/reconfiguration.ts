@@ -40,8 +40,12 @@ export function nextHolders(holders: readonly Voter[], facts: HolderFacts): read
   const added = followers
     .filter((peer) => mayBecomeHolder(peer) && idOf.get(peer.member.uid) !== peer.status.id)
     .map((peer) => voterOf(peer, term))
-  // Of two incarnations with one `dataDir`, only the later one can be running.
-  const outlives = (next: Voter, holder: Voter) => holder.since < term || next.upNumber >= holder.upNumber
+  // Of two incarnations with one `dataDir`, only the later one can be running. Its `upNumber` can be lower, because
+  // the numbers of removed members are given out again. Uids order only the incarnations of one nodeId.
+  const outlives = (next: Voter, holder: Voter) =>
+    holder.since < term ||
+    next.upNumber >= holder.upNumber ||
+    (next.nodeId === holder.nodeId && next.uid > holder.uid)
   const related = indexOfSuccessors(added.length === 0 ? [] : [...holders, ...added])
   const joining = added.filter((next) => related(next).every((other) => outlives(next, other)))
   const replaced = new Set(joining.flatMap(related))
