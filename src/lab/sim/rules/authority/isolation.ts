@@ -161,6 +161,8 @@ export class FaultsStayLocal implements ServiceRule {
   }
 
   private expectFailover(what: string, sinceMs: number): void {
+    // A failed member keeps its work until an operator downs it.
+    if (this.processes.plan.settings.strategy === 'manual') return
     const { nowMs } = this.processes.sim
     if (nowMs > Math.max(sinceMs, this.recoveredByMs, this.failures.lastFailureAtMs) + this.failoverMs)
       this.report('failoverIsNotPostponed', `G3: ${what} since ${Math.round(sinceMs)} ms`)
