@@ -77,9 +77,9 @@ describe('skein agent', () => {
   })
 
   it('says what is wrong with an option, and starts nothing', async () => {
-    const node = agent('--seeds', '127.0.0.1:1,127.0.0.1:2')
+    const node = agent('--seeds', '127.0.0.1:0')
     expect(await node.ended).toBe(2)
-    expect(node.lines.join()).toMatch(/ERR_SKEIN_INVALID_OPTION: option downing.*keepMajority/)
+    expect(node.lines.join()).toMatch(/ERR_SKEIN_INVALID_OPTION: option seeds\[0\]/)
     const mistyped = agent('--seed', '127.0.0.1:1')
     expect(await mistyped.ended).toBe(2)
     expect(mistyped.stderr.join()).toContain('--seeds')
