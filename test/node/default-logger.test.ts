@@ -19,17 +19,14 @@ const LOGGERS = [
   ['a silent logger', silent, 0],
 ] as const
 
-it.each(LOGGERS)('a save that stores nothing, and a stop that hangs, with %s', async (_, logger, count) => {
+it.each(LOGGERS)('a stop that hangs, with %s', async (_, logger, count) => {
   const warnings = recordWarnings()
   await using test = await testCluster(1, { logger })
-  const job = test.nodes[0].singleton('job', async (context) => {
-    await context.save()
-    await test.sleep(30_000)
-  })
+  const job = test.nodes[0].singleton('job', () => test.sleep(30_000))
   await test.advance(5000)
   await test.advanceUntil(job.close())
   const codes = warnings.map((text) => text.split(' ')[0])
-  expect(codes).toEqual(count === 0 ? [] : ['SKEIN_SAVE_IGNORED', 'SKEIN_HANDOFF_BLOCKED'])
+  expect(codes).toEqual(count === 0 ? [] : ['SKEIN_HANDOFF_BLOCKED'])
 })
 
 it.each([false, true])('a message without a handler, if a listener exists: %s', async (isHeard) => {

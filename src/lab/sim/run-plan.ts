@@ -107,34 +107,8 @@ export class Run {
   private readonly sites: Sites | undefined
 
   constructor(private readonly plan: Plan) {
-    const { settings, seed } = plan
-    this.sim = new Simulation({
-      seed,
-      engine: settings.engine,
-      latency: { minMs: settings.latencyMinMs, maxMs: settings.latencyMaxMs },
-      driftPpmMax: settings.driftPpmMax,
-      seeds: settings.seeds,
-      settingsOf: (nodeId) => ({
-        ...siteSettings(settings, 0, nodeId),
-        ...deadlineSettings(plan, nodeId),
-        hasDisk: hasDisk(settings, { nodeId }),
-      }),
-      downing: downingOf(plan),
-      settings: {
-        aggregation: settings.aggregation,
-        observersMax: settings.observersMax,
-        minMembers: settings.minMembers,
-        weaklyUpAfterMs: settings.weaklyUpAfterMs,
-        isWeaklyUpExplicit: settings.weaklyUpAfterMs !== MACHINE_DEFAULTS.weaklyUpAfterMs,
-        maxLoopStallMs: settings.maxLoopStallMs,
-        joinTimeoutMs: settings.joinTimeoutMs,
-        tombstoneKeepMs: settings.tombstoneKeepMs,
-        foundAloneAfterMs: settings.foundAloneAfterMs,
-        mayBeSought: !settings.loopback,
-        sizes: settings,
-        holdExit: settings.shards > 0,
-      },
-    })
+    const { settings } = plan
+    this.sim = simulationOf(plan)
     const { sim } = this
     this.truth = new Truth(sim, (from, to) => this.injector.faultOf(from, to))
     this.injector = new Injector(sim, plan, () => this.truthChanged())
@@ -321,4 +295,35 @@ function sameUids(members: readonly { readonly uid: Uid }[], sorted: readonly Ui
       .sort()
       .every((uid, i) => uid === sorted[i])
   )
+}
+
+function simulationOf(plan: Plan): Simulation {
+  const { settings, seed } = plan
+  return new Simulation({
+    seed,
+    engine: settings.engine,
+    latency: { minMs: settings.latencyMinMs, maxMs: settings.latencyMaxMs },
+    driftPpmMax: settings.driftPpmMax,
+    seeds: settings.seeds,
+    settingsOf: (nodeId) => ({
+      ...siteSettings(settings, 0, nodeId),
+      ...deadlineSettings(plan, nodeId),
+      hasDisk: hasDisk(settings, { nodeId }),
+    }),
+    downing: downingOf(plan),
+    settings: {
+      aggregation: settings.aggregation,
+      observersMax: settings.observersMax,
+      minMembers: settings.minMembers,
+      weaklyUpAfterMs: settings.weaklyUpAfterMs,
+      isWeaklyUpExplicit: settings.weaklyUpAfterMs !== MACHINE_DEFAULTS.weaklyUpAfterMs,
+      maxLoopStallMs: settings.maxLoopStallMs,
+      joinTimeoutMs: settings.joinTimeoutMs,
+      tombstoneKeepMs: settings.tombstoneKeepMs,
+      foundAloneAfterMs: settings.foundAloneAfterMs,
+      mayBeSought: !settings.loopback,
+      sizes: settings,
+      holdExit: settings.shards > 0,
+    },
+  })
 }

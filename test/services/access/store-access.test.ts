@@ -106,5 +106,6 @@ test('in an outage of the store all members stay ready, and keep their units', a
     await cluster.advance(1000)
     expect(ready()).toEqual([true, true])
   }
-  expect([await count(), stopped]).toEqual([['3'], []])
+  // The increments that failed were undone.
+  expect([await count(), stopped]).toEqual([['2'], []])
 })

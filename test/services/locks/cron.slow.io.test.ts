@@ -79,7 +79,7 @@ it('skips the run if the lock table cannot decide', async () => {
   await test.advance(6000)
   const failure = {
     code: 'ERR_SKEIN_TIMEOUT',
-    message: expect.stringContaining('node-0 must be reachable or down'),
+    message: expect.stringContaining('Missing voters: node-0'),
   }
   await expect(test.advanceUntil(cronCoordinator(b).shouldRun('job:1', 1000))).rejects.toMatchObject(failure)
   expect(() => cronCoordinator(undefined as never)).toThrow('joinCluster')

@@ -55,15 +55,9 @@ export interface ReplicatedOptions {
 export function replicatedSnapshots(
   runtime: ServiceRuntime,
   directory: SyncedDirectory,
-  {
-    disk,
-    formerNodeIds,
-    downing,
-    acceptOlder,
-    authority,
-    copies = SNAPSHOT_LIMITS.copies,
-  }: ReplicatedOptions,
+  options: ReplicatedOptions,
 ): ReplicatedStore {
+  const { disk, acceptOlder, authority, copies = SNAPSHOT_LIMITS.copies } = options
   const { cluster, publish } = runtime
   cluster.once('listening', () => void disk.prepare())
   const peers = new ReplicaClient(runtime)
@@ -73,15 +67,7 @@ export function replicatedSnapshots(
   const summarize = summarizerOf(disk, (unit) => witnesses.awaitedNodeIds(unit))
   const relay = new IndexRelay({ runtime, peers, holders, authority, summarize })
   const shared = { peers, holders, standIns }
-  const quorumRules = { downing, authority }
-  const witnesses: Witnesses = new Witnesses({
-    ...shared,
-    ...quorumRules,
-    runtime,
-    relay,
-    changes,
-    formerNodeIds,
-  })
+  const witnesses: Witnesses = new Witnesses({ ...shared, ...options, runtime, relay, changes })
   const affiliationOf = affiliationsIn(runtime)
   serveReplicas(cluster, {
     backend: disk,
