@@ -99,7 +99,7 @@ export function drainOnShutdown(shutdown: ShutdownHooks, ports: DrainPorts): voi
     const probedByMs = clock.nowMs() + MESSAGING_LIMITS.lastCallMs
     await until(signal, () => isProbed() || clock.nowMs() >= probedByMs)
     await until(signal, () => !endpoints.some((endpoint) => endpoint.hasUnsent(ports.isReachable)))
-    await until(signal, allOf(endpoints.map((endpoint) => endpoint.arrival())))
+    await until(signal, allOf(endpoints.map((endpoint) => endpoint.arrival(undefined, endpoint.isForfeit))))
     const owed = owedTo('all')
     if (owed.length === 0) return
     logger.warn(
