@@ -39,7 +39,8 @@ export function iteratorOf<Value>(source: AsyncIterable<Value>, isOwned: boolean
     },
     return: async () => {
       isClosed = true
-      if (mustDestroy) destroy.call(source)
+      // Before its first step, a stream has no listener for an error, such as that of a file which fails to open.
+      if (mustDestroy) (source as Readable).on('error', () => {}).destroy()
       await iterator.return?.()
       return DONE
     },

@@ -77,6 +77,18 @@ describe.each(Object.keys(TYPES) as (keyof typeof TYPES)[])('a canceled stream o
     expect(failures).toEqual([])
   })
 
+  it('ignores the error of a Readable that it closes unread', async () => {
+    const { world, handle, open } = await site()
+    const source = new PassThrough({ destroy: (_, done) => done(new Error('no such file')) })
+    handle(type, () => sleep(world.time, 200).then(() => source))
+    const stream = open(type)
+    await world.run(100)
+    stream.cancel()
+    // Without a listener, the error would end the process.
+    await world.until(() => source.closed, 1000)
+    expect(source.listenerCount('error')).toBeGreaterThan(0)
+  })
+
   it('cancels the upstream stream that its handler has returned', async () => {
     const { world, service, handle, open } = await site()
     const upstream = await world.instance('upstream')
