@@ -1,7 +1,9 @@
 /** How a failed link affects relay candidates, idle members and closing nodes. Runs in virtual time. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { Readable } from 'node:stream'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { type Cluster, text } from '../../src/index.js'
+import type { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import { testCluster } from '../support/test-cluster.js'
 
 type Test = Awaited<ReturnType<typeof testCluster>>
@@ -105,6 +107,31 @@ it('close() flushes relayed messages and accepts none from the relay', async () 
   await test.advanceUntil(closed)
   expect([got.length, got.includes(a.self.nodeId)]).toEqual([1000, false])
   expect(dead.filter((letter) => letter.endsWith(b.self.nodeId))).toEqual([])
+})
+
+it.each([true, false])('a stream outlasts refused dials only with a relay (relay: %s)', async (relay) => {
+  const { a, b } = await start(3, { messaging: { relay } })
+  b.handleStream('feed', async function* () {
+    yield 'first'
+    await test.sleep(20_000)
+    yield 'last'
+  })
+  const read = () =>
+    Readable.from(a.stream(b.self, 'feed'))
+      .map((bytes) => text(bytes))
+      .toArray()
+      .catch(({ code }) => code)
+  const open = read()
+  await test.advance(1000)
+  const network = test.network as unknown as MemoryNetwork
+  const connect = network.connect.bind(network)
+  const isBehind = ({ host }: { host: string }) => [a, b].some(({ self }) => self.address.host === host)
+  network.connect = (from, to, handler) =>
+    connect(from, isBehind(from.address) && isBehind(to) ? { ...to, port: 1 } : to, handler)
+  network.reset(a.self.address, b.self.address)
+  const outcome = relay ? ['first', 'last'] : 'ERR_SKEIN_UNREACHABLE'
+  const both = Promise.all([open, read()])
+  expect(await test.advanceUntil(both, { timeoutMs: relay ? 25_000 : 4000 })).toEqual([outcome, outcome])
 })
 
 it('a relay search is neither traced nor counted as a timeout', async () => {

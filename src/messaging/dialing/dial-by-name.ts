@@ -170,7 +170,7 @@ export class ByNameDialer extends OnDemandDialer {
     if (waiting === undefined) return
     // The calls that waited for this name join those to the other names of the process.
     this.pin(known!.client)
-    if (waiting.association.large !== undefined) known!.client.streams.takeOver(waiting.streams)
+    if (waiting.association.large !== undefined) known!.client.streams.takeOver(waiting.streams.takeUnsent())
     this.handOver(waiting, () => known!.client)
   }
 

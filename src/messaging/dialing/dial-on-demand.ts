@@ -13,6 +13,7 @@ import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { PeerLink } from '../peers/peer-link.js'
 import { isAhead, type Mark, markOf, passOn, takeUnsent, type Unsent } from '../peers/unsent.js'
+import type { OpenedStream } from '../streams/stream.js'
 import type { Sender } from '../types.js'
 import type { FailedDial } from './dial-outcomes.js'
 import type { Redials } from './redials.js'
@@ -27,12 +28,18 @@ interface Outage {
   isPinned: boolean
 }
 
+interface Handover {
+  readonly unsent: readonly Unsent[]
+  readonly streams?: readonly OpenedStream[]
+  readonly successor: () => PeerLink
+}
+
 export class OnDemandDialer {
   private readonly outages = new WeakMap<PeerLink, Outage>()
   /** Addresses that turned out to be aliases of this node. */
   private readonly ownAliases = new Set<string>()
   /** Unsent messages in transit between an ended association and its successor. */
-  private handover: { readonly unsent: readonly Unsent[]; readonly successor: () => PeerLink } | undefined
+  private handover: Handover | undefined
 
   constructor(
     protected readonly endpoint: MessagingEndpoint,
@@ -130,8 +137,9 @@ export class OnDemandDialer {
     const { address, mark, isPinned } = this.outages.get(link) ?? { ...this.outageOf(link), isPinned: true }
     const unsent = isPinned ? [] : takeUnsent(link, mark)
     const isElsewhere = !sameAddress(address, link.association.address)
-    if (unsent.length > 0)
-      this.handover = { unsent, successor: isElsewhere ? () => this.at(address) : successor }
+    const streams = isPinned || link.association.large === undefined ? [] : link.streams.takeUnsent()
+    if (unsent.length + streams.length > 0)
+      this.handover = { unsent, streams, successor: isElsewhere ? () => this.at(address) : successor }
     this.endpoint.plane.end(link.association, 'peerReset', () => this.finishHandover())
   }
 
@@ -217,5 +225,6 @@ export class OnDemandDialer {
     // Start a new outage record: the successor may also be replaced before anything is sent.
     if (!successor.association.hasSocket) this.prepareForSend(successor)
     passOn(handover.unsent, successor)
+    if (handover.streams?.length) successor.streams.takeOver(handover.streams)
   }
 }

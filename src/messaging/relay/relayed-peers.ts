@@ -114,8 +114,9 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
   }
 
   takesOver(link: PeerLink): boolean {
-    if (link.requests.size <= this.relay.probesTo(link) || !this.mayFindRelay(link)) return false
-    // Acknowledged requests still need a route for their responses, so trigger a search with a probe.
+    const hasCalls = link.requests.size > this.relay.probesTo(link) || link.hasOwnStreams
+    if (!hasCalls || !this.mayFindRelay(link)) return false
+    // Acknowledged calls still need a route for their responses, so trigger a search with a probe.
     const lane = link.lane('ordinary')
     if (!lane.isWanted) lane.probe()
     link.queued(lane)

@@ -202,6 +202,8 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
 }
 
 export class OpenedStream extends Stream implements MessageStream {
+  /** It was opened without a connection, so the dialer knows whether it is meant for one incarnation. */
+  isOfOutage = false
   readonly sent: Promise<void>
   private resolveSent!: () => void
   private rejectSent!: (error: unknown) => void

@@ -14,6 +14,7 @@ import { RELAY_TOPIC, RESERVED_TOPICS, type Topic } from '../dispatch/topics.js'
 import { about, endError, failureBody, forDialFault, peerText, readFailure } from '../failures.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
+import { unwritten } from '../peers/lane-reset.js'
 import type { Link } from '../ports.js'
 import type { MessageContext, MessageStream, Sender } from '../types.js'
 import { JOINED_BYTES } from './chunk-queue.js'
@@ -86,6 +87,11 @@ export class StreamTable implements StreamHost {
     return this.opened.size
   }
 
+  /** The streams that the application has opened here. */
+  own(): OpenedStream[] {
+    return [...this.opened.values()].filter(isOfApplication)
+  }
+
   /** Opens a stream. If it throws, nothing was queued. */
   open(
     topic: string,
@@ -102,17 +108,32 @@ export class StreamTable implements StreamHost {
     const number = this.link.numberOf(lane, topic)
     const deadlineMs = this.deadlineAfter(options?.timeoutMs)
     const stream = new OpenedStream(this, this.link.endpoint.takeStreamId(), topic, deadlineMs, headers)
+    stream.isOfOutage = !this.link.association.hasSocket
     this.add(stream, number)
     stream.start(source, options)
     return new StreamHandle(stream)
   }
 
-  /** Takes over the streams of a table whose lane has never had a socket. Those that do not fit stay there. */
-  takeOver(other: StreamTable): void {
-    for (const stream of [...other.opened.values()]) {
-      if (this.size >= this.link.endpoint.options.streamsMax) return
+  /** Removes the streams that were opened without a connection, and never sent. Pass them to `takeOver`, and end the link. */
+  takeUnsent(): OpenedStream[] {
+    const ids = unwritten(this.link.association.large, DataKind.streamOpen)
+    const unsent = [...this.opened.values()].filter(({ id, isOfOutage }) => isOfOutage && ids.has(id))
+    for (const { id } of unsent) this.opened.delete(id)
+    return unsent
+  }
+
+  /** Opens the unsent streams of another link on this one. Those that do not fit fail. */
+  takeOver(streams: readonly OpenedStream[]): void {
+    const { association, endpoint } = this.link
+    for (const stream of streams) {
+      const { ended } = association
+      if (ended !== undefined || this.size >= endpoint.options.streamsMax) {
+        const error = ended === undefined ? this.tooMany() : endError(this.peer, ended, 'stream')
+        stream.abort({ error: about(error, this.peer, stream.topic, false) })
+      }
+      if (stream.isOver) continue
       stream.moveTo(this)
-      this.link.endpoint.counters.streamsOpened -= 1
+      endpoint.counters.streamsOpened -= 1
       this.add(stream, this.lane.topicNumber(stream.topic))
       if (stream.outgoing.isEnded) this.writeEnd(stream)
     }
@@ -207,9 +228,8 @@ export class StreamTable implements StreamHost {
 
   /** Fails the streams that this node has opened, as its requests fail. Resets are queued, since the peer may return. */
   onUnreachable(error: (what: string) => SkeinError): void {
-    for (const stream of [...this.opened.values()])
-      if (isOfApplication(stream))
-        stream.abort({ error: this.explained(error(whatOf(stream))), code: FailureCode.canceled })
+    for (const stream of this.own())
+      stream.abort({ error: this.explained(error(whatOf(stream))), code: FailureCode.canceled })
   }
 
   /** Fails the streams whose opening has never left this node. It becomes a credit, which the peer ignores. */

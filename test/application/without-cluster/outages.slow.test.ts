@@ -1,10 +1,11 @@
 /** An instance ends while calls with mixed timeouts depend on it. Each call learns its outcome within its own bound. */
 import { once } from 'node:events'
+import { Readable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
 import { isSkeinError, type MessageTransport, message } from '../../../src/index.js'
 import { sleep } from '../../../src/time/delays.js'
 import { pick, randomInteger } from '../../../src/time/random.js'
-import { addressOf, World, work } from '../../messaging/instances/world.js'
+import { addressOf, pages, World, work } from '../../messaging/instances/world.js'
 import { TEST_SEED } from '../../support/seed.js'
 import { TcpProxy } from './proxy.js'
 
@@ -20,14 +21,14 @@ const SLACK_MS = 500
 
 /**
  * For each way to end: the time until a call that has reached the instance fails, and the time until a message is a
- * dead letter. A silent connection looks like a suspended receiver.
+ * dead letter. A silent connection looks like a suspended receiver, for which the manual states 25 to 40 s.
  */
 const WAYS = {
   shutdown: { callMs: 3000, messageMs: UNREACHABLE_MS + 2000 },
   close: { callMs: 2000, messageMs: UNREACHABLE_MS + 1000 },
   crash: { callMs: 2000, messageMs: UNREACHABLE_MS },
   'lost route': { callMs: UNREACHABLE_MS, messageMs: UNREACHABLE_MS },
-  'power loss': { callMs: 50_000, messageMs: 50_000 },
+  'power loss': { callMs: 40_000, messageMs: 40_000 },
 }
 type Way = keyof typeof WAYS
 
@@ -204,4 +205,25 @@ test('a router finds the process behind a proxy after the former one has lost po
   backend = 'new'
   await world.run(5000)
   expect(await world.settle(router.request(work, {}), 500)).toBe('new')
+})
+
+test.each([
+  ['its address', ['a']],
+  ['its incarnation', 'ERR_SKEIN_UNREACHABLE'],
+])('the first stream after a restart names %s, and gets %j', async (named, outcome) => {
+  const world = new World()
+  const { uid, nodeId, address } = await world.instance('a')
+  const caller = await world.start()
+  const read = (to: Parameters<typeof caller.peer>[0]) =>
+    world.settle(
+      Readable.from(caller.stream(to, pages, {}))
+        .toArray()
+        .catch(({ code }) => code),
+    )
+  await read(address)
+  world.network.crash(address)
+  await world.run(1000)
+  await world.instance('a')
+  expect(await read(named === 'its address' ? address : { uid, nodeId, address })).toEqual(outcome)
+  expect(world.handled).toHaveLength(named === 'its address' ? 2 : 1)
 })
