@@ -149,6 +149,7 @@ function makeCaller(create: TransportFactory, options: ResolvedOptions, nodeId: 
     unixSockets,
     isStandalone: true,
     dialsOnly: true,
+    owner: options.listen,
     ...admissionOf(options),
   }
   return { settings, transport: create(settings) }

@@ -18,6 +18,7 @@ import { TopicTable } from '../messaging/dispatch/topics.js'
 import { ExceptionWarnings } from '../messaging/exception-warnings.js'
 import type { RouterTarget } from '../messaging/instances/targets.js'
 import type { AnyTopic } from '../messaging/messenger.js'
+import { INSTANCES } from '../messaging/observed/observed-transport.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
 import { type Registration, registered } from '../messaging/registration.js'
 import type { Router } from '../messaging/routing/router.js'
@@ -92,6 +93,7 @@ export class MemberNode extends NodeEvents implements Membership {
       return this.#heartbeatRecorder.listen(listener)
     },
   }
+  readonly [INSTANCES] = () => this.#supervisor.services.instances()
   readonly #options: ResolvedOptions
   readonly #parts: NodeParts
   readonly #hub: EventHub

@@ -205,6 +205,8 @@ export interface TransportOptions {
    * advertises. Default false.
    */
   readonly dialsOnly?: boolean
+  /** For a member's second transport: the address of its first. A simulated network applies the same faults to both. */
+  readonly owner?: Address | undefined
   /**
    * Shared secrets for mutual authentication: 1 to 4, each of 16 to 256 bytes. Two nodes connect if they have
    * any secret in common. To rotate, add the new secret everywhere, then remove the old one. Default: none,

@@ -12,9 +12,11 @@ import { StandaloneMessaging } from '../../messaging/instances/standalone-messag
 import type { RouterTarget, TransportRouterOptions } from '../../messaging/instances/targets.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { type EndpointEnvironment, LiveEndpoint } from '../../messaging/live-endpoint.js'
+import { type InstanceReport, instanceReports } from '../../messaging/observed/observed-transport.js'
 import { TransportLog } from '../../messaging/observed/transport-log.js'
 import type { AvoidedMember } from '../../messaging/routing/pools.js'
 import type { Router } from '../../messaging/routing/router.js'
+import { releaseHeld } from '../../messaging/shutdown/own-calls.js'
 import type { TlsOptions, Transport, TransportOptions } from '../../transport/transport.js'
 import type { EventHub } from '../events/hub.js'
 import type { ResolvedOptions } from '../options/member-options.js'
@@ -64,6 +66,10 @@ export class ServiceRouters {
     return this.#started?.messaging.routers.avoided() ?? []
   }
 
+  instances(): ReadonlyMap<string, readonly InstanceReport[]> {
+    return this.#started === undefined ? new Map() : instanceReports(this.#started.messaging)
+  }
+
   setTls(tls: TlsOptions): void {
     this.#tls = tls
     this.#started?.transport.setTls?.(tls)
@@ -74,10 +80,12 @@ export class ServiceRouters {
     if (this.#started === undefined) return
     const { transport, messaging, log } = this.#started
     const { clock } = this.#parts
+    const endMs = clock.nowMs() + MESSAGING_LIMITS.closeTimeoutMs
+    await releaseHeld(messaging.endpoint, clock, endMs)
     messaging.routers.close()
     await messaging.endpoint.close(
       (delayMs, task) => clock.schedule(delayMs, task),
-      MESSAGING_LIMITS.closeTimeoutMs,
+      Math.max(0, endMs - clock.nowMs()),
     )
     await transport.close().catch((error) => this.#report(error, 'did not close cleanly'))
     log.close()

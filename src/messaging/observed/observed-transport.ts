@@ -51,6 +51,26 @@ interface Parts {
   defer(task: () => void): void
 }
 
+/** The method of a member that returns the `instanceReports` of its routers to services without a cluster. */
+export const INSTANCES: unique symbol = Symbol.for('skein.instances')
+
+/** The instances by the name of their router. Discovery sources with one name count as one router. */
+export function instanceReports({
+  routers,
+  endpoint,
+}: Pick<Parts, 'routers' | 'endpoint'>): ReadonlyMap<string, readonly InstanceReport[]> {
+  const all = new Map<string, Map<string, InstanceReport>>()
+  for (const { name: router, instances } of routers.statuses()) {
+    const reports = all.get(router) ?? new Map<string, InstanceReport>()
+    all.set(router, reports)
+    for (const { address, state, problem, incarnation } of instances) {
+      const calls = incarnation && endpoint.plane.get(incarnation.uid)?.client.requests.measured
+      reports.set(address, { router, address, state, problem, calls })
+    }
+  }
+  return new Map([...all].map(([router, reports]) => [router, [...reports.values()]]))
+}
+
 export class ObservedTransport {
   /** Called after `setTls`. */
   onTls: ((tls: TlsOptions) => void) | undefined
@@ -153,19 +173,8 @@ export class ObservedTransport {
     )
   }
 
-  /** The instances by the name of their router. Discovery sources with one name count as one router. */
   routers(): ReadonlyMap<string, readonly InstanceReport[]> {
-    const { routers, endpoint } = this.#parts
-    const all = new Map<string, Map<string, InstanceReport>>()
-    for (const { name: router, instances } of routers.statuses()) {
-      const reports = all.get(router) ?? new Map<string, InstanceReport>()
-      all.set(router, reports)
-      for (const { address, state, problem, incarnation } of instances) {
-        const calls = incarnation && endpoint.plane.get(incarnation.uid)?.client.requests.measured
-        reports.set(address, { router, address, state, problem, calls })
-      }
-    }
-    return new Map([...all].map(([router, reports]) => [router, [...reports.values()]]))
+    return instanceReports(this.#parts)
   }
 
   log(line: EventText, facts: object): void {

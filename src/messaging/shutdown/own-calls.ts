@@ -19,6 +19,15 @@ export function holdsMessages({ heldCalls }: MessagingEndpoint): boolean {
   return [...heldCalls].some(({ hasMessages }) => hasMessages)
 }
 
+/** Gives those messages until `endMs` to find an instance. */
+export async function releaseHeld(
+  endpoint: MessagingEndpoint,
+  clock: ShellClock,
+  endMs: number,
+): Promise<void> {
+  while (holdsMessages(endpoint) && clock.nowMs() < endMs) await sleep(clock, MESSAGING_LIMITS.drainPollMs)
+}
+
 /** Waits until the queued one-way messages have arrived, or have had their `unreachableTimeoutMs`. */
 export async function deliverQueued(
   endpoint: MessagingEndpoint,

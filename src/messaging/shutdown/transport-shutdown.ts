@@ -11,7 +11,7 @@ import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { DeadLetter } from '../types.js'
 import { SHUTDOWN_LIMITS } from './limits.js'
-import { deliverQueued, holdsMessages, ownRequests } from './own-calls.js'
+import { deliverQueued, holdsMessages, ownRequests, releaseHeld } from './own-calls.js'
 import { drainOnShutdown, pollUntil, unanswered } from './request-drain.js'
 import { SHUTTING_DOWN, type ShutdownNotices } from './shutdown-notices.js'
 import { ShutdownSequence } from './shutdown-sequence.js'
@@ -114,8 +114,7 @@ export class TransportShutdown {
     const own = this.#hasBegun ? this.#ownRequests().map(({ topic }) => topic) : []
     const unfinished = [...unanswered([endpoint]), ...endpoint.topics.running.topics(), ...own]
     try {
-      while (holdsMessages(endpoint) && clock.nowMs() < endMs)
-        await sleep(clock, MESSAGING_LIMITS.drainPollMs)
+      if (holdsMessages(endpoint)) await releaseHeld(endpoint, clock, endMs)
       routers.close()
       await close(Math.max(0, endMs - clock.nowMs()))
     } finally {

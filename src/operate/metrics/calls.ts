@@ -64,7 +64,7 @@ function namedInstances({ routers = new Map<string, InstanceReport[]>() }: CallR
 export const ROUTER_INSTANCES: CallMetric = {
   name: 'skein_router_instances',
   kind: 'gauge',
-  of: 'transport',
+  of: 'all',
   labels: ['router', 'state'],
   help: 'The number of instances of each router, by state',
   read: ({ routers = new Map<string, InstanceReport[]>() }) =>
@@ -81,7 +81,7 @@ const OF_INSTANCES: readonly CallMetric[] = [
   {
     name: 'skein_instance_state',
     kind: 'gauge',
-    of: 'transport',
+    of: 'all',
     labels: ['router', 'peer', 'state'],
     help: '1 for the current state of each instance of a router',
     read: (report) =>
@@ -93,7 +93,7 @@ const OF_INSTANCES: readonly CallMetric[] = [
   {
     name: 'skein_instance_call_duration_seconds',
     kind: 'summary',
-    of: 'transport',
+    of: 'all',
     labels: ['router', 'peer'],
     help: 'Requests sent to each instance of a router, with their total latency',
     read: (report) =>
@@ -105,7 +105,7 @@ const OF_INSTANCES: readonly CallMetric[] = [
   {
     name: 'skein_instance_call_errors_total',
     kind: 'counter',
-    of: 'transport',
+    of: 'all',
     labels: ['router', 'peer'],
     help: 'Requests to each instance of a router that failed',
     read: (report) =>

@@ -12,7 +12,7 @@ import { formatAddress } from '../../core/model/address.js'
 import type { ClusterState } from '../../core/model/model.js'
 import type { Troubles } from '../../core/view/troubles.js'
 import type { NodeKind } from '../../messaging/log/event-text.js'
-import type { InstanceReport } from '../../messaging/observed/observed-transport.js'
+import { INSTANCES, type InstanceReport } from '../../messaging/observed/observed-transport.js'
 import { queueMicrotask } from '../../time/unfaked.js'
 import type { PeerStatus } from '../../transport/transport.js'
 
@@ -69,7 +69,7 @@ export interface MeteredNode {
 }
 
 export interface CallReading extends Omit<CallReport, 'atMs'> {
-  /** The instances of a standalone transport, by the name of their router. */
+  /** The instances of services without a cluster, by the name of their router. */
   readonly routers?: ReadonlyMap<string, readonly InstanceReport[]>
 }
 
@@ -114,9 +114,10 @@ export class MeteredMember implements MeteredNode {
     return this.cluster.operator.measureCalls()
   }
 
-  calls(): CallReport {
+  calls(): CallReading {
     const report = this.cluster.operator.calls()
-    return this.closed ? { ...report, avoided: [] } : report
+    if (this.closed) return { ...report, avoided: [] }
+    return { ...report, routers: Reflect.get(this.cluster, INSTANCES)?.() }
   }
 
   /** A peer that has returned is reported as 0, because OpenTelemetry repeats a series' last value. */

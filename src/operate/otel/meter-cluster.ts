@@ -58,7 +58,7 @@ export function meterCluster(
     observable: instrument(meter, metric),
   }))
   const observables = instruments.map(({ observable }) => observable)
-  const routers = node.kind === 'transport' ? routerGauge(meter, node) : undefined
+  const routers = isOf(ROUTER_INSTANCES, node) ? routerGauge(meter, node) : undefined
   if (routers !== undefined) observables.push(routers.observable)
   const observe: BatchObservableCallback = (result) => {
     for (const { metric, observable } of instruments)

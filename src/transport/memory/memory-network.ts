@@ -71,30 +71,30 @@ export class MemoryNetwork extends LinkFaults {
 
   /** Simulates SIGSTOP. Timers and deliveries freeze, but the kernel still accepts and buffers. */
   pause(node: Address): void {
-    this.hosts.get(formatAddress(node))?.pause()
+    for (const host of this.hostsOf(node)) host.pause()
   }
 
   /** Simulates SIGCONT, and delivers what was buffered. */
   resume(node: Address): void {
-    this.hosts.get(formatAddress(node))?.resume()
+    for (const host of this.hostsOf(node)) host.resume()
   }
 
   /** Simulates SIGKILL. The node's sockets close, and later connects are refused. */
   crash(node: Address): void {
-    const key = formatAddress(node)
-    this.transports.get(key)?.crash()
-    this.hosts.get(key)?.crash()
-    this.hosts.delete(key)
-    this.transports.delete(key)
+    for (const host of this.hostsOf(node)) {
+      this.transportOf(host)?.crash()
+      host.crash()
+      this.removeHost(host)
+    }
   }
 
   /** Blocks the node's event loop. Heartbeats continue with a growing loop age, but events are withheld. */
   blockLoop(node: Address): void {
-    this.transports.get(formatAddress(node))?.blockLoop()
+    for (const host of this.hostsOf(node)) this.transportOf(host)?.blockLoop()
   }
 
   unblockLoop(node: Address): void {
-    this.transports.get(formatAddress(node))?.unblockLoop()
+    for (const host of this.hostsOf(node)) this.transportOf(host)?.unblockLoop()
   }
 
   isPaused(node: Address): boolean {
@@ -105,21 +105,31 @@ export class MemoryNetwork extends LinkFaults {
    * Adds a process. Port 0 picks a free port. Without `onAccept`, connects to it are refused. Throws
    * `ERR_SKEIN_BIND` if the address is in use.
    */
-  addHost(address: Address, onAccept?: (stream: MemoryStream) => void): MemoryHost {
+  addHost(address: Address, onAccept?: (stream: MemoryStream) => void, owner?: Address): MemoryHost {
     const bound = address.port === 0 ? { host: address.host, port: this.drawPort(address.host) } : address
     const key = formatAddress(bound)
     if (this.hosts.has(key)) {
       throw new SkeinError('ERR_SKEIN_BIND', `cannot listen on ${key}: the address is in use on this network`)
     }
-    const host = new MemoryHost(bound, key, this.clock, onAccept)
+    const host = new MemoryHost(bound, formatAddress(owner ?? bound), this.clock, onAccept)
     this.hosts.set(key, host)
     return host
   }
 
   removeHost(host: MemoryHost): void {
-    if (this.hosts.get(host.key) !== host) return
-    this.hosts.delete(host.key)
-    this.transports.delete(host.key)
+    const key = formatAddress(host.address)
+    if (this.hosts.get(key) !== host) return
+    this.hosts.delete(key)
+    this.transports.delete(key)
+  }
+
+  private hostsOf(node: Address): MemoryHost[] {
+    const name = formatAddress(node)
+    return [...this.hosts.values()].filter(({ key }) => key === name)
+  }
+
+  private transportOf({ address }: MemoryHost): MemoryTransport | undefined {
+    return this.transports.get(formatAddress(address))
   }
 
   /** Simulates a TCP connect. It is refused without a listener, and gets no answer across a partition. */

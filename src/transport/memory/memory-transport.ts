@@ -71,7 +71,9 @@ export class MemoryTransport extends EngineTransport {
 
   async start(sink: EventSink): Promise<Address> {
     const { listen, dialsOnly } = this.options
-    const host = this.network.addHost(listen, dialsOnly ? undefined : (stream) => this.onAccepted(stream))
+    const host = dialsOnly
+      ? this.network.addHost(listen, undefined, this.options.owner)
+      : this.network.addHost(listen, (stream) => this.onAccepted(stream))
     this.host = host
     // Rearm after the buffered deliveries, so that no deadline overtakes data that has arrived.
     host.onResumed = () => this.rearm()

@@ -1,5 +1,8 @@
 /** A member of a cluster calls a service without one. */
 import { expect, it } from 'vitest'
+import { ROUTER_INSTANCES } from '../../../src/operate/metrics/calls.js'
+import { meteredNode } from '../../../src/operate/metrics/metered-node.js'
+import { isOf } from '../../../src/operate/metrics/metric.js'
 import { errorOf } from '../../support/errors.js'
 import { addressOf, Directory, World, work } from './world.js'
 
@@ -61,5 +64,40 @@ it('delivers queued messages in a shutdown, reports the others, and then refuses
   await world.settle(member.shutdown())
   expect([world.handled.map(({ id }) => id), lost]).toEqual([[1], ['lost']])
   expect((await world.settle(errorOf(router.request(work, {})))).code).toBe('ERR_SKEIN_CLOSED')
+  await world.until(() => service.peers().every(({ linked }) => !linked), 1000)
+})
+
+it('delivers a message that waits for the first connection when the member closes', async () => {
+  const world = new World()
+  await world.instance('a')
+  const member = await world.member('gateway')
+  member.router(addressOf('a')).send(work, { id: 1 })
+  await world.settle(member.close())
+  expect(world.handled.map(({ id }) => id)).toEqual([1])
+})
+
+it('has the instances in the metrics of the member', async () => {
+  const world = new World()
+  await world.instance('a')
+  const member = await world.member('gateway')
+  await world.answers(member.router(['a', 'absent'].map(addressOf)))
+  const node = meteredNode(member, '_')
+  const counted = ROUTER_INSTANCES.read(node.calls()).filter(({ value }) => value === 1)
+  expect(isOf(ROUTER_INSTANCES, node)).toBe(true)
+  expect(counted.map(({ labels }) => labels['state']).sort()).toEqual(['available', 'unreachable'])
+})
+
+it("applies the faults of the member's address in a simulated network", async () => {
+  const world = new World()
+  const service = await world.instance('a')
+  const member = await world.member('gateway')
+  const router = member.router(addressOf('a'))
+  await world.answers(router)
+  world.network.cut(addressOf('gateway'), addressOf('a'))
+  const error = await world.settle(errorOf(router.request(work, {}, { timeoutMs: 500 })))
+  expect(error.code).toBe('ERR_SKEIN_TIMEOUT')
+  world.network.healAll()
+  await world.answers(router)
+  world.network.crash(addressOf('gateway'))
   await world.until(() => service.peers().every(({ linked }) => !linked), 1000)
 })
