@@ -31,7 +31,7 @@ import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import type { PeerHello, Transport, TransportEvent } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { PeerLink } from '../peers/peer-link.js'
-import { hasOnlyUnsentRequests } from '../peers/unsent.js'
+import { hasOnlyUnsentRequests, takeUnsentStreams } from '../peers/unsent.js'
 import type { Sender } from '../types.js'
 import { AliasHold } from './alias-hold.js'
 import { faultOf, MOVED, type Rejection, SPREAD, TOO_MANY_PEERS } from './dial-faults.js'
@@ -170,7 +170,7 @@ export class ByNameDialer extends OnDemandDialer {
     if (waiting === undefined) return
     // The calls that waited for this name join those to the other names of the process.
     this.pin(known!.client)
-    if (waiting.association.large !== undefined) known!.client.streams.takeOver(waiting.streams.takeUnsent())
+    if (waiting.association.large !== undefined) known!.client.streams.takeOver(takeUnsentStreams(waiting))
     this.handOver(waiting, () => known!.client)
   }
 

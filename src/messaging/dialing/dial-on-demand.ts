@@ -12,7 +12,15 @@ import { reportedTopic } from '../dispatch/dead-letters.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { PeerLink } from '../peers/peer-link.js'
-import { isAhead, type Mark, markOf, passOn, takeUnsent, type Unsent } from '../peers/unsent.js'
+import {
+  isAhead,
+  type Mark,
+  markOf,
+  passOn,
+  takeUnsent,
+  takeUnsentStreams,
+  type Unsent,
+} from '../peers/unsent.js'
 import type { OpenedStream } from '../streams/stream.js'
 import type { Sender } from '../types.js'
 import type { FailedDial } from './dial-outcomes.js'
@@ -137,7 +145,7 @@ export class OnDemandDialer {
     const { address, mark, isPinned } = this.outages.get(link) ?? { ...this.outageOf(link), isPinned: true }
     const unsent = isPinned ? [] : takeUnsent(link, mark)
     const isElsewhere = !sameAddress(address, link.association.address)
-    const streams = isPinned || link.association.large === undefined ? [] : link.streams.takeUnsent()
+    const streams = isPinned ? [] : takeUnsentStreams(link)
     if (unsent.length + streams.length > 0)
       this.handover = { unsent, streams, successor: isElsewhere ? () => this.at(address) : successor }
     this.endpoint.plane.end(link.association, 'peerReset', () => this.finishHandover())

@@ -7,6 +7,8 @@ import { DataKind } from '../../wire/data-frame.js'
 import { reportedTopic } from '../dispatch/dead-letters.js'
 import { decodeHeaders } from '../headers.js'
 import type { PendingRequest } from '../requests/request-table.js'
+import type { OpenedStream } from '../streams/stream.js'
+import { unwritten } from './lane-reset.js'
 import type { PeerLink } from './peer-link.js'
 import type { Queued } from './transfers.js'
 
@@ -70,6 +72,12 @@ export function takeUnsent(link: PeerLink, mark: Mark | undefined): Unsent[] {
     if (pending === undefined && queued.kind !== DataKind.message) return []
     return { ...queued, pending, isLarge: at >= all.length - large.length && queued.key === undefined }
   })
+}
+
+/** Like `takeUnsent`, for streams. */
+export function takeUnsentStreams(link: PeerLink): OpenedStream[] {
+  const { large } = link.association
+  return large === undefined ? [] : link.streams.takeUnsent(unwritten(large, DataKind.streamOpen))
 }
 
 function takeOrdinary(link: PeerLink, mark: Mark | undefined): Queued[] {

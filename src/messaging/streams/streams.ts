@@ -14,7 +14,6 @@ import { RELAY_TOPIC, RESERVED_TOPICS, type Topic } from '../dispatch/topics.js'
 import { about, endError, failureBody, forDialFault, peerText, readFailure } from '../failures.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import { unwritten } from '../peers/lane-reset.js'
 import type { Link } from '../ports.js'
 import type { MessageContext, MessageStream, Sender } from '../types.js'
 import { JOINED_BYTES } from './chunk-queue.js'
@@ -114,10 +113,9 @@ export class StreamTable implements StreamHost {
     return new StreamHandle(stream)
   }
 
-  /** Removes the streams that were opened without a connection, and never sent. Pass them to `takeOver`, and end the link. */
-  takeUnsent(): OpenedStream[] {
-    const ids = unwritten(this.link.association.large, DataKind.streamOpen)
-    const unsent = [...this.opened.values()].filter(({ id, isOfOutage }) => isOfOutage && ids.has(id))
+  /** Removes the `unwritten` streams that were opened without a connection, for `takeOver` by another link. */
+  takeUnsent(unwritten: ReadonlySet<number>): OpenedStream[] {
+    const unsent = [...this.opened.values()].filter(({ id, isOfOutage }) => isOfOutage && unwritten.has(id))
     for (const { id } of unsent) this.opened.delete(id)
     return unsent
   }
