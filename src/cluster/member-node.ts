@@ -133,13 +133,10 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#shutdown = new ShutdownSequence(clock, logger, topics.running, (error) =>
       this.#exceptions?.warn('a beforeExit task', error),
     )
-    const isReachable = (uid: string) =>
-      this.#supervisor.services.isLinked(uid) ||
-      this.state.members.some((one) => one.uid === uid && one.reachability !== 'unreachable')
     drainOnShutdown(this.#shutdown, {
       clock,
       logger,
-      isReachable,
+      isReachable: (uid) => this.#supervisor.isReachable(uid),
       endpoints: () => this.#supervisor.endpoints,
     })
     const state = () => this.#supervisor.sharedState

@@ -210,6 +210,12 @@ export class Supervisor {
     if (!this.#current.hasEnded) this.#current.retreat({ reason: 'left', detail: 'before it was up' })
   }
 
+  /** Whether a connection to this member or instance can be expected to open. */
+  isReachable(uid: Uid): boolean {
+    if (this.services.isLinked(uid)) return true
+    return this.sharedState.members.some((one) => one.uid === uid && one.reachability !== 'unreachable')
+  }
+
   /** Later incarnations start with these certificates. */
   noteTls(tls: TlsOptions): void {
     this.#tls = tls
