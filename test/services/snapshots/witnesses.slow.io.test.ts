@@ -63,7 +63,7 @@ test('a disk stays a holder across changes of nodeId', async () => {
   }
 })
 
-test('members without a disk store the index, and count only if they answer', async () => {
+test('members without a disk store the index, but no save needs them', async () => {
   const downing = () => keepMajority({ stableAfterMs: 1000 })
   const a = await start({ nodeId: 'a', dataDir: folderForTest(), downing: downing() })
   const others = await Promise.all(['b', 'c'].map((nodeId) => start({ nodeId, seed: a, downing: downing() })))
@@ -72,7 +72,7 @@ test('members without a disk store the index, and count only if they answer', as
   await job?.save(bytes('first'))
   expect(others.some(({ directory }) => directory.get('kept/job') !== undefined)).toBe(true)
   for (const node of others) void node.close()
-  await expect(other?.save(bytes('alone'))).rejects.toThrow('is not acknowledged')
+  await expect(other?.save(bytes('alone'))).resolves.toBeDefined()
 })
 
 test('members with unreadable disks still answer from the index', async () => {

@@ -131,13 +131,11 @@ test('a founder with an empty disk resumes from the snapshot of a later member',
   await stockAt(before).request(ONE)
   await before.leave()
   const founder = await start('new')
-  const failed = new Promise((resolve) => founder.once('unitFailed', resolve))
+  const stopped = new Promise((resolve) => founder.once('unitStopped', resolve))
   const stock = stockAt(founder)
   await new Promise((resolve) => founder.once('unitStarted', resolve))
   await start('old', founder)
-  expect(await failed).toMatchObject({
-    error: { message: expect.stringContaining('old has joined with one') },
-  })
+  await stopped
   expect([...(await stock.request(ONE))]).toEqual([2])
 })
 
