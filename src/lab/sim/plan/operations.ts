@@ -60,7 +60,6 @@ export function drawWithProductDefaults(options: PlanOptions, defaults: PlanSett
     shards: 4,
     locks: true,
     discards: true,
-    isolation: true,
   }
   const script = new Script(random, nodes, settings)
   const faults = drawEpisodes(script, faultsMs, () => (random() < 0.4 ? partition : pick(random, EPISODES)))
@@ -68,7 +67,9 @@ export function drawWithProductDefaults(options: PlanOptions, defaults: PlanSett
     fault.kind === 'diskLoss' && fault.nodes.some((number) => script.isSeed(number))
       ? { ...fault, kind: 'crash' }
       : fault
-  return { seed, nodes, settings, faults: faults.map(keepSeedDisks), faultsMs }
+  // G4 does not cover a healthy member that an operator downs.
+  const isolation = faults.every(({ kind }) => kind !== 'down')
+  return { seed, nodes, settings: { ...settings, isolation }, faults: faults.map(keepSeedDisks), faultsMs }
 }
 
 function drawEpisodes(
