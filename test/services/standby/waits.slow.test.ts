@@ -12,6 +12,7 @@ const textOn = (node: Cluster) =>
     .join('\n')
 function problemsOn(node: Cluster): string[] {
   const view = new ClusterView()
+  view.apply({ type: 'snapshot', state: node.state }, 0)
   view.explain(node.explain(), 0)
   return findings(view).map(({ about, why, effects = [] }) => [about, why, ...effects].join('; '))
 }
