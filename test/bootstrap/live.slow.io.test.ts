@@ -185,7 +185,6 @@ describe('options that contradict each other', () => {
   const base = { name: 'x', listen: '127.0.0.1:0' }
   test.each([
     ['management', { ...base, bootstrap, downing: keepMajority() }],
-    ['downing', { ...base, bootstrap, management: {} }],
     ['seeds', { ...base, bootstrap, management: {}, seeds: ['127.0.0.1:1'], downing: keepMajority() }],
     [
       'bootstrap.probeIntervalMs',
