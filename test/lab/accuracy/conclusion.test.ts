@@ -44,7 +44,7 @@ describe('the conclusion', () => {
       results: curves('S0', { skein: 200, fixed: 100, mine: 300 }),
     })!
     expect(sentences[2]).toBe(
-      'Your detector "mine" is behind "fixed", and tied with "skein": "fixed" beats it in 1 of 1 case, and loses in 0.',
+      'Your detector "mine" is behind "fixed" (clearly worse in 1 of 1 case, better in 0), and not proven better or worse than "skein": each pair is tested separately.',
     )
     expect(plot!.lines.map(({ label }) => label)).toEqual(['skein (recommended)', 'fixed', 'mine (yours)'])
   })

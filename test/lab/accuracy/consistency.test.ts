@@ -91,15 +91,12 @@ function expectAgreementWithTally(answer: Answer): void {
 }
 
 function expectOwnStandingInTally(answer: Answer, sentence: string): void {
-  const relations = sentence
-    .split(':')[0]!
-    .split(/(?=behind|ahead of|tied with)/)
-    .slice(1)
+  const relations = sentence.split(/(?=behind|ahead of|not proven)/).slice(1)
   for (const { name, better, worse } of tallyOf(answer).filter(({ name }) => name !== 'mine')) {
-    const expected = better > worse ? 'behind' : worse > better ? 'ahead of' : 'tied with'
+    const expected = better > worse ? 'behind' : worse > better ? 'ahead of' : 'not proven'
     expect(relations.find((relation) => relation.includes(`"${name}"`))).toMatch(new RegExp(`^${expected}`))
-    if (sentence.includes(`: "${name}"`))
-      expect(sentence).toMatch(new RegExp(`it in ${better} of .* loses in ${worse}`))
+    if (sentence.includes(`behind "${name}"`))
+      expect(sentence).toMatch(new RegExp(` in ${better} of .* better in ${worse}`))
   }
 }
 
@@ -175,7 +172,7 @@ describe('generated results', () => {
       const { headings, rows } = tables[0]!
       const wins = ['skein', 'Akka', 'memberlist'].map((name) => {
         const claim = sentences.join(' ').match(new RegExp(`${name} is best for (.*?\\))[;.]`))?.[1] ?? ''
-        if (claim.includes('killed processes')) {
+        if (claim.includes('killed process')) {
           const cells = rows[0]!.slice(1, 4).map((cell) => cell.split(' / ').map(Number))
           const [seconds, mistakes] = cells[headings.indexOf(name) - 1]!
           const better = cells.filter(

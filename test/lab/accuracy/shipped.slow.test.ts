@@ -121,10 +121,10 @@ describe('the tables', () => {
     expect(text).toContain('30.0 / 10 missed / 0')
     expect(text).toContain("Recommended: memberlist tuned to skein's detection time")
     expect(text).toContain(
-      'memberlist is best for power loss (detected in 2.0 s, the next in 3.0 s) and packet loss (0 false positives against 20); skein is best for hung apps (it alone detects them).',
+      'memberlist is best for a power loss (detected in 2.0 s, the next in 3.0 s) and packet loss (0 false positives against 20 for skein); skein is best for a permanently hung app (it alone detects that).',
     )
     expect(text).toContain(
-      'sends 2.0 packets/s per node, detects a power loss under packet loss in 9.0 s (skein: in 3.0 s) and detects a hung app in 0 of 10 runs (skein: in 30.0 s).',
+      'sends 2.0 packets/s per node, detects a power loss under packet loss in 9.0 s (skein: in 3.0 s) and detects a permanently hung app in 0 of 10 runs (skein: in 30.0 s).',
     )
   })
 

@@ -87,7 +87,9 @@ it('warns of what dilation flatters', () => {
     ).verdict
   const busiestNode = { nodeId: 'node-3', cpuMsPerSecond: 900, peakCpuMsPerSecond: 2000 }
   expect(verdictOf({})).toMatch(/^Passed \(dilated 4x\):/)
-  expect(verdictOf({ busiestNode })).toContain('node-3 would need more than one core (up to 2) during form')
+  expect(verdictOf({ busiestNode })).toContain(
+    'node-3 would need more than one core (up to 2) during cluster formation',
+  )
   expect(verdictOf({ scenario: 'loss:1%' })).toContain('TCP retransmits in real time')
   expect(verdictOf({}, '*.flows.buy.after.p99Ms<5')).toContain('limits on call latency')
   expect(verdictOf({ dilation: 1 }, '*.after.p99Ms<5')).toMatch(/^Passed:/)

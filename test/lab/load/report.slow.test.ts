@@ -31,6 +31,8 @@ it.skipIf(!hasChromium)(
       )
       const { y, height } = (await page.locator('#answers').boundingBox())!
       expect(y + height).toBeLessThan(900)
+      expect(await page.textContent('#answers:has(+ #timeline) > :last-child')).toContain('Impact on calls')
+      expect(await page.textContent('#timeline + .cards')).toContain('Cost per node')
       expect(await page.textContent('#users')).toContain('20 <b>ERR_SKEIN_UNREACHABLE')
       expect(await page.textContent('#downed')).toContain('node-6, node-7')
       expect(await page.textContent('#work')).toMatch(/1\.25.*2,000\sreachability/s)

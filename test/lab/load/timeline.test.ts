@@ -53,7 +53,7 @@ const cardsOf = (...results: LoadResult[]) =>
 describe('a crash', () => {
   it('is told in order, with the nodes that it hit', () => {
     expect(summaryOf(measured([result({}), crash()])).story).toEqual([
-      '10.1 s into the test (crash:1), node-2 was killed. Every node detected the failure within 40 ms. 2 calls failed or were lost. node-2 was downed after 4 s. 1 unit moved to 1 node after 6 s. node-2 rejoined after 8 s.',
+      '10.1 s into the test (crash:1), node-2 was killed. Every node detected the failure within 40 ms. 2 calls failed or were lost. node-2 was downed 4 s after the kill. 1 unit of work moved to 1 node, 6 s after the kill. node-2 rejoined 8 s after the kill.',
     ])
   })
 

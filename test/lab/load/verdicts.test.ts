@@ -74,7 +74,7 @@ describe('the summary', () => {
 
   it('reports the impact on calls and the downed members', () => {
     const [noticed, downed] = summaryOf(measured([result({}), CUT])).answers
-    expect(noticed).toMatchObject({ answer: '30 s, in partition:6|2:30s', isBad: true })
+    expect(noticed).toMatchObject({ answer: 'Late or failed calls for 30 s', isBad: true })
     expect(downed!.details).toEqual([
       'partition:6|2:30s: node-6, node-7 downed by node-0 after 24 s; 2 still running at the time, all rejoined after 31 s',
     ])
@@ -119,10 +119,15 @@ describe('the summary', () => {
 })
 
 describe('the headline', () => {
+  it('says if a test passed without calls', () => {
+    expect(summaryOf(measured([result({})])).verdict).toMatch(/^Passed: .*calls were not tested/)
+    expect(summaryOf(measured([result({}), CUT])).verdict).not.toContain('not tested')
+  })
+
   it('states failures that do not fail the test', () => {
     const { verdict } = summaryOf(measured([result({ falseUnreachable: 1 }), { ...CUT, isPartial: true }]))
     expect(verdict).toMatch(
-      /^Passed with warnings: 20 of 20,000 calls failed; .*unreachable in form; too few nodes/,
+      /^Passed with warnings: 20 of 20,000 calls failed; .*unreachable in cluster formation; too few nodes/,
     )
   })
 

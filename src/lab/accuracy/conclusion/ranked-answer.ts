@@ -85,13 +85,20 @@ function ownText(contests: readonly Contest[], own: string, count: number): stri
   const others = entrantsOf(contests).filter((name) => name !== own && !ahead.includes(name))
   const behind = others.filter((name) => aheadOf(contests, name).includes(own))
   const tied = others.filter((name) => !behind.includes(name))
-  const parts = Object.entries({ behind: ahead, 'ahead of': behind, 'tied with': tied })
-    .filter(([, names]) => names.length > 0)
-    .map(([relation, names]) => `${relation} ${namesText(names)}`)
-  const standing = `Your ${count > 1 ? 'best ' : ''}detector "${own}" is ${parts.join(', and ')}`
-  if (ahead.length === 0) return `${standing}.`
-  const { better, worse } = headToHead(contests, ahead[0]!, own)
-  return `${standing}: "${ahead[0]}" beats it in ${better} of ${casesText(contests)}, and loses in ${worse}.`
+  const parts = [
+    ...(ahead.length === 0 ? [] : [`behind ${namesText(ahead)} (${deficitText(contests, own, ahead)})`]),
+    ...(behind.length === 0 ? [] : [`ahead of ${namesText(behind)}`]),
+    ...(tied.length === 0 ? [] : [`not proven better or worse than ${namesText(tied)}`]),
+  ]
+  // Ties are not transitive, which would otherwise read as a contradiction.
+  const why = parts.length > 1 && tied.length > 0 ? ': each pair is tested separately' : ''
+  return `Your ${count > 1 ? 'best ' : ''}detector "${own}" is ${parts.join(', and ')}${why}.`
+}
+
+function deficitText(contests: readonly Contest[], own: string, ahead: readonly string[]): string {
+  const { better, worse } = headToHead(contests, own, ahead[0]!)
+  const rival = ahead.length > 1 ? ` than "${ahead[0]}"` : ''
+  return `clearly worse${rival} in ${worse} of ${casesText(contests)}, better in ${better}`
 }
 
 /**
@@ -129,10 +136,10 @@ function tallyTable(contests: readonly Contest[], reference: string, best: reado
     title: `Number of cases in which each is better or worse than "${reference}"`,
     headings: [
       ...[isReplay ? 'Detector' : 'Protocol', 'Better', 'Worse'],
-      ...[...(isReplay ? ['Same mistakes'] : []), 'No clear difference', 'Overall'],
+      ...[...(isReplay ? ['Alike'] : []), 'No clear difference', 'Overall'],
     ],
     rows,
-    note: 'One is behind another if it is worse than that one in more cases than it is better. Tied means that this sample shows no such lead.',
+    note: `${isReplay ? 'Alike: their numbers of false positives differ by at most 10%. ' : ''}One is behind another if it is worse than that one in more cases than it is better. Tied means that this sample shows no such lead.`,
   }
 }
 

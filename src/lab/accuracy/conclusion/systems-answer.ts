@@ -24,20 +24,25 @@ const TIME_RATIO_MIN = 1.25
 
 interface Criterion {
   isBetter(own: AccuracyResult, other: AccuracyResult): boolean
-  /** Compares the winner with the closest of those that it beats. */
-  text(own: AccuracyResult, others: readonly AccuracyResult[]): string
+  /** Says what the winner is best for, and compares it with the closest of those that it beats. */
+  text(row: Row, own: AccuracyResult, others: readonly AccuracyResult[]): string
 }
 
 /** In order of precedence: detecting the failure at all, accuracy, speed. */
 const CRITERIA: readonly Criterion[] = [
-  { isBetter: (own, other) => detects(own) && !detects(other), text: () => 'it alone detects them' },
+  {
+    isBetter: (own, other) => detects(own) && !detects(other),
+    text: ({ failure }) => `${failure} (it alone detects that)`,
+  },
   {
     isBetter: errsLessByRun,
-    text: (own, others) => `${own.mistakes} false positives against ${fewest(others).mistakes}`,
+    text: ({ phrase }, own, others) =>
+      `${phrase} (${own.mistakes} false positives against ${fewest(others).mistakes} for ${proseName(fewest(others).detector)})`,
   },
   {
     isBetter: isFaster,
-    text: (own, others) => `detected ${whenText(own)}, the next ${whenText(fastest(others))}`,
+    text: ({ failure }, own, others) =>
+      `${failure} (detected ${whenText(own)}, the next ${whenText(fastest(others))})`,
   },
 ]
 
@@ -61,8 +66,7 @@ export function systemsAnswer(results: readonly AccuracyResult[], framing: Frami
     ([, a], [, b]) => b.length - a.length,
   )
   const reasons = winners.map(
-    ([name, own]) =>
-      `${proseName(name)} is best for ${ALL_OF.format(own.map(({ row, reason }) => `${row.phrase} (${reason})`))}`,
+    ([name, own]) => `${proseName(name)} is best for ${ALL_OF.format(own.map(({ reason }) => reason))}`,
   )
   const runs = `${rows[0]!.systems[0].replicates} simulated runs per condition`
   return {
@@ -72,7 +76,7 @@ export function systemsAnswer(results: readonly AccuracyResult[], framing: Frami
       firstText(best, names.length, framing),
       ...(wins.length === 0
         ? []
-        : [`With all tuned to detect a power loss equally fast, ${reasons.join('; ')}.`]),
+        : [`With the other systems tuned to match skein on a power loss, ${reasons.join('; ')}.`]),
       ...(tied.length === 0 ? [] : [`It is a tie for ${ALL_OF.format(tied)}.`]),
       ...costText(rows, best[0]!),
       certaintyText(`has ${runs}, with models of all systems but skein`, framing),
@@ -111,6 +115,7 @@ function winOf(row: Row): Win[] {
         row,
         winner,
         reason: text(
+          row,
           winner,
           before.filter((other) => isBetter(winner, other)),
         ),
@@ -132,7 +137,7 @@ function costText(rows: readonly Row[], name: string): string[] {
     const variant = row.systems.find(
       (one) => name === 'skein' && nameOf(one) === 'skein-3' && errsLessByRun(one, own),
     )
-    const remedy = variant && ` (${variant.mistakes} with the settings of skein-3, below)`
+    const remedy = variant && ` (${variant.mistakes} if set to tolerate freezes: see skein-3 below)`
     const rival = surer.length === 0 ? undefined : ` ${against(fewest(surer), fewest(surer).mistakes)}`
     const hasMistakes = rival !== undefined || (row === worst && own.mistakes! > 0)
     return [
@@ -180,7 +185,7 @@ function plotOf(rows: readonly Row[], shown: Row, recommended: readonly string[]
   })
   return {
     title: 'Detection time against false positives',
-    note: 'Lower left is better. A false positive reports a live node as failed. Filled markers are tuned to detect a power loss equally fast, and hollow ones are the other systems with their defaults.',
+    note: 'Lower left is better. A false positive reports a live node as failed. The other systems have a filled marker when tuned to match skein on a power loss, and a hollow one with their defaults.',
     timeLabel: `mean time to detect ${shown.failure}`,
     countLabel: `false positives in all ${rows.length * shown.systems[0].replicates!} runs`,
     isRate: false,

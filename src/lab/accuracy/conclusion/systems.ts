@@ -18,7 +18,11 @@ const CONDITIONS: Readonly<
   'broken link': ['Broken link; power loss', 'a broken link', 'a power loss beside a broken link'],
   'process pauses': ['Freezes*; power loss', 'freezes', 'a power loss after freezes'],
   'machine pauses': ['VM pauses*; power loss', 'VM pauses', 'a power loss after VM pauses'],
-  'blocked application': ['App blocks*; app hangs', 'hung apps', 'a hung app'],
+  'blocked application': [
+    'App blocks*; app hangs',
+    'apps that are only briefly blocked',
+    'a permanently hung app',
+  ],
 }
 
 /** Each entry is printed only if the table contains its first part. */
@@ -29,7 +33,7 @@ const LEGEND = [
   ['missed', 'missed: not within 40 s.'],
   [
     'skein-3',
-    'skein-3: with observersMax: 3 and heartbeat.freezeToleranceMs: 10000. It reports a frozen node as stalled, so routers still avoid it.',
+    'skein-3: skein with observersMax: 3 and heartbeat.freezeToleranceMs: 10000. It reports a frozen node as stalled, so routers avoid it.',
   ],
   [
     'skein-quiet',
@@ -82,7 +86,7 @@ export function tablesOf(rows: readonly Row[]): Table[] {
     [headings, ...rows].flat().some((cell) => cell.includes(shown))
   const noteOf = (isShown: (shown: string) => boolean) =>
     LEGEND.flatMap(([shown, text]) => (isShown(shown) ? text : [])).join(' ')
-  const title = `Rows: a condition; then a failure. Cells: mean seconds until all ${SHIPPED.nodes} nodes detect it / false positives, which is how often in ${rows[0]!.systems[0].replicates} runs the majority reported a live node as failed.`
+  const title = `Each row names a disturbance, then the failure to detect. Each cell shows the mean seconds until all ${SHIPPED.nodes} nodes detect it / the false positives in ${rows[0]!.systems[0].replicates} runs (the majority reported a live node as failed).`
   return [
     { title, ...tuned, note: noteOf((shown) => isIn(tuned, shown)) },
     {

@@ -5,6 +5,8 @@ import type { CallFigures, Downed, LoadResult, TrafficFigures, UnitFigures, Verd
 
 export type NameOf = (result: LoadResult) => string
 
+export const CALLS_QUESTION = 'Impact on calls'
+
 const NAMES_MAX = 4
 /** Node ids or ranges in one list. */
 const NODE_PARTS_MAX = 10
@@ -104,6 +106,11 @@ export function settingsText(settings: Readonly<Record<string, unknown>>): strin
 
 export function settingText(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value)
+}
+
+/** The test adds the scenario `form` itself, so a reader does not know its name. */
+export function scenarioText(scenario: string): string {
+  return scenario === 'form' ? 'cluster formation' : scenario
 }
 
 export function outcomeText({ line, isTimedOut }: LoadResult): string {

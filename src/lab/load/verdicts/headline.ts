@@ -58,10 +58,11 @@ export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'a
       notes,
       verdict: `Failed${time}: ${[...failures, ...warnings].join('; ')}`,
     }
-  const limits = verdicts.length === 0 ? 'no limits were set' : `${checks} passed`
+  const limits = verdicts.length === 0 ? 'no pass criteria were added with --expect' : `${checks} passed`
+  const scope = results.some(({ users }) => users !== undefined) ? [] : ['calls were not tested']
   const verdict = hasWarnings
-    ? `Passed with warnings${time}: ${[...warnings, limits].join('; ')}`
-    : `Passed${time}: every scenario converged, and ${limits}`
+    ? `Passed with warnings${time}: ${[...warnings, ...scope, limits].join('; ')}`
+    : `Passed${time}: ${['membership converged in every scenario', ...scope, limits].join('; ')}`
   return { hasPassed: true, hasWarnings, notes, verdict }
 }
 

@@ -29,6 +29,19 @@ const FAULTS: Readonly<Record<FaultKind, (words: Words) => string>> = {
   closed: ({ nodes }) => `${nodes} closed abruptly`,
 }
 
+/** Completes "2 s after". */
+const ORIGINS: Readonly<Record<FaultKind, string>> = {
+  killed: 'the kill',
+  silenced: 'the freeze',
+  paused: 'the pause began',
+  flapped: 'the first pause began',
+  cut: 'the cut',
+  lossy: 'the packet loss began',
+  starved: 'the CPU shortage began',
+  left: 'the leave began',
+  closed: 'the close',
+}
+
 /** The first thing that the test did to its nodes in this scenario. */
 export function faultOf({ timeline }: LoadResult): TimelineEvent | undefined {
   return timeline.events.find(({ kind }) => kind in FAULTS)
@@ -133,7 +146,8 @@ function clauseOf(
 ): string {
   const nodes = nodesText(event.nodes)
   const nodesWere = `${nodes} ${event.nodes.length === 1 ? 'was' : 'were'}`
-  const after = (ms: number): string => `after ${timeText(Math.max(0, ms - (fault?.fromMs ?? 0)))}`
+  const origin = fault === undefined ? 'the step began' : ORIGINS[fault.kind as FaultKind]
+  const after = (ms: number): string => `${timeText(Math.max(0, ms - (fault?.fromMs ?? 0)))} after ${origin}`
   const isSame = fault !== undefined && fault.nodes.length > 1 && nodesText(fault.nodes) === nodes
   const these = `these ${counted(event.nodes.length, 'node')}`
   const [they, theyWere] = isSame ? [these, `${these} were`] : [nodes, nodesWere]
@@ -145,7 +159,7 @@ function clauseOf(
     case 'downed':
       return `${theyWere} downed ${after(fromMs)}`
     case 'moved':
-      return `${counted(count, 'unit')} moved to ${counted(event.nodes.length, 'node')}${count === 1 ? '' : ', the last'} ${after(untilMs)}`
+      return `${counted(count, 'unit')} of work moved to ${counted(event.nodes.length, 'node')}${count === 1 ? ',' : ', the last one'} ${after(untilMs)}`
     case 'rebalanced':
       return `${counted(count, 'unit was', 'units were')} rebalanced`
     case 'failed':

@@ -4,14 +4,17 @@ import { busiestOf } from '../dilation/cpu-accounts.js'
 import { heaviestOf, isSaturated } from '../dilation/saturation.js'
 import type { Answer, Measured, Summary } from '../report/report-data.js'
 import type { Costs, LoadResult } from '../result.js'
+import { LATE_DEFAULT_MS } from '../work/flows.js'
 import { factorsOf, nodeCpuText } from './dilation.js'
 import {
+  CALLS_QUESTION,
   counted,
   downedText,
   growthSentences,
   impactText,
   type NameOf,
   namesText,
+  scenarioText,
   trafficTexts,
   unitsText,
   wholeText,
@@ -24,12 +27,15 @@ import { timeCards } from './time-cards.js'
 /** Lines per summary card. The report's tables have the rest. */
 const DETAILS_MAX = 5
 const STORIES_MAX = 3
+const LATE_NOTE = `A late call succeeded, but took longer than --late-ms (default: ${LATE_DEFAULT_MS} ms).`
+const RESTART_NOTE =
+  'Downing is a decision to remove a member. A killed node that restarts before that decision is not counted.'
 
 export function summaryOf(measured: Measured): Summary {
   const { results } = measured
   const isSweep = new Set(results.map(({ size }) => size)).size > 1
   const nameOf = ({ line, size }: LoadResult): string =>
-    `${line.scenario}${isSweep ? ` at ${size} nodes` : ''}`
+    `${scenarioText(line.scenario)}${isSweep ? ` at ${size} nodes` : ''}`
   const answers =
     results.length === 0
       ? []
@@ -63,7 +69,7 @@ function storiesOf(results: readonly LoadResult[], nameOf: NameOf): string[] {
 }
 
 function callImpactCard(results: readonly LoadResult[], nameOf: NameOf): Answer {
-  const question = 'Impact on calls'
+  const question = CALLS_QUESTION
   const called = results.filter(({ users }) => users !== undefined)
   if (called.length === 0)
     return {
@@ -82,7 +88,7 @@ function callImpactCard(results: readonly LoadResult[], nameOf: NameOf): Answer 
         ? 'latencies are not valid in dilated time'
         : `max latency ${timeText(Math.max(during.maxMs, after.maxMs))}`
     if (noticedMs === 0) return `${nameOf(result)}: none of ${calls} affected; ${wait}`
-    return `${nameOf(result)}: ${timeText(noticedMs)}; ${impactText(during, after)} of ${calls}; ${wait}`
+    return `${nameOf(result)}: ${impactText(during, after)} of ${calls}, over ${timeText(noticedMs)}; ${wait}`
   })
   const twoOwnerDetails = called.flatMap((result) =>
     (result.units?.ownersMax ?? 0) > 1 ? `${nameOf(result)}: ${unitsText(result.units!)}` : [],
@@ -92,7 +98,7 @@ function callImpactCard(results: readonly LoadResult[], nameOf: NameOf): Answer 
     .flatMap(({ findings }) => findings?.handlers ?? [])
     .reduce((sum, { tooSlow, atRisk }) => sum + tooSlow + atRisk, 0)
   const none = factorsOf(called).length > 0 ? 'None in dilated time' : 'None'
-  const answer = noticedMs === 0 ? none : `${timeText(noticedMs)}, in ${nameOf(worst)}`
+  const answer = noticedMs === 0 ? none : `Late or failed calls for ${timeText(noticedMs)}`
   return {
     question,
     answer,
@@ -100,9 +106,14 @@ function callImpactCard(results: readonly LoadResult[], nameOf: NameOf): Answer 
       ...twoOwnerDetails,
       ...(hidden === 0 ? [] : [`${counted(hidden, 'request')} may time out on real machines`]),
       ...details,
+      ...(called.some(hasLateCalls) ? [LATE_NOTE] : []),
     ],
     isBad: noticedMs + hidden + twoOwnerDetails.length > 0,
   }
+}
+
+function hasLateCalls({ users }: LoadResult): boolean {
+  return users!.during.late + users!.after.late > 0
 }
 
 function falsePositivesCard(results: readonly LoadResult[], nameOf: NameOf): Answer {
@@ -118,10 +129,12 @@ function falsePositivesCard(results: readonly LoadResult[], nameOf: NameOf): Ans
         : [`${nameOf(result)}: ${downedText(result.downed, faultOf(result)?.fromMs)}`]),
     ]
   })
+  const isKilledOnly = (result: LoadResult): boolean =>
+    faultOf(result)?.kind === 'killed' && result.downed.length === 0
   return {
     question: 'False positives and downed members',
     answer: `${wholeText(falselySuspected)} falsely suspected, ${wholeText(downed)} downed`,
-    details,
+    details: [...details, ...(results.some(isKilledOnly) ? [RESTART_NOTE] : [])],
     isBad: falselySuspected + downed > 0,
   }
 }
@@ -145,12 +158,12 @@ function costCard(all: readonly LoadResult[], nameOf: NameOf): Answer {
   const busiest = busiestOf(own.map(({ line }) => line.busiestNode))
   const details = [
     baseline.atRest === undefined
-      ? `in ${nameOf(baseline)}`
-      : `after ${nameOf(baseline)}, including calls and the load generator`,
+      ? `measured during ${nameOf(baseline)}`
+      : `measured after ${nameOf(baseline)}, including calls and the load generator`,
     `${wholeText(costs.bytesPerNodeSecond)} bytes/s of heartbeats and gossip, ${countText(costs.fdsPerNode)} file descriptors`,
     ...(costs.traffic === undefined ? [] : [`all traffic: ${trafficTexts(costs.traffic).join('; ')}`]),
     ...(costliest.line.cpuMsPerNodeSecond > costs.cpuMsPerNodeSecond
-      ? [`peak ${shareOf(costliest.line)}, in ${nameOf(costliest)}`]
+      ? [`peak ${shareOf(costliest.line)}, during ${nameOf(costliest)}`]
       : []),
     ...(busiest === undefined ? [] : [`busiest node: ${nodeCpuText(busiest)}`]),
   ]

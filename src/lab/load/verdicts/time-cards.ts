@@ -37,13 +37,13 @@ export function timeCards(results: readonly LoadResult[], nameOf: NameOf): Answe
     ...cardOf(
       'Detection time',
       detections,
-      'Until every node knew of the failure.',
+      'the time until every node knew of the failure.',
       "The bound is the nodes' longest heartbeat timeout, without the time to spread the news.",
     ),
     ...cardOf(
       'Failover time',
       failovers,
-      'The longest time for which a unit had no owner.',
+      'the longest time for which a unit of work, such as a singleton or a shard, had no owner.',
       "The bound follows from the nodes' lease time.",
     ),
   ]
@@ -61,8 +61,9 @@ function cardOf(question: string, all: readonly Timed[], meaning: string, aboutB
       : `${one.text} (${isOver(one) ? 'over its bound of' : 'bound:'} ${timeText(one.boundMs)})`
   const hasBound = all.some(({ boundMs }) => boundMs !== undefined)
   const details = [
-    hasBound ? `${meaning} ${aboutBound}` : meaning,
-    ...(all.length === 1 ? [`in ${worst.name}`] : sorted.map((one) => `${one.name}: ${textOf(one)}`)),
+    `In ${worst.name}: ${meaning}`,
+    ...(hasBound ? [aboutBound] : []),
+    ...(all.length === 1 ? [] : sorted.map((one) => `${one.name}: ${textOf(one)}`)),
   ]
   return [{ question, answer: textOf(worst), details, isBad: isOver(worst) }]
 }

@@ -1,5 +1,6 @@
 /** Presents the conclusion and the further answers. */
 import { element } from '../../../../page/element.js'
+import { prose } from '../../../report/page/prose.js'
 import { plainTable } from '../../../report/page/sortable-table.js'
 import type { Answer } from '../../conclusion/answer.js'
 
@@ -33,8 +34,8 @@ export function furtherAnswer(answer: Answer): HTMLElement {
 
 function sentencesOf({ sentences: [first = '', ...others], options }: Answer): HTMLElement[] {
   return [
-    element('p', { class: 'answer' }, first),
+    element('p', { class: 'answer' }, ...prose(first)),
     ...(options === undefined ? [] : [element('p', {}, element('code', { class: 'options' }, options))]),
-    ...others.map((text) => element('p', {}, text)),
+    ...others.map((text) => element('p', {}, ...prose(text))),
   ]
 }

@@ -22,7 +22,7 @@ export function openingPlot(plot: TradeOff | undefined): HTMLElement[] {
 }
 
 function drawLines({ title, timeLabel, countLabel, isRate, rate, lines }: TradeOff, width: number): Element {
-  const height = Math.round(Math.min(420, Math.max(320, 0.7 * width)))
+  const height = Math.round(Math.min(420, Math.max(280, 0.7 * width)))
   const labelled = lines.filter(({ label }) => label !== undefined)
   const points = (labelled.length > 0 ? labelled : lines).flatMap((line) => line.points)
   const counts = [...points.map(({ count }) => count), ...(rate === undefined ? [] : [rate])]

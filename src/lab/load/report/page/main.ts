@@ -3,9 +3,10 @@ import { element } from '../../../../page/element.js'
 import { type Drawing, show } from '../../../report/page/drawing.js'
 import { embeddedData } from '../../../report/page/embedded-data.js'
 import { fillPage } from '../../../report/page/fill-page.js'
+import { prose } from '../../../report/page/prose.js'
 import { COSTS, type CostName, comparableRuns } from '../../growth.js'
 import type { LoadResult } from '../../result.js'
-import { growthSentences } from '../../verdicts/format.js'
+import { CALLS_QUESTION, growthSentences } from '../../verdicts/format.js'
 import type { LoadReport } from '../report-data.js'
 import { COST_LABELS, drawAgreement, drawCost, drawSizes } from './plots.js'
 import { costsTable, dilationSection, resultsTable, setupTables } from './results.js'
@@ -57,12 +58,15 @@ export function main(): void {
     return (result) => ({ nodes: result.line.nodes, cost: COSTS[name](result)! })
   }
 
+  // The cards for detection, failover and calls precede the timeline.
+  const leading = summary.answers.findIndex(({ question }) => question === CALLS_QUESTION) + 1
   fillPage(run, {
     '#verdict': [verdictText(summary)],
-    '#verdict-notes': summary.notes.map((note) => element('p', {}, note)),
-    '#story': summary.story.map((text) => element('p', {}, text)),
+    '#verdict-notes': summary.notes.map((note) => element('p', {}, ...prose(note))),
+    '#story': summary.story.map((text) => element('p', {}, ...prose(text))),
     '#timeline': timelines(results),
-    '#answers': answerCards(summary),
+    '#answers': answerCards(summary.answers.slice(0, leading)),
+    '#further-answers': answerCards(summary.answers.slice(leading)),
     '#dilation': dilationSection(results),
     '#limits': limitsTable(report.verdicts),
     '#users .panels': usersDrawings(results).map(show),

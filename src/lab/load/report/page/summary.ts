@@ -1,22 +1,27 @@
 /** Builds the top of the report: the verdict, the summary cards and the limits. */
 import { element } from '../../../../page/element.js'
+import { prose } from '../../../report/page/prose.js'
 import type { Verdict } from '../../result.js'
 import { valueText } from '../../verdicts/format.js'
-import type { Summary } from '../report-data.js'
+import type { Answer, Summary } from '../report-data.js'
 import { table } from './table.js'
 
 export function verdictText({ hasPassed, hasWarnings, verdict }: Summary): HTMLElement {
-  return element('strong', { class: hasPassed ? (hasWarnings ? 'warning' : 'good') : 'bad' }, `${verdict}.`)
+  return element(
+    'strong',
+    { class: hasPassed ? (hasWarnings ? 'warning' : 'good') : 'bad' },
+    ...prose(`${verdict}.`),
+  )
 }
 
-export function answerCards({ answers }: Summary): HTMLElement[] {
+export function answerCards(answers: readonly Answer[]): HTMLElement[] {
   return answers.map(({ question, answer, details, isBad }) =>
     element(
       'article',
       {},
       element('h2', {}, question),
       element('p', { class: isBad ? 'answer bad' : 'answer' }, answer),
-      element('ul', {}, ...details.map((detail) => element('li', {}, detail))),
+      element('ul', {}, ...details.map((detail) => element('li', {}, ...prose(detail)))),
     ),
   )
 }

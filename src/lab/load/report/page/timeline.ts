@@ -1,8 +1,9 @@
 /** Draws the timeline of a test, and marks its events in other plots. Rows are text, so they wrap. */
 import * as Plot from '@observablehq/plot'
 import { element } from '../../../../page/element.js'
+import { prose } from '../../../report/page/prose.js'
 import type { LoadResult } from '../../result.js'
-import { outcomeText } from '../../verdicts/format.js'
+import { outcomeText, scenarioText } from '../../verdicts/format.js'
 import { type Happening, happeningsOf, testTimeText } from '../../verdicts/story.js'
 
 const TICKS_MAX = 5
@@ -34,7 +35,7 @@ function timelineOf(results: readonly LoadResult[]): HTMLElement {
         'li',
         { class: kind, title: nodes.join(', ') || undefined },
         element('time', {}, testTimeText(result, kind === 'moved' ? untilMs : fromMs)),
-        element('span', {}, text),
+        element('span', {}, ...prose(text)),
         element(
           'div',
           { class: 'track' },
@@ -43,7 +44,9 @@ function timelineOf(results: readonly LoadResult[]): HTMLElement {
           }),
         ),
       )
-    const text = `${result.line.scenario}: ${outcomeText(result)}`
+    const { scenario } = result.line
+    const name = scenarioText(scenario)
+    const text = `${name === scenario ? name : `${name} (${scenario})`}: ${outcomeText(result)}`
     return [
       row({ fromMs: 0, untilMs: durationMs, text, nodes: [] }, 'step'),
       ...happeningsOf(result).map((happening) => row(happening, happening.kind)),
