@@ -81,6 +81,8 @@ export const UNIT_LIMITS = {
   nestedRequestMs: 50,
   /** The length of the header that names the callers of a request. A cycle is found within those that fit. */
   callChainLengthMax: 2048,
+  /** How long a request that closes a chain of callers may wait, because one of them may not await its request. */
+  cycleGraceMs: 250,
   /** A shard is saved without its slow entities after `intervalMs` divided by this. */
   entityWaitShare: 4,
   /**

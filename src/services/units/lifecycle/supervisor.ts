@@ -173,7 +173,7 @@ export class UnitSupervisor {
     const incarnation = this.admit(borrowed)
     const { unit } = incarnation
     const turn = new Turn(incarnation.turns, headers)
-    if (unit.isConcurrent !== true) turn.admit(undefined)
+    if (unit.isConcurrent !== true) refuseLate = turn.admit(undefined, refuseLate)
     const inPlace = mayUseInPlace && this.#mailbox.isIdle ? inPlaceOf(unit.handle) : undefined
     const bytes = unit.isConcurrent === true || inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
     const answer = () => {
@@ -190,10 +190,9 @@ export class UnitSupervisor {
       return this.#ports.faults?.watch(this.name, undefined, bytes, result) ?? result
     }
     this.#drain.enter()
-    const inTurn =
-      unit.isConcurrent === true
-        ? (answer as () => NowOrLater<UnitAnswer>)
-        : () => released(this.#mailbox.message(bytes.length, refuseLate, answer, bytes), this.name)
+    const queued = () =>
+      released(turn.unlessCycle(this.#mailbox.message(bytes.length, refuseLate, answer, bytes)), this.name)
+    const inTurn = unit.isConcurrent === true ? (answer as () => NowOrLater<UnitAnswer>) : queued
     return whenDone(inTurn, this.#onAnswer, this.#onFailure)
   }
 

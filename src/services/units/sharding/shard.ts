@@ -243,17 +243,13 @@ export class Entities {
       const why = `${id} is in another shard here; offer this name with the same number of shards on all members`
       throw new DeliveryFailure(this.#topicOf(id), new Error(why), 'start')
     }
-    turn.admit(id)
+    refuseLate = turn.admit(id, refuseLate)
     const resident = this.#residentOf(id)
     const { mailbox, entity } = resident
     const inPlace = mayUseInPlace && mailbox.isIdle ? inPlaceOf(entity?.handle) : undefined
     const message = inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
-    const result = mailbox.message(
-      message.length,
-      refuseLate,
-      () => this.#answer(resident, turn, message, refuseLate, headers, inPlace),
-      message,
-    )
+    const handle = () => this.#answer(resident, turn, message, refuseLate, headers, inPlace)
+    const result = turn.unlessCycle(mailbox.message(message.length, refuseLate, handle, message))
     if (mailbox.depth > 0) this.busyMailboxes.add(mailbox)
     const answer = this.#gate === undefined ? result : released(result, this.#context.name, id)
     return answer as NowOrLater<Payload | undefined>

@@ -230,7 +230,11 @@ export class LiveState implements TurnState {
     this.#undoPoint = point
     // Without `autoSave` and an undo, nothing can take back what a message shows.
     const begin = () => turn.begin(handler, autoSave || undoOnError ? this : undefined)
-    return whenDone(begin, answered, (error) => finish(throwing(error), true))
+    return whenDone(begin, answered, (error) =>
+      andThen(undoOnError && !isReadOnly ? turn.abandonRequests() : undefined, () =>
+        finish(throwing(error), true),
+      ),
+    )
   }
 
   /** Implements `context.save()`: captures the state, and then calls `write`. */

@@ -1,6 +1,8 @@
 /**
  * Detects a request that would wait for its own chain of callers. A handler's request to a unit carries a header
  * with the turns that wait for it. The receiver refuses the request if one of those turns is its current one.
+ *
+ * skein cannot see whether a handler awaits its request. So the receiver's turn gets a moment to go on.
  */
 import { DeliveryFailure } from '../../../cluster/events/handler-failure.js'
 import { emptyRecord, type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
@@ -26,14 +28,14 @@ export function extendChain(callers: string | undefined, link: string): string {
 }
 
 /** `link` is the current turn of the recipient. */
-export function refuseCycle(callers: string, link: string, to: Addressee): void {
+export function cycleOf(callers: string, link: string, to: Addressee): Error | undefined {
   const links = callers.split(SEPARATOR)
-  if (!links.includes(link)) return
+  if (!links.includes(link)) return undefined
   const names = [...links.slice(links.indexOf(link)), link].map((one) =>
     decodeURIComponent(one.slice(one.indexOf(':') + 1)),
   )
   const why = `the request would wait for its own caller, in the cycle ${names.join(' -> ')}. It was not handled. Pass the data with the first request, or use send() for one of the calls`
-  throw new DeliveryFailure(topicOf(to), new Error(why), 'start')
+  return new DeliveryFailure(topicOf(to), new Error(why), 'start')
 }
 
 /** The headers that a handler sees, and may pass on. */

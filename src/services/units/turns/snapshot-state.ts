@@ -62,10 +62,11 @@ export class SnapshotState implements TurnState {
     return whenDone(
       () => turn.begin(handler, this),
       onAnswer,
-      (error) => {
-        turn.end()
-        return onFailed(error)
-      },
+      (error) =>
+        andThen(isReadOnly ? undefined : turn.abandonRequests(), () => {
+          turn.end()
+          return onFailed(error)
+        }),
     )
   }
 

@@ -29,10 +29,11 @@ import { andThen, type NowOrLater, whenDone } from '../../../platform/now-or-lat
 import { TIMER_DELAY_MAX_MS } from '../../../time/clock.js'
 import { turnEnds } from '../../snapshots/changes/slices.js'
 import { DELIVERY_LIMITS } from '../delivery/limits.js'
+import { UNIT_LIMITS } from '../limits.js'
 import type { Drain } from '../sharding/handoff-drain.js'
-import type { UnitContext } from '../unit.js'
+import type { RefuseLate, UnitContext } from '../unit.js'
 import type { Addressee } from '../unit-names.js'
-import { CHAIN_HEADER, extendChain, linkOf, refuseCycle, withoutChain } from './call-chain.js'
+import { CHAIN_HEADER, cycleOf, extendChain, linkOf, withoutChain } from './call-chain.js'
 import type { Output } from './unsaved-turns.js'
 
 /** What a turn needs of the state that its handler works on. */
@@ -47,7 +48,7 @@ export interface TurnState {
 
 /** What the turns of one incarnation of a unit share. */
 export class TurnHost {
-  /** The link of each running turn that has made a request to a unit, by entity. */
+  /** The link of each running turn that has an unanswered request to a unit, by entity. */
   readonly links = new Map<string | undefined, string>()
   linkCount = 0
 
@@ -69,6 +70,8 @@ export class Turn implements RunningTurn {
   readonly headers: MessageHeaders
   /** The chain that waits for this turn. */
   readonly #callers: string | undefined
+  /** Defined if the recipient's current turn is in that chain. */
+  #cycle: { readonly link: string; readonly error: Error; isRefused: boolean } | undefined
 
   constructor(
     private readonly host: TurnHost,
@@ -82,11 +85,40 @@ export class Turn implements RunningTurn {
     return this.#state !== undefined
   }
 
-  /** Names the entity that the message is for, if any. Throws if its current turn waits for this one. */
-  admit(entity: string | undefined): void {
+  /** Names the entity that the message is for, if any. Returns the `refuseLate` for its mailbox. */
+  admit(entity: string | undefined, refuseLate: RefuseLate): RefuseLate {
     this.#entity = entity
     const link = this.#callers && this.host.links.get(entity)
-    if (link) refuseCycle(this.#callers!, link, this.#addressee)
+    const error = link && cycleOf(this.#callers!, link, this.#addressee)
+    return error ? this.#suspect(link, error, refuseLate) : refuseLate
+  }
+
+  #suspect(link: string, error: Error, refuseLate: RefuseLate): RefuseLate {
+    const cycle = { link, error, isRefused: false }
+    this.#cycle = cycle
+    const refuse = () => {
+      if (cycle.isRefused) throw error
+      refuseLate()
+    }
+    return Object.assign(refuse, refuseLate)
+  }
+
+  /** `queued` is the result of the mailbox. It fails if the turn ahead keeps waiting for this one. */
+  unlessCycle<T>(queued: NowOrLater<T>): NowOrLater<T> {
+    return this.#cycle === undefined ? queued : this.#afterGrace(queued)
+  }
+
+  #afterGrace<T>(queued: NowOrLater<T>): Promise<T> {
+    const [cycle, { links, runtime }] = [this.#cycle!, this.host]
+    return new Promise((resolve, reject) => {
+      const timer = runtime.clock.schedule(UNIT_LIMITS.cycleGraceMs, () => {
+        cycle.isRefused = links.get(this.#entity) === cycle.link
+        if (cycle.isRefused) reject(cycle.error)
+      })
+      void Promise.resolve(queued)
+        .then(resolve, reject)
+        .then(() => timer.cancel())
+    })
   }
 
   /** Runs a handler whose unit has no state to save. */
@@ -123,7 +155,26 @@ export class Turn implements RunningTurn {
     TURNS.count -= 1
     if (this.#calls === undefined) return
     this.#calls.onEnd?.()
-    if (this.host.links.get(this.#entity) === this.#calls.link) this.host.links.delete(this.#entity)
+    this.#unlink(this.#calls)
+  }
+
+  /** The turn no longer waits for the requests that it has made so far. */
+  #unlink(calls: Calls): void {
+    if (this.host.links.get(this.#entity) === calls.link) this.host.links.delete(this.#entity)
+    calls.link = undefined
+  }
+
+  /**
+   * Call it when the handler has thrown, and end the turn afterwards. It fails the unanswered requests, such as the
+   * rest of a `Promise.all`. Safety: the code that awaits them would otherwise change the state after the undo.
+   */
+  abandonRequests(): NowOrLater<void> {
+    const calls = this.#calls
+    if (calls === undefined || calls.open.size === 0) return undefined
+    calls.hasFailed = true
+    this.failRequests()
+    for (const abandon of calls.open) abandon()
+    return turnEnds(this.host.runtime.clock.loop)
   }
 
   /** The messages so far, to release after a save. They stay held if it fails. */
@@ -166,17 +217,42 @@ export class Turn implements RunningTurn {
   async #releaseIfUnchanged(calls: Calls): Promise<void> {
     if (!this.isOver) await turnEnds(this.host.runtime.clock.loop)
     calls.isCheckDue = false
-    if (this.isOver) return
+    const isRunning = () => !this.isOver && !calls.hasFailed
+    if (!isRunning()) return
     const messages = this.messagesSoFar()
-    if (!(await this.#state!.isChanged()) && !this.isOver) await this.#state!.whenSaved(messages)
+    if (!(await this.#state!.isChanged()) && isRunning()) await this.#state!.whenSaved(messages)
   }
 
   request<T>(request: TurnRequest<T>): Promise<T> {
     const response =
       this.#state === undefined ? this.#call(request.start) : this.#afterSave(request, this.#state)
     // With that signal, the handler has chosen that its request fails in a handover.
-    if (request.signal === this.host.context.signal) return response
-    return response.finally(this.host.drain.requestStarted())
+    const onSettled =
+      request.signal === this.host.context.signal ? undefined : this.host.drain.requestStarted()
+    const calls = this.#ownCalls
+    const { topic } = request
+    const result = new Promise<T>((resolve, reject) => {
+      const abandon = () => {
+        const text = `${JSON.stringify(topic)} was abandoned, because the handler that sent it has failed`
+        // The handler may have meant to ignore the response.
+        result.catch(() => {})
+        // A request that has never left fails first, with its own error.
+        void Promise.resolve().then(() =>
+          reject(about(new SkeinError('ERR_SKEIN_ABORTED', text), undefined, topic, true)),
+        )
+      }
+      const settling =
+        <Value>(settle: (value: Value) => void) =>
+        (value: Value) => {
+          calls.open.delete(abandon)
+          if (calls.open.size === 0) this.#unlink(calls)
+          onSettled?.()
+          settle(value)
+        }
+      calls.open.add(abandon)
+      response.then(settling(resolve), settling(reject))
+    })
+    return result
   }
 
   #afterSave<T>(request: TurnRequest<T>, state: TurnState): Promise<T> {
@@ -289,6 +365,10 @@ class Calls {
   isCheckDue = false
   /** Each function fails a request that waits for a save. */
   readonly waiting = new Set<(why: string) => void>()
+  /** Each function abandons a request that has no response yet. */
+  readonly open = new Set<() => void>()
+  /** True once its handler has thrown with such a request. */
+  hasFailed = false
   link: string | undefined
   onEnd: (() => void) | undefined
 

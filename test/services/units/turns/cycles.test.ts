@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest'
 import { dispatch, message, on, type Unit, type UnitContext } from '../../../../src/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
+import { app } from '../state/app.js'
 
 /** Visits the named units in turn, and returns the headers that the last one sees. */
 const visit = message<string[], string[]>('visit')
@@ -30,7 +31,7 @@ it.each([
   [['anna', 'anna'], 'people/anna -> people/anna'],
   [['ben', 'anna b', 'mayor', 'anna b'], 'people/anna b -> mayor -> people/anna b'],
   [['mayor', 'ben', 'mayor'], 'mayor -> people/ben -> mayor'],
-])('fails at once, and names the cycle %j', async (names, cycle) => {
+])('fails soon, and names the cycle %j', async (names, cycle) => {
   await using all = await town()
   await expect(all.go(...names)).rejects.toThrow(`in the cycle ${cycle}.`)
   expect(await all.go('anna', 'mayor', 'ben')).toEqual([])
@@ -40,4 +41,29 @@ it('succeeds if its caller has ended', async () => {
   await using all = await town()
   await all.go('anna', 'later', 'mayor', 'anna')
   expect(await all.later()).toEqual([])
+})
+
+it.each([
+  ['the caller does not await its request', false, 20],
+  ['the callee has answered, and the caller works on', true, 2000],
+])('succeeds if %s', async (_, isAwaited, workMs) => {
+  const { test, begin, call } = await app({ state: { n: 0 } })
+  await call(async () => {}, 'ben')
+  let back: Promise<unknown> | undefined
+  await call(async () => {
+    const there = begin(async () => {
+      back = begin((state) => ++state.n)
+      if (!isAwaited) await back
+    }, 'ben')
+    if (isAwaited) await there
+    await test.sleep(workMs)
+  })
+  expect(await test.advanceUntil(back!)).toBe(1)
+})
+
+it('is not handled after its refusal', async () => {
+  const { begin, call, read } = await app({ state: { n: 0 } })
+  await call(async () => {})
+  await expect(call(async () => await begin((state) => ++state.n))).rejects.toThrow('in the cycle')
+  expect(await read()).toEqual({ n: 0 })
 })

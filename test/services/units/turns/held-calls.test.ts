@@ -162,3 +162,22 @@ it('an invalid message throws in its handler, and a later refusal is a dead lett
   await test.advance(100)
   expect(letters).toEqual([['note', 'unreachable']])
 })
+
+it('the rest of a failed Promise.all neither changes the state nor sends', async () => {
+  const { call, read, test, node, heard, sends } = await withReceivers()
+  node.handle('slow', () => test.sleep(50))
+  let failure: unknown
+  const failing = call(async (state) => {
+    const reserve = async () => {
+      failure = await node.request(node.self, 'slow', '').catch((error) => error)
+      state.n += 10
+      sends.topic()
+    }
+    await Promise.all([reserve(), test.sleep(10).then(() => Promise.reject(new Error('declined')))])
+  })
+  await expect(failing).rejects.toThrow('declined')
+  await test.advance(100)
+  await call(() => {})
+  expect([heard, await read()]).toEqual([[], { n: 1 }])
+  expect(failure).toMatchObject({ code: 'ERR_SKEIN_ABORTED', maybeHandled: true })
+})
