@@ -15,6 +15,8 @@ const FIELDS_MAX = 256
 const CARRIED_MAX = 256
 /** A key such as a number, a date, a UUID or an address, which names an entry of a dictionary. */
 const ENTRY_KEY = /^\d|@|^(?=.*\d).*\W|\d\D+\d+\D+\d/
+/** A field whose object begins with a computed key, as in `days: { [today()]: 0 }`. A capitalized name is a constant. */
+const COMPUTED_KEY = /(?<![\w$])([\w$]+):\s*\{\s*\[(?![A-Z][\w.]*\])/g
 
 /** A declared field that a stored state lacks, and that no handler is known to have deleted. */
 export interface Gap {
@@ -22,6 +24,8 @@ export interface Gap {
   readonly initial: unknown
   /** False if the record cannot show whether a handler has deleted it. */
   readonly isAdded: boolean
+  /** Its name may come from a database, instead of from the program. */
+  readonly mayBeData: boolean
   /** The other fields of its object. */
   readonly siblings: { readonly declared: number; readonly undeclared: Fields }
 }
@@ -46,6 +50,10 @@ export function splitDigests(digests: string): string[] {
 
 export function sourceDigestOf(source = ''): string {
   return digestOf(['', source])
+}
+
+function hasComputedKey(source: string, field: string): boolean {
+  return source.includes('[') && [...source.matchAll(COMPUTED_KEY)].some(([, name]) => name === field)
 }
 
 function keysOf(value: Fields): string[] {
@@ -83,7 +91,10 @@ export class DeclaredFields {
 
   #add(initial: unknown, path: Path, ancestors: readonly unknown[]): void {
     if (!isPlainObject(initial) || ancestors.includes(initial)) return
-    const keys = keysOf(initial).filter((key) => this.source === undefined || !ENTRY_KEY.test(key))
+    const { source } = this
+    const isComputed = source !== undefined && path.length > 0 && hasComputedKey(source, path.at(-1)!)
+    const isEntry = (key: string) => ENTRY_KEY.test(key) || (isComputed && !source.includes(key))
+    const keys = keysOf(initial).filter((key) => source === undefined || !isEntry(key))
     if (path.length > 0 && (keys.length === 0 || keys.length > FIELDS_MAX)) return
     this.#objects.push({ path, initial, keys })
     for (const key of keys) this.#add(initial[key], [...path, key], [...ancestors, initial])
@@ -115,7 +126,10 @@ export class DeclaredFields {
         declared: keys.filter((key) => Object.hasOwn(holder, key)).length,
         undeclared: Object.fromEntries(others.map((key) => [key, holder[key]])),
       }
-      for (const key of absent) gaps.push({ path: [...path, key], initial: initial[key], isAdded, siblings })
+      for (const key of absent) {
+        const mayBeData = this.isAsync && !this.source!.includes(key)
+        gaps.push({ path: [...path, key], initial: initial[key], isAdded, mayBeData, siblings })
+      }
       for (const key of former) if (!ENTRY_KEY.test(key)) retired.push([...path, key])
     }
     for (const digest of splitDigests(this.digests)) known.delete(digest)

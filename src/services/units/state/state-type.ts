@@ -11,6 +11,7 @@ import type { Path } from './differences.js'
 import { lossesBetween } from './losses.js'
 import { OmittedFields } from './omitted-fields.js'
 import type { StateOptions } from './options.js'
+import { sourceOf } from './removals.js'
 import { claimInstances, freezeInitial, isForeign } from './shared-objects.js'
 import { invalidState, StateFormat } from './state-format.js'
 import { checkState, StateFunction } from './state-function.js'
@@ -43,16 +44,20 @@ export class StateType {
   /** The top-level fields of an initial state object. */
   readonly #fields: readonly string[] | undefined
   readonly #migrate: StateOptions<object>['migrate']
+  /** The source text of the handlers. */
+  readonly #source: string
   readonly #warned = new Set<string>()
   #objectPaths: readonly Path[] | undefined
 
   constructor(
     name: string,
-    { state, schema, migrate }: StateOptions<object>,
+    options: StateOptions<object>,
     reader: Reader,
     private readonly publish: (event: Mismatch) => void,
     logger: Logger,
   ) {
+    const { state, schema, migrate } = options
+    this.#source = sourceOf(['handle', 'start', 'run', 'alarm'].map((hook) => Reflect.get(options, hook)))
     this.#initial =
       typeof state === 'function'
         ? new StateFunction(state as (id: string) => unknown, logger)
@@ -128,7 +133,7 @@ export class StateType {
     const stored = migrates ? await this.#migrated(decode(), record.version, owner) : decode()
     const changes = await this.#changesOf(stored, migrates ? decode() : stored, record, id, owner)
     const upgrade = new StateUpgrade(format, owner, record, stored, changes)
-    if (!isOlder) upgrade.refuseUnexplained()
+    if (!isOlder) upgrade.refuseUnexplained(this.#source)
     const validated = upgrade.validated.bind(upgrade)
     const first = format.hasShape ? copyOf(await validated()) : stored
     if (!isObject(first)) throw refuse([{ message: 'it is not an object', path: [] }])
@@ -155,7 +160,7 @@ export class StateType {
     // A read must not raise the version.
     if (isOlder) return { value, declared, omitted }
     await upgrade.refuseRename(found.omitted)
-    if (format.hasShape) this.#warnOfMissing(owner, upgrade.unexplainedIn(value))
+    this.#warnOfMissing(owner, upgrade.unexplainedIn(value))
     isVolatile ||= isFilled && this.isComputed
     const hasDefaults = isConverted && lossesBetween(value, stored).some((loss) => loss.value === undefined)
     return { value, declared, omitted, isVolatile, isFilledIn: isFilled || hasDefaults }

@@ -6,6 +6,7 @@ import type { Refuse } from '../../../messaging/codecs/shape.js'
 import { type FieldChanges, fieldAt, type Gap, lacks } from './declared-fields.js'
 import { differencesBetween, type Path, partAt, withPart } from './differences.js'
 import { type OmittedField, omittedBetween } from './omitted-fields.js'
+import { isRemovedIn } from './removals.js'
 import { claimInstances } from './shared-objects.js'
 import { invalidState, refusal, type StateFormat } from './state-format.js'
 import type { StoredRecord } from './stored-record.js'
@@ -135,17 +136,20 @@ export class StateUpgrade {
     }
   }
 
-  /** Without a schema or digests, only the stored fields can show what has happened to an absent one. */
-  refuseUnexplained(): void {
-    const { gaps } = this.changes
+  /** Without a schema or digests, only the stored fields and the handlers' `source` can explain an absent field. */
+  refuseUnexplained(source: string): void {
     if (this.format.hasShape || this.record.declared !== undefined) return
+    const gaps = this.changes.gaps.filter((gap) => !isRemovedIn(source, gap, this.#input))
     const topLevel = gaps.filter(({ path }) => path.length === 1)
     for (const { path, initial, siblings } of topLevel) {
       const keys = Object.keys(siblings.undeclared)
       const former = keys.find((key) => mayBeSame(siblings.undeclared[key], initial))
       if (former !== undefined && keys.length <= topLevel.length) throw this.#renameError([[former]], [path])
     }
-    const unknown = this.unexplainedIn(this.#input)
+    const unknown = this.unexplainedIn(
+      this.#input,
+      gaps.filter(({ mayBeData }) => !mayBeData),
+    )
     if (unknown.length === 0) return
     throw this.#migrationError(
       `lacks ${namesOf(unknown)}, and does not record whether a handler has deleted it`,
@@ -155,11 +159,11 @@ export class StateUpgrade {
   }
 
   /** The declared fields that `value` lacks, although the record does not show whether a handler has deleted them. */
-  unexplainedIn(value: unknown): Path[] {
+  unexplainedIn(value: unknown, gaps = this.changes.gaps): Path[] {
     // A nested object that is empty or has other keys is a dictionary, or another variant.
     const isRecord = ({ path, siblings }: Gap) =>
       path.length === 1 || (siblings.declared > 0 && Object.keys(siblings.undeclared).length === 0)
-    const unknown = this.changes.gaps.filter((gap) => !gap.isAdded && isRecord(gap))
+    const unknown = gaps.filter((gap) => !gap.isAdded && isRecord(gap))
     return unknown.map(({ path }) => path).filter((path) => lacks(value, path))
   }
 

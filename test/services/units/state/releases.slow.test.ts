@@ -1,7 +1,7 @@
 /** What a release that changes the declaration does to stored states. */
 import { describe, expect, it, vi } from 'vitest'
 import { z } from 'zod'
-import { json, jsonCodec } from '../../../../src/index.js'
+import { dispatch, json, jsonCodec, message, on } from '../../../../src/index.js'
 import { app, type Options, type State, set } from './app.js'
 
 const RENAMED = 'may have been renamed'
@@ -49,6 +49,17 @@ describe.each([
     await deploy(on('2030-01-02'))
     expect(await read()).toEqual({ days: { '2030-01-01': 0 }, n: 1 })
   })
+})
+
+it('the computed keys of a function are data, and its other added fields appear', async () => {
+  const days = ['wed', 'tue', 'mon']
+  const release = (limits: object) => ({ state: () => ({ visits: { [days.pop()!]: 0 }, limits, n: 0 }) })
+  const { call, read, deploy } = await app(release({ monthly: 9 }))
+  for (const n of [1, 2]) {
+    await call(set({ n }))
+    await deploy(release({ monthly: 9, daily: 1 }))
+    expect(await read()).toEqual({ visits: { mon: 0 }, limits: { monthly: 9, daily: 1 }, n })
+  }
 })
 
 it('a function runs for one stored state of an unchanged release, and its failure harms none', async () => {
@@ -122,6 +133,37 @@ describe('a record that cannot show deletions', () => {
     await expect(read()).rejects.toThrow('state.limits.daily ??= ')
     await deploy({ state, version: 1 })
     expect(await read()).toEqual({ limits: { monthly: 1 } })
+  })
+
+  it.each<[string, boolean, (state: State, value: State) => unknown]>([
+    ['deletes it', true, (state) => delete state.limits.daily],
+    ['clears it', true, (state) => (state.limits.daily = undefined)],
+    ['deletes entries', true, ({ limits }, name) => delete limits[name]],
+    ['assigns an object without it', true, (state) => (state.limits = { monthly: 1 })],
+    ['sets it', false, (state, cents) => (state.limits.daily = cents)],
+    ['assigns any object', false, (state, limits) => (state.limits = limits)],
+    ['assigns a copy', false, (state) => (state.limits = { ...state.limits, monthly: 1 })],
+    ['deletes other fields', false, (state, id) => delete state.limits.dailyNote && delete state.holds[id]],
+  ])('loads without a field only if a handler removes it: one that %s', async (_, loads, handler) => {
+    const { call, read, deploy, events } = await app(bare)
+    await call(set({ limits: { monthly: 1 } }))
+    const handle = dispatch<[State, Uint8Array, State]>(
+      on(message<State, State>('other'), handler as never),
+      on(message('read', { encoding: 'structured' }), (_, state) => state),
+    )
+    await deploy({ state: { limits: { monthly: 9, daily: 2 } }, handle })
+    if (!loads) return expect(read()).rejects.toThrow('state.limits.daily ??= ')
+    expect([await read(), events]).toEqual([{ limits: { monthly: 1 } }, ['missing limits.daily']])
+  })
+
+  it('loads without a column that the row of an asynchronous function has gained', async () => {
+    const { call, read, deploy } = await app(bare)
+    await call(set({ email: 'a' }))
+    const row = { email: 'a', phone: '1' }
+    await deploy({ state: async () => row })
+    expect(await read()).toEqual({ email: 'a' })
+    await deploy({ state: async () => ({ ...row, limit: 100 }) })
+    await expect(read()).rejects.toThrow('state.limit ??= ')
   })
 
   it('loads with a dictionary, another variant, or a schema that decides', async () => {
