@@ -120,6 +120,7 @@ export class DeclaredFields {
       const others = keysOf(holder).filter((key) => fieldAt(initial, [key]) === undefined)
       const former = others.filter((key) => known.delete(digestOf([...path, key])))
       const absent = keys.filter((key) => !Object.hasOwn(holder, key) && !isDeleted([...path, key]))
+      if (this.#isOtherBranch(former, declared)) continue
       if (path.length > 0 && this.#isDictionary(absent, former, declared !== undefined)) continue
       const isAdded = declared !== undefined || (path.length === 0 && deleted !== undefined)
       const siblings = {
@@ -134,6 +135,14 @@ export class DeclaredFields {
     }
     for (const digest of splitDigests(this.digests)) known.delete(digest)
     return { gaps, retired, digests: this.digests + [...known].slice(0, CARRIED_MAX).join('') }
+  }
+
+  /** True if the same function has returned other fields before, which its text still names. */
+  #isOtherBranch(former: readonly string[], declared: string | undefined): boolean {
+    const { source } = this
+    if (source === undefined || former.length === 0) return false
+    const words = new Set(source.match(/[\w$]+/g))
+    return declared!.startsWith(sourceDigestOf(source)) && former.every((key) => words.has(key))
   }
 
   /** True if the keys of a nested object are data, which can differ between two starts of the same release. */

@@ -3,11 +3,14 @@
  * result may be a constant, through which one entity's data would reach another.
  */
 import { isThenable } from '../../../messaging/bytes.js'
+import { textOf } from '../../../messaging/failures.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
 import type { Logger } from '../../../options/types.js'
 import { DeclaredFields, sourceDigestOf, splitDigests } from './declared-fields.js'
 import type { Path } from './differences.js'
 import { lend } from './shared-objects.js'
+import { invalidState } from './state-format.js'
+import { UNCHANGED } from './state-upgrade.js'
 import { copyOf, type Fields, isObject } from './values.js'
 
 export class StateFunction {
@@ -47,7 +50,11 @@ export class StateFunction {
   ): Promise<DeclaredFields | undefined> {
     const known = new Set(splitDigests(declared ?? ''))
     const hasChanged = (this.#common ?? [this.#sourceDigest]).some((digest) => !known.has(digest))
-    if (declared !== undefined && hasChanged) return this.call(id)
+    if (declared !== undefined && hasChanged)
+      return this.call(id).catch((error) => {
+        const what = `the state function has changed, so skein calls it to find the fields that the stored state of ${owner} lacks. It has failed`
+        throw invalidState(`${what}: ${textOf(error)}. ${UNCHANGED} it returns a value for this id`, error)
+      })
     if (declared !== undefined && this.#common !== undefined) return undefined
     // Nothing shows that a field is missing, so the stored state must not depend on this call.
     return this.call(id).catch((err) => {

@@ -62,6 +62,22 @@ it('the computed keys of a function are data, and its other added fields appear'
   }
 })
 
+it('another branch of an unchanged function is no rename', async () => {
+  let isSale = true
+  const { call, read, deploy } = await app({ state: () => (isSale ? { n: 0, gift: 5 } : { n: 0, trial: 3 }) })
+  await call(set({ n: 1 }))
+  isSale = false
+  await deploy()
+  expect(await read()).toEqual({ n: 1, gift: 5 })
+})
+
+it('the error of a changed function says why it ran for a stored state', async () => {
+  const { call, read, deploy } = await app({ state: () => ({ n: 0 }) })
+  await call(set({ n: 1 }))
+  await deploy({ state: () => Promise.reject(new Error('no row')) })
+  await expect(read()).rejects.toThrow(/state function has changed.*no row.*returns a value for this id/)
+})
+
 it('a function runs for one stored state of an unchanged release, and its failure harms none', async () => {
   const state = vi.fn(() => ({ n: 0 }))
   const { call, read, deploy, warnings } = await app({ state })
