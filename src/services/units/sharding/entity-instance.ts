@@ -132,6 +132,12 @@ export class EntityInstance implements StateSlot, SnapshotSlot {
     return (this.state ?? this.#snapshots)?.pending
   }
 
+  /** The record without the changes of a running handler, which may still throw. */
+  get settledRecord(): Uint8Array | undefined {
+    const saver = this.state ?? this.#snapshots
+    return saver === undefined ? this.record() : saver.settledRecord(this.record())
+  }
+
   record(): Uint8Array | undefined {
     return this.#ports.states.of(this.id)
   }

@@ -201,8 +201,9 @@ export class Entities {
 
   /** Resolves with the entity's record, once that is saved. Starts no entity. */
   async readStored(id: string): Promise<Uint8Array | undefined> {
-    const record = this.#states.of(id)
-    await Promise.all([this.#residents.get(id)?.instance?.pending, this.#gate?.whenSaved(id)])
+    const instance = this.#residents.get(id)?.instance
+    const record = instance === undefined ? this.#states.of(id) : instance.settledRecord
+    await Promise.all([instance?.pending, this.#gate?.whenSaved(id)])
     return record
   }
 

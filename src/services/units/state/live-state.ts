@@ -260,6 +260,13 @@ export class LiveState implements TurnState {
     return this.#unsaved.pending
   }
 
+  /** The record to which a throw would return. `latest` may have the changes that a handler's request has saved. */
+  settledRecord(latest: Uint8Array | undefined): Uint8Array | undefined {
+    const capture = this.#undoPoint?.capture
+    const isLatest = capture === undefined || capture.sequence === this.#sequence || this.#isTurnLost
+    return isLatest ? latest : bytesOf(capture)
+  }
+
   /** True if the running handler has seen changes that a failed save has undone since. */
   get #isTurnLost(): boolean {
     return this.#turn !== undefined && this.#loss !== this.#lossAtPrepare
@@ -517,8 +524,9 @@ export class LiveState implements TurnState {
   }
 
   /** A failed save may have reached a disk, so the earlier record is written again. */
-  #rollBack({ record, body, isPlain, isDeletionCaptured }: Capture): void {
-    this.#slot.put(record === undefined || isDeletionCaptured ? undefined : writeRecord(record))
+  #rollBack(capture: Capture): void {
+    const { record, body, isPlain, isDeletionCaptured } = capture
+    this.#slot.put(bytesOf(capture))
     this.#record = record
     this.#body = body
     this.#isPlain = isPlain
@@ -543,6 +551,10 @@ export class LiveState implements TurnState {
       this.#watchAssignments()
     })
   }
+}
+
+function bytesOf({ record, isDeletionCaptured }: Capture): Uint8Array | undefined {
+  return record === undefined || isDeletionCaptured ? undefined : writeRecord(record)
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {

@@ -84,6 +84,11 @@ export class SnapshotState implements TurnState {
     return (await saving).result
   }
 
+  /** See `LiveState.settledRecord`. */
+  settledRecord(latest: Uint8Array | undefined): Uint8Array | undefined {
+    return this.#point === undefined || this.#loss !== undefined ? latest : this.#point.capture.record
+  }
+
   isChanged(): NowOrLater<boolean> {
     if (this.#loss !== undefined) return true
     return (

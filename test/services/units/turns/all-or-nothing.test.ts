@@ -104,3 +104,19 @@ it('refuses a snapshot that would not be stored, unless the declaration says so'
   await expect(ask('silent')).rejects.toThrow(/remember/)
   expect(await ask('declared', false)).toBe('1')
 })
+
+it('an operator does not see the changes that a running handler has saved for its request', async () => {
+  const { begin, call, test } = await app({ state: { cents: 0 } })
+  const [node] = test.nodes
+  node.handle('slow', () => test.sleep(3000))
+  await call(async (state) => (state.cents = 100))
+  const transfer = begin(async (state) => {
+    state.cents -= 30
+    await node.request(node.self, 'slow', '')
+  })
+  await test.advance(100)
+  const show = () => test.advanceUntil(node.operator.entities('app').show('anna'))
+  expect(await show()).toMatchObject({ state: { cents: 100 } })
+  await test.advanceUntil(transfer)
+  expect(await show()).toMatchObject({ state: { cents: 70 } })
+})
