@@ -109,6 +109,7 @@ async function partition(open: Open): Promise<void> {
       seeds: ['127.0.0.1:1'],
       transport: network.transport,
       downing,
+      rejoin: false,
     })
     onTestFinished(() => node.close())
     return node

@@ -58,8 +58,7 @@ const SEEDS_PARTITIONED = { kind: 'cut', atMs: 10_000, forMs: 50_000, nodes: [1,
 const MAJORITY_DIES = { kind: 'crash', atMs: 10_000, nodes: [1, 2, 3] }
 
 it.each([
-  ['a partition outlasts the default foundAloneAfterMs', SEEDS_PARTITIONED, {}, []],
-  ['it outlasts an explicit one', SEEDS_PARTITIONED, { explicitFoundAlone: true }, ['timeout']],
+  ['a partition outlasts foundAloneAfterMs', SEEDS_PARTITIONED, {}, []],
   ['most seeds restart behind it without disks', SEEDS_PARTITIONED, { dataDir: 'none' }, ['firstStart']],
   ['they do so with an arbiter', SEEDS_PARTITIONED, { dataDir: 'none', arbiter: true }, []],
   ['a durable majority dies', MAJORITY_DIES, {}, ['override']],

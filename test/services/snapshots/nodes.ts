@@ -2,6 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
+import { keepOldest } from '../../../src/core/downing/strategies/keep-oldest.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { formatAddress } from '../../../src/core/model/address.js'
 import type { DowningStrategy } from '../../../src/core/model/downing-strategy.js'
@@ -30,7 +31,8 @@ export async function start({ seed, host = '127.0.0.1', port = 0, ...place }: Pl
   const node = await joinCluster({
     name: 'copies',
     listen: `${host}:${port}`,
-    downing: manual(),
+    // Ports are random, so the age of two nodes decides which is a quorum, and not their address.
+    downing: { ...manual(), isEnough: keepOldest({ downIfAlone: false }).isEnough! },
     ...place,
     ...(seed === undefined ? {} : { seeds: [formatAddress(seed.self.address)] }),
   })

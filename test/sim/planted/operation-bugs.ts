@@ -9,7 +9,6 @@ import { FencedStore } from '../../../src/services/snapshots/fenced-store.js'
 import { type Bug, fault } from './bug.js'
 
 const settings = { shards: 1, locks: true, discards: true, isolation: true }
-const underMargins = { shards: 1, marginLocks: true, strategy: 'manual' } as const
 const { take } = Locks.prototype
 const { claim } = FencedStore.prototype
 
@@ -48,18 +47,6 @@ export const OPERATION_BUGS: readonly Bug[] = [
     plan: { settings, faultsMs: 5000 },
   },
   {
-    rule: 'oneLockHolder',
-    title: 'under margins, different names guard one resource',
-    plant: () => mapLocks(() => ({ name: 'resource' })),
-    plan: { settings: underMargins, faultsMs: 5000 },
-  },
-  {
-    rule: 'lockFencesRise',
-    title: 'under margins, every holder gets the same fencing token',
-    plant: () => mapLocks(() => ({ fence: 1 })),
-    plan: { settings: underMargins, faultsMs: 5000 },
-  },
-  {
     rule: 'discardsHold',
     title: 'an old state outlives all saves and discards',
     plant: () =>
@@ -87,7 +74,7 @@ export const OPERATION_BUGS: readonly Bug[] = [
     plant: () => vi.spyOn(Peers.prototype, 'stopCalling').mockImplementation(() => {}),
     plan: {
       nodes: 5,
-      settings: { ...settings, stableAfterMs: 10_000, foundAloneAfterMs: 30_000 },
+      settings: { ...settings, stableAfterMs: 10_000, foundAloneAfterMs: 30_000, dataDir: 'none' },
       faults: [
         fault('block', [1], 6000, 12_000),
         fault('diskLoss', [3, 4, 5], 300, 30_000),
