@@ -15,6 +15,7 @@ export interface Bug {
   readonly plant: () => unknown
   /** Overrides for the default plan: three nodes, no faults, 40 s. */
   readonly plan?: {
+    readonly seed?: number
     readonly nodes?: number
     readonly settings?: Partial<PlanSettings>
     readonly faults?: readonly Fault[]

@@ -74,7 +74,7 @@ export const OPERATION_BUGS: readonly Bug[] = [
     plant: () => vi.spyOn(Peers.prototype, 'stopCalling').mockImplementation(() => {}),
     plan: {
       nodes: 5,
-      settings: { ...settings, stableAfterMs: 10_000, foundAloneAfterMs: 30_000, dataDir: 'none' },
+      settings: { ...settings, stableAfterMs: 10_000, foundAloneAfterMs: 30_000, seeds: 5 },
       faults: [
         fault('block', [1], 6000, 12_000),
         fault('diskLoss', [3, 4, 5], 300, 30_000),

@@ -124,8 +124,9 @@ export const UNIT_BUGS: readonly Bug[] = [
         return (own.find(Boolean) as Holding | undefined) ?? this.of(unit)
       }),
     plan: {
+      seed: 3,
       nodes: 4,
-      settings: { strategy: 'keepReferee', minMembers: 4, dataDir: 'lost', shards: 6 },
+      settings: { strategy: 'keepReferee', seeds: 4, minMembers: 4, dataDir: 'lost', shards: 6 },
       faults: [fault('join', [5], 0, 775), fault('join', [6], 0, 6179), fault('cut', [1], 28_315, 6889)],
       faultsMs: 35_205,
     },
