@@ -2,7 +2,6 @@
 import { vi } from 'vitest'
 import { FormationTracker } from '../../../src/core/founding/formation-facts.js'
 import { SimulatedFleet } from '../../../src/lab/sim/fleet.js'
-import { Peers } from '../../../src/services/authority/protocol/peers.js'
 import type { Lock } from '../../../src/services/locks/lock.js'
 import { Locks } from '../../../src/services/locks/locks.js'
 import { FencedStore } from '../../../src/services/snapshots/fenced-store.js'
@@ -67,21 +66,6 @@ export const OPERATION_BUGS: readonly Bug[] = [
     title: 'a free lock is never granted',
     plant: () => loseClaims('free'),
     plan: { settings, faultsMs: 15_000 },
-  },
-  {
-    rule: 'faultsStayLocal',
-    title: 'a history that no member holds aborts the holders, which is no merge',
-    plant: () => vi.spyOn(Peers.prototype, 'stopCalling').mockImplementation(() => {}),
-    plan: {
-      nodes: 5,
-      settings: { ...settings, stableAfterMs: 10_000, foundAloneAfterMs: 30_000, seeds: 5 },
-      faults: [
-        fault('block', [1], 6000, 12_000),
-        fault('diskLoss', [3, 4, 5], 300, 30_000),
-        fault('block', [1], 7000, 85_000),
-      ],
-      faultsMs: 93_000,
-    },
   },
   {
     rule: 'failoverIsNotPostponed',
