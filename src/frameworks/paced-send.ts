@@ -9,6 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Uid } from '../core/model/address.js'
 import { isSkeinError, SkeinError } from '../errors.js'
 import { outboxesOf } from '../messaging/messenger.js'
+import { holdingTurn } from '../messaging/turns/running-turn.js'
 import type { Cluster } from '../node/skein-node.js'
 import { bindContext } from '../platform/async-context.js'
 import { FRAMEWORK_LIMITS as LIMITS } from './limits.js'
@@ -35,7 +36,8 @@ export function pacedSend(cluster: Cluster, to: Uid, bytes: number, write: Write
   const queue = QUEUES.get(cluster)?.get(to)
   if (queue !== undefined) return queue.add(write, bytes)
   try {
-    if (!write()) openQueue(cluster, to)
+    // Safety: a queue would send the later messages of a unit's handler before its save.
+    if (!write() && holdingTurn() === undefined) openQueue(cluster, to)
     return undefined
   } catch (error) {
     if (!isOutboxFull(error)) throw error

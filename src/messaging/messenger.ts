@@ -38,6 +38,7 @@ import { CALL_TRACERS } from './metering/outgoing-call.js'
 import type { PeerLink } from './peers/peer-link.js'
 import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
 import { resolveCall } from './requests/parent.js'
+import { holdsFullBatch, releaseBatch } from './turns/held-batch.js'
 import { holdingTurn, type RunningTurn, requestingTurn, TURNS } from './turns/running-turn.js'
 import { holdRequest, holdSend, isUserTopic, openInTurn } from './turns/turn-calls.js'
 
@@ -245,11 +246,13 @@ class NamedPeer<To> implements Peer {
   }
 
   get writableNeedDrain(): boolean {
-    return this.#link.association.ended === undefined && this.#link.writableNeedDrain
+    const link = this.#link
+    return holdsFullBatch(link) || (link.association.ended === undefined && link.writableNeedDrain)
   }
 
   drain(extra?: unknown): Promise<void> {
     if (extra !== undefined) return withoutOptions(extra, () => this.drain())
+    if (holdsFullBatch(this.#link)) return releaseBatch(this.#link, () => this.drain())
     return this.#link.association.ended === undefined ? this.#link.drain() : Promise.resolve()
   }
 
@@ -282,7 +285,8 @@ function sendInTurn<To>(
     checkTopic(topic)
     link.endpoint.checkLength(Buffer.byteLength(payload))
   }
-  return holdSend(turn, { to: link, call: (...again) => peer.send(...again) }, check, ...call)
+  holdSend(turn, { to: link, call: (...again) => peer.send(...again) }, check, ...call)
+  return !peer.writableNeedDrain
 }
 
 function requestInTurn<To, Out>(

@@ -176,7 +176,8 @@ export class MemberMessaging implements Reach {
       if (turn === undefined) return this.#sendOne(member, topic, bytes, sendOptions)
       const call = (_: unknown, copy: Payload, own?: SendOptions) =>
         this.#sendOne(member, topic, copy as Uint8Array, own)
-      return Number(holdSend(turn, { to: undefined, call }, () => {}, topic, bytes, sendOptions))
+      holdSend(turn, { to: undefined, call }, () => {}, topic, bytes, sendOptions)
+      return 1
     }
     let count = 0
     for (const member of this.#state().members) {

@@ -29,6 +29,11 @@ export interface TurnRequest<T> extends Call {
   start(leftMs: number | undefined): Promise<T>
 }
 
+export interface HeldAmount {
+  messages: number
+  bytes: number
+}
+
 export interface RunningTurn {
   readonly isOver: boolean
   /** True while the turn itself makes a call that it has intercepted. */
@@ -37,6 +42,7 @@ export interface RunningTurn {
   readonly holdsMessages: boolean
   /** Throws `ERR_SKEIN_OUTBOX_FULL`. */
   hold(message: TurnMessage): void
+  heldFor(to: unknown): Readonly<HeldAmount> | undefined
   request<T>(request: TurnRequest<T>): Promise<T>
   /** Notes that the handler may wait for a call until it ends. */
   awaitsUntilEnd(): void

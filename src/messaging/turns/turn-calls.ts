@@ -29,7 +29,7 @@ export function isUserTopic(topic: unknown): boolean {
   return typeof topic !== 'string' || !topic.startsWith(RESERVED_TOPICS)
 }
 
-/** `check` throws for a message that could never be sent. Returns true, as a `send` with room does. */
+/** `check` throws for a message that could never be sent. */
 export function holdSend(
   turn: RunningTurn,
   { to, call }: Callee<unknown>,
@@ -37,13 +37,12 @@ export function holdSend(
   given: Topic,
   value: unknown,
   options?: CallOptions,
-): true {
+): void {
   const { name, topic, payload } = encodeNow(given, value)
   const own = keptOptions(options)
   check(name, payload)
   encodeHeaders(own?.headers)
   turn.hold({ to, topic: name, bytes: Buffer.byteLength(payload), send: () => call(topic, payload, own) })
-  return true
 }
 
 export function holdRequest<T>(

@@ -11,6 +11,7 @@ import {
 import { checkTopic } from '../../messaging/dispatch/topics.js'
 import type { Sender } from '../../messaging/messaging.js'
 import { SHUTDOWN_LIMITS } from '../../messaging/shutdown/limits.js'
+import { releaseBatch } from '../../messaging/turns/held-batch.js'
 import { holdingTurn, type RunningTurn, TURNS } from '../../messaging/turns/running-turn.js'
 import { refuseOptions, withoutOptions } from '../../options/argument.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -162,7 +163,10 @@ export class ReliableSession implements Session, StoreOwner {
 
   get writableNeedDrain(): boolean {
     const { outbox } = this
-    return outbox.bytes > this.highWaterBytes || outbox.messages > this.highWaterMessages
+    const held = TURNS.count > 0 ? holdingTurn()?.heldFor(this) : undefined
+    const messages = held?.messages ?? 0
+    const bytes = (held?.bytes ?? 0) + messages * ENTRY_OVERHEAD_BYTES
+    return outbox.bytes + bytes > this.highWaterBytes || outbox.messages + messages > this.highWaterMessages
   }
 
   send(topic: string | AnyMessageType, value: unknown, extra?: unknown): boolean {
@@ -203,6 +207,7 @@ export class ReliableSession implements Session, StoreOwner {
   drain(extra?: unknown): Promise<void> {
     if (extra !== undefined) return withoutOptions(extra, () => this.drain())
     if (!this.writableNeedDrain || this.error !== undefined) return Promise.resolve()
+    if (holdingTurn()?.heldFor(this) !== undefined) return releaseBatch(this, () => this.drain())
     return new Promise((resolve) => this.drainWaiters.push(resolve))
   }
 

@@ -14,6 +14,7 @@ import { checkHeaders } from '../../messaging/headers.js'
 import type { SendOptions } from '../../messaging/messaging.js'
 import { nearestOf } from '../../messaging/peers/local-reachability.js'
 import { registered } from '../../messaging/registration.js'
+import { holdsFullBatch, releaseBatch } from '../../messaging/turns/held-batch.js'
 import { holdingTurn, type RunningTurn, TURNS } from '../../messaging/turns/running-turn.js'
 import { optionsObject, refuseOptions } from '../../options/argument.js'
 import { flag, integer, text } from '../../options/checks.js'
@@ -85,14 +86,19 @@ export class Topics {
       this.#readers.open(topic, coding, readMessagesOptions(options))
     const needsDrain = () =>
       !this.#congestion.isClear && this.#routesOf(topic).some((route) => this.#congestion.blocks(route))
+    const isBatchFull = () => holdsFullBatch(this)
+    const drain = async () => {
+      if (needsDrain()) await this.#drain(topic)
+    }
     return {
       name: topic,
       get writableNeedDrain() {
-        return needsDrain()
+        return isBatchFull() || needsDrain()
       },
       drain: async (extra?: unknown) => {
         refuseOptions(extra)
-        if (needsDrain()) await this.#drain(topic)
+        if (isBatchFull()) await releaseBatch(this, drain)
+        else if (needsDrain()) await this.#drain(topic)
       },
       publish: (value, options) =>
         this.#publish(
@@ -128,7 +134,7 @@ export class Topics {
     const bytes = new Uint8Array(given)
     const own = { onePerGroup, sending: sending && { headers: { ...sending.headers } } }
     const send = () => this.#publish(topic, bytes, own)
-    turn.hold({ to: undefined, topic: `${PUBLISHED_TOPIC}/${topic}`, bytes: bytes.length, send })
+    turn.hold({ to: this, topic: `${PUBLISHED_TOPIC}/${topic}`, bytes: bytes.length, send })
     const routes = this.#planOf(topic)[onePerGroup ? 'onePerGroup' : 'toAll']
     return routes.reduce((sum, { to, members }) => sum + (to === 'one' ? 1 : members.length), 0)
   }

@@ -5,6 +5,7 @@
  * - A one-way message waits until the handler has ended and its changes are saved. An undo drops it.
  * - A request first saves the changes so far, because the handler awaits it.
  * - A message leaves earlier with a `save()`, before a request to its recipient, or if nothing has changed.
+ *   The `drain()` of a full batch counts as such a request.
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
@@ -17,6 +18,7 @@ import { reasonOf } from '../../../messaging/routing/held-calls.js'
 import {
   enterTurn,
   followAwaits,
+  type HeldAmount,
   inTurnNow,
   type RunningTurn,
   TURNS,
@@ -202,8 +204,7 @@ export class Turn implements RunningTurn {
       const text = `a handler may hold ${heldMessagesMax} messages or ${heldBytesMax} bytes until its save; nothing was queued. Await context.save(), which sends them`
       throw about(new SkeinError('ERR_SKEIN_OUTBOX_FULL', text), undefined, message.topic, false)
     }
-    calls.held.push({ ...message, number: ++calls.count, send: bindContext(message.send) })
-    calls.bytes += message.bytes
+    calls.add(message)
     if (calls.isCheckDue) return
     calls.isCheckDue = true
     // A synchronous handler ends before this microtask.
@@ -211,6 +212,10 @@ export class Turn implements RunningTurn {
       .then(() => this.#releaseIfUnchanged(calls))
       // The end of the handler reports a state that cannot be saved.
       .catch(() => {})
+  }
+
+  heldFor(to: unknown): HeldAmount | undefined {
+    return this.#calls?.amounts?.get(to)
   }
 
   /** Liveness: the handler may wait for the effect of its message. */
@@ -362,6 +367,8 @@ class Calls {
   /** The number of the last message. */
   count = 0
   bytes = 0
+  /** What `held` has for each recipient. */
+  amounts: Map<unknown, HeldAmount> | undefined
   isCheckDue = false
   /** Each function fails a request that waits for a save. */
   readonly waiting = new Set<(why: string) => void>()
@@ -372,10 +379,25 @@ class Calls {
   link: string | undefined
   onEnd: (() => void) | undefined
 
+  add(message: TurnMessage): void {
+    this.held.push({ ...message, number: ++this.count, send: bindContext(message.send) })
+    this.bytes += message.bytes
+    this.amounts ??= new Map()
+    const amount = this.amounts.get(message.to) ?? { messages: 0, bytes: 0 }
+    amount.messages += 1
+    amount.bytes += message.bytes
+    this.amounts.set(message.to, amount)
+  }
+
   take(isTaken: (message: HeldMessage) => boolean): HeldMessage[] {
     const [taken, kept]: [HeldMessage[], HeldMessage[]] = [[], []]
     for (const message of this.held) (isTaken(message) ? taken : kept).push(message)
-    for (const { bytes } of taken) this.bytes -= bytes
+    for (const { to, bytes } of taken) {
+      const amount = this.amounts!.get(to)!
+      this.bytes -= bytes
+      amount.bytes -= bytes
+      if (--amount.messages === 0) this.amounts!.delete(to)
+    }
     this.held = kept
     return taken
   }

@@ -1,5 +1,6 @@
 /** Nothing leaves a unit's handler through skein before its save. */
 import { describe, expect, it } from 'vitest'
+import { sendPacket } from '../../../../src/frameworks/packets.js'
 import { message } from '../../../../src/index.js'
 import { app, KINDS } from '../state/app.js'
 
@@ -119,6 +120,81 @@ it('calls to one recipient keep their order and their values', async () => {
     await session.flushed()
   })
   expect(heard).toEqual(['first', 'second', 'third'])
+})
+
+describe('a handler that awaits drain()', () => {
+  const SENDERS = ['node', 'peer', 'router', 'topic', 'session'] as const
+
+  /** `sendMany` numbers its messages, and obeys the back-pressure as the manual shows. */
+  async function withSender(name: (typeof SENDERS)[number]) {
+    const all = await withReceivers()
+    const { node } = all
+    const session = await node.session(node.self, { messagesMax: 8 })
+    const [peer, router, topic] = [node.peer(node.self), node.router(), node.topic(note)]
+    const send = {
+      node: (text: string) => node.send(node.self, note, text),
+      peer: (text: string) => peer.send(note, text),
+      router: (text: string) => router.send(note, text),
+      topic: (text: string) => topic.publish(text) > 0 && !topic.writableNeedDrain,
+      session: (text: string) => session.send(note, text),
+    }[name]
+    const sender = { node: peer, peer, router, topic, session }[name]
+    async function sendMany(count: number) {
+      for (let index = 0; index < count; index++) if (!send(`${index}`.padEnd(50_000))) await sender.drain()
+    }
+    return { ...all, sender, sendMany }
+  }
+
+  it.each(SENDERS)('sends more than an outbox holds, in order (%s)', async (name) => {
+    const { call, test, heard, sendMany } = await withSender(name)
+    await call(async (state) => {
+      state.n = 2
+      await sendMany(400)
+    })
+    await test.advance(1000)
+    expect(heard.map(Number)).toEqual(Array.from({ length: 400 }, (_, index) => index))
+  })
+
+  it.each(SENDERS)('sends nothing if it cannot save (%s)', async (name) => {
+    const { call, test, node, heard, sendMany } = await withSender(name)
+    test.failDisk(node, 'full')
+    const failing = call(async (state) => {
+      state.n = 2
+      await sendMany(100)
+    })
+    await expect(failing).rejects.toThrow()
+    await test.advance(1000)
+    expect(heard).toEqual([])
+  })
+
+  it('and throws loses its change, and all messages but the full batches', async () => {
+    const { call, read, test, heard, sends, sender, sendMany } = await withSender('peer')
+    const failing = call(async (state) => {
+      state.n = 2
+      sends.topic()
+      await sendMany(8)
+      await sender.drain()
+      throw new Error('declined')
+    })
+    await expect(failing).rejects.toThrow('declined')
+    await test.advance(1000)
+    expect([heard.map(Number), await read()]).toEqual([[0, 1, 2, 3, 4, 5], { n: 1 }])
+  })
+})
+
+it('the packets of a framework stay held beyond a full batch', async () => {
+  const { call, test, node } = await withReceivers()
+  let received = 0
+  node.handle('packet', () => void received++)
+  const failing = call((state) => {
+    state.n = 2
+    for (let index = 0; index < 8; index++)
+      void sendPacket(node, node.self.uid, 'packet', new Uint8Array(50_000))
+    throw new Error('declined')
+  })
+  await expect(failing).rejects.toThrow('declined')
+  await test.advance(100)
+  expect(received).toBe(0)
 })
 
 it('a save() releases the messages before it', async () => {
