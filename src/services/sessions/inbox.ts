@@ -32,6 +32,8 @@ export class Inbox implements ReceiverPorts {
   private readonly entries = new Map<string, Entry>()
   /** For each peer, the latest session with a delayed ack that can be piggybacked. */
   private readonly pendingAcks = new Map<Uid, Entry>()
+  /** When the sender of each session was removed, oldest first. Its next incarnation may resume it. */
+  private readonly orphans = new Map<Entry, number>()
   private readonly held = { bytes: 0 }
   /** Epochs are unique within one incarnation. */
   private lastEpoch = 0
@@ -70,7 +72,8 @@ export class Inbox implements ReceiverPorts {
       if (from.uid < receiver.from.uid) return
       if (from.uid !== receiver.from.uid) this.lastEpoch += 1
       receiver.from = from
-      receiver.isEnding = receiver.isWithdrawn = false
+      receiver.isEnding = receiver.isWithdrawn = receiver.isOrphan = false
+      this.orphans.delete(known)
       receiver.incoming.onHello(from.uid, this.lastEpoch, isDurable)
     } else this.open(from, session, base, isDurable)
     const { receiver } = this.entries.get(session)!
@@ -111,14 +114,16 @@ export class Inbox implements ReceiverPorts {
   /** Ends the sessions of a removed member, except those that its next incarnation may resume. */
   onRemoved(uid: Uid): void {
     this.pendingAcks.delete(uid)
-    for (const entry of this.entries.values()) {
-      const { incoming } = entry.receiver
-      if (incoming.from !== uid) continue
-      entry.receiver.releaseBuffer()
-      if (incoming.isDurable) continue
-      entry.receiver.isEnding = true
-      this.ackAndCleanUp(entry)
-    }
+    for (const entry of this.entries.values())
+      if (entry.receiver.incoming.from === uid) this.loseSender(entry)
+    this.endOldOrphans()
+  }
+
+  /** Catches up with the removals for which this node got no events. */
+  onReturned(): void {
+    for (const { receiver } of this.entries.values())
+      if (!receiver.isOrphan && !this.ports.isMember(receiver.incoming.from))
+        this.onRemoved(receiver.incoming.from)
   }
 
   /** See `SessionReceiver.backlog`. */
@@ -194,6 +199,29 @@ export class Inbox implements ReceiverPorts {
     this.entries.set(session, entry)
   }
 
+  private loseSender(entry: Entry): void {
+    const { receiver } = entry
+    receiver.releaseBuffer()
+    if (!receiver.incoming.isDurable) {
+      receiver.isEnding = true
+      this.ackAndCleanUp(entry)
+    } else if (!receiver.isOrphan) {
+      receiver.isOrphan = true
+      this.orphans.set(entry, this.ports.clock.nowMs())
+    }
+  }
+
+  /** A crashed sender looks like one that will rejoin, so only a bound can end its sessions. */
+  private endOldOrphans(): void {
+    const { orphansKept, orphanAgeMs } = SESSION_LIMITS
+    for (const [entry, sinceMs] of this.orphans) {
+      if (this.orphans.size <= orphansKept || this.ports.clock.nowMs() < sinceMs + orphanAgeMs) return
+      this.orphans.delete(entry)
+      entry.receiver.isEnding = entry.receiver.isWithdrawn = true
+      this.ackAndCleanUp(entry)
+    }
+  }
+
   /** Sends or schedules the pending ack, and deletes the session if it has ended. */
   private ackAndCleanUp(entry: Entry): void {
     const { receiver, ackDue } = entry
@@ -216,6 +244,7 @@ export class Inbox implements ReceiverPorts {
     this.timers.clear(entry.retryDue)
     this.held.bytes -= entry.receiver.incoming.heldBytes
     this.entries.delete(session)
+    this.orphans.delete(entry)
     if (this.pendingAcks.get(entry.receiver.incoming.from) === entry)
       this.pendingAcks.delete(entry.receiver.incoming.from)
   }

@@ -52,6 +52,9 @@ export const SESSION_LIMITS = {
   /** Inbound sessions, per peer and in total. Further ones wait until one ends. */
   sessionsPerPeerMax: 1024,
   sessionsMax: 65_536,
+  /** Sessions whose sender was removed, and may return. Beyond this count, those older than this age end. */
+  orphansKept: 1024,
+  orphanAgeMs: 24 * 3_600_000,
   /** Name of a durable outbox, in bytes. */
   nameBytesMax: 128,
   /** The largest batch of a durable outbox, which is the storage's limit for a value. */

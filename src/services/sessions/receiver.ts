@@ -6,6 +6,7 @@
 
 import { isThenable } from '../../messaging/bytes.js'
 import { certificateOf } from '../../messaging/caller-certificate.js'
+import { lossLogger } from '../../messaging/dead-letter-warnings.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import { type Turns, turnsOf } from '../../messaging/flow/backlog.js'
 import { FLOW_LIMITS } from '../../messaging/flow/limits.js'
@@ -103,8 +104,10 @@ class SessionContext implements MessageContext {
 }
 
 export class SessionReceiver {
-  /** The sender has closed the session, or was removed. */
+  /** The sender has closed the session, or was removed for good. */
   isEnding = false
+  /** The sender was removed. It confirms nothing, unless it returns as a new incarnation. */
+  isOrphan = false
   /** The sender has closed or moved the session, and so takes care of the unacknowledged messages. */
   isWithdrawn = false
   /** Delivery pauses until the sender has confirmed the messages that have failed. */
@@ -123,6 +126,8 @@ export class SessionReceiver {
   /** The current message is to be rejected, because it is invalid, or has no subscriber or retry left. */
   private isDeclined = false
   private isBorrowed = false
+  /** The removed sender whose absence was last logged. */
+  private reportedAbsence: Sender | undefined
   /** The promise of a handler or of `resumeAfter` is pending, or the session waits for its turn. */
   private isBusy = false
   private topicName = ''
@@ -197,7 +202,7 @@ export class SessionReceiver {
     const { reader } = this
     if (this.isDeclined) return this.rejectCurrent()
     if (this.awaitsSender && this.isWithdrawn) return this.abandonRetry()
-    if (this.awaitsSender && !this.isConfirmed()) return this.pause(SESSION_LIMITS.retryMs)
+    if (this.awaitsSender && !this.isConfirmed()) return this.awaitSender()
     if (this.retry !== undefined) {
       // The sender has given the message up, or has moved it to another receiver.
       if (this.isWithdrawn || this.incoming.isDropped(this.sequence)) return this.abandonRetry()
@@ -291,8 +296,36 @@ export class SessionReceiver {
   private isConfirmed(): boolean {
     const { incoming } = this
     if (this.isEnding) incoming.forgetFailures()
-    this.awaitsSender = !this.isEnding && (incoming.hasUnconfirmedRefusal || !incoming.hasRoomForFailure)
+    // Only `resumeAfter` can hide a rejection from a sender that returns.
+    const needsConfirmation = !this.isOrphan || this.ports.resumeAfter !== undefined
+    this.awaitsSender =
+      !this.isEnding && ((needsConfirmation && incoming.hasUnconfirmedRefusal) || !incoming.hasRoomForFailure)
     return !this.awaitsSender
+  }
+
+  /** Pauses until the sender confirms the messages that have failed. It may never, if it was removed. */
+  private awaitSender(): false {
+    if (!this.isOrphan) return this.pause(SESSION_LIMITS.retryMs)
+    const { from, incoming } = this
+    const count = incoming.arrived - incoming.handled
+    if (count > 0 && this.reportedAbsence !== from) {
+      this.reportedAbsence = from
+      lossLogger(this.ports.logger, from.nodeId).warn(
+        { session: incoming.session, from, count },
+        `session ${incoming.session}: ${count} message(s) wait behind a failed one, because their sender ${from.nodeId} was removed. They are lost unless it rejoins, or reopens a durable outbox`,
+      )
+    }
+    return this.pause(SESSION_LIMITS.resendMaxMs)
+  }
+
+  /** Records the current message as `unhandled`. Returns false if the sender must first confirm others. */
+  private refuse(): boolean {
+    const { incoming, sequence } = this
+    const nowMs = this.ports.clock.nowMs()
+    if (incoming.refuse(sequence, nowMs) || this.isEnding) return true
+    if (!this.isOrphan || !incoming.hasRoomForFailure) return false
+    incoming.fail(sequence, nowMs)
+    return true
   }
 
   /** Returns false if the whole session is over. */
@@ -311,10 +344,7 @@ export class SessionReceiver {
 
   /** Rejects the current message as `unhandled`. Returns false while an earlier rejection is unconfirmed. */
   private rejectCurrent(): boolean {
-    if (!this.incoming.refuse(this.sequence, this.ports.clock.nowMs()) && !this.isEnding) {
-      this.ports.retry(this, SESSION_LIMITS.retryMs)
-      return false
-    }
+    if (!this.refuse()) return this.awaitSender()
     this.isDeclined = false
     this.isPending = false
     return true
@@ -341,10 +371,8 @@ export class SessionReceiver {
     this.waitsSinceMs ??= nowMs
     const { from, to, topic } = this.reader
     const isLate = nowMs >= this.waitsSinceMs + SESSION_LIMITS.handlerWaitMs || this.unhandled.has(topic)
-    if (!isLate || !this.incoming.refuse(this.sequence, nowMs)) {
-      this.ports.retry(this, SESSION_LIMITS.retryMs)
-      return false
-    }
+    if (!isLate) return this.pause(SESSION_LIMITS.retryMs)
+    if (!this.refuse()) return this.awaitSender()
     this.waitsSinceMs = undefined
     this.isPending = false
     this.retry = undefined

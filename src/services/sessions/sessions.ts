@@ -212,6 +212,7 @@ export class Sessions implements SessionOwner, MembershipListener {
 
   /** Catches up with removals, for which this node got no events while it was rejoining. */
   returned(): void {
+    this.inbox.onReturned()
     for (const session of this.sessions.values()) {
       const { boundTo } = session.machine
       if (boundTo !== undefined && !this.ports.isMember(boundTo))

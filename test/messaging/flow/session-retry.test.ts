@@ -169,8 +169,8 @@ it.each(['loop', 'handler'])('a %s with retry passes its queued messages to its 
   expect([calls.sort(), letters.b]).toEqual([[0, 1], []])
 })
 
-it('keeps retrying what it has received after the sender was removed for good', async () => {
-  const { test, a, b, calls } = await sending(5, { rejoin: false })
+it.each([{}, { rejoin: false }])('keeps retrying after the sender has crashed: %j', async (options) => {
+  const { test, a, b, calls } = await sending(5, options)
   const work = (id: number) => {
     if (b.state.members.length === 3 || id % 2 === 1) throw new Error('failed')
     calls.push(id)

@@ -202,6 +202,51 @@ describe('a session is deleted', () => {
   })
 })
 
+describe('a session whose removed sender may return', () => {
+  /** Messages 1 and 3 of four fail for good. */
+  function failing(resumeAfter?: () => number) {
+    const node = greeted({ isDurable: true })
+    if (resumeAfter !== undefined) node.sessions.resume(resumeAfter)
+    node.handlers.set('f', () => {
+      throw new Error('failed')
+    })
+    node.hear(batchOf(1, 'ftft'))
+    node.sessions.removed('b1', 'b', 'quarantined')
+    node.runFor(200_000)
+    return node
+  }
+
+  it('continues after failed messages, and tells the next incarnation of each', () => {
+    const { seen, hear } = failing()
+    expect(seen).toEqual([2, 4])
+    expect(hear(hello(), nextB)).toMatchObject([{ kind: 'welcome', epoch: 2, handled: 0 }])
+    expect(hear(batchOf(5, '', { epoch: 2 }), nextB)).toMatchObject([
+      { handled: 4, refused: [1, 1], failed: [[3, 3]] },
+    ])
+  })
+
+  it('waits and warns once, if a later commit would hide the failure', () => {
+    const { seen, ports, hear } = failing(() => 0)
+    expect([seen, ports.logger.warn.mock.calls]).toMatchObject([[], [[{ count: 3 }, expect.any(String)]]])
+    hear(hello(), nextB)
+    hear(batchOf(5, '', { epoch: 2, base: 2 }), nextB)
+    expect(seen).toEqual([2])
+  })
+
+  it('ends once it is old and there are too many, also if its removal was missed', () => {
+    limitTo({ orphansKept: 1, orphanAgeMs: 300_000 })
+    const { sessions, members, hear, runFor, seen } = failing(() => 0)
+    hear(hello(OTHER), c)
+    members.delete('c')
+    sessions.returned()
+    runFor(100_000)
+    expect(sessions.received).toBe(2)
+    sessions.removed('d1', 'd', 'left')
+    runFor(5000)
+    expect([sessions.received, sessions.heldBytes, seen]).toEqual([1, 0, []])
+  })
+})
+
 describe('a handler that is missing', () => {
   it('is awaited once per topic', () => {
     const { hear, runFor, ports } = greeted()
