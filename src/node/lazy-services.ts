@@ -46,6 +46,10 @@ export class LazyServices {
     return this.#messages.shard(name)
   }
 
+  refuseUnitCalls(why: string): void {
+    this.#units?.refuseWaiting(why)
+  }
+
   get #messages(): UnitMessages {
     this.#units ??= new UnitMessages(this.#runtime, this.#directory, this.hindrance, this.onExpired)
     return this.#units

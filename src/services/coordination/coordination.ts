@@ -43,6 +43,8 @@ export interface CoordinatedLocks {
 export class Coordination {
   readonly permit: WorkPermit
   readonly table: CoordinatorTable
+  /** D4: called when the cluster begins to refuse units. */
+  onRefusal: ((why: string) => void) | undefined
   #units: CoordinatedUnits | undefined
   #locks: CoordinatedLocks | undefined
   /** The present incarnation of this node. */
@@ -152,6 +154,7 @@ export class Coordination {
     this.#announced = values
     this.#units?.changed()
     this.#locks?.changed()
+    if (authority.refusal !== undefined) this.onRefusal?.(authority.refusal)
   }
 
   #loseLease(): boolean {

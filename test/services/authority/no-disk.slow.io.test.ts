@@ -19,8 +19,11 @@ test.concurrent('a seed without one refuses locks and units, and names both reme
   const start = () => expect.unreachable()
   const job = node.singleton('job', start)
   const refusal = { code: 'ERR_SKEIN_INVALID_OPTION', message: expect.stringMatching(/`dataDir`.*`arbiter`/) }
-  await expect(node.lock('stock')).rejects.toMatchObject(refusal)
-  await expect(job.request('')).rejects.toMatchObject(refusal)
+  const calls = () => [job.request(''), node.shardedProxy('carts'), node.lock('stock')]
+  // The first calls already wait when the refusal begins.
+  expect(node.explain().authority?.wait?.cause).toBeUndefined()
+  for (const _ of ['waiting', 'later'])
+    await Promise.all(calls().map((call) => expect(call).rejects.toMatchObject(refusal)))
   expect(node.explain().authority?.wait).toMatchObject({ reason: 'seeds', cause: 'noDisk' })
 })
 

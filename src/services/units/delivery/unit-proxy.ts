@@ -246,6 +246,15 @@ export class UnitMessages {
     return !this.#isClosed && this.#buffer.awaitsOwner
   }
 
+  /** D4: fails the messages that wait for an owner, with the error that later ones get. */
+  refuseWaiting(why: string): void {
+    for (const pending of [...this.#pending.values()]) {
+      if (this.#locationOf(pending.to.unit).isOpen) continue
+      this.#fail(pending, () => new SkeinError('ERR_SKEIN_INVALID_OPTION', why))
+      this.#stepBuffer([{ type: 'givenUp', id: pending.id }])
+    }
+  }
+
   #sendsSettled(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#unsettledSends === 0) resolve()

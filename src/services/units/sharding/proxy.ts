@@ -87,6 +87,8 @@ export async function openProxy(
     if (given !== undefined && given !== shards)
       throw new InvalidOptionError('shards', given, `${shards}, as on the hosts of ${name}`)
     if (shards !== undefined) return proxyOf(ports.post, name, shards)
+    const { refusal } = ports.hindrance()
+    if (refusal !== undefined) throw new SkeinError('ERR_SKEIN_INVALID_OPTION', refusal)
     await sleep(clock, POLL_MS)
   }
   const { wait, note } = ports.hindrance()
