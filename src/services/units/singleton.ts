@@ -13,7 +13,9 @@ import type { RunningUnit, UnitAnswer, UnitContext, UnitProgram } from './unit.j
 import type { UnitService } from './unit-service.js'
 
 /** What a singleton factory may return. Declare the singleton with a `state` to persist one. */
-export type Singleton = Omit<RunningUnit, 'snapshot' | 'failure'>
+export interface Singleton extends Omit<RunningUnit, 'snapshot' | 'failure' | 'handle'> {
+  readonly handle?: ((bytes: Uint8Array) => UnitAnswer | Promise<UnitAnswer>) | undefined
+}
 
 /** Called on each start. It may be a long-running loop like `run`, but messages wait until it returns. */
 export type SingletonFactory = (context: UnitContext) => Singleton | void | Promise<Singleton | void>
