@@ -76,10 +76,15 @@ export function readPlan(given: TestClusterOptions | TestClusterOptions['each'])
   if (startDateMs !== undefined)
     integer(TEST_LIMITS.dateMinMs, TEST_LIMITS.dateMaxMs)(startDateMs, 'startDateMs')
   checkLatency(latency)
+  let choosesDisks = false
   return {
     network: { seed, ...(latency && { latency }) },
     startDateMs,
-    optionsOf: (index) => ({ dataDir: 'data', ...common, ...nodeOptions(each?.(index)) }),
+    optionsOf(index) {
+      const own = nodeOptions(each?.(index))
+      choosesDisks ||= typeof own.dataDir === 'string'
+      return { ...(!choosesDisks && { dataDir: 'data' }), ...common, ...own }
+    },
   }
 }
 

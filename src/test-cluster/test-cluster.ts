@@ -17,7 +17,7 @@ export interface TestNodeOptions
   readonly name?: string | undefined
   /**
    * Each node has an in-memory disk that survives `restart`, so no directory is created. `false` gives it no
-   * disk.
+   * disk. Once `each` has returned a `dataDir`, later nodes have a disk only if they get one too.
    */
   readonly dataDir?: string | false | undefined
   /** `'replicated'` names the default, which keeps snapshots on the nodes' disks. */

@@ -18,3 +18,17 @@ it('a restart discards the hung writes of a node that has already closed', async
   test.repairDisk(next)
   expect(await test.advanceUntil(stored)).toMatchObject([{ reason: { code: 'ERR_SKEIN_STORAGE' } }])
 })
+
+it.each([
+  { name: 'no node', each: () => ({}), results: ['fulfilled', 'fulfilled'] },
+  {
+    name: 'the first node',
+    each: (index: number) => (index === 0 ? { dataDir: 'data' } : {}),
+    results: ['fulfilled', 'rejected'],
+  },
+])('gives default disks only if `each` chooses none: it names $name', async ({ each, results }) => {
+  const test = await testCluster(2, each)
+  onTestFinished(() => test.close())
+  const opened = test.nodes.map(async (node) => node.session('absent', { durable: 'jobs' }))
+  expect((await test.advanceUntil(Promise.allSettled(opened))).map(({ status }) => status)).toEqual(results)
+})
