@@ -17,7 +17,7 @@ export function describeAnswers(host: HostChoice): void {
   const ask = requester(() => server)
 
   beforeAll(async () => {
-    all = await nodes.form(3)
+    all = await nodes.form(3, { rejoin: false })
     first = all[0]!
     // Wait for convergence, so that repeated requests return the same state.
     await waitFor(() => all.every(({ state }) => state.converged))
