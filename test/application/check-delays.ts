@@ -18,7 +18,7 @@ export function checkDelays(world: World): void {
   }
 }
 
-/** An export calls one shard after another. */
+/** An export calls a few shards at a time. */
 function scanMs({ plan }: World, { kind }: Call): number {
   // The owner of the singleton also asks the holders of its snapshots, and reads them.
   return kind === 'export' ? (plan.shards + 4) * (2 * plan.latencyMs + plan.diskMs) : 0

@@ -247,3 +247,21 @@ test('a singleton and a job count as one entity each, and an import repairs and 
   declare(await run.restart(run.nodes[2]!))
   expect(await done(node.unit('till').request(add, 1))).toBe(6)
 })
+
+test('an export reads several shards at once', async () => {
+  const run = await testCluster({ nodes: 2, latency: { minMs: 20, maxMs: 20 } })
+  onTestFinished(() => run.close())
+  const [host, caller] = run.nodes
+  const orders = ordersOn(host, 'orders', 32)
+  const ids = Array.from({ length: 100 }, (_, i) => `order-${i}`)
+  await run.advanceUntil(Promise.all(ids.map((id) => orders.entity(id).request(add, 1))))
+  await run.advance(2000)
+  const [startMs, exported] = [run.nowMs, [] as string[]]
+  const read = async () => {
+    for await (const { id } of caller.operator.entities('orders').export()) exported.push(id)
+  }
+  await run.advanceUntil(read())
+  expect(exported.sort()).toEqual(ids.sort())
+  // Virtual time: a round trip takes 40 ms.
+  expect(run.nowMs - startMs).toBeLessThan(16 * 40)
+})

@@ -12,6 +12,8 @@ export const OPERATOR_LIMITS = {
   errorCharactersMax: 300,
   /** A message with more than one entity. This is below the lowest `messageBytesMax`. */
   messageBytes: 60 * 1024,
+  /** The shards of which a scan reads the first page at once. */
+  scansMax: 4,
   /** How much an import reads ahead, and how many of its messages are in flight. */
   batchBytes: 1024 * 1024,
   writesMax: 32,

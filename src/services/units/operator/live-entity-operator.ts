@@ -187,16 +187,24 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   }
 
   async *#scan(withRecords: boolean, options: EntityScanOptions = {}): AsyncGenerator<readonly Row[]> {
-    let after: string | undefined = new Reader(options, '', ['after']).optional(
-      'after',
-      entityIdCheck,
-      undefined,
-    )
-    for (let shard = after === undefined ? 0 : this.#shardOf(after); shard < this.#shards; ) {
-      const { rows, hasMore }: ShardReply = await this.#ask(shard, { type: 'scan', after, withRecords })
-      yield rows
-      after = hasMore ? rows.at(-1)?.id : undefined
-      if (after === undefined) shard += 1
+    const start = new Reader(options, '', ['after']).optional('after', entityIdCheck, undefined)
+    const pageOf = (shard: number, after?: string) => this.#ask(shard, { type: 'scan', after, withRecords })
+    const first = start === undefined ? 0 : this.#shardOf(start)
+    // Speed: a shard that is not running must start first, which takes many round trips.
+    const firstPages: Promise<ShardReply>[] = []
+    for (let shard = first, next = first; shard < this.#shards; shard += 1) {
+      for (; next < Math.min(shard + LIMITS.scansMax, this.#shards); next += 1) {
+        const page = pageOf(next, next === first ? start : undefined)
+        // The caller gets the error when it reaches that shard.
+        page.catch(() => {})
+        firstPages.push(page)
+      }
+      let page = await firstPages.shift()!
+      yield page.rows
+      while (page.hasMore) {
+        page = await pageOf(shard, page.rows.at(-1)?.id)
+        yield page.rows
+      }
     }
   }
 
