@@ -87,7 +87,11 @@ describe.each(SOCKETS)('#56 large messages over %s', (transport) => {
 
 it('#87 a quarantined member gets no answer and gives none, however often it is asked', async () => {
   nodes = new Nodes('memory')
-  const [a, b, c] = (await nodes.form(3, { downing: manual(), rejoin: false })) as [Membership, Membership, Membership]
+  const [a, b, c] = (await nodes.form(3, { downing: manual(), rejoin: false })) as [
+    Membership,
+    Membership,
+    Membership,
+  ]
   let handled = 0
   for (const node of [a, b]) {
     node.handle('ask', () => {
