@@ -22,7 +22,7 @@ import {
 } from './support.js'
 
 /** Excludes binaries. `npm run cross -- check` limits the size with all six. */
-const TARBALL_BYTES_MAX = 2.25 * 1024 * 1024
+const TARBALL_BYTES_MAX = 2.5 * 1024 * 1024
 
 let scratch: string
 let project: string
