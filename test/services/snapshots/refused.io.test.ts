@@ -23,7 +23,7 @@ test('copies go to members that stay', () => {
   const members = [memberOf('self'), ...statuses.map((status) => memberOf(status, status))]
   const gone = { ...memberOf('gone'), reachability: 'unreachable' }
   const cluster = { on: () => {}, state: { self: members[0], members: [...members, gone] } }
-  const peers = new ReplicaClient({ cluster } as never)
+  const peers = new ReplicaClient({ cluster, formation: { countedAmong: (all: unknown) => all } } as never)
   expect(peers.places.map(({ uid }) => uid)).toEqual(['up', 'weaklyUp'])
   expect(peers.others.map(({ uid }) => uid)).toEqual([...statuses])
 })

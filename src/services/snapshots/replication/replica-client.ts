@@ -49,6 +49,7 @@ export type DiskReply = Appended | null | undefined
 export class ReplicaClient {
   readonly #cluster: ServiceRuntime['cluster']
   readonly #clock: ServiceRuntime['clock']
+  readonly #formation: ServiceRuntime['formation']
   /** Incarnations without a `dataDir`. */
   readonly #diskless = new Set<string>()
   /** Incarnations that have answered the last snapshot with an error. */
@@ -66,7 +67,8 @@ export class ReplicaClient {
     | { readonly members: readonly Member[]; readonly byUnit: Map<string, readonly Member[]> }
     | undefined
 
-  constructor({ cluster, clock }: ServiceRuntime) {
+  constructor({ cluster, clock, formation }: ServiceRuntime) {
+    this.#formation = formation
     this.#clock = clock
     this.#cluster = cluster
     for (const type of UNAVAILABLE_EVENTS) cluster.on(type, () => this.#abortUnreachable())
@@ -96,9 +98,11 @@ export class ReplicaClient {
 
   /** Where copies can go: the members that stay. If all leave together, they keep copies for each other. */
   get places(): Member[] {
-    const { others } = this
+    const { self } = this.#cluster.state
+    // Q8 knows the disks. A joiner without one answers only once it is up, and each save would wait for it.
+    const others = this.#formation.countedAmong([self, ...this.others]).filter((member) => member !== self)
     const staying = others.filter((member) => !isDeparting(member))
-    if (staying.length > 0 || !isDeparting(this.#cluster.state.self)) return staying
+    if (staying.length > 0 || !isDeparting(self)) return staying
     return others.filter(({ status }) => status !== 'down')
   }
 
