@@ -37,10 +37,10 @@ function report(plan: Plan, { violations, timeline }: History): string {
 /** The seeds in which a new owner has counted a stand-in for a holder. */
 const seedsWithStandIns = new Set<number>()
 
-async function check(seed: number): Promise<void> {
+async function check(seed: number, chosen = config): Promise<void> {
   // The states are small, so a disk would otherwise never compact their changes.
   lower(SNAPSHOT_LIMITS, { compactBytesMin: 600 })
-  const plan = drawPlan(seed, config)
+  const plan = drawPlan(seed, chosen)
   // From four members on, the directory forwards updates, and the index goes through the coordinator.
   if (plan.features.has('largeCluster')) lower(SIZE_THRESHOLDS, { fewPeersMax: 2 })
   const standIns = plan.features.has('lostHolders') ? vi.spyOn(StandIns.prototype, 'namesOf') : undefined
@@ -53,7 +53,11 @@ async function check(seed: number): Promise<void> {
   if (history.violations.length > 0) expect.fail(report(plan, history))
 }
 
-test.each(seeds(SKEIN_APP_SEEDS))('the application keeps its guarantees with seed %i', check)
+test.each(seeds(SKEIN_APP_SEEDS))('the application keeps its guarantees with seed %i', (seed) => check(seed))
+
+test.skipIf(SKEIN_APP_SEEDS)('the export of a singleton survives a holder that leaves', () =>
+  check(10_026, 'defaults'),
+)
 
 test.skipIf(SKEIN_APP_SEEDS)('those seeds reach stand-ins', () => {
   expect([...seedsWithStandIns]).not.toEqual([])

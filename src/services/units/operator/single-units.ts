@@ -100,7 +100,7 @@ export async function newestSnapshotOf(
   )
 }
 
-/** Resolves with undefined if the unit has left this node. */
+/** Resolves with undefined if the unit has left this node, or cannot be read yet. */
 async function execute(
   { units, snapshots }: OperatorPorts,
   supervisor: UnitSupervisor,
@@ -117,8 +117,13 @@ async function execute(
       () => undefined,
       () => true,
     )
-    const rows = await storedRowsOf(snapshots!, name)
-    return supervisor.status.state === 'stopping' ? undefined : rows.map((row) => ({ ...row, isStale }))
+    const rows = await storedRowsOf(snapshots!, name).catch((error) => {
+      // A holder has left during the read. The caller asks again.
+      if (!isSkeinError(error, 'ERR_SKEIN_STORAGE') || !error.retryable) throw error
+    })
+    return !rows || supervisor.status.state === 'stopping'
+      ? undefined
+      : rows.map((row) => ({ ...row, isStale }))
   }
   const other = command.rows.find(({ id }) => id !== name)
   const fault = `${name} is a singleton or job, so its only id is ${JSON.stringify(name)}`
