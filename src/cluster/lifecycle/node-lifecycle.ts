@@ -3,7 +3,7 @@
  * and where it rejoins. It does no I/O. The live node (`supervisor.ts`) and the simulator both run it.
  */
 import type { Address } from '../../core/model/address.js'
-import type { ClusterState } from '../../core/model/model.js'
+import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
 import type { MachineSettings } from '../../core/model/settings.js'
 import type { ShellClock } from '../../time/clock.js'
 import { type LastMembersStore, lastMembersOf, othersOf } from '../founding/last-members.js'
@@ -39,6 +39,10 @@ export class NodeLifecycle {
   #memberSinceMs: number | undefined
   #firstSeeds: readonly Address[] = []
   #timer: { cancel(): void } | undefined
+  /** The latest view of an up member, if `memory` does not have it yet. */
+  #unlisted: ClusterState | undefined
+  /** A member has exited or been removed since `#unlisted`. */
+  #hasLostMember = false
 
   constructor(options: LifecycleOptions, ports: LifecyclePorts) {
     this.#options = options
@@ -68,10 +72,13 @@ export class NodeLifecycle {
   }
 
   /** Call this for each event that `changesLastMembers`. */
-  membersChanged(): void {
+  membersChanged(type?: ClusterEvent['type']): void {
     if (this.#ports.store === undefined && !this.#options.rejoin) return
-    const delayMs = Math.min(BATCH_MAX_MS, this.memory.members.length * BATCH_PER_MEMBER_MS)
-    this.#timer ??= this.#ports.clock.schedule(delayMs, () => this.#remember())
+    this.#hasLostMember ||= type === 'memberExited' || type === 'memberRemoved'
+    this.#timer ??= this.#ports.clock.schedule(
+      Math.min(BATCH_MAX_MS, (this.#unlisted ?? this.memory).members.length * BATCH_PER_MEMBER_MS),
+      () => this.#endBatch(),
+    )
   }
 
   /** Records the end of an incarnation. Returns how to start the next one, or undefined if the node closes. */
@@ -86,9 +93,26 @@ export class NodeLifecycle {
     return next
   }
 
+  /** Speed: without a store, only the next incarnation reads the list, and a larger view supersedes a smaller one. */
+  #endBatch(): void {
+    const state = this.#ports.state()
+    if (this.#ports.store !== undefined || state?.self.status !== 'up') return this.#remember()
+    this.#timer = undefined
+    if (this.#hasLostMember) this.#catchUp()
+    this.#unlisted = state
+  }
+
+  #catchUp(): void {
+    if (this.#unlisted !== undefined)
+      this.memory.update(lastMembersOf(this.#unlisted, this.#options.minMembers))
+    this.#unlisted = undefined
+    this.#hasLostMember = false
+  }
+
   #remember(ending?: Ending): void {
     this.#timer?.cancel()
     this.#timer = undefined
+    this.#catchUp()
     // The members of a cluster that has yielded must not found it again.
     if (ending?.reason === 'yielded') return this.memory.update([], ending.next?.seeds)
     const state = this.#ports.state()

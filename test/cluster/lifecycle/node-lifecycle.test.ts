@@ -72,3 +72,26 @@ it.each([
   next.see([1])
   expect(next.lifecycle.inherited.lastMembers).toHaveLength(areNew ? 1 : 2)
 })
+
+it('passes the same members to its next incarnation with and without a store', () => {
+  const views = [[1], [1, 2], [1, 2, 3, 4], [1, 2, 4], [1, 2, 4, 5], [1, 5], [1, 5, 6]]
+  const inheritedAfter = (seen: readonly number[][], store: { write(): void } | undefined) => {
+    const clock = new VirtualClock()
+    let state = aState([aMember(1)])
+    const ports = { clock, random: () => 0, store, state: () => state }
+    const lifecycle = new NodeLifecycle({ seeds: [at(1)], minMembers: 1, rejoin: true }, ports)
+    for (const view of seen) {
+      lifecycle.membersChanged(view.length < state.members.length ? 'memberRemoved' : 'memberUp')
+      state = aState(view.map((n) => aMember(n)))
+      clock.runFor(1000)
+    }
+    state = aState([aMember(1, { status: 'down' })])
+    lifecycle.ended({ reason: 'downed', detail: '' })
+    return lifecycle.inherited.lastMembers
+  }
+  for (let count = 1; count <= views.length; count++) {
+    const seen = views.slice(0, count)
+    expect(inheritedAfter(seen, undefined)).toEqual(inheritedAfter(seen, { write() {} }))
+  }
+  expect(inheritedAfter(views, undefined)).toHaveLength(6)
+})
